@@ -55,7 +55,8 @@ fn recordings(folder: &Path) -> Vec<PathBuf> {
 fn printed(report: &Report) -> String {
     let json = render(report, Format::Json, Style { findings: true, ..Style::default() }, &[]);
     let human = render(report, Format::Human, Style::default(), &[]);
-    format!("{json}{human}exit code {}\n", exit::for_report(report).code)
+    let nagios = render(report, Format::Nagios, Style::default(), &[]);
+    format!("{json}{human}{nagios}exit code {}\n", exit::for_report(report).code)
 }
 
 fn reports(snapshot: &Snapshot) -> Vec<(String, Report)> {

@@ -19,13 +19,13 @@ use std::time::Duration;
 
 use crate::migration::judge::evaluated::{Evaluated, verdict};
 use crate::migration::judge::results::{Results, evaluate_checks};
-use crate::migration::judge::{clauses, guards, nodes, outages, problems};
-use crate::migration::report::{Action, Problem, Question, Report, StageStatus, Verdict};
+use crate::migration::judge::{clauses, guards, nodes, notices, outages, problems};
+use crate::migration::report::{Action, Problem, Question, Report, StageStatus, Summary, Verdict};
 use crate::migration::signals::brokers::metadata_lags;
 use crate::migration::signals::leader::Leader;
 use crate::migration::signals::{self, ClusterView, DUAL_WRITE_ACTIVE, MIGRATION_ZNODE_UNCHANGED, kafka_versions};
 use crate::migration::stages;
-use crate::migration::stages::{GUARDS, HEALTH, STAGES, Stage, earlier};
+use crate::migration::stages::{Check, GUARDS, HEALTH, NOTICES, Occasion, STAGES, Stage, earlier};
 use crate::migration::subject::Subject;
 use crate::probe::snapshot::{Depth, Error, ErrorKind, Snapshot};
 
@@ -54,11 +54,13 @@ pub fn evaluate_stages(snapshot: &Snapshot) -> Vec<Report> {
 pub(crate) struct Answer {
     question: Question,
     verdict: Verdict,
-    summary: String,
+    summary: Summary,
     stage: Option<StageStatus>,
     stages: Vec<(&'static str, Verdict)>,
     problems: Vec<Problem>,
     actions: Vec<Action>,
+    /// In addition to those of the tables.
+    notices: Vec<&'static Check>,
 }
 
 fn judge_tables(tables: &[&'static Stage], view: &Results<'_>, only: Option<Subject>) -> Report {
@@ -81,18 +83,29 @@ fn judge_tables(tables: &[&'static Stage], view: &Results<'_>, only: Option<Subj
         stages: stage.iter().map(|stage| (stage.id, stage.verdict)).collect(),
         problems,
         actions: next::actions(stage.and(Some(first_table)), with_health, &evaluated, &outages, view),
+        notices: Vec::new(),
     };
-    report(answer, tables, only, evaluated, view)
+    report(answer, tables, only.as_slice(), evaluated, view)
 }
 
 fn report(
     answer: Answer,
     tables: &[&'static Stage],
-    only: Option<Subject>,
+    nodes: &[Subject],
     evaluated: Vec<Evaluated>,
     view: &Results<'_>,
 ) -> Report {
-    let Answer { question, verdict, summary, stage, stages, problems, actions } = answer;
+    let Answer { question, verdict, summary, stage, stages, problems, actions, notices } = answer;
+    let checks = stages::checks_of(tables.iter().copied());
+    let ids: Vec<&str> = problems.iter().map(|problem| problem.id).collect();
+    let occasion = Occasion { nodes, checks: &checks, problems: &ids };
+    let mut warnings = notes::errors(&problems, view);
+    warnings.extend(notices::warnings(NOTICES, occasion, view));
+    if tables.iter().any(|table| table.id == HEALTH.id) {
+        warnings.extend(notes::missing_metrics(view));
+    }
+    let notices = stages::unique(tables.iter().flat_map(|table| table.notices).chain(notices));
+    warnings.extend(notices::warnings(notices, occasion, view));
     let leader = view.live_leader().ok();
     Report {
         question,
@@ -100,20 +113,20 @@ fn report(
         rollback: signals::rollback(view),
         upgrade_limit: signals::quorum::upgrade_limit(view),
         stages,
-        only,
+        only: single(nodes),
         verdict,
         access_denied: verdict == Verdict::Unknown
-            && evaluated.iter().any(|evaluated| evaluated.error_kind.is_some_and(ErrorKind::is_access_denied)),
+            && evaluated.iter().any(|evaluated| evaluated.error_kind().is_some_and(ErrorKind::is_access_denied)),
         summary,
         nodes: nodes::nodes(view),
-        progress: clauses::progress(&stages::checks_of(tables.iter().copied()), &evaluated),
+        progress: clauses::progress(&checks, &evaluated),
         voters_lag_max: leader.and_then(|leader| leader.record_lags().map(|(_, lag)| lag).max()),
         high_watermark: leader.map(|leader| leader.quorum_info.high_watermark),
         lagging: leader.map(Leader::lagging).unwrap_or_default(),
         any_response: view.any_response(),
         latencies: notes::latencies(view),
         metadata_lag: metadata_lags(view),
-        warnings: notes::warnings(tables, &problems, view),
+        warnings,
         problems,
         actions,
         findings: evaluated.into_iter().map(|evaluated| Rc::unwrap_or_clone(evaluated.finding)).collect(),
@@ -125,6 +138,10 @@ fn report(
         recorded: None,
         wait: None,
     }
+}
+
+fn single(nodes: &[Subject]) -> Option<Subject> {
+    if let [node] = nodes { Some(*node) } else { None }
 }
 
 /// `None` for health. The verdict leaves health checks out.

@@ -117,7 +117,7 @@ fn for_status(report: &Report) -> &'static Exit {
         _ if report.verdict == Verdict::Unknown => for_report(report),
         Some(Severity::Critical) => &BLOCKED,
         Some(Severity::Error) => &NOT_YET,
-        None => &COMPLETE,
+        Some(Severity::Notice) | None => &COMPLETE,
     }
 }
 

@@ -8,11 +8,15 @@ pub mod stage;
 pub mod upgrade;
 
 use crate::kafka::TargetRelease;
+use crate::migration::evaluate::gate::TOPICS_UNAVAILABLE;
 use crate::migration::evaluate::node::NODE;
+use crate::migration::evaluate::since;
 use crate::migration::gates::membership::Member;
 use crate::migration::report::Report;
 use crate::migration::stages::upgrade_to_3_9::UPGRADE_TO_3_9;
-use crate::migration::stages::{self, Check, Gate, STAGES, STATUS, Stage, Subjects, checks_of_gate, earlier, unique};
+use crate::migration::stages::{
+    self, Check, Gate, NOTICES, STAGES, STATUS, Stage, Subjects, checks_of_gate, earlier, unique,
+};
 use crate::migration::subject::Subject;
 use crate::probe::snapshot::{Depth, NodeId, Snapshot};
 
@@ -92,13 +96,23 @@ impl Question {
 pub fn every_check() -> Vec<&'static Check> {
     let of_gate =
         |gate: &'static Gate| gate.done.iter().chain(gate.checks).chain(gate.turn.iter().flat_map(|turn| turn.next));
-    let of_gates = GATES.iter().flat_map(|question| question.steps).chain([&UPGRADE_TO_3_9]).flat_map(of_gate);
     unique(
         stages::all()
             .chain([&NODE])
             .flat_map(|stage| stage.checks)
-            .chain(of_gates)
+            .chain(every_gate().flat_map(of_gate))
             .chain([&rollback::STEP_KNOWN])
             .chain(STATUS.checks),
     )
+}
+
+/// Every check whose failure is a warning, once.
+#[must_use]
+pub fn every_notice() -> Vec<&'static Check> {
+    let of_tables = stages::all().flat_map(|stage| stage.notices).chain(every_gate().flat_map(|gate| gate.notices));
+    unique(NOTICES.iter().chain(of_tables).chain([&TOPICS_UNAVAILABLE]).chain(since::NOTICES))
+}
+
+fn every_gate() -> impl Iterator<Item = &'static Gate> {
+    GATES.iter().flat_map(|question| question.steps).chain([&UPGRADE_TO_3_9])
 }

@@ -5,6 +5,7 @@ pub(crate) mod compare;
 pub(crate) mod evaluated;
 pub(crate) mod guards;
 pub(crate) mod nodes;
+pub(crate) mod notices;
 pub(crate) mod outages;
 pub(crate) mod plan;
 pub(crate) mod problems;

@@ -3,6 +3,7 @@
 //! Renderers read only this and add no judgement.
 
 pub mod diagnosis;
+pub mod summary;
 pub mod wait;
 pub mod warning;
 
@@ -13,10 +14,11 @@ use crate::migration::evidence::Evidence;
 use crate::migration::signals::{BrokerMode, Rollback, UpgradeLimit};
 use crate::migration::stages::{Cause, CauseStatus, ConfigChange, Severity};
 use crate::migration::subject::Subject;
-use crate::probe::snapshot::{Endpoint, ErrorKind, NodeId, Timestamp};
+use crate::probe::snapshot::{Endpoint, Error, ErrorKind, NodeId, Timestamp};
 use crate::simulator::SIMULATED;
 
 pub use crate::migration::report::diagnosis::{Diagnosis, Hop, HopStatus, NodeDiagnosis};
+pub use crate::migration::report::summary::{Clause, Label, Summary};
 pub use crate::migration::report::wait::{WaitEnd, WaitSummary};
 pub use crate::migration::report::warning::WarningKind;
 
@@ -108,12 +110,22 @@ pub struct Note {
 pub struct Problem {
     /// The id of a check, a safety check or an error.
     pub id: &'static str,
+    /// The check that has found the problem, if any.
+    pub check: Option<&'static str>,
+    /// What the message reports as the reason, so that no warning repeats it.
+    pub error: Option<Error>,
     pub severity: Severity,
     pub nodes: Vec<Subject>,
     /// The message as a clause, for use in a summary.
     pub clause: String,
     pub message: String,
     pub fix: Fix,
+}
+
+impl Problem {
+    pub(crate) fn is_described_by(&self, clause: &Clause) -> bool {
+        clause.about.is_some_and(|id| id == self.id || Some(id) == self.check)
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -179,6 +191,8 @@ pub struct Action {
     /// In the order in which the nodes must be restarted.
     pub nodes: Vec<Subject>,
     pub text: String,
+    /// Set if `text` begins with a pause. Replaces it once the pause is over.
+    pub after_pause: Option<String>,
     /// The topic for `kraft-check explain`.
     pub explain: &'static str,
     pub one_at_a_time: bool,
@@ -299,8 +313,7 @@ pub struct Report {
     pub verdict: Verdict,
     /// Whether the verdict is unknown because of missing permissions or rejected credentials.
     pub access_denied: bool,
-    /// The answer in one sentence.
-    pub summary: String,
+    pub summary: Summary,
     /// What blocks the next step first, then the most severe.
     pub problems: Vec<Problem>,
     pub nodes: Vec<NodeStatus>,
@@ -340,16 +353,7 @@ impl Report {
     /// Names the cluster in the first line, also in events and for hooks.
     pub fn begin_with(&mut self, cluster: Option<&str>) {
         let is_simulated = self.cluster_id.as_ref().is_some_and(|id| id.starts_with(SIMULATED));
-        if let Some(name) = cluster.or(is_simulated.then_some(SIMULATED_NAME)) {
-            self.summary = format!("{name}: {}", self.summary);
-        }
-    }
-
-    /// The summary, split after the name of the cluster. Without a name, the first part is empty.
-    pub fn name_and_answer(&self) -> (&str, &str) {
-        let mut names = self.cluster_name.iter().map(String::as_str).chain([SIMULATED_NAME]);
-        let answer = names.find_map(|name| self.summary.strip_prefix(name)?.strip_prefix(": "));
-        self.summary.split_at(self.summary.len() - answer.unwrap_or(&self.summary).len())
+        self.summary.cluster = cluster.or(is_simulated.then_some(SIMULATED_NAME)).map(ToOwned::to_owned);
     }
 
     /// The words are a stable API.

@@ -15,6 +15,7 @@ pub mod leader;
 pub mod log;
 pub mod membership;
 pub mod migration_driver;
+pub mod phase;
 pub mod protocol;
 pub mod quorum;
 pub mod restart;
@@ -56,7 +57,7 @@ pub use crate::migration::signals::restart::MAY_STOP;
 pub use crate::migration::signals::rollback::{
     CONTROLLERS_STOPPED, MIGRATION_ZNODE_UNCHANGED, MISSING_IN_ZOOKEEPER, ON_PLAIN_ZOOKEEPER, ROLLBACK_STEP_KNOWN,
     Rollback, RollbackStep, STOPPED_ON_PURPOSE, WITHOUT_KRAFT_CONTROLLER, commands_to_leave_controllers,
-    direction_is_hidden, has_left_controllers, may_have_begun, rollback, rollback_step,
+    direction_is_hidden, may_have_begun, rollback, rollback_step,
 };
 pub use crate::migration::signals::state::{
     ALL_BROKERS_KNOWN, EVERY_BROKER_FOUND, IN_DUAL_WRITE, POST_MIGRATION_OBSERVED, UNFINISHED_MIGRATION_OBSERVED,

@@ -10,6 +10,7 @@ pub mod conditions;
 pub mod config_changes;
 pub mod controller_settings;
 pub mod defects;
+pub mod documentation;
 pub mod driver;
 pub mod finalized;
 pub mod gates;
@@ -17,8 +18,10 @@ pub mod guards;
 pub mod health;
 pub mod manual_steps;
 pub mod membership_changes;
+pub mod notices;
 pub mod quorum_dynamic;
 pub mod quorum_provisioned;
+pub mod releases;
 pub mod remedies;
 pub mod shared_checks;
 pub mod status;
@@ -27,16 +30,18 @@ mod tests;
 pub mod upgrade;
 pub mod upgrade_changes;
 pub mod upgrade_to_3_9;
+pub mod zookeeper;
 
 pub use crate::migration::stages::check::{
-    Alternative, AppliesWhen, Assertion, Cause, CauseStatus, Check, Clause, ConfigChange, ManualStep, Reason, Remedy,
-    Severity, Subjects, Targets, Texts,
+    Alternative, AppliesWhen, Assertion, Cause, CauseStatus, Check, Clause, ConfigChange, ManualStep, Occasion, Reason,
+    Remark, Remedy, Severity, Subjects, Targets, Texts,
 };
-pub use crate::migration::stages::defects::{driver_bug_lines, release_advice};
+pub use crate::migration::stages::defects::driver_bug_lines;
 pub use crate::migration::stages::driver::DRIVER_STALLED;
 pub use crate::migration::stages::gates::{Gate, Stage, Step, Turn};
 pub use crate::migration::stages::guards::GUARDS;
 pub use crate::migration::stages::health::HEALTH;
+pub use crate::migration::stages::notices::NOTICES;
 pub use crate::migration::stages::quorum_dynamic::QUORUM_DYNAMIC;
 pub use crate::migration::stages::status::STATUS;
 pub use crate::migration::stages::upgrade::{FINALIZE_UPGRADE, UPGRADE, UPGRADE_ID};

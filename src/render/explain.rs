@@ -1,6 +1,6 @@
 //! Explains every id that a report can contain.
 //!
-//! Most texts come from the tables that the evaluation uses. Only errors and warnings have separate texts.
+//! Most texts come from the tables that the evaluation uses. Only errors and the warnings about settings have separate texts.
 
 pub mod errors;
 pub mod warnings;
@@ -11,24 +11,25 @@ use strum::EnumIter;
 use crate::migration::evaluate::status::SLOW_STAGE_FIX;
 use crate::migration::exit::{EXITS, Exit};
 use crate::migration::gates::membership::FORMAT_AGAIN;
-use crate::migration::gates::{Answer, GATES, Question, every_check};
+use crate::migration::gates::{Answer, GATES, Question, every_check, every_notice};
 use crate::migration::report::{
     BEGIN_PAUSE, CHOOSE_DIRECTION, CONTINUE_FINALIZING, EARLIER_STAGE_FIRST, Fix, PROVISION_CONTROLLERS, Problem,
     REMOVE_CONTROLLERS, SLOW_STAGE, STOP_ZOOKEEPER, WarningKind,
 };
 use crate::migration::signals::{ClusterView, Test};
+use crate::migration::stages::documentation::{MIGRATION, MONITORING};
 use crate::migration::stages::manual_steps::{
     BROKER_APIS, BROKER_FLAG, BROKERS, CONTROLLER_FLAG, CONTROLLER_ZNODE, DRIVER_LOG, MIGRATION_ZNODE,
     NEW_CONFIGURATION, REPLICATION, STATE, STATE_RECORDS, STATUS, ZOOKEEPER_BROKERS,
 };
 use crate::migration::stages::{
-    Assertion, Cause, Check, ConfigChange, GUARDS, HEALTH, ManualStep, Remedy, STAGES, Stage, Subjects,
+    Assertion, Cause, Check, ConfigChange, GUARDS, HEALTH, ManualStep, Reason, Remedy, STAGES, Stage, Subjects,
 };
 use crate::migration::subject::Subject;
 use crate::migration::upgrade::client_advice::OLD_CLIENTS;
 use crate::migration::{exit, stages};
 use crate::probe::snapshot::{Depth, ErrorKind, Expected, Probe, Snapshot};
-use crate::render::explain::errors::{LAST_LINES, MIGRATION, MONITORING, OPEN_PORTS, Texts};
+use crate::render::explain::errors::{LAST_LINES, OPEN_PORTS, Texts, texts};
 
 /// The number of suggestions for an unknown topic.
 const SUGGESTIONS: usize = 3;
@@ -162,6 +163,7 @@ pub fn topics() -> Vec<Topic> {
     topics.extend(checks.iter().copied().map(of_check));
     topics.push(slow_stage());
     topics.extend(ErrorKind::all().map(|kind| of_texts(kind.id(), Kind::Error, errors::of_error(kind))));
+    topics.extend(every_notice().into_iter().map(of_notice));
     topics.extend(WarningKind::all().map(|kind| of_texts(kind.id(), Kind::Warning, warnings::of_warning(kind))));
     topics.extend(causes().filter_map(|(check, cause)| of_condition(check, cause)));
     topics.extend(actions());
@@ -338,6 +340,11 @@ fn of_check(check: &'static Check) -> Topic {
         see,
         ..new(id, if check.is_guard() { Kind::SafetyCheck } else { Kind::Check }, failure(check))
     }
+}
+
+fn of_notice(notice: &'static Check) -> Topic {
+    let Reason { because, manual_steps, remedy, documentation, .. } = notice.reason;
+    of_texts(notice.id, Kind::Warning, texts(because, manual_steps, remedy.advice, documentation))
 }
 
 fn slow_stage() -> Topic {

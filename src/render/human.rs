@@ -3,6 +3,7 @@
 pub mod event;
 pub mod nodes;
 
+use crate::migration::stages::releases::{RELEASE_WITH_DEFECTS, UPGRADE_UNFINISHED};
 pub use crate::render::human::event::event;
 pub(crate) use crate::render::human::event::{format_duration, wait_failure};
 
@@ -11,7 +12,7 @@ use std::collections::BTreeMap;
 use crate::kafka::metadata_version::level_name;
 use crate::migration::judge::sentences::{lowercase_first, sentence};
 use crate::migration::report::{
-    Action, Finding, FindingStatus, Fix, NodeLatency, NodeStatus, Note, Problem, Question, Report, Verdict, WarningKind,
+    Action, Finding, FindingStatus, Fix, NodeLatency, NodeStatus, Note, Problem, Question, Report, Verdict,
 };
 use crate::migration::signals::{BrokerMode, Rollback, UpgradeLimit};
 use crate::migration::stages::{ConfigChange, STAGES};
@@ -38,7 +39,7 @@ const LINES_MAX: usize = 8;
 /// What is wrong and what to do come first, then the stage and the nodes.
 pub(crate) fn report(report: &Report, style: Style) -> String {
     let mut text = Text { text: String::new(), width: style.width };
-    let (name, _) = report.name_and_answer();
+    let name = report.summary.name();
     let headline = headline(report);
     let cluster = cluster(report);
     let id = headline.cause.map_or_else(String::new, |problem| format!(" [{}]", problem.id));
@@ -48,7 +49,7 @@ pub(crate) fn report(report: &Report, style: Style) -> String {
     let (important, warnings): (Vec<&Note>, Vec<&Note>) = report.warnings.iter().partition(|warning| {
         report.question == Question::Gate
             && report.verdict == Verdict::Complete
-            && warning.id == WarningKind::ReleaseWithDefects.id()
+            && warning.id == RELEASE_WITH_DEFECTS.id
     });
     let messages =
         |warnings: Vec<&Note>| warnings.into_iter().map(|warning| warning.message.clone()).collect::<Vec<_>>();
@@ -100,14 +101,16 @@ fn nodes(text: &mut Text, report: &Report, style: Style) {
 
 /// The line in a report of several clusters.
 pub(crate) fn row(report: &Report) -> Row {
-    let (_, answer) = report.name_and_answer();
-    let (state, rest) = answer.split_once(": ").unwrap_or(("", answer));
+    let state = report.summary.label.as_ref().map_or_else(String::new, ToString::to_string);
     let cause = headline(report).cause;
-    let message = cause.map_or_else(|| sentence(rest), |problem| format!("{} [{}]", problem.message, problem.id));
+    let message = cause.map_or_else(
+        || sentence(report.summary.clause.text.as_str()),
+        |problem| format!("{} [{}]", problem.message, problem.id),
+    );
     let has_timed_out = |problem: &Problem| matches!(problem.fix, Fix::Error(kind) if kind.is_timeout());
     Row {
         version: report.kafka_versions.join(", "),
-        state: sanitize(state),
+        state: sanitize(&state),
         message: sanitize(&message),
         has_timed_out: report.problems.first().is_some_and(has_timed_out),
         cluster_id: report.cluster_id.clone(),
@@ -117,7 +120,7 @@ pub(crate) fn row(report: &Report) -> Row {
 
 /// Colours the first clause, after the name of the cluster, and the nodes that are down.
 fn coloured(text: &str, report: &Report) -> String {
-    let (name, text) = text.split_at(report.name_and_answer().0.len());
+    let (name, text) = text.split_at(report.summary.name().len());
     let verdict = report.verdict;
     let colour = match verdict {
         Verdict::Complete | Verdict::Done => GREEN,
@@ -248,7 +251,7 @@ fn upgrades(text: &mut Text, report: &Report) {
         Question::Stage | Question::Health => false,
     });
     // The warning says the same.
-    let is_unfinished = report.warnings.iter().any(|warning| warning.id == WarningKind::UpgradeUnfinished.id());
+    let is_unfinished = report.warnings.iter().any(|warning| warning.id == UPGRADE_UNFINISHED.id);
     let Some(UpgradeLimit { current, highest, limited_by }) =
         report.upgrade_limit.as_ref().filter(|_| is_last_step && report.problems.is_empty() && !is_unfinished)
     else {

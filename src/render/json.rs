@@ -88,7 +88,7 @@ pub(crate) fn report(report: &Report, exit: &Exit, with_findings: bool) -> impl 
     object! {
         verdict: report.verdict_word(),
         retry_after_seconds: exit.retryable.then_some(RETRY_AFTER_SECONDS),
-        summary: sanitize(&report.summary),
+        summary: sanitize(&report.summary.to_string()),
         cluster: object! {
             id: report.cluster_id.as_deref().map(sanitize),
             name: &report.cluster_name,

@@ -19,7 +19,7 @@ const REST_MAX: usize = 32;
 /// The next step follows the first line, and with `-v` the nodes and warnings.
 pub(crate) fn report(report: &Report, exit: &Exit, is_verbose: bool) -> String {
     let prefix = report.wait.and_then(wait_failure).map_or_else(String::new, |reason| format!("{reason}. "));
-    let (name, _) = report.name_and_answer();
+    let name = report.summary.name();
     // A pager shows only the first line.
     let headline = headline(report);
     let answer = headline.answer.as_ref().map_or_else(String::new, |answer| format!(" {answer}"));

@@ -51,6 +51,6 @@ fn stage(report: &Report) -> impl Serialize {
         id: report.subject_id(),
         position: report.stage.and_then(|stage| stage.position),
         verdict: report.verdict.word(),
-        summary: &report.summary,
+        summary: report.summary.to_string(),
     }
 }

@@ -84,7 +84,7 @@ fn judgement_knows_no_stage_and_no_gate() {
 #[test]
 fn functions_are_short() {
     // Tables of texts have one entry per kind, so their length isn't limited.
-    let is_table = |path: &Path| path.ends_with("explain/errors.rs") || path.ends_with("explain/warnings.rs");
+    let is_table = |path: &Path| path.ends_with("explain/errors.rs");
     for (path, text) in sources("src").into_iter().chain(sources("tests")).filter(|(path, _)| !is_table(path)) {
         let lines: Vec<&str> = text.lines().collect();
         for (start, line) in lines.iter().enumerate().filter(|(_, line)| is_function(line)) {

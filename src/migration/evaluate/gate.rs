@@ -1,27 +1,30 @@
 //! The answer of a gate: open, done, or closed with the reason.
 
-use crate::migration::evaluate::notes::interrupted_topics;
 use crate::migration::evaluate::status::status_of;
-use crate::migration::evaluate::{Answer, report};
-use crate::migration::judge::clauses::{labelled, nothing_reached, stage_clause};
+use crate::migration::evaluate::{Answer, report, single};
+use crate::migration::judge::clauses::{first_clause, labelled, nothing_reached, of_finding, stage_clause};
 use crate::migration::judge::evaluated::{Evaluated, of_subject, verdict};
 use crate::migration::judge::outages::{Outage, outages};
 use crate::migration::judge::plan::{failed, merged};
 use crate::migration::judge::problems::problems;
 use crate::migration::judge::results::{Results, evaluate_checks};
-use crate::migration::judge::sentences::{clause, sentence};
-use crate::migration::report::{Action, Finding, FindingStatus, Problem, Question, Report, Verdict};
+use crate::migration::judge::sentences::clause;
+use crate::migration::report::{
+    Action, Clause, Finding, FindingStatus, Label, Problem, Question, Report, Summary, Verdict,
+};
 use crate::migration::signals::ClusterView;
 use crate::migration::signals::interruption::InterruptedTopics;
-use crate::migration::stages::{Check, Gate, Stage, checks_of_gate};
-use crate::migration::subject::Subject;
+use crate::migration::stages::check::notice;
+use crate::migration::stages::manual_steps::TOPIC_REPLICAS;
+use crate::migration::stages::{Check, Gate, Remark, Stage, checks_of_gate, documentation};
+use crate::migration::subject::{Subject, join};
 use crate::probe::snapshot::NodeKind;
 
 /// A gate with the results that decide whether it is open.
 pub(crate) struct Judged<'a> {
     pub(crate) gate: &'static Gate,
-    /// The node that the answer is about.
-    pub(crate) only: Option<Subject>,
+    /// The nodes that the answer is about. Empty for the whole cluster.
+    pub(crate) nodes: Vec<Subject>,
     /// Whether it is the turn of this node. Otherwise, there is nothing to do but to wait.
     pub(crate) is_next: bool,
     /// The stage that must be complete first.
@@ -55,7 +58,7 @@ impl<'a> Judged<'a> {
         }
         let done = unless_dangerous(done, turn, &mut evaluated);
         let outages = if is_next { outages(view) } else { Vec::new() };
-        Self { gate, only, is_next, earlier: None, done, evaluated, outages, view }
+        Self { gate, nodes: Vec::from_iter(only), is_next, earlier: None, done, evaluated, outages, view }
     }
 
     /// For a question about one node, which can be new or gone. Health checks are about the others.
@@ -81,7 +84,7 @@ impl<'a> Judged<'a> {
         tables: &[&'static Stage],
         actions: impl FnOnce(Verdict, &Self) -> Vec<Action>,
     ) -> Report {
-        let Self { gate, only, view, .. } = self;
+        let (gate, only, view) = (self.gate, single(&self.nodes), self.view);
         let verdict = match self.done {
             Some(_) => Verdict::Done,
             None => verdict(self.evaluated.iter().map(|evaluated| evaluated.finding.status)),
@@ -95,39 +98,34 @@ impl<'a> Judged<'a> {
             (Some(done), _) => {
                 // Kafka migrates the metadata after the last restart, for example.
                 let is_incomplete = only.is_none() && stage.is_some_and(|stage| stage.verdict != Verdict::Complete);
-                let next = if is_incomplete {
-                    "The stage isn't complete yet (kraft-check status)."
-                } else {
-                    "Skip this step."
-                };
-                format!("{} {next}", sentence(format!("Done: {done}")))
+                let next =
+                    if is_incomplete { "The stage isn't complete yet (kraft-check status)" } else { "Skip this step" };
+                Summary::new(Some(Label::Verdict("Done")), Clause::new(format!("{done}. {next}")))
             }
             (None, Verdict::Complete) => open(gate, only, view),
             _ => self.closed(verdict, &problems),
         };
         let actions = if self.is_next { actions(verdict, &self) } else { Vec::new() };
         let stages = stage.iter().map(|stage| (stage.id, stage.verdict)).collect();
-        let answer = Answer { question: Question::Gate, verdict, summary, stage, stages, problems, actions };
-        let mut report = report(answer, tables, only, self.evaluated, view);
-        if let (Verdict::Complete, Some(Subject::Broker(id))) = (verdict, only) {
-            report.warnings.extend(interrupted_topics(view, id));
-        }
-        report
+        let is_open = verdict == Verdict::Complete;
+        let notices = [&TOPICS_UNAVAILABLE].into_iter().chain(gate.notices).filter(|_| is_open).collect();
+        let answer = Answer { question: Question::Gate, verdict, summary, stage, stages, problems, actions, notices };
+        report(answer, tables, &self.nodes, self.evaluated, view)
     }
 
     /// Why the gate isn't open: the worst problem, another node that comes first, or an earlier stage.
-    fn closed(&self, verdict: Verdict, problems: &[Problem]) -> String {
+    fn closed(&self, verdict: Verdict, problems: &[Problem]) -> Summary {
         if let Some(summary) = nothing_reached(self.view) {
             return summary;
         }
-        let has_failed =
-            |finding: &&Finding| self.only == Some(finding.subject) && finding.status < FindingStatus::Skipped;
+        let has_failed = |finding: &&Finding| {
+            single(&self.nodes) == Some(finding.subject) && finding.status < FindingStatus::Skipped
+        };
         let finding = || self.evaluated.iter().map(|it| &*it.finding).find(has_failed);
         let checks = self.earlier.map_or(&[][..], |stage| stage.checks);
-        let text = problems.first().map(|problem| problem.clause.clone());
-        let text = text.or_else(|| Some(clause(&finding()?.message)));
-        let text = text.or_else(|| stage_clause(checks, verdict, &self.evaluated));
-        labelled(false, verdict, &text.unwrap_or_default())
+        let clause = first_clause(problems).or_else(|| finding().map(of_finding));
+        let clause = clause.or_else(|| stage_clause(checks, verdict, &self.evaluated));
+        labelled(false, verdict, clause.unwrap_or_default())
     }
 }
 
@@ -170,7 +168,9 @@ pub(crate) fn done_by_all(checks: &'static [Check], view: &Results<'_>) -> Optio
     evaluated.sort_by_key(|evaluated| evaluated.finding.status);
     let is_done = verdict(evaluated.iter().map(|evaluated| evaluated.finding.status)) == Verdict::Complete;
     let first = || evaluated.first().map(|it| clause(&it.finding.message));
-    is_done.then(|| stage_clause(checks, Verdict::Complete, &evaluated).or_else(first).unwrap_or_default())
+    is_done.then(|| {
+        stage_clause(checks, Verdict::Complete, &evaluated).map(|clause| clause.text).or_else(first).unwrap_or_default()
+    })
 }
 
 /// Why it is unknown whether the nodes have taken the step: no node must act, but a required value wasn't read.
@@ -199,8 +199,9 @@ pub(crate) fn remaining(gate: &'static Gate, only: Option<Subject>, view: &Resul
     merged(failed(&evaluated), view)
 }
 
-fn open(gate: &Gate, only: Option<Subject>, view: &ClusterView<'_>) -> String {
-    let Some(node) = only else { return format!("Open: you can {}.", gate.step) };
+fn open(gate: &Gate, only: Option<Subject>, view: &ClusterView<'_>) -> Summary {
+    let open = |text| Summary::new(Some(Label::Verdict("Open")), Clause::new(text));
+    let Some(node) = only else { return open(format!("you can {}", gate.step)) };
     let step = if gate.step.contains("{node}") { gate.step } else { "restart {node}" };
     let interrupted = if let Subject::Broker(id) = node { InterruptedTopics::of(view, id).count() } else { 0 };
     let interruption = match interrupted {
@@ -208,5 +209,27 @@ fn open(gate: &Gate, only: Option<Subject>, view: &ClusterView<'_>) -> String {
         1 => ", but 1 topic will be interrupted".to_owned(),
         count => format!(", but {count} topics will be interrupted"),
     };
-    format!("Open: you can {} now{interruption}.", step.replace("{node}", &node.to_string()))
+    open(format!("you can {} now{interruption}", step.replace("{node}", &node.to_string())))
 }
+
+/// Every open gate has this notice.
+pub(crate) static TOPICS_UNAVAILABLE: Check = notice("topics-unavailable", |view, occasion| {
+    let mut remarks = Vec::new();
+    for node in occasion.nodes {
+        let Subject::Broker(id) = node else { continue };
+        let InterruptedTopics { offline, read_only } = InterruptedTopics::of(view, *id);
+        let interruptions = [
+            (offline, "read or write", "it has an only replica"),
+            (read_only, "write to", "min.insync.replicas requires all replicas"),
+        ];
+        for (topics, effect, reason) in interruptions.iter().filter(|(topics, ..)| !topics.is_empty()) {
+            let clause = format!("while {node} is down, clients can't {effect} {}, because {reason}", join(topics));
+            remarks.push(Remark::new(Some(*node), clause));
+        }
+    }
+    remarks
+})
+.because("Topics with one or two replicas are unavailable while this broker is down.")
+.manual_steps(&[TOPIC_REPLICAS])
+.advice("Add replicas with kafka-reassign-partitions.sh before the restart, or tell the users of these topics.")
+.documentation(documentation::MIGRATION);

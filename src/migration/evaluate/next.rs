@@ -7,7 +7,7 @@ use crate::migration::judge::outages::Outage;
 use crate::migration::judge::plan::{due, gate_for, gate_restart, reworded, simple, urgent};
 use crate::migration::judge::results::Results;
 use crate::migration::report::{Action, EARLIER_STAGE_FIRST, PROVISION_CONTROLLERS, Verdict};
-use crate::migration::signals::configuration::has_not_started;
+use crate::migration::signals::phase::Phase;
 use crate::migration::signals::protocol::release_to_replace;
 use crate::migration::signals::{BrokerMode, ClusterView, ZK_MIGRATION_READY};
 use crate::migration::stages::finalized::MIGRATION_FINALIZED;
@@ -29,7 +29,7 @@ pub(crate) fn actions(
     }
     let steps = due(evaluated, view);
     let is_complete = || verdict(evaluated.iter().map(|it| it.finding.status)) == Verdict::Complete;
-    if stage.is_some() && has_not_started(view) && !is_complete() {
+    if stage.is_some() && view.phase() == Phase::OnZookeeper && !is_complete() {
         let brokers = HEALTH.checks.iter().filter(|check| BROKERS.contains(&check.id));
         let of_brokers = brokers.flat_map(|check| view.of_check(check)).map(|it| it.finding.status);
         if !with_health || verdict(of_brokers) == Verdict::Complete {

@@ -1,13 +1,13 @@
 //! Whether a single node is healthy, from the responses of this node alone. For the health checks of containers.
 
 use crate::migration::evaluate::{Answer, report};
-use crate::migration::judge::clauses::labelled;
+use crate::migration::judge::clauses::{first_clause, labelled};
 use crate::migration::judge::evaluated::{of_subject, verdict};
 use crate::migration::judge::outages::outages;
 use crate::migration::judge::plan;
 use crate::migration::judge::problems::problems;
 use crate::migration::judge::results::Results;
-use crate::migration::report::{FindingStatus, Question, Report, Verdict};
+use crate::migration::report::{Clause, FindingStatus, Question, Report, Verdict};
 use crate::migration::signals::configuration::configs;
 use crate::migration::signals::{ClusterView, LISTED_BY_ALL_BROKERS, Signal, controller_id, measured, signal, unknown};
 use crate::migration::stages::check::{Assertion, Severity, Subjects, check};
@@ -21,6 +21,7 @@ pub(crate) static NODE: Stage = Stage {
     id: "node",
     title: "Node healthy",
     complete_when: "the node responds, a broker isn't fenced, and a controller knows the leader",
+    notices: &[],
     step: None,
     checks: &[
         check("node-has-id", Subjects::Nodes, Assertion::Truth(HAS_ID.is(true)))
@@ -92,20 +93,19 @@ pub(crate) fn health_of(node: Subject, snapshot: &Snapshot) -> Report {
     let verdict = verdict(evaluated.iter().map(|it| it.finding.status));
     let outages: Vec<_> = outages(view).into_iter().filter(|it| it.node.is_none_or(|other| other == node)).collect();
     let problems = problems(verdict == Verdict::Unknown, &evaluated, &outages, view);
-    let text = match (verdict, problems.first()) {
-        (Verdict::Complete, _) => healthy(node, view),
-        (_, problem) => problem.map(|problem| problem.clause.clone()).unwrap_or_default(),
-    };
+    let clause =
+        if verdict == Verdict::Complete { Some(Clause::new(healthy(node, view))) } else { first_clause(&problems) };
     let answer = Answer {
         question: Question::Health,
         verdict,
-        summary: labelled(true, verdict, &text),
+        summary: labelled(true, verdict, clause.unwrap_or_default()),
         stage: None,
         stages: Vec::new(),
         problems,
         actions: plan::next(&evaluated, &outages, view),
+        notices: Vec::new(),
     };
-    report(answer, &[&NODE], Some(node), evaluated, view)
+    report(answer, &[&NODE], &[node], evaluated, view)
 }
 
 fn healthy(node: Subject, view: &ClusterView<'_>) -> String {

@@ -4,37 +4,70 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use crate::migration::evaluate::evaluate;
-use crate::migration::evaluate::notes::{cluster_id, warning};
+use crate::migration::evaluate::notes::cluster_id;
+use crate::migration::judge::clauses::labelled;
+use crate::migration::judge::notices::warnings;
 use crate::migration::judge::plan::simple;
 use crate::migration::judge::results::Results;
-use crate::migration::judge::sentences::{format_age, minute, sentence};
-use crate::migration::report::{Action, BEGIN_PAUSE, Note, Question, Report, Verdict, WarningKind};
-use crate::migration::signals::{ClusterView, Unavailable};
+use crate::migration::judge::sentences::{format_age, lowercase_first, minute};
+use crate::migration::report::{Action, BEGIN_PAUSE, Clause, Note, Question, Report, Verdict};
+use crate::migration::signals::brokers::any_in_mode;
+use crate::migration::signals::{BrokerMode, ClusterView, Unavailable};
 use crate::migration::stages::brokers_migrated::BROKERS_MIGRATED;
-use crate::migration::stages::causes::has_kraft_broker;
-use crate::migration::stages::finalized::PAUSE_FIRST;
+use crate::migration::stages::check::{notice, remark};
+use crate::migration::stages::manual_steps::REPLICATION;
+use crate::migration::stages::{Check, Occasion, documentation};
 use crate::migration::subject::{Subject, list};
 use crate::probe::snapshot::{Snapshot, Timestamp};
 
-/// Names the nodes that were added, removed, replaced or restarted since the recording.
+pub(crate) static NOTICES: &[Check] = &[METADATA_LOST, NODES_NOT_COMPARED, NODES_CHANGED];
+
+/// Names the nodes that were added, removed, replaced or restarted since the recording. Only the worst notice counts.
 #[must_use]
 pub fn changes(recorded: &Snapshot, current: &Snapshot) -> Option<Note> {
-    let (recorded, current) = (&*Results::of(recorded), &*Results::of(current));
-    let age = format_age(current.probe.ended.since(recorded.probe.ended));
-    if has_lost_metadata(recorded, current) {
-        let message = format!(
-            "the controllers have lost metadata since the recording {age} ago, so topics can be missing. Don't delete \
-             directories that end in -stray, and restore the controllers (kraft-check explain controllers)"
-        );
-        return Some(warning(WarningKind::MetadataLost, None, message));
-    }
-    let (before, now) = match (processes(recorded), processes(current)) {
-        (Ok(before), Ok(now)) => (before, now),
-        (Err(failure), _) | (_, Err(failure)) => {
-            let message = format!("can't compare the nodes with the recording {age} ago: {}", failure.error.message);
-            return Some(warning(WarningKind::NodesNotCompared, None, message));
-        }
-    };
+    warnings(NOTICES, Occasion::default(), &Results::since(recorded, current)).into_iter().next()
+}
+
+/// The recording, and its age.
+fn recording<'v, 'a>(current: &'v ClusterView<'a>) -> Option<(&'v ClusterView<'a>, String)> {
+    let recorded = current.earlier.as_deref()?;
+    Some((recorded, format_age(current.probe.ended.since(recorded.probe.ended))))
+}
+
+const METADATA_LOST: Check = notice("metadata-lost", |view, _| match recording(view) {
+    Some((recorded, age)) if has_lost_metadata(recorded, view) => remark(format!(
+        "the controllers have lost metadata since the recording {age} ago, so topics can be missing. Don't delete \
+         directories that end in -stray, and restore the controllers (kraft-check explain controllers)"
+    )),
+    _ => Vec::new(),
+})
+.because(
+    "The metadata log of the controllers is shorter than in the recording in --since. The controllers have started \
+     with empty or old disks.",
+)
+.manual_steps(&[REPLICATION])
+.advice("Stop all automation, and restore the controllers (kraft-check explain controllers).")
+.documentation(documentation::KRAFT_TOOLS);
+
+const NODES_NOT_COMPARED: Check = notice("nodes-not-compared", |view, _| {
+    let Some((recorded, age)) = recording(view) else { return Vec::new() };
+    let Err(failure) = processes(recorded).and(processes(view)) else { return Vec::new() };
+    remark(format!("can't compare the nodes with the recording {age} ago: {}", failure.error.message))
+})
+.because(
+    "kraft-check can't tell whether nodes were added, removed, replaced or restarted since the recording in \
+     --since, because it needs the metadata log of both times.",
+)
+.manual_steps(&[REPLICATION])
+.advice(
+    "Make sure that a controller responds, and that the user of kraft-check may read the metadata log \
+     (kraft-check doctor).",
+)
+.documentation(documentation::MIGRATION);
+
+const NODES_CHANGED: Check = notice("nodes-changed", |view, _| {
+    let Some((recorded, age)) = recording(view) else { return Vec::new() };
+    let (Ok(before), Ok(now)) = (processes(recorded), processes(view)) else { return Vec::new() };
     let mut groups: BTreeMap<&str, Vec<Subject>> = BTreeMap::new();
     for node in before.keys().chain(now.keys()).collect::<BTreeSet<_>>() {
         if let Some(change) = change(before.get(node), now.get(node)) {
@@ -42,9 +75,18 @@ pub fn changes(recorded: &Snapshot, current: &Snapshot) -> Option<Note> {
         }
     }
     let changes: Vec<String> = groups.iter().map(|(change, nodes)| format!("{} {change}", list(nodes))).collect();
-    let message = format!("changes since the recording {age} ago: {}", changes.join(", "));
-    (!changes.is_empty()).then(|| warning(WarningKind::NodesChanged, None, message))
-}
+    if changes.is_empty() {
+        return Vec::new();
+    }
+    remark(format!("changes since the recording {age} ago: {}", changes.join(", ")))
+})
+.because("Nodes were added, removed, replaced or restarted since the recording in --since.")
+.manual_steps(&[REPLICATION])
+.advice(
+    "Make sure that each change was intended. A replaced broker needs a manual change before it can return to \
+     ZooKeeper (kraft-check explain rollback).",
+)
+.documentation(documentation::MIGRATION);
 
 /// The id of the recorded cluster if it differs from that of the current one. Unknown ids don't differ.
 #[must_use]
@@ -57,7 +99,7 @@ pub fn other_cluster(recorded: &Snapshot, current: &Snapshot) -> Option<String> 
 /// way back to ZooKeeper, they do.
 fn has_lost_metadata(recorded: &ClusterView<'_>, current: &ClusterView<'_>) -> bool {
     let quorum = |view: &ClusterView<'_>| {
-        let leader = view.live_leader().ok().filter(|_| has_kraft_broker(view))?;
+        let leader = view.live_leader().ok().filter(|_| any_in_mode(view, BrokerMode::Kraft))?;
         Some((leader.quorum_info.epoch, leader.quorum_info.high_watermark))
     };
     let quorums = quorum(recorded).zip(quorum(current)).filter(|_| cluster_id(recorded) == cluster_id(current));
@@ -134,16 +176,16 @@ impl Pause {
         let ends = Timestamp(began.0.saturating_add(required));
         let is_over = report.ended >= ends;
         for action in &mut report.actions {
-            if let Some(text) = action.text.strip_prefix(PAUSE_FIRST) {
-                let pause = format!("Wait until {}, because this cluster requires a pause. Then {text}", minute(ends));
-                action.text = if is_over { sentence(text) } else { pause };
+            if let Some(text) = action.after_pause.take() {
+                let wait = format!("Wait until {}, because this cluster requires a pause.", minute(ends));
+                action.text = if is_over { text } else { format!("{wait} Then {}", lowercase_first(&text)) };
             }
         }
         if is_open(&report) && !is_over {
             let age = format_age(report.ended.since(*began));
             let required = format_age(self.required);
             let reason = format!("all brokers have run KRaft for {age}, and --soak requires {required}");
-            report = closed(report, &format!("{reason}. Opens on {}", minute(ends)));
+            report = closed(report, format!("{reason}. Opens on {}", minute(ends)));
         }
         Ok(report)
     }
@@ -152,9 +194,9 @@ impl Pause {
 /// Nothing proves when the pause began, so the gate stays closed. `command` creates the proof.
 #[must_use]
 pub fn without_proof(report: Report, reason: &str, command: String) -> Report {
-    let is_next = report.actions.iter().any(|action| action.text.starts_with(PAUSE_FIRST));
+    let is_next = report.actions.iter().any(|action| action.after_pause.is_some());
     let report = match is_open(&report) {
-        true => closed(report, &format!("nothing proves how long all brokers have run KRaft ({reason})")),
+        true => closed(report, format!("nothing proves how long all brokers have run KRaft ({reason})")),
         false if is_next => report,
         false => return report,
     };
@@ -167,7 +209,7 @@ fn is_open(report: &Report) -> bool {
     report.question == Question::Gate && report.verdict == Verdict::Complete
 }
 
-fn closed(report: Report, reason: &str) -> Report {
-    let summary = sentence(format!("Not yet: {reason}"));
+fn closed(report: Report, reason: String) -> Report {
+    let summary = labelled(false, Verdict::NotYet, Clause::new(reason));
     Report { verdict: Verdict::NotYet, actions: Vec::new(), summary, ..report }
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::migration::evaluate::position::last_started;
 use crate::migration::evaluate::{Answer, next, report, stage_status};
-use crate::migration::judge::clauses::{count, labelled, nothing_reached, stage_clause};
+use crate::migration::judge::clauses::{count, first_clause, labelled, nothing_reached, stage_clause};
 use crate::migration::judge::evaluated::Evaluated;
 use crate::migration::judge::outages::{Outage, outages};
 use crate::migration::judge::plan::simple;
@@ -12,17 +12,17 @@ use crate::migration::judge::problems;
 use crate::migration::judge::results::{Results, evaluate_checks};
 use crate::migration::judge::sentences::{format_age, sentence};
 use crate::migration::report::{
-    Action, CONTINUE_FINALIZING, EARLIER_STAGE_FIRST, FORWARD_OR_BACK, FindingStatus, Fix, PROVISION_CONTROLLERS,
-    Position, Problem, Question, Report, SLOW_STAGE, STOP_ZOOKEEPER, StageStatus, Verdict,
+    Action, CONTINUE_FINALIZING, Clause, EARLIER_STAGE_FIRST, FORWARD_OR_BACK, FindingStatus, Fix, Label,
+    PROVISION_CONTROLLERS, Position, Problem, Question, Report, SLOW_STAGE, STOP_ZOOKEEPER, StageStatus, Summary,
+    Verdict,
 };
-use crate::migration::signals::configuration::has_not_started;
+use crate::migration::signals::brokers::all_in_mode;
+use crate::migration::signals::phase::Phase;
 use crate::migration::signals::protocol::release_to_replace;
-use crate::migration::signals::state::may_be_migrating;
 use crate::migration::signals::{
     BROKER_MODE, BrokerMode, ClusterView, MIGRATION_STATE, RUNS_KAFKA_4, ZkMigrationState, direction_is_hidden,
     may_have_begun,
 };
-use crate::migration::stages::causes::has_kraft_broker;
 use crate::migration::stages::config_changes::{format_command, new_controller};
 use crate::migration::stages::finalized::FINALIZED;
 use crate::migration::stages::quorum_provisioned::QUORUM_PROVISIONED;
@@ -106,8 +106,9 @@ pub fn status(snapshot: &Snapshot, slow_after: Option<Duration>) -> Report {
         stage,
         problems,
         actions: forward_or_back(next, view),
+        notices: Vec::new(),
     };
-    report(answer, &tables(current, besides), None, evaluated, view)
+    report(answer, &tables(current, besides), &[], evaluated, view)
 }
 
 fn current_stage(place: MigrationPlace, stages: &[StageStatus]) -> &'static Stage {
@@ -178,15 +179,12 @@ enum MigrationPlace {
 
 fn place(stages: &[StageStatus], view: &ClusterView<'_>) -> MigrationPlace {
     let all_at = |expected| stages.iter().all(|stage| stage.position == Some(expected));
-    let is_current =
-        |stage: &&Stage| stages.iter().any(|other| other.id == stage.id && other.position == Some(Position::Current));
-    match STAGES.iter().rfind(is_current) {
-        _ if has_not_started(view) => MigrationPlace::NotStarted,
-        Some(stage) => MigrationPlace::In(stage),
-        None if all_at(Position::Past) || has_kraft_broker(view) && !may_be_migrating(view) => MigrationPlace::OnKraft,
-        None if all_at(Position::Future) => MigrationPlace::NotStarted,
+    match view.phase() {
+        Phase::OnZookeeper => MigrationPlace::NotStarted,
+        Phase::OnKraft | Phase::Upgrading { has_migrated: false } => MigrationPlace::OnKraft,
+        _ if all_at(Position::Future) => MigrationPlace::NotStarted,
         // A node that is down can hide that the cluster has moved on.
-        None => last_started(view).map_or(MigrationPlace::Unknown, MigrationPlace::In),
+        _ => last_started(view).map_or(MigrationPlace::Unknown, MigrationPlace::In),
     }
 }
 
@@ -206,6 +204,8 @@ fn slow_stage(stage: StageStatus, slow_after: Duration, view: &ClusterView<'_>) 
     let clause = format!("stage {number} of {}, {id}, has made no progress for {}", STAGES.len(), format_age(age));
     (age > slow_after).then(|| Problem {
         id: SLOW_STAGE,
+        check: None,
+        error: None,
         severity: Severity::Error,
         nodes: Vec::new(),
         message: sentence(&clause),
@@ -253,11 +253,12 @@ fn summary(
     evaluated: &[Evaluated],
     problems: &[Problem],
     view: &ClusterView<'_>,
-) -> String {
+) -> Summary {
     if let Some(summary) = nothing_reached(view) {
         return summary;
     }
-    let first_problem = problems.first().map_or("", |problem| problem.clause.as_str());
+    let first_problem = first_clause(problems).unwrap_or_default();
+    let at = |label: String, clause| Summary::new(Some(Label::Position(label)), clause);
     let brokers = || {
         let on_zookeeper = view.known_brokers.iter().filter(|id| view.broker(**id).is_ok()).count();
         match view.known_brokers.iter().collect::<Vec<_>>().as_slice() {
@@ -265,13 +266,18 @@ fn summary(
             ids => format!("{} brokers use ZooKeeper", count(on_zookeeper, ids.len())),
         }
     };
-    let text = match (place, stage) {
-        _ if verdict == Verdict::Blocked => format!("Blocked: {first_problem}"),
-        (MigrationPlace::NotStarted, _) => match release_to_replace(view) {
-            Some(release) => format!("Not started: Kafka {release} can't migrate to KRaft, so upgrade to 3.9 first"),
-            None => format!("Not started: {}", brokers()),
-        },
-        (MigrationPlace::OnKraft, _) if verdict == Verdict::Complete => finished_summary(view).to_owned(),
+    match (place, stage) {
+        _ if verdict == Verdict::Blocked => labelled(true, verdict, first_problem),
+        (MigrationPlace::NotStarted, _) => {
+            let text = match release_to_replace(view) {
+                Some(release) => format!("Kafka {release} can't migrate to KRaft, so upgrade to 3.9 first"),
+                None => brokers(),
+            };
+            at("Not started".to_owned(), Clause::new(text))
+        }
+        (MigrationPlace::OnKraft, _) if verdict == Verdict::Complete => {
+            Summary::new(None, Clause::new(finished_summary(view)))
+        }
         (MigrationPlace::OnKraft, _) => labelled(true, verdict, first_problem),
         (_, Some(stage)) if stage.verdict != Verdict::Unknown || has_known_broker(view) => {
             let table = STAGES.iter().find(|other| other.id == stage.id);
@@ -279,27 +285,25 @@ fn summary(
             let complete = if stage.verdict == Verdict::Complete { ", is complete" } else { "" };
             let leader = view.live_leader().map(|leader| Subject::Controller(leader.id()));
             if leader.is_ok_and(|leader| RUNS_KAFKA_4.read(view, leader).is_ok_and(|it| it.value)) {
-                format!("This cluster runs Kafka 4: {clause}")
+                at("This cluster runs Kafka 4".to_owned(), clause)
             } else if stage.verdict != Verdict::Complete && may_be_finalized(view) {
-                format!("{clause}. Can't tell whether the migration is finalized")
+                let text = format!("{}. Can't tell whether the migration is finalized", clause.text);
+                Summary::new(None, Clause::new(text))
             } else {
-                format!("Stage {} of {}, {}{complete}: {clause}", stage.number, STAGES.len(), stage.id)
+                at(format!("Stage {} of {}, {}{complete}", stage.number, STAGES.len(), stage.id), clause)
             }
         }
         _ if verdict == Verdict::NotYet => labelled(true, verdict, first_problem),
-        _ => format!("Can't determine the stage: {first_problem}"),
-    };
-    sentence(text)
+        _ => at("Can't determine the stage".to_owned(), first_problem),
+    }
 }
 
 /// Usually, only the leading controller reports the end of the migration.
 fn may_be_finalized(view: &ClusterView<'_>) -> bool {
-    let runs_kraft =
-        |id: &NodeId| BROKER_MODE.read(view, Subject::Broker(*id)).is_ok_and(|mode| mode.value == BrokerMode::Kraft);
     let is_unknown = MIGRATION_STATE.read(view, Subject::Quorum).map_or(true, |state| {
         state.value < ZkMigrationState::PostMigration && state.upper_bound() >= ZkMigrationState::PostMigration
     });
-    is_unknown && !view.known_brokers.is_empty() && view.known_brokers.iter().all(runs_kraft)
+    is_unknown && all_in_mode(view, BrokerMode::Kraft)
 }
 
 fn has_known_broker(view: &ClusterView<'_>) -> bool {
@@ -307,9 +311,11 @@ fn has_known_broker(view: &ClusterView<'_>) -> bool {
 }
 
 fn finished_summary(view: &ClusterView<'_>) -> &'static str {
-    let is_finalized =
-        MIGRATION_STATE.read(view, Subject::Quorum).is_ok_and(|state| state.value == ZkMigrationState::PostMigration);
-    if is_finalized { "The migration is complete" } else { "This cluster runs KRaft and doesn't use ZooKeeper" }
+    if matches!(view.phase(), Phase::Finalized | Phase::Upgrading { has_migrated: true }) {
+        "The migration is complete"
+    } else {
+        "This cluster runs KRaft and doesn't use ZooKeeper"
+    }
 }
 
 /// One action for each controller in `-C`, or one with placeholders.

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use crate::migration::judge::clauses::{failing_clause, labelled, nothing_reached, stage_clause};
+use crate::migration::judge::clauses::{failing_clause, first_clause, labelled, nothing_reached, stage_clause};
 use crate::migration::judge::evaluated::Evaluated;
-use crate::migration::report::{Problem, Verdict};
-use crate::migration::signals::configuration::has_not_started;
+use crate::migration::report::{Clause, Problem, Summary, Verdict};
+use crate::migration::signals::phase::Phase;
 use crate::migration::signals::{ClusterView, MIGRATION_STATE, ZkMigrationState};
 use crate::migration::stages::{HEALTH, Stage};
 use crate::migration::subject::Subject;
@@ -16,21 +16,21 @@ pub(crate) fn summary(
     evaluated: &[Evaluated],
     problems: &[Problem],
     view: &ClusterView<'_>,
-) -> String {
+) -> Summary {
     if let Some(summary) = nothing_reached(view) {
         return summary;
     }
     let is_health = stage.id == HEALTH.id;
-    let first_problem = || problems.first().map(|problem| problem.clause.clone());
-    let text = match verdict {
-        Verdict::Complete if is_health => Some(healthy(view)),
+    let first_problem = || first_clause(problems);
+    let clause = match verdict {
+        Verdict::Complete if is_health => Some(Clause::new(healthy(view))),
         // Its brokers can belong to another cluster than the one that is being migrated.
-        Verdict::Complete if never_used_zookeeper(view) => Some("this cluster has never used ZooKeeper".to_owned()),
+        Verdict::Complete if never_used_zookeeper(view) => Some(Clause::new("this cluster has never used ZooKeeper")),
         Verdict::Complete | Verdict::Done => stage_clause(stage.checks, verdict, evaluated),
         Verdict::NotYet if !is_health => failing_clause(stage.checks, evaluated).or_else(first_problem),
         Verdict::NotYet | Verdict::Blocked | Verdict::Unknown => first_problem(),
     };
-    labelled(is_health, verdict, &text.unwrap_or_default())
+    labelled(is_health, verdict, clause.unwrap_or_default())
 }
 
 fn never_used_zookeeper(view: &ClusterView<'_>) -> bool {
@@ -46,7 +46,7 @@ fn healthy(view: &ClusterView<'_>) -> String {
     };
     let brokers = count(&view.expected_brokers, "broker");
     // Before the migration, the addresses in -C can belong to controllers that don't exist yet.
-    let controllers = count(&view.expected_controllers, "controller").filter(|_| !has_not_started(view));
+    let controllers = count(&view.expected_controllers, "controller").filter(|_| view.phase() != Phase::OnZookeeper);
     let nodes = brokers.into_iter().chain(controllers).collect::<Vec<_>>().join(" and ");
     let responds = if nodes == "1 broker" { "responds" } else { "respond" };
     let has_topics = view.topics().is_ok_and(|(_, topics)| topics.topics > 0);

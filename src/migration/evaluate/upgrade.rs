@@ -1,26 +1,22 @@
 //! Whether the next step of an upgrade to Kafka 4 may be taken now.
 
-use std::collections::BTreeMap;
-
-use crate::kafka::{TargetRelease, releases};
+use crate::kafka::TargetRelease;
 use crate::migration::evaluate::gate::{Judged, done_by, done_by_all, remaining};
-use crate::migration::evaluate::notes::{limited_upgrades, warning};
-use crate::migration::judge::clauses::labelled;
+use crate::migration::judge::clauses::{first_clause, labelled};
 use crate::migration::judge::evaluated::finding;
 use crate::migration::judge::plan::{self, gate_command};
 use crate::migration::judge::results::Results;
 use crate::migration::judge::sentences::clause;
-use crate::migration::report::{Action, FindingStatus, Fix, Note, Problem, Report, Verdict, WarningKind};
+use crate::migration::report::{Action, FindingStatus, Fix, Note, Problem, Report, Verdict};
 use crate::migration::signals::ClusterView;
-use crate::migration::signals::configuration::configs;
-use crate::migration::signals::upgrade::{running, target};
+use crate::migration::signals::upgrade::running;
 use crate::migration::stages::upgrade::{INSTALL_RELEASE, UPGRADE_NODE};
 use crate::migration::stages::upgrade_to_3_9::INSTALL_3_9;
-use crate::migration::stages::{Gate, Severity, Subjects, UPGRADE_ID, checks_of_gate};
-use crate::migration::subject::{Subject, list};
+use crate::migration::stages::{Gate, Severity, UPGRADE_ID, checks_of_gate};
+use crate::migration::subject::Subject;
 use crate::migration::upgrade::client_advice::{self, OLD_CLIENTS};
 use crate::migration::upgrade::clients::{Answer, OBSERVED, find_old_clients};
-use crate::probe::changed_settings::{METRIC_REPORTERS, defect, reporters_with_jmx};
+use crate::probe::changed_settings::defect;
 use crate::probe::snapshot::Snapshot;
 
 /// `only` asks whether this node may get the new release now. Without `to`, the newest release of a node counts.
@@ -32,7 +28,7 @@ pub fn upgrade(gate: &'static Gate, to: Option<TargetRelease>, only: Option<Subj
         None => done_by_all(gate.done, view),
     };
     let judged = Judged::of(gate, only, &checks_of_gate(None, gate), done, view);
-    let mut report = judged.report(&[], |verdict, judged| match verdict {
+    let report = judged.report(&[], |verdict, judged| match verdict {
         Verdict::Done => Vec::new(),
         Verdict::Complete => {
             remaining(gate, only, view).into_iter().map(|action| with_precondition(action, only, view)).collect()
@@ -40,40 +36,9 @@ pub fn upgrade(gate: &'static Gate, to: Option<TargetRelease>, only: Option<Subj
         _ => plan::next(&judged.evaluated, &judged.outages, view),
     });
     let Some(to) = to.filter(|_| report.verdict != Verdict::Done) else { return report };
-    if report.verdict == Verdict::Complete {
-        report.warnings.extend(limited_upgrades(view));
-        report.warnings.extend(lost_metrics(view));
-    }
-    report.warnings.extend(to.is_unknown().then(|| unknown_release(to)));
     // Kafka 3.9 accepts all clients, and Kafka 4 has already refused old ones.
     let has_kafka_3 = view.known_brokers.iter().any(|id| running(view, Subject::Broker(*id)) < (4, 0));
     if to.minor() >= (4, 0) && has_kafka_3 { with_old_clients(report, to, snapshot) } else { report }
-}
-
-fn unknown_release(to: TargetRelease) -> Note {
-    let (major, minor) = releases::newest();
-    let message = format!(
-        "this version of kraft-check knows Kafka up to {major}.{minor}, so what {to} changes wasn't checked. Upgrade \
-         kraft-check, or read the upgrade notes of {to}"
-    );
-    warning(WarningKind::ReleaseUnknown, None, message)
-}
-
-/// Nodes whose metrics disappear, with the line that keeps them.
-fn lost_metrics(view: &ClusterView<'_>) -> Vec<Note> {
-    let Some(target) = target(view) else { return Vec::new() };
-    let mut lines: BTreeMap<String, Vec<Subject>> = BTreeMap::new();
-    for node in Subjects::Nodes.resolve(view) {
-        let line = configs(view, node).ok().and_then(|(it, _)| reporters_with_jmx(it, running(view, node), target));
-        if let Some(line) = line {
-            lines.entry(line).or_default().push(node);
-        }
-    }
-    let message = |line: &str, nodes: &[Subject]| {
-        let nodes = list(nodes);
-        format!("most metrics of {nodes} disappear with Kafka 4. To keep them, set {METRIC_REPORTERS}={line}")
-    };
-    lines.iter().map(|(line, nodes)| warning(WarningKind::MetricsLost, None, message(line, nodes))).collect()
 }
 
 /// One node only gets a warning, because the gate without `--only` decides about old clients.
@@ -111,6 +76,8 @@ fn closed_by(verdict: Verdict, message: String, action: Option<Action>, mut repo
     report.findings.insert(position, finding);
     let problem = Problem {
         id: OLD_CLIENTS,
+        check: None,
+        error: None,
         severity: Severity::Critical,
         nodes: action.iter().flat_map(|action| action.nodes.clone()).collect(),
         clause: clause(&message),
@@ -126,8 +93,8 @@ fn closed_by(verdict: Verdict, message: String, action: Option<Action>, mut repo
     if report.verdict == Verdict::Blocked {
         report.problems.push(problem);
     } else {
-        report.summary = labelled(false, verdict, &problem.clause);
         report.problems.insert(0, problem);
+        report.summary = labelled(false, verdict, first_clause(&report.problems).unwrap_or_default());
         report.verdict = verdict;
         report.access_denied = false;
     }

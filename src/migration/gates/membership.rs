@@ -179,6 +179,7 @@ pub static ADD_CONTROLLER: Gate = Gate {
             .manual_steps(&[REPLICATION])
             .remedy("wait-for-metadata", "Wait until {nodes} has fetched all metadata, and ask again."),
     ],
+    notices: &[],
     health: OTHERS_HEALTHY,
     turn: None,
 };
@@ -197,6 +198,7 @@ pub static REMOVE_CONTROLLER: Gate = Gate {
         STOPPED,
     ],
     checks: &[NOT_A_BROKER, CAN_CHANGE, QUORUM_HAS_LEADER, NOT_THE_ONLY_VOTER, MAY_RESTART, STOPPED],
+    notices: &[],
     health: &[],
     turn: None,
 };
@@ -237,6 +239,7 @@ pub static REPLACE_CONTROLLER: Gate = Gate {
             ),
         MAY_RESTART,
     ],
+    notices: &[],
     health: OTHERS_HEALTHY,
     turn: None,
 };

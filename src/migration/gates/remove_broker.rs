@@ -6,9 +6,9 @@ use crate::migration::gates::{Answer, Question};
 use crate::migration::judge::plan;
 use crate::migration::judge::results::Results;
 use crate::migration::report::{Action, Report, Verdict};
-use crate::migration::signals::configuration::has_not_started;
 use crate::migration::signals::content::reported_topics;
 use crate::migration::signals::migration_driver::metadata_version;
+use crate::migration::signals::phase::Phase;
 use crate::migration::signals::truth::{all, holds, not};
 use crate::migration::signals::{
     ClusterView, HAS_REPLICAS, IS_REGISTERED, Measurement, REASSIGNMENTS, Signal, broker_id, measured, signal, unknown,
@@ -30,6 +30,7 @@ static REMOVE_BROKER: Gate = Gate {
     step: "remove {node}",
     done: &[UNREGISTERED, EMPTY, NOT_A_CONTROLLER],
     checks: &[NOT_A_CONTROLLER, EXISTS, REPLACEABLE, EMPTY, MAY_RESTART],
+    notices: &[],
     health: &[],
     turn: None,
 };
@@ -145,7 +146,7 @@ fn remove_broker(id: NodeId, snapshot: &Snapshot) -> Report {
     Judged::about(&REMOVE_BROKER, node, view).report(&[], |verdict, judged| match verdict {
         Verdict::Done => Vec::new(),
         Verdict::Complete => {
-            let steps = [(&STOP, view.broker(id).is_ok()), (&UNREGISTER, !has_not_started(view))];
+            let steps = [(&STOP, view.broker(id).is_ok()), (&UNREGISTER, view.phase() != Phase::OnZookeeper)];
             let steps = steps.into_iter().filter(|(_, is_needed)| *is_needed);
             steps.map(|(remedy, _)| plan::action(remedy, "broker-removed", node, view)).collect()
         }

@@ -1,21 +1,21 @@
 //! Whether a node may restart now, whatever the restart is for. A danger that the restart cures doesn't matter.
 
 use crate::migration::evaluate::gate::Judged;
-use crate::migration::evaluate::notes::{interrupted_topics, leaders_not_back, warning};
 use crate::migration::gates::{Answer, Question};
 use crate::migration::judge::evaluated::{of_subject, unknown_node};
 use crate::migration::judge::plan::{failed, merged};
 use crate::migration::judge::results::Results;
-use crate::migration::report::{Report, Verdict, WarningKind};
+use crate::migration::report::Report;
 use crate::migration::signals::{INTERRUPTED_TOPICS, measured};
 use crate::migration::stages::Subjects;
-use crate::migration::stages::check::Subjects::{Controllers, KnownBrokers};
-use crate::migration::stages::check::{Assertion, Check, Severity, check};
+use crate::migration::stages::check::Subjects::{Controllers, KnownBrokers, Voters};
+use crate::migration::stages::check::{Assertion, Check, Remark, Severity, check, notice, remark};
 use crate::migration::stages::conditions::applies;
+use crate::migration::stages::documentation;
 use crate::migration::stages::gates::Gate;
-use crate::migration::stages::manual_steps::TOPICS;
+use crate::migration::stages::manual_steps::{REPLICATION, TOPIC_REPLICAS, TOPICS};
 use crate::migration::stages::shared_checks::MAY_RESTART;
-use crate::migration::subject::Subject;
+use crate::migration::subject::{Subject, list};
 use crate::probe::snapshot::Snapshot;
 
 pub static QUESTION: Question =
@@ -26,6 +26,7 @@ static RESTART: Gate = Gate {
     step: "restart a node",
     done: &[],
     checks: &[MAY_RESTART, NO_TOPIC_INTERRUPTED],
+    notices: &[ONLY_METADATA_COPY, LEADERS_NOT_BACK],
     health: &[],
     turn: None,
 };
@@ -58,22 +59,49 @@ pub fn restart(nodes: &[Subject], snapshot: &Snapshot) -> Report {
     let interruptions = brokers.map(|broker| of_subject(&NO_TOPIC_INTERRUPTED, view, *broker));
     let mut evaluated: Vec<_> = nodes.iter().map(evaluate).chain(interruptions).collect();
     evaluated.sort_by_key(|evaluated| evaluated.finding.status);
-    let only = if let [node] = nodes { Some(*node) } else { None };
-    let judged =
-        Judged { gate: &RESTART, only, is_next: true, earlier: None, done: None, evaluated, outages: Vec::new(), view };
-    let mut report = judged.report(&[], |_, judged| merged(failed(&judged.evaluated), view));
-    if let (Verdict::Complete, [id]) = (report.verdict, view.voters.iter().collect::<Vec<_>>().as_slice())
-        && nodes.contains(&Subject::Controller(**id))
-    {
-        let message = format!("controller {id} has the only copy of the metadata, so keep its disk");
-        report.warnings.push(warning(WarningKind::OnlyMetadataCopy, Some(Subject::Controller(**id)), message));
-    }
-    if report.verdict == Verdict::Complete {
-        report.warnings.extend(leaders_not_back(view));
-    }
-    if report.verdict == Verdict::Complete && only.is_none() {
-        let brokers = nodes.iter().filter_map(|node| if let Subject::Broker(id) = node { Some(*id) } else { None });
-        report.warnings.extend(brokers.flat_map(|id| interrupted_topics(view, id)));
-    }
-    report
+    let judged = Judged {
+        gate: &RESTART,
+        nodes: nodes.to_vec(),
+        is_next: true,
+        earlier: None,
+        done: None,
+        evaluated,
+        outages: Vec::new(),
+        view,
+    };
+    judged.report(&[], |_, judged| merged(failed(&judged.evaluated), view))
 }
+
+const ONLY_METADATA_COPY: Check =
+    notice("only-metadata-copy", |view, occasion| match Voters.resolve(view).as_slice() {
+        [voter] if occasion.nodes.contains(voter) => {
+            vec![Remark::new(Some(*voter), format!("{voter} has the only copy of the metadata, so keep its disk"))]
+        }
+        _ => Vec::new(),
+    })
+    .because(
+        "A single controller has the only copy of the metadata. Without its disk, the brokers set all their replicas \
+     aside.",
+    )
+    .manual_steps(&[REPLICATION])
+    .advice("Keep the disk of this controller. Add two controllers, so that one of them can fail.")
+    .documentation(documentation::MIGRATION);
+
+/// The last restart isn't quite over.
+const LEADERS_NOT_BACK: Check = notice("leaders-not-back", |view, _| {
+    let led_by_others = view.topics().into_iter().flat_map(|(_, topics)| &topics.led_by_others);
+    let (brokers, counts): (Vec<Subject>, Vec<u32>) =
+        led_by_others.map(|(id, count)| (Subject::Broker(*id), *count)).unzip();
+    if brokers.is_empty() {
+        return Vec::new();
+    }
+    let count: u32 = counts.iter().sum();
+    remark(format!("other brokers still lead {count} partitions of {} since the last restart", list(&brokers)))
+})
+.because("After a restart, other brokers still lead the partitions of this broker, and have its load.")
+.manual_steps(&[TOPIC_REPLICAS])
+.advice(
+    "Wait 5 minutes, after which Kafka moves the leaders back unless auto.leader.rebalance.enable is false. Or run \
+     kafka-leader-election.sh --election-type preferred --all-topic-partitions.",
+)
+.documentation(documentation::MIGRATION);

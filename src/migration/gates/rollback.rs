@@ -1,7 +1,6 @@
 //! The way back to ZooKeeper.
 
 use crate::migration::evaluate::gate::{Judged, done_by, done_by_all, remaining};
-use crate::migration::evaluate::notes::formatted_directories;
 use crate::migration::gates::{Answer, Question};
 use crate::migration::judge::outages::Outage;
 use crate::migration::judge::plan::{self, gate_for, simple};
@@ -15,13 +14,14 @@ use crate::migration::signals::{
     WITHOUT_KRAFT_CONTROLLER, ZkMigrationState, commands_to_leave_controllers, rollback_step,
 };
 use crate::migration::stages::check::Subjects::{ExpectedBrokers, Quorum};
-use crate::migration::stages::check::{Assertion, Check, Severity, Targets, check};
+use crate::migration::stages::check::{Assertion, Check, Severity, Targets, check, notice, remark};
 use crate::migration::stages::checks_of_gate;
 use crate::migration::stages::conditions::{MIGRATED, NOT_FINALIZED};
 use crate::migration::stages::config_changes::{return_to_migration_mode, return_to_zookeeper};
+use crate::migration::stages::documentation;
 use crate::migration::stages::gates::{BROKERS, CONTROLLERS, Gate, Turn, turn};
 use crate::migration::stages::manual_steps::{
-    BROKER_APIS, BROKER_FLAG, CONTROLLER_ZNODE, MIGRATION_ZNODE, STATE, STATUS,
+    BROKER_APIS, BROKER_FLAG, CONTROLLER_ZNODE, DIRECTORY_VERSION, MIGRATION_ZNODE, STATE, STATUS,
 };
 use crate::migration::stages::status::{CONTROLLER_KEEPS_FLAG, ZOOKEEPER_GETS_CHANGES};
 use crate::migration::subject::Subject;
@@ -49,7 +49,7 @@ pub fn rollback(only: Option<Subject>, snapshot: &Snapshot) -> Report {
     };
     let mut judged = Judged::of(gate, only, &checks, done, view);
     judged.outages.retain(|outage| is_unexpected(outage, step, view));
-    let mut report = judged.report(&[], |verdict, judged| match (verdict, only) {
+    judged.report(&[], |verdict, judged| match (verdict, only) {
         (Verdict::Done, None) => remove_controllers(view).into_iter().collect(),
         (Verdict::Done, Some(_)) => Vec::new(),
         (Verdict::Complete, _) => steps(gate, only, view),
@@ -57,11 +57,7 @@ pub fn rollback(only: Option<Subject>, snapshot: &Snapshot) -> Report {
             Some(by_hand) => vec![by_hand],
             None => plan::next(&judged.evaluated, &judged.outages, view),
         },
-    });
-    if report.verdict == Verdict::Complete && only.is_none() {
-        report.warnings.push(formatted_directories());
-    }
-    report
+    })
 }
 
 /// Once the controllers have been stopped, they must stay down.
@@ -163,6 +159,7 @@ const LEAVE_KRAFT: Gate = Gate {
         ZOOKEEPER_GETS_CHANGES.when(MIGRATED).optional().blocks(),
         ZOOKEEPER_HAS_CHANGES,
     ],
+    notices: &[FORMATTED_DIRECTORIES],
     health: &[BROKERS, CONTROLLERS],
     turn: Some(TURN),
 };
@@ -172,6 +169,7 @@ const STOP_CONTROLLERS: Gate = Gate {
     step: "take step 2 of 4 back to ZooKeeper: stop all controllers",
     done: &[ALL_CONTROLLERS_STOPPED],
     checks: &[ZOOKEEPER_GETS_CHANGES.when(MIGRATED).optional().blocks(), ZOOKEEPER_HAS_CHANGES],
+    notices: &[FORMATTED_DIRECTORIES],
     health: &[BROKERS],
     turn: Some(TURN),
 };
@@ -232,6 +230,7 @@ const DELETE_ZNODES: Gate = Gate {
             .manual_steps(&[CONTROLLER_ZNODE, MIGRATION_ZNODE])
             .remedy("find-controller", "Stop the controller whose id is in /controller in ZooKeeper."),
     ],
+    notices: &[FORMATTED_DIRECTORIES],
     health: &[],
     turn: Some(TURN),
 };
@@ -259,6 +258,7 @@ const LEAVE_MIGRATION: Gate = Gate {
         .one_at_a_time()],
     checks: &[],
     // Without KRaft controllers, brokers in migration mode don't answer requests for the controller.
+    notices: &[FORMATTED_DIRECTORIES],
     health: &[&[
         "broker-answers",
         "broker-listed",
@@ -351,3 +351,15 @@ const ZOOKEEPER_HAS_CHANGES: Check =
         )
         .on(Targets::Nobody)
         .never("Don't stop the controllers before that, because new topics would be lost.");
+
+const FORMATTED_DIRECTORIES: Check = notice("formatted-directories", |_, occasion| {
+    let clause = "brokers whose log directories were formatted during the migration need a manual change before the last \
+                  restart (kraft-check explain rollback)";
+    if occasion.nodes.is_empty() { remark(clause) } else { Vec::new() }
+})
+.because("A broker can't return to ZooKeeper if its log directories were formatted during the migration. Only the \
+     disk shows this.")
+.manual_steps(&[DIRECTORY_VERSION])
+.advice("Before the last restart of such a broker, change version=1 to version=0 and node.id to broker.id in \
+     meta.properties (kraft-check explain rollback).")
+.documentation(documentation::MIGRATION);

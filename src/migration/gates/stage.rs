@@ -1,15 +1,13 @@
 //! The steps towards a stage of the migration.
 
 use crate::migration::evaluate::gate::{Judged, done_by, done_by_all, remaining, turn};
-use crate::migration::evaluate::notes::configuration::{hidden_secret, settings};
-use crate::migration::evaluate::notes::zookeeper_not_checked;
 use crate::migration::evaluate::status::{mention_way_back, next_actions, provision};
 use crate::migration::evaluate::{evaluate_tables, next};
 use crate::migration::gates::{Answer, Question};
 use crate::migration::judge::results::Results;
 use crate::migration::report::{Action, FindingStatus, Report, Verdict};
-use crate::migration::signals::configuration::has_not_started;
-use crate::migration::signals::{BrokerMode, ClusterView, may_have_begun};
+use crate::migration::signals::phase::Phase;
+use crate::migration::signals::{ClusterView, may_have_begun};
 use crate::migration::stages::{
     HEALTH, Stage, Step, Subjects, brokers_in_migration, brokers_migrated, checks_of, checks_of_gate, earlier,
     finalized, quorum_provisioned,
@@ -43,11 +41,11 @@ pub static FINALIZED: Question = Question {
 /// `only` asks whether this node may be stopped now.
 #[must_use]
 pub fn gate(stage: &'static Stage, only: Option<Subject>, snapshot: &Snapshot) -> Report {
-    let Some(Step { gate, brokers, .. }) = &stage.step else { return evaluate_tables(&[stage], only, snapshot) };
+    let Some(Step { gate, .. }) = &stage.step else { return evaluate_tables(&[stage], only, snapshot) };
     let view = &Results::of(snapshot);
     let previous = earlier(stage).last();
     // Controllers that respond have been set up, so only the stage itself is left to check.
-    let is_provisioned = previous.is_none() && !has_not_started(view);
+    let is_provisioned = previous.is_none() && view.phase() != Phase::OnZookeeper;
     let required = if is_provisioned { Some(stage) } else { previous };
     let (checks, done) =
         if is_provisioned { (checks_of([stage]), stage.checks) } else { (checks_of_gate(previous, gate), gate.done) };
@@ -56,7 +54,7 @@ pub fn gate(stage: &'static Stage, only: Option<Subject>, snapshot: &Snapshot) -
         None => done_by_all(done, view),
     };
     let judged = Judged { earlier: required, ..Judged::of(gate, only, &checks, done, view) };
-    let mut report = judged.report(&[stage, &HEALTH], |verdict, judged| match (verdict, only) {
+    judged.report(&[stage, &HEALTH], |verdict, judged| match (verdict, only) {
         (Verdict::Done, _) => Vec::new(),
         (Verdict::Complete, Some(_)) => {
             remaining(gate, only, view).into_iter().map(|it| unless_back(it, view)).collect()
@@ -66,13 +64,7 @@ pub fn gate(stage: &'static Stage, only: Option<Subject>, snapshot: &Snapshot) -
             next_actions(stage, &[], &[], view).into_iter().map(|it| unless_back(it, view)).collect()
         }
         _ => next::actions(required, true, &judged.evaluated, &judged.outages, view),
-    });
-    if report.verdict == Verdict::Complete {
-        report.warnings.extend(settings(*brokers, view));
-        report.warnings.extend(hidden_secret(view).filter(|_| *brokers == BrokerMode::Migration && only.is_none()));
-        report.warnings.extend(zookeeper_not_checked(view));
-    }
-    report
+    })
 }
 
 /// Whether a probe at health depth must follow: only the next node depends on the cluster's health.

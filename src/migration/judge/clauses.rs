@@ -1,15 +1,15 @@
 //! Clauses about the results of checks, for the answer in one sentence.
 
 use crate::migration::judge::evaluated::Evaluated;
-use crate::migration::judge::sentences::{clause, sentence};
-use crate::migration::report::{FindingStatus, Problem, Progress, Verdict};
+use crate::migration::judge::sentences::clause;
+use crate::migration::report::{Clause, Finding, FindingStatus, Label, Problem, Progress, Summary, Verdict};
 use crate::migration::signals::ClusterView;
 use crate::migration::stages::Check;
 use crate::migration::subject::Subject;
 use crate::probe::snapshot::NodeKind;
 
 /// The summary for a single node.
-pub(crate) fn of_node(node: Subject, verdict: Verdict, evaluated: &[Evaluated], problems: &[Problem]) -> String {
+pub(crate) fn of_node(node: Subject, verdict: Verdict, evaluated: &[Evaluated], problems: &[Problem]) -> Summary {
     let status = decisive(verdict);
     let is_check = |evaluated: &&Evaluated| !evaluated.check.is_guard();
     let findings = || evaluated.iter().filter(|it| it.finding.status == status);
@@ -19,15 +19,23 @@ pub(crate) fn of_node(node: Subject, verdict: Verdict, evaluated: &[Evaluated], 
         Verdict::Blocked => findings().next(),
         _ => findings().find(is_headline).or(findings().find(is_check)),
     };
-    let problem = problems.first().filter(|_| verdict == Verdict::Unknown).map(|problem| problem.clause.clone());
-    let text = problem.or_else(|| finding.map(|evaluated| clause(&evaluated.finding.message)));
-    labelled(false, verdict, &text.unwrap_or_default())
+    let problem = first_clause(problems).filter(|_| verdict == Verdict::Unknown);
+    let clause = problem.or_else(|| finding.map(|evaluated| of_finding(&evaluated.finding)));
+    labelled(false, verdict, clause.unwrap_or_default())
 }
 
-pub(crate) fn labelled(is_health: bool, verdict: Verdict, text: &str) -> String {
+pub(crate) fn first_clause(problems: &[Problem]) -> Option<Clause> {
+    problems.first().map(|problem| Clause { text: problem.clause.clone(), about: Some(problem.id) })
+}
+
+pub(crate) fn of_finding(finding: &Finding) -> Clause {
+    Clause { text: clause(&finding.message), about: Some(finding.id) }
+}
+
+pub(crate) fn labelled(is_health: bool, verdict: Verdict, clause: Clause) -> Summary {
     let label = match verdict {
         // The text already says that something is unknown.
-        Verdict::Unknown if text.starts_with("can't") => return sentence(text),
+        Verdict::Unknown if clause.text.starts_with("can't") => return Summary::new(None, clause),
         Verdict::Complete if is_health => "Healthy",
         Verdict::NotYet if is_health => "Not healthy",
         Verdict::Complete | Verdict::Done => "Complete",
@@ -35,13 +43,13 @@ pub(crate) fn labelled(is_health: bool, verdict: Verdict, text: &str) -> String 
         Verdict::Blocked => "Blocked",
         Verdict::Unknown => "Unknown",
     };
-    sentence(format!("{label}: {text}"))
+    Summary::new(Some(Label::Verdict(label)), clause)
 }
 
-pub(crate) fn nothing_reached(view: &ClusterView<'_>) -> Option<String> {
+pub(crate) fn nothing_reached(view: &ClusterView<'_>) -> Option<Summary> {
     let has_brokers = view.probe.nodes_of(NodeKind::Broker).next().is_some();
     let noun = if has_brokers { "broker" } else { "controller" };
-    (!view.any_response()).then(|| format!("Can't reach any {noun}."))
+    (!view.any_response()).then(|| Summary::new(None, Clause::new(format!("can't reach any {noun}"))))
 }
 
 fn decisive(verdict: Verdict) -> FindingStatus {
@@ -54,14 +62,14 @@ fn decisive(verdict: Verdict) -> FindingStatus {
 }
 
 /// Describes how far the stage is: the first step that is due, or else the number of nodes that have taken it.
-pub(crate) fn stage_clause(checks: &[Check], verdict: Verdict, evaluated: &[Evaluated]) -> Option<String> {
+pub(crate) fn stage_clause(checks: &[Check], verdict: Verdict, evaluated: &[Evaluated]) -> Option<Clause> {
     let due = failing_clause(checks, evaluated).filter(|_| verdict == Verdict::NotYet);
     let headline = || checks.iter().find(|check| !check.of.is_singleton()).and_then(|check| describe(check, evaluated));
     due.or_else(headline)
 }
 
 /// The first failed check that isn't a problem.
-pub(crate) fn failing_clause(checks: &[Check], evaluated: &[Evaluated]) -> Option<String> {
+pub(crate) fn failing_clause(checks: &[Check], evaluated: &[Evaluated]) -> Option<Clause> {
     let has_failed = |check: &&Check| {
         let mut findings = evaluated.iter().map(|evaluated| &evaluated.finding);
         check.severity.is_none()
@@ -94,15 +102,15 @@ fn of_subjects(check: &Check, evaluated: &[Evaluated]) -> Progress {
     }
 }
 
-fn describe(check: &Check, evaluated: &[Evaluated]) -> Option<String> {
+fn describe(check: &Check, evaluated: &[Evaluated]) -> Option<Clause> {
     // Findings are sorted worst first.
     let worst = evaluated.iter().map(|evaluated| &evaluated.finding).find(|finding| finding.id == check.id)?;
     let Progress { passed, of: total } = of_subjects(check, evaluated);
     let is_unknown = passed == 0 && worst.status == FindingStatus::Unknown;
     if is_unknown || check.of.is_singleton() || worst.subject == Subject::Quorum || total == 1 {
-        return Some(clause(&worst.message));
+        return Some(of_finding(worst));
     }
-    Some(format!("{} {} {}", count(passed, total), check.of.noun(), check.claim))
+    Some(Clause::new(format!("{} {} {}", count(passed, total), check.of.noun(), check.claim)))
 }
 
 /// Such as `2 of 3` or `all 3`.

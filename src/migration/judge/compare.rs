@@ -8,9 +8,9 @@ use crate::migration::signals::{
     BrokerMode, ClusterMatch, ClusterView, Measurement, Millis, QuorumRole, ReportedController, Signal, Test,
     ZkMigrationState, is_hidden,
 };
-use crate::migration::stages::Assertion;
+use crate::migration::stages::{Assertion, Occasion};
 use crate::migration::subject::Subject;
-use crate::probe::snapshot::ErrorKind;
+use crate::probe::snapshot::{Error, ErrorKind};
 
 #[derive(Default)]
 pub(crate) struct Comparison {
@@ -23,16 +23,28 @@ pub(crate) struct Comparison {
     /// The first few items behind the value, such as ` (a, b and 3 more)`.
     pub(crate) examples: String,
     /// Why the value is unknown.
-    pub(crate) reason: String,
+    pub(crate) error: Option<Error>,
     pub(crate) evidence: Option<Evidence>,
-    pub(crate) error_kind: Option<ErrorKind>,
     /// Whether an unknown value exists, but can't be read now.
     pub(crate) is_hidden: bool,
+}
+
+impl Comparison {
+    pub(crate) fn reason(&self) -> &str {
+        self.error.as_ref().map_or("", |error| &error.message)
+    }
+
+    pub(crate) fn error_kind(&self) -> Option<ErrorKind> {
+        self.error.as_ref().map(|error| error.kind)
+    }
 }
 
 pub(crate) fn compare(demand: &Assertion, view: &ClusterView<'_>, subject: Subject) -> Comparison {
     match demand {
         Assertion::NotAll(conditions) => compare_all(conditions, view, subject),
+        Assertion::Nothing(find) => {
+            Comparison { holds: Some(find(view, Occasion::default()).is_empty()), ..Comparison::default() }
+        }
         Assertion::Truth((signal, test)) => compare_signal(signal, test, view, subject),
         Assertion::Broker((signal, test)) => compare_signal(signal, test, view, subject),
         Assertion::State((signal, test)) => compare_signal(signal, test, view, subject),
@@ -50,7 +62,7 @@ fn compare_all(conditions: &[Assertion], view: &ClusterView<'_>, subject: Subjec
     for condition in conditions {
         let one = compare(condition, view, subject);
         // Brokers list only live brokers, so a broker without an address is down.
-        let is_down = one.error_kind == Some(ErrorKind::NoAddress) && matches!(condition, Assertion::Broker(_));
+        let is_down = one.error_kind() == Some(ErrorKind::NoAddress) && matches!(condition, Assertion::Broker(_));
         match one.holds {
             Some(false) => return Comparison { holds: Some(true), ..all },
             Some(true) => {
@@ -60,7 +72,7 @@ fn compare_all(conditions: &[Assertion], view: &ClusterView<'_>, subject: Subjec
             None => {
                 all.holds = None;
                 if !all.is_hidden && (one.is_hidden || is_down) {
-                    (all.is_hidden, all.reason, all.error_kind) = (true, one.reason, one.error_kind);
+                    (all.is_hidden, all.error) = (true, one.error);
                 }
             }
         }
@@ -91,8 +103,7 @@ fn compare_signal<T: ReportValue>(
                 observed: (measurement.upper.is_none() || holds.is_some()).then(|| measurement.value.value()),
                 value: value_text(&measurement),
                 examples: format_examples(&measurement),
-                reason: error.map_or_else(String::new, |error| error.message.to_string()),
-                error_kind: holds.is_none().then(|| error.map_or(ErrorKind::NotAsked, |error| error.kind)),
+                error: holds.is_none().then(|| error.cloned().unwrap_or(Error::new(ErrorKind::NotAsked, ""))),
                 is_hidden: error.is_some_and(|error| is_hidden(error.kind)),
                 evidence: measurement.evidence,
             }
@@ -100,8 +111,7 @@ fn compare_signal<T: ReportValue>(
         Err(unavailable) => Comparison {
             expected,
             is_hidden: is_hidden(unavailable.error.kind),
-            error_kind: Some(unavailable.error.kind),
-            reason: unavailable.error.message.into_owned(),
+            error: Some(unavailable.error),
             evidence: unavailable.evidence,
             ..Comparison::default()
         },

@@ -8,14 +8,15 @@ use crate::migration::report::{Finding, FindingCause, FindingStatus, Verdict};
 use crate::migration::signals::{ClusterView, is_hidden, measured};
 use crate::migration::stages::{AppliesWhen, Cause, CauseStatus, Check};
 use crate::migration::subject::Subject;
-use crate::probe::snapshot::ErrorKind;
+use crate::probe::snapshot::{Error, ErrorKind};
 
 #[derive(Clone)]
 pub(crate) struct Evaluated {
     /// Shared, because large clusters have thousands of findings.
     pub(crate) finding: Rc<Finding>,
     pub(crate) check: &'static Check,
-    pub(crate) error_kind: Option<ErrorKind>,
+    /// Why the value is unknown.
+    pub(crate) error: Option<Rc<Error>>,
     /// Set if a hidden value or a wrong id might conceal a danger. Only counts if everything else is complete.
     pub(crate) is_doubt: bool,
     /// Whether a second probe could show the value.
@@ -29,7 +30,11 @@ impl Evaluated {
 
     pub(crate) fn skip(&mut self) {
         self.set_status(FindingStatus::Skipped);
-        self.error_kind = None;
+        self.error = None;
+    }
+
+    pub(crate) fn error_kind(&self) -> Option<ErrorKind> {
+        self.error.as_ref().map(|error| error.kind)
     }
 }
 
@@ -75,14 +80,14 @@ pub(crate) fn of_subject(check: &'static Check, view: &ClusterView<'_>, subject:
             let reason = format!("it matters only {condition}, and that is unknown ({})", failure.error.message);
             (FindingStatus::Unknown, unknown(&reason))
         }
-        (Ok(true), None) if comparison.error_kind.is_some_and(|kind| is_needed(view, kind)) => {
-            (FindingStatus::Unknown, unknown(&comparison.reason))
+        (Ok(true), None) if comparison.error_kind().is_some_and(|kind| is_needed(view, kind)) => {
+            (FindingStatus::Unknown, unknown(comparison.reason()))
         }
-        (_, None) if check.required => (FindingStatus::Unknown, unknown(&comparison.reason)),
-        (_, None) => (FindingStatus::Skipped, unknown(&comparison.reason)),
+        (_, None) if check.required => (FindingStatus::Unknown, unknown(comparison.reason())),
+        (_, None) => (FindingStatus::Skipped, unknown(comparison.reason())),
     };
     let applies_or_unknown = !matches!(applies, Ok(false));
-    let error_kind = comparison.error_kind.or(applies.err().map(|failure| failure.error.kind));
+    let error = comparison.error.or(applies.err().map(|failure| failure.error));
     let causes = if status == FindingStatus::NotYet { causes(check.causes, view, subject) } else { Vec::new() };
     let confirmed = causes.iter().find_map(|cause| match &cause.status {
         CauseStatus::Confirmed(proof, _) => {
@@ -101,8 +106,8 @@ pub(crate) fn of_subject(check: &'static Check, view: &ClusterView<'_>, subject:
             ..finding(check.id, status, subject, confirmed.unwrap_or(message))
         }),
         check,
-        is_unconfirmed: applies_or_unknown && error_kind == Some(ErrorKind::NotConfirmed),
-        error_kind: error_kind.filter(|_| status == FindingStatus::Unknown),
+        is_unconfirmed: applies_or_unknown && error.as_ref().is_some_and(|error| error.kind == ErrorKind::NotConfirmed),
+        error: error.filter(|_| status == FindingStatus::Unknown).map(Rc::new),
         is_doubt: false,
     }
 }
@@ -142,7 +147,7 @@ pub(crate) fn unjudged(check: &'static Check, status: FindingStatus, subject: Su
     Evaluated {
         finding: Rc::new(finding(check.id, status, subject, message)),
         check,
-        error_kind: Some(ErrorKind::NoExpectation),
+        error: Some(Rc::new(Error::new(ErrorKind::NoExpectation, message.to_owned()))),
         is_doubt: false,
         is_unconfirmed: false,
     }

@@ -1,5 +1,6 @@
 //! Evaluates guards. A guard only blocks if two probes find it on the same subject.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
@@ -10,7 +11,10 @@ use crate::migration::report::{Finding, FindingStatus};
 use crate::migration::signals::ClusterView;
 use crate::migration::stages::Check;
 use crate::migration::subject::Subject;
-use crate::probe::snapshot::ErrorKind;
+use crate::probe::snapshot::{Error, ErrorKind};
+
+const ONE_PROBE: Error =
+    Error { kind: ErrorKind::NotConfirmed, message: Cow::Borrowed("only one probe reported this") };
 
 /// A single finding if the guard rules out every subject. Includes subjects that only the earlier probe found.
 pub(crate) fn findings(guard: &'static Check, last: &ClusterView<'_>) -> Vec<Evaluated> {
@@ -19,7 +23,7 @@ pub(crate) fn findings(guard: &'static Check, last: &ClusterView<'_>) -> Vec<Eva
     let findings: Vec<Evaluated> = subjects.iter().filter_map(|subject| of_subject(guard, last, *subject)).collect();
     if findings.is_empty() && !subjects.is_empty() {
         let passed = unjudged(guard, FindingStatus::Pass, Subject::Cluster, guard.texts.passed);
-        return vec![Evaluated { error_kind: None, ..passed }];
+        return vec![Evaluated { error: None, ..passed }];
     }
     findings
 }
@@ -37,7 +41,7 @@ fn of_subject(guard: &'static Check, last: &ClusterView<'_>, subject: Subject) -
     let now = compare(&guard.demand, last, subject);
     let before = last.earlier.as_ref().map(|view| compare(&guard.demand, view, subject)).filter(has_triggered);
     let danger = |comparison: &Comparison| fill(guard.texts.failed, subject, comparison);
-    let unconfirmed = |comparison: &Comparison| format!("{} (only one probe reported this)", danger(comparison));
+    let unconfirmed = |comparison: &Comparison| format!("{} ({})", danger(comparison), ONE_PROBE.message);
     let is_doubt = now.holds.is_none() && before.is_none() && now.is_hidden && !is_declared_gone(subject, last);
     let (status, message, evidence) = match (before, now.holds) {
         (Some(_), Some(false)) => (FindingStatus::Blocked, danger(&now), now.evidence),
@@ -45,7 +49,7 @@ fn of_subject(guard: &'static Check, last: &ClusterView<'_>, subject: Subject) -
         (Some(before), None) => (FindingStatus::Unknown, unconfirmed(&before), before.evidence),
         (_, Some(true)) => return None,
         (None, None) if is_doubt => {
-            (FindingStatus::Unknown, format!("{}: {}", fill(guard.texts.unknown, subject, &now), now.reason), None)
+            (FindingStatus::Unknown, format!("{}: {}", fill(guard.texts.unknown, subject, &now), now.reason()), None)
         }
         _ => (FindingStatus::Skipped, format!("not checked for {subject}: a required value is unknown"), None),
     };
@@ -58,7 +62,7 @@ fn of_subject(guard: &'static Check, last: &ClusterView<'_>, subject: Subject) -
             ..finding(guard.id, status, subject, message)
         }),
         check: guard,
-        error_kind: is_unknown.then(|| now.error_kind.filter(|_| is_doubt).unwrap_or(ErrorKind::NotConfirmed)),
+        error: is_unknown.then(|| Rc::new(now.error.filter(|_| is_doubt).unwrap_or(ONE_PROBE))),
         is_doubt,
         is_unconfirmed: false,
     })

@@ -1,13 +1,12 @@
 //! Nodes that can't be queried, and why.
 
-use std::collections::BTreeSet;
-
 use crate::migration::signals::ClusterView;
-use crate::migration::signals::configuration::has_not_started;
 use crate::migration::signals::content::brokers_without_replicas;
+use crate::migration::signals::identity::{node_error, wrong_id};
+use crate::migration::signals::phase::Phase;
 use crate::migration::stages::{Check, Subjects};
 use crate::migration::subject::Subject;
-use crate::probe::snapshot::{Endpoint, Error, ErrorKind, Node, NodeId, NodeKind, Role};
+use crate::probe::snapshot::{Endpoint, Error, ErrorKind, NodeId, NodeKind};
 
 /// What shows that the node is running.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -74,14 +73,14 @@ pub(crate) fn is_connection_error(kind: ErrorKind) -> bool {
 pub(crate) fn outages(view: &ClusterView<'_>) -> Vec<Outage> {
     let mut outages: Vec<Outage> = view.known_brokers.iter().filter_map(|id| broker_outage(view, *id)).collect();
     let has_missing_broker = outages.iter().any(|outage| outage.endpoint.is_none());
-    if !has_not_started(view) {
+    if view.phase() != Phase::OnZookeeper {
         let controllers = view.known_controllers.union(&view.expected_controllers);
         outages.extend(controllers.filter_map(|id| controller_outage(view, *id)));
     }
     for (node, ids) in view.index.unidentified.iter().filter(|(node, _)| node.found.is_none()) {
         let is_broker = node.node_kind == NodeKind::Broker;
         // The address probably belongs to a missing broker, or the controllers aren't set up yet.
-        let is_explained = if is_broker { has_missing_broker } else { has_not_started(view) };
+        let is_explained = if is_broker { has_missing_broker } else { view.phase() == Phase::OnZookeeper };
         let error = node_error(node).filter(|_| !is_explained).or_else(|| wrong_id(node, ids));
         if let Some(error) = error {
             let (kind, endpoint) = (node.node_kind, Some(node.endpoint.clone()));
@@ -89,15 +88,6 @@ pub(crate) fn outages(view: &ClusterView<'_>) -> Vec<Outage> {
         }
     }
     outages
-}
-
-/// The configured id of an address contradicts the id that the nodes report for it.
-pub(crate) fn wrong_id(node: &Node, ids: &BTreeSet<NodeId>) -> Option<Error> {
-    let configured = node.configured_id?;
-    let actual = ids.iter().find(|id| **id != configured)?;
-    let noun = if node.node_kind == NodeKind::Broker { "broker" } else { "controller" };
-    let message = format!("it belongs to {noun} {actual}, not to {noun} {configured}");
-    Some(Error::new(ErrorKind::Ambiguous, message))
 }
 
 fn broker_outage(view: &ClusterView<'_>, id: NodeId) -> Option<Outage> {
@@ -142,26 +132,4 @@ fn controller_outage(view: &ClusterView<'_>, id: NodeId) -> Option<Outage> {
     let has_lost = view.live_leader().is_ok_and(|leader| leader.has_lost(id));
     let error = Error::new(ErrorKind::NoAddress, "it no longer fetches from the leader");
     has_lost.then_some(Outage { node, kind, endpoint: None, error, sign_of_life: None })
-}
-
-/// Why the node can't be queried. A missing permission for a single request isn't an outage.
-fn node_error(node: &Node) -> Option<Error> {
-    let role = match &node.api_versions.result {
-        Err(error) => return Some(error.clone()).filter(|error| error.kind != ErrorKind::NotAsked),
-        Ok(api_versions) => api_versions.role(),
-    };
-    let wrong_target = |reason| Some(Error::new(ErrorKind::WrongTarget, reason));
-    let main_error = match (node.node_kind, role) {
-        (NodeKind::Broker, Some(Role::Controller)) => {
-            return wrong_target("it belongs to a controller, so pass it with -C");
-        }
-        (NodeKind::Controller, Some(Role::ZookeeperBroker | Role::KraftBroker)) => {
-            return wrong_target("it belongs to a broker, so pass it with -b");
-        }
-        (_, None) => return wrong_target("it is neither a broker nor a controller"),
-        (NodeKind::Broker, _) => node.metadata.result.as_ref().err(),
-        (NodeKind::Controller, _) => node.quorum.result.as_ref().err(),
-    };
-    let is_login_error = |error: &&Error| error.kind.is_access_denied() && error.kind != ErrorKind::Denied;
-    main_error.filter(|error| error.kind.is_lost() || is_login_error(error)).cloned()
 }

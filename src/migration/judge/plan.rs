@@ -7,13 +7,13 @@ use crate::migration::judge::sentences::advice;
 use crate::migration::report::{
     Action, CHOOSE_DIRECTION, DIRECTION_WITHOUT_MIGRATION_ZNODE, FindingStatus, START_NODE,
 };
-use crate::migration::signals::configuration::has_not_started;
+use crate::migration::signals::brokers::any_in_mode;
+use crate::migration::signals::phase::Phase;
 use crate::migration::signals::restart::controllers_without_flag;
 use crate::migration::signals::{
-    BROKER_MODE, BrokerMode, ClusterView, HAS_REPLICAS, MAY_STOP, METADATA_EXISTS, MIGRATION_STATE, ZK_MIGRATION_READY,
-    ZkMigrationState, has_left_controllers,
+    BrokerMode, ClusterView, HAS_REPLICAS, MAY_STOP, METADATA_EXISTS, MIGRATION_STATE, ZK_MIGRATION_READY,
+    ZkMigrationState,
 };
-use crate::migration::stages::causes::has_kraft_broker;
 use crate::migration::stages::remedies::RESTART_WITH_FLAG;
 use crate::migration::stages::shared_checks::ZOOKEEPER_RUNS;
 use crate::migration::stages::{CauseStatus, Remedy, Severity, Subjects, Targets};
@@ -144,6 +144,7 @@ pub(crate) fn simple(id: &'static str, explain: &'static str, text: String) -> A
         id,
         nodes: Vec::new(),
         text,
+        after_pause: None,
         explain,
         one_at_a_time: false,
         irreversible: false,
@@ -173,7 +174,7 @@ pub(crate) fn gate_for(id: &str, nodes: &[Subject], are_others_known: bool) -> V
 }
 
 fn start_nodes(outages: &[Outage], view: &ClusterView<'_>) -> Vec<Action> {
-    let may_go_back = may_go_back(view) && !has_not_started(view);
+    let may_go_back = may_go_back(view) && view.phase() != Phase::OnZookeeper;
     let lacks_metadata = METADATA_EXISTS.read(view, Subject::Quorum).is_ok_and(|exists| !exists.value);
     let must_start = |outage: &&Outage| match outage.node {
         // On the way back, a broker that is restarting is down too, and the controllers must stay stopped.
@@ -208,7 +209,7 @@ fn start_nodes(outages: &[Outage], view: &ClusterView<'_>) -> Vec<Action> {
     });
     let choose_direction = || {
         let (id, text) = CHOOSE_DIRECTION;
-        let text = if has_left_controllers(view) { DIRECTION_WITHOUT_MIGRATION_ZNODE } else { text };
+        let text = if view.phase() == Phase::GoingBack { DIRECTION_WITHOUT_MIGRATION_ZNODE } else { text };
         simple(id, id, text.to_owned())
     };
     start.into_iter().chain(may_go_back.then(choose_direction)).collect()
@@ -222,10 +223,7 @@ fn start_mode(nodes: &[Subject], view: &ClusterView<'_>) -> &'static str {
     let is_waiting = MIGRATION_STATE
         .read(view, Subject::Quorum)
         .is_ok_and(|state| state.value == ZkMigrationState::PreMigration && state.upper.is_none());
-    let is_underway = view
-        .known_brokers
-        .iter()
-        .any(|id| BROKER_MODE.read(view, Subject::Broker(*id)).is_ok_and(|mode| mode.value == BrokerMode::Migration));
+    let is_underway = any_in_mode(view, BrokerMode::Migration);
     let are_brokers = nodes.iter().all(|node| matches!(node, Subject::Broker(_)));
     if is_waiting && is_underway && are_brokers {
         " in migration mode, not in KRaft mode, because Kafka has not migrated the metadata. Don't delete directories \
@@ -243,7 +241,7 @@ fn may_go_back(view: &ClusterView<'_>) -> bool {
         && controllers
             .iter()
             .all(|node| node.api_versions.result.as_ref().is_err_and(|error| is_connection_error(error.kind)))
-        && !has_kraft_broker(view)
+        && !any_in_mode(view, BrokerMode::Kraft)
 }
 
 /// For the first unmet condition of Kafka's metadata migration.
@@ -313,11 +311,12 @@ fn finished(mut action: Action, remedy: &Remedy, view: &ClusterView<'_>) -> Acti
     // Restarting the leader last needs one election instead of several.
     let leader = view.live_leader().ok().map(|leader| Subject::Controller(leader.id()));
     action.nodes.sort_by_key(|node| (matches!(node, Subject::Broker(_)), Some(*node) == leader, *node));
-    reworded(action, remedy.advice, view)
+    let after_pause = remedy.after_pause.map(|text| reworded(action.clone(), text, view).text);
+    Action { after_pause, ..reworded(action, remedy.advice, view) }
 }
 
 pub(crate) fn reworded(action: Action, text: &str, view: &ClusterView<'_>) -> Action {
     let note = action.config.as_ref().and_then(|config| config.note.clone());
     let text = advice(text, &action.nodes, view);
-    Action { text: [Some(text), note].into_iter().flatten().collect::<Vec<_>>().join(" "), ..action }
+    Action { text: [Some(text), note].into_iter().flatten().collect::<Vec<_>>().join(" "), after_pause: None, ..action }
 }

@@ -7,9 +7,10 @@ use crate::migration::judge::evaluated::Evaluated;
 use crate::migration::judge::outages::{Outage, explain, is_connection_error};
 use crate::migration::judge::sentences::{advice, clause, sentence};
 use crate::migration::report::{FindingStatus, Fix, Problem};
+use crate::migration::signals::brokers::any_in_mode;
 use crate::migration::signals::cluster::is_one_cluster;
-use crate::migration::signals::{BROKER_MODE, BrokerMode, ClusterView, has_left_controllers};
-use crate::migration::stages::causes::has_kraft_broker;
+use crate::migration::signals::phase::Phase;
+use crate::migration::signals::{BROKER_MODE, BrokerMode, ClusterView};
 use crate::migration::stages::shared_checks::SAME_CLUSTER;
 use crate::migration::stages::{CauseStatus, Check, Remedy, Severity};
 use crate::migration::subject::{Subject, join, list};
@@ -61,7 +62,7 @@ pub(crate) fn problems(
                     add(&mut problems, problem);
                 }
             }
-            FindingStatus::Unknown if explain_unknown && !(has_outage && follows(evaluated.error_kind)) => {
+            FindingStatus::Unknown if explain_unknown && !(has_outage && follows(evaluated.error_kind())) => {
                 add(&mut problems, of_unknown(evaluated, view));
             }
             _ => {}
@@ -135,6 +136,8 @@ fn of_group(kind: ErrorKind, group: &[&Outage]) -> Problem {
     };
     Problem {
         id: kind.id(),
+        check: None,
+        error: group.first().map(|outage| outage.error.clone()),
         severity: Severity::Error,
         nodes,
         clause,
@@ -171,7 +174,7 @@ fn has_lost_quorum(outages: &[Outage], view: &ClusterView<'_>) -> bool {
     let uses_quorum =
         |id: &NodeId| BROKER_MODE.read(view, Subject::Broker(*id)).is_ok_and(|mode| mode.value > BrokerMode::Zookeeper);
     view.live_leader().is_err()
-        && !has_left_controllers(view)
+        && view.phase() != Phase::GoingBack
         && down * 2 >= view.expected_controllers.len().max(1)
         && view.known_brokers.iter().any(uses_quorum)
 }
@@ -208,6 +211,8 @@ fn of_finding(evaluated: &Evaluated, severity: Severity, view: &ClusterView<'_>)
     let fix = advice(remedy.advice, &nodes_of(subject), view);
     Problem {
         id: finding.id,
+        check: Some(finding.id),
+        error: evaluated.error.as_deref().cloned(),
         severity,
         nodes: nodes_of(finding.subject),
         clause: clause(&finding.message),
@@ -218,7 +223,7 @@ fn of_finding(evaluated: &Evaluated, severity: Severity, view: &ClusterView<'_>)
 
 fn of_unknown(evaluated: &Evaluated, view: &ClusterView<'_>) -> Problem {
     let problem = of_finding(evaluated, Severity::Error, view);
-    let Some(kind) = evaluated.error_kind else { return problem };
+    let Some(kind) = evaluated.error_kind() else { return problem };
     let fix = match evaluated.finding.evidence.as_ref().map(|evidence| &evidence.source) {
         // The text of the error is about Kafka's listeners.
         Some(Source::Page { url, .. }) if is_connection_error(kind) => {
@@ -260,7 +265,7 @@ pub(crate) fn safe_advice(evaluated: &Evaluated, view: &ClusterView<'_>) -> (&'s
     let Evaluated { finding, check: Check { reason, .. }, .. } = evaluated;
     let cheaper = reason.cheaper.as_ref().filter(|cheaper| (cheaper.only_where)(view));
     let remedy = cheaper.map_or(&reason.remedy, |cheaper| &cheaper.remedy);
-    if !remedy.deletes_data || !has_kraft_broker(view) && is_one_cluster(view) {
+    if !remedy.deletes_data || !any_in_mode(view, BrokerMode::Kraft) && is_one_cluster(view) {
         (remedy, finding.id, finding.subject)
     } else {
         (&SAME_CLUSTER.reason.remedy, SAME_CLUSTER.id, Subject::Quorum)

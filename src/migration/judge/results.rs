@@ -6,8 +6,9 @@ use std::sync::LazyLock;
 
 use crate::kafka::TargetRelease;
 use crate::migration::judge::evaluated::{Evaluated, of_node, of_subjects, unjudged, verdict};
-use crate::migration::judge::{guards, outages};
+use crate::migration::judge::guards;
 use crate::migration::report::{FindingStatus, Verdict};
+use crate::migration::signals::identity::wrong_id;
 use crate::migration::signals::{ClusterView, RollbackStep, rollback_step};
 use crate::migration::stages::shared_checks::{BROKERS_KNOWN, CONTROLLERS_KNOWN};
 use crate::migration::stages::{Check, GUARDS, HEALTH};
@@ -41,6 +42,12 @@ impl<'a> Results<'a> {
             of_checks: RefCell::default(),
             of_guards: OnceCell::new(),
         }
+    }
+
+    /// The last probe of the recording is the earlier one.
+    pub(crate) fn since(recorded: &'a Snapshot, current: &'a Snapshot) -> Self {
+        let current = Self::of(current);
+        Self { view: ClusterView { earlier: Some(Box::new(Self::of(recorded).view)), ..current.view }, ..current }
     }
 
     pub(crate) fn for_upgrade(self, upgrade_to: Option<TargetRelease>) -> Self {
@@ -127,7 +134,7 @@ fn are_controllers_absent(view: &ClusterView<'_>) -> bool {
 /// An address with a wrong id hides the node that has this id.
 fn wrong_ids(view: &ClusterView<'_>) -> impl Iterator<Item = Evaluated> {
     view.index.unidentified.iter().filter_map(|(node, ids)| {
-        let error = outages::wrong_id(node, ids)?;
+        let error = wrong_id(node, ids)?;
         let check = if node.node_kind == NodeKind::Broker { &BROKERS_KNOWN } else { &CONTROLLERS_KNOWN };
         let message = format!("{}: {}: {}", check.texts.unknown, node.endpoint, error.message);
         Some(Evaluated { is_doubt: true, ..unjudged(check, FindingStatus::Unknown, Subject::Cluster, &message) })

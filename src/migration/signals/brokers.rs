@@ -150,6 +150,19 @@ pub(crate) fn metadata_lags(view: &ClusterView<'_>) -> Vec<(NodeId, u64)> {
     view.known_brokers.iter().copied().filter_map(lag).collect()
 }
 
+pub(crate) fn has_mode(view: &ClusterView<'_>, id: NodeId, wanted: BrokerMode) -> bool {
+    mode(view, id).is_ok_and(|mode| mode.value == wanted)
+}
+
+pub(crate) fn any_in_mode(view: &ClusterView<'_>, wanted: BrokerMode) -> bool {
+    view.known_brokers.iter().any(|id| has_mode(view, *id, wanted))
+}
+
+/// False if no broker is known.
+pub(crate) fn all_in_mode(view: &ClusterView<'_>, wanted: BrokerMode) -> bool {
+    !view.known_brokers.is_empty() && view.known_brokers.iter().all(|id| has_mode(view, *id, wanted))
+}
+
 /// Whether the broker certainly doesn't have the migration flag. Kafka 3.4 doesn't report it.
 pub(crate) fn uses_plain_zookeeper(view: &ClusterView<'_>, id: NodeId) -> bool {
     mode(view, id).is_ok_and(|mode| mode.upper_bound() == BrokerMode::Zookeeper)

@@ -7,9 +7,9 @@ use std::sync::Arc;
 
 use crate::migration::evidence::Evidence;
 use crate::migration::signals::brokers::{all_without_flag, any_on_zookeeper, uses_plain_zookeeper};
-use crate::migration::signals::configuration::has_not_started;
 use crate::migration::signals::deltas::earlier;
 use crate::migration::signals::migration_driver::assigned;
+use crate::migration::signals::phase::Phase;
 use crate::migration::signals::state::{ZkMigrationState, migration_state};
 use crate::migration::signals::truth::{all, not};
 use crate::migration::signals::zookeeper::znodes;
@@ -138,10 +138,13 @@ pub const IS_REGISTERED: Signal<bool> = signal("registration of the broker", |vi
         Ok(_) => return measured(true, None),
         Err(_) if is_listed => return measured(true, None),
         // Its address is in `-b`, or its id in `--expect-brokers`.
-        Err(failure) if has_not_started(view) && (view.known_brokers.contains(&id) || view.broker_lists.is_empty()) => {
+        Err(failure)
+            if view.phase() == Phase::OnZookeeper
+                && (view.known_brokers.contains(&id) || view.broker_lists.is_empty()) =>
+        {
             return Err(failure);
         }
-        Err(_) if has_not_started(view) => return measured(false, None),
+        Err(_) if view.phase() == Phase::OnZookeeper => return measured(false, None),
         Err(_) => {}
     }
     let log = view.log()?;

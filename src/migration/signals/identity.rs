@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::probe::snapshot::{
-    Configs, Endpoint, MetadataLog, MetricsPage, Node, NodeId, NodeKind, PageOwner, Peer, Probe,
+    Configs, Endpoint, Error, ErrorKind, MetadataLog, MetricsPage, Node, NodeId, NodeKind, PageOwner, Peer, Probe, Role,
 };
 
 pub(crate) struct NodeIndex<'a> {
@@ -151,4 +151,40 @@ pub(crate) fn is_one_host(one: &str, other: &str) -> bool {
 pub(crate) fn is_one_name(one: &str, other: &str) -> bool {
     let is_short = |short: &str, long: &str| long.strip_prefix(short).is_some_and(|rest| rest.starts_with('.'));
     one == other || is_short(one, other) || is_short(other, one)
+}
+
+/// The configured id of an address contradicts the id that the nodes report for it.
+pub(crate) fn wrong_id(node: &Node, ids: &BTreeSet<NodeId>) -> Option<Error> {
+    let configured = node.configured_id?;
+    let actual = ids.iter().find(|id| **id != configured)?;
+    let noun = if node.node_kind == NodeKind::Broker { "broker" } else { "controller" };
+    let message = format!("it belongs to {noun} {actual}, not to {noun} {configured}");
+    Some(Error::new(ErrorKind::Ambiguous, message))
+}
+
+/// Why the node can't be queried. A missing permission for a single request isn't an outage.
+pub(crate) fn node_error(node: &Node) -> Option<Error> {
+    let role = match &node.api_versions.result {
+        Err(error) => return Some(error.clone()).filter(|error| error.kind != ErrorKind::NotAsked),
+        Ok(api_versions) => api_versions.role(),
+    };
+    let wrong_target = |reason| Some(Error::new(ErrorKind::WrongTarget, reason));
+    let main_error = match (node.node_kind, role) {
+        (NodeKind::Broker, Some(Role::Controller)) => {
+            return wrong_target("it belongs to a controller, so pass it with -C");
+        }
+        (NodeKind::Controller, Some(Role::ZookeeperBroker | Role::KraftBroker)) => {
+            return wrong_target("it belongs to a broker, so pass it with -b");
+        }
+        (_, None) => return wrong_target("it is neither a broker nor a controller"),
+        (NodeKind::Broker, _) => node.metadata.result.as_ref().err(),
+        (NodeKind::Controller, _) => node.quorum.result.as_ref().err(),
+    };
+    let is_login_error = |error: &&Error| error.kind.is_access_denied() && error.kind != ErrorKind::Denied;
+    main_error.filter(|error| error.kind.is_lost() || is_login_error(error)).cloned()
+}
+
+/// Why an address without a unique id is of no use.
+pub(crate) fn unusable(node: &Node, ids: &BTreeSet<NodeId>) -> Option<Error> {
+    node_error(node).or_else(|| wrong_id(node, ids))
 }

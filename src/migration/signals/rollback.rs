@@ -127,7 +127,7 @@ pub fn may_have_begun(view: &ClusterView<'_>) -> bool {
     let registered = |id: NodeId| log.as_ref().and_then(|log| log.broker(id)).map(|registration| registration.epoch);
     let in_mode = |wanted: BrokerMode| {
         let brokers = view.known_brokers.iter().copied();
-        brokers.filter(move |id| BROKER_MODE.read(view, Subject::Broker(*id)).is_ok_and(|mode| mode.value == wanted))
+        brokers.filter(move |id| brokers::has_mode(view, *id, wanted))
     };
     let on_kraft: Vec<NodeId> = in_mode(BrokerMode::Kraft).collect();
     let is_back = |id: NodeId| on_kraft.iter().any(|other| *other > id && registered(id) >= registered(*other));
@@ -142,12 +142,9 @@ pub fn may_have_begun(view: &ClusterView<'_>) -> bool {
 
 /// Whether a snapshot of the metadata log hides if the brokers entered migration mode after the metadata migration.
 pub fn direction_is_hidden(view: &ClusterView<'_>) -> bool {
-    let in_migration = |id: &NodeId| {
-        BROKER_MODE.read(view, Subject::Broker(*id)).is_ok_and(|mode| mode.value == BrokerMode::Migration)
-    };
     let is_hidden =
         |log: LeaderLog<'_>| log.records.states.last().is_some_and(|it| it.state == MIGRATION && it.offset.is_none());
-    view.known_brokers.iter().all(in_migration) && view.log().is_ok_and(is_hidden)
+    brokers::all_in_mode(view, BrokerMode::Migration) && view.log().is_ok_and(is_hidden)
 }
 
 /// The commands that make a broker the controller, once all KRaft controllers are stopped. Empty if a broker is the

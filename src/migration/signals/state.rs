@@ -94,6 +94,11 @@ pub(crate) fn may_be_migrating(view: &ClusterView<'_>) -> bool {
     }
 }
 
+/// Whether the controllers are known to have the metadata.
+pub(crate) fn is_migrated(view: &ClusterView<'_>) -> bool {
+    migration_state(view).is_ok_and(|state| state.value >= ZkMigrationState::Migration)
+}
+
 pub fn state_is_exact(view: &ClusterView<'_>) -> bool {
     migration_state(view).is_ok_and(|state| state.upper.is_none())
 }

@@ -4,9 +4,9 @@
 
 use std::collections::BTreeSet;
 
-use crate::migration::signals::configuration::has_not_started;
 use crate::migration::signals::leader::Leader;
 use crate::migration::signals::log::LeaderLog;
+use crate::migration::signals::phase::Phase;
 use crate::migration::signals::upgrade::RUNS_TARGET;
 use crate::migration::signals::{
     BROKER_MODE, BrokerMode, ClusterView, Known, Measurement, ON_PLAIN_ZOOKEEPER, RollbackStep, Signal, SignalResult,
@@ -79,7 +79,7 @@ pub const TURN_TO_UPGRADE: Signal<bool> = signal("turn to get the new release", 
     let leader = view.live_leader().ok().map(Leader::id);
     // Before the migration, the addresses in `-C` can belong to controllers that don't exist yet.
     let mut controllers: Vec<NodeId> =
-        view.known_controllers.iter().copied().filter(|_| !has_not_started(view)).collect();
+        view.known_controllers.iter().copied().filter(|_| view.phase() != Phase::OnZookeeper).collect();
     controllers.sort_by_key(|id| (Some(*id) == leader, *id));
     let brokers = view.known_brokers.iter().copied().filter(|id| !controllers.contains(id)).map(Subject::Broker);
     let nodes: Vec<Subject> = controllers.iter().copied().map(Subject::Controller).chain(brokers).collect();

@@ -10,6 +10,7 @@ use crate::migration::signals::gauge::Gauges;
 use crate::migration::signals::identity::NodeIndex;
 use crate::migration::signals::leader::{Leader, LeaderResult, LeaderSearch};
 use crate::migration::signals::log::LeaderLog;
+use crate::migration::signals::phase::Phase;
 use crate::migration::signals::state::ZkMigrationState;
 use crate::migration::signals::{Known, SignalResult, api_versions_evidence, not_applicable, unavailable, unknown};
 use crate::migration::subject::Subject;
@@ -48,6 +49,7 @@ pub struct ClusterView<'a> {
 /// Values about the whole cluster that checks need for each of thousands of nodes, so they are determined once.
 #[derive(Default)]
 pub(crate) struct Once<'a> {
+    pub(crate) phase: OnceCell<Phase>,
     pub(crate) migration_state: OnceCell<SignalResult<ZkMigrationState>>,
     pub(crate) broker_on_zookeeper: OnceCell<SignalResult<bool>>,
     pub(crate) cluster_match: OnceCell<SignalResult<ClusterMatch>>,

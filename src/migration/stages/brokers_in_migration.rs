@@ -13,7 +13,9 @@ use crate::migration::stages::conditions::{
     AWAITS_MIGRATION, CONFIGURATION_REPORTED, MIGRATED_AND_ON_ZOOKEEPER, NO_BROKER_IN_MIGRATION, ON_ZOOKEEPER,
 };
 use crate::migration::stages::config_changes::enter_migration_mode;
-use crate::migration::stages::controller_settings::CONTROLLER_HAS_SETTINGS;
+use crate::migration::stages::controller_settings::{
+    CONTROLLER_HAS_SETTINGS, CONTROLLERS_NOT_CHECKED, SECRET_NOT_COMPARED,
+};
 use crate::migration::stages::driver::CONNECT_TO_ZOOKEEPER;
 use crate::migration::stages::gates::{BROKERS, CONTROLLERS, Gate, Stage, Step, Turn, turn};
 use crate::migration::stages::manual_steps::{
@@ -25,6 +27,7 @@ use crate::migration::stages::shared_checks::{
     BROKER_IN_EXPECTED_CLUSTER, BROKER_LISTS_OTHERS, BROKERS_KNOWN, DUAL_WRITE_WORKS, METADATA_MIGRATED,
     NO_BROKER_FORGOTTEN, NO_UNEXPECTED_BROKER, QUORUM_HAS_LEADER, SAME_CLUSTER,
 };
+use crate::migration::stages::zookeeper::MIGRATION_ZNODE_NOT_CHECKED;
 use crate::migration::subject::Subject;
 use crate::probe::snapshot::NodeId;
 
@@ -99,6 +102,7 @@ pub const BROKERS_IN_MIGRATION: Stage = Stage {
              lost.",
         ),
     ],
+    notices: &[],
     step: Some(Step { gate: &ENTER_MIGRATION, brokers: BrokerMode::Migration, state: ZkMigrationState::Migration }),
 };
 
@@ -214,6 +218,7 @@ pub static ENTER_MIGRATION: Gate = Gate {
             .manual_steps(&[REPLICATION, STATUS])
             .cured_by(FORMAT_CONTROLLERS),
     ],
+    notices: &[CONTROLLERS_NOT_CHECKED, SECRET_NOT_COMPARED, MIGRATION_ZNODE_NOT_CHECKED],
     health: &[BROKERS, CONTROLLERS],
     turn: Some(Turn {
         done: IN_MIGRATION_MODE,

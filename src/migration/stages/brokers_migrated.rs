@@ -9,6 +9,7 @@ use crate::migration::stages::shared_checks::{
     METADATA_MIGRATED, NO_BROKER_FORGOTTEN, NO_BROKER_LEFT_OUT, NO_REGISTRATION_LEFT, NO_UNEXPECTED_BROKER,
     QUORUM_HAS_LEADER, SAME_CLUSTER,
 };
+use crate::migration::stages::zookeeper::MIGRATION_ZNODE_NOT_CHECKED;
 
 pub const BROKERS_MIGRATED: Stage = Stage {
     id: "brokers-migrated",
@@ -30,6 +31,7 @@ pub const BROKERS_MIGRATED: Stage = Stage {
         METADATA_MIGRATED,
         NO_REGISTRATION_LEFT,
     ],
+    notices: &[],
     step: Some(Step { gate: &RUN_KRAFT, brokers: BrokerMode::Kraft, state: ZkMigrationState::Migration }),
 };
 
@@ -38,6 +40,7 @@ pub static RUN_KRAFT: Gate = Gate {
     step: "restart the brokers in KRaft mode, one at a time",
     done: &[BROKER_RUNS_KRAFT, NO_UNEXPECTED_BROKER, BROKER_LISTS_OTHERS, BROKERS_KNOWN, NO_BROKER_FORGOTTEN],
     checks: &[],
+    notices: &[MIGRATION_ZNODE_NOT_CHECKED],
     health: &[BROKERS, CONTROLLERS, ZOOKEEPER],
     turn: Some(Turn {
         done: IN_KRAFT_MODE,

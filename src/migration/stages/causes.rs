@@ -2,12 +2,12 @@
 //!
 //! Each cause was reproduced in a real migration with Kafka 3.9 (`tests/real_kafka`).
 
+use crate::migration::signals::brokers::any_in_mode;
 use crate::migration::signals::{
     BROKER_MODE, BrokerMode, ClusterView, QUORUM_ROLE, QuorumRole, REPORTED_CONTROLLER, ReportedController,
 };
 use crate::migration::stages::check::{Cause, CauseStatus, Subjects};
 use crate::migration::subject::{Subject, list};
-use crate::probe::snapshot::NodeId;
 
 pub(crate) static BROKER_NOT_FOLLOWING: &[Cause] = &[
     Cause {
@@ -135,13 +135,7 @@ pub(crate) fn brokers(view: &ClusterView<'_>, is_match: impl Fn(Option<BrokerMod
 /// Then the controllers aren't left over from an earlier attempt.
 pub(crate) fn any_broker_uses_quorum(view: &ClusterView<'_>) -> bool {
     let follows = |subject| controller_of(view, subject) == Some(ReportedController::AnyBroker);
-    has_kraft_broker(view) || Subjects::KnownBrokers.resolve(view).into_iter().any(follows)
-}
-
-pub(crate) fn has_kraft_broker(view: &ClusterView<'_>) -> bool {
-    let runs_kraft =
-        |id: &NodeId| BROKER_MODE.read(view, Subject::Broker(*id)).is_ok_and(|mode| mode.value == BrokerMode::Kraft);
-    view.known_brokers.iter().any(runs_kraft)
+    any_in_mode(view, BrokerMode::Kraft) || Subjects::KnownBrokers.resolve(view).into_iter().any(follows)
 }
 
 fn controller_of(view: &ClusterView<'_>, subject: Subject) -> Option<ReportedController> {

@@ -47,6 +47,8 @@ pub struct Texts {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, IntoStaticStr)]
 #[strum(serialize_all = "snake_case")]
 pub enum Severity {
+    /// Deserves attention, but affects no verdict. Reports list it as a warning.
+    Notice,
     /// A node is down, or the cluster isn't healthy.
     Error,
     /// Clients or data are affected: offline partitions, a lost quorum, or a dangerous situation.
@@ -123,6 +125,8 @@ pub struct Reason {
     pub because: &'static str,
     /// KIP, JIRA number, Kafka source file or protocol field.
     pub source: &'static str,
+    /// The URL of a page in Kafka's documentation.
+    pub documentation: Option<&'static str>,
     pub manual_steps: &'static [&'static ManualStep],
     /// Cheaper than `remedy`, and applied instead where its facts are proven.
     pub cheaper: Option<Alternative>,
@@ -144,6 +148,8 @@ pub struct Remedy {
     /// `{nodes}` is replaced by the affected nodes, `{leader}` by the leading controller, and `{controllers}` by all
     /// controllers, in the order of a restart.
     pub advice: &'static str,
+    /// Set if `advice` begins with a pause. Replaces it once the pause is over.
+    pub after_pause: Option<&'static str>,
     pub on: Targets,
     /// Only advised if brokers and controllers are proved to be one cluster.
     pub deletes_data: bool,
@@ -309,6 +315,8 @@ impl Subjects {
 pub enum Assertion {
     /// For guards: a danger exists if all of these hold for one subject.
     NotAll(&'static [Assertion]),
+    /// For notices whose text depends on the cluster: the function finds nothing to remark.
+    Nothing(fn(&ClusterView<'_>, Occasion<'_>) -> Vec<Remark>),
     Truth((Signal<bool>, Test<bool>)),
     Broker((Signal<BrokerMode>, Test<BrokerMode>)),
     State((Signal<ZkMigrationState>, Test<ZkMigrationState>)),
@@ -333,6 +341,7 @@ impl fmt::Display for Assertion {
                 let conditions: Vec<String> = conditions.iter().map(ToString::to_string).collect();
                 write!(f, "not {}", conditions.join(" and "))
             }
+            Self::Nothing(_) => f.write_str("nothing to remark"),
             Self::Truth((signal, Test::Is(true))) => f.write_str(signal.label),
             Self::Truth((signal, test)) => write!(f, "{} is {test}", signal.label),
             Self::Broker((signal, test)) => write!(f, "{} is {test}", signal.label),
@@ -344,6 +353,34 @@ impl fmt::Display for Assertion {
             Self::Lag((signal, test)) => write!(f, "{} is {test}", signal.label),
         }
     }
+}
+
+/// The answer that a notice is added to.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Occasion<'a> {
+    /// The nodes that the question is about. Empty for the whole cluster.
+    pub nodes: &'a [Subject],
+    /// Those of the stages that the answer is about.
+    pub checks: &'a [&'static Check],
+    /// The ids of the problems, which a warning doesn't repeat.
+    pub problems: &'a [&'static str],
+}
+
+/// What a notice has found.
+#[derive(Debug)]
+pub struct Remark {
+    pub node: Option<Subject>,
+    pub clause: String,
+}
+
+impl Remark {
+    pub(crate) fn new(node: Option<Subject>, clause: impl Into<String>) -> Self {
+        Self { node, clause: clause.into() }
+    }
+}
+
+pub(crate) fn remark(clause: impl Into<String>) -> Vec<Remark> {
+    vec![Remark::new(None, clause)]
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -359,6 +396,7 @@ pub struct AppliesWhen {
 const EMPTY_REMEDY: Remedy = Remedy {
     id: "",
     advice: "",
+    after_pause: None,
     on: Targets::Failing,
     deletes_data: false,
     one_at_a_time: false,
@@ -367,8 +405,15 @@ const EMPTY_REMEDY: Remedy = Remedy {
     commands: None,
 };
 
-const EMPTY_REASON: Reason =
-    Reason { because: "", source: "", manual_steps: &[], cheaper: None, remedy: EMPTY_REMEDY, never: None };
+const EMPTY_REASON: Reason = Reason {
+    because: "",
+    source: "",
+    documentation: None,
+    manual_steps: &[],
+    cheaper: None,
+    remedy: EMPTY_REMEDY,
+    never: None,
+};
 
 const EMPTY_TEXTS: Texts = Texts { passed: "", failed: "", unknown: "" };
 
@@ -403,7 +448,25 @@ pub(crate) const fn guard(
     )
 }
 
+/// A check whose failure is only a warning. If a fixed text is enough, [`Check::warns`] makes any check a notice.
+pub(crate) const fn notice(id: &'static str, find: fn(&ClusterView<'_>, Occasion<'_>) -> Vec<Remark>) -> Check {
+    check(id, Subjects::Cluster, Assertion::Nothing(find)).severity(Severity::Notice)
+}
+
 impl Check {
+    pub(crate) const fn warns(self, failed: &'static str) -> Self {
+        self.severity(Severity::Notice).texts("", failed, "")
+    }
+
+    /// For a notice, which leads to no action.
+    pub(crate) const fn advice(self, advice: &'static str) -> Self {
+        self.remedy("", advice)
+    }
+
+    pub(crate) const fn documentation(self, documentation: Option<&'static str>) -> Self {
+        Self { reason: Reason { documentation, ..self.reason }, ..self }
+    }
+
     pub(crate) const fn optional(self) -> Self {
         Self { required: false, ..self }
     }
@@ -482,6 +545,11 @@ impl Check {
 impl Check {
     pub(crate) const fn on(self, on: Targets) -> Self {
         let remedy = Remedy { on, ..self.reason.remedy };
+        self.cured_by(remedy)
+    }
+
+    pub(crate) const fn after_pause(self, advice: &'static str) -> Self {
+        let remedy = Remedy { after_pause: Some(advice), ..self.reason.remedy };
         self.cured_by(remedy)
     }
 

@@ -1,6 +1,7 @@
 //! Conditions under which a check applies.
 
-use crate::migration::signals::configuration::{configs, has_not_started};
+use crate::migration::signals::configuration::configs;
+use crate::migration::signals::phase::Phase;
 use crate::migration::signals::truth::{all, any, holds, not};
 use crate::migration::signals::zookeeper::is_readable;
 use crate::migration::signals::{
@@ -63,7 +64,7 @@ pub(crate) const CONTROLLERS_DECLARED: AppliesWhen =
 pub(crate) const CONTROLLERS_EXPECTED: AppliesWhen = AppliesWhen {
     allows_no_subjects: true,
     ..applies("once a controller is running or a broker has joined the migration", |view, _| {
-        measured(view.declared.controllers.is_some() || !has_not_started(view), None)
+        measured(view.declared.controllers.is_some() || view.phase() != Phase::OnZookeeper, None)
     })
 };
 
@@ -154,7 +155,7 @@ pub(crate) const DUAL_WRITE_CHECKED: AppliesWhen = applies(
     |view, subject| {
         all([
             // `quorum-has-leader` reports a missing leader.
-            measured(!has_not_started(view) && view.live_leader().is_ok(), None),
+            measured(view.phase() != Phase::OnZookeeper && view.live_leader().is_ok(), None),
             BROKER_ON_ZOOKEEPER.read(view, subject),
             holds(MIGRATION_STATE.is(ZkMigrationState::Migration), view, subject),
             is_readable(view),

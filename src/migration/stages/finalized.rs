@@ -13,17 +13,15 @@ use crate::migration::stages::shared_checks::{
     CONTROLLERS_KNOWN, NO_BROKER_FORGOTTEN, NO_BROKER_LEFT_OUT, NO_REGISTRATION_LEFT, NO_UNEXPECTED_BROKER,
     QUORUM_HAS_LEADER, SAME_CLUSTER,
 };
+use crate::migration::stages::zookeeper::MIGRATION_ZNODE_NOT_CHECKED;
 
 /// A macro, because `concat!` accepts no constants.
-macro_rules! pause_first {
+macro_rules! finalize {
     () => {
-        "Run like this for some days, because until then you can go back to ZooKeeper (kraft-check gate rollback). To \
-         enforce the pause, run kraft-check status --snapshot soak.json now, and kraft-check gate finalized --since \
-         soak.json --soak 72h later. Then "
+        "finalize the migration, which can't be undone: restart {controllers} with the configuration below, one at a \
+         time, the leader last."
     };
 }
-/// How the advice to finalize begins, unless `--soak` has enforced the pause.
-pub(crate) const PAUSE_FIRST: &str = pause_first!();
 
 pub(crate) const MIGRATION_FINALIZED: Check = check(
     "migration-finalized",
@@ -41,11 +39,13 @@ pub(crate) const MIGRATION_FINALIZED: Check = check(
 .remedy(
     "finalize",
     concat!(
-        pause_first!(),
-        "finalize the migration, which can't be undone: restart {controllers} with the configuration below, one \
-                 at a time, the leader last."
+        "Run like this for some days, because until then you can go back to ZooKeeper (kraft-check gate rollback). To \
+         enforce the pause, run kraft-check status --snapshot soak.json now, and kraft-check gate finalized --since \
+         soak.json --soak 72h later. Then ",
+        finalize!()
     ),
 )
+.after_pause(finalize!())
 .on(Targets::Controllers)
 .config(leave_zookeeper)
 .one_at_a_time()
@@ -96,6 +96,7 @@ pub const FINALIZED: Stage = Stage {
         BROKER_FLAG_OFF,
         NO_REGISTRATION_LEFT,
     ],
+    notices: &[],
     step: Some(Step { gate: &FINALIZE, brokers: BrokerMode::Kraft, state: ZkMigrationState::PostMigration }),
 };
 
@@ -105,6 +106,7 @@ pub static FINALIZE: Gate = Gate {
     step: "finalize the migration, which can't be undone",
     done: &[CONTROLLER_FLAG_OFF, MIGRATION_FINALIZED, SAME_CLUSTER, NO_BROKER_FORGOTTEN],
     checks: &[],
+    notices: &[MIGRATION_ZNODE_NOT_CHECKED],
     health: &[BROKERS, CONTROLLERS],
     turn: Some(Turn {
         done: WITHOUT_MIGRATION_FLAG,

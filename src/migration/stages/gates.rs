@@ -14,6 +14,8 @@ pub struct Stage {
     pub complete_when: &'static str,
     /// The first check with several subjects determines the progress in reports.
     pub checks: &'static [Check],
+    /// Checks with [`Severity::Notice`](crate::migration::stages::Severity::Notice).
+    pub notices: &'static [Check],
     /// `None` for tables that no migration passes, such as health.
     pub step: Option<Step>,
 }
@@ -38,6 +40,8 @@ pub struct Gate {
     pub done: &'static [Check],
     /// In addition to the checks of the previous stage.
     pub checks: &'static [Check],
+    /// What an open gate warns about.
+    pub notices: &'static [Check],
     /// Ids of the health checks that the steps need.
     pub health: &'static [&'static [&'static str]],
     /// `None` if no node is restarted.

@@ -16,11 +16,14 @@ use crate::migration::stages::conditions::{
     BROKER_ANSWERS, CONFIGURATION_REPORTED, CONTROLLERS_DECLARED_IF_ANY, CONTROLLERS_EXPECTED, TOPICS_COMPARED,
     USES_QUORUM,
 };
+use crate::migration::stages::controller_settings::{SETTINGS_DIFFER, TOPICS_WITH_ONE_REPLICA};
 use crate::migration::stages::gates::Stage;
 use crate::migration::stages::manual_steps::{
     BROKERS, CLUSTER_DEFAULTS, CONTROLLER_CONFIGURATION, GAUGES, LOG_DIRS, REASSIGNMENTS_LISTED, REPLICATION, STATUS,
     TOPICS, TOPICS_LISTED,
 };
+use crate::migration::stages::quorum_dynamic::{EVEN_VOTERS, QUORUM_STILL_STATIC, STATIC_LIST_LEFT};
+use crate::migration::stages::releases::{MIXED_VERSIONS, RELEASE_WITH_DEFECTS, UPGRADE_UNFINISHED, UPGRADES_LIMITED};
 use crate::migration::stages::remedies::{CHECK_BROKER, CHECK_VOTER, START_NODE, WAIT_FOR_REASSIGNMENT};
 use crate::migration::stages::shared_checks::{
     BROKER_IN_EXPECTED_CLUSTER, BROKER_LISTS_OTHERS, BROKERS_KNOWN, CONTROLLER_ANSWERS, CONTROLLER_VOTES,
@@ -52,6 +55,7 @@ pub static HEALTH: Stage = Stage {
     title: "Cluster healthy",
     complete_when: "all expected nodes respond, all replicas are in sync, nothing is being reassigned or deleted, and \
         the quorum is stable",
+    notices: &[SETTINGS_DIFFER, TOPICS_WITH_ONE_REPLICA, MIXED_VERSIONS, RELEASE_WITH_DEFECTS, UPGRADES_LIMITED, UPGRADE_UNFINISHED, STATIC_LIST_LEFT, EVEN_VOTERS, QUORUM_STILL_STATIC],
     step: None,
     checks: &[
         check("broker-answers", ExpectedBrokers, Assertion::Truth(ANSWERS_AS_BROKER.is(true)))

@@ -203,3 +203,19 @@ pub(crate) const GAUGES: &ManualStep = &manual_step(
     "Shows the metrics of one node. Only those of the leading controller count. Before the metadata migration, \
      TopicsToDeleteCount comes from the ZooKeeper broker that is the active controller.",
 );
+
+pub(crate) const ADVERTISED: &ManualStep = &manual_step(
+    "kafka-configs.sh --bootstrap-server $BROKER --describe --all \\\n  --entity-type brokers --entity-name $ID \\\n  | \
+     grep -e listeners= -e process.roles",
+    "Shows the addresses that the broker advertises, and the roles of its process.",
+);
+
+pub(crate) const TOPIC_REPLICAS: &ManualStep = &manual_step(
+    "kafka-topics.sh --bootstrap-server $BROKER --describe",
+    "Shows the replicas of each partition, and min.insync.replicas if the topic has its own value.",
+);
+
+pub(crate) const METRICS: &ManualStep = &manual_step(
+    "curl -si $PAGE | head",
+    "Shows the HTTP status, which must be 200, and the first metrics. Jolokia and Strimzi's agent return JSON.",
+);

@@ -1,23 +1,27 @@
 //! The controllers are set up.
 
+use crate::migration::signals::configuration::configs;
 use crate::migration::signals::{
     ABSENT_BROKERS_WITH_REPLICAS, BrokerMode, ID_IS_FREE, LOG_DIRS_ALLOW_MIGRATION, MIGRATION_STATE,
     MIGRATION_ZNODE_LEFT, PROTOCOL_ALLOWS_MIGRATION, QUORUM_IS_WHOLE, RELEASE_CAN_MIGRATE, RELEASE_KEEPS_METADATA,
     ZK_MIGRATION_READY, ZkMigrationState,
 };
-use crate::migration::stages::check::Subjects::{Cluster, Controllers, ExpectedBrokers, Quorum};
-use crate::migration::stages::check::{AppliesWhen, Assertion, Remedy, Severity, check};
+use crate::migration::stages::check::Subjects::{Cluster, Controllers, ExpectedBrokers, KnownBrokers, Quorum};
+use crate::migration::stages::check::{AppliesWhen, Assertion, Check, Remedy, Severity, check, notice, remark};
 use crate::migration::stages::conditions::{CONTROLLERS_CONFIGURED, MIGRATION_UNFINISHED, applies};
+use crate::migration::stages::documentation;
 use crate::migration::stages::gates::{BROKERS, Gate, Stage, Step};
 use crate::migration::stages::manual_steps::{
-    BROKER_CONFIGURATION, CONTROLLER_FLAG, KAFKA_VERSION, MIGRATION_ZNODE, REPLICATION, STATE, STATE_RECORDS, TOPICS,
-    ZOOKEEPER_BROKERS,
+    BROKER_CONFIGURATION, CLUSTER_ID_ON_DISK, CONTROLLER_FLAG, KAFKA_VERSION, MIGRATION_ZNODE, REPLICATION, STATE,
+    STATE_RECORDS, TOPICS, ZOOKEEPER_BROKERS,
 };
 use crate::migration::stages::remedies::{FORMAT_CONTROLLERS, RESTART_WITH_FLAG};
 use crate::migration::stages::shared_checks::{
     CONTROLLER_ANSWERS, CONTROLLER_VOTES, CONTROLLERS_KNOWN, KEEP_CONTROLLER_DATA, NO_UNEXPECTED_VOTER,
     QUORUM_HAS_LEADER, SAME_CLUSTER, VOTER_CAUGHT_UP, VOTER_HAS_DISK,
 };
+use crate::migration::stages::zookeeper::MIGRATION_ZNODE_NOT_CHECKED;
+use crate::migration::subject::list;
 
 pub const QUORUM_PROVISIONED: Stage = Stage {
     id: "quorum-provisioned",
@@ -76,6 +80,7 @@ pub const QUORUM_PROVISIONED: Stage = Stage {
             .remedy("declare-controllers", "List the ids of all controllers in --expect-controllers."),
         SAME_CLUSTER,
     ],
+    notices: &[],
     step: Some(Step { gate: &PROVISION_QUORUM, brokers: BrokerMode::Zookeeper, state: ZkMigrationState::PreMigration }),
 };
 
@@ -214,6 +219,24 @@ pub static PROVISION_QUORUM: Gate = Gate {
             )
             .never("Don't delete /controller, because it belongs to a running broker."),
     ],
+    notices: &[BROKER_ID_GENERATED, MIGRATION_ZNODE_NOT_CHECKED],
     health: &[BROKERS],
     turn: None,
 };
+
+/// Closes no gate, because the restart in migration mode sets the id.
+const BROKER_ID_GENERATED: Check = notice("broker-id-generated", |view, _| {
+    let mut brokers = KnownBrokers.resolve(view);
+    brokers.retain(|broker| configs(view, *broker).is_ok_and(|(it, _)| it.value("node.id") == Some("-1")));
+    if brokers.is_empty() {
+        return Vec::new();
+    }
+    remark(format!("no broker.id is set on {}, which the migration doesn't support", list(&brokers)))
+})
+.because("A broker has no broker.id in its properties file. Kafka refuses to start such a broker in migration mode.")
+.manual_steps(&[CLUSTER_ID_ON_DISK])
+.advice(
+    "Set broker.id to the current id, and broker.id.generation.enable=false. kraft-check adds both to the \
+     configuration of the restart in migration mode.",
+)
+.documentation(documentation::MIGRATION);

@@ -22,6 +22,7 @@ pub static STATUS: Stage = Stage {
     title: "Controllers ready to stay in charge",
     complete_when: "the controllers have the settings of the brokers and, until somebody finalizes the migration, keep \
         the migration flag and write changes to ZooKeeper",
+    notices: &[],
     step: None,
     checks: &[
         CONTROLLER_KEEPS_FLAG.when(WAY_BACK_OPEN),

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use crate::migration::exit::EXITS;
-use crate::migration::gates::every_check;
-use crate::migration::stages::{Cause, Check, GUARDS, HEALTH, Reason, STAGES, Texts, all};
+use crate::migration::gates::{every_check, every_notice};
+use crate::migration::stages::{Cause, Check, GUARDS, HEALTH, Reason, STAGES, Severity, Texts, all};
 
 #[test]
 fn stage_ids_are_pinned() {
@@ -201,5 +201,17 @@ fn check_and_guard_ids_are_unique() {
             assert!(seen.insert(id), "{id} twice in {}", stage.id);
             assert!(id.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-'), "{id}");
         }
+    }
+}
+
+/// In the wrong list, a notice would close a gate, and a requirement wouldn't.
+#[test]
+fn only_notices_have_their_severity() {
+    for check in checks() {
+        assert_ne!(check.severity, Some(Severity::Notice), "{}", check.id);
+    }
+    for Check { id, severity, reason, .. } in every_notice() {
+        assert_eq!(*severity, Some(Severity::Notice), "{id}");
+        assert!(reason.because.ends_with('.') && reason.remedy.advice.ends_with('.'), "{id}");
     }
 }

@@ -16,6 +16,7 @@ use crate::migration::stages::manual_steps::{
     CLUSTER_DEFAULTS, FEATURES, JAVA_VERSION, KAFKA_VERSION, NODE_SETTINGS, STATE, TIMESTAMPS, TOPIC_SETTINGS,
 };
 use crate::migration::stages::quorum_dynamic::ADDRESS_ADVERTISED;
+use crate::migration::stages::releases::{METRICS_LOST, UPGRADES_LIMITED};
 use crate::migration::stages::shared_checks::{MAY_RESTART, NO_BROKER_FORGOTTEN};
 use crate::migration::stages::upgrade_changes::{
     accept_future_timestamps, correct_settings, enlarge_segments, keep_min_isr, raise_features, runs_kafka_3,
@@ -178,6 +179,7 @@ pub static UPGRADE: Gate = Gate {
             .manual_steps(&[JAVA_VERSION])
             .remedy("install-java", "Install Java 17 or later on the hosts of {nodes}. Kafka 3.9 supports Java 17, too."),
     ],
+    notices: &[UPGRADES_LIMITED, METRICS_LOST],
     health: &[BROKERS, CONTROLLERS],
     turn: Some(Turn { done: RUNS_TARGET, next: &[MAY_RESTART, TURN] }),
 };
@@ -277,6 +279,7 @@ pub static FINALIZE_UPGRADE: Gate = Gate {
         min_isr_check(),
         ADDRESS_ADVERTISED,
     ],
+    notices: &[],
     health: &[BROKERS, CONTROLLERS],
     turn: None,
 };

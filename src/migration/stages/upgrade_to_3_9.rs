@@ -3,7 +3,8 @@
 //! The changes to the files are printed, but don't close the gate, because a changed file can't be read before the node
 //! loads it.
 
-use crate::migration::signals::configuration::{configs, has_not_started};
+use crate::migration::signals::configuration::configs;
+use crate::migration::signals::phase::Phase;
 use crate::migration::signals::protocol::{
     PROTOCOL_UNDERSTOOD, PROTOCOL_VERSION, SPEAKS_3_9, all_run_3_9, common_protocol, uses_zookeeper,
 };
@@ -14,6 +15,7 @@ use crate::migration::stages::check::{AppliesWhen, Assertion, Check, ConfigChang
 use crate::migration::stages::conditions::applies;
 use crate::migration::stages::gates::{BROKERS, CONTROLLERS, Gate, Turn};
 use crate::migration::stages::manual_steps::{BROKER_CONFIGURATION, KAFKA_VERSION};
+use crate::migration::stages::releases::{METRICS_LOST, UPGRADES_LIMITED};
 use crate::migration::stages::shared_checks::{MAY_RESTART, NO_BROKER_FORGOTTEN};
 use crate::migration::stages::upgrade::TURN;
 use crate::migration::stages::upgrade_changes::correct_settings;
@@ -28,13 +30,14 @@ pub static UPGRADE_TO_3_9: Gate = Gate {
     step: "start the nodes with the new release",
     done: &[RUNS_3_9, PROTOCOL_RAISED, NO_BROKER_FORGOTTEN],
     checks: &[PROTOCOL_FITS],
+    notices: &[UPGRADES_LIMITED, METRICS_LOST],
     health: &[BROKERS, CONTROLLERS],
     turn: Some(Turn { done: RUNS_TARGET, next: &[MAY_RESTART, TURN] }),
 };
 
 /// Before the migration, the addresses in `-C` can belong to controllers that don't exist yet.
 const EXISTS: AppliesWhen = applies("to nodes that exist already", |view, node| {
-    measured(matches!(node, Subject::Broker(_)) || !has_not_started(view), None)
+    measured(matches!(node, Subject::Broker(_)) || view.phase() != Phase::OnZookeeper, None)
 });
 
 const RUNS_3_9: Check = check("node-runs-3-9", Nodes, Assertion::Truth(RUNS_TARGET.is(true)))

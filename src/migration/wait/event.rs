@@ -71,7 +71,7 @@ impl ProbeSummary {
             stable,
             any_response,
             verdict,
-            summary: report.summary.clone(),
+            summary: report.summary.to_string(),
             progress,
             failing_check: FailingCheck::of(report),
             at,

@@ -53,7 +53,7 @@ async fn report_asks_for_other_controllers_if_a_standby_lists_none() {
     for id in [3001, 3002, 3003] {
         let report = provisioned(&cluster, &[], &[id]).await;
         let asked = format!("controller {id} isn't the leader, so add the other controllers with -C");
-        assert_eq!(report.summary.contains(&asked), id != leader, "{}", report.summary);
+        assert_eq!(report.summary.to_string().contains(&asked), id != leader, "{}", report.summary);
         assert_ne!(report.verdict, Verdict::NotYet, "the quorum has a leader: {}", report.summary);
     }
 }
@@ -70,5 +70,5 @@ async fn stage_is_not_yet_complete_while_a_voter_is_down() {
     });
     let report = provisioned(&cluster, &[1], &[3001, 3002, 3003]).await;
     assert_eq!(report.verdict, Verdict::NotYet, "{}", report.summary);
-    assert!(report.summary.contains(&standby.to_string()), "{}", report.summary);
+    assert!(report.summary.to_string().contains(&standby.to_string()), "{}", report.summary);
 }

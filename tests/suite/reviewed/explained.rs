@@ -7,7 +7,7 @@ use std::fs;
 use kraft_check::migration::doctor::{PERMISSIONS, Permission};
 use kraft_check::migration::exit;
 use kraft_check::migration::exit::EXITS;
-use kraft_check::migration::gates::every_check;
+use kraft_check::migration::gates::{every_check, every_notice};
 use kraft_check::migration::report::{
     CHOOSE_DIRECTION, EARLIER_STAGE_FIRST, PROVISION_CONTROLLERS, SLOW_STAGE, STOP_ZOOKEEPER, WarningKind,
 };
@@ -31,6 +31,7 @@ fn defined() -> BTreeSet<&'static str> {
     }
     ids.extend(checks().flat_map(|check| check.causes).filter_map(|cause| Some(cause.clause?.id)));
     ids.extend(ErrorKind::all().map(ErrorKind::id));
+    ids.extend(every_notice().iter().map(|notice| notice.id));
     ids.extend(WarningKind::all().map(WarningKind::id));
     ids.extend(EXITS.map(|exit| exit.name));
     ids.extend([EARLIER_STAGE_FIRST, SLOW_STAGE]);

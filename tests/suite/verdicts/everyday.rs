@@ -30,14 +30,14 @@ async fn an_outage_is_not_taken_for_a_migration() {
         for down in [&[2][..], &CONTROLLERS, &[1, 2, 3]] {
             let faults: Vec<_> = down.iter().map(|id| (*id, Fault::Down)).collect();
             let report = status(&snapshot(phase, &faults).await, None);
-            assert!(!report.summary.contains("brokers-migrated"), "{phase} {down:?}: {}", report.summary);
+            assert!(!report.summary.to_string().contains("brokers-migrated"), "{phase} {down:?}: {}", report.summary);
             assert!(!report.problems.is_empty() && !warns(&report, "combined-node"), "{phase} {down:?}: {report:?}");
             let changes_flag = report.actions.iter().any(|action| action.config.is_some());
             assert!(!changes_flag, "{phase} {down:?}: {:?}", report.actions);
         }
     }
     let report = status(&snapshot("upgrade-finalized", &[(2, Fault::Down)]).await, None);
-    assert_eq!(report.summary, "Not healthy: broker 2 is down.");
+    assert_eq!(report.summary.to_string(), "Not healthy: broker 2 is down.");
 }
 
 /// An upgrade from Kafka 3.2 leaves the metadata log without a metadata.version.
@@ -52,7 +52,7 @@ async fn old_metadata_version_rules_out_a_migration() {
         }
     }
     let report = status(&snapshot, None);
-    assert_eq!(report.summary, "This cluster runs KRaft and doesn't use ZooKeeper.");
+    assert_eq!(report.summary.to_string(), "This cluster runs KRaft and doesn't use ZooKeeper.");
 }
 
 /// After a power failure, a wait between the nodes would be in vain.

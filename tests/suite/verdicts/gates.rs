@@ -330,7 +330,7 @@ async fn topics_that_a_restart_makes_unavailable_are_warnings() {
         node.min_isr.result = Ok(vec![MinIsr { topic: "orders".to_owned(), min_isr: 2 }]);
     }
     let report = gate(&STAGES[2], Some(Subject::Broker(1)), &snapshot);
-    assert_eq!(report.summary, "Open: you can restart broker 1 now, but 2 topics will be interrupted.");
+    assert_eq!(report.summary.to_string(), "Open: you can restart broker 1 now, but 2 topics will be interrupted.");
     let any_restart = restart(&[Subject::Broker(1)], &snapshot);
     let (last, others) = any_restart.warnings.split_last().expect("warnings");
     assert_eq!(others, report.warnings);

@@ -123,7 +123,7 @@ impl Answer {
         Self {
             code: for_report(&report).code,
             dangerous: dangerous.map(|action| action.id).collect(),
-            summary: report.summary,
+            summary: report.summary.to_string(),
         }
     }
 

@@ -63,7 +63,7 @@ async fn a_broker_leaves_step_by_step() {
     let report = ask(3, &running);
     assert_eq!((report.verdict, report.actions[0].id), (Verdict::NotYet, "move-replicas"));
     let summary = "Not yet: broker 3 still has replicas (audit, orders, payments and 1 more).";
-    assert_eq!(report.summary, summary);
+    assert_eq!(report.summary.to_string(), summary);
     assert!(report.actions[0].commands.iter().any(|command| command.contains("--broker-list 1,2,4 ")), "{report:?}");
 
     let both_steps = vec!["stop-broker", "unregister-broker"];
@@ -85,7 +85,7 @@ async fn enough_brokers_remain_for_the_replicas() {
     let report = ask(3, &few);
     let reason = "the other brokers can't take the replicas of broker 3 (audit needs 3 replicas, but only 2 brokers would \
                   remain).";
-    assert_eq!(report.summary, format!("Not yet: {reason}"));
+    assert_eq!(report.summary.to_string(), format!("Not yet: {reason}"));
     assert_eq!(answer(3, &few), (Verdict::NotYet, vec!["add-broker"]));
     // Its own replicas have moved to others before.
     assert_eq!(answer(3, &emptied(3, few)).0, Verdict::Complete);

@@ -49,7 +49,7 @@ fn soon_after(accident: impl Fn(&mut Cluster), ms: u64) -> Snapshot {
 }
 
 fn summary(node: Subject, snapshot: &Snapshot) -> String {
-    restart(&[node], snapshot).summary
+    restart(&[node], snapshot).summary.to_string()
 }
 
 #[test]
@@ -65,7 +65,7 @@ fn a_broker_whose_replicas_are_needed_must_not_stop() {
     assert_eq!(restart(&[Subject::Broker(2)], &snapshot).verdict, Verdict::Complete);
     let report = restart(&[Subject::Broker(2), Subject::Broker(3)], &snapshot);
     assert_eq!(report.verdict, Verdict::NotYet);
-    assert!(report.summary.starts_with("Not yet: broker 3 must not stop yet ("), "{}", report.summary);
+    assert!(report.summary.to_string().starts_with("Not yet: broker 3 must not stop yet ("), "{}", report.summary);
 }
 
 #[test]
@@ -108,7 +108,7 @@ fn topics_that_need_every_replica_are_named() {
         assert!(audit.min_in_sync > 2);
     });
     let report = restart(&[Subject::Broker(2)], &snapshot);
-    assert_eq!(report.summary, "Open: you can restart broker 2 now, but 1 topic will be interrupted.");
+    assert_eq!(report.summary.to_string(), "Open: you can restart broker 2 now, but 1 topic will be interrupted.");
     assert!(report.warnings.iter().any(|warning| warning.message.contains("can't write to audit")), "{report:?}");
 }
 
@@ -247,7 +247,11 @@ fn every_reason_against_a_restart_prevents_harm() {
     ];
     for (ms, accident, node, reason) in cases {
         let report = restart(&[node], &soon_after(accident, ms));
-        assert!(report.verdict != Verdict::Complete && report.summary.contains(reason), "{reason}: {}", report.summary);
+        assert!(
+            report.verdict != Verdict::Complete && report.summary.to_string().contains(reason),
+            "{reason}: {}",
+            report.summary
+        );
     }
 }
 

@@ -39,8 +39,12 @@ async fn the_gate_opens_after_the_pause() {
     assert!(soaked.actions[0].text.starts_with("Finalize the migration, which can't be undone:"));
     let young = soak(open(&current), &recorded(21).await, THREE_DAYS).expect("the right recording");
     assert_eq!((young.verdict_word(), young.actions.len()), ("not_yet", 0));
-    assert!(young.summary.contains("20 hours") && young.summary.contains("3 days"), "{}", young.summary);
-    assert!(young.summary.contains("Opens on 20"), "{}", young.summary);
+    assert!(
+        young.summary.to_string().contains("20 hours") && young.summary.to_string().contains("3 days"),
+        "{}",
+        young.summary
+    );
+    assert!(young.summary.to_string().contains("Opens on 20"), "{}", young.summary);
 
     let too_early = snapshot("broker-2-on-kraft").await;
     assert!(soak(open(&current), &too_early, THREE_DAYS).expect_err("an earlier phase").contains("brokers-migrated"));

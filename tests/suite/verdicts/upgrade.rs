@@ -187,7 +187,7 @@ async fn a_person_confirms_what_no_node_reports() {
     let report = judge(&UPGRADE, "4.0", &snapshot);
     assert_eq!((report.verdict, problems(&report)), (Verdict::Blocked, vec!["settings-confirmed"]));
     let property = "-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls=https://idp";
-    assert!(report.summary.contains(property), "{}", report.summary);
+    assert!(report.summary.to_string().contains(property), "{}", report.summary);
     snapshot.expected.accepts_defects = true;
     assert_eq!(judge(&UPGRADE, "4.0", &snapshot).verdict, Verdict::Complete);
 }
@@ -242,7 +242,7 @@ async fn min_insync_replicas_must_not_fall() {
     assert_eq!(judge(&UPGRADE, "4.0", &snapshot).verdict, Verdict::Complete);
     let report = judge(&UPGRADE, "4.1", &snapshot);
     assert_eq!((report.verdict, problems(&report)), (Verdict::Blocked, vec!["min-isr-kept"]));
-    assert!(report.summary.contains("from 2 to 1"), "{}", report.summary);
+    assert!(report.summary.to_string().contains("from 2 to 1"), "{}", report.summary);
     let command = "--alter --entity-type brokers --entity-default --add-config min.insync.replicas=2";
     assert!(report.actions[0].commands[0].ends_with(command), "{:?}", report.actions);
     // What the command sets.
@@ -267,7 +267,7 @@ async fn one_controller_can_lower_min_insync_replicas() {
         node.configs.result = Err(Error::new(ErrorKind::NotListed, "the node doesn't support DescribeConfigs"));
     }
     let report = judge(&UPGRADE, "4.1", &snapshot);
-    assert!(report.summary.contains("from 2, because the controllers don't report"), "{}", report.summary);
+    assert!(report.summary.to_string().contains("from 2, because the controllers don't report"), "{}", report.summary);
     assert_eq!(report.actions[0].commands.len(), 1);
 }
 

@@ -300,7 +300,7 @@ fn lost_metadata_blocks() {
     });
     assert_eq!(finding_status(&report, "no-lost-metadata"), FindingStatus::Blocked);
     assert_eq!(report.verdict, Verdict::Blocked);
-    assert!(report.summary.starts_with("Blocked: the controllers have lost"), "{}", report.summary);
+    assert!(report.summary.to_string().starts_with("Blocked: the controllers have lost"), "{}", report.summary);
 }
 
 #[test]

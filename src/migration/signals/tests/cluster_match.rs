@@ -184,7 +184,7 @@ fn an_unidentified_controller_prevents_completion() {
     assert_eq!(judge(vec![leader(3001, &[]), broker.clone()]).verdict, Verdict::Complete);
     let report = judge(vec![leader(3001, &[]), unknown, broker]);
     assert_eq!(report.verdict, Verdict::Unknown);
-    assert!(report.summary.contains("use -C ID@node.example:3002"), "{}", report.summary);
+    assert!(report.summary.to_string().contains("use -C ID@node.example:3002"), "{}", report.summary);
 }
 
 #[test]

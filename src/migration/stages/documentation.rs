@@ -1,0 +1,11 @@
+//! Pages of Kafka's documentation.
+
+pub(crate) const MIGRATION: Option<&str> = Some("https://kafka.apache.org/39/documentation/#kraft_zk_migration");
+pub(crate) const KRAFT_TOOLS: Option<&str> = Some("https://kafka.apache.org/39/documentation/#kraft_debug");
+pub(crate) const MONITORING: Option<&str> = Some("https://kafka.apache.org/39/documentation/#monitoring");
+pub(crate) const UPGRADE: Option<&str> = Some("https://kafka.apache.org/39/documentation/#upgrade");
+pub(crate) const LISTENERS: Option<&str> = Some("https://kafka.apache.org/39/documentation/#listener_configuration");
+pub(crate) const TLS: Option<&str> = Some("https://kafka.apache.org/39/documentation/#security_ssl");
+pub(crate) const SASL: Option<&str> = Some("https://kafka.apache.org/39/documentation/#security_sasl");
+pub(crate) const AUTHORIZATION: Option<&str> = Some("https://kafka.apache.org/39/documentation/#security_authz");
+pub(crate) const ERROR_CODES: Option<&str> = Some("https://kafka.apache.org/39/generated/protocol_errors.html");

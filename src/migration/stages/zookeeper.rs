@@ -1,0 +1,77 @@
+//! Notices about the changes that the controllers write to ZooKeeper.
+
+use crate::migration::signals::state::is_migrated;
+use crate::migration::signals::zookeeper::{commands_by_hand, must_respond};
+use crate::migration::signals::{
+    BROKER_ON_ZOOKEEPER, CONTROLLERS_USE_ZOOKEEPER, ClusterView, DUAL_WRITE_ACTIVE, MIGRATION_STATE, SignalResult,
+    ZkMigrationState,
+};
+use crate::migration::stages::check::{Check, Occasion, Remark, notice, remark};
+use crate::migration::stages::documentation;
+use crate::migration::stages::manual_steps::{CONTROLLER_ZNODE, MIGRATION_ZNODE};
+use crate::migration::stages::shared_checks::ZOOKEEPER_RUNS;
+use crate::migration::stages::status::ZOOKEEPER_GETS_CHANGES;
+use crate::migration::subject::Subject;
+use crate::probe::snapshot::{Error, ErrorKind};
+
+/// For a gate before the metadata migration.
+pub(crate) const MIGRATION_ZNODE_NOT_CHECKED: Check =
+    not_checked(|view, _| match CONTROLLERS_USE_ZOOKEEPER.read(view, Subject::Quorum) {
+        Err(it) if !is_migrated(view) && it.error.kind != ErrorKind::NotAsked => {
+            unread("can't check /migration in ZooKeeper", &it.error, view)
+        }
+        _ => Vec::new(),
+    });
+
+pub(crate) const DUAL_WRITE_NOT_CHECKED: Check = not_checked(|view, occasion| {
+    let Some(Err(it)) = optional_dual_write(view) else { return Vec::new() };
+    let is_problem = [it.error.kind.id(), ZOOKEEPER_RUNS.id].iter().any(|id| occasion.problems.contains(id));
+    if is_problem || matches!(it.error.kind, ErrorKind::NotAsked | ErrorKind::NotConfirmed) {
+        return Vec::new();
+    }
+    unread("can't check whether ZooKeeper gets all changes", &it.error, view)
+});
+
+const fn not_checked(find: fn(&ClusterView<'_>, Occasion<'_>) -> Vec<Remark>) -> Check {
+    notice("zookeeper-not-checked", find)
+        .because(
+            "kraft-check can't read /controller and /migration in ZooKeeper, so it doesn't know whether the \
+     controllers still write changes to ZooKeeper.",
+        )
+        .manual_steps(&[CONTROLLER_ZNODE, MIGRATION_ZNODE])
+        .advice(
+            "Open the port of ZooKeeper for this host, or set another address with --zookeeper. For TLS, copy the \
+     zookeeper.ssl.* properties of a broker to the file for --command-config.",
+        )
+        .documentation(documentation::MIGRATION)
+}
+
+fn unread(effect: &str, error: &Error, view: &ClusterView<'_>) -> Vec<Remark> {
+    let by_hand = commands_by_hand(view).and_then(|(_, commands)| commands.into_iter().last());
+    let by_hand = by_hand.map(|command| format!(". To check by hand, run {command} with the settings of a broker"));
+    remark(format!("{effect}: {}{}", error.message, by_hand.unwrap_or_default()))
+}
+
+/// Only a way back would need these changes.
+pub(crate) const DUAL_WRITE_STOPPED: Check = notice("dual-write-stopped", |view, occasion| {
+    let has_stopped = matches!(optional_dual_write(view), Some(Ok(active)) if !active.value);
+    let is_needed = || BROKER_ON_ZOOKEEPER.read(view, Subject::Quorum).is_ok_and(|it| it.value);
+    if !has_stopped || is_needed() || occasion.problems.contains(&ZOOKEEPER_GETS_CHANGES.id) {
+        return Vec::new();
+    }
+    remark("the controllers no longer write changes to ZooKeeper, so you would lose them on the way back")
+})
+.because(
+    "The controllers no longer write changes to ZooKeeper. The brokers don't need them, but going back to \
+     ZooKeeper would lose the missing changes.",
+)
+.manual_steps(&[CONTROLLER_ZNODE, MIGRATION_ZNODE])
+.advice("Restart the leading controller without changing its configuration, if you might go back to ZooKeeper.")
+.documentation(documentation::MIGRATION);
+
+/// `None` outside of dual write, and if ZooKeeper must respond, because checks report it then.
+fn optional_dual_write(view: &ClusterView<'_>) -> Option<SignalResult<bool>> {
+    let is_dual_write =
+        MIGRATION_STATE.read(view, Subject::Quorum).is_ok_and(|state| state.value == ZkMigrationState::Migration);
+    (is_dual_write && !must_respond(view)).then(|| DUAL_WRITE_ACTIVE.read(view, Subject::Quorum))
+}
