@@ -10,6 +10,7 @@ pub mod mcp;
 pub(crate) mod pause;
 pub mod rehearse;
 pub mod wait;
+pub mod watch;
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -22,7 +23,7 @@ use crate::cli::config::{CliError, ConfigNotes, Input, Live};
 use crate::cli::{Command, GateArgs, ProbeArgs, StatusArgs, config};
 use crate::commands::interrupt::until_signal;
 use crate::migration::doctor::examine;
-use crate::migration::evaluate::since::{changes, other_cluster};
+use crate::migration::evaluate::since::{compared, other_cluster};
 use crate::migration::evaluate::{second_probe_delay, status};
 use crate::migration::exit;
 use crate::migration::exit::Exit;
@@ -96,14 +97,12 @@ fn run_status(args: &StatusArgs, settings: &Settings, listener: &mut dyn Listene
     let depth = if args.probe.from.is_some() { Depth::Stage } else { Depth::Health };
     let since = recorded(args.since.as_deref())?;
     let observation = observe_or_load(&args.probe, depth, args.slow_after.is_some(), None, settings, listener)?;
-    refuse_other_cluster(since.as_ref(), &observation.snapshot)?;
     let mut report = status(&observation.snapshot, args.slow_after);
     if let Some(pause) = pause::required(&args.probe, None, settings)? {
         report = pause.enforce(report)?;
     }
     report.begin_with(settings.label());
-    report.warnings.extend(since.and_then(|recorded| changes(&recorded, &observation.snapshot)));
-    Ok(finish(report, observation, settings))
+    Ok(finish(since_recording(report, since.as_ref(), &observation.snapshot)?, observation, settings))
 }
 
 fn run_gate(args: &GateArgs, settings: &Settings, listener: &mut dyn Listener) -> RunResult {
@@ -117,22 +116,21 @@ fn run_gate(args: &GateArgs, settings: &Settings, listener: &mut dyn Listener) -
         return Err(config::usage_error("--without-interruption is only for gate restart".to_owned()));
     }
     let mut observation = observe_or_load(&args.probe, goal.depth(), false, Some(&goal), settings, listener)?;
-    refuse_other_cluster(since.as_ref(), &observation.snapshot)?;
     observation.snapshot.expected.controllers_stopped = args.controllers_stopped;
     observation.snapshot.expected.without_interruption = args.without_interruption;
-    let mut report = goal.judge(&observation.snapshot)?;
-    report.warnings.extend(since.and_then(|recorded| changes(&recorded, &observation.snapshot)));
-    Ok(finish(report, observation, settings))
+    let report = goal.judge(&observation.snapshot)?;
+    Ok(finish(since_recording(report, since.as_ref(), &observation.snapshot)?, observation, settings))
 }
 
 fn recorded(since: Option<&Path>) -> Result<Option<Snapshot>, CliError> {
     since.map(|file| config::recording("--since", file, Depth::Stage)).transpose()
 }
 
-fn refuse_other_cluster(since: Option<&Snapshot>, current: &Snapshot) -> Result<(), CliError> {
-    match since.and_then(|recorded| other_cluster(recorded, current)) {
+fn since_recording(report: Report, since: Option<&Snapshot>, current: &Snapshot) -> Result<Report, CliError> {
+    let Some(recorded) = since else { return Ok(report) };
+    match other_cluster(recorded, current) {
         Some(id) => Err(config::usage_error(format!("--since: this is a recording of another cluster, {id}"))),
-        None => Ok(()),
+        None => Ok(compared(report, recorded, current)),
     }
 }
 

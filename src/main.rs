@@ -5,8 +5,8 @@
 use std::process::ExitCode;
 
 use kraft_check::cli::{check_kraft, output};
-use kraft_check::commands::interrupt;
 use kraft_check::commands::invoke::invoke;
+use kraft_check::commands::{interrupt, watch};
 use kraft_check::migration::exit;
 
 fn main() -> ExitCode {
@@ -19,7 +19,7 @@ fn main() -> ExitCode {
         }
     };
     let mut streams = output::Streams::default();
-    let outcome = invoke(&args, output::Terminal::of_stdout(), &mut streams);
+    let outcome = watch::repeat(|| invoke(&args, output::Terminal::of_stdout(), &mut streams));
     output::write_stderr(&outcome.stderr);
     let written_files =
         outcome.files.iter().map(|(file, text)| output::write_file(file, text)).fold(Ok(()), Result::and);

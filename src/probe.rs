@@ -73,7 +73,7 @@ pub struct Plan {
     pub interruptions: bool,
     /// Reads the request metrics of all brokers, as at upgrade depth, and old members of consumer groups.
     pub clients: bool,
-    /// Probes only the configured addresses, and reads neither topics nor the metadata log.
+    /// Probes only the configured addresses and the leader that they name, and reads neither topics nor the metadata log.
     pub alone: bool,
     /// Replaces `zookeeper.connect` of the nodes.
     pub zookeeper: Option<ConnectString>,
@@ -149,10 +149,10 @@ pub async fn probe<N: Network>(pool: &Arc<ConnectionPool<N>>, plan: &Plan, deadl
     }
     collector.collect().await;
     if plan.alone {
-        let mut nodes = collector.nodes;
-        metadata_log::check_controllers(context, &mut nodes, None).await;
-        cluster_identity::read_controller_configs(context, &mut nodes).await;
-        let (nodes, ended) = (nodes.into_values().collect(), Timestamp::now());
+        metadata_log::check_controllers(context, &mut collector.nodes, None).await;
+        cluster_identity::read_controller_configs(context, &mut collector.nodes).await;
+        probe_named_leader(&mut collector).await;
+        let (nodes, ended) = (collector.nodes.into_values().collect(), Timestamp::now());
         return Probe { began, ended, nodes, ..Probe::default() };
     }
     cluster_identity::read(context, &mut collector.nodes).await;
@@ -182,6 +182,20 @@ pub async fn probe<N: Network>(pool: &Arc<ConnectionPool<N>>, plan: &Plan, deadl
     let Collector { nodes, mut pages, .. } = collector;
     pages.sort_by(|a, b| a.owner.cmp(&b.owner));
     Probe { began, ended: Timestamp::now(), nodes: nodes.into_values().collect(), pages, zookeeper }
+}
+
+/// A controller of Kafka 4 keeps naming its last leader until another one is elected (KIP-996).
+async fn probe_named_leader<N: Network>(collector: &mut Collector<'_, N>) {
+    let followers = collector.nodes.values().filter(|node| node.quorum_info().is_none());
+    let Some(leader) = followers.flat_map(|node| &node.cluster_check.result).find_map(|check| check.leader) else {
+        return;
+    };
+    for (address, discovered_via) in discovery::controllers(&collector.nodes, &collector.context.plan) {
+        if address.id.is_none_or(|id| id == leader) {
+            collector.add_controller(address, discovered_via);
+        }
+    }
+    collector.collect().await;
 }
 
 async fn discover_controllers<N: Network>(collector: &mut Collector<'_, N>) {
@@ -295,7 +309,9 @@ impl<'a, N: Network> Collector<'a, N> {
             {
                 self.start(target);
             }
-            if self.context.plan.first_response_timeout.is_some() && self.can_skip_pages() {
+            let has_leader = || self.nodes.values().any(|node| node.quorum_info().is_some());
+            let plan = &self.context.plan;
+            if plan.first_response_timeout.is_some() && self.can_skip_pages() || plan.alone && has_leader() {
                 self.running.abort_all();
             }
             let Some(result) = self.running.join_next_with_id().await else { return };
@@ -308,7 +324,7 @@ impl<'a, N: Network> Collector<'a, N> {
                 Err(reason) => {
                     if let Some(target) = self.running_targets.remove(&reason.id()) {
                         let error = if reason.is_cancelled() {
-                            Error::new(ErrorKind::NotAsked, "no node of the cluster responded")
+                            Error::new(ErrorKind::NotAsked, "the response was no longer needed")
                         } else {
                             Error::new(ErrorKind::Internal, "internal error in kraft-check")
                         };

@@ -31,6 +31,9 @@ pub struct StatusArgs {
     /// Name the nodes that have changed since this recording from --snapshot
     #[arg(long, value_name = "FILE", hide_short_help = true)]
     pub since: Option<PathBuf>,
+    /// Check again every 5 seconds until Ctrl+C, and print the report whenever it changes
+    #[arg(long, hide_short_help = true, conflicts_with = "from")]
+    pub watch: bool,
     #[command(flatten)]
     pub probe: ProbeArgs,
     /// Report the current stage as slow if no broker has restarted for this long, such as 2h

@@ -39,7 +39,7 @@ pub(crate) fn examples(command: &str) -> &'static str {
         "status" => {
             "\
 Examples:
-  kraft-check status -b b1:9092
+  kraft-check status -b b1:9092 --watch
   kraft-check status --cluster production -o nagios
 
 For status, 0 means that there is no problem, even if the migration isn't finished. 1 means that there is a problem.

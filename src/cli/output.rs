@@ -16,11 +16,15 @@ use crate::cli::output::status_line::StatusLine;
 
 /// A closed pipe isn't an error, because the reader can stop reading at any time.
 pub fn write(document: &str) -> io::Result<()> {
-    let mut stdout = io::stdout().lock();
-    match stdout.write_all(document.as_bytes()).and_then(|()| stdout.flush()) {
+    match write_to_reader(document) {
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
         result => result,
     }
+}
+
+pub(crate) fn write_to_reader(document: &str) -> io::Result<()> {
+    let mut stdout = io::stdout().lock();
+    stdout.write_all(document.as_bytes()).and_then(|()| stdout.flush())
 }
 
 pub trait LiveOutput {

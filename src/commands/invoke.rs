@@ -28,9 +28,15 @@ pub struct CommandResult {
     /// An error in human format.
     pub stderr: String,
     pub files: Vec<(PathBuf, String)>,
+    /// Whether this is a report of `status --watch`, so that another one follows.
+    pub repeats: bool,
 }
 
 impl CommandResult {
+    fn help(exit: &'static Exit, stdout: String, stderr: String) -> Self {
+        Self { exit, format: Format::Human, stdout, stderr, files: Vec::new(), repeats: false }
+    }
+
     pub fn code(&self, exit: &Exit) -> u8 {
         self.format.exit_code(exit)
     }
@@ -64,28 +70,13 @@ pub fn invoke_with(
                 _ => fleet::check(args, &command, &settings, &file),
             });
             let result = result.and_then(|command_output| refuse_without_verdict(command_output, &output));
-            outcome(
-                result,
-                &output,
-                (&command.words(), &flags),
-                terminal,
-                reporter.buffer.as_deref().unwrap_or_default(),
-            )
+            let repeats = result.is_ok() && matches!(&command, Command::Status(args) if args.watch);
+            let events = reporter.buffer.as_deref().unwrap_or_default();
+            let outcome = outcome(result, &output, (&command.words(), &flags), terminal, events);
+            CommandResult { repeats, ..outcome }
         }
-        Err(EarlyExit::Asked(stdout)) => CommandResult {
-            exit: &exit::COMPLETE,
-            format: Format::Human,
-            stdout,
-            stderr: String::new(),
-            files: Vec::new(),
-        },
-        Err(EarlyExit::NoCommand(stderr)) => CommandResult {
-            exit: &exit::USAGE,
-            format: Format::Human,
-            stdout: String::new(),
-            stderr,
-            files: Vec::new(),
-        },
+        Err(EarlyExit::Asked(stdout)) => CommandResult::help(&exit::COMPLETE, stdout, String::new()),
+        Err(EarlyExit::NoCommand(stderr)) => CommandResult::help(&exit::USAGE, String::new(), stderr),
         Err(EarlyExit::Error(CliError { exit, message })) => error_outcome(exit, message),
     };
     catch_unwind(AssertUnwindSafe(attempt)).unwrap_or_else(|_| {
@@ -150,5 +141,5 @@ fn outcome(
         let style = Style { coloured: terminal.coloured, width: terminal.width, ..plain };
         (render(document, format, style, command(format)), String::new())
     };
-    CommandResult { exit: format.exit(document), format, stdout, stderr, files }
+    CommandResult { exit: format.exit(document), format, stdout, stderr, files, repeats: false }
 }

@@ -90,7 +90,9 @@ fn refuse_misplaced(
 
 async fn walk(args: &RehearseArgs, phases: &[Phase], hold_from: Option<usize>) -> RunResult {
     let port_error = |error: std::io::Error| {
-        internal(format!("can't open a port for every simulated node: {error}. Try a higher ulimit -n"))
+        let hint =
+            if error.kind() == std::io::ErrorKind::AddrInUse { "another --first-port" } else { "a higher ulimit -n" };
+        internal(format!("can't open a port for every simulated node: {error}. Try {hint}"))
     };
     let (down, faults): (Vec<NodeFault>, Vec<NodeFault>) = args.faults.iter().partition(|it| it.fault == Fault::Down);
     let mut rehearsal = Rehearsal::start_at(args.first_port, args.kafka, args.brokers, args.controllers, &faults)

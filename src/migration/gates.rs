@@ -101,7 +101,7 @@ pub fn every_check() -> Vec<&'static Check> {
             .chain([&NODE])
             .flat_map(|stage| stage.checks)
             .chain(every_gate().flat_map(of_gate))
-            .chain([&rollback::STEP_KNOWN])
+            .chain([&rollback::STEP_KNOWN, &since::RECORDED_TOPICS_KEPT])
             .chain(STATUS.checks),
     )
 }

@@ -24,6 +24,7 @@ pub mod quorum_provisioned;
 pub mod releases;
 pub mod remedies;
 pub mod shared_checks;
+pub mod start;
 pub mod status;
 #[cfg(test)]
 mod tests;

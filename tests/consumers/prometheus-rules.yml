@@ -25,40 +25,40 @@ tests:
       - series: 'kraft_check_last_run_timestamp_seconds{cluster="stale"}'
         values: "0x60"
     alert_rule_test:
-      - alertname: KraftMigrationDangerous
+      - alertname: KraftCheckDangerous
         eval_time: 1m
         exp_alerts:
           - exp_labels: {severity: critical, cluster: blocked}
             exp_annotations:
-              summary: "blocked: clients or data are affected, or the next step of the migration is dangerous"
-              description: "Stop the migration, and run: kraft-check status"
+              summary: "blocked: clients or data are affected, or the next step is dangerous"
+              description: "Stop all automation, and run: kraft-check status"
           - exp_labels: {severity: critical, cluster: offline, id: no-offline-partition}
             exp_annotations:
-              summary: "offline: clients or data are affected, or the next step of the migration is dangerous"
-              description: "Stop the migration, and run: kraft-check status"
-      - alertname: KraftMigrationProblem
+              summary: "offline: clients or data are affected, or the next step is dangerous"
+              description: "Stop all automation, and run: kraft-check status"
+      - alertname: KraftCheckProblem
         eval_time: 9m
         exp_alerts: []
-      - alertname: KraftMigrationProblem
+      - alertname: KraftCheckProblem
         eval_time: 11m
         exp_alerts:
           - exp_labels: {severity: warning, cluster: broker-down, id: connection-refused}
             exp_annotations:
               summary: "broker-down: connection-refused"
               description: "Run: kraft-check explain connection-refused"
-      - alertname: KraftMigrationSlow
+      - alertname: KraftCheckSlow
         eval_time: 1m
         exp_alerts:
           - exp_labels: {severity: warning, cluster: slow, id: stage-slow}
             exp_annotations:
               summary: "slow: the current stage of the migration takes longer than --slow-after"
               description: "Run: kraft-check status"
-      - alertname: KraftMigrationUnknown
+      - alertname: KraftCheckUnknown
         eval_time: 16m
         exp_alerts:
           - exp_labels: {severity: warning, cluster: denied}
             exp_annotations:
-              summary: "denied: the state of the migration is unknown"
+              summary: "denied: the state of the cluster is unknown"
               description: "Run: kraft-check doctor"
       - alertname: KraftCheckStale
         eval_time: 14m

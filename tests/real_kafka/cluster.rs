@@ -390,6 +390,35 @@ impl Cluster {
         }
     }
 
+    /// Starts KRaft brokers at the same time.
+    pub(crate) fn start_brokers(&mut self) {
+        for id in self.broker_ids() {
+            self.launch(id);
+        }
+        self.await_brokers();
+    }
+
+    /// Waits only until the node responds.
+    pub(crate) fn start_alone(&mut self, id: i32) {
+        self.launch(id);
+        self.await_serving(id);
+    }
+
+    /// Starts a node that must exit, and returns what it has logged.
+    pub(crate) fn fail_to_start(&mut self, id: i32) -> String {
+        let before = self.nodes[&id].log_text().len();
+        self.launch(id);
+        let jvm = self.node(id).jvm.take().expect("a started node");
+        let result = jvm.finish(Duration::from_mins(1));
+        assert!(result.as_ref().is_err_and(|reason| reason.starts_with("exit status")), "node {id}: {result:?}");
+        self.nodes[&id].log_text().split_off(before)
+    }
+
+    /// Takes effect at the next start.
+    pub(crate) fn edit(&mut self, id: i32, edit: impl FnOnce(&str) -> String) {
+        self.node(id).edit_configuration(edit);
+    }
+
     pub(crate) fn folder(&self) -> &Path {
         &self.folder
     }

@@ -3,11 +3,10 @@
 use std::fs;
 use std::path::Path;
 
-use serde_json::Value;
-
 use crate::KAFKA;
 use crate::cluster::{Cluster, SMALLEST, Shape};
 use crate::distribution::Distribution;
+use crate::everyday::{ids, is_yes, until};
 use crate::membership::ask;
 use crate::tools;
 
@@ -25,24 +24,33 @@ fn lost_metadata_is_reported_and_restored_from_a_broker() {
     let recording = recording.to_str().expect("a path");
     let (code, open) = ask(&cluster, &["gate", "restart", "--only", "controller/3001"]);
     assert_eq!((code, ids(&open["warnings"])), (0, vec!["only-metadata-copy"]));
-    assert_eq!(ask(&cluster, &["status", "--snapshot", recording]).0, 0);
 
-    cluster.stop(1);
-    copy_files(&broker.join(METADATA), &copy);
+    // A broker ignores a leader with a lower epoch, and keeps running.
+    cluster.stop(3001);
+    cluster.set_epoch(3001, 50);
+    cluster.start_again(3001);
+    until(&cluster, &["health"], is_yes);
+    assert_eq!(ask(&cluster, &["status", "--snapshot", recording]).0, 0);
     let meta = fs::read_to_string(controller.join("data/meta.properties")).expect("a formatted directory");
     let cluster_id = meta.lines().find_map(|line| line.strip_prefix("cluster.id=")).expect("a cluster id");
     cluster.stop(3001);
     cluster.replace_data(3001);
     let file = controller.join("server.properties");
     tools::run(&kafka, &cluster, &format!("kafka-storage.sh format -t {cluster_id} -c {}", file.display()));
-    cluster.start_again(3001);
+    cluster.start_alone(3001);
+    until(&cluster, &["health"], |document| ids(&document["problems"]).contains(&"no-lost-topics"));
+    assert_eq!(ask(&cluster, &["gate", "restart", "--only", "broker/1"]).0, 1);
+
+    cluster.kill(1);
+    copy_files(&broker.join(METADATA), &copy);
     let (code, alarm) = ask(&cluster, &["status"]);
     assert_eq!((code, ids(&alarm["next_actions"])), (1, vec!["restore-or-begin"]), "{alarm:#}");
 
-    // Somebody starts the broker nevertheless.
+    // Somebody starts the broker nevertheless, and deletes the metadata that keeps it from starting.
+    fs::remove_dir_all(broker.join(METADATA)).expect("the former metadata");
     cluster.start_again(1);
-    let (_, later) = ask(&cluster, &["status", "--since", recording]);
-    assert!(ids(&later["warnings"]).contains(&"metadata-lost"), "{later:#}");
+    let (code, later) = ask(&cluster, &["status", "--since", recording]);
+    assert_eq!((code, ids(&later["problems"])), (2, vec!["recorded-topics-kept"]), "{later:#}");
 
     // As in kraft-check explain controllers.
     cluster.stop(1);
@@ -60,10 +68,6 @@ fn lost_metadata_is_reported_and_restored_from_a_broker() {
     cluster.start_again(3001);
     cluster.start_again(1);
     assert_eq!(tools::consume(&kafka, &cluster, "orders", RECORDS), RECORDS);
-}
-
-fn ids(list: &Value) -> Vec<&str> {
-    list.as_array().expect("a list").iter().map(|entry| entry["id"].as_str().expect("an id")).collect()
 }
 
 fn copy_files(from: &Path, to: &Path) {

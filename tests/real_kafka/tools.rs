@@ -4,11 +4,12 @@ use std::fmt::Write as _;
 use std::fs;
 use std::net::SocketAddr;
 use std::path::Path;
+use std::process::Command;
 use std::time::Duration;
 
 use crate::cluster::Cluster;
 use crate::distribution::Distribution;
-use crate::jvm::Jvm;
+use crate::jvm::{Jvm, mortal};
 
 pub(crate) const LIMIT: Duration = Duration::from_mins(1);
 
@@ -95,20 +96,35 @@ pub(crate) fn grants(kafka: &Distribution, cluster: &Cluster, line: &str, admin:
     tool.finish(LIMIT).unwrap_or_else(|error| panic!("{line}: {error}\n{}", log(cluster)));
 }
 
-/// Runs a command that kraft-check printed.
+/// Kafka's scripts, and the classes that they start.
+fn scripts(kafka: &Distribution) -> [(&'static str, &'static str); 7] {
+    let configs =
+        if kafka.minor() == "4.4" { "org.apache.kafka.tools.ConfigCommand" } else { "kafka.admin.ConfigCommand" };
+    [
+        ("kafka-cluster.sh", "org.apache.kafka.tools.ClusterTool"),
+        ("kafka-configs.sh", configs),
+        ("kafka-features.sh", "org.apache.kafka.tools.FeatureCommand"),
+        ("kafka-metadata-quorum.sh", "org.apache.kafka.tools.MetadataQuorumCommand"),
+        ("kafka-reassign-partitions.sh", "org.apache.kafka.tools.reassign.ReassignPartitionsCommand"),
+        ("kafka-storage.sh", "kafka.tools.StorageTool"),
+        ("kafka-topics.sh", "org.apache.kafka.tools.TopicCommand"),
+    ]
+}
+
+/// Pastes a command that kraft-check printed into a shell.
 pub(crate) fn run(kafka: &Distribution, cluster: &Cluster, line: &str) {
-    let words = shlex::split(line).expect("a valid shell command");
-    let class = match words[0].as_str() {
-        "zookeeper-shell.sh" => return zookeeper_shell(kafka, cluster, line),
-        "kafka-configs.sh" => "kafka.admin.ConfigCommand",
-        "kafka-features.sh" => "org.apache.kafka.tools.FeatureCommand",
-        "kafka-metadata-quorum.sh" => "org.apache.kafka.tools.MetadataQuorumCommand",
-        "kafka-storage.sh" => "kafka.tools.StorageTool",
-        other => panic!("{other} is unknown: {line}"),
+    if line.starts_with("zookeeper-shell.sh") {
+        return zookeeper_shell(kafka, cluster, line);
+    }
+    let function = |(script, class): (&str, &str)| {
+        let java = tool(kafka, cluster, class);
+        let words = [java.get_program()].into_iter().chain(java.get_args()).map(|word| word.to_str().expect("text"));
+        format!("{script}() {{ {} \"$@\"; }}\n", shlex::try_join(words).expect("plain words"))
     };
-    let words: Vec<&str> = words[1..].iter().map(String::as_str).collect();
-    let tool = start(kafka, cluster, class, &words);
-    tool.finish(LIMIT).unwrap_or_else(|error| panic!("{line}: {error}\n{}", log(cluster)));
+    let mut bash = mortal("bash");
+    bash.current_dir(cluster.folder()).args(["-o", "pipefail", "-c", &(scripts(kafka).map(function).concat() + line)]);
+    let bash = Jvm::start(bash, &cluster.folder().join("tools.log"));
+    bash.finish(LIMIT).unwrap_or_else(|error| panic!("{line}: {error}\n{}", log(cluster)));
 }
 
 /// With the settings of a broker.
@@ -163,11 +179,17 @@ pub(crate) fn output(kafka: &Distribution, cluster: &Cluster, class: &str, words
 }
 
 fn start(kafka: &Distribution, cluster: &Cluster, class: &str, words: &[&str]) -> Jvm {
+    let mut java = tool(kafka, cluster, class);
+    java.args(words);
+    Jvm::start(java, &cluster.folder().join("tools.log"))
+}
+
+fn tool(kafka: &Distribution, cluster: &Cluster, class: &str) -> Command {
     let mut java = kafka.java(128);
     // The policy of the nodes, if they have one.
     let classes = format!("{}:{}", kafka.class_path().display(), cluster.folder().join("classes").display());
-    java.arg("-cp").arg(classes).arg(class).args(words);
-    Jvm::start(java, &cluster.folder().join("tools.log"))
+    java.arg("-cp").arg(classes).arg(class);
+    java
 }
 
 pub(crate) fn log(cluster: &Cluster) -> String {

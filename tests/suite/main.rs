@@ -81,6 +81,7 @@ mod cli {
     mod replay;
     pub(crate) mod signals;
     mod wait_interrupted;
+    mod watch;
 }
 
 /// Texts, formats and documents.

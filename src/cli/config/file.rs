@@ -42,8 +42,9 @@ pub(crate) const LOCAL_FILE: &str = "kraft-check.toml";
 pub(crate) type Values = BTreeMap<String, Value>;
 
 /// Only the command line sets them. A leftover value would silently change later runs.
-pub(crate) const FOR_ONE_RUN: [&str; 11] = [
+pub(crate) const FOR_ONE_RUN: [&str; 12] = [
     "all",
+    "watch",
     "from",
     "only",
     "to",

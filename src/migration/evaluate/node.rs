@@ -1,4 +1,4 @@
-//! Whether a single node is healthy, from the responses of this node alone. For the health checks of containers.
+//! Whether a single node is healthy, from the responses of this node and its leader. For the health checks of containers.
 
 use crate::migration::evaluate::{Answer, report};
 use crate::migration::judge::clauses::{first_clause, labelled};
@@ -9,13 +9,15 @@ use crate::migration::judge::problems::problems;
 use crate::migration::judge::results::Results;
 use crate::migration::report::{Clause, FindingStatus, Question, Report, Verdict};
 use crate::migration::signals::configuration::configs;
-use crate::migration::signals::{ClusterView, LISTED_BY_ALL_BROKERS, Signal, controller_id, measured, signal, unknown};
+use crate::migration::signals::{
+    ClusterView, FETCH_MAX, LISTED_BY_ALL_BROKERS, RUNS_KAFKA_4, Signal, controller_id, measured, signal, unknown,
+};
 use crate::migration::stages::check::{Assertion, Severity, Subjects, check};
 use crate::migration::stages::manual_steps::{BROKERS, STATUS};
 use crate::migration::stages::remedies::{CHECK_ADDRESSES, CHECK_BROKER, CHECK_QUORUM};
 use crate::migration::stages::{HEALTH, Stage};
 use crate::migration::subject::Subject;
-use crate::probe::snapshot::{ErrorKind, Snapshot};
+use crate::probe::snapshot::{ClusterCheck, ErrorKind, Node, NodeKind, Snapshot};
 
 pub(crate) static NODE: Stage = Stage {
     id: "node",
@@ -49,7 +51,7 @@ pub(crate) static NODE: Stage = Stage {
             .predicate("know the leader")
             .texts("{node} knows the leader", "{node} knows no leader", "can't tell whether {node} knows the leader")
             .because("A controller without a leader belongs to no majority, although its port is open.")
-            .source("Fetch: CurrentLeader; observed on 3.9.1")
+            .source("Fetch: CurrentLeader; DescribeQuorum; observed on 3.9.1 and 4.4.0")
             .manual_steps(&[STATUS])
             .cured_by(CHECK_QUORUM),
     ],
@@ -69,13 +71,34 @@ const HAS_ID: Signal<bool> = signal("node id", |view, subject| {
 });
 
 const KNOWS_LEADER: Signal<bool> = signal("leader that the controller knows", |view, subject| {
-    let node = view.controller(controller_id(subject)?)?;
-    if node.quorum_info().is_some() {
-        return measured(view.live_leader().is_ok(), None);
+    let id = controller_id(subject)?;
+    let node = view.controller(id)?;
+    if let Ok(leader) = view.live_leader() {
+        return measured(leader.fetched_within(id, FETCH_MAX) || leader.is_live_observer(id), None);
     }
+    let names_leader = |check: &ClusterCheck| check.leader.is_some_and(|leader| leader != id);
     match &node.cluster_check.result {
-        Ok(check) => measured(check.leader.is_some(), None),
-        Err(error) => unknown(error.kind, error.message.clone(), None),
+        _ if node.quorum_info().is_some() => return measured(false, None),
+        Ok(check) if !names_leader(check) => return measured(false, None),
+        Ok(_) => {}
+        Err(error) => return unknown(error.kind, error.message.clone(), None),
+    }
+    let others: Vec<&Node> = view.probe.nodes_of(NodeKind::Controller).filter(|it| it.found.is_some()).collect();
+    if others.is_empty() {
+        // Kafka 3 forgets a leader that doesn't respond.
+        let is_outdated = RUNS_KAFKA_4.read(view, subject)?.value;
+        return if is_outdated {
+            unknown(ErrorKind::NoAddress, "the leader's address is unknown", None)
+        } else {
+            measured(true, None)
+        };
+    }
+    let mut errors = others.iter().filter_map(|it| {
+        Some((&it.endpoint, it.api_versions.result.as_ref().err().or(it.quorum.result.as_ref().err())?))
+    });
+    match errors.find(|(_, error)| error.kind != ErrorKind::Refused) {
+        Some((address, error)) => unknown(error.kind, format!("{address}: {}", error.message), None),
+        None => measured(false, None),
     }
 });
 

@@ -5,28 +5,69 @@ use std::time::Duration;
 
 use crate::migration::evaluate::evaluate;
 use crate::migration::evaluate::notes::cluster_id;
-use crate::migration::judge::clauses::labelled;
+use crate::migration::judge::clauses::{first_clause, labelled};
 use crate::migration::judge::notices::warnings;
-use crate::migration::judge::plan::simple;
+use crate::migration::judge::plan::{merged, simple};
+use crate::migration::judge::problems::{dangers, problems};
 use crate::migration::judge::results::Results;
 use crate::migration::judge::sentences::{format_age, lowercase_first, minute};
-use crate::migration::report::{Action, BEGIN_PAUSE, Clause, Note, Question, Report, Verdict};
+use crate::migration::report::{Action, BEGIN_PAUSE, Clause, Question, Report, Summary, Verdict};
 use crate::migration::signals::brokers::any_in_mode;
-use crate::migration::signals::{BrokerMode, ClusterView, Unavailable};
+use crate::migration::signals::deltas::earlier;
+use crate::migration::signals::{BrokerMode, ClusterView, Signal, Unavailable, measured, signal};
 use crate::migration::stages::brokers_migrated::BROKERS_MIGRATED;
-use crate::migration::stages::check::{notice, remark};
-use crate::migration::stages::manual_steps::REPLICATION;
-use crate::migration::stages::{Check, Occasion, documentation};
+use crate::migration::stages::check::{check, notice, remark};
+use crate::migration::stages::manual_steps::{REPLICATION, TOPICS_LISTED};
+use crate::migration::stages::remedies::RESTORE_METADATA;
+use crate::migration::stages::{Assertion, Check, Occasion, Severity, Subjects, documentation};
 use crate::migration::subject::{Subject, list};
 use crate::probe::snapshot::{Snapshot, Timestamp};
 
 pub(crate) static NOTICES: &[Check] = &[METADATA_LOST, NODES_NOT_COMPARED, NODES_CHANGED];
 
-/// Names the nodes that were added, removed, replaced or restarted since the recording. Only the worst notice counts.
+/// Adds what has changed since the recording. Lost topics outweigh every other answer.
 #[must_use]
-pub fn changes(recorded: &Snapshot, current: &Snapshot) -> Option<Note> {
-    warnings(NOTICES, Occasion::default(), &Results::since(recorded, current)).into_iter().next()
+pub fn compared(mut report: Report, recorded: &Snapshot, current: &Snapshot) -> Report {
+    let view = &Results::since(recorded, current);
+    let lost = view.of_check(&RECORDED_TOPICS_KEPT);
+    if dangers(&lost).next().is_none() {
+        // Only the worst notice counts.
+        report.warnings.extend(warnings(NOTICES, Occasion::default(), view).into_iter().next());
+        return report;
+    }
+    report.problems.splice(0..0, problems(false, &lost, &[], view));
+    report.findings.splice(0..0, lost.iter().map(|it| (*it.finding).clone()));
+    let summary = labelled(false, Verdict::Blocked, first_clause(&report.problems).unwrap_or_default());
+    let summary = Summary { cluster: report.summary.cluster, ..summary };
+    Report { verdict: Verdict::Blocked, access_denied: false, summary, actions: merged(lost.iter(), view), ..report }
 }
+
+/// Topics that are missing while the metadata log continues have been deleted.
+const TOPICS_LOST: Signal<u64> = signal("topics of the recording that are lost", |view, _| {
+    let recorded = earlier(view)?;
+    let missing = recorded.topics()?.1.topics.saturating_sub(view.topics()?.1.topics);
+    measured(if has_lost_metadata(recorded, view) { missing.into() } else { 0 }, None)
+});
+
+pub(crate) static RECORDED_TOPICS_KEPT: Check = check(
+    "recorded-topics-kept",
+    Subjects::Quorum,
+    Assertion::Count(TOPICS_LOST.at_most(0)),
+)
+.optional()
+.severity(Severity::Critical)
+.blocks()
+.predicate("has the topics of the recording in --since")
+.texts(
+    "the controllers have the topics of the recording",
+    "the controllers have lost their metadata. Topics of the recording that are missing: {value}",
+    "can't compare the topics with the recording",
+)
+.because("The metadata log is shorter than in the recording, so the controllers have started with empty or old disks.")
+.source("KAFKA-14205; observed on 3.9.2: all partitions end in -stray")
+.manual_steps(&[REPLICATION, TOPICS_LISTED])
+.cured_by(RESTORE_METADATA)
+.never("Don't create the missing topics again, and don't delete any data.");
 
 /// The recording, and its age.
 fn recording<'v, 'a>(current: &'v ClusterView<'a>) -> Option<(&'v ClusterView<'a>, String)> {

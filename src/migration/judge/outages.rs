@@ -121,12 +121,12 @@ fn controller_outage(view: &ClusterView<'_>, id: NodeId) -> Option<Outage> {
     }
     if let Some(controller) = view.index.controllers.get(&id) {
         let (endpoint, error) = (Some(controller.endpoint.clone()), node_error(controller)?);
-        if view.leads_out_of_reach(id) {
+        let sign_of_life = view.broker(id).is_ok().then_some(SignOfLife::BrokerPort);
+        if sign_of_life.is_none() && view.leads_out_of_reach(id) {
             let message = format!("{}, but the brokers follow it", error.message);
             let error = Error::new(ErrorKind::Unreachable, message);
             return Some(Outage { node, kind, endpoint, error, sign_of_life: Some(SignOfLife::Followers) });
         }
-        let sign_of_life = view.broker(id).is_ok().then_some(SignOfLife::BrokerPort);
         return Some(Outage { node, kind, endpoint, error, sign_of_life });
     }
     let has_lost = view.live_leader().is_ok_and(|leader| leader.has_lost(id));

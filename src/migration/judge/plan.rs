@@ -16,6 +16,7 @@ use crate::migration::signals::{
 };
 use crate::migration::stages::remedies::RESTART_WITH_FLAG;
 use crate::migration::stages::shared_checks::ZOOKEEPER_RUNS;
+use crate::migration::stages::start::obstacles;
 use crate::migration::stages::{CauseStatus, Remedy, Severity, Subjects, Targets};
 use crate::migration::subject::{Subject, list};
 use crate::probe::snapshot::{ErrorKind, NodeKind};
@@ -197,10 +198,7 @@ fn start_nodes(outages: &[Outage], view: &ClusterView<'_>) -> Vec<Action> {
         (true, [_]) => format!("Check or restart {names} before you restart another node."),
         (true, _) => format!("Check {names}. If a restart is necessary, restart one node at a time."),
     };
-    // Formatted controllers make the brokers set their replicas aside.
-    let controllers = &view.known_controllers;
-    let has_none = !controllers.is_empty() && controllers.iter().all(|id| nodes.contains(&Subject::Controller(*id)));
-    let text = if has_none { text + BEFORE_FORMATTING } else { text };
+    let text = if have_hung { text } else { text + &obstacles(&nodes, view) };
     let explain = down.first().map_or(START_NODE, |outage| outage.error.kind.id());
     let start = (!nodes.is_empty()).then(|| Action {
         one_at_a_time: nodes.len() == 1 || down.iter().any(|outage| outage.has_hung()),
@@ -214,9 +212,6 @@ fn start_nodes(outages: &[Outage], view: &ClusterView<'_>) -> Vec<Action> {
     };
     start.into_iter().chain(may_go_back.then(choose_direction)).collect()
 }
-
-const BEFORE_FORMATTING: &str =
-    " If the disks of all controllers are lost, read kraft-check explain controllers before you format one.";
 
 /// Set while only one mode is right: a broker that starts in KRaft mode too early sets its replicas aside.
 fn start_mode(nodes: &[Subject], view: &ClusterView<'_>) -> &'static str {

@@ -18,12 +18,26 @@ use crate::migration::signals::{
     measured, read_response, signal, unavailable, unknown,
 };
 use crate::migration::subject::{Subject, list};
-use crate::probe::snapshot::{Error, ErrorKind, Gauge, Node, NodeId, Partition, Topics};
+use crate::probe::snapshot::{Error, ErrorKind, Gauge, Node, NodeId, Partition, Role, Topics};
 
 pub const REASSIGNMENTS: Signal<u64> = signal("number of partitions being reassigned", |view, _| reassignments(view));
 
 /// Known only after the metadata migration.
 pub const TOPIC_COUNT: Signal<u64> = signal("GlobalTopicCount", |view, _| topic_count(view));
+
+/// A KRaft broker registers before it opens its port. It keeps its topics in memory, and ignores a leader with a lower epoch.
+pub const TOPICS_ONLY_ON_BROKERS: Signal<u64> = signal("topics that only the brokers have", |view, _| {
+    let leader = view.live_leader()?;
+    let is_detached = |node: &Node| {
+        node.role() == Some(Role::KraftBroker) && node.own_id().is_some_and(|id| !leader.is_followed_by(id))
+    };
+    let detached = reported_topics(view).0.into_iter().filter(|(node, _)| is_detached(node));
+    let Some(topics) = detached.map(|(_, topics)| topics.topics).max() else {
+        return measured(0, leader.evidence("Observers"));
+    };
+    let log = view.log()?;
+    measured(if log.is_new() { topics.into() } else { 0 }, log.evidence("RegisterBrokerRecord"))
+});
 
 pub const OFFLINE_PARTITIONS: Signal<u64> =
     signal("number of partitions without a leader", |view, _| count_partitions(view, |partition| partition.leader < 0));

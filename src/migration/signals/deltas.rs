@@ -4,8 +4,10 @@
 use crate::migration::signals::leader::Leader;
 use crate::migration::signals::log::LeaderLog;
 use crate::migration::signals::{
-    ClusterView, Known, Measurement, Millis, Signal, broker_id, brokers, controller_id, measured, signal, unknown,
+    ClusterView, Known, MIGRATION_ZNODE_LEFT, Measurement, Millis, Signal, broker_id, brokers, controller_id, measured,
+    signal, unknown,
 };
+use crate::migration::subject::Subject;
 use crate::probe::snapshot::{ErrorKind, Gauge, NodeKind};
 
 /// Records that a broker had applied in the first probe, but that the quorum doesn't have in the second. Committed
@@ -28,7 +30,11 @@ pub const METADATA_EXISTS: Signal<bool> = signal("registered brokers", |view, _|
     let log = view.log()?;
     let mut brokers = view.probe.nodes_of(NodeKind::Broker).peekable();
     let are_down = brokers.peek().is_some() && brokers.all(|node| node.versions().is_none());
-    measured(!(log.is_new() && are_down), log.evidence("RegisterBrokerRecord"))
+    // Before the first migration, ZooKeeper has the metadata.
+    let is_in_zookeeper = || {
+        log.records.awaits_migration() && MIGRATION_ZNODE_LEFT.read(view, Subject::Quorum).is_ok_and(|left| !left.value)
+    };
+    measured(!(log.is_new() && are_down) || is_in_zookeeper(), log.evidence("RegisterBrokerRecord"))
 });
 
 /// Records committed in the first probe that a broker hasn't applied in the second, about a second later.

@@ -221,6 +221,11 @@ impl<'a> Leader<'a> {
             .is_some_and(|last_fetch| self.ago(last_fetch).is_none_or(|ago| ago <= OBSERVER_FETCH_MAX))
     }
 
+    /// Whether this broker has the metadata of this leader.
+    pub(crate) fn is_followed_by(&self, broker: NodeId) -> bool {
+        self.is_live_observer(broker) || self.quorum_info.voter(broker).is_some()
+    }
+
     /// `None` for a time after the leader's own.
     fn ago(&self, timestamp: i64) -> Option<Millis> {
         u64::try_from(self.now.saturating_sub(timestamp)).ok().map(Millis)

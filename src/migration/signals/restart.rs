@@ -2,20 +2,20 @@
 
 use crate::migration::signals::brokers::uses_plain_zookeeper;
 use crate::migration::signals::configuration::{KNOWS_VOTERS, configs};
-use crate::migration::signals::content::reported_topics;
+use crate::migration::signals::content::{TOPICS_ONLY_ON_BROKERS, reported_topics};
 use crate::migration::signals::leader::Leader;
 use crate::migration::signals::membership::VOTERS;
 use crate::migration::signals::truth::{all, any, holds, not};
 use crate::migration::signals::zookeeper::znodes;
 use crate::migration::signals::{
     ALL_TOPICS_SHOWN, BROKER_MODE, BROKER_ON_ZOOKEEPER, BrokerMode, CLUSTER_MATCH, ClusterMatch, ClusterView,
-    HAS_REPLICAS, IN_DUAL_WRITE, LAST_KNOWN_BROKER_MODE, LEADER_UNCHANGED, MIGRATION_STATE, Measurement,
-    POST_MIGRATION_OBSERVED, REGISTERED_MIGRATION_FLAG, REPORTED_CONTROLLER, ReportedController, Signal, SignalResult,
-    VOTER_FETCHES, ZK_MIGRATION_READY, ZOOKEEPER_REFUSES, ZkMigrationState, generation, is_hidden, measured, signal,
-    unavailable, unknown,
+    HAS_REPLICAS, IN_DUAL_WRITE, LAST_KNOWN_BROKER_MODE, LEADER_UNCHANGED, LOST_RECORDS, METADATA_EXISTS,
+    MIGRATION_STATE, Measurement, POST_MIGRATION_OBSERVED, REGISTERED_MIGRATION_FLAG, REPORTED_CONTROLLER,
+    ReportedController, Signal, SignalResult, VOTER_FETCHES, ZK_MIGRATION_READY, ZOOKEEPER_REFUSES, ZkMigrationState,
+    generation, is_hidden, measured, signal, unavailable, unknown,
 };
 use crate::migration::subject::Subject;
-use crate::probe::snapshot::{BrokerList, ErrorKind, Generation, Node, NodeId, Partition, Replica};
+use crate::probe::snapshot::{BrokerList, ErrorKind, Generation, Node, NodeId, Partition, Replica, Role};
 
 /// A harm that can't be ruled out leaves the answer unknown.
 pub const MAY_STOP: Signal<bool> = signal("no harm by a restart", |view, subject| {
@@ -33,8 +33,14 @@ pub const MAY_STOP: Signal<bool> = signal("no harm by a restart", |view, subject
 /// True with the reason as an example, if the restart of this node would do harm.
 type Harm = fn(&ClusterView<'_>, NodeId) -> SignalResult<bool>;
 
-const BROKER_HARMS: &[Harm] =
-    &[other_broker_is_down, broker_needs_zookeeper, broker_cant_register, nobody_elects_leaders, replicas_are_needed];
+const BROKER_HARMS: &[Harm] = &[
+    other_broker_is_down,
+    broker_needs_zookeeper,
+    broker_cant_register,
+    metadata_is_lost,
+    nobody_elects_leaders,
+    replicas_are_needed,
+];
 const CONTROLLER_HARMS: &[Harm] =
     &[controller_needs_zookeeper, voters_are_missing, election_finalizes, majority_is_lost];
 
@@ -119,6 +125,20 @@ fn broker_cant_register(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool
         return measured(false, evidence);
     }
     harmful(format!("its {VOTERS} lacks controller {}, which leads, so it couldn't register again", leader.id()))
+}
+
+/// A broker that starts sets aside the replicas of all topics that the controllers don't have.
+fn metadata_is_lost(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
+    const REASON: &str = "the controllers have lost metadata, so it would set its replicas aside";
+    let is_on_zookeeper = view.broker(id).is_ok_and(|(_, role)| role == Role::ZookeeperBroker);
+    if is_on_zookeeper || !view.live_leader().is_ok_and(|leader| !leader.is_followed_by(id)) {
+        return measured(false, None);
+    }
+    if LOST_RECORDS.read(view, Subject::Broker(id)).is_ok_and(|lost| lost.value > 0) {
+        return harmful(REASON);
+    }
+    let has_other_topics = holds(TOPICS_ONLY_ON_BROKERS.at_least(1), view, Subject::Quorum);
+    harmful_if(any([has_other_topics, not(METADATA_EXISTS.read(view, Subject::Quorum))]), REASON)
 }
 
 /// The first controller that restarted without its list of voters shows what the others have in their files.

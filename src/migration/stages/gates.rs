@@ -76,6 +76,7 @@ pub(crate) const BROKERS: &[&str] = &[
 pub(crate) const CONTROLLERS: &[&str] = &[
     "no-fenced-broker",
     "broker-applies-metadata",
+    "no-lost-topics",
     "no-lost-metadata",
     "controller-answers",
     "quorum-has-leader",

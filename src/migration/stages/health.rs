@@ -3,6 +3,7 @@
 //! They need a probe at health depth, and a second probe to detect changes.
 
 use crate::migration::signals::configuration::MIN_ISR_OF_FILE_APPLIES;
+use crate::migration::signals::content::TOPICS_ONLY_ON_BROKERS;
 use crate::migration::signals::protocol::has_misunderstood_protocol;
 use crate::migration::signals::{
     ALL_TOPICS_SHOWN, ANSWERS_AS_BROKER, APPLIED_LATE_MAX, FAILED_LOG_DIRS, FENCED_BROKERS, KNOWS_VOTERS,
@@ -24,7 +25,9 @@ use crate::migration::stages::manual_steps::{
 };
 use crate::migration::stages::quorum_dynamic::{EVEN_VOTERS, QUORUM_STILL_STATIC, STATIC_LIST_LEFT};
 use crate::migration::stages::releases::{MIXED_VERSIONS, RELEASE_WITH_DEFECTS, UPGRADE_UNFINISHED, UPGRADES_LIMITED};
-use crate::migration::stages::remedies::{CHECK_BROKER, CHECK_VOTER, START_NODE, WAIT_FOR_REASSIGNMENT};
+use crate::migration::stages::remedies::{
+    CHECK_BROKER, CHECK_VOTER, RESTORE_METADATA, START_NODE, WAIT_FOR_REASSIGNMENT,
+};
 use crate::migration::stages::shared_checks::{
     BROKER_IN_EXPECTED_CLUSTER, BROKER_LISTS_OTHERS, BROKERS_KNOWN, CONTROLLER_ANSWERS, CONTROLLER_VOTES,
     CONTROLLERS_KNOWN, DUAL_WRITE_WORKS, NO_UNEXPECTED_BROKER, NO_UNEXPECTED_VOTER, ONE_VOTER_AT_A_TIME,
@@ -269,6 +272,21 @@ pub static HEALTH: Stage = Stage {
                  explain controllers). If the cluster is new, start the brokers.",
             )
             .never("Don't start a broker with data before the controllers have their metadata again."),
+        check("no-lost-topics", Quorum, Assertion::Count(TOPICS_ONLY_ON_BROKERS.at_most(0)))
+            .optional()
+            .severity(Severity::Critical)
+            .blocks()
+            .predicate("has the topics of the brokers")
+            .texts(
+                "the controllers have the topics of the brokers",
+                "the controllers have lost all metadata. Topics that only the running brokers still know: {value}",
+                "can't tell whether the controllers have the topics of the brokers",
+            )
+            .because("The controllers have started with empty disks. A broker that restarts sets all its replicas aside.")
+            .source("KAFKA-14205; observed on 3.9.2: no broker is registered, but the brokers list topics")
+            .manual_steps(&[REPLICATION, TOPICS_LISTED])
+            .cured_by(RESTORE_METADATA)
+            .never("Don't create topics, and don't delete any data."),
         check("no-lost-metadata", ExpectedBrokers, Assertion::Count(LOST_RECORDS.at_most(0)))
             .optional()
             .when(USES_QUORUM)
@@ -288,11 +306,7 @@ pub static HEALTH: Stage = Stage {
                 "observed on 3.9.1: brokers stop with The leader requested truncation below the current high watermark",
             )
             .manual_steps(&[REPLICATION, STATUS])
-            .remedy(
-                "restore-metadata",
-                "Stop all automation, and don't restart any broker. Find the controller with the most recent metadata \
-                 log, and rebuild the quorum from it (kraft-check explain controllers).",
-            )
+            .cured_by(RESTORE_METADATA)
             .never("Don't format another controller, and don't delete any data."),
         CONTROLLER_ANSWERS.when(CONTROLLERS_EXPECTED),
         QUORUM_HAS_LEADER.when(CONTROLLERS_EXPECTED),

@@ -190,8 +190,8 @@ fn different_clusters(view: &ClusterView<'_>) -> Vec<Remark> {
 
 const CLUSTER_NOT_PROVED: Check = notice("cluster-not-proved", |view, _| {
     // Without brokers there is nothing to compare. Without a leader, the findings explain the problem.
-    let is_comparable =
-        !view.known_brokers.is_empty() && LIVE_LEADER.read(view, Subject::Quorum).is_ok_and(|leader| leader.value);
+    let is_comparable = view.brokers().any(|node| node.versions().is_some())
+        && LIVE_LEADER.read(view, Subject::Quorum).is_ok_and(|leader| leader.value);
     match CLUSTER_MATCH.read(view, Subject::Quorum) {
         Err(it) if is_comparable && different_clusters(view).is_empty() => remark(format!(
             "can't verify that brokers and controllers belong to the same cluster: {}",

@@ -38,6 +38,12 @@ pub(crate) const CHECK_QUORUM: Remedy = Remedy::new(
     "Start the controllers that are down, and make sure that all controllers can reach each other.",
 );
 
+pub(crate) const RESTORE_METADATA: Remedy = Remedy::new(
+    "restore-metadata",
+    "Stop all automation, and don't restart any broker. Restore the controllers from the most recent metadata log \
+     (kraft-check explain controllers). Don't delete directories that end in -stray.",
+);
+
 pub(crate) const RESTART_LEADER: Remedy = Remedy {
     on: Targets::Leader,
     ..Remedy::new(

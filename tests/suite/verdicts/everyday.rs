@@ -3,14 +3,15 @@
 use std::fs;
 use std::sync::Arc;
 
+use kraft_check::migration::evaluate::upgrade::upgrade;
 use kraft_check::migration::evaluate::{evaluate, status};
 use kraft_check::migration::gates::restart::restart;
 use kraft_check::migration::report::{Report, Verdict};
-use kraft_check::migration::stages::HEALTH;
+use kraft_check::migration::stages::{FINALIZE_UPGRADE, HEALTH};
 use kraft_check::migration::subject::Subject;
 use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;
-use kraft_check::probe::snapshot::{Error, ErrorKind, Expected, Node, NodeId, NodeKind};
+use kraft_check::probe::snapshot::{Error, ErrorKind, Expected, Node, NodeId, NodeKind, Quorum};
 use kraft_check::simulator::{Fault, SharedCluster, Version};
 
 use crate::simulated::{Fate, Simulated, cluster, content_plan, two_probes};
@@ -157,4 +158,49 @@ fn plan_of_one_node_needs_its_address() {
     assert_eq!(of(&plan, Some(NodeKind::Broker), 3), Some((1, 0)));
     plan.brokers[0].id = Some(1);
     assert_eq!(of(&plan, Some(NodeKind::Broker), 3), None);
+}
+
+#[tokio::test(start_paused = true)]
+async fn advice_names_what_keeps_a_kraft_node_from_starting() {
+    let advice = async |phase, id| status(&snapshot(phase, &[(id, Fault::Down)]).await, None).actions.remove(0).text;
+    let broker = advice("finalized", 2).await;
+    assert!(broker.contains("first run kafka-storage.sh format -t simulated-"), "{broker}");
+    assert!(broker.ends_with("before Kafka 3.9 can't start with metadata.version 3.9-IV0 (21)."), "{broker}");
+    let controller = advice("broker-1-on-kraft", 3003).await;
+    assert!(controller.ends_with("follow kraft-check gate replace-controller 3003."), "{controller}");
+    let upgrading = advice("kafka-4-installed", 2).await;
+    assert!(upgrading.contains("format") && !upgrading.contains("metadata.version"), "{upgrading}");
+    assert_eq!(advice("broker-1-on-kraft", 3).await, "Start broker 3 before you restart another node.");
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_broker_restarts_while_only_the_brokers_have_the_topics() {
+    let mut snapshot = snapshot("upgrade-finalized", &[]).await;
+    for node in snapshot.probes.iter_mut().flat_map(|probe| &mut probe.nodes) {
+        if let Ok(log) = &mut node.log.result {
+            (log.brokers, log.snapshot_end) = (Vec::new(), None);
+        }
+        if let Ok(Quorum::Leader(quorum)) = &mut node.quorum.result {
+            quorum.observers.clear();
+        }
+    }
+    for report in [status(&snapshot, None), evaluate(&HEALTH, &snapshot)] {
+        assert_eq!((report.verdict, report.problems[0].id), (Verdict::Blocked, "no-lost-topics"));
+        assert_eq!(report.actions[0].id, "restore-metadata");
+    }
+    let gate = restart(&[Subject::Broker(1)], &snapshot);
+    assert!(gate.verdict == Verdict::NotYet && gate.summary.to_string().contains("lost metadata"), "{}", gate.summary);
+}
+
+/// New controllers have no metadata yet.
+#[tokio::test(start_paused = true)]
+async fn brokers_start_after_a_power_failure_before_the_migration() {
+    let report = status(&snapshot("quorum-up", &[1, 2, 3].map(|id| (id, Fault::Down))).await, None);
+    assert_eq!(report.problems.iter().map(|problem| problem.id).collect::<Vec<_>>(), ["connection-refused"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_last_step_of_an_upgrade_follows_a_pause() {
+    let report = upgrade(&FINALIZE_UPGRADE, None, None, &snapshot("kafka-4-installed", &[]).await);
+    assert!(report.actions[0].irreversible && report.actions[0].text.starts_with("Wait some days"), "{report:?}");
 }

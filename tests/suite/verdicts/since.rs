@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
-use kraft_check::migration::evaluate::since::{Pause, changes};
+use kraft_check::migration::evaluate::since::{Pause, compared};
+use kraft_check::migration::evaluate::status;
 use kraft_check::migration::gates::stage::gate;
 use kraft_check::migration::report::Report;
 use kraft_check::migration::stages::STAGES;
 use kraft_check::probe::snapshot::log::MetadataLog;
-use kraft_check::probe::snapshot::{Snapshot, Timestamp};
+use kraft_check::probe::snapshot::{Node, Quorum, Snapshot, Timestamp};
 
 use crate::verdicts::gates::snapshot;
 
@@ -52,6 +53,10 @@ async fn the_gate_opens_after_the_pause() {
     assert!(soak(elsewhere, &recorded(73).await, THREE_DAYS).expect_err("another cluster").contains("another cluster"));
 }
 
+fn since(recorded: &Snapshot, current: &Snapshot) -> Report {
+    compared(status(current, None), recorded, current)
+}
+
 fn logs(snapshot: &mut Snapshot) -> impl Iterator<Item = &mut Box<MetadataLog>> {
     snapshot.probes.iter_mut().flat_map(|probe| &mut probe.nodes).flat_map(|node| &mut node.log.result)
 }
@@ -59,7 +64,7 @@ fn logs(snapshot: &mut Snapshot) -> impl Iterator<Item = &mut Box<MetadataLog>> 
 #[tokio::test(start_paused = true)]
 async fn changed_nodes_are_named() {
     let recorded = recorded(20).await;
-    assert_eq!(changes(&recorded, &recorded), None);
+    assert_eq!(since(&recorded, &recorded).warnings, []);
     let mut current = snapshot("broker-3-on-kraft").await;
     for log in logs(&mut current) {
         log.brokers = recorded
@@ -73,7 +78,7 @@ async fn changed_nodes_are_named() {
         log.brokers[2].id = 4;
         log.controllers[0].incarnation = Some("restarted".to_owned());
     }
-    let note = changes(&recorded, &current).expect("changes").message;
+    let note = since(&recorded, &current).warnings.pop().expect("changes").message;
     for change in [
         "broker 1 and controller 3001 restarted",
         "broker 2 replaced",
@@ -82,5 +87,29 @@ async fn changed_nodes_are_named() {
         "20 hours",
     ] {
         assert!(note.contains(change), "{change}: {note}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn missing_topics_are_lost_only_if_the_metadata_log_has_begun_again() {
+    let (mut recorded, current) = (recorded(20).await, snapshot("broker-3-on-kraft").await);
+    let change = |recorded: &mut Snapshot, change: fn(&mut Node)| {
+        recorded.probes.iter_mut().flat_map(|probe| &mut probe.nodes).for_each(change);
+    };
+    change(&mut recorded, |node| node.topics.result.iter_mut().for_each(|topics| topics.topics += 2));
+    assert_eq!(since(&recorded, &current).verdict_word(), "ok", "somebody has deleted them");
+    change(&mut recorded, |node| node.quorum.result.iter_mut().for_each(lengthen));
+    for report in [since(&recorded, &current), compared(open(&current), &recorded, &current)] {
+        assert_eq!((report.verdict_word(), report.actions[0].id), ("blocked", "restore-metadata"));
+        assert!(report.summary.to_string().ends_with("that are missing: 2."), "{}", report.summary);
+    }
+    change(&mut recorded, |node| node.topics.result.iter_mut().for_each(|topics| topics.topics -= 2));
+    let report = since(&recorded, &current);
+    assert_eq!((report.verdict_word(), report.warnings[0].id), ("ok", "metadata-lost"));
+}
+
+fn lengthen(quorum: &mut Quorum) {
+    if let Quorum::Leader(info) = quorum {
+        info.epoch += 5;
     }
 }

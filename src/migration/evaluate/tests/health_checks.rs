@@ -118,7 +118,8 @@ type Change = fn(&mut Snapshot);
 /// A check, a change that makes it fail, a change that hides its signal, and its status then.
 /// Checks that can't fail have no first change.
 #[rustfmt::skip]
-const CASES: [(&str, Option<Change>, Change, FindingStatus); 35] = [
+const CASES: [(&str, Option<Change>, Change, FindingStatus); 36] = [
+    ("no-lost-topics", None, |it| both(it, |probe| probe.nodes[LEADER].quorum = silent()), FindingStatus::Skipped),
     ("controllers-have-metadata", None, |_| (), FindingStatus::Skipped),
     ("broker-answers", None, |it| both(it, |probe| probe.nodes[OTHER_BROKER].api_versions = silent()), FindingStatus::Unknown),
     ("broker-listed", Some(|it| both(it, |probe| probe.nodes[OTHER_BROKER].metadata = lists(&[(2, 2)]))),

@@ -1,0 +1,52 @@
+//! Why a KRaft node that is down might not start. Only the node's own log shows the reason.
+
+use crate::kafka::metadata_version::{level_name, release};
+use crate::migration::signals::ClusterView;
+use crate::migration::signals::migration_driver::metadata_version;
+use crate::migration::signals::phase::Phase;
+use crate::migration::signals::upgrade::NEWEST_LEVEL_FINALIZED;
+use crate::migration::stages::config_changes::cluster_id_option;
+use crate::migration::subject::Subject;
+use crate::probe::snapshot::NodeId;
+
+/// Sentences that follow the advice to start these nodes, each after a space.
+pub(crate) fn obstacles(nodes: &[Subject], view: &ClusterView<'_>) -> String {
+    // Several nodes at once have another cause, such as a power failure.
+    let single = match nodes {
+        [Subject::Broker(id) | Subject::Controller(id)] => Some(*id),
+        [Subject::Broker(id), Subject::Controller(same)] if id == same => Some(*id),
+        _ => None,
+    };
+    let controllers = &view.known_controllers;
+    let has_no_controller =
+        !controllers.is_empty() && controllers.iter().all(|id| nodes.contains(&Subject::Controller(*id)));
+    let disk =
+        if has_no_controller { Some(BEFORE_FORMATTING.to_owned()) } else { single.and_then(|id| new_disk(id, view)) };
+    let release = single.and_then(|_| older_release(view));
+    disk.into_iter().chain(release).fold(String::new(), |text, sentence| text + " " + &sentence)
+}
+
+/// Formatted controllers make the brokers set their replicas aside.
+const BEFORE_FORMATTING: &str =
+    "If the disks of all controllers are lost, read kraft-check explain controllers before you format one.";
+
+/// A broker that uses ZooKeeper needs no formatted disk.
+fn new_disk(id: NodeId, view: &ClusterView<'_>) -> Option<String> {
+    if view.known_controllers.contains(&id) {
+        let follow = format!("If its disk was replaced, follow kraft-check gate replace-controller {id}.");
+        return view.live_leader().is_ok().then_some(follow);
+    }
+    let is_registered = view.log().is_ok_and(|log| log.broker(id).is_some_and(|broker| !broker.migrating));
+    let format = format!("kafka-storage.sh format {} -c FILE --ignore-formatted", cluster_id_option(view));
+    (is_registered || view.phase().is_without_zookeeper())
+        .then(|| format!("If a disk was replaced, first run {format}."))
+}
+
+/// During an upgrade, the former release still works.
+fn older_release(view: &ClusterView<'_>) -> Option<String> {
+    let may_have_upgraded = matches!(view.phase(), Phase::Finalized | Phase::OnKraft | Phase::Unknown)
+        && NEWEST_LEVEL_FINALIZED.read(view, Subject::Quorum).is_ok_and(|is_finalized| is_finalized.value);
+    let level = metadata_version(view).filter(|_| may_have_upgraded)?;
+    let release = release(level)?;
+    Some(format!("Releases before Kafka {release} can't start with metadata.version {}.", level_name(level)))
+}

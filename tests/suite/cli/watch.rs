@@ -1,0 +1,41 @@
+//! `status --watch` prints a report whenever it changes.
+
+use std::io::{BufRead, BufReader, Read};
+use std::os::unix::process::ExitStatusExt;
+use std::process::{Command, Stdio};
+
+use crate::binary::run;
+use crate::simulator::rehearsed::HeldRehearsal;
+
+#[test]
+fn watch_prints_each_change_once_and_ends_quietly() {
+    let mut held = HeldRehearsal::at("broker-1-on-kraft", "--brokers 3");
+    let file = held.host.path("status.json");
+    let mut watch = Command::new(env!("CARGO_BIN_EXE_kraft-check"));
+    watch.current_dir(held.host.path("work")).env_clear().stdout(Stdio::piped()).stderr(Stdio::piped());
+    watch.args(["status", "--watch", "--request-timeout", "20s", "-o", &format!("json={}", file.display())]);
+    let mut watch = watch.spawn().expect("the binary starts");
+    let mut lines = BufReader::new(watch.stdout.take().expect("a pipe")).lines().map(|line| line.expect("text"));
+    assert!(lines.next().is_some_and(|line| line.ends_with(" UTC")));
+    assert!(lines.next().is_some_and(|line| line.ends_with("1 of 3 brokers run KRaft.")));
+    // The file gets every report, also an unchanged one.
+    std::fs::remove_file(&file).expect("the file of the first report");
+    while !file.exists() {
+        assert!(watch.try_wait().expect("a child").is_none());
+        std::thread::sleep(std::time::Duration::from_millis(50));
+    }
+    held.go_on_to("broker-2-on-kraft");
+    let next = lines.find(|line| line.contains("brokers run KRaft")).expect("another report");
+    assert!(next.ends_with("2 of 3 brokers run KRaft."), "{next}");
+    assert!(Command::new("kill").args(["-TERM", &watch.id().to_string()]).status().expect("kill runs").success());
+    let mut errors = String::new();
+    watch.stderr.take().expect("a pipe").read_to_string(&mut errors).expect("text");
+    assert_eq!((watch.wait().expect("an end").signal(), errors.as_str()), (Some(15), ""));
+}
+
+#[test]
+fn watch_ends_at_a_wrong_setting() {
+    for args in ["status --watch", "status --watch --from recording.json"] {
+        assert_eq!(run(args).code, 64, "{args}");
+    }
+}
