@@ -49,9 +49,9 @@ pub struct WaitingArgs {
     /// Timeout of each probe
     #[arg(long, value_name = "DURATION", hide_short_help = true, default_value = "30s", value_parser = duration)]
     pub probe_timeout: Duration,
-    /// Pause between two probes. Default: 1s up to 20 nodes, 5s above
+    /// Pause between two probes. Default: 0.5s to 5s, depending on the cluster
     ///
-    /// The pause varies randomly by up to 20%, and grows to 5s while no node responds.
+    /// The pause varies randomly by up to 20%. While no node responds, it can grow to 5s.
     #[arg(long, value_name = "DURATION", hide_short_help = true, value_parser = duration)]
     pub interval: Option<Duration>,
     /// How long the stage must stay complete

@@ -26,6 +26,10 @@ pub const INTERVAL: Duration = Duration::from_secs(1);
 /// The default pause in clusters with more than [`SMALL_CLUSTER_MAX`] nodes.
 const LARGE_CLUSTER_INTERVAL: Duration = Duration::from_secs(5);
 const SMALL_CLUSTER_MAX: usize = 20;
+/// The default pause while the next probe can be the first complete one.
+const SHORT_PAUSE: Duration = Duration::from_millis(500);
+/// The short pause lasts at least as long as this many probes, so that a slow cluster gets no more load.
+const PROBES_PER_PAUSE: u32 = 5;
 /// The longest backoff while no node responds. A longer `--interval` takes precedence.
 const BACK_OFF_MAX: Duration = Duration::from_secs(5);
 /// In intervals. A longer gap between two probes restarts the stable time.
@@ -191,12 +195,12 @@ impl Wait {
     }
 
     fn next(&self, probe: &ProbeTaken<'_>) -> Next {
-        let ProbeTaken { ended, chance, .. } = *probe;
+        let ended = probe.ended;
         let Rules { timeout, stable_for, samples, blocked_samples, no_progress, .. } = self.rules;
         // A complete stage only needs to stay complete, so missing progress doesn't matter.
         let stalls_at = no_progress.filter(|_| self.series.is_none()).map(|time| self.movement.since() + time);
         let remaining = stalls_at.map(|at| at.saturating_sub(ended));
-        let pause = self.pause(chance).min(remaining.unwrap_or(Duration::MAX));
+        let pause = self.pause(probe).min(remaining.unwrap_or(Duration::MAX));
         if probe.report.verdict == Verdict::Done {
             Next::End(WaitEnd::Done)
         } else if self.refused >= REFUSED_SAMPLES {
@@ -217,18 +221,29 @@ impl Wait {
 
     /// Without `--interval`, large clusters are probed less often, except to confirm that a stage is complete.
     fn interval(&self) -> Duration {
-        let is_confirming = self.series.is_some_and(|series| series.probes < self.rules.samples);
-        if self.rules.is_interval_fixed || self.nodes <= SMALL_CLUSTER_MAX || is_confirming {
+        if self.rules.is_interval_fixed || self.nodes <= SMALL_CLUSTER_MAX || self.is_confirming() {
             self.rules.interval
         } else {
             LARGE_CLUSTER_INTERVAL
         }
     }
 
-    fn pause(&self, chance: f64) -> Duration {
+    fn is_confirming(&self) -> bool {
+        self.series.is_some_and(|series| series.probes < self.rules.samples)
+    }
+
+    fn pause(&self, probe: &ProbeTaken<'_>) -> Duration {
+        let ProbeTaken { began, ended, report, chance, .. } = *probe;
         let interval = self.interval();
         let backoff = interval.saturating_mul(2_u32.saturating_pow(self.unanswered_in_a_row.saturating_sub(1)));
         let pause = backoff.min(BACK_OFF_MAX.max(interval));
+        let has_last_node = report.progress.is_some_and(|progress| progress.passed + 1 >= progress.of);
+        let may_end_soon = self.series.is_none() && (self.nodes <= SMALL_CLUSTER_MAX || has_last_node);
+        let pause = match self.rules.is_interval_fixed {
+            false if self.is_confirming() => return pause,
+            false if may_end_soon => (ended.saturating_sub(began) * PROBES_PER_PAUSE).max(SHORT_PAUSE).min(pause),
+            _ => pause,
+        };
         pause.mul_f64(JITTER_LEAST + 2.0 * (1.0 - JITTER_LEAST) * chance.clamp(0.0, 1.0))
     }
 }

@@ -3,12 +3,13 @@ use std::time::Duration;
 use crate::answers::{ON_KRAFT, RULES, broker, probe, probe_response, silent};
 use crate::kafka::ErrorKind;
 use crate::migration::evaluate::evaluate;
+use crate::migration::report::Progress;
 use crate::migration::report::{Finding, FindingStatus, Report, Value, Verdict, WaitEnd};
 use crate::migration::stages::STAGES;
 use crate::migration::subject::Subject;
 use crate::migration::wait::{
     AddressCheck, BACK_OFF_MAX, EventKind, INTERVAL, LARGE_CLUSTER_INTERVAL, Next, ProbeTaken, ProgressChange, Rules,
-    Wait,
+    SHORT_PAUSE, Wait,
 };
 use crate::probe::snapshot::{Error, Node, Timestamp};
 use proptest::prelude::*;
@@ -83,7 +84,8 @@ fn complete_requires_enough_samples_and_time() {
 
 #[test]
 fn large_clusters_are_probed_less_often_by_default() {
-    let (complete, not_yet) = (report(Verdict::Complete), report(Verdict::NotYet));
+    let progress = Some(Progress { passed: 1, of: 3 });
+    let (complete, not_yet) = (report(Verdict::Complete), Report { progress, ..report(Verdict::NotYet) });
     let pauses = |rules: Rules, nodes: usize| {
         let mut wait = Wait::new(rules);
         let mut at = Duration::ZERO;
@@ -92,14 +94,25 @@ fn large_clusters_are_probed_less_often_by_default() {
                 panic!("the wait ended")
             };
             at += pause;
-            pause.as_secs()
+            pause.as_millis()
         })
     };
     let default = Rules { interval: INTERVAL, is_interval_fixed: false, ..RULES };
-    assert_eq!(pauses(default, 20), [1, 1]);
-    assert_eq!(pauses(default, 21), [5, 1], "the second probe confirms the first one soon");
-    assert_eq!(pauses(RULES, 21), [5, 5]);
-    assert_eq!(pauses(Rules { interval: INTERVAL, ..RULES }, 21), [1, 1]);
+    assert_eq!(pauses(default, 20), [500, 1_000]);
+    assert_eq!(pauses(default, 21), [5_000, 1_000], "the second probe confirms the first one soon");
+    assert_eq!(pauses(RULES, 21), [5_000, 5_000]);
+    assert_eq!(pauses(Rules { interval: INTERVAL, ..RULES }, 21), [1_000, 1_000]);
+}
+
+#[test]
+fn the_last_node_is_awaited_with_short_pauses_unless_probes_are_slow() {
+    let last_node = Report { progress: Some(Progress { passed: 99, of: 100 }), ..report(Verdict::NotYet) };
+    for (took_ms, pause_ms) in [(10, 500), (400, 2_000), (3_000, 5_000)] {
+        let mut wait = Wait::new(Rules { interval: INTERVAL, is_interval_fixed: false, ..RULES });
+        let ended = Duration::from_millis(took_ms);
+        let (next, _) = wait.after(&ProbeTaken { nodes: 100, ended, ..at_once(Duration::ZERO, &last_node) });
+        assert_eq!(next, Next::Probe(Duration::from_millis(pause_ms)));
+    }
 }
 
 #[test]
@@ -413,7 +426,8 @@ proptest! {
                     prop_assert!(ended + pause < rules.timeout, "the pause exceeds the timeout");
                     prop_assert!(pause <= rules.interval.max(BACK_OFF_MAX).mul_f64(1.2));
                     let cut = rules.no_progress.is_some();
-                    prop_assert!(cut || pause >= rules.interval.mul_f64(0.8));
+                    let shortest = if rules.is_interval_fixed { rules.interval } else { SHORT_PAUSE };
+                    prop_assert!(cut || pause >= shortest.mul_f64(0.8));
                     paused += pause;
                     now = ended + pause;
                 }

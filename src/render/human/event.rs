@@ -9,13 +9,11 @@ use crate::render::sanitize;
 pub fn event(event: &Event) -> String {
     let state = event.last_probe.as_ref().map_or_else(String::new, |probe| probe.summary.clone());
     let message = match &event.kind {
-        EventKind::Started(rules) => {
-            format!(
-                "waiting for up to {}, one probe every {}",
-                format_duration(rules.timeout),
-                format_duration(rules.interval)
-            )
+        EventKind::Started(rules) if rules.is_interval_fixed => {
+            let (timeout, interval) = (format_duration(rules.timeout), format_duration(rules.interval));
+            format!("waiting for up to {timeout}, one probe every {interval}")
         }
+        EventKind::Started(rules) => format!("waiting for up to {}", format_duration(rules.timeout)),
         EventKind::Sample { .. } => state,
         EventKind::Progress(changes) => {
             format!("progress: {}", changes.iter().map(moving).collect::<Vec<_>>().join(", "))

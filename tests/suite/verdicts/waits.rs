@@ -277,7 +277,7 @@ fn wait_ends_when_a_running_migration_completes() {
     });
     assert_eq!((over.waited.ended_by, over.exit), (WaitEnd::Complete, &exit::COMPLETE));
     // The first probe after the end is at most one pause late, and the second one confirms the result.
-    assert!(over.waited.elapsed >= truth && over.waited.elapsed <= truth + 3 * SECOND, "{:?}", over.waited);
+    assert!(over.waited.elapsed >= truth && over.waited.elapsed <= truth + 2 * SECOND, "{:?}", over.waited);
     assert!(over.waited.stable >= SECOND.mul_f64(0.8), "{:?}", over.waited);
     let moved =
         over.named(|what| matches!(what, EventKind::Progress(moved) if moved.contains(&ProgressChange::Situation)));
