@@ -60,7 +60,7 @@ done
 version=$(sed -n 's/^version = "\(.*\)"/\1/p' Cargo.toml | head -n 1)
 description=$(sed -n 's/^description = "\(.*\)"/\1/p' Cargo.toml)
 # Debian and RPM limit it to 80 characters, without a full stop.
-summary='Migration checks for Apache Kafka, from ZooKeeper to KRaft'
+summary='Checks for restarts, upgrades and the KRaft migration of Apache Kafka'
 target=${CARGO_TARGET_DIR:-$(pwd)/target}
 dist=$(pwd)/dist
 # The same commit results in the same packages: tests/reproducible.sh compares them.
@@ -68,7 +68,6 @@ SOURCE_DATE_EPOCH=$(git log -1 --format=%ct 2>/dev/null || date +%s)
 export SOURCE_DATE_EPOCH
 umask 022
 export CC_aarch64_unknown_linux_musl=aarch64-linux-gnu-gcc
-export CARGO_TARGET_AARCH64_UNKNOWN_LINUX_MUSL_LINKER=aarch64-linux-gnu-gcc
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT

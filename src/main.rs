@@ -9,6 +9,11 @@ use kraft_check::commands::invoke::invoke;
 use kraft_check::commands::{interrupt, watch};
 use kraft_check::migration::exit;
 
+/// The allocator of musl returns memory to the kernel after each response, and asks for it again for the next one.
+#[cfg(target_env = "musl")]
+#[global_allocator]
+static ALLOCATOR: dlmalloc::GlobalDlmalloc = dlmalloc::GlobalDlmalloc;
+
 fn main() -> ExitCode {
     let args = match check_kraft::translate(std::env::args_os().collect()) {
         Ok(args) => args,

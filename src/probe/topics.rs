@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::kafka::order::InsertAll;
 use crate::kafka::topics::MoreReplicas;
 use crate::probe::network::Network;
 use crate::probe::pool::ProbeContext;
@@ -51,14 +52,18 @@ fn plan_for_stage(nodes: &Nodes) -> BTreeMap<NodeKey, RequestPlan> {
     let is_done = nodes.values().flat_map(|node| &node.log.result).any(|log| !log.awaits_migration());
     let broker = nodes.iter().find(|(_, node)| on_zookeeper(node) && broker_metadata(node).is_some());
     let broker = broker.filter(|_| !is_done && nodes.values().any(in_migration));
-    broker.map(|(key, _)| (key.clone(), RequestPlan { topics: true, ..RequestPlan::default() })).into_iter().collect()
+    broker
+        .map(|(key, _)| (key.clone(), RequestPlan { topics: true, ..RequestPlan::default() }))
+        .into_iter()
+        .insert_all()
 }
 
 /// Reads reassignments from the leading controller and from the ZooKeeper controller. A KRaft broker only forwards the
 /// request to the leader, so it is used if no leader responded.
 fn plan_for_health(nodes: &Nodes) -> BTreeMap<NodeKey, RequestPlan> {
     let mut plans: BTreeMap<NodeKey, RequestPlan> = BTreeMap::new();
-    let brokers = || nodes.iter().filter_map(|(key, node)| Some((key, node, broker_metadata(node)?)));
+    let brokers: Vec<_> = nodes.iter().filter_map(|(key, node)| Some((key, node, broker_metadata(node)?))).collect();
+    let brokers = || brokers.iter().copied();
     let first = brokers().next();
     // Prefer a broker in the other role, because its metadata has a different source.
     let has_other_role = |node: &Node| first.is_some_and(|(_, first, _)| node.role() != first.role());
@@ -79,7 +84,7 @@ fn plan_for_health(nodes: &Nodes) -> BTreeMap<NodeKey, RequestPlan> {
         lists.share(&mut Arc::clone(&metadata.brokers));
     }
     let endpoints: BTreeSet<&Endpoint> =
-        lists.brokers().filter(|(id, _)| controller_ids.contains(id)).map(|(_, endpoint)| endpoint).collect();
+        lists.brokers().filter(|(id, _)| controller_ids.contains(id)).map(|(_, endpoint)| endpoint).insert_all();
     let is_controller = |node: &Node| {
         node.configured_id.is_some_and(|id| controller_ids.contains(&id)) || endpoints.contains(&node.endpoint)
     };
@@ -149,7 +154,7 @@ async fn read_node<N: Network>(
 /// Adds the topics that need each of three or more replicas.
 fn add_full_sets(node: &mut Node) {
     let (Ok(topics), Ok(min_isr)) = (&mut node.topics.result, &node.min_isr.result) else { return };
-    let required: BTreeMap<&str, u32> = min_isr.iter().map(|it| (&*it.topic, it.min_isr)).collect();
+    let required: BTreeMap<&str, u32> = min_isr.iter().map(|it| (&*it.topic, it.min_isr)).insert_all();
     let needs_all = |it: &MoreReplicas| {
         required
             .get(&*it.topic)
@@ -163,7 +168,7 @@ fn add_full_sets(node: &mut Node) {
 /// Topics that can have fewer replicas in sync than `min.insync.replicas`, now or after another failure.
 fn sensitive_topics(topics: &Topics) -> Vec<Arc<str>> {
     let partitions = topics.degraded.iter().filter(|partition| partition.isr.len() < partition.replicas.len());
-    let under_replicated: BTreeSet<&Arc<str>> = partitions.map(|partition| &partition.topic).collect();
+    let under_replicated: BTreeSet<&Arc<str>> = partitions.map(|partition| &partition.topic).insert_all();
     let pairs = topics.few_replicas.iter().flatten().filter(|few| !few.in_pairs.is_empty()).map(|few| &few.topic);
     let pairs = pairs.filter(|topic| !under_replicated.contains(topic)).collect::<Vec<_>>();
     under_replicated.into_iter().chain(pairs).cloned().collect()

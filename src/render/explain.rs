@@ -8,6 +8,7 @@ pub mod warnings;
 use serde::Serialize;
 use strum::EnumIter;
 
+use crate::kafka::order::sort_by_key;
 use crate::migration::evaluate::status::SLOW_STAGE_FIX;
 use crate::migration::exit::{EXITS, Exit};
 use crate::migration::gates::membership::FORMAT_AGAIN;
@@ -192,7 +193,7 @@ pub fn find(word: &str) -> Result<Topic, Vec<&'static str>> {
         return Ok(topics.swap_remove(index));
     }
     let mut ids: Vec<&'static str> = topics.iter().map(|topic| topic.id).collect();
-    ids.sort_by_cached_key(|id| (!id.contains(&query), strsim::levenshtein(id, &query)));
+    sort_by_key(&mut ids, |id| (!id.contains(&query), strsim::levenshtein(id, &query)));
     ids.truncate(SUGGESTIONS);
     Err(ids)
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::value::RawValue;
 
+use crate::kafka::order::{sort_by, sort_by_key};
 use crate::migration::exit;
 use crate::migration::exit::Exit;
 use crate::migration::report::{Note, WarningKind};
@@ -54,7 +55,7 @@ pub struct Fleet {
 impl Fleet {
     #[must_use]
     pub fn new(answer: Option<&'static str>, mut members: Vec<Member>, (began, ended): (Timestamp, Timestamp)) -> Self {
-        members.sort_by_key(Member::rank);
+        sort_by_key(&mut members, Member::rank);
         Self { answer, members, began, ended }
     }
 
@@ -98,7 +99,7 @@ impl Fleet {
             warnings.extend(new);
         }
         warnings.extend(names.into_iter().filter(|(_, names)| names.len() > 1).map(|(id, mut names)| {
-            names.sort();
+            sort_by(&mut names, Ord::cmp);
             let message = format!("{} are the same cluster ({id}). Correct the wrong address.", join(&names));
             Note { id: WarningKind::ClusterRepeated.id(), subject: None, message }
         }));

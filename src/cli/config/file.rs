@@ -17,6 +17,7 @@ use crate::cli::earlier_names::KEY;
 use crate::cli::values::{did_you_mean, is_bare_number};
 use crate::cli::{Flag, earlier_names, every_flag};
 use crate::kafka::client_properties::config_providers::{Scope, is_outside};
+use crate::kafka::order::InsertAll;
 use crate::kafka::text;
 use crate::migration::judge::sentences::sentence;
 use crate::migration::report::{Note, WarningKind};
@@ -309,7 +310,7 @@ pub(crate) fn find_config_file() -> Option<PathBuf> {
 type Keys = BTreeMap<String, ArgAction>;
 
 fn keys(flags: impl IntoIterator<Item = (String, ArgAction)>) -> Keys {
-    flags.into_iter().filter(|(flag, _)| is_key(flag)).collect()
+    flags.into_iter().filter(|(flag, _)| is_key(flag)).insert_all()
 }
 
 struct Source {
@@ -438,7 +439,7 @@ impl Source {
             }
             Ok((key, value))
         };
-        table.into_iter().map(to_value).collect()
+        Ok(table.into_iter().map(to_value).collect::<Result<Vec<_>, _>>()?.into_iter().insert_all())
     }
 }
 

@@ -3,12 +3,13 @@
 use std::collections::HashSet;
 use std::sync::Arc;
 
-use p12_keystore::Certificate;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{WebPkiServerVerifier, verify_server_name};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
 use rustls::{CertificateError, DigitallySignedStruct, Error, OtherError, SignatureScheme};
+use x509_cert::Certificate;
+use x509_cert::der::Decode;
 
 use crate::kafka::security::early_certificates::{Version1, common_name, is_name_of};
 use crate::kafka::security::observed::{Observation, Observations};
@@ -135,10 +136,14 @@ fn with_issuer(error: Error, last: &CertificateDer<'_>) -> Error {
 /// Reports the issuer of the last certificate in the chain, which is the missing authority.
 fn untrusted(last: &CertificateDer<'_>) -> UntrustedIssuer {
     match Certificate::from_der(last) {
-        Ok(certificate) => UntrustedIssuer {
-            issuer: Some(certificate.issuer().chars().flat_map(char::escape_debug).take(NAME_MAX).collect()),
-            is_self_signed: certificate.issuer() == certificate.subject(),
-        },
+        Ok(certificate) => {
+            let certificate = certificate.tbs_certificate();
+            let issuer = certificate.issuer().iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
+            UntrustedIssuer {
+                issuer: Some(issuer.chars().flat_map(char::escape_debug).take(NAME_MAX).collect()),
+                is_self_signed: certificate.issuer() == certificate.subject(),
+            }
+        }
         Err(_) => UntrustedIssuer { issuer: None, is_self_signed: false },
     }
 }

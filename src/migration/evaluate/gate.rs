@@ -3,7 +3,7 @@
 use crate::migration::evaluate::status::status_of;
 use crate::migration::evaluate::{Answer, report, single};
 use crate::migration::judge::clauses::{first_clause, labelled, nothing_reached, of_finding, stage_clause};
-use crate::migration::judge::evaluated::{Evaluated, of_subject, verdict};
+use crate::migration::judge::evaluated::{Evaluated, of_subject, verdict, worst_first};
 use crate::migration::judge::outages::{Outage, outages};
 use crate::migration::judge::plan::{failed, merged};
 use crate::migration::judge::problems::problems;
@@ -54,7 +54,7 @@ impl<'a> Judged<'a> {
         if only.is_none() && done.is_none() {
             let is_new = |it: &Evaluated| checks.iter().all(|check| check.id != it.finding.id);
             evaluated.extend(undecided(gate.done, view).into_iter().filter(is_new));
-            evaluated.sort_by_key(|evaluated| evaluated.finding.status);
+            worst_first(&mut evaluated);
         }
         let done = unless_dangerous(done, turn, &mut evaluated);
         let outages = if is_next { outages(view) } else { Vec::new() };
@@ -69,7 +69,7 @@ impl<'a> Judged<'a> {
         let mut judged = Self::of(gate, Some(node), &common, None, view);
         judged.evaluated.retain(|it| it.finding.subject != node);
         judged.evaluated.extend(own.iter().map(|check| of_subject(check, view, node)));
-        judged.evaluated.sort_by_key(|it| it.finding.status);
+        worst_first(&mut judged.evaluated);
         let kind = if matches!(node, Subject::Broker(_)) { NodeKind::Broker } else { NodeKind::Controller };
         judged.outages.retain(|outage| outage.node != Some(node) && outage.kind == kind);
         let done: Vec<Evaluated> = gate.done.iter().map(|check| of_subject(check, view, node)).collect();
@@ -133,7 +133,7 @@ impl<'a> Judged<'a> {
 fn unless_dangerous(done: Option<String>, turn: Option<Evaluated>, evaluated: &mut Vec<Evaluated>) -> Option<String> {
     if done.is_none() {
         evaluated.extend(turn);
-        evaluated.sort_by_key(|evaluated| evaluated.finding.status);
+        worst_first(evaluated);
         return None;
     }
     if evaluated.iter().any(|it| it.check.is_guard() && it.finding.status == FindingStatus::Blocked) {
@@ -165,7 +165,7 @@ pub(crate) fn turn(gate: &'static Gate, node: Subject, view: &ClusterView<'_>) -
 /// What the nodes have done, if all of them have taken the step.
 pub(crate) fn done_by_all(checks: &'static [Check], view: &Results<'_>) -> Option<String> {
     let mut evaluated: Vec<Evaluated> = checks.iter().flat_map(|check| view.of_check(check)).collect();
-    evaluated.sort_by_key(|evaluated| evaluated.finding.status);
+    worst_first(&mut evaluated);
     let is_done = verdict(evaluated.iter().map(|evaluated| evaluated.finding.status)) == Verdict::Complete;
     let first = || evaluated.first().map(|it| clause(&it.finding.message));
     is_done.then(|| {

@@ -2,7 +2,7 @@
 
 use crate::migration::evaluate::{Answer, report};
 use crate::migration::judge::clauses::{first_clause, labelled};
-use crate::migration::judge::evaluated::{of_subject, verdict};
+use crate::migration::judge::evaluated::{of_subject, verdict, worst_first};
 use crate::migration::judge::outages::outages;
 use crate::migration::judge::plan;
 use crate::migration::judge::problems::problems;
@@ -112,7 +112,7 @@ pub(crate) fn health_of(node: Subject, snapshot: &Snapshot) -> Report {
     if let Some(unidentified) = evaluated.iter().position(|it| it.finding.status == FindingStatus::Unknown) {
         evaluated = vec![evaluated.swap_remove(unidentified)];
     }
-    evaluated.sort_by_key(|it| it.finding.status);
+    worst_first(&mut evaluated);
     let verdict = verdict(evaluated.iter().map(|it| it.finding.status));
     let outages: Vec<_> = outages(view).into_iter().filter(|it| it.node.is_none_or(|other| other == node)).collect();
     let problems = problems(verdict == Verdict::Unknown, &evaluated, &outages, view);

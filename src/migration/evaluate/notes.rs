@@ -1,5 +1,6 @@
 //! What a report says about the probe itself: failed requests, latencies and the cluster id.
 
+use crate::kafka::order::sort_by;
 use crate::migration::judge::outages::outages;
 use crate::migration::judge::sentences::sentence;
 use crate::migration::report::{NodeLatency, Note, Problem};
@@ -114,12 +115,12 @@ pub(crate) fn latencies(view: &ClusterView<'_>) -> Vec<NodeLatency> {
     let page_latency = |page: &MetricsPage| NodeLatency { node: page.url.clone(), us: page.page.latency_us };
     let mut latencies: Vec<NodeLatency> =
         view.nodes().map(node_latency).chain(view.probe.pages.iter().map(page_latency)).collect();
-    latencies.sort_by(|one, other| other.us.cmp(&one.us).then_with(|| one.node.cmp(&other.node)));
+    sort_by(&mut latencies, |one, other| other.us.cmp(&one.us).then_with(|| one.node.cmp(&other.node)));
     latencies
 }
 
 /// `None` if no node reports an id, or if the ids differ.
 pub(crate) fn cluster_id(view: &ClusterView<'_>) -> Option<String> {
-    let mut ids = cluster_ids(view).into_keys();
+    let mut ids = cluster_ids(view).keys().copied();
     ids.next().filter(|_| ids.next().is_none()).map(ToOwned::to_owned)
 }

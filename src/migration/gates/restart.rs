@@ -2,7 +2,7 @@
 
 use crate::migration::evaluate::gate::Judged;
 use crate::migration::gates::{Answer, Question};
-use crate::migration::judge::evaluated::{of_subject, unknown_node};
+use crate::migration::judge::evaluated::{of_subject, unknown_node, worst_first};
 use crate::migration::judge::plan::{failed, merged};
 use crate::migration::judge::results::Results;
 use crate::migration::report::Report;
@@ -58,7 +58,7 @@ pub fn restart(nodes: &[Subject], snapshot: &Snapshot) -> Report {
     let brokers = nodes.iter().filter(|node| matches!(node, Subject::Broker(_)));
     let interruptions = brokers.map(|broker| of_subject(&NO_TOPIC_INTERRUPTED, view, *broker));
     let mut evaluated: Vec<_> = nodes.iter().map(evaluate).chain(interruptions).collect();
-    evaluated.sort_by_key(|evaluated| evaluated.finding.status);
+    worst_first(&mut evaluated);
     let judged = Judged {
         gate: &RESTART,
         nodes: nodes.to_vec(),

@@ -167,6 +167,11 @@ pub(crate) fn finding(id: &'static str, status: FindingStatus, subject: Subject,
     }
 }
 
+/// Results with the same status keep their order. Needs no buffer as large as the findings.
+pub(crate) fn worst_first(evaluated: &mut [Evaluated]) {
+    evaluated.sort_by_cached_key(|evaluated| evaluated.finding.status);
+}
+
 pub(crate) fn verdict(statuses: impl Iterator<Item = FindingStatus>) -> Verdict {
     match statuses.filter(|status| *status != FindingStatus::Skipped).min() {
         Some(FindingStatus::Blocked) => Verdict::Blocked,

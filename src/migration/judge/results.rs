@@ -5,7 +5,7 @@ use std::ops::Deref;
 use std::sync::LazyLock;
 
 use crate::kafka::TargetRelease;
-use crate::migration::judge::evaluated::{Evaluated, of_node, of_subjects, unjudged, verdict};
+use crate::migration::judge::evaluated::{Evaluated, of_node, of_subjects, unjudged, verdict, worst_first};
 use crate::migration::judge::guards;
 use crate::migration::report::{FindingStatus, Verdict};
 use crate::migration::signals::identity::wrong_id;
@@ -114,8 +114,7 @@ pub(crate) fn evaluate_checks(
         // Another finding already prevents completion.
         evaluated.iter_mut().filter(|evaluated| evaluated.is_doubt).for_each(Evaluated::skip);
     }
-    // A stable sort without a buffer as large as the findings.
-    evaluated.sort_by_cached_key(|evaluated| evaluated.finding.status);
+    worst_first(&mut evaluated);
     evaluated
 }
 

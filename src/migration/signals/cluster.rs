@@ -5,6 +5,7 @@ use strum::IntoStaticStr;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
+use crate::kafka::order::InsertAll;
 use crate::migration::signals::identity::is_one_host;
 use crate::migration::signals::leader::Leader;
 use crate::migration::signals::log::LeaderLog;
@@ -32,14 +33,18 @@ impl fmt::Display for ClusterMatch {
 const RECORDS_PER_PROBE_MAX: u64 = 100_000;
 
 /// Cluster ids with the nodes that report them. `None` is an address whose node id is unknown.
-pub fn cluster_ids<'a>(view: &ClusterView<'a>) -> BTreeMap<&'a str, BTreeSet<Option<Subject>>> {
-    let mut ids: BTreeMap<&str, BTreeSet<Option<Subject>>> = BTreeMap::new();
-    for (subject, node) in view.nodes() {
-        if let Some(id) = cluster_id(node) {
-            ids.entry(id).or_default().insert(subject);
+pub(crate) type ClusterIds<'a> = BTreeMap<&'a str, BTreeSet<Option<Subject>>>;
+
+pub fn cluster_ids<'v, 'a>(view: &'v ClusterView<'a>) -> &'v ClusterIds<'a> {
+    view.once.cluster_ids.get_or_init(|| {
+        let mut ids = ClusterIds::new();
+        for (subject, node) in view.nodes() {
+            if let Some(id) = cluster_id(node) {
+                ids.entry(id).or_default().insert(subject);
+            }
         }
-    }
-    ids
+        ids
+    })
 }
 
 pub fn cluster_ids_differ(view: &ClusterView<'_>) -> bool {
@@ -53,7 +58,7 @@ pub fn kafka_versions(view: &ClusterView<'_>) -> BTreeMap<String, Vec<Subject>> 
     let releases = |node: &Node| node.versions()?.releases();
     let nodes_with_releases = || view.nodes().filter_map(|(subject, node)| Some((subject, releases(node)?)));
     let exact: BTreeSet<_> =
-        nodes_with_releases().filter(|(_, (oldest, newest))| oldest == newest).map(|(_, range)| range.0).collect();
+        nodes_with_releases().filter(|(_, (oldest, newest))| oldest == newest).map(|(_, range)| range.0).insert_all();
     let mut versions: BTreeMap<String, Vec<Subject>> = BTreeMap::new();
     for (subject, (oldest, newest)) in nodes_with_releases() {
         let name = match exact.range(oldest..=newest).next() {

@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::kafka::order::{InsertAll, sort_by_key};
 use crate::probe::snapshot::{
     Configs, Endpoint, Error, ErrorKind, MetadataLog, MetricsPage, Node, NodeId, NodeKind, PageOwner, Peer, Probe, Role,
 };
@@ -99,7 +100,7 @@ fn with_registered<'a>(
     registrations: impl Iterator<Item = (NodeId, &'a Endpoint)>,
 ) -> Claims<'a> {
     let known_ids: BTreeSet<NodeId> = claims.values().flatten().copied().collect();
-    let known_endpoints: BTreeSet<&Endpoint> = claims.keys().copied().collect();
+    let known_endpoints: BTreeSet<&Endpoint> = claims.keys().copied().insert_all();
     for (id, endpoint) in
         registrations.filter(|(id, endpoint)| !known_ids.contains(id) && !known_endpoints.contains(endpoint))
     {
@@ -118,15 +119,24 @@ fn claims<'a>(probe: &'a Probe, kind: NodeKind, endpoints: impl Iterator<Item = 
     let configured_nodes: Vec<(NodeId, &Node)> =
         probe.nodes_of(kind).filter_map(|node| Some((node.configured_id?, node))).collect();
     let mut claims: Claims<'_> = BTreeMap::new();
+    let address = |node: &'a Node| node.peer.as_ref().map(|peer| peer.address.as_str());
+    let mut by_address = configured_nodes.clone();
+    sort_by_key(&mut by_address, |(_, node)| address(node));
     for (id, node) in &configured_nodes {
-        let others = configured_nodes.iter().filter(|(_, other)| is_one_peer(node.peer.as_ref(), other.peer.as_ref()));
+        let first = by_address.partition_point(|(_, other)| address(other) < address(node));
+        let others = by_address
+            .iter()
+            .skip(first)
+            .take_while(|(_, other)| address(other).is_some_and(|it| Some(it) == address(node)));
+        let others = others.filter(|(_, other)| is_one_peer(node.peer.as_ref(), other.peer.as_ref()));
         claims.entry(&node.endpoint).or_default().extend(others.map(|(other, _)| *other).chain([*id]));
     }
     let configured_endpoints: BTreeMap<NodeId, &Endpoint> =
-        configured_nodes.iter().map(|(id, node)| (*id, &node.endpoint)).collect();
+        configured_nodes.iter().map(|(id, node)| (*id, &node.endpoint)).insert_all();
+    let all_configured: BTreeSet<&Endpoint> = configured_endpoints.values().copied().insert_all();
     for (id, endpoint) in endpoints {
         let has_other_endpoint = configured_endpoints.get(&id).is_some_and(|configured| *configured != endpoint);
-        if !has_other_endpoint || configured_endpoints.values().any(|configured| *configured == endpoint) {
+        if !has_other_endpoint || all_configured.contains(endpoint) {
             claims.entry(endpoint).or_default().insert(id);
         }
     }

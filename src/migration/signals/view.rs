@@ -4,7 +4,8 @@ use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::kafka::TargetRelease;
-use crate::migration::signals::cluster::ClusterMatch;
+use crate::kafka::order::InsertAll;
+use crate::migration::signals::cluster::{ClusterIds, ClusterMatch};
 use crate::migration::signals::controller_settings::BrokerSetting;
 use crate::migration::signals::gauge::Gauges;
 use crate::migration::signals::identity::NodeIndex;
@@ -52,6 +53,7 @@ pub(crate) struct Once<'a> {
     pub(crate) phase: OnceCell<Phase>,
     pub(crate) migration_state: OnceCell<SignalResult<ZkMigrationState>>,
     pub(crate) broker_on_zookeeper: OnceCell<SignalResult<bool>>,
+    pub(crate) cluster_ids: OnceCell<ClusterIds<'a>>,
     pub(crate) cluster_match: OnceCell<SignalResult<ClusterMatch>>,
     pub(crate) listed_by_all: OnceCell<BTreeSet<NodeId>>,
     pub(crate) broker_settings: OnceCell<Vec<BrokerSetting<'a>>>,
@@ -197,7 +199,8 @@ impl<'a> ClusterView<'a> {
     }
 
     pub(crate) fn broker(&self, id: NodeId) -> Known<(&'a Node, Role)> {
-        let find_all = || self.index.brokers.keys().filter_map(|id| Some((*id, self.find_broker(*id).ok()?))).collect();
+        let find_all =
+            || self.index.brokers.keys().filter_map(|id| Some((*id, self.find_broker(*id).ok()?))).insert_all();
         self.once.brokers.get_or_init(find_all).get(&id).map_or_else(|| self.find_broker(id), |broker| Ok(*broker))
     }
 

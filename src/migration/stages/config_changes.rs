@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 
 use crate::kafka::endpoint::is_local;
 use crate::kafka::metadata_version::level_name;
+use crate::kafka::order::InsertAll;
 use crate::kafka::responses::{DEFAULT_CONFIG, DYNAMIC_BROKER_CONFIG};
 use crate::migration::signals::configuration::{broker_configs, inter_broker_listener};
 use crate::migration::signals::controller_settings::{AS_ON_BROKERS, BrokerSetting, broker_settings, differences};
@@ -194,7 +195,7 @@ pub(crate) fn add_settings(view: &ClusterView<'_>, controller: Subject) -> Confi
     let mut effects: Vec<String> = settings.iter().map(|it| it.setting.effect.to_owned()).collect();
     effects.dedup();
     ConfigChange {
-        set: settings.iter().map(|it| (it.setting.name, it.known_value())).collect(),
+        set: settings.iter().map(|it| (it.setting.name, it.known_value())).insert_all(),
         note: (!effects.is_empty()).then(|| format!("Otherwise, {}.", join(&effects))),
         ..ConfigChange::default()
     }
@@ -214,7 +215,7 @@ pub(crate) fn format_command(view: &ClusterView<'_>) -> String {
 /// For `kafka-storage.sh format`.
 pub(crate) fn cluster_id_option(view: &ClusterView<'_>) -> String {
     let is_id = |id: &&str| id.len() <= 64 && id.bytes().all(|it| it.is_ascii_alphanumeric() || b"-_".contains(&it));
-    let id = cluster_ids(view).into_keys().next().filter(is_id).unwrap_or("<cluster id of the brokers>");
+    let id = cluster_ids(view).keys().copied().next().filter(is_id).unwrap_or("<cluster id of the brokers>");
     // One generated id in 64 starts with a dash, and would otherwise be taken for an option.
     if id.starts_with('-') { format!("--cluster-id={id}") } else { format!("-t {id}") }
 }

@@ -4,6 +4,7 @@
 
 use serde_json::{Value, json};
 
+use crate::kafka::order::sort_by;
 use crate::probe::metrics::{ensure_ok_status, not_metrics, number};
 use crate::probe::network::{HttpRequest, HttpResponse, Network};
 use crate::probe::snapshot::{Error, ErrorKind, Gauge, Page, RequestMetrics, Sample, Timestamp};
@@ -92,7 +93,7 @@ impl<'a> Reply<'a> {
 fn keys(bean: &str) -> (&str, Vec<&str>) {
     let (domain, keys) = bean.split_once(':').unwrap_or((bean, ""));
     let mut keys: Vec<&str> = keys.split(',').collect();
-    keys.sort_unstable();
+    sort_by(&mut keys, Ord::cmp);
     (domain, keys)
 }
 

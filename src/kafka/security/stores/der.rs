@@ -30,6 +30,22 @@ pub(crate) fn read(bytes: &[u8], tag: u8) -> Option<(&[u8], &[u8])> {
     (*first == tag).then(|| rest.split_at_checked(length)).flatten()
 }
 
+/// The contents of all values that contain no others, or that are nested `depth` levels deep.
+pub(crate) fn values(bytes: &[u8], depth: u8) -> Vec<&[u8]> {
+    let mut values = Vec::new();
+    let mut rest = bytes;
+    while let Some((tag, (content, after))) = rest.first().and_then(|tag| Some((*tag, read(rest, *tag)?))) {
+        let is_constructed = tag & 0x20 != 0;
+        if is_constructed && depth > 0 {
+            values.extend(self::values(content, depth - 1));
+        } else {
+            values.push(content);
+        }
+        rest = after;
+    }
+    values
+}
+
 /// Returns an empty vector if the content is larger than 4 GiB.
 pub(crate) fn write(tag: u8, parts: &[&[u8]]) -> Vec<u8> {
     let content = parts.concat();

@@ -3,12 +3,12 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use p12_keystore::error::Error;
 use pkcs8::EncryptedPrivateKeyInfoRef;
 use pkcs8::pkcs5::EncryptionScheme;
 use pkcs8::pkcs5::pbes2::Kdf;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs1KeyDer, PrivatePkcs8KeyDer, PrivateSec1KeyDer};
 
+use crate::kafka::security::stores::pkcs12::Pkcs12Error;
 use crate::kafka::security::stores::{
     Contents, ENTRIES_MAX, Store, StoreError, StoreErrorSource, StorePurpose, pkcs12, unusable,
 };
@@ -103,7 +103,7 @@ fn decrypted(bytes: &[u8], store: &Store) -> Result<PrivateKeyDer<'static>, Stor
         // PKCS#12 encryption, for example from `openssl pkcs8 -topk8 -v1 PBE-SHA1-3DES`.
         // Java 17 and earlier can't open any other encryption, so keystores of Kafka 3 use it.
         return pkcs12::key(bytes, password.expose()).map(Into::into).map_err(|error| match error {
-            Error::UnsupportedEncryptionScheme | Error::InvalidParameters => unreadable("unsupported encryption"),
+            Pkcs12Error::Unsupported => unreadable("unsupported encryption"),
             _ if !uses_pkcs12_encryption(bytes) => unreadable("unsupported encryption"),
             // A wrong password decrypts the key to random bytes, which can cause any error.
             _ => StoreError(source, "wrong password for the private key".to_owned()),

@@ -8,7 +8,7 @@ use crate::migration::evaluate::evaluate_tables;
 use crate::migration::report::{FindingStatus, Report, Verdict};
 use crate::migration::stages::{HEALTH, Subjects};
 use crate::probe::snapshot::{
-    Configs, Depth, Expected, LogDirs, MetricsPage, MinIsr, Node, PageOwner, Partition, Probe, QuorumInfo,
+    Configs, Depth, Expected, LogDirs, MetricsPage, MinIsr, Node, PageOwner, Partition, Probe, Quorum, QuorumInfo,
     Reassignment, Replica, Response, Sample, Snapshot, Topics,
 };
 
@@ -119,7 +119,9 @@ type Change = fn(&mut Snapshot);
 /// Checks that can't fail have no first change.
 #[rustfmt::skip]
 const CASES: [(&str, Option<Change>, Change, FindingStatus); 36] = [
-    ("no-lost-topics", None, |it| both(it, |probe| probe.nodes[LEADER].quorum = silent()), FindingStatus::Skipped),
+    ("no-lost-topics", None, |it| both(it, |probe| if let Ok(Quorum::Leader(quorum)) = &mut probe.nodes[LEADER].quorum.result {
+        quorum.observers.clear();
+    }), FindingStatus::Skipped),
     ("controllers-have-metadata", None, |_| (), FindingStatus::Skipped),
     ("broker-answers", None, |it| both(it, |probe| probe.nodes[OTHER_BROKER].api_versions = silent()), FindingStatus::Unknown),
     ("broker-listed", Some(|it| both(it, |probe| probe.nodes[OTHER_BROKER].metadata = lists(&[(2, 2)]))),
