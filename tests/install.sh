@@ -44,6 +44,7 @@ if [ "$tier" != default ]; then
 fi
 if [ "$tier" = release ]; then
     need valgrind command -v valgrind
+    need kcat command -v kcat
     # For the packages.
     need musl-tools command -v musl-gcc
     need gcc-aarch64-linux-gnu command -v aarch64-linux-gnu-gcc

@@ -1,6 +1,6 @@
 //! Parsers for single values of settings.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::str::FromStr;
 use std::time::Duration;
 
@@ -223,15 +223,16 @@ impl FromStr for Address {
 /// Merges duplicates. An id with two endpoints or an endpoint with two ids is an error.
 pub(crate) fn merge_duplicates(addresses: &[Address]) -> Result<Vec<Address>, String> {
     let mut merged: Vec<Address> = Vec::new();
+    let (mut endpoints, mut places) = (BTreeMap::new(), BTreeMap::new());
     for address in addresses {
         let Address { id, endpoint } = address;
         if let Some(id) = id
-            && let Some(known) = merged.iter().find(|known| known.id == Some(*id) && known.endpoint != *endpoint)
+            && let Some(known_endpoint) = endpoints.insert(*id, endpoint).filter(|known| *known != endpoint)
         {
-            let known_endpoint = &known.endpoint;
             return Err(format!("node {id} has two addresses, {known_endpoint} and {endpoint}"));
         }
-        match merged.iter_mut().find(|known| known.endpoint == *endpoint) {
+        let place = *places.entry(endpoint).or_insert(merged.len());
+        match merged.get_mut(place) {
             None => merged.push(address.clone()),
             Some(known) => match (known.id, *id) {
                 (Some(known_id), Some(id)) if known_id != id => {

@@ -7,7 +7,9 @@
 set -eu
 cd "$(dirname "$0")/../.."
 
-sizes=${1:-10,100,1000}
+# The commit that the tables compare with.
+last_release=df185d0
+sizes=${1:-10,100,200,1000,2000}
 target=$(pwd)/target
 [ -z "${CARGO_TARGET_DIR:-}" ] || target=$CARGO_TARGET_DIR
 scratch=$(mktemp -d)
@@ -27,7 +29,7 @@ if [ "$sizes" = smoke ]; then
     exit
 fi
 
-for tool in valgrind callgrind_annotate java mvn musl-gcc; do
+for tool in valgrind callgrind_annotate java mvn musl-gcc kcat; do
     command -v "$tool" >/dev/null || {
         echo "$tool is missing. Install it with: sh tests/install.sh release" >&2
         exit 1
@@ -40,19 +42,24 @@ rustup target list --installed | grep -qx "$musl" || {
 }
 # Each simulated node needs two sockets, and each connection another one.
 # shellcheck disable=SC3045 # dash and bash support -n and -H
-ulimit -n 4096 2>/dev/null || {
-    echo "1,000 nodes need 4,096 open files, but the limit is $(ulimit -Hn). Raise the limit, or measure fewer nodes:" \
-        "sh tests/figures/run.sh 10,100" >&2
+ulimit -n 8192 2>/dev/null || {
+    echo "2,000 nodes need 8,192 open files, but the limit is $(ulimit -Hn). Raise the limit." >&2
     exit 1
 }
 
 echo "building; this takes several minutes" >&2
-build "$target" --release
-build "$target" --release --target "$musl"
-build "$target" --release --manifest-path tests/figures/Cargo.toml
+released=$target/kraft-check-$last_release
+if [ ! -x "$released" ]; then
+    mkdir "$scratch/released"
+    git archive "$last_release" | tar -x -C "$scratch/released"
+    (cd "$scratch/released" && build target --release --target "$musl")
+    install -D "$scratch/released/target/$musl/release/kraft-check" "$released"
+fi
 # With symbols, for the table of functions.
-CARGO_PROFILE_RELEASE_STRIP=false build "$target/named" --release
+CARGO_PROFILE_RELEASE_STRIP=false build "$target/named" --release --target "$musl"
+named=$target/named/$musl/release/kraft-check
+strip -o "$scratch/kraft-check" "$named"
+build "$target" --release --manifest-path tests/figures/Cargo.toml
 build "$target" --test real_kafka
 
-"$target/release/kraft-check-figures" "$target/release/kraft-check" "$target/$musl/release/kraft-check" \
-    "$target/named/release/kraft-check" "$scratch" "$sizes"
+"$target/release/kraft-check-figures" "$scratch/kraft-check" "$named" "$released" "$scratch" "$sizes"

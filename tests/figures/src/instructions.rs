@@ -6,7 +6,7 @@ use std::process::Command;
 
 use crate::Places;
 use crate::spent::program;
-use crate::verdict::{cluster, question};
+use crate::verdict::{STAGE, cluster, question};
 
 const NODES: u16 = 100;
 const RUNS: usize = 5;
@@ -17,7 +17,7 @@ pub(crate) fn tables(places: &Places) -> String {
     let (_server, config) = cluster(places, NODES);
     let counted = places.scratch.join("callgrind");
     let mut counts: Vec<u64> =
-        (0..RUNS).map(|_| count(&question(&places.named, places, &config), places, &counted)).collect();
+        (0..RUNS).map(|_| count(&question(&places.named, STAGE, places, &config), places, &counted)).collect();
     let functions = functions(places, &counted);
     counts.sort_unstable();
     let mut version = program(&places.named, &places.scratch);

@@ -1,4 +1,4 @@
-//! Measures kraft-check and Kafka's own tools on one real cluster of 3.9.2.
+//! Measures kraft-check, kcat and Kafka's own tools on one real cluster of 3.9.2.
 //! `tests/real_kafka/figures.rs` starts the cluster.
 
 use std::collections::HashMap;
@@ -9,7 +9,7 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use crate::Places;
-use crate::spent::{Spent, Summary, program, run};
+use crate::spent::{Spent, Summary, program, ratio, run};
 
 const ROUNDS: usize = 7;
 const PATIENCE: Duration = Duration::from_mins(5);
@@ -52,9 +52,9 @@ type RawRequest<'a> = (&'a str, &'a str, Box<dyn Fn() -> Command + 'a>);
 
 fn ask(places: &Places, cluster: &HashMap<&str, &str>) -> String {
     let result = |key: &str| cluster.get(key).copied().unwrap_or_else(|| panic!("no {key}"));
-    let ours = |path: &Path| {
-        let mut command = program(path, &places.scratch);
-        command.args(["stage", "brokers-migrated", "-b", result("brokers"), "-C", result("controllers")]);
+    let ours = |words: &[&str]| {
+        let mut command = program(&places.program, &places.scratch);
+        command.args(words).args(["-b", result("brokers"), "-C", result("controllers")]);
         command.args(["--expect-brokers", result("expected"), "--metrics", result("pages")]);
         command
     };
@@ -74,14 +74,20 @@ fn ask(places: &Places, cluster: &HashMap<&str, &str>) -> String {
         "--replication",
     ];
     let versions = ["kafka.admin.BrokerApiVersionsCommand", "--bootstrap-server", broker];
-    let asked: [RawRequest; 5] = [
-        ("`kraft-check stage brokers-migrated`, glibc", "the verdict", Box::new(|| ours(&places.program))),
-        ("`kraft-check stage brokers-migrated`, static", "the verdict", Box::new(|| ours(&places.alone))),
+    let kcat = || {
+        let mut command = program(Path::new("kcat"), &places.scratch);
+        command.args(["-L", "-b", broker]);
+        command
+    };
+    let asked: [RawRequest; 6] = [
+        ("`kraft-check stage brokers-migrated`", "the verdict", Box::new(|| ours(&["stage", "brokers-migrated"]))),
+        ("`kraft-check health`", "the verdict", Box::new(|| ours(&["health"]))),
+        ("`kcat -L`", "metadata of one broker", Box::new(kcat)),
         ("`kafka-metadata-quorum describe --status`", "leader and voters", Box::new(|| theirs(&status))),
         ("`kafka-metadata-quorum describe --replication`", "replication lag", Box::new(|| theirs(&replication))),
         ("`kafka-broker-api-versions`", "API versions of each broker", Box::new(|| theirs(&versions))),
     ];
-    let mut runs: [Vec<Spent>; 5] = Default::default();
+    let mut runs: [Vec<Spent>; 6] = Default::default();
     for round in 0..=ROUNDS {
         for ((_, _, command), runs) in asked.iter().zip(&mut runs) {
             let spent = run(command(), 0);
@@ -91,11 +97,12 @@ fn ask(places: &Places, cluster: &HashMap<&str, &str>) -> String {
             }
         }
     }
-    let mut text = "| tool | result | wall ms (quartiles) | CPU ms | peak MB |\n|---|---|---:|---:|---:|\n".to_owned();
-    for ((what, part, _), runs) in asked.iter().zip(&runs) {
-        let Summary { wall_ms, wall_quartiles: (low, high), cpu_ms, peak_mb } = Summary::of(runs);
-        let _ =
-            writeln!(text, "| {what} | {part} | {wall_ms:.0} ({low:.0} to {high:.0}) | {cpu_ms:.0} | {peak_mb:.0} |");
+    let mut text =
+        "| tool | result | wall ms | CPU ms | CPU ratio | peak MB |\n|---|---|---:|---:|---:|---:|\n".to_owned();
+    for ((what, part, _), own) in asked.iter().zip(&runs) {
+        let Summary { wall_ms, cpu_ms, peak_mb, .. } = Summary::of(own);
+        let ratio = ratio(own, &runs[0], |spent| spent.cpu_ms);
+        let _ = writeln!(text, "| {what} | {part} | {wall_ms:.0} | {cpu_ms:.0} | {ratio:.1} | {peak_mb:.0} |");
     }
     text
 }

@@ -20,9 +20,9 @@ pub(crate) struct Log {
     what: &'static str,
     /// Data read from the log.
     megabytes: f64,
-    /// The floor, then kraft-check with glibc, then the static build.
-    by: [Summary; 3],
-    /// Wall and CPU time of the glibc build, relative to the floor.
+    /// The floor, then kraft-check.
+    by: [Summary; 2],
+    /// Wall and CPU time, relative to the floor.
     beside: (f64, f64),
 }
 
@@ -42,24 +42,23 @@ fn one(places: &Places, what: &'static str, partitions: u32, megabytes: u32, rou
     leader.arg(crate::absolute(RECORDING));
     leader.args([partitions.to_string(), megabytes.to_string()]).args([&config, &requests]);
     let _server = Server::start(leader);
-    let question = |kind| {
-        let mut question = program(kind, &places.scratch);
+    let question = || {
+        let mut question = program(&places.program, &places.scratch);
         question.args(["stage", "quorum-provisioned", "--config"]).arg(&config);
         question
     };
     // The recording proves that the log was read, and contains its size.
-    let mut kept = question(&places.program);
+    let mut kept = question();
     kept.arg("--snapshot").arg(&snapshot);
     run(kept, 0);
-    let mut runs: [Vec<Spent>; 3] = Default::default();
+    let mut runs: [Vec<Spent>; 2] = Default::default();
     for _round in 0..rounds {
         let mut floor = program(&places.beside.join("log_floor"), &places.scratch);
         floor.arg(&requests);
         runs[0].push(run(floor, 0));
-        runs[1].push(run(question(&places.program), 0));
-        runs[2].push(run(question(&places.alone), 0));
+        runs[1].push(run(question(), 0));
     }
-    let [floor, ours, _] = &runs;
+    let [floor, ours] = &runs;
     Log {
         what,
         megabytes: bytes_read(&fs::read_to_string(snapshot).expect("a recording")) / 1e6,
@@ -80,7 +79,7 @@ pub(crate) fn table(measured: &[Log]) -> String {
         .to_owned();
     for Log { what, megabytes, by, beside } in measured {
         let ratios = format!("{:.2} | {:.2}", beside.0, beside.1);
-        let names = [("minimal client", " | "), ("glibc", &*ratios), ("static", " | ")];
+        let names = [("minimal client", " | "), ("kraft-check", &*ratios)];
         for (summary, (name, ratios)) in by.iter().zip(names) {
             let Summary { wall_ms, wall_quartiles: (low, high), cpu_ms, peak_mb } = summary;
             let _ = writeln!(

@@ -19,6 +19,7 @@ use std::env;
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 
+use spent::Summary;
 use tables::Tables;
 
 const RECORDING: &str = "protocol-fixtures/3.9.2/forward/10-all-brokers-on-kraft/1.frames";
@@ -28,25 +29,25 @@ const LOOKED_AT: [u16; 3] = [10, 100, 1_000];
 const SECURED_AT: [u16; 2] = [100, 1_000];
 
 struct Places {
-    /// Linked to the C library of this machine.
     program: PathBuf,
-    alone: PathBuf,
     /// Like `program`, with symbols.
     named: PathBuf,
+    /// The program of the last release.
+    released: PathBuf,
     beside: PathBuf,
     scratch: PathBuf,
 }
 
 fn main() {
     let words: Vec<String> = env::args().skip(1).collect();
-    let [program, alone, named, scratch, sizes] = words.as_slice() else {
-        panic!("kraft-check-figures PROGRAM STATIC-PROGRAM PROGRAM-WITH-NAMES SCRATCH smoke|log|clusters|NODES,NODES")
+    let [program, named, released, scratch, sizes] = words.as_slice() else {
+        panic!("kraft-check-figures PROGRAM PROGRAM-WITH-NAMES LAST-RELEASE SCRATCH smoke|log|clusters|NODES,NODES")
     };
     let own = env::current_exe().expect("this program's own path");
     let places = Places {
         program: absolute(program),
-        alone: absolute(alone),
         named: absolute(named),
+        released: absolute(released),
         beside: own.parent().expect("its folder").to_owned(),
         scratch: absolute(scratch),
     };
@@ -72,7 +73,6 @@ fn main() {
     let mut tables = Tables::default();
     let startup = startup::measure(&places);
     tables.add("start", startup::table(&startup));
-    tables.add("size", startup::sizes(&places));
     tables.add("instructions", instructions::tables(&places));
     tables.add("kafka", kafka::table(&places));
     let probes = LOOKED_AT.map(|nodes| probes::measure(&places, nodes, if nodes > 100 { 5 } else { 21 }));
@@ -84,11 +84,14 @@ fn main() {
     let (mut exchanges, mut verdicts) = (Vec::new(), Vec::new());
     for nodes in sizes {
         eprintln!("{nodes} nodes");
-        exchanges.push(exchange::measure(&places, nodes, 41));
+        if LOOKED_AT.contains(&nodes) {
+            exchanges.push(exchange::measure(&places, nodes, 41));
+        }
         verdicts.push(verdict::measure(&places, nodes, rounds(nodes)));
     }
     tables.add("exchange", exchange::table(&exchanges));
     tables.add("verdict", verdict::table(&verdicts));
+    tables.add("commands", verdict::commands(&verdicts));
     tables.add("goals", goals(&places, &exchanges, &verdicts, &startup));
     tables.add("users", users(&places, &verdicts));
     tables.write(["docs/performance.md", "tests/figures/README.md"]);
@@ -103,13 +106,13 @@ fn absolute(path: &str) -> PathBuf {
     Path::new(path).canonicalize().unwrap_or_else(|error| panic!("{path}: {error}"))
 }
 
-/// The figures of the static build, which all packages contain.
 fn users(places: &Places, verdicts: &[verdict::Verdict]) -> String {
     let mut lines = "| brokers | time | peak memory |\n|---:|---:|---:|\n".to_owned();
-    for (verdict, summary) in verdicts.iter().filter_map(|verdict| Some((verdict, verdict.of("static")?))) {
+    for verdict in verdicts {
+        let summary = Summary::of(&verdict.stage.now);
         let _ = writeln!(lines, "| {} | {:.0} ms | {:.0} MB |", verdict.nodes, summary.wall_ms, summary.peak_mb);
     }
-    let _ = writeln!(lines, "\nThe program has {:.1} MB.", startup::megabytes(&places.alone));
+    let _ = writeln!(lines, "\nThe program has {:.2} MB.", megabytes(&places.program));
     lines
 }
 
@@ -127,23 +130,23 @@ fn goals(
         let reached = if measured <= most { "yes" } else { "**no**" };
         let _ = writeln!(lines, "| {what} | {most}{unit} | {measured:.2}{unit} | {reached} |");
     };
+    goal("binary size", 7.0, Some(megabytes(&places.program)), " MB");
+    goal("checking a stage, 100 nodes: CPU ratio", 3.0, of_verdict(100).map(verdict::Verdict::beside_floor), " x");
+    let stage = |nodes| of_verdict(nodes).map(|it| Summary::of(&it.stage.now));
+    let growth = stage(2_000).zip(stage(200)).map(|(many, few)| many.cpu_ms / few.cpu_ms);
+    goal("checking a stage: CPU time, 2,000 nodes / 200 nodes", 12.0, growth, " x");
+    goal("checking a stage, 1,000 nodes: peak memory", 12.0, stage(1_000).map(|it| it.peak_mb), " MB");
     let thousand = of_exchange(1_000);
     goal("one request per node, 1,000 nodes: wall ratio", 1.15, thousand.map(|it| it.wall_ratio), " x");
     goal("one request per node, 1,000 nodes: CPU ratio", 1.15, thousand.map(|it| it.cpu_ratio), " x");
-    let peak = |kind| of_verdict(1_000).and_then(|it| it.of(kind)).map(|it| it.peak_mb);
-    goal("checking a stage, 1,000 nodes: peak memory, static", 12.0, peak("static"), " MB");
-    goal("checking a stage, 1,000 nodes: peak memory, glibc", 12.0, peak("glibc"), " MB");
-    goal("startup: wall ratio, static", 2.0, Some(startup.ratio_of("static")), " x");
-    goal("startup: wall ratio, glibc", 2.0, Some(startup.ratio_of("glibc")), " x");
-    goal("binary size, static", 4.0, Some(startup::megabytes(&places.alone)), " MB");
     let per_node = |it: &exchange::Exchange| it.probe.cpu_ms / f64::from(it.nodes);
-    let flat = of_exchange(1_000).zip(of_exchange(100)).map(|(many, few)| per_node(many) / per_node(few));
+    let flat = thousand.zip(of_exchange(100)).map(|(many, few)| per_node(many) / per_node(few));
     goal("one request per node: CPU time per node, 1,000 nodes / 100 nodes", 1.25, flat, " x");
-    let per_node = |nodes| of_verdict(nodes)?.of("static").map(|it| it.cpu_ms / f64::from(nodes));
-    let flat = per_node(1_000).zip(per_node(100)).map(|(many, few)| many / few);
-    goal("checking a stage: CPU time per node, 1,000 nodes / 100 nodes", 1.25, flat, " x");
-    let beside = |nodes| of_verdict(nodes)?.beside_floor();
-    let flat = beside(1_000).zip(beside(100)).map(|(many, few)| many / few);
-    goal("checking a stage: CPU ratio, 1,000 nodes / 100 nodes", 1.25, flat, " x");
+    goal("startup: wall ratio", 2.0, Some(startup.ratio_of_version()), " x");
     lines
+}
+
+#[expect(clippy::cast_precision_loss, reason = "the program is far below 2^52 bytes")]
+fn megabytes(path: &Path) -> f64 {
+    path.metadata().expect("the program").len() as f64 / 1e6
 }

@@ -1,4 +1,4 @@
-//! Measures the startup time relative to `/bin/true`, and the size of the binaries.
+//! Measures the startup time relative to `/bin/true`.
 
 use std::fmt::Write as _;
 use std::fs;
@@ -9,16 +9,15 @@ use crate::Places;
 use crate::spent::{Spent, Summary, program, ratio, run};
 
 const ROUNDS: usize = 401;
-const KINDS: usize = 8;
+const KINDS: usize = 6;
 
 /// Command, cost, and wall and CPU time relative to `/bin/true`, which is the first entry.
 pub(crate) struct Startup(Vec<(&'static str, Summary, f64, f64)>);
 
 impl Startup {
     /// Wall time of `--version` relative to `/bin/true`.
-    pub(crate) fn ratio_of(&self, kind: &str) -> f64 {
-        let line = self.0.iter().find(|(what, ..)| what.contains("--version") && what.ends_with(kind));
-        line.expect("a program of this kind").2
+    pub(crate) fn ratio_of_version(&self) -> f64 {
+        self.0.iter().find(|(what, ..)| what.contains("--version")).expect("the line of --version").2
     }
 }
 
@@ -28,7 +27,7 @@ pub(crate) fn measure(places: &Places) -> Startup {
     // Nothing listens on port 1, so every connection is refused immediately.
     let refused: &[&str] =
         &["stage", "brokers-migrated", "-b", "127.0.0.1:1", "--expect-brokers", "1", "-C", "3001@127.0.0.1:1"];
-    let (program_path, alone) = (&*places.program, &*places.alone);
+    let program_path = &*places.program;
     let plain = client_properties(places, "plain.properties", "security.protocol=PLAINTEXT\n");
     let login = "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\nsasl.jaas.config=ScramLoginModule \
                  required username=\"probe\" password=\"hushhush\";\n";
@@ -37,13 +36,11 @@ pub(crate) fn measure(places: &Places) -> Startup {
     let [plain, login, tls] = [&plain, &login, &tls].map(|file| [refused, &["--command-config", file]].concat());
     let commands: [(&'static str, &Path, &[&str], i32); KINDS] = [
         ("`/bin/true`", Path::new("/bin/true"), &[], 0),
-        ("`kraft-check --version`, glibc", program_path, version, 0),
-        ("`kraft-check --version`, static", alone, version, 0),
-        ("`kraft-check stage`, connections refused, glibc", program_path, refused, 3),
-        ("`kraft-check stage`, connections refused, static", alone, refused, 3),
-        ("… and client properties for PLAINTEXT, glibc", program_path, &plain, 3),
-        ("… and client properties for SASL_PLAINTEXT, glibc", program_path, &login, 3),
-        ("… and client properties for SSL, glibc", program_path, &tls, 3),
+        ("`kraft-check --version`", program_path, version, 0),
+        ("`kraft-check stage`, connections refused", program_path, refused, 3),
+        ("… and client properties for PLAINTEXT", program_path, &plain, 3),
+        ("… and client properties for SASL_PLAINTEXT", program_path, &login, 3),
+        ("… and client properties for SSL", program_path, &tls, 3),
     ];
     let mut runs: [Vec<Spent>; KINDS] = Default::default();
     for round in 0..ROUNDS {
@@ -81,17 +78,4 @@ pub(crate) fn table(Startup(lines): &Startup) -> String {
         );
     }
     text
-}
-
-pub(crate) fn sizes(places: &Places) -> String {
-    let mut text = "| program | MB |\n|---|---:|\n".to_owned();
-    for (which, path) in [("static, musl", &places.alone), ("glibc", &places.program)] {
-        let _ = writeln!(text, "| {which} | {:.2} |", megabytes(path));
-    }
-    text
-}
-
-#[expect(clippy::cast_precision_loss, reason = "the program is far below 2^52 bytes")]
-pub(crate) fn megabytes(path: &Path) -> f64 {
-    fs::metadata(path).expect("the program").len() as f64 / 1e6
 }

@@ -118,10 +118,10 @@ pub(super) struct Answer {
 }
 
 impl Answer {
-    pub(super) fn of(report: Report) -> Self {
+    pub(super) fn of(report: &Report) -> Self {
         let dangerous = report.actions.iter().filter(|action| action.deletes_data || action.irreversible);
         Self {
-            code: for_report(&report).code,
+            code: for_report(report).code,
             dangerous: dangerous.map(|action| action.id).collect(),
             summary: report.summary.to_string(),
         }
@@ -355,14 +355,14 @@ async fn compare(case: &Case<'_>, questions: &[Question], findings: &mut Finding
     let Case { phase: (phase, cluster), faults, addresses, hidden } = case;
     let cluster = happen(faults, cluster);
     let complete = snapshot(&cluster, *addresses, None).await.expect("a complete snapshot");
-    let answers = questions.iter().map(|question| (question, Answer::of((question.ask)(&complete))));
+    let answers = questions.iter().map(|question| (question, Answer::of(&(question.ask)(&complete))));
     let closed: Vec<_> = answers.filter(|(_, answer)| !answer.is_green()).collect();
     let faults: Vec<String> = faults.iter().map(|(node, fault)| format!(" {node}={}", fault.name())).collect();
     for hidden in hidden {
         let Some(less) = snapshot(&cluster, *addresses, Some(*hidden)).await else { continue };
         let is_compared = |(question, before): &&(&Question, Answer)| !is_too_careful(question, before, case, *hidden);
         for (question, before) in closed.iter().filter(is_compared) {
-            if let Some(difference) = difference(before, &Answer::of((question.ask)(&less))) {
+            if let Some(difference) = difference(before, &Answer::of(&(question.ask)(&less))) {
                 let answer = format!("{phase};{} ({addresses:?}): {difference}", faults.concat());
                 findings.entry((question.command.clone(), answer)).or_default().push(hidden.to_string());
             }
@@ -396,7 +396,7 @@ async fn crash_of_the_controllers_never_opens_the_way_back() {
     let crashed = happen(&CONTROLLERS.map(|id| (id, Fault::Down)), &behind);
     for cluster in [behind, crashed] {
         let snapshot = snapshot(&cluster, Addresses::All, None).await.expect("a complete snapshot");
-        let answer = Answer::of(rollback(None, &snapshot));
+        let answer = Answer::of(&rollback(None, &snapshot));
         assert!(!answer.is_green(), "{}: {}", answer.code, answer.summary);
     }
 }

@@ -50,7 +50,7 @@ async fn a_field_that_a_recording_lacks_never_opens_a_gate() {
     for (phase, faults) in sample(&SITUATIONS) {
         let (_, cluster) = phases.iter().find(|(id, _)| id == phase).expect("a phase");
         let complete = snapshot(&happen(faults, cluster), Addresses::All, None).await.expect("a complete snapshot");
-        let answers = questions.iter().map(|question| (question, Answer::of((question.ask)(&complete))));
+        let answers = questions.iter().map(|question| (question, Answer::of(&(question.ask)(&complete))));
         let closed: Vec<_> = answers.filter(|(_, answer)| !answer.is_green()).collect();
         let whole: Value = serde_json::from_str(&recording::write(&complete)).expect("JSON");
         let mut fields = BTreeSet::new();
@@ -65,7 +65,7 @@ async fn a_field_that_a_recording_lacks_never_opens_a_gate() {
         let recordings: Vec<(Field, Snapshot)> = fields.into_iter().filter_map(without).collect();
         for ((parent, name), less) in sample(&recordings) {
             for (question, before) in &closed {
-                if let Some(difference) = difference(before, &Answer::of((question.ask)(less))) {
+                if let Some(difference) = difference(before, &Answer::of(&(question.ask)(less))) {
                     findings.insert(format!("{parent}.{name}: {}: {phase}: {difference}", question.command));
                 }
             }

@@ -45,6 +45,7 @@ fn config(rehearsal: &Rehearsal, brokers: u16) -> String {
     let _ = writeln!(text, "bootstrap-server = [{}]", quoted(parse_api_versions));
     let _ = writeln!(text, "bootstrap-controller = [{}]", quoted(voters));
     let _ = writeln!(text, "metrics = [{}]", quoted(pages));
+    let _ = writeln!(text, "broker-metrics = \"{}\"", rehearsal.broker_pages());
     let _ = writeln!(text, "expect-brokers = \"1-{brokers}\"");
     // Long timeouts, because kraft-check is slow under valgrind.
     let _ = writeln!(text, "timeout = \"30m\"\nrequest-timeout = \"5m\"\npage-timeout = \"5m\"");
