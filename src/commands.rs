@@ -16,7 +16,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep_until};
 
 use crate::cli;
 use crate::cli::config::{CliError, ConfigNotes, Input, Live};
@@ -24,7 +24,7 @@ use crate::cli::{Command, GateArgs, ProbeArgs, StatusArgs, config};
 use crate::commands::interrupt::until_signal;
 use crate::migration::doctor::examine;
 use crate::migration::evaluate::since::{compared, other_cluster};
-use crate::migration::evaluate::{second_probe_delay, status};
+use crate::migration::evaluate::{early_probe_delay, is_dual_write_settled, second_probe_delay, status};
 use crate::migration::exit;
 use crate::migration::exit::Exit;
 use crate::migration::gates::{restart, rollback};
@@ -293,11 +293,19 @@ async fn take_snapshot<N: Network>(
     let first = probe(network, plan, deadline).await;
     let mut snapshot =
         Snapshot { depth: plan.depth, expected, metric_names: plan.metric_names.clone(), probes: vec![first] };
-    if let Some(delay) = second_probe_delay(&snapshot, always_twice).filter(|delay| Instant::now() + *delay < deadline)
-    {
-        sleep(delay).await;
-        snapshot.probes.push(probe(network, plan, deadline).await);
+    let due = second_probe_delay(&snapshot, always_twice).map(|delay| Instant::now() + delay);
+    let Some(due) = due.filter(|due| *due < deadline) else { return snapshot };
+    let early = early_probe_delay(&snapshot);
+    while let Some(attempt) = early.map(|delay| Instant::now() + delay).filter(|attempt| *attempt < due) {
+        sleep_until(attempt).await;
+        snapshot.probes.push(probe(network, plan, due).await);
+        if Instant::now() < due && is_dual_write_settled(&snapshot) {
+            return snapshot;
+        }
+        snapshot.probes.pop();
     }
+    sleep_until(due).await;
+    snapshot.probes.push(probe(network, plan, deadline).await);
     snapshot
 }
 

@@ -7,6 +7,7 @@ pub mod next;
 pub mod node;
 pub mod notes;
 pub mod position;
+mod second_probe;
 pub mod since;
 pub mod status;
 pub mod summary;
@@ -15,20 +16,22 @@ mod tests;
 pub mod upgrade;
 
 use std::rc::Rc;
-use std::time::Duration;
 
 use crate::migration::judge::evaluated::{Evaluated, verdict};
 use crate::migration::judge::results::{Results, evaluate_checks};
-use crate::migration::judge::{clauses, guards, nodes, notices, outages, problems};
+use crate::migration::judge::{clauses, nodes, notices, outages, problems};
 use crate::migration::report::{Action, Problem, Question, Report, StageStatus, Summary, Verdict};
 use crate::migration::signals::brokers::metadata_lags;
 use crate::migration::signals::leader::Leader;
-use crate::migration::signals::{self, ClusterView, DUAL_WRITE_ACTIVE, MIGRATION_ZNODE_UNCHANGED, kafka_versions};
+use crate::migration::signals::{self, ClusterView, kafka_versions};
 use crate::migration::stages;
-use crate::migration::stages::{Check, GUARDS, HEALTH, NOTICES, Occasion, STAGES, Stage, earlier};
+use crate::migration::stages::{Check, HEALTH, NOTICES, Occasion, STAGES, Stage, earlier};
 use crate::migration::subject::Subject;
-use crate::probe::snapshot::{Depth, Error, ErrorKind, Snapshot};
+use crate::probe::snapshot::{ErrorKind, Snapshot};
 
+pub use crate::migration::evaluate::second_probe::{
+    confirmation_delay, early_probe_delay, is_dual_write_settled, second_probe_delay,
+};
 pub use crate::migration::evaluate::status::status;
 
 /// Evaluates one stage and all guards against the last probe. An earlier probe confirms guards and shows changes.
@@ -161,41 +164,4 @@ fn stage_status(stage: &'static Stage, evaluated: &[Evaluated], view: &ClusterVi
         position: position::position(stage, view),
         next: stages::next(stage).map(|next| next.id),
     })
-}
-
-/// Delay before the second probe, which confirms a guard.
-const CONFIRM_GUARD_AFTER: Duration = Duration::from_secs(2);
-/// In this time, the metadata log of an idle quorum grows by ten records, and each is written to ZooKeeper.
-const CONFIRM_ZOOKEEPER_AFTER: Duration = Duration::from_secs(5);
-/// In this time, every healthy follower fetches twice.
-const CHECK_HEALTH_AFTER: Duration = Duration::from_secs(1);
-
-/// When a second probe must follow the only one. `None` if the first one decides: it shows no danger, and if it contains
-/// health, a healthy cluster. With `always_twice`, health needs two probes in any case. If no node responded, a second
-/// probe would only double the time until the timeout.
-#[must_use]
-pub fn second_probe_delay(snapshot: &Snapshot, always_twice: bool) -> Option<Duration> {
-    let is_decided = || {
-        let evaluated = evaluate_checks(&stages::checks_of([&HEALTH]), true, &Results::of(snapshot), None);
-        let verdict = verdict(evaluated.iter().map(|it| it.finding.status));
-        verdict == Verdict::Complete && !evaluated.iter().any(|it| it.is_unconfirmed)
-    };
-    let mut nodes = snapshot.probes.iter().flat_map(|probe| &probe.nodes);
-    let can_decide = snapshot.depth >= Depth::Health && nodes.any(|node| node.api_versions.result.is_ok());
-    let health_delay = || (can_decide && (always_twice || !is_decided())).then_some(CHECK_HEALTH_AFTER);
-    confirmation_delay(snapshot).or_else(health_delay)
-}
-
-/// When a second probe must confirm a danger that the only probe shows. `None` if there is no danger.
-#[must_use]
-pub fn confirmation_delay(snapshot: &Snapshot) -> Option<Duration> {
-    let [only] = snapshot.probes.as_slice() else { return None };
-    let view = ClusterView::new(snapshot, only);
-    let znode_changes = [DUAL_WRITE_ACTIVE, MIGRATION_ZNODE_UNCHANGED].map(|it| it.read(&view, Subject::Quorum));
-    let is_unconfirmed = |error: &Error| error.kind == ErrorKind::NotConfirmed;
-    if znode_changes.iter().filter_map(|it| it.as_ref().err()).any(|it| is_unconfirmed(&it.error)) {
-        return Some(CONFIRM_ZOOKEEPER_AFTER);
-    }
-    let is_triggered = GUARDS.iter().any(|guard| guards::triggers_for_any(guard, &view));
-    is_triggered.then_some(CONFIRM_GUARD_AFTER)
 }

@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 
 use kraft_check::kafka::ErrorKind;
 use kraft_check::kafka::responses::DEFAULT_CONFIG;
-use kraft_check::migration::evaluate::{evaluate, status};
+use kraft_check::migration::evaluate::{
+    confirmation_delay, early_probe_delay, evaluate, is_dual_write_settled, status,
+};
 use kraft_check::migration::gates::restart::restart;
 use kraft_check::migration::gates::stage::gate;
 use kraft_check::migration::report::{FindingStatus, Report, Verdict};
@@ -247,6 +249,27 @@ async fn unreachable_zookeeper_is_only_a_warning_unless_required() {
     // Nobody can give kraft-check a login.
     fail_zookeeper(&mut snapshot, ErrorKind::Denied);
     assert_eq!((judge(&snapshot).verdict_word(), warns_about_zookeeper(&judge(&snapshot))), ("open", true));
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_early_second_probe_counts_only_if_changes_reach_zookeeper() {
+    let mut both = snapshot("metadata-copied").await;
+    let set_offset = |snapshot: &mut Snapshot, probe: usize, offset| {
+        let znodes = snapshot.probes[probe].zookeeper.result.as_mut().expect("ZooKeeper responds");
+        znodes.migration.as_mut().expect("/migration").offset = Some(offset);
+    };
+    let first = |both: &Snapshot| Snapshot { probes: both.probes[..1].to_vec(), ..both.clone() };
+    assert_eq!(early_probe_delay(&first(&both)), None);
+    set_offset(&mut both, 0, -1);
+    assert!(early_probe_delay(&first(&both)).is_some_and(|early| Some(early) < confirmation_delay(&first(&both))));
+    assert!(is_dual_write_settled(&both));
+    set_offset(&mut both, 1, -1);
+    assert!(!is_dual_write_settled(&both));
+
+    // Kafka stops writing to ZooKeeper when it finalizes the migration.
+    let mut finalized = first(&snapshot("finalized").await);
+    finalized.probes[0].zookeeper = both.probes[0].zookeeper.clone();
+    assert_eq!(confirmation_delay(&finalized), None);
 }
 
 fn fail_zookeeper(snapshot: &mut Snapshot, kind: ErrorKind) {
