@@ -71,7 +71,9 @@ impl<'a> Judged<'a> {
         judged.evaluated.extend(own.iter().map(|check| of_subject(check, view, node)));
         worst_first(&mut judged.evaluated);
         let kind = if matches!(node, Subject::Broker(_)) { NodeKind::Broker } else { NodeKind::Controller };
-        judged.outages.retain(|outage| outage.node != Some(node) && outage.kind == kind);
+        let failed = judged.evaluated.iter().filter(|it| it.finding.status < FindingStatus::Skipped);
+        let closes_gate = |outage: &Outage| failed.clone().any(|it| Some(it.finding.subject) == outage.node);
+        judged.outages.retain(|outage| outage.node != Some(node) && (outage.kind == kind || closes_gate(outage)));
         let done: Vec<Evaluated> = gate.done.iter().map(|check| of_subject(check, view, node)).collect();
         let is_done = verdict(done.iter().map(|it| it.finding.status)) == Verdict::Complete;
         judged.done = done.first().filter(|_| is_done).map(|it| clause(&it.finding.message));

@@ -211,3 +211,10 @@ async fn only_existing_controllers_are_changed() {
 fn nodes(snapshot: &mut Snapshot) -> impl Iterator<Item = &mut Node> {
     snapshot.probes.iter_mut().flat_map(|probe| &mut probe.nodes)
 }
+
+/// During the migration, the safety checks need every broker.
+#[tokio::test(start_paused = true)]
+async fn broker_that_closes_the_gate_must_be_started() {
+    let snapshot = snapshot(MIGRATING, &[(2, Fault::Refuse)]).await;
+    assert_eq!(answer(&REPLACE, 3001, &snapshot), (Verdict::Unknown, vec!["start-node"]));
+}
