@@ -80,7 +80,7 @@ sh tests/jars.sh 3.9.2 4.0.2 4.4.0
 sh tests/jars.sh 2.8.2 4.1.2 4.2.1 4.3.1
 
 # Earlier versions expect --config in another place than tests/advisories.sh.
-cargo deny --version 2>/dev/null | grep -qv ' 0\.1\?[0-9]\.' || cargo install cargo-deny --locked --version '^0.20'
+cargo deny --version 2>/dev/null | grep -qv ' 0\.1\?[0-9]\.' || cargo install cargo-deny --force --locked --version '^0.20'
 
 # The same folder as in tests/consumers/programs.rs.
 cache=${KRAFT_CHECK_TEST_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/kraft-check}/consumers
