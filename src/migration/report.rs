@@ -191,7 +191,7 @@ pub struct Action {
     /// In the order in which the nodes must be restarted.
     pub nodes: Vec<Subject>,
     pub text: String,
-    /// Set if `text` begins with a pause. Replaces it once the pause is over.
+    /// Set if `text` begins with a pause. Replaces it after the pause.
     pub after_pause: Option<String>,
     /// The topic for `kraft-check explain`.
     pub explain: &'static str,

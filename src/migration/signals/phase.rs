@@ -20,7 +20,7 @@ pub enum Phase {
     /// Created in KRaft mode, or nothing reports a migration.
     OnKraft,
     /// Without ZooKeeper, and a node runs a newer release than `metadata.version`. Until a migration is finalized,
-    /// `metadata.version` should stay as it is.
+    /// `metadata.version` should not change.
     Upgrading {
         has_migrated: bool,
     },

@@ -148,7 +148,7 @@ pub struct Remedy {
     /// `{nodes}` is replaced by the affected nodes, `{leader}` by the leading controller, and `{controllers}` by all
     /// controllers, in the order of a restart.
     pub advice: &'static str,
-    /// Set if `advice` begins with a pause. Replaces it once the pause is over.
+    /// Set if `advice` begins with a pause. Replaces it after the pause.
     pub after_pause: Option<&'static str>,
     pub on: Targets,
     /// Only advised if brokers and controllers are proved to be one cluster.
