@@ -7,7 +7,6 @@ pub mod error;
 pub mod files;
 pub mod io_errors;
 pub mod metadata_version;
-pub(crate) mod order;
 pub mod protocol;
 pub mod read_tracker;
 pub mod releases;

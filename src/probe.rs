@@ -20,7 +20,6 @@ pub mod upgrade;
 pub mod zookeeper;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet, VecDeque};
-use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -28,7 +27,6 @@ use tokio::task::{self, JoinSet};
 use tokio::time::{Instant, timeout_at};
 
 use crate::kafka::connection::Limits;
-use crate::kafka::order::sort_by;
 pub(crate) use crate::kafka::response::Stopwatch;
 use crate::kafka::responses::SharedLists;
 use crate::kafka::security::secret::redact_url;
@@ -182,7 +180,7 @@ pub async fn probe<N: Network>(pool: &Arc<ConnectionPool<N>>, plan: &Plan, deadl
     // ZooKeeper is compared with the leader, so it doesn't wait for a silent broker.
     let ((), zookeeper) = tokio::join!(others, zookeeper::read(context, zookeeper));
     let Collector { nodes, mut pages, .. } = collector;
-    sort_by(&mut pages, |a, b| a.owner.cmp(&b.owner));
+    pages.sort_by(|a, b| a.owner.cmp(&b.owner));
     Probe { began, ended: Timestamp::now(), nodes: nodes.into_values().collect(), pages, zookeeper }
 }
 
@@ -351,17 +349,16 @@ impl<'a, N: Network> Collector<'a, N> {
             return self.store(skipped(target, &error));
         }
         let context = Arc::clone(self.context);
-        let task =
-            match target.clone() {
-                Target::Node(kind, address, discovered_via) => boxed(async move {
-                    TargetResult::Node(Box::new(probe_node(&context, kind, address, discovered_via).await))
-                }),
-                Target::Page(owner, url) => boxed(async move {
-                    let page = read_page(&context, &url).await;
-                    TargetResult::Page(MetricsPage { owner, url: redact_url(&url), page })
-                }),
-            };
-        self.running_targets.insert(self.running.spawn(task).id(), target);
+        let handle = match target.clone() {
+            Target::Node(kind, address, discovered_via) => self.running.spawn(async move {
+                TargetResult::Node(Box::new(probe_node(&context, kind, address, discovered_via).await))
+            }),
+            Target::Page(owner, url) => self.running.spawn(async move {
+                let page = read_page(&context, &url).await;
+                TargetResult::Page(MetricsPage { owner, url: redact_url(&url), page })
+            }),
+        };
+        self.running_targets.insert(handle.id(), target);
     }
 
     fn store(&mut self, outcome: TargetResult) {
@@ -411,7 +408,7 @@ pub(crate) async fn store_updates<N: Network>(
         while running.len() < context.running_max()
             && let Some(task) = waiting.next()
         {
-            running.spawn(boxed(task));
+            running.spawn(task);
         }
         match running.join_next().await {
             Some(Ok(node)) => _ = nodes.insert((node.node_kind, node.endpoint.clone()), node),
@@ -419,11 +416,6 @@ pub(crate) async fn store_updates<N: Network>(
             None => return,
         }
     }
-}
-
-/// tokio compiles its code for tasks once for each type, and copies the future several times.
-pub(crate) fn boxed<T>(task: impl Future<Output = T> + Send + 'static) -> Pin<Box<dyn Future<Output = T> + Send>> {
-    Box::pin(task)
 }
 
 fn skipped(target: Target, reason: &Error) -> TargetResult {

@@ -7,7 +7,6 @@ use std::ffi::{OsStr, OsString};
 use clap::parser::ValueSource;
 use clap::{Arg, ArgAction, ArgMatches, Command};
 
-use crate::kafka::order::InsertAll;
 use crate::migration::settings::{Origin, Setting, Value};
 
 #[derive(Debug)]
@@ -22,7 +21,7 @@ pub struct Flag {
 /// Returns the names of all flags of the command and its subcommands.
 pub(crate) fn every(command: &Command) -> BTreeMap<String, ArgAction> {
     let flags = settable_args(command).map(|(name, arg)| (name.to_owned(), arg.get_action().clone()));
-    flags.chain(command.get_subcommands().flat_map(every)).insert_all()
+    flags.chain(command.get_subcommands().flat_map(every)).collect()
 }
 
 /// Settings in `elsewhere` keep their origin.

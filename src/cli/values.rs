@@ -5,7 +5,6 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use crate::kafka::client_properties::{config_providers, keys};
-use crate::kafka::order::sort_by;
 use crate::kafka::security::secret::MASK;
 use crate::migration::gates::membership::Member;
 use crate::migration::subject::Subject;
@@ -289,7 +288,7 @@ pub(crate) fn did_you_mean<'a>(word: &str, known: impl Iterator<Item = &'a str>)
     let known = known.filter(|known| word.len() <= 10 * known.len());
     let similarities = known.map(|known| (strsim::jaro(word, known), known));
     let mut similar: Vec<(f64, &str)> = similarities.filter(|(similarity, _)| *similarity > SIMILARITY_MIN).collect();
-    sort_by(&mut similar, |(one, _), (other, _)| other.total_cmp(one));
+    similar.sort_by(|(one, _), (other, _)| other.total_cmp(one));
     let similar: Vec<String> =
         similar.into_iter().take(SUGGESTIONS_MAX).map(|(_, known)| format!("'{known}'")).collect();
     (!similar.is_empty()).then(|| format!("Did you mean {}?", similar.join(" or ")))

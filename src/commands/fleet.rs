@@ -10,7 +10,6 @@ use std::thread;
 use crate::cli::config::{self, CliError, ConfigCache, config_error, usage_error};
 use crate::cli::{Cli, Command, Output, OutputArgs};
 use crate::commands::{CommandOutput, internal, interrupted_error, run};
-use crate::kafka::order::{sort_by, sort_by_key};
 use crate::migration::exit;
 use crate::migration::exit::Exit;
 use crate::migration::settings::{Origin, Settings};
@@ -83,7 +82,7 @@ pub(crate) fn check(
         // As for a single cluster, metrics aren't replaced after an error.
         files.extend((!text.is_empty()).then_some((file, text)));
     }
-    sort_by(&mut members, |one, other| one.name.cmp(&other.name));
+    members.sort_by(|one, other| one.name.cmp(&other.name));
     Ok(CommandOutput { document: Box::new(Fleet::new(answer, members, (began, ended))), files })
 }
 
@@ -117,7 +116,7 @@ fn check_all(names: &[String], check: impl Fn(&str) -> Checked + Sync) -> Vec<Ch
         let others = others.into_iter().flat_map(|thread| thread.join().unwrap_or_else(|panic| resume_unwind(panic)));
         others.chain(own).collect::<Vec<_>>()
     });
-    sort_by_key(&mut answers, |(index, _)| *index);
+    answers.sort_by_key(|(index, _)| *index);
     answers.into_iter().map(|(_, answer)| answer).collect()
 }
 

@@ -5,7 +5,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use crate::kafka::order::InsertAll;
 use crate::probe::network::Network;
 use crate::probe::node::configs;
 use crate::probe::pool::ProbeContext;
@@ -43,7 +42,7 @@ pub(crate) fn is_quorum_complete(nodes: &Nodes) -> bool {
 /// Reads the ids of discovered controllers, unless another node already reports them.
 pub(crate) async fn identify_discovered<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nodes) {
     let reported_endpoints: BTreeSet<Endpoint> =
-        nodes.values().flat_map(Node::named_controllers).map(|(_, endpoint)| endpoint).insert_all();
+        nodes.values().flat_map(Node::named_controllers).map(|(_, endpoint)| endpoint).collect();
     let is_reported = |node: &Node| !context.plan.prove_cluster_id && reported_endpoints.contains(&node.endpoint);
     read_from_controllers(context, nodes, |node| node.found.is_some() && !is_reported(node)).await;
 }
@@ -103,7 +102,7 @@ async fn read_from_broker<N: Network>(context: &ProbeContext<N>, node: &mut Node
 }
 
 fn names_all(configs: &Configs, plan: &Plan) -> bool {
-    let configured: BTreeSet<Endpoint> = configs.controllers().map(|(_, endpoint)| endpoint).insert_all();
+    let configured: BTreeSet<Endpoint> = configs.controllers().map(|(_, endpoint)| endpoint).collect();
     !plan.controllers.is_empty() && plan.controllers.iter().all(|controller| configured.contains(&controller.endpoint))
 }
 
@@ -164,7 +163,7 @@ pub(crate) async fn read_controller_configs<N: Network>(context: &Arc<ProbeConte
         accepts_more(node) && node.configs.was_skipped() && is_needed
     };
     let reported_ids: BTreeMap<Endpoint, NodeId> =
-        nodes.values().flat_map(Node::named_controllers).map(|(id, endpoint)| (endpoint, id)).insert_all();
+        nodes.values().flat_map(Node::named_controllers).map(|(id, endpoint)| (endpoint, id)).collect();
     let id_of = |node: &Node| node.configured_id.or_else(|| reported_ids.get(&node.endpoint).copied());
     let selected = nodes.values().filter(is_selected).filter_map(|node| Some((node.clone(), id_of(node)?)));
     let tasks = selected.map(|(node, id)| read_own_configs(Arc::clone(context), node, id)).collect();

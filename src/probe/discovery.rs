@@ -4,7 +4,6 @@
 
 use std::collections::BTreeSet;
 
-use crate::kafka::order::InsertAll;
 use crate::kafka::security::Security;
 use crate::probe::cluster_identity::is_quorum_complete;
 use crate::probe::snapshot::{BrokerLists, Configs, DiscoveredVia, Endpoint, Node, NodeId, NodeKind};
@@ -29,7 +28,7 @@ pub(crate) fn controllers(nodes: &Nodes, plan: &Plan) -> Vec<(Address, Discovere
     let leaders = controllers().filter_map(Node::quorum_info).map(|quorum| quorum.leader);
     let mut known_ids: BTreeSet<NodeId> =
         plan.controllers.iter().filter_map(|address| address.id).chain(leaders).collect();
-    let mut known_endpoints: BTreeSet<Endpoint> = controllers().map(|node| node.endpoint.clone()).insert_all();
+    let mut known_endpoints: BTreeSet<Endpoint> = controllers().map(|node| node.endpoint.clone()).collect();
     let mut discovered = Vec::new();
     for ((id, endpoint), via) in candidates {
         let is_probed = known_endpoints.contains(&endpoint);

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use crate::kafka::order::InsertAll;
 use crate::probe::network::Network;
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::{Node, NodeKind};
@@ -18,7 +17,7 @@ pub(crate) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut
     let tasks = tasks.map(|node| read_node(Arc::clone(context), node, has_authorizer)).collect();
     store_updates(context, nodes, tasks).await;
     let log_dirs = nodes.values_mut().flat_map(|node| &mut node.log_dirs.result);
-    let topics = log_dirs.flat_map(|log_dirs| std::mem::take(&mut log_dirs.topics)).insert_all();
+    let topics = log_dirs.flat_map(|log_dirs| std::mem::take(&mut log_dirs.topics)).collect();
     has_authorizer.then_some(topics)
 }
 

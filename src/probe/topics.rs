@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::kafka::order::InsertAll;
 use crate::kafka::topics::MoreReplicas;
 use crate::probe::network::Network;
 use crate::probe::pool::ProbeContext;
@@ -52,10 +51,7 @@ fn plan_for_stage(nodes: &Nodes) -> BTreeMap<NodeKey, RequestPlan> {
     let is_done = nodes.values().flat_map(|node| &node.log.result).any(|log| !log.awaits_migration());
     let broker = nodes.iter().find(|(_, node)| on_zookeeper(node) && broker_metadata(node).is_some());
     let broker = broker.filter(|_| !is_done && nodes.values().any(in_migration));
-    broker
-        .map(|(key, _)| (key.clone(), RequestPlan { topics: true, ..RequestPlan::default() }))
-        .into_iter()
-        .insert_all()
+    broker.map(|(key, _)| (key.clone(), RequestPlan { topics: true, ..RequestPlan::default() })).into_iter().collect()
 }
 
 /// Reads reassignments from the leading controller and from the ZooKeeper controller. A KRaft broker only forwards the
@@ -84,7 +80,7 @@ fn plan_for_health(nodes: &Nodes) -> BTreeMap<NodeKey, RequestPlan> {
         lists.share(&mut Arc::clone(&metadata.brokers));
     }
     let endpoints: BTreeSet<&Endpoint> =
-        lists.brokers().filter(|(id, _)| controller_ids.contains(id)).map(|(_, endpoint)| endpoint).insert_all();
+        lists.brokers().filter(|(id, _)| controller_ids.contains(id)).map(|(_, endpoint)| endpoint).collect();
     let is_controller = |node: &Node| {
         node.configured_id.is_some_and(|id| controller_ids.contains(&id)) || endpoints.contains(&node.endpoint)
     };
@@ -154,7 +150,7 @@ async fn read_node<N: Network>(
 /// Adds the topics that need each of three or more replicas.
 fn add_full_sets(node: &mut Node) {
     let (Ok(topics), Ok(min_isr)) = (&mut node.topics.result, &node.min_isr.result) else { return };
-    let required: BTreeMap<&str, u32> = min_isr.iter().map(|it| (&*it.topic, it.min_isr)).insert_all();
+    let required: BTreeMap<&str, u32> = min_isr.iter().map(|it| (&*it.topic, it.min_isr)).collect();
     let needs_all = |it: &MoreReplicas| {
         required
             .get(&*it.topic)
@@ -168,7 +164,7 @@ fn add_full_sets(node: &mut Node) {
 /// Topics that can have fewer replicas in sync than `min.insync.replicas`, now or after another failure.
 fn sensitive_topics(topics: &Topics) -> Vec<Arc<str>> {
     let partitions = topics.degraded.iter().filter(|partition| partition.isr.len() < partition.replicas.len());
-    let under_replicated: BTreeSet<&Arc<str>> = partitions.map(|partition| &partition.topic).insert_all();
+    let under_replicated: BTreeSet<&Arc<str>> = partitions.map(|partition| &partition.topic).collect();
     let pairs = topics.few_replicas.iter().flatten().filter(|few| !few.in_pairs.is_empty()).map(|few| &few.topic);
     let pairs = pairs.filter(|topic| !under_replicated.contains(topic)).collect::<Vec<_>>();
     under_replicated.into_iter().chain(pairs).cloned().collect()

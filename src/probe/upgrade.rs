@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use crate::kafka::connection::{ByteStream, Connection};
-use crate::kafka::order::InsertAll;
 use crate::kafka::topics::{LedPartitions, TopicSetting};
 use crate::probe::network::Network;
 use crate::probe::pool::ProbeContext;
@@ -50,7 +49,7 @@ async fn topic_settings<S: ByteStream>(
     connection: &mut Connection<S>,
     led: &LedPartitions,
 ) -> Result<Vec<TopicSetting>, Error> {
-    let topics: BTreeSet<&Arc<str>> = led.values().flat_map(|topics| topics.keys()).insert_all();
+    let topics: BTreeSet<&Arc<str>> = led.values().flat_map(|topics| topics.keys()).collect();
     let topics: Vec<Arc<str>> = topics.into_iter().cloned().collect();
     let mut settings = Vec::new();
     for topics in topics.chunks(TOPICS_MAX) {

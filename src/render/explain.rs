@@ -8,7 +8,6 @@ pub mod warnings;
 use serde::Serialize;
 use strum::EnumIter;
 
-use crate::kafka::order::sort_by_key;
 use crate::migration::evaluate::status::SLOW_STAGE_FIX;
 use crate::migration::exit::{EXITS, Exit};
 use crate::migration::gates::membership::FORMAT_AGAIN;
@@ -193,7 +192,7 @@ pub fn find(word: &str) -> Result<Topic, Vec<&'static str>> {
         return Ok(topics.swap_remove(index));
     }
     let mut ids: Vec<&'static str> = topics.iter().map(|topic| topic.id).collect();
-    sort_by_key(&mut ids, |id| (!id.contains(&query), strsim::levenshtein(id, &query)));
+    ids.sort_by_key(|id| (!id.contains(&query), strsim::levenshtein(id, &query)));
     ids.truncate(SUGGESTIONS);
     Err(ids)
 }

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use serde_json::value::RawValue;
 
-use crate::kafka::order::{sort_by, sort_by_key};
 use crate::migration::exit;
 use crate::migration::exit::Exit;
 use crate::migration::report::{Note, WarningKind};
@@ -55,7 +54,7 @@ pub struct Fleet {
 impl Fleet {
     #[must_use]
     pub fn new(answer: Option<&'static str>, mut members: Vec<Member>, (began, ended): (Timestamp, Timestamp)) -> Self {
-        sort_by_key(&mut members, Member::rank);
+        members.sort_by_key(Member::rank);
         Self { answer, members, began, ended }
     }
 
@@ -99,7 +98,7 @@ impl Fleet {
             warnings.extend(new);
         }
         warnings.extend(names.into_iter().filter(|(_, names)| names.len() > 1).map(|(id, mut names)| {
-            sort_by(&mut names, Ord::cmp);
+            names.sort_by(Ord::cmp);
             let message = format!("{} are the same cluster ({id}). Correct the wrong address.", join(&names));
             Note { id: WarningKind::ClusterRepeated.id(), subject: None, message }
         }));

@@ -10,7 +10,6 @@ use std::time::Duration;
 
 use serde::Serialize;
 
-use crate::kafka::order::InsertAll;
 use crate::migration::evidence::Source;
 use crate::migration::exit::Exit;
 use crate::migration::report::{
@@ -204,7 +203,7 @@ fn source(source: &Source) -> JsonSource {
         Source::Page { url, metric, labels } => JsonSource::Page {
             endpoint: sanitize(url),
             metric: sanitize(metric),
-            labels: labels.iter().map(|(name, value)| (sanitize(name), sanitize(value))).insert_all(),
+            labels: labels.iter().map(|(name, value)| (sanitize(name), sanitize(value))).collect(),
         },
     }
 }

@@ -7,7 +7,6 @@ use std::sync::{Arc, OnceLock};
 use kafka_protocol::messages::metadata_response::MetadataResponseBroker;
 use kafka_protocol::protocol::StrBytes;
 
-use crate::kafka::order::InsertAll;
 use crate::kafka::protocol;
 use crate::probe::snapshot::{Endpoint, NodeId};
 use crate::simulator::fault::{Fault, Faults};
@@ -126,7 +125,7 @@ impl Cluster {
             zookeeper_connect: "zookeeper.example:2181".to_owned(),
             now,
             topics: Arc::default(),
-            brokers: brokers.into_iter().map(broker).insert_all(),
+            brokers: brokers.into_iter().map(broker).collect(),
             quorum: Quorum::new(controllers),
             zookeeper_controller: None,
             faults: Faults::default(),

@@ -3,7 +3,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::kafka::order::{InsertAll, sort_by};
 use crate::kafka::protocol::{
     BrokerRegistrationChange, FETCH_MAX, Record, RegisterBroker, RegisterController, SnapshotId,
 };
@@ -97,7 +96,7 @@ impl Quorum {
         let controllers = controllers
             .into_iter()
             .map(|(id, endpoint)| (id, Controller { endpoint, ..Controller::default() }))
-            .insert_all();
+            .collect();
         Self { controllers, snapshot_every: SNAPSHOT_EVERY, fetch_max: FETCH_MAX, ..Self::default() }
     }
 
@@ -138,7 +137,7 @@ impl Quorum {
         let follower_end = |id| follower(id).map_or(-1, |follower| follower.log_end);
         let ends = self.voters().map(|id| if *id == leader { controller.log_end } else { follower_end(id) });
         let mut ends: Vec<i64> = ends.collect();
-        sort_by(&mut ends, Ord::cmp);
+        ends.sort_by(Ord::cmp);
         ends.get((ends.len() - 1) / 2).copied().unwrap_or(-1)
     }
 

@@ -14,9 +14,7 @@ use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep};
 
 use crate::kafka::connection::ByteStream;
-use crate::kafka::order::InsertAll;
 use crate::kafka::protocol::{REQUEST_LIMIT, RawRequest};
-use crate::probe::boxed;
 use crate::probe::snapshot::{Endpoint, NodeId};
 use crate::simulator::cluster::{Cluster, random_cluster_id};
 use crate::simulator::fault::{Fault, NodeFault};
@@ -177,14 +175,8 @@ impl Rehearsal {
         let (mut brokers, controllers) = node_ids(brokers, controllers);
         brokers.extend(node_faults.iter().filter(|it| it.fault == Fault::Unexpected).map(|it| it.node));
         let mut reserve = |id: &NodeId| Ok((*id, next()?));
-        let nodes: BTreeMap<_, _> = brokers
-            .iter()
-            .chain(&controllers)
-            .map(&mut reserve)
-            .collect::<io::Result<Vec<_>>>()?
-            .into_iter()
-            .insert_all();
-        let pages = controllers.iter().map(&mut reserve).collect::<io::Result<Vec<_>>>()?.into_iter().insert_all();
+        let nodes: BTreeMap<_, _> = brokers.iter().chain(&controllers).map(&mut reserve).collect::<io::Result<_>>()?;
+        let pages = controllers.iter().map(&mut reserve).collect::<io::Result<_>>()?;
         let with_endpoint = |id: NodeId| {
             let port = nodes.get(&id).map_or(0, |node| node.address.port());
             (id, Endpoint { host: Ipv4Addr::LOCALHOST.to_string(), port })
@@ -274,12 +266,12 @@ impl Listening {
     {
         if open && self.task.is_none() {
             let listener = bind(self.address)?.listen(BACKLOG)?;
-            self.task = Some(tokio::spawn(boxed(async move {
+            self.task = Some(tokio::spawn(async move {
                 while let Ok((stream, _)) = listener.accept().await {
                     let _ = stream.set_nodelay(true);
-                    tokio::spawn(boxed(serve(stream)));
+                    tokio::spawn(serve(stream));
                 }
-            })));
+            }));
         } else if !open && let Some(task) = self.task.take() {
             task.abort();
             // The port is closed only after the task has ended.

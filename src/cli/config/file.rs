@@ -17,7 +17,6 @@ use crate::cli::earlier_names::KEY;
 use crate::cli::values::{did_you_mean, is_bare_number};
 use crate::cli::{Flag, earlier_names, every_flag};
 use crate::kafka::client_properties::config_providers::{Scope, is_outside};
-use crate::kafka::order::InsertAll;
 use crate::kafka::text;
 use crate::migration::judge::sentences::sentence;
 use crate::migration::report::{Note, WarningKind};
@@ -310,7 +309,7 @@ pub(crate) fn find_config_file() -> Option<PathBuf> {
 type Keys = BTreeMap<String, ArgAction>;
 
 fn keys(flags: impl IntoIterator<Item = (String, ArgAction)>) -> Keys {
-    flags.into_iter().filter(|(flag, _)| is_key(flag)).insert_all()
+    flags.into_iter().filter(|(flag, _)| is_key(flag)).collect()
 }
 
 struct Source {
@@ -439,7 +438,7 @@ impl Source {
             }
             Ok((key, value))
         };
-        Ok(table.into_iter().map(to_value).collect::<Result<Vec<_>, _>>()?.into_iter().insert_all())
+        table.into_iter().map(to_value).collect()
     }
 }
 

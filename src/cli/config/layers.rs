@@ -15,7 +15,6 @@ use crate::cli::config::{CliError, config_error, error_at, file, usage_error};
 use crate::cli::earlier_names::KEY;
 use crate::cli::values::is_bare_number;
 use crate::cli::{Cli, EarlyExit, FileArgs, Flag, OutputArgs, default_command, earlier_names, flags};
-use crate::kafka::order::sort_by;
 use crate::migration::judge::sentences::sentence;
 use crate::migration::report::{Note, WarningKind};
 use crate::migration::settings::{Origin, PROPERTY, Setting, Settings, Value};
@@ -216,7 +215,7 @@ fn ignored_variables(flags: &[Flag]) -> impl Iterator<Item = Note> {
     let variables =
         env::vars_os().filter(|(_, value)| !value.is_empty()).filter_map(|(name, _)| name.into_string().ok());
     let mut names: Vec<String> = variables.filter(|name| name.starts_with(VARIABLE_PREFIX)).collect();
-    sort_by(&mut names, Ord::cmp);
+    names.sort_by(Ord::cmp);
     let is_other = |flag: &&str| flags.iter().all(|known| known.setting.key != **flag);
     let of_rehearse: Vec<String> = FOR_REHEARSE.into_iter().filter(is_other).filter_map(variable).collect();
     let (of_rehearse, mut unknown): (Vec<_>, Vec<_>) = names.into_iter().partition(|name| of_rehearse.contains(name));

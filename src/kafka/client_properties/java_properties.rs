@@ -7,8 +7,6 @@ use std::collections::BTreeMap;
 use std::iter::{Peekable, from_fn};
 use std::str::Chars;
 
-use crate::kafka::order::InsertAll;
-
 /// If a key occurs more than once, the last value wins, as in Java.
 pub type Properties = BTreeMap<String, String>;
 
@@ -41,7 +39,7 @@ pub fn parse(text: &str) -> Result<Properties, String> {
         let invalid = |_| no_escape(&String::from_utf16_lossy(key));
         Ok((String::from_utf16(key).map_err(invalid)?, String::from_utf16(value).map_err(invalid)?))
     };
-    Ok(properties.iter().map(decode).collect::<Result<Vec<_>, String>>()?.into_iter().insert_all())
+    properties.iter().map(decode).collect()
 }
 
 /// Any other text could be part of a secret instead of a key.

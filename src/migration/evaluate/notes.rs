@@ -1,6 +1,5 @@
 //! What a report says about the probe itself: failed requests, latencies and the cluster id.
 
-use crate::kafka::order::sort_by;
 use crate::migration::judge::outages::outages;
 use crate::migration::judge::sentences::sentence;
 use crate::migration::report::{NodeLatency, Note, Problem};
@@ -115,7 +114,7 @@ pub(crate) fn latencies(view: &ClusterView<'_>) -> Vec<NodeLatency> {
     let page_latency = |page: &MetricsPage| NodeLatency { node: page.url.clone(), us: page.page.latency_us };
     let mut latencies: Vec<NodeLatency> =
         view.nodes().map(node_latency).chain(view.probe.pages.iter().map(page_latency)).collect();
-    sort_by(&mut latencies, |one, other| other.us.cmp(&one.us).then_with(|| one.node.cmp(&other.node)));
+    latencies.sort_by(|one, other| other.us.cmp(&one.us).then_with(|| one.node.cmp(&other.node)));
     latencies
 }
 

@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::kafka::order::InsertAll;
 use crate::migration::evaluate::evaluate;
 use crate::migration::evaluate::notes::cluster_id;
 use crate::migration::judge::clauses::{first_clause, labelled};
@@ -111,7 +110,7 @@ const NODES_CHANGED: Check = notice("nodes-changed", |view, _| {
     let Some((recorded, age)) = recording(view) else { return Vec::new() };
     let (Ok(before), Ok(now)) = (processes(recorded), processes(view)) else { return Vec::new() };
     let mut groups: BTreeMap<&str, Vec<Subject>> = BTreeMap::new();
-    for node in before.keys().chain(now.keys()).insert_all::<BTreeSet<_>>() {
+    for node in before.keys().chain(now.keys()).collect::<BTreeSet<_>>() {
         if let Some(change) = change(before.get(node), now.get(node)) {
             groups.entry(change).or_default().push(*node);
         }
@@ -168,7 +167,7 @@ fn processes<'a>(view: &ClusterView<'a>) -> Result<BTreeMap<Subject, Process<'a>
         let directories = leader.quorum_info.directories.get(id).map(String::as_str).into_iter().collect();
         (Subject::Controller(*id), Process { incarnation, directories })
     });
-    Ok(brokers.chain(controllers).insert_all())
+    Ok(brokers.chain(controllers).collect())
 }
 
 fn change(before: Option<&Process<'_>>, now: Option<&Process<'_>>) -> Option<&'static str> {

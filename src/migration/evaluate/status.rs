@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use crate::kafka::order::sort_by;
 use crate::migration::evaluate::position::last_started;
 use crate::migration::evaluate::{Answer, next, report, stage_status};
 use crate::migration::judge::clauses::{count, first_clause, labelled, nothing_reached, stage_clause};
@@ -324,7 +323,7 @@ pub(crate) fn provision(view: &ClusterView<'_>) -> Vec<Action> {
     let configured = view.probe.nodes_of(NodeKind::Controller);
     let mut controllers: Vec<(NodeId, &Endpoint)> =
         configured.filter_map(|node| Some((node.configured_id?, &node.endpoint))).collect();
-    sort_by(&mut controllers, Ord::cmp);
+    controllers.sort_by(Ord::cmp);
     let action = |own: Option<(NodeId, &Endpoint)>| {
         let controller = own.map_or_else(|| "each controller".to_owned(), |(id, _)| format!("controller {id}"));
         let config = new_controller(view, own, &controllers);

@@ -1,6 +1,5 @@
 //! Finds what to do next, from the remedies of the failed rules.
 
-use crate::kafka::order::sort_by_key;
 use crate::migration::judge::evaluated::Evaluated;
 use crate::migration::judge::outages::{Outage, explain, is_connection_error};
 use crate::migration::judge::problems::{add_new, dangers, nodes_of, safe_advice};
@@ -306,7 +305,7 @@ fn targets(subject: Subject, remedy: &Remedy, view: &ClusterView<'_>) -> Vec<Sub
 fn finished(mut action: Action, remedy: &Remedy, view: &ClusterView<'_>) -> Action {
     // Restarting the leader last needs one election instead of several.
     let leader = view.live_leader().ok().map(|leader| Subject::Controller(leader.id()));
-    sort_by_key(&mut action.nodes, |node| (matches!(node, Subject::Broker(_)), Some(*node) == leader, *node));
+    action.nodes.sort_by_key(|node| (matches!(node, Subject::Broker(_)), Some(*node) == leader, *node));
     let after_pause = remedy.after_pause.map(|text| reworded(action.clone(), text, view).text);
     Action { after_pause, ..reworded(action, remedy.advice, view) }
 }

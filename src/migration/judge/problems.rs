@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use crate::kafka::order::{InsertAll, sort_by_key};
 use crate::migration::evidence::Source;
 use crate::migration::judge::evaluated::Evaluated;
 use crate::migration::judge::outages::{Outage, explain, is_connection_error};
@@ -82,8 +81,8 @@ pub(crate) fn problems(
             problem.message = format!("{} The same applies to {}.", problem.message, list(others));
         }
     }
-    let dangers: BTreeSet<&str> = dangers(evaluated).map(|danger| danger.finding.id).insert_all();
-    sort_by_key(&mut problems, |problem| std::cmp::Reverse((dangers.contains(problem.id), problem.severity)));
+    let dangers: BTreeSet<&str> = dangers(evaluated).map(|danger| danger.finding.id).collect();
+    problems.sort_by_key(|problem| std::cmp::Reverse((dangers.contains(problem.id), problem.severity)));
     problems
 }
 

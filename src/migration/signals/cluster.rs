@@ -5,7 +5,6 @@ use strum::IntoStaticStr;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use crate::kafka::order::InsertAll;
 use crate::migration::signals::identity::is_one_host;
 use crate::migration::signals::leader::Leader;
 use crate::migration::signals::log::LeaderLog;
@@ -58,7 +57,7 @@ pub fn kafka_versions(view: &ClusterView<'_>) -> BTreeMap<String, Vec<Subject>> 
     let releases = |node: &Node| node.versions()?.releases();
     let nodes_with_releases = || view.nodes().filter_map(|(subject, node)| Some((subject, releases(node)?)));
     let exact: BTreeSet<_> =
-        nodes_with_releases().filter(|(_, (oldest, newest))| oldest == newest).map(|(_, range)| range.0).insert_all();
+        nodes_with_releases().filter(|(_, (oldest, newest))| oldest == newest).map(|(_, range)| range.0).collect();
     let mut versions: BTreeMap<String, Vec<Subject>> = BTreeMap::new();
     for (subject, (oldest, newest)) in nodes_with_releases() {
         let name = match exact.range(oldest..=newest).next() {

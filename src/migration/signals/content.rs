@@ -5,7 +5,6 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use crate::kafka::order::InsertAll;
 use crate::migration::evidence::Evidence;
 use crate::migration::signals::brokers::{all_without_flag, any_on_zookeeper, uses_plain_zookeeper};
 use crate::migration::signals::deltas::earlier;
@@ -125,7 +124,7 @@ pub(crate) fn missing_topics(view: &ClusterView<'_>) -> Option<String> {
 fn hidden_topics(view: &ClusterView<'_>) -> Option<String> {
     let hidden_in = |view: &ClusterView<'_>| -> Option<BTreeSet<Arc<str>>> {
         let topics = reported_topics(view).0.into_iter();
-        let topics = topics.filter_map(|(_, topics)| Some(topics.hidden.as_ref()?.iter().cloned().insert_all()));
+        let topics = topics.filter_map(|(_, topics)| Some(topics.hidden.as_ref()?.iter().cloned().collect()));
         topics.reduce(|one: BTreeSet<Arc<str>>, other| &one & &other)
     };
     let hidden = hidden_in(view)?;

@@ -5,7 +5,6 @@
 use std::collections::BTreeMap;
 
 use crate::kafka::endpoint::is_local;
-use crate::kafka::order::InsertAll;
 use crate::migration::evidence::{Evidence, Source};
 use crate::migration::signals::identity::{NodeIndex, is_one_host};
 use crate::migration::signals::{SignalResult, measured, unavailable, unknown};
@@ -52,7 +51,7 @@ impl<'a> Gauges<'a> {
         let controllers = probe.nodes_of(NodeKind::Controller);
         let quorums = controllers.filter_map(|node| Some((node.quorum_info()?, node.quorum.at)));
         let quorum = quorums.max_by_key(|(quorum_info, _)| quorum_info.epoch);
-        let hosts = index.controllers.iter().map(|(id, node)| (*id, node.endpoint.host.as_str())).insert_all();
+        let hosts = index.controllers.iter().map(|(id, node)| (*id, node.endpoint.host.as_str())).collect();
         Self { readings, first_of, quorum, hosts }
     }
 

@@ -3,7 +3,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::kafka::order::{InsertAll, sort_by_key};
 use crate::probe::snapshot::{
     Configs, Endpoint, Error, ErrorKind, MetadataLog, MetricsPage, Node, NodeId, NodeKind, PageOwner, Peer, Probe, Role,
 };
@@ -100,7 +99,7 @@ fn with_registered<'a>(
     registrations: impl Iterator<Item = (NodeId, &'a Endpoint)>,
 ) -> Claims<'a> {
     let known_ids: BTreeSet<NodeId> = claims.values().flatten().copied().collect();
-    let known_endpoints: BTreeSet<&Endpoint> = claims.keys().copied().insert_all();
+    let known_endpoints: BTreeSet<&Endpoint> = claims.keys().copied().collect();
     for (id, endpoint) in
         registrations.filter(|(id, endpoint)| !known_ids.contains(id) && !known_endpoints.contains(endpoint))
     {
@@ -121,7 +120,7 @@ fn claims<'a>(probe: &'a Probe, kind: NodeKind, endpoints: impl Iterator<Item = 
     let mut claims: Claims<'_> = BTreeMap::new();
     let address = |node: &'a Node| node.peer.as_ref().map(|peer| peer.address.as_str());
     let mut by_address = configured_nodes.clone();
-    sort_by_key(&mut by_address, |(_, node)| address(node));
+    by_address.sort_by_key(|(_, node)| address(node));
     for (id, node) in &configured_nodes {
         let first = by_address.partition_point(|(_, other)| address(other) < address(node));
         let others = by_address
@@ -132,8 +131,8 @@ fn claims<'a>(probe: &'a Probe, kind: NodeKind, endpoints: impl Iterator<Item = 
         claims.entry(&node.endpoint).or_default().extend(others.map(|(other, _)| *other).chain([*id]));
     }
     let configured_endpoints: BTreeMap<NodeId, &Endpoint> =
-        configured_nodes.iter().map(|(id, node)| (*id, &node.endpoint)).insert_all();
-    let all_configured: BTreeSet<&Endpoint> = configured_endpoints.values().copied().insert_all();
+        configured_nodes.iter().map(|(id, node)| (*id, &node.endpoint)).collect();
+    let all_configured: BTreeSet<&Endpoint> = configured_endpoints.values().copied().collect();
     for (id, endpoint) in endpoints {
         let has_other_endpoint = configured_endpoints.get(&id).is_some_and(|configured| *configured != endpoint);
         if !has_other_endpoint || all_configured.contains(endpoint) {

@@ -3,7 +3,6 @@
 
 use std::collections::BTreeSet;
 
-use crate::kafka::order::InsertAll;
 use crate::migration::evidence::Evidence;
 use crate::migration::signals::gauge::Gauges;
 use crate::migration::signals::identity::NodeIndex;
@@ -74,7 +73,7 @@ impl<'a> LeaderSearch<'_, 'a> {
 
     fn explain_absence(&self) -> LeaderResult<'a> {
         let controllers = &self.index.controllers;
-        let ids: BTreeSet<&NodeId> = self.declared.iter().flatten().chain(controllers.keys()).insert_all();
+        let ids: BTreeSet<&NodeId> = self.declared.iter().flatten().chain(controllers.keys()).collect();
         let nodes = || self.probe.nodes_of(NodeKind::Controller);
         let total = ids.len().max(nodes().count());
         if total == 0 {

@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use crate::kafka::metadata_version::level;
-use crate::kafka::order::InsertAll;
 use crate::migration::signals::ClusterView;
 use crate::probe::snapshot::{ApiVersions, Configs, NodeId, Topics};
 
@@ -55,7 +54,7 @@ pub(crate) fn assigned<'a>(view: &ClusterView<'a>) -> Option<BTreeMap<NodeId, Ve
     for (id, topics) in lists.into_iter().flatten() {
         assigned.entry(*id).or_default().extend(topics);
     }
-    let collect_topics = || assigned.into_iter().map(|(id, topics)| (id, topics.into_iter().collect())).insert_all();
+    let collect_topics = || assigned.into_iter().map(|(id, topics)| (id, topics.into_iter().collect())).collect();
     (!topic_lists.is_empty()).then(collect_topics)
 }
 

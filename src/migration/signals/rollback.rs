@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use strum::IntoStaticStr;
 
-use crate::kafka::order::InsertAll;
 use crate::migration::signals::deltas::earlier;
 use crate::migration::signals::log::LeaderLog;
 use crate::migration::signals::zookeeper::{shell, znodes};
@@ -218,7 +217,7 @@ fn controllers_stopped(view: &ClusterView<'_>) -> SignalResult<bool> {
         return Ok(Measurement::new(false, None).with_examples([node.endpoint.to_string()]));
     }
     let configured: BTreeSet<_> =
-        view.brokers().flat_map(|node| &node.configs.result).flat_map(Configs::controllers).insert_all();
+        view.brokers().flat_map(|node| &node.configs.result).flat_map(Configs::controllers).collect();
     if configured.is_empty() {
         return unknown(ErrorKind::NotAsked, "no broker has reported controller.quorum.voters", None);
     }

@@ -4,7 +4,6 @@
 
 use std::collections::BTreeSet;
 
-use crate::kafka::order::sort_by_key;
 use crate::migration::signals::leader::Leader;
 use crate::migration::signals::log::LeaderLog;
 use crate::migration::signals::phase::Phase;
@@ -68,7 +67,7 @@ pub const TURN_TO_GO_BACK: Signal<bool> =
 pub const TURN_TO_FINALIZE: Signal<bool> = signal("turn to restart without the migration flag", |view, subject| {
     let leader = view.live_leader()?.id();
     let mut controllers: Vec<NodeId> = view.voters.union(&view.expected_controllers).copied().collect();
-    sort_by_key(&mut controllers, |id| (*id == leader, *id));
+    controllers.sort_by_key(|id| (*id == leader, *id));
     turn(subject, controllers.into_iter().map(Subject::Controller), |node| {
         controller_progress(view, controller_id(node)?)
     })
@@ -81,7 +80,7 @@ pub const TURN_TO_UPGRADE: Signal<bool> = signal("turn to get the new release", 
     // Before the migration, the addresses in `-C` can belong to controllers that don't exist yet.
     let mut controllers: Vec<NodeId> =
         view.known_controllers.iter().copied().filter(|_| view.phase() != Phase::OnZookeeper).collect();
-    sort_by_key(&mut controllers, |id| (Some(*id) == leader, *id));
+    controllers.sort_by_key(|id| (Some(*id) == leader, *id));
     let brokers = view.known_brokers.iter().copied().filter(|id| !controllers.contains(id)).map(Subject::Broker);
     let nodes: Vec<Subject> = controllers.iter().copied().map(Subject::Controller).chain(brokers).collect();
     let own = match subject {

@@ -4,7 +4,6 @@ use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::kafka::TargetRelease;
-use crate::kafka::order::InsertAll;
 use crate::migration::signals::cluster::{ClusterIds, ClusterMatch};
 use crate::migration::signals::controller_settings::BrokerSetting;
 use crate::migration::signals::gauge::Gauges;
@@ -199,8 +198,7 @@ impl<'a> ClusterView<'a> {
     }
 
     pub(crate) fn broker(&self, id: NodeId) -> Known<(&'a Node, Role)> {
-        let find_all =
-            || self.index.brokers.keys().filter_map(|id| Some((*id, self.find_broker(*id).ok()?))).insert_all();
+        let find_all = || self.index.brokers.keys().filter_map(|id| Some((*id, self.find_broker(*id).ok()?))).collect();
         self.once.brokers.get_or_init(find_all).get(&id).map_or_else(|| self.find_broker(id), |broker| Ok(*broker))
     }
 

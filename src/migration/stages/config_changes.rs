@@ -9,7 +9,6 @@ use std::collections::BTreeMap;
 
 use crate::kafka::endpoint::is_local;
 use crate::kafka::metadata_version::level_name;
-use crate::kafka::order::InsertAll;
 use crate::kafka::responses::{DEFAULT_CONFIG, DYNAMIC_BROKER_CONFIG};
 use crate::migration::signals::configuration::{broker_configs, inter_broker_listener};
 use crate::migration::signals::controller_settings::{AS_ON_BROKERS, BrokerSetting, broker_settings, differences};
@@ -195,7 +194,7 @@ pub(crate) fn add_settings(view: &ClusterView<'_>, controller: Subject) -> Confi
     let mut effects: Vec<String> = settings.iter().map(|it| it.setting.effect.to_owned()).collect();
     effects.dedup();
     ConfigChange {
-        set: settings.iter().map(|it| (it.setting.name, it.known_value())).insert_all(),
+        set: settings.iter().map(|it| (it.setting.name, it.known_value())).collect(),
         note: (!effects.is_empty()).then(|| format!("Otherwise, {}.", join(&effects))),
         ..ConfigChange::default()
     }

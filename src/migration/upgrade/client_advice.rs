@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use crate::kafka::order::InsertAll;
 use crate::migration::judge::plan::simple;
 use crate::migration::judge::sentences::format_age;
 use crate::migration::report::Action;
@@ -73,7 +72,7 @@ fn names(brokers: impl IntoIterator<Item = NodeId>) -> String {
 }
 
 fn senders(requests: &[OldRequests]) -> String {
-    let senders: BTreeSet<Sender> = requests.iter().map(|requests| requests.request.sender).insert_all();
+    let senders: BTreeSet<Sender> = requests.iter().map(|requests| requests.request.sender).collect();
     let name = |sender| match sender {
         Sender::Producer => "producers",
         Sender::Consumer => "consumers",

@@ -7,7 +7,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use crate::kafka::TargetRelease;
-use crate::kafka::order::InsertAll;
 use crate::migration::signals::is_hidden;
 use crate::probe::snapshot::{
     Endpoint, Error, ErrorKind, Generation, GroupMember, MetricsPage, Node, NodeId, NodeKind, PageOwner, Probe,
@@ -237,8 +236,7 @@ impl<'a> Responses<'a> {
             }
         }
         // Only other brokers list the id of one that doesn't respond.
-        let by_endpoint: BTreeMap<_, _> =
-            probe.nodes_of(NodeKind::Broker).map(|node| (&node.endpoint, node)).insert_all();
+        let by_endpoint: BTreeMap<_, _> = probe.nodes_of(NodeKind::Broker).map(|node| (&node.endpoint, node)).collect();
         for (id, endpoint) in probe.broker_lists().flat_map(|list| list.iter()) {
             if let Some(node) = by_endpoint.get(endpoint) {
                 nodes.entry(*id).or_insert(*node);
@@ -313,7 +311,7 @@ fn possible_members(probe: &Probe, requests: &[OldRequests]) -> Result<BTreeSet<
 
 fn connections(responses: &Responses<'_>, requests: &[OldRequests]) -> BTreeMap<Software, u64> {
     let mut connections = BTreeMap::new();
-    for id in requests.iter().flat_map(|requests| &requests.brokers).insert_all::<BTreeSet<&NodeId>>() {
+    for id in requests.iter().flat_map(|requests| &requests.brokers).collect::<BTreeSet<&NodeId>>() {
         let metrics = responses.request_metrics(*id);
         for (software, count) in metrics.iter().flat_map(|(_, metrics)| &metrics.connections) {
             if *count > 0 && !["apache-kafka-java", "kraft-check"].contains(&software.name.as_str()) {

@@ -4,7 +4,6 @@
 
 use serde_json::{Value, json};
 
-use crate::kafka::order::sort_by;
 use crate::probe::metrics::{ensure_ok_status, not_metrics, number};
 use crate::probe::network::{HttpRequest, HttpResponse, Network};
 use crate::probe::snapshot::{Error, ErrorKind, Gauge, Page, RequestMetrics, Sample, Timestamp};
@@ -93,7 +92,7 @@ impl<'a> Reply<'a> {
 fn keys(bean: &str) -> (&str, Vec<&str>) {
     let (domain, keys) = bean.split_once(':').unwrap_or((bean, ""));
     let mut keys: Vec<&str> = keys.split(',').collect();
-    sort_by(&mut keys, Ord::cmp);
+    keys.sort_by(Ord::cmp);
     (domain, keys)
 }
 

@@ -10,7 +10,6 @@ use crate::cli::config::{CliError, config_error, metrics_endpoints};
 use crate::kafka::client_properties::config_providers::Scope;
 use crate::kafka::client_properties::notes::{PropertiesError, PropertiesResult, PropertyNotes};
 use crate::kafka::client_properties::{self, ClientProperties, Overrides};
-use crate::kafka::order::{InsertAll, sort_by};
 use crate::kafka::security::Security;
 use crate::migration::judge::sentences::sentence;
 use crate::migration::report::WarningKind;
@@ -75,7 +74,7 @@ impl<'a> Logins<'a> {
 
     fn warning(&self) -> Option<String> {
         let mut keys = self.ignored.clone();
-        sort_by(&mut keys, Ord::cmp);
+        keys.sort_by(Ord::cmp);
         keys.dedup();
         (!keys.is_empty()).then(|| ignored_keys(&keys))
     }
@@ -129,8 +128,8 @@ pub(crate) fn refuse_readers_of_pages(
 /// Removes the overrides that would weaken the login in `file`, and returns their keys.
 fn remove_weaker(file: &ClientProperties, overrides: &mut Overrides) -> Vec<String> {
     // The last one counts. One with the same value changes nothing, and doesn't count as a decision of the file.
-    let set: BTreeMap<String, String> = std::mem::take(&mut overrides.properties).into_iter().insert_all();
-    let set: BTreeMap<_, _> = set.into_iter().filter(|(key, value)| file.text(key) != Some(value)).insert_all();
+    let set: BTreeMap<String, String> = std::mem::take(&mut overrides.properties).into_iter().collect();
+    let set: BTreeMap<_, _> = set.into_iter().filter(|(key, value)| file.text(key) != Some(value)).collect();
     let mechanism = set.get(MECHANISM).map(String::as_str).or_else(|| file.get(MECHANISM));
     // Without `sasl.jaas.config`, the login is in the file that KAFKA_OPTS names.
     let has_login = file.get(CLIENT_SECRET).is_some()

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::time::SystemTime;
 
-use crate::kafka::order::InsertAll;
 use crate::kafka::security::stores::der::{INTEGER, OCTET_STRING, SEQUENCE, read, write};
 
 const BIT_STRING: u8 = 0x03;
@@ -22,7 +21,7 @@ impl<'a> Fields<'a> {
             let tag = *element.first()?;
             Some((tag ^ CONTEXT, read(element, tag)?.0))
         };
-        Some(Self(elements(bytes)?.into_iter().map(field).collect::<Option<Vec<_>>>()?.into_iter().insert_all()))
+        Some(Self(elements(bytes)?.into_iter().map(field).collect::<Option<_>>()?))
     }
 
     /// Returns `None` for another type of message.

@@ -5,7 +5,6 @@ use std::time::{Duration, SystemTime};
 
 use tokio::time::Instant;
 
-use crate::kafka::order::sort_by_key;
 use crate::kafka::security::kerberos::clock::unique_now;
 use crate::kafka::security::kerberos::crypto::{EncryptionType, Key, random_number};
 use crate::kafka::security::kerberos::kdc::Kdcs;
@@ -44,7 +43,7 @@ pub(crate) struct Client<'a> {
 impl Client<'_> {
     /// Like `kinit`, gets the ticket for the KDC with the newest key of each type.
     pub(crate) async fn log_in(&self, client: &Principal, mut entries: Vec<Entry>) -> Result<Ticket, Error> {
-        sort_by_key(&mut entries, |entry| Reverse(entry.version));
+        entries.sort_by_key(|entry| Reverse(entry.version));
         let keys: Vec<Key> = entries.into_iter().filter_map(|entry| entry.key).collect();
         let key_of = |kind: EncryptionType| keys.iter().find(|key| key.kind == kind);
         let kinds: Vec<EncryptionType> =

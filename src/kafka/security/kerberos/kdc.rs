@@ -12,7 +12,6 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout, timeout_at};
 
 use crate::kafka::io_errors::from_io_error;
-use crate::kafka::order::sort_by_key;
 use crate::kafka::security::kerberos::dns::services;
 use crate::kafka::security::kerberos::krb5_conf::Krb5Conf;
 use crate::kafka::tcp::connect_tcp;
@@ -67,7 +66,7 @@ impl Kdcs {
         };
         match first_response(&kdcs, request, deadline).await {
             Ok((kdc, response)) => {
-                sort_by_key(&mut kdcs, |other| *other != kdc);
+                kdcs.sort_by_key(|other| *other != kdc);
                 self.realms().insert(realm.to_owned(), Realm::Responds(kdcs));
                 Ok(response)
             }

@@ -5,7 +5,6 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use crate::kafka::files::read_limited;
-use crate::kafka::order::sort_by;
 
 /// For files that include each other.
 const DEPTH_MAX: u8 = 4;
@@ -104,7 +103,7 @@ fn files_in(directory: &Path) -> Vec<PathBuf> {
     };
     let entries = fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.path());
     let mut files: Vec<PathBuf> = entries.filter(is_allowed).collect();
-    sort_by(&mut files, Ord::cmp);
+    files.sort_by(Ord::cmp);
     files
 }
 
