@@ -96,7 +96,7 @@ fn run_status(args: &StatusArgs, settings: &Settings, listener: &mut dyn Listene
     // A recording without data for health checks still shows the stage.
     let depth = if args.probe.from.is_some() { Depth::Stage } else { Depth::Health };
     let since = recorded(args.since.as_deref())?;
-    let observation = observe_or_load(&args.probe, depth, args.slow_after.is_some(), None, settings, listener)?;
+    let observation = observe_or_load(&args.probe, depth, Some(args), None, settings, listener)?;
     let mut report = status(&observation.snapshot, args.slow_after);
     if let Some(pause) = pause::required(&args.probe, None, settings)? {
         report = pause.enforce(report)?;
@@ -115,7 +115,7 @@ fn run_gate(args: &GateArgs, settings: &Settings, listener: &mut dyn Listener) -
     if args.without_interruption && args.stage != restart::QUESTION.name() {
         return Err(config::usage_error("--without-interruption is only for gate restart".to_owned()));
     }
-    let mut observation = observe_or_load(&args.probe, goal.depth(), false, Some(&goal), settings, listener)?;
+    let mut observation = observe_or_load(&args.probe, goal.depth(), None, Some(&goal), settings, listener)?;
     observation.snapshot.expected.controllers_stopped = args.controllers_stopped;
     observation.snapshot.expected.without_interruption = args.without_interruption;
     let report = goal.judge(&observation.snapshot)?;
@@ -135,7 +135,7 @@ fn since_recording(report: Report, since: Option<&Snapshot>, current: &Snapshot)
 }
 
 fn run_evaluation(goal: &Goal, probe: &ProbeArgs, settings: &Settings, listener: &mut dyn Listener) -> RunResult {
-    let observation = observe_or_load(probe, goal.depth(), false, Some(goal), settings, listener)?;
+    let observation = observe_or_load(probe, goal.depth(), None, Some(goal), settings, listener)?;
     let report = goal.judge(&observation.snapshot)?;
     Ok(finish(report, observation, settings))
 }
@@ -159,7 +159,7 @@ pub(crate) fn with_connection(mut report: Report, settings: &Settings) -> Report
 
 fn run_doctor(probe: &ProbeArgs, settings: Settings, listener: &mut dyn Listener) -> RunResult {
     let Observation { snapshot, recording, warnings, access } =
-        observe_or_load(probe, Depth::Health, false, None, &settings, listener)?;
+        observe_or_load(probe, Depth::Health, None, None, &settings, listener)?;
     let Some(access) = access else {
         let message = "--from: doctor needs a live cluster";
         return Err(config::usage_error(message.to_owned()));
@@ -197,7 +197,7 @@ struct Observation {
 fn observe_or_load(
     args: &ProbeArgs,
     depth: Depth,
-    registration_time: bool,
+    status: Option<&StatusArgs>,
     goal: Option<&Goal>,
     settings: &Settings,
     listener: &mut dyn Listener,
@@ -207,8 +207,10 @@ fn observe_or_load(
         Input::Recorded(snapshot) => (snapshot, Vec::new(), None),
         Input::Live(Live { plan, expected, timeout, access, notices }) => {
             remark(&notices, listener);
-            let plan = Plan { registration_time, interruptions: goal.is_some_and(Goal::stops_nodes), ..plan };
-            let snapshot = observe(goal, &plan, expected, timeout, access.clone())?;
+            let plan = Plan { registration_time: status.is_some_and(|status| status.slow_after.is_some()), ..plan };
+            let history = if status.is_some_and(|status| status.watch) { watch::history() } else { Arc::default() };
+            let pool = ConnectionPool::new(TcpNetwork::new(access.clone())).with_history(history);
+            let snapshot = observe(goal, &plan, expected, timeout, &Arc::new(pool))?;
             (snapshot, notices.all_warnings(), Some(access))
         }
     };
@@ -227,15 +229,14 @@ fn observe(
     plan: &Plan,
     expected: Expected,
     timeout: Duration,
-    access: ClientSecurity,
+    network: &Arc<ConnectionPool<TcpNetwork>>,
 ) -> Result<Snapshot, CliError> {
-    let network = Arc::new(ConnectionPool::new(TcpNetwork::new(access)));
     let deadline = Instant::now() + timeout;
     with_runtime(async {
         match goal {
-            Some(goal) => snapshot_for(goal, &network, plan, expected, deadline).await,
+            Some(goal) => snapshot_for(goal, network, plan, expected, deadline).await,
             // Health decides whether `status` needs a second probe.
-            None => Ok(take_snapshot(&network, plan, expected, deadline, false).await),
+            None => Ok(take_snapshot(network, plan, expected, deadline, false).await),
         }
     })?
 }
@@ -259,8 +260,9 @@ async fn snapshot_for<N: Network>(
             return Ok(snapshot);
         }
     }
+    let plan = Plan { interruptions: goal.stops_nodes(), ..plan.clone() };
     // Somebody acts on the answer of a gate, and nodes notice a restart of the last second only in the second probe.
-    Ok(take_snapshot(network, plan, expected, deadline, goal.is_gate()).await)
+    Ok(take_snapshot(network, &plan, expected, deadline, goal.is_gate()).await)
 }
 
 fn with_runtime<T>(work: impl Future<Output = T>) -> Result<T, CliError> {

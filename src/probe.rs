@@ -7,6 +7,8 @@ pub mod cluster_identity;
 pub mod controller_settings;
 pub mod discovery;
 pub mod groups;
+pub mod history;
+pub mod leaderless;
 pub mod log_dirs;
 pub mod metadata_log;
 pub mod metrics;
@@ -15,6 +17,7 @@ pub mod node;
 pub mod pool;
 pub mod security;
 pub mod snapshot;
+pub mod topic_configs;
 pub mod topics;
 pub mod upgrade;
 pub mod zookeeper;
@@ -38,6 +41,7 @@ use crate::probe::snapshot::{
     BrokerLists, Depth, DiscoveredVia, Endpoint, Error, ErrorKind, MetricName, MetricsPage, Node, NodeId, NodeKind,
     Page, PageOwner, Probe, Response, Timestamp,
 };
+use crate::probe::topic_configs::TopicConfigs;
 pub use crate::probe::zookeeper::ConnectString;
 
 /// Limits how many brokers and metrics endpoints a faulty or malicious peer can make a probe contact.
@@ -166,20 +170,25 @@ pub async fn probe<N: Network>(pool: &Arc<ConnectionPool<N>>, plan: &Plan, deadl
     for (id, endpoint) in discovery::brokers(&collector.nodes, &collector.lists, security) {
         collector.add_broker(id, endpoint, DiscoveredVia::Log);
     }
-    let zookeeper = zookeeper::target(&collector.nodes, plan);
-    let others = async {
+    let target = zookeeper::target(&collector.nodes, plan);
+    let brokers = async {
         collector.collect().await;
         topics::read(context, &mut collector.nodes).await;
-        if plan.depth == Depth::Upgrade {
-            upgrade::read(context, &mut collector.nodes).await;
-        }
-        if plan.clients {
-            groups::read(context, &mut collector.nodes).await;
-        }
     };
     // ZooKeeper is compared with the leader, so it doesn't wait for a silent broker.
-    let ((), zookeeper) = tokio::join!(others, zookeeper::read(context, zookeeper));
-    let Collector { nodes, mut pages, .. } = collector;
+    let ((), zookeeper) = tokio::join!(brokers, zookeeper::read(context, target.as_ref()));
+    let Collector { mut nodes, mut pages, .. } = collector;
+    let configs = TopicConfigs { context, zookeeper: target.iter().flatten().next(), znodes: &zookeeper };
+    if plan.depth >= Depth::Health {
+        configs.read_min_isr(&mut nodes).await;
+        leaderless::read(context, &mut nodes).await;
+    }
+    if plan.depth == Depth::Upgrade {
+        upgrade::read(context, &configs, &mut nodes).await;
+    }
+    if plan.clients {
+        groups::read(context, &mut nodes).await;
+    }
     pages.sort_by(|a, b| a.owner.cmp(&b.owner));
     Probe { began, ended: Timestamp::now(), nodes: nodes.into_values().collect(), pages, zookeeper }
 }

@@ -21,7 +21,7 @@ pub struct WaitArgs {
     /// Controller that gate:add-controller and similar goals are about
     #[arg(value_name = "CONTROLLER", value_parser = member)]
     pub controller: Option<Member>,
-    /// Check only this node, such as broker/7 or 7. Use it with --health between the restarts of a roll
+    /// Check only this node, such as broker/7 or 7. Between the restarts of a roll, add --health for the cluster
     #[arg(long, value_name = "NODE", value_delimiter = ',', value_parser = node)]
     pub only: Vec<Selector>,
     /// Release that gate:upgrade is about, from 4.0 to 4.4

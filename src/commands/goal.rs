@@ -9,7 +9,7 @@ use crate::migration::evaluate::node::health_of;
 use crate::migration::gates::membership::Member;
 use crate::migration::gates::stage::needs_health;
 use crate::migration::gates::{self, Answer, GATES};
-use crate::migration::report::Report;
+use crate::migration::report::{Report, Verdict};
 use crate::migration::settings::Settings;
 use crate::migration::signals::ClusterView;
 use crate::migration::stages::{HEALTH, STAGES, Stage};
@@ -22,6 +22,8 @@ pub struct Goal {
     question: Question,
     /// Several nodes only for [`Answer::Nodes`].
     only: Vec<Selector>,
+    /// `--health` for a gate or a single node, whose own checks don't cover the whole cluster.
+    with_health: bool,
     /// Only before the migration is finalized.
     pause: Option<Pause>,
     /// The name of the cluster, if the config file has several.
@@ -38,7 +40,7 @@ enum Question {
 
 impl Goal {
     fn about(question: Question) -> Self {
-        Self { question, only: Vec::new(), pause: None, cluster: None }
+        Self { question, only: Vec::new(), with_health: false, pause: None, cluster: None }
     }
 
     /// With `health`, the cluster must also be healthy.
@@ -81,10 +83,10 @@ impl Goal {
         health: bool,
     ) -> Result<Self, CliError> {
         match goal.strip_prefix("gate:") {
-            Some(name) => Self::gate(name, to, member),
+            Some(name) => Ok(Self { with_health: health, ..Self::gate(name, to, member)? }),
             None if member.is_some() => Err(usage_error(format!("{goal} isn't about one controller"))),
             None if to.is_some() => Err(usage_error("--to is only for gate:upgrade".to_owned())),
-            None if goal == HEALTH.id => Ok(Self::healthy()),
+            None if goal == HEALTH.id => Ok(Self { with_health: health, ..Self::healthy() }),
             None => Ok(Self::stage(config::stage(goal)?, health)),
         }
     }
@@ -105,7 +107,7 @@ impl Goal {
     /// For the health of one node, only this node is probed.
     pub(crate) fn plan_of_node(&self, plan: &Plan) -> Result<Option<Plan>, CliError> {
         let (kind, id) = match self.only.as_slice() {
-            _ if !self.is_health() => return Ok(None),
+            _ if !self.is_health() || self.with_health => return Ok(None),
             [Selector::Id(id)] => (None, *id),
             [Selector::Node(Subject::Broker(id))] => (Some(NodeKind::Broker), *id),
             [Selector::Node(Subject::Controller(id))] => (Some(NodeKind::Controller), *id),
@@ -165,7 +167,7 @@ impl Goal {
     /// Whether a cheaper probe can decide: while another node has its turn, health doesn't matter. Otherwise, each node
     /// of a rolling restart would read all topics again and again.
     pub(crate) fn begins_with_turn(&self) -> bool {
-        self.is_gate() && self.heading().is_some() && !self.only.is_empty()
+        self.is_gate() && self.heading().is_some() && !self.only.is_empty() && !self.with_health
     }
 
     /// Whether the answer of [`Goal::judge`] also depends on the cluster's health.
@@ -195,6 +197,9 @@ impl Goal {
                 }
             },
         };
+        let is_yes = matches!(report.verdict, Verdict::Complete | Verdict::Done);
+        let health = (self.with_health && is_yes).then(|| evaluate_tables(&[&HEALTH], None, snapshot));
+        let report = health.filter(|health| health.verdict != Verdict::Complete).unwrap_or(report);
         let mut report = if let Some(pause) = &self.pause { pause.enforce(report)? } else { report };
         report.begin_with(self.cluster.as_deref());
         Ok(report)

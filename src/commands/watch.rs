@@ -1,16 +1,24 @@
 //! Runs `status --watch`: repeats the command, and prints its report whenever it changes.
 
+use std::sync::{Arc, LazyLock};
 use std::thread::sleep;
 use std::time::Duration;
 
 use crate::cli::output;
 use crate::commands::invoke::CommandResult;
 use crate::migration::judge::sentences::time;
+use crate::probe::history::History;
 use crate::probe::snapshot::Timestamp;
 use crate::render::Format;
 
 /// As long as that of `wait` in a large cluster, because each report reads all topics.
 const PAUSE: Duration = Duration::from_secs(5);
+
+/// Each round reads the settings again and opens new connections, but must not repeat what did harm in an earlier one.
+pub(crate) fn history() -> Arc<History> {
+    static HISTORY: LazyLock<Arc<History>> = LazyLock::new(Arc::default);
+    Arc::clone(&HISTORY)
+}
 
 /// Returns the first result that isn't a report of `--watch`, or that can't be written.
 pub fn repeat(mut invoke: impl FnMut() -> CommandResult) -> CommandResult {

@@ -33,7 +33,11 @@ impl Stream for TlsStream<ReadTracker> {
 }
 
 pub async fn connect(endpoint: &Endpoint, security: &Security) -> Result<Box<dyn Stream>, Error> {
-    let tcp = connect_tcp(endpoint).await?;
+    secure(connect_tcp(endpoint).await?, endpoint, security).await
+}
+
+/// Adds TLS if it is configured.
+pub(crate) async fn secure(tcp: TcpStream, endpoint: &Endpoint, security: &Security) -> Result<Box<dyn Stream>, Error> {
     let Some(tls) = &security.tls else { return Ok(Box::new(tcp)) };
     let name = match IpAddr::from_str(&endpoint.host) {
         Ok(address) => ServerName::from(address),

@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::kafka::NodeId;
 
-/// `Metadata` with all topics. Only degraded partitions are kept: no in-sync leader, a replica out of sync or offline,
-/// or an error.
+/// `Metadata` with all topics. Only degraded partitions are kept one by one: no in-sync leader, a replica out of sync
+/// or offline, or an error.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Topics {
@@ -28,19 +28,54 @@ pub struct Topics {
     /// How much each of these brokers has.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub loads: Option<BTreeMap<NodeId, Load>>,
-    /// Topics that brokers have in their log directories, but that this response lacks. Bounded. Also `None` if the
-    /// brokers have no authorizer, and hide nothing.
+    /// Topics that brokers have in their log directories, but that this user isn't allowed to describe. Bounded. Also
+    /// `None` if the brokers have no authorizer, and hide nothing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hidden: Option<Vec<Arc<str>>>,
-    /// Topics with one or two replicas. Bounded.
+    /// The replicas of all partitions that aren't degraded.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub placement: Option<Arc<[Placement]>>,
+    /// Only in recordings up to format 7. `placement` is derived from it then, and lacks the other topics.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub few_replicas: Option<Vec<FewReplicas>>,
     /// The number of partitions that a broker should lead, because it has their first replica in sync, but doesn't.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub led_by_others: BTreeMap<NodeId, u32>,
-    /// All other topics. Bounded. Not recorded, because `few_replicas` also gets those that need every replica.
-    #[serde(skip)]
-    pub more_replicas: Vec<MoreReplicas>,
+}
+
+impl Topics {
+    /// The replicas of every partition, except for the omitted ones. Equal sets of one topic can be a single item.
+    pub fn replica_sets(&self) -> impl Iterator<Item = ReplicaSet<'_>> {
+        let healthy = self.placement.iter().flat_map(|placement| placement.iter()).flat_map(Placement::replica_sets);
+        healthy.chain(self.degraded.iter().map(Partition::replica_set))
+    }
+}
+
+/// The partitions of one topic that are in sync and have the same number of replicas.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Placement {
+    pub topic: Arc<str>,
+    /// Replicas of each partition.
+    pub width: usize,
+    /// The distinct sets of replicas, one after the other. A list for each set would need five times the memory.
+    pub brokers: Box<[NodeId]>,
+}
+
+impl Placement {
+    fn replica_sets(&self) -> impl Iterator<Item = ReplicaSet<'_>> {
+        let sets = self.brokers.chunks(self.width.max(1));
+        sets.map(|replicas| ReplicaSet { topic: &self.topic, replicas, in_sync: replicas })
+    }
+}
+
+/// One or more partitions of a topic.
+#[derive(Debug, Clone, Copy)]
+pub struct ReplicaSet<'a> {
+    pub topic: &'a Arc<str>,
+    pub replicas: &'a [NodeId],
+    /// Empty without a leader.
+    pub in_sync: &'a [NodeId],
 }
 
 /// The topics with a replica on a broker.
@@ -65,7 +100,7 @@ pub struct LogDirs {
     pub topics: BTreeSet<Arc<str>>,
 }
 
-/// A topic that a single broker can make unavailable.
+/// A topic that a single broker can make unavailable, in recordings up to format 7.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct FewReplicas {
@@ -77,15 +112,6 @@ pub struct FewReplicas {
     /// Brokers that have one of three or more replicas, if `min.insync.replicas` requires all of them.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub in_full_sets: BTreeSet<NodeId>,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct MoreReplicas {
-    pub topic: Arc<str>,
-    /// The lowest number of replicas of a partition, at least three.
-    pub replicas: usize,
-    /// Brokers that have one of them.
-    pub brokers: BTreeSet<NodeId>,
 }
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "required by serde")]
@@ -106,6 +132,13 @@ pub struct Partition {
     pub replicas: Vec<NodeId>,
     pub isr: Vec<NodeId>,
     pub offline: Vec<NodeId>,
+}
+
+impl Partition {
+    pub fn replica_set(&self) -> ReplicaSet<'_> {
+        let in_sync = if self.leader < 0 { &[] } else { self.isr.as_slice() };
+        ReplicaSet { topic: &self.topic, replicas: &self.replicas, in_sync }
+    }
 }
 
 impl fmt::Display for Partition {
@@ -132,8 +165,8 @@ impl fmt::Display for Reassignment {
     }
 }
 
-/// The partitions that each broker leads, by topic.
-pub type LedPartitions = BTreeMap<NodeId, BTreeMap<Arc<str>, Vec<i32>>>;
+/// The partitions that each broker leads, each with its topic and index.
+pub type LedPartitions = BTreeMap<NodeId, Vec<(Arc<str>, i32)>>;
 
 /// A setting that was changed for a single topic.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -156,7 +189,32 @@ pub struct HighestTimestamp {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct MinIsr {
-    pub topic: String,
-    /// Replicas that must be in sync for a write with `acks=all`.
-    pub min_isr: u32,
+    pub topic: Arc<str>,
+    /// Replicas that must be in sync for a write with `acks=all`. `None` if this user isn't allowed to read the value.
+    pub min_isr: Option<u32>,
+    /// Whether the topic has no value of its own, so that the value of each partition's leader applies.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_inherited: bool,
+}
+
+/// From `DescribeTopicPartitions`, for a partition without in-sync replicas (KIP-966, Kafka 4).
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct EligibleLeaders {
+    pub topic: Arc<str>,
+    pub index: i32,
+    /// `EligibleLeaderReplicas`: they have every committed record, and the first one that returns is elected.
+    pub eligible: Vec<NodeId>,
+    /// `LastKnownElr`: the last leader. Without eligible replicas, Kafka elects it even if its disk is empty.
+    pub last_known: Vec<NodeId>,
+}
+
+/// How far the replica on one broker reaches.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct LogEnd {
+    pub topic: Arc<str>,
+    pub index: i32,
+    /// The offset after the last record.
+    pub offset: i64,
 }

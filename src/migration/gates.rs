@@ -8,7 +8,7 @@ pub mod stage;
 pub mod upgrade;
 
 use crate::kafka::TargetRelease;
-use crate::migration::evaluate::gate::TOPICS_UNAVAILABLE;
+use crate::migration::evaluate::gate::{INTERRUPTIONS_CHECKED, TOPICS_UNAVAILABLE};
 use crate::migration::evaluate::node::NODE;
 use crate::migration::evaluate::since;
 use crate::migration::gates::membership::Member;
@@ -101,7 +101,7 @@ pub fn every_check() -> Vec<&'static Check> {
             .chain([&NODE])
             .flat_map(|stage| stage.checks)
             .chain(every_gate().flat_map(of_gate))
-            .chain([&rollback::STEP_KNOWN, &since::RECORDED_TOPICS_KEPT])
+            .chain([&rollback::STEP_KNOWN, &since::RECORDED_TOPICS_KEPT, &INTERRUPTIONS_CHECKED])
             .chain(STATUS.checks),
     )
 }

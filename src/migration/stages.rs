@@ -23,6 +23,7 @@ pub mod quorum_dynamic;
 pub mod quorum_provisioned;
 pub mod releases;
 pub mod remedies;
+pub(crate) mod rescue;
 pub mod shared_checks;
 pub mod start;
 pub mod status;

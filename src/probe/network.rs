@@ -3,8 +3,10 @@
 use std::future::Future;
 use std::net::SocketAddr;
 use std::sync::LazyLock;
+use std::time::Duration;
 
 use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::time::timeout;
 
 use crate::kafka::security::Security;
 use crate::kafka::tcp::{self, Stream};
@@ -12,6 +14,10 @@ use crate::probe::metrics::http::Http;
 pub use crate::probe::metrics::http::{HttpRequest, HttpResponse};
 use crate::probe::security::{ClientSecurity, ZookeeperSecurity};
 use crate::probe::snapshot::{Endpoint, Error, ErrorKind, NodeKind};
+
+/// Short, because most clusters close this port to other hosts, and every probe waits for it.
+const ZOOKEEPER_CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
+const ZOOKEEPER_HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(3);
 
 pub trait Network: Send + Sync + 'static {
     type Stream: AsyncRead + AsyncWrite + Unpin + Send;
@@ -71,7 +77,12 @@ impl Network for TcpNetwork {
             let message = "ZooKeeper requires TLS, but zookeeper.ssl.truststore.location isn't set";
             return Err(Error::new(ErrorKind::TlsExpected, message));
         }
-        tcp::connect(server, &Security { tls, ..Security::default() }).await
+        // A firewall drops the connection, while a server that hangs accepts it. So the two timeouts differ.
+        let tcp = timeout(ZOOKEEPER_CONNECT_TIMEOUT, tcp::connect_tcp(server)).await;
+        let tcp = tcp.map_err(|_| Error::new(ErrorKind::ConnectTimedOut, "no connection within 1 s"))??;
+        let security = Security { tls, ..Security::default() };
+        let stream = timeout(ZOOKEEPER_HANDSHAKE_TIMEOUT, tcp::secure(tcp, server, &security)).await;
+        stream.map_err(|_| Error::new(ErrorKind::TimedOut, "no TLS handshake within 3 s"))?
     }
 
     fn peer(stream: &Self::Stream) -> Option<SocketAddr> {

@@ -19,7 +19,8 @@ pub use crate::kafka::responses::{
     QuorumInfo, Release, Replica, Role,
 };
 pub use crate::kafka::topics::{
-    FewReplicas, HighestTimestamp, Load, LogDirs, MinIsr, Partition, Reassignment, TopicSetting, Topics,
+    EligibleLeaders, HighestTimestamp, Load, LogDirs, LogEnd, MinIsr, Partition, Placement, Reassignment, ReplicaSet,
+    TopicSetting, Topics,
 };
 pub use crate::kafka::{Endpoint, Error, ErrorKind, NodeId};
 pub use crate::probe::snapshot::log::{ControllerRegistration, Listener, MetadataLog, Registration, StateRecord};
@@ -189,9 +190,15 @@ pub struct Node {
     /// migration waits. A dead broker that has replicas blocks the migration.
     #[serde(default, skip_serializing_if = "Response::was_skipped")]
     pub topics: Response<Topics>,
-    /// Only for topics that are under-replicated or have two replicas, at health depth.
+    /// Requested from one broker at health depth, for under-replicated topics. Before a stop, for all replicated topics.
     #[serde(default, skip_serializing_if = "Response::was_skipped")]
     pub min_isr: Response<Vec<MinIsr>>,
+    /// Requested from one KRaft broker at health depth, for partitions without in-sync replicas. Sorted.
+    #[serde(default, skip_serializing_if = "Response::was_skipped")]
+    pub eligible_leaders: Response<Vec<EligibleLeaders>>,
+    /// Requested at health depth, for this broker's replicas of partitions without a leader.
+    #[serde(default, skip_serializing_if = "Response::was_skipped")]
+    pub log_ends: Response<Vec<LogEnd>>,
     /// Requested from the leading controller and from the ZooKeeper controller, at health depth.
     #[serde(default, skip_serializing_if = "Response::was_skipped")]
     pub reassignments: Response<Vec<Reassignment>>,
@@ -226,11 +233,6 @@ impl Node {
     pub fn has_no_authorizer(&self) -> bool {
         let configs = self.configs.result.as_ref().ok();
         configs.and_then(|configs| configs.reported("authorizer.class.name")).is_some_and(str::is_empty)
-    }
-
-    /// `None` if the node hasn't returned `min.insync.replicas` of this topic.
-    pub fn min_isr_of(&self, topic: &str) -> Option<u32> {
-        self.min_isr.result.iter().flatten().find(|it| it.topic == topic).map(|it| it.min_isr)
     }
 
     /// `None` if the node did not respond.

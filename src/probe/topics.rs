@@ -4,25 +4,22 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::kafka::topics::MoreReplicas;
+use crate::kafka::connection::{ByteStream, Connection};
 use crate::probe::network::Network;
 use crate::probe::pool::ProbeContext;
-use crate::probe::snapshot::{
-    BrokerLists, Depth, Endpoint, Error, ErrorKind, FewReplicas, Metadata, Node, NodeId, NodeKind, Role, Topics,
-};
+use crate::probe::snapshot::{BrokerLists, Depth, Endpoint, Error, ErrorKind, Metadata, Node, NodeId, NodeKind, Role};
 use crate::probe::{NodeKey, Nodes, Stopwatch, log_dirs, store_updates};
 
 /// The metadata of a single broker can be stale.
 const BROKERS_MAX: usize = 2;
-/// Maximum number of topics whose `min.insync.replicas` is read.
-const TOPICS_MAX: usize = 1_000;
+/// With the longest names, the response stays below its limit.
+const TOPICS_PER_REQUEST: usize = 1_000;
 /// A broker without a controller never responds to `ListPartitionReassignments`.
 const REASSIGNMENTS_TIMEOUT: Duration = Duration::from_secs(3);
 
 #[derive(Debug, Clone, Copy, Default)]
 struct RequestPlan {
     topics: bool,
-    min_isr: bool,
     reassignments: bool,
 }
 
@@ -65,8 +62,7 @@ fn plan_for_health(nodes: &Nodes) -> BTreeMap<NodeKey, RequestPlan> {
     let has_other_role = |node: &Node| first.is_some_and(|(_, first, _)| node.role() != first.role());
     let second = brokers().find(|(_, node, _)| has_other_role(node)).or_else(|| brokers().nth(1));
     for (key, ..) in first.into_iter().chain(second).take(BROKERS_MAX) {
-        let plan = plans.entry(key.clone()).or_default();
-        (plan.topics, plan.min_isr) = (true, true);
+        plans.entry(key.clone()).or_default().topics = true;
     }
     let is_leader = |node: &Node| node.node_kind == NodeKind::Controller && node.quorum_info().is_some();
     let leaders: Vec<&NodeKey> = nodes.iter().filter(|(_, node)| is_leader(node)).map(|(key, _)| key).collect();
@@ -121,17 +117,11 @@ async fn read_node<N: Network>(
     let connection = &mut pooled.connection;
     if plan.topics {
         node.topics = connection.topics(existing.as_mut().unwrap_or(&mut BTreeSet::new())).await;
-        if let Ok(topics) = &mut node.topics.result {
-            topics.hidden = existing.map(|hidden| hidden.into_iter().take(TOPICS_MAX).collect());
-        }
-        let has_more = context.plan.interruptions;
-        let more = node.topics.result.iter().flat_map(|it| &it.more_replicas).filter(|_| has_more);
-        let more = more.map(|it| Arc::clone(&it.topic));
-        let topics: Vec<Arc<str>> =
-            node.topics.result.iter().flat_map(sensitive_topics).chain(more).take(TOPICS_MAX).collect();
-        if plan.min_isr && !topics.is_empty() && connection.is_usable() {
-            node.min_isr = connection.min_isr(&topics).await;
-            add_full_sets(&mut node);
+        if let (Ok(topics), Some(unlisted)) = (&mut node.topics.result, existing) {
+            match hidden_topics(connection, &Vec::from_iter(unlisted)).await {
+                Ok(hidden) => topics.hidden = Some(hidden),
+                Err(error) => node.topics.result = Err(error),
+            }
         }
     }
     // Sent last, because a missing response breaks the connection.
@@ -147,25 +137,18 @@ async fn read_node<N: Network>(
     node
 }
 
-/// Adds the topics that need each of three or more replicas.
-fn add_full_sets(node: &mut Node) {
-    let (Ok(topics), Ok(min_isr)) = (&mut node.topics.result, &node.min_isr.result) else { return };
-    let required: BTreeMap<&str, u32> = min_isr.iter().map(|it| (&*it.topic, it.min_isr)).collect();
-    let needs_all = |it: &MoreReplicas| {
-        required
-            .get(&*it.topic)
-            .is_some_and(|min_isr| usize::try_from(*min_isr).is_ok_and(|min_isr| min_isr >= it.replicas))
-    };
-    let full = std::mem::take(&mut topics.more_replicas).into_iter().filter(needs_all);
-    let full = full.map(|it| FewReplicas { topic: it.topic, in_full_sets: it.brokers, ..FewReplicas::default() });
-    topics.few_replicas.get_or_insert_default().extend(full);
-}
-
-/// Topics that can have fewer replicas in sync than `min.insync.replicas`, now or after another failure.
-fn sensitive_topics(topics: &Topics) -> Vec<Arc<str>> {
-    let partitions = topics.degraded.iter().filter(|partition| partition.isr.len() < partition.replicas.len());
-    let under_replicated: BTreeSet<&Arc<str>> = partitions.map(|partition| &partition.topic).collect();
-    let pairs = topics.few_replicas.iter().flatten().filter(|few| !few.in_pairs.is_empty()).map(|few| &few.topic);
-    let pairs = pairs.filter(|topic| !under_replicated.contains(topic)).collect::<Vec<_>>();
-    under_replicated.into_iter().chain(pairs).cloned().collect()
+/// `unlisted` are in log directories, but not in `Metadata`. A ZooKeeper broker keeps the directory of a topic that was
+/// deleted while it was down (KAFKA-7362), so only a denied request proves that a permission is missing.
+async fn hidden_topics<S: ByteStream>(
+    connection: &mut Connection<S>,
+    unlisted: &[Arc<str>],
+) -> Result<Vec<Arc<str>>, Error> {
+    for topics in unlisted.chunks(TOPICS_PER_REQUEST) {
+        let denied = connection.denied_topics(topics).await.result?;
+        // One hidden topic decides, and the broker logs each denial.
+        if !denied.is_empty() {
+            return Ok(denied);
+        }
+    }
+    Ok(Vec::new())
 }

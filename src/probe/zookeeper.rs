@@ -1,4 +1,4 @@
-//! Reads the znodes of the migration.
+//! Reads the znodes of the migration, and the registration of a broker.
 //!
 //! Opening and closing a session is its only effect.
 
@@ -7,8 +7,10 @@ pub mod session;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
+use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tokio::time::{timeout, timeout_at};
 
@@ -23,7 +25,8 @@ use crate::probe::snapshot::{
 use crate::probe::zookeeper::session::{Session, malformed};
 use crate::probe::{Nodes, Plan, Stopwatch};
 
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
+/// How long one server may be silent before the others get a session, too. Each session is a write for the ensemble.
+const NEXT_SERVER_AFTER: Duration = Duration::from_millis(500);
 /// More servers than any ensemble has.
 const SERVERS_MAX: usize = 9;
 /// In characters. Kafka generates 22.
@@ -64,6 +67,7 @@ impl ConnectString {
     }
 }
 
+#[derive(Clone)]
 pub(crate) struct Target {
     address: ConnectString,
     /// Whether the brokers connect to this address with TLS.
@@ -101,47 +105,78 @@ pub(crate) fn target(nodes: &Nodes, plan: &Plan) -> Option<Result<Target, Error>
 }
 
 pub(crate) async fn read<N: Network>(
-    context: &ProbeContext<N>,
-    target: Option<Result<Target, Error>>,
+    context: &Arc<ProbeContext<N>>,
+    target: Option<&Result<Target, Error>>,
 ) -> Response<Znodes> {
     let stopwatch = Stopwatch::start();
     let target = match target {
         Some(Ok(target)) => target,
-        Some(Err(error)) => return stopwatch.error(error),
+        Some(Err(error)) => return stopwatch.error(error.clone()),
         None => return Response::default(),
     };
-    let mut connections = JoinSet::new();
+    let (mut attempts, turn) = (JoinSet::new(), Arc::new(Semaphore::new(1)));
     for server in target.address.servers.iter().take(SERVERS_MAX).cloned() {
-        let (pool, uses_tls) = (Arc::clone(&context.pool), target.uses_tls);
-        connections.spawn(async move {
-            let result = timeout(CONNECT_TIMEOUT, pool.network.zookeeper(&server, uses_tls)).await;
-            let timed_out = |_| Err(Error::new(ErrorKind::ConnectTimedOut, "no connection within 1 s"));
-            (server, result.unwrap_or_else(timed_out))
-        });
+        let (context, target, turn) = (Arc::clone(context), target.clone(), Arc::clone(&turn));
+        attempts.spawn(async move { (read_server(&context, &server, &target, &turn).await, server) });
     }
     let mut errors = Vec::new();
-    // The first connection comes first.
-    while let Some(Ok((server, connection))) = connections.join_next().await {
-        let result = match connection {
-            Ok(stream) => {
-                timeout_at(context.limits.request_deadline(), Box::pin(read_from(context, &server, stream, &target)))
-                    .await
-                    .unwrap_or_else(|_| Err(Error::new(ErrorKind::TimedOut, context.limits.timeout_reason("answer"))))
-            }
-            Err(error) => Err(error),
-        };
+    while let Some(Ok((result, server))) = attempts.join_next().await {
         match result {
-            Ok(read) => return stopwatch.finish(0, Ok(read(server))),
+            Ok(znodes) => return stopwatch.finish(0, Ok(znodes)),
             Err(error) => errors.push((server, error)),
         }
     }
     stopwatch.error(main_error(&errors))
 }
 
-/// The most common error, because an ensemble without a majority doesn't serve clients.
+/// `/brokers/ids/ID`, which exists while the broker has a session in ZooKeeper. Each new session has other data.
+pub(crate) async fn registration<N: Network>(
+    context: &ProbeContext<N>,
+    server: &Endpoint,
+    target: &Target,
+    broker: NodeId,
+) -> Result<Option<Bytes>, Error> {
+    let stream = connect(context, server, target).await?;
+    let data = get(context, server, stream, target, &[&format!("/brokers/ids/{broker}")]).await?;
+    Ok(data.into_iter().next().flatten())
+}
+
+/// The server that connects first gets the first session.
+async fn read_server<N: Network>(
+    context: &ProbeContext<N>,
+    server: &Endpoint,
+    target: &Target,
+    turn: &Semaphore,
+) -> Result<Znodes, Error> {
+    let stream = connect(context, server, target).await?;
+    let permit = timeout(NEXT_SERVER_AFTER, turn.acquire()).await;
+    let mut paths = vec!["/cluster/id", "/controller", "/migration", "/controller_epoch"];
+    paths.extend(target.has_reassignments.then_some("/admin/reassign_partitions"));
+    let znodes = znodes(server.clone(), get(context, server, stream, target, &paths).await?)?;
+    if let Ok(Ok(permit)) = permit {
+        // No other server is needed.
+        permit.forget();
+    }
+    Ok(znodes)
+}
+
+async fn connect<N: Network>(
+    context: &ProbeContext<N>,
+    server: &Endpoint,
+    target: &Target,
+) -> Result<N::Stream, Error> {
+    let stream = timeout_at(context.limits.request_deadline(), context.pool.network.zookeeper(server, target.uses_tls));
+    stream.await.map_err(|_| Error::new(ErrorKind::ConnectTimedOut, context.limits.timeout_reason("connection")))?
+}
+
+/// The error that says most about the ensemble. A server that demands a login has opened a session, which needs a
+/// majority. Servers that a firewall hides say nothing. Otherwise, the most common error counts.
 fn main_error(errors: &[(Endpoint, Error)]) -> Error {
-    let count = |kind: ErrorKind| errors.iter().filter(|(_, error)| error.kind == kind).count();
-    match errors.iter().max_by_key(|(_, error)| count(error.kind)) {
+    let weight = |kind: ErrorKind| {
+        let count = errors.iter().filter(|(_, error)| error.kind == kind).count();
+        (kind == ErrorKind::Denied, kind.is_lost() || kind == ErrorKind::Refused && count * 2 > errors.len(), count)
+    };
+    match errors.iter().max_by_key(|(_, error)| weight(error.kind)) {
         Some((server, Error { kind, message })) => {
             Error::new(*kind, format!("{server}: {}", message.replace("the node", "ZooKeeper")))
         }
@@ -149,62 +184,83 @@ fn main_error(errors: &[(Endpoint, Error)]) -> Error {
     }
 }
 
-/// Logs in with Kerberos if ZooKeeper requires it. Without SASL, ZooKeeper would reject the login.
-async fn read_from<N: Network>(
+/// The same error with a kind whose explanation is about ZooKeeper, instead of Kafka's listeners.
+pub(crate) fn as_zookeeper_error(error: &Error) -> Error {
+    let kind = match error.kind {
+        ErrorKind::NoAddress
+        | ErrorKind::Refused
+        | ErrorKind::ConnectTimedOut
+        | ErrorKind::UnknownHost
+        | ErrorKind::DnsFailed
+        | ErrorKind::Unreachable => ErrorKind::ZookeeperUnreachable,
+        ErrorKind::Denied => ErrorKind::ZookeeperLogin,
+        ErrorKind::NotAsked => ErrorKind::NotAsked,
+        kind if kind.is_lost() => ErrorKind::ZookeeperFailed,
+        _ => ErrorKind::ZookeeperTls,
+    };
+    Error::new(kind, error.message.clone())
+}
+
+/// Returns the data of each znode, in one session. Logs in with Kerberos if ZooKeeper requires it. Without SASL,
+/// ZooKeeper would reject the login.
+async fn get<N: Network>(
     context: &ProbeContext<N>,
     server: &Endpoint,
     stream: N::Stream,
     target: &Target,
-) -> Result<impl FnOnce(Endpoint) -> Znodes + use<N>, Error> {
-    let result = read_znodes(Session::open(stream).await?, target).await;
-    let login = context.pool.network.security(NodeKind::Broker).login.as_ref().filter(|login| login.is_kerberos());
-    match (result, login) {
-        (Err(error), Some(login)) if error.kind == ErrorKind::Denied => {
-            // ZooKeeper has closed the first session.
-            let mut session = Session::open(context.pool.network.zookeeper(server, target.uses_tls).await?).await?;
-            session.log_in(login.begin_at_zookeeper(&server.host, context.limits.request_deadline()).await?).await?;
-            read_znodes(session, target).await
+    paths: &[&str],
+) -> Result<Vec<Option<Bytes>>, Error> {
+    let (network, deadline) = (&context.pool.network, context.limits.request_deadline());
+    let read = async {
+        let result = get_all(Session::open(stream).await?, target, paths).await;
+        let login = network.security(NodeKind::Broker).login.as_ref().filter(|login| login.is_kerberos());
+        match (result, login) {
+            (Err(error), Some(login)) if error.kind == ErrorKind::Denied => {
+                // ZooKeeper has closed the first session.
+                let mut session = Session::open(network.zookeeper(server, target.uses_tls).await?).await?;
+                session.log_in(login.begin_at_zookeeper(&server.host, deadline).await?).await?;
+                get_all(session, target, paths).await
+            }
+            (result, _) => result,
         }
-        (result, _) => result,
-    }
+    };
+    let result = timeout_at(deadline, Box::pin(read)).await;
+    result.map_err(|_| Error::new(ErrorKind::TimedOut, context.limits.timeout_reason("answer")))?
 }
 
-/// Returns everything but the server's address.
-async fn read_znodes<S: ByteStream>(
+async fn get_all<S: ByteStream>(
     mut session: Session<S>,
     target: &Target,
-) -> Result<impl FnOnce(Endpoint) -> Znodes + use<S>, Error> {
-    let chroot = &target.address.chroot;
-    let cluster_id = session.get(&format!("{chroot}/cluster/id")).await?;
-    let controller = session.get(&format!("{chroot}/controller")).await?;
-    let migration = session.get(&format!("{chroot}/migration")).await?;
-    let controller_epoch = session.get(&format!("{chroot}/controller_epoch")).await?;
-    let reassignments = if target.has_reassignments {
-        Some(session.get(&format!("{chroot}/admin/reassign_partitions")).await?)
-    } else {
-        None
-    };
+    paths: &[&str],
+) -> Result<Vec<Option<Bytes>>, Error> {
+    let mut data = Vec::new();
+    for path in paths {
+        data.push(session.get(&format!("{}{path}", target.address.chroot)).await?);
+    }
     session.close().await;
-    let cluster_id = cluster_id.map(|data| parse::<ClusterIdData>(&data)).transpose()?;
-    let controller = controller.map(|data| parse::<ControllerData>(&data)).transpose()?;
-    let migration =
-        migration.map(|data| if data.is_empty() { Ok(None) } else { parse(&data).map(Some) }).transpose()?;
-    let controller_epoch = controller_epoch.map(|data| parse::<i32>(&data)).transpose()?;
+    Ok(data)
+}
+
+/// `data` has the order of the paths in [`read_server`].
+fn znodes(server: Endpoint, data: Vec<Option<Bytes>>) -> Result<Znodes, Error> {
+    let mut data = data.into_iter();
+    let cluster_id = data.next().flatten().map(|data| parse::<ClusterIdData>(&data)).transpose()?;
+    let controller = data.next().flatten().map(|data| parse::<ControllerData>(&data)).transpose()?;
+    let migration = data.next().flatten().map(|data| if data.is_empty() { Ok(None) } else { parse(&data).map(Some) });
+    let controller_epoch = data.next().flatten().map(|data| parse::<i32>(&data)).transpose()?;
     // Without a reassignment, there is no such znode.
-    let reassignments =
-        reassignments.map(|data| data.map_or_else(|| Ok(ReassignmentData::default()), |data| parse(&data)));
-    let reassignments = reassignments.transpose()?;
-    Ok(move |server| Znodes {
+    let reassignments = data.next().map(|data| data.map_or_else(|| Ok(ReassignmentData::default()), |it| parse(&it)));
+    Ok(Znodes {
         server,
         cluster_id: cluster_id.map(|data| data.id.chars().take(CLUSTER_ID_MAX).collect()),
         controller: controller
             .map(|data| ControllerZnode { id: data.brokerid, kraft_epoch: data.kraft_controller_epoch.unwrap_or(-1) }),
-        migration: migration.map(|data: Option<MigrationData>| MigrationZnode {
+        migration: migration.transpose()?.map(|data: Option<MigrationData>| MigrationZnode {
             offset: data.as_ref().map(|data| data.kraft_metadata_offset),
             controller_epoch: data.and_then(|data| data.kraft_controller_epoch),
         }),
         controller_epoch,
-        reassignments: reassignments.map(|data| data.partitions.into_iter().map(Reassignment::from).collect()),
+        reassignments: reassignments.transpose()?.map(|it| it.partitions.into_iter().map(Reassignment::from).collect()),
     })
 }
 

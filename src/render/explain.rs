@@ -242,6 +242,11 @@ fn guides() -> impl Iterator<Item = Topic> {
         ("agents", "Instructions for AI agents, for AGENTS.md.", include_str!("explain/agents.md")),
         ("controllers", "How to add, remove, replace and restore controllers.", include_str!("explain/controllers.md")),
         ("divergence", "What happens if ZooKeeper and KRaft differ.", include_str!("explain/divergence.md")),
+        (
+            "lost-disk",
+            "How to replace the disk of a broker without losing records.",
+            include_str!("explain/lost-disk.md"),
+        ),
         (OLD_CLIENTS, "Which clients stop working on Kafka 4.", include_str!("explain/old-clients.md")),
         ("rollback", "How to go back to ZooKeeper.", include_str!("explain/rollback.md")),
     ];

@@ -21,7 +21,7 @@ use kafka_protocol::messages::{
 use kafka_protocol::protocol::StrBytes;
 
 use crate::kafka::protocol;
-use crate::kafka::responses::{STATIC_BROKER_CONFIG, TOPIC_CONFIG};
+use crate::kafka::responses::TOPIC_CONFIG;
 use crate::probe::snapshot::NodeId;
 use crate::simulator::cluster::{Cluster, MetadataCache};
 use crate::simulator::fault::Fault;
@@ -85,7 +85,16 @@ pub(crate) fn metadata(
             .with_is_internal(topic.name.starts_with("__"))
             .with_partitions(topic.partitions.iter().enumerate().map(partition).collect())
     };
-    visible_topics(cluster, id, cache).iter().filter(is_requested).map(topic).collect()
+    let visible = visible_topics(cluster, id, cache);
+    let unlisted = |name: &Option<TopicName>| {
+        let exists = cache.topics.iter().any(|topic| is_named(topic, name));
+        let error_code =
+            if exists { protocol::TOPIC_AUTHORIZATION_FAILED } else { protocol::UNKNOWN_TOPIC_OR_PARTITION };
+        MetadataResponseTopic::default().with_name(name.clone()).with_error_code(error_code)
+    };
+    let requested = request.topics.iter().flatten().map(|requested| &requested.name);
+    let errors = requested.filter(|name| !visible.iter().any(|topic| is_named(topic, name))).map(unlisted);
+    visible.iter().filter(is_requested).map(topic).chain(errors).collect()
 }
 
 /// The `min.insync.replicas` of a topic, or an error code.
@@ -106,7 +115,7 @@ pub(crate) fn configs(
     let has_small_segments = cluster.faults.any(Fault::SmallSegments).is_some() && resource.resource_name == *"audit";
     let config = |key: &StrBytes| {
         let (value, source) = match key.as_str() {
-            "min.insync.replicas" => (min_in_sync.to_string(), STATIC_BROKER_CONFIG),
+            "min.insync.replicas" => (min_in_sync.to_string(), TOPIC_CONFIG),
             "segment.bytes" if has_small_segments => ("1000000".to_owned(), TOPIC_CONFIG),
             _ => return None,
         };

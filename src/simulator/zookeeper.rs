@@ -9,7 +9,7 @@ use crate::kafka::connection::ByteStream;
 use crate::kafka::protocol::REQUEST_LIMIT;
 use crate::simulator::cluster::Cluster;
 use crate::simulator::fault::Fault;
-use crate::simulator::types::MigrationState;
+use crate::simulator::types::{MigrationState, Mode};
 
 // From `ZooDefs.OpCode` and `KeeperException.Code`.
 const GET_DATA: i32 = 4;
@@ -90,7 +90,10 @@ pub(crate) fn znode(cluster: &Cluster, path: &str) -> Option<String> {
             ))
         }
         "/controller_epoch" => Some(quorum.epoch.saturating_add(1).to_string()),
-        _ => None,
+        _ => {
+            let broker = cluster.brokers.get(&path.strip_prefix("/brokers/ids/")?.parse().ok()?)?;
+            (broker.mode != Mode::Kraft).then(|| r#"{"version":5}"#.to_owned())
+        }
     }
 }
 

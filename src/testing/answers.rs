@@ -54,6 +54,8 @@ fn node(kind: NodeKind, given: Option<NodeId>, port: u16, keys: &[i16], flag: bo
         log: Response::default(),
         topics: Response::default(),
         min_isr: Response::default(),
+        eligible_leaders: Response::default(),
+        log_ends: Response::default(),
         reassignments: Response::default(),
         log_dirs: Response::default(),
         upgrade: None,

@@ -11,16 +11,20 @@ use std::time::Duration;
 use bytes::{Bytes, BytesMut};
 use kafka_protocol::messages::add_raft_voter_request::Listener;
 use kafka_protocol::messages::create_acls_request::AclCreation;
-use kafka_protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
+use kafka_protocol::messages::create_topics_request::{
+    CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig,
+};
 use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
 use kafka_protocol::messages::describe_quorum_request::{PartitionData, TopicData};
 pub(crate) use kafka_protocol::messages::describe_quorum_response::PartitionData as Quorum;
+use kafka_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use kafka_protocol::messages::metadata_response::MetadataResponsePartition;
 use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use kafka_protocol::messages::{
     AddRaftVoterRequest, ApiVersionsRequest, ApiVersionsResponse, BrokerId, CreateAclsRequest, CreateTopicsRequest,
-    DeleteTopicsRequest, DescribeClusterRequest, DescribeConfigsRequest, DescribeQuorumRequest, MetadataRequest,
-    MetadataResponse, ProduceRequest, RemoveRaftVoterRequest, RequestHeader, ResponseHeader, TopicName,
+    DeleteTopicsRequest, DescribeClusterRequest, DescribeConfigsRequest, DescribeQuorumRequest, ListOffsetsRequest,
+    MetadataRequest, MetadataResponse, ProduceRequest, RemoveRaftVoterRequest, RequestHeader, ResponseHeader,
+    TopicName,
 };
 use kafka_protocol::protocol::{Decodable, Encodable, HeaderVersion, Request, StrBytes};
 use kafka_protocol::records::{
@@ -141,21 +145,54 @@ pub(crate) fn create_topic_with(
     replicas: i16,
     min_isr: Option<i32>,
 ) -> io::Result<()> {
+    create_topics(controller, vec![new_topic(name, partitions, replicas, min_isr)])
+}
+
+/// Each topic has a name, the replicas of each partition, and optionally `min.insync.replicas`.
+pub(crate) fn create_placed_topics(
+    controller: SocketAddr,
+    topics: &[(String, Vec<Vec<i32>>, Option<i32>)],
+) -> io::Result<()> {
+    let topics = topics.iter().map(|(name, partitions, min_isr)| {
+        let assignments = (0..).zip(partitions).map(|(index, replicas)| {
+            let replicas = replicas.iter().copied().map(BrokerId).collect();
+            CreatableReplicaAssignment::default().with_partition_index(index).with_broker_ids(replicas)
+        });
+        new_topic(name, -1, -1, *min_isr).with_assignments(assignments.collect())
+    });
+    create_topics(controller, topics.collect())
+}
+
+fn new_topic(name: &str, partitions: i32, replicas: i16, min_isr: Option<i32>) -> CreatableTopic {
     let config = |min_isr: i32| {
         let value = StrBytes::from_string(min_isr.to_string());
         let name = StrBytes::from_static_str("min.insync.replicas");
         CreatableTopicConfig::default().with_name(name).with_value(Some(value))
     };
-    let topic = CreatableTopic::default()
-        .with_name(TopicName(StrBytes::from_static_str(name)))
+    CreatableTopic::default()
+        .with_name(TopicName(StrBytes::from_string(name.to_owned())))
         .with_num_partitions(partitions)
         .with_replication_factor(replicas)
-        .with_configs(min_isr.map(config).into_iter().collect());
-    let question = CreateTopicsRequest::default().with_topics(vec![topic]).with_timeout_ms(10_000);
-    let answer = ask(controller, 7, &question)?;
-    match answer.topics.first().map(|topic| topic.error_code) {
-        Some(0) => Ok(()),
-        error => Err(io::Error::other(format!("CreateTopics error {error:?}"))),
+        .with_configs(min_isr.map(config).into_iter().collect())
+}
+
+fn create_topics(controller: SocketAddr, topics: Vec<CreatableTopic>) -> io::Result<()> {
+    let answer = ask(controller, 7, &CreateTopicsRequest::default().with_topics(topics).with_timeout_ms(10_000))?;
+    match answer.topics.iter().find(|topic| topic.error_code != 0) {
+        None => Ok(()),
+        Some(topic) => Err(io::Error::other(format!("CreateTopics error {}", topic.error_code))),
+    }
+}
+
+/// Of the first partition.
+pub(crate) fn high_watermark(leader: SocketAddr, topic: &str) -> io::Result<i64> {
+    let topic = ListOffsetsTopic::default()
+        .with_name(TopicName(StrBytes::from_string(topic.to_owned())))
+        .with_partitions(vec![ListOffsetsPartition::default().with_timestamp(-1)]);
+    let answer = ask(leader, 7, &ListOffsetsRequest::default().with_replica_id(BrokerId(-1)).with_topics(vec![topic]))?;
+    match answer.topics.first().and_then(|topic| topic.partitions.first()) {
+        Some(partition) if partition.error_code == 0 => Ok(partition.offset),
+        partition => Err(io::Error::other(format!("ListOffsets: {partition:?}"))),
     }
 }
 

@@ -278,8 +278,11 @@ fn is_allowed(action: &Value) -> bool {
     }
 }
 
+/// `KRAFT_CHECK_TEST_BINARY` selects another build, to prove that a new test fails on an earlier release.
 pub(crate) fn kraft_check(words: &[String]) -> Output {
-    Command::new(env!("CARGO_BIN_EXE_kraft-check")).env_clear().args(words).output().expect("the binary starts")
+    let binary =
+        std::env::var_os("KRAFT_CHECK_TEST_BINARY").unwrap_or_else(|| env!("CARGO_BIN_EXE_kraft-check").into());
+    Command::new(binary).env_clear().args(words).output().expect("the binary starts")
 }
 
 /// Applies a configuration change to the text of a properties file.

@@ -12,6 +12,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fs, thread};
 
+pub(crate) use self::layout::new_folder;
 use crate::ask;
 use crate::distribution::Distribution;
 use crate::exporter::Flavour;

@@ -48,6 +48,13 @@ impl Jvm {
         signal(&self.child, if held { "STOP" } else { "CONT" });
     }
 
+    /// The stacks of all threads.
+    pub(crate) fn threads(&self) -> String {
+        let output = Command::new("jstack").arg(self.child.id().to_string()).output().expect("jstack starts");
+        assert!(output.status.success(), "{output:?}");
+        String::from_utf8_lossy(&output.stdout).into_owned()
+    }
+
     /// Waits for the process to exit, and kills it after a timeout.
     pub(crate) fn stop(mut self) {
         self.terminate();

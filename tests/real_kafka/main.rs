@@ -19,6 +19,7 @@ mod jolokia;
 mod kafka_4;
 mod kerberos;
 mod log;
+mod lost_disks;
 mod lost_metadata;
 mod membership;
 mod misconfigured;
@@ -35,6 +36,7 @@ mod upgrade;
 mod verdicts;
 mod versions;
 mod waiting;
+mod zookeeper_outages;
 
 // Test harness.
 mod ask;
@@ -48,6 +50,7 @@ mod distribution;
 mod errors;
 mod exporter;
 mod jvm;
+mod lab;
 mod node;
 mod ports;
 #[expect(dead_code, reason = "tests/consumers uses the rest")]

@@ -97,13 +97,14 @@ pub(crate) fn grants(kafka: &Distribution, cluster: &Cluster, line: &str, admin:
 }
 
 /// Kafka's scripts, and the classes that they start.
-fn scripts(kafka: &Distribution) -> [(&'static str, &'static str); 7] {
+fn scripts(kafka: &Distribution) -> [(&'static str, &'static str); 8] {
     let configs =
         if kafka.minor() == "4.4" { "org.apache.kafka.tools.ConfigCommand" } else { "kafka.admin.ConfigCommand" };
     [
         ("kafka-cluster.sh", "org.apache.kafka.tools.ClusterTool"),
         ("kafka-configs.sh", configs),
         ("kafka-features.sh", "org.apache.kafka.tools.FeatureCommand"),
+        ("kafka-leader-election.sh", "org.apache.kafka.tools.LeaderElectionCommand"),
         ("kafka-metadata-quorum.sh", "org.apache.kafka.tools.MetadataQuorumCommand"),
         ("kafka-reassign-partitions.sh", "org.apache.kafka.tools.reassign.ReassignPartitionsCommand"),
         ("kafka-storage.sh", "kafka.tools.StorageTool"),
@@ -116,15 +117,20 @@ pub(crate) fn run(kafka: &Distribution, cluster: &Cluster, line: &str) {
     if line.starts_with("zookeeper-shell.sh") {
         return zookeeper_shell(kafka, cluster, line);
     }
+    run_in(kafka, cluster.folder(), line);
+}
+
+pub(crate) fn run_in(kafka: &Distribution, folder: &Path, line: &str) {
     let function = |(script, class): (&str, &str)| {
-        let java = tool(kafka, cluster, class);
+        let java = tool(kafka, folder, class);
         let words = [java.get_program()].into_iter().chain(java.get_args()).map(|word| word.to_str().expect("text"));
         format!("{script}() {{ {} \"$@\"; }}\n", shlex::try_join(words).expect("plain words"))
     };
     let mut bash = mortal("bash");
-    bash.current_dir(cluster.folder()).args(["-o", "pipefail", "-c", &(scripts(kafka).map(function).concat() + line)]);
-    let bash = Jvm::start(bash, &cluster.folder().join("tools.log"));
-    bash.finish(LIMIT).unwrap_or_else(|error| panic!("{line}: {error}\n{}", log(cluster)));
+    bash.current_dir(folder).args(["-o", "pipefail", "-c", &(scripts(kafka).map(function).concat() + line)]);
+    let log = folder.join("tools.log");
+    let result = Jvm::start(bash, &log).finish(LIMIT);
+    result.unwrap_or_else(|error| panic!("{line}: {error}\n{}", fs::read_to_string(log).unwrap_or_default()));
 }
 
 /// With the settings of a broker.
@@ -179,15 +185,15 @@ pub(crate) fn output(kafka: &Distribution, cluster: &Cluster, class: &str, words
 }
 
 fn start(kafka: &Distribution, cluster: &Cluster, class: &str, words: &[&str]) -> Jvm {
-    let mut java = tool(kafka, cluster, class);
+    let mut java = tool(kafka, cluster.folder(), class);
     java.args(words);
     Jvm::start(java, &cluster.folder().join("tools.log"))
 }
 
-fn tool(kafka: &Distribution, cluster: &Cluster, class: &str) -> Command {
+fn tool(kafka: &Distribution, folder: &Path, class: &str) -> Command {
     let mut java = kafka.java(128);
     // The policy of the nodes, if they have one.
-    let classes = format!("{}:{}", kafka.class_path().display(), cluster.folder().join("classes").display());
+    let classes = format!("{}:{}", kafka.class_path().display(), folder.join("classes").display());
     java.arg("-cp").arg(classes).arg(class);
     java
 }

@@ -27,6 +27,7 @@ mod wire {
     mod timeouts;
     mod tls;
     mod tokens;
+    mod topic_configs;
     mod untrusted;
 }
 
@@ -51,6 +52,7 @@ mod verdicts {
     pub(crate) mod healthy;
     mod hidden;
     pub(crate) mod histories;
+    mod lost_disks;
     mod membership;
     mod nodes;
     mod older_recordings;

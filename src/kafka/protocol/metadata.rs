@@ -1,5 +1,5 @@
-//! `Metadata`, with and without topics. Of the partitions only degraded ones are kept, so that memory doesn't grow
-//! with the cluster.
+//! `Metadata`, with and without topics. Healthy partitions are reduced to their sets of replicas, so that memory stays
+//! small.
 
 use std::borrow::Cow;
 use std::collections::btree_map::Entry;
@@ -9,9 +9,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 use kafka_protocol::messages::MetadataRequest;
 
 use crate::kafka::protocol::reader::{Malformed, Reader};
-use crate::kafka::protocol::{ApiRequest, NO_ERROR};
+use crate::kafka::protocol::{ApiRequest, NO_ERROR, TOPIC_AUTHORIZATION_FAILED};
 use crate::kafka::responses::{BrokerList, Metadata};
-use crate::kafka::topics::{FewReplicas, LedPartitions, Load, MoreReplicas, Partition, Topics};
+use crate::kafka::topics::{LedPartitions, Load, Partition, Placement, Topics};
 use crate::kafka::{Endpoint, Error, ErrorKind, NodeId};
 
 /// More than any cluster has. Bounds the size of reports if a peer is faulty or malicious.
@@ -34,9 +34,6 @@ const ASSIGNED_MAX: usize = 10_000;
 const EXAMPLES: usize = 3;
 /// Maximum number of example topics in total. Bounds memory if a malicious peer sends many long names.
 const NAMES_MAX: usize = 10_000;
-
-/// Bounds memory. More topics than a warning can list.
-const FEW_REPLICAS_MAX: usize = 1_000;
 
 /// The last list of brokers that any node returned. Every broker returns the same bytes, so each probe parses them once.
 #[derive(Debug, Default)]
@@ -100,30 +97,47 @@ pub fn topics(reader: &mut Reader<'_>, version: i16) -> Result<Topics, Error> {
 
 /// Removes the topics of the response from `existing`, so that those remain that this user isn't allowed to describe.
 pub fn other_topics(reader: &mut Reader<'_>, version: i16, existing: &mut BTreeSet<Arc<str>>) -> Result<Topics, Error> {
-    reader.take(4)?; // ThrottleTimeMs
-    brokers(reader)?;
-    reader.raw_text()?; // ClusterId
-    reader.take(4)?; // ControllerId
+    skip_to_topics(reader)?;
     topics_after_controller_id(reader, version, existing)
 }
 
 /// Reads the same response as [`topics`]. The leader −1 stands for none.
 pub fn led_partitions(reader: &mut Reader<'_>, version: i16) -> Result<LedPartitions, Error> {
-    reader.take(4)?; // ThrottleTimeMs
-    brokers(reader)?;
-    reader.raw_text()?; // ClusterId
-    reader.take(4)?; // ControllerId
+    skip_to_topics(reader)?;
     let mut led = LedPartitions::new();
     each_topic(reader, version, |reader| {
         let (_, name) = topic_start(reader, version)?;
         let name = topic_name(name);
         for _ in 0..reader.count()? {
             let Partition { leader, index, .. } = partition(reader, version)?;
-            led.entry(leader).or_default().entry(Arc::clone(&name)).or_default().push(index);
+            led.entry(leader).or_default().push((Arc::clone(&name), index));
         }
         Ok(())
     })?;
     Ok(led)
+}
+
+/// Of the requested topics, returns those that this user isn't allowed to describe. Kafka checks the permission first,
+/// so they might not exist.
+pub fn denied_topics(reader: &mut Reader<'_>, version: i16) -> Result<Vec<Arc<str>>, Error> {
+    skip_to_topics(reader)?;
+    let mut denied = Vec::new();
+    each_topic(reader, version, |reader| {
+        let (error_code, name) = topic_start(reader, version)?;
+        if error_code == TOPIC_AUTHORIZATION_FAILED {
+            denied.push(topic_name(name));
+        }
+        (0..reader.count()?).try_for_each(|_| partition(reader, version).map(drop))
+    })?;
+    Ok(denied)
+}
+
+fn skip_to_topics(reader: &mut Reader<'_>) -> Result<(), Malformed> {
+    reader.take(4)?; // ThrottleTimeMs
+    brokers(reader)?;
+    reader.raw_text()?; // ClusterId
+    reader.take(4)?; // ControllerId
+    Ok(())
 }
 
 fn topics_after_controller_id(
@@ -131,21 +145,16 @@ fn topics_after_controller_id(
     version: i16,
     existing: &mut BTreeSet<Arc<str>>,
 ) -> Result<Topics, Error> {
-    let mut topics = Topics {
-        assigned: Some(BTreeMap::new()),
-        loads: Some(BTreeMap::new()),
-        few_replicas: Some(Vec::new()),
-        ..Topics::default()
-    };
-    let mut examples = 0;
+    let mut topics = Topics { assigned: Some(BTreeMap::new()), loads: Some(BTreeMap::new()), ..Topics::default() };
+    let (mut examples, mut placement) = (0, Vec::new());
     topics.topics = each_topic(reader, version, |reader| {
-        let name = topic(reader, version, &mut topics, &mut examples)?;
+        let name = topic(reader, version, &mut topics, &mut placement, &mut examples)?;
         if !existing.is_empty() {
             existing.remove(&*topic_text(name));
         }
         Ok(())
     })?;
-    Ok(topics)
+    Ok(Topics { placement: Some(placement.into()), ..topics })
 }
 
 /// Returns the number of topics. `read` reads the fields of one topic up to its partitions.
@@ -197,6 +206,7 @@ fn topic<'a>(
     reader: &mut Reader<'a>,
     version: i16,
     topics: &mut Topics,
+    placement: &mut Vec<Placement>,
     examples: &mut usize,
 ) -> Result<Option<&'a [u8]>, Malformed> {
     let (error_code, raw_name) = topic_start(reader, version)?;
@@ -214,18 +224,10 @@ fn topic<'a>(
             offline: Vec::new(),
         });
     }
-    let (mut alone, mut in_pairs, mut more) = (BTreeSet::new(), BTreeSet::new(), (usize::MAX, BTreeSet::new()));
+    let mut healthy: BTreeSet<(usize, Vec<NodeId>)> = BTreeSet::new();
     let mut on_brokers: BTreeMap<NodeId, usize> = BTreeMap::new();
     for _ in 0..reader.count()? {
-        let partition = partition(reader, version)?;
-        match partition.replicas.as_slice() {
-            [only] => _ = alone.insert(*only),
-            pair @ [_, _] => in_pairs.extend(pair),
-            set if set.is_empty() || set.len() > REPLICAS_MAX => {}
-            set if set.len() < more.0 => more = (set.len(), set.iter().copied().collect()),
-            set if set.len() == more.0 => more.1.extend(set),
-            _ => {}
-        }
+        let mut partition = partition(reader, version)?;
         topics.partitions += 1;
         if let Some(first) = partition.replicas.first()
             && partition.leader >= 0
@@ -240,16 +242,18 @@ fn topic<'a>(
             let most = on_brokers.entry(*id).or_default();
             *most = partition.replicas.len().max(*most);
         }
-        if !partition.is_healthy() {
+        if partition.is_healthy() {
+            partition.replicas.sort_unstable();
+            healthy.insert((partition.replicas.len(), partition.replicas));
+        } else {
             topics.add_degraded(|| Partition { topic: name(), ..partition });
         }
     }
     topics.add_loads(on_brokers, &mut name);
-    let few_replicas = topics.few_replicas.get_or_insert_default();
-    if alone.len() + in_pairs.len() > 0 && few_replicas.len() < FEW_REPLICAS_MAX {
-        few_replicas.push(FewReplicas { topic: name(), alone, in_pairs, ..FewReplicas::default() });
-    } else if !more.1.is_empty() && topics.more_replicas.len() < FEW_REPLICAS_MAX {
-        topics.more_replicas.push(MoreReplicas { topic: name(), replicas: more.0, brokers: more.1 });
+    let healthy: Vec<(usize, Vec<NodeId>)> = healthy.into_iter().collect();
+    for sets in healthy.chunk_by(|(one, _), (other, _)| one == other) {
+        let brokers: Box<[NodeId]> = sets.iter().flat_map(|(_, replicas)| replicas).copied().collect();
+        placement.push(Placement { topic: name(), width: brokers.len() / sets.len(), brokers });
     }
     Ok(raw_name)
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use kafka_protocol::messages::{
     ApiVersionsRequest, DescribeClusterRequest, DescribeConfigsRequest, DescribeLogDirsRequest, DescribeQuorumRequest,
-    ListOffsetsRequest, ListPartitionReassignmentsRequest,
+    ListPartitionReassignmentsRequest,
 };
 
 use crate::kafka::protocol::metadata::{endpoints, topic_name};
@@ -14,7 +14,7 @@ use crate::kafka::protocol::{self, ApiRequest};
 use crate::kafka::responses::{
     ApiVersions, Cluster, Configs, Features, Quorum, QuorumInfo, Replica, STATIC_BROKER_CONFIG, TOPIC_CONFIG,
 };
-use crate::kafka::topics::{HighestTimestamp, LogDirs, MinIsr, Reassignment, TopicSetting};
+use crate::kafka::topics::{LogDirs, MinIsr, Reassignment, TopicSetting};
 use crate::kafka::{Error, ErrorKind, NodeId};
 
 /// Returns `None` if the node doesn't support this version of the request.
@@ -217,16 +217,20 @@ pub fn configs(reader: &mut Reader<'_>, version: i16) -> Result<Configs, Error> 
 /// From `TopicConfig.java`.
 pub(crate) const MIN_ISR: &str = "min.insync.replicas";
 
-/// Skips topics with an error. Fails only if no topic has a value.
+/// Skips topics that have been deleted.
 pub fn min_isr(reader: &mut Reader<'_>, version: i16) -> Result<Vec<MinIsr>, Error> {
-    let topics = resources(reader, version)?;
-    let min_isr = |topic: &Resource<'_>| {
-        let property = topic.properties.iter().find(|property| property.name == MIN_ISR)?;
-        Some(MinIsr { topic: topic.name.to_owned(), min_isr: property.value?.parse().ok()? })
-    };
-    let values: Vec<MinIsr> = topics.iter().filter_map(min_isr).collect();
-    if values.is_empty() {
-        topics.iter().try_for_each(|topic| DescribeConfigsRequest::check(topic.error_code))?;
+    let mut values = Vec::new();
+    for topic in resources(reader, version)?.iter().filter(|it| it.error_code != protocol::UNKNOWN_TOPIC_OR_PARTITION) {
+        if topic.error_code == protocol::TOPIC_AUTHORIZATION_FAILED {
+            values.push(MinIsr { topic: topic.name.into(), min_isr: None, is_inherited: false });
+            continue;
+        }
+        DescribeConfigsRequest::check(topic.error_code)?;
+        let property = topic.properties.iter().find(|property| property.name == MIN_ISR);
+        values.extend(property.and_then(|property| {
+            let min_isr = Some(property.value?.parse().ok()?);
+            Some(MinIsr { topic: topic.name.into(), min_isr, is_inherited: property.source != TOPIC_CONFIG })
+        }));
     }
     Ok(values)
 }
@@ -251,24 +255,6 @@ pub fn cluster_defaults(reader: &mut Reader<'_>, version: i16) -> Result<Vec<(St
     resources.iter().try_for_each(|resource| DescribeConfigsRequest::check(resource.error_code))?;
     let properties = resources.iter().flat_map(|resource| &resource.properties);
     Ok(properties.filter_map(|it| Some((it.name.to_owned(), it.value?.to_owned()))).collect())
-}
-
-/// Skips empty partitions and deleted topics.
-pub fn highest_timestamps(reader: &mut Reader<'_>, _: i16) -> Result<Vec<HighestTimestamp>, Error> {
-    reader.take(4)?; // ThrottleTimeMs
-    let mut errors = Vec::new();
-    let topics = reader.array(|topic| {
-        let name = topic_name(topic.raw_text()?);
-        topic.array(|partition| {
-            let (index, error_code, timestamp) = (partition.int()?, partition.short()?, partition.long()?);
-            partition.take(12)?; // Offset, LeaderEpoch
-            errors.extend(Some(error_code).filter(|code| *code != protocol::UNKNOWN_TOPIC_OR_PARTITION));
-            Ok((timestamp >= 0).then(|| HighestTimestamp { topic: Arc::clone(&name), index, timestamp }))
-        })
-    })?;
-    reader.tags()?;
-    errors.into_iter().try_for_each(ListOffsetsRequest::check)?;
-    Ok(topics.into_iter().flatten().flatten().collect())
 }
 
 /// Bounds memory.

@@ -94,12 +94,13 @@ pub static PERMISSIONS: [Permission; 6] = [
         resource: Resource::Topics,
         apis: &["DescribeConfigs"],
         depth: Depth::Health,
-        when: "if a replica is out of sync or a topic has two replicas, and for `gate upgrade`",
+        when: "if a replica is out of sync, for `gate --only`, and for `gate upgrade`",
         shows: "`min.insync.replicas` of the topic, and the settings that an upgrade changes",
-        without: "the exit code is 77 if a replica is out of sync",
+        without: "the exit code is 77 if a replica is out of sync, and with `--without-interruption`. Otherwise, an open \
+            gate warns that it can't name all interrupted topics",
         attempts: |node| {
             let is_needless = node.topics.result.is_ok() && node.min_isr.was_skipped();
-            let nothing = Attempt::Nothing("all replicas are in sync");
+            let nothing = Attempt::Nothing("not needed from this broker");
             vec![if is_needless { nothing } else { attempt(&node.min_isr.result) }]
         },
     },

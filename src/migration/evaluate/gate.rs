@@ -13,9 +13,10 @@ use crate::migration::report::{
     Action, Clause, Finding, FindingStatus, Label, Problem, Question, Report, Summary, Verdict,
 };
 use crate::migration::signals::ClusterView;
-use crate::migration::signals::interruption::InterruptedTopics;
-use crate::migration::stages::check::notice;
-use crate::migration::stages::manual_steps::TOPIC_REPLICAS;
+use crate::migration::signals::interruption::{Interruptions, MIN_ISR_ARRIVED};
+use crate::migration::signals::min_isr::MinIsrs;
+use crate::migration::stages::check::{Assertion, Severity, Subjects, check, notice};
+use crate::migration::stages::manual_steps::{TOPIC_REPLICAS, TOPICS};
 use crate::migration::stages::{Check, Gate, Remark, Stage, checks_of_gate, documentation};
 use crate::migration::subject::{Subject, join};
 use crate::probe::snapshot::NodeKind;
@@ -82,11 +83,16 @@ impl<'a> Judged<'a> {
 
     /// `actions` gets the verdict.
     pub(crate) fn report(
-        self,
+        mut self,
         tables: &[&'static Stage],
         actions: impl FnOnce(Verdict, &Self) -> Vec<Action>,
     ) -> Report {
         let (gate, only, view) = (self.gate, single(&self.nodes), self.view);
+        if self.done.is_none() && self.nodes.iter().any(|node| matches!(node, Subject::Broker(_))) {
+            let checked = of_subject(&INTERRUPTIONS_CHECKED, view, Subject::Cluster);
+            self.evaluated.extend(Some(checked).filter(|it| it.finding.status != FindingStatus::Pass));
+            worst_first(&mut self.evaluated);
+        }
         let verdict = match self.done {
             Some(_) => Verdict::Done,
             None => verdict(self.evaluated.iter().map(|evaluated| evaluated.finding.status)),
@@ -205,28 +211,53 @@ fn open(gate: &Gate, only: Option<Subject>, view: &ClusterView<'_>) -> Summary {
     let open = |text| Summary::new(Some(Label::Verdict("Open")), Clause::new(text));
     let Some(node) = only else { return open(format!("you can {}", gate.step)) };
     let step = if gate.step.contains("{node}") { gate.step } else { "restart {node}" };
-    let interrupted = if let Subject::Broker(id) = node { InterruptedTopics::of(view, id).count() } else { 0 };
-    let interruption = match interrupted {
+    let interruptions =
+        if let Subject::Broker(id) = node { Interruptions::of(view, &[id].into()) } else { Interruptions::default() };
+    let at_least = if interruptions.unread.is_some() { "at least " } else { "" };
+    let interruption = match interruptions.topics().len() {
+        0 if interruptions.unread.is_some() => {
+            ", but kraft-check can't tell which topics will be interrupted".to_owned()
+        }
         0 => String::new(),
-        1 => ", but 1 topic will be interrupted".to_owned(),
-        count => format!(", but {count} topics will be interrupted"),
+        1 => format!(", but {at_least}1 topic will be interrupted"),
+        count => format!(", but {at_least}{count} topics will be interrupted"),
     };
     open(format!("you can {} now{interruption}", step.replace("{node}", &node.to_string())))
 }
+
+/// Every gate that stops a broker has this check.
+pub(crate) static INTERRUPTIONS_CHECKED: Check =
+    check("interruptions-checked", Subjects::Cluster, Assertion::Truth(MIN_ISR_ARRIVED.is(true)))
+        .severity(Severity::Error)
+        .predicate("reports min.insync.replicas of its topics")
+        .texts(
+            "a broker has reported min.insync.replicas of the topics",
+            "no broker has reported min.insync.replicas of the topics",
+            "can't tell which topics will be interrupted",
+        )
+        .because("A broker that doesn't answer this request is overloaded, or has lost its connection to ZooKeeper.")
+        .source("DescribeConfigs: min.insync.replicas; ZkConfigRepository.scala")
+        .manual_steps(&[TOPICS])
+        .remedy("check-slow-broker", "Check the logs of the brokers, and of ZooKeeper if they use it. Then ask again.");
 
 /// Every open gate has this notice.
 pub(crate) static TOPICS_UNAVAILABLE: Check = notice("topics-unavailable", |view, occasion| {
     let mut remarks = Vec::new();
     for node in occasion.nodes {
         let Subject::Broker(id) = node else { continue };
-        let InterruptedTopics { offline, read_only } = InterruptedTopics::of(view, *id);
+        let Interruptions { offline, read_only, unread } = Interruptions::of(view, &[*id].into());
         let interruptions = [
             (offline, "read or write", "it has an only replica"),
             (read_only, "write to", "min.insync.replicas requires all replicas"),
         ];
         for (topics, effect, reason) in interruptions.iter().filter(|(topics, ..)| !topics.is_empty()) {
-            let clause = format!("while {node} is down, clients can't {effect} {}, because {reason}", join(topics));
+            let topics = join(&topics.iter().map(ToString::to_string).collect::<Vec<_>>());
+            let clause = format!("while {node} is down, clients can't {effect} {topics}, because {reason}");
             remarks.push(Remark::new(Some(*node), clause));
+        }
+        // A failed request has a warning of its own.
+        if let Some(error) = unread.filter(|error| MinIsrs::of(view).failure() != Some(error)) {
+            remarks.push(Remark::new(Some(*node), format!("can't check all topics of {node}: {}", error.message)));
         }
     }
     remarks

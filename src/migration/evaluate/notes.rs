@@ -22,6 +22,8 @@ pub(crate) fn errors(problems: &[Problem], view: &ClusterView<'_>) -> Vec<Note> 
             node.log.result.as_ref().err().filter(|error| error.kind != ErrorKind::Denied || needs_log),
             node.topics.result.as_ref().err(),
             node.min_isr.result.as_ref().err(),
+            node.eligible_leaders.result.as_ref().err(),
+            node.log_ends.result.as_ref().err(),
             node.reassignments.result.as_ref().err(),
             node.log_dirs.result.as_ref().err(),
         ];

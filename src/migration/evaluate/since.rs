@@ -78,7 +78,7 @@ fn recording<'v, 'a>(current: &'v ClusterView<'a>) -> Option<(&'v ClusterView<'a
 const METADATA_LOST: Check = notice("metadata-lost", |view, _| match recording(view) {
     Some((recorded, age)) if has_lost_metadata(recorded, view) => remark(format!(
         "the controllers have lost metadata since the recording {age} ago, so topics can be missing. Don't delete \
-         directories that end in -stray, and restore the controllers (kraft-check explain controllers)"
+         directories that end in -stray or -delete, and restore the controllers (kraft-check explain controllers)"
     )),
     _ => Vec::new(),
 })

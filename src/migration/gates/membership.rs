@@ -8,6 +8,7 @@ use crate::migration::judge::plan::{self, gate_command, gate_restart};
 use crate::migration::judge::results::Results;
 use crate::migration::judge::sentences::lowercase_first;
 use crate::migration::report::{Action, Report, Verdict};
+use crate::migration::signals::last_copy::LAST_COPIES;
 use crate::migration::signals::membership::{
     FETCHES, IS_KNOWN, IS_NO_BROKER, OBSERVES, ONLY_REPLICAS, OTHER_VOTERS, QUORUM_IS_DYNAMIC, VOTES, is_dynamic,
 };
@@ -19,6 +20,7 @@ use crate::migration::stages::manual_steps::{REPLICATION, STATUS, TOPICS};
 use crate::migration::stages::membership_changes::{
     add_voter, format_again, format_observer, new_member, remove_voter,
 };
+use crate::migration::stages::remedies::KEEP_DISK;
 use crate::migration::stages::shared_checks::{MAY_RESTART, QUORUM_HAS_LEADER, VOTER_HAS_DISK};
 use crate::migration::subject::Subject;
 use crate::probe::snapshot::{Endpoint, NodeId, Snapshot};
@@ -154,6 +156,7 @@ pub static ADD_CONTROLLER: Gate = Gate {
         CAN_CHANGE,
         QUORUM_HAS_LEADER,
         VOTER_HAS_DISK,
+        NO_LAST_REPLICA,
         check("controller-fetches", Controllers, Assertion::Truth(OBSERVES.is(true)))
             .severity(Severity::Error)
             .predicate("fetch the metadata")
@@ -237,12 +240,29 @@ pub static REPLACE_CONTROLLER: Gate = Gate {
                 "move-only-replicas",
                 "First move these replicas to other brokers with kafka-reassign-partitions.sh.",
             ),
+        NO_LAST_REPLICA,
         MAY_RESTART,
     ],
     notices: &[],
     health: OTHERS_HEALTHY,
     turn: None,
 };
+
+/// For every gate that prints a format command for a node that might be a broker, too.
+const NO_LAST_REPLICA: Check = check("no-last-replica", Controllers, Assertion::Count(LAST_COPIES.at_most(0)))
+    .severity(Severity::Critical)
+    .blocks()
+    .predicate("have no partition's last in-sync replica")
+    .texts(
+        "no partition has its last in-sync replica on {node}",
+        "partitions whose last in-sync replica is on {node}: {value}{examples}",
+        "can't tell whether a partition has its last in-sync replica on {node}",
+    )
+    .because("If this replica returns empty, Kafka elects it, and the other brokers delete their copies.")
+    .source("Metadata: IsrNodes; KIP-966: EligibleLeaderReplicas, LastKnownElr; observed on 3.9.2 and 4.4.0")
+    .manual_steps(&[TOPICS])
+    .cured_by(KEEP_DISK)
+    .never("Don't format a disk of this node before every partition has a leader.");
 
 const CORRECT_ID: Remedy = Remedy::new("correct-id", "Correct the id of the controller in the command.");
 

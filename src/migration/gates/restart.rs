@@ -15,6 +15,7 @@ use crate::migration::stages::documentation;
 use crate::migration::stages::gates::Gate;
 use crate::migration::stages::manual_steps::{REPLICATION, TOPIC_REPLICAS, TOPICS};
 use crate::migration::stages::shared_checks::MAY_RESTART;
+use crate::migration::stages::zookeeper::ZOOKEEPER_NOT_REACHED;
 use crate::migration::subject::{Subject, list};
 use crate::probe::snapshot::Snapshot;
 
@@ -26,7 +27,7 @@ static RESTART: Gate = Gate {
     step: "restart a node",
     done: &[],
     checks: &[MAY_RESTART, NO_TOPIC_INTERRUPTED],
-    notices: &[ONLY_METADATA_COPY, LEADERS_NOT_BACK],
+    notices: &[ONLY_METADATA_COPY, LEADERS_NOT_BACK, ZOOKEEPER_NOT_REACHED],
     health: &[],
     turn: None,
 };
@@ -80,8 +81,8 @@ const ONLY_METADATA_COPY: Check =
         _ => Vec::new(),
     })
     .because(
-        "A single controller has the only copy of the metadata. Without its disk, the brokers set all their replicas \
-     aside.",
+        "A single controller has the only copy of the metadata. Without its disk, the brokers delete all their \
+         replicas, or rename them to *-stray from Kafka 3.7 on.",
     )
     .manual_steps(&[REPLICATION])
     .advice("Keep the disk of this controller. Add two controllers, so that one of them can fail.")

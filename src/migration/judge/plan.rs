@@ -14,10 +14,10 @@ use crate::migration::signals::{
     BrokerMode, ClusterView, HAS_REPLICAS, MAY_STOP, METADATA_EXISTS, MIGRATION_STATE, ZK_MIGRATION_READY,
     ZkMigrationState,
 };
-use crate::migration::stages::remedies::RESTART_WITH_FLAG;
+use crate::migration::stages::remedies::{KEEP_DISK, RESTART_WITH_FLAG};
 use crate::migration::stages::shared_checks::ZOOKEEPER_RUNS;
 use crate::migration::stages::start::obstacles;
-use crate::migration::stages::{CauseStatus, Remedy, Severity, Subjects, Targets};
+use crate::migration::stages::{CauseStatus, Remedy, Severity, Subjects, Targets, rescue};
 use crate::migration::subject::{Subject, list};
 use crate::probe::snapshot::{ErrorKind, NodeKind};
 
@@ -30,6 +30,18 @@ pub(crate) fn next(evaluated: &[Evaluated], outages: &[Outage], view: &ClusterVi
 ///
 /// Unknown findings yield no action, because the problems name what is missing.
 pub(crate) fn urgent(evaluated: &[Evaluated], outages: &[Outage], view: &ClusterView<'_>) -> Option<Vec<Action>> {
+    let mut actions = repairs(evaluated, outages, view)?;
+    // While a danger has other remedies, the metadata that the brokers report might be wrong.
+    if dangers(evaluated).all(|danger| danger.check.reason.remedy.id == KEEP_DISK.id) {
+        actions.extend(rescue::steps(view).into_iter().map(|(broker, remedy)| action(remedy, LOST_DISK, broker, view)));
+    }
+    Some(actions)
+}
+
+/// The topic of `explain`.
+const LOST_DISK: &str = "lost-disk";
+
+fn repairs(evaluated: &[Evaluated], outages: &[Outage], view: &ClusterView<'_>) -> Option<Vec<Action>> {
     if dangers(evaluated).next().is_some() {
         return Some(avert_dangers(evaluated, outages, view));
     }
@@ -180,7 +192,7 @@ fn start_nodes(outages: &[Outage], view: &ClusterView<'_>) -> Vec<Action> {
     let must_start = |outage: &&Outage| match outage.node {
         // On the way back, a broker that is restarting is down too, and the controllers must stay stopped.
         Some(Subject::Controller(_)) => !may_go_back,
-        // Brokers that register with formatted controllers set their replicas aside.
+        // Brokers that register with formatted controllers drop their replicas.
         _ => outage.kind != NodeKind::Broker || !lacks_metadata,
     };
     let down: Vec<&Outage> = outages.iter().filter(|outage| outage.is_down()).filter(must_start).collect();
@@ -213,7 +225,7 @@ fn start_nodes(outages: &[Outage], view: &ClusterView<'_>) -> Vec<Action> {
     start.into_iter().chain(may_go_back.then(choose_direction)).collect()
 }
 
-/// Set while only one mode is right: a broker that starts in KRaft mode too early sets its replicas aside.
+/// Set while only one mode is right: a broker that starts in KRaft mode too early drops its replicas.
 fn start_mode(nodes: &[Subject], view: &ClusterView<'_>) -> &'static str {
     let is_waiting = MIGRATION_STATE
         .read(view, Subject::Quorum)
@@ -222,7 +234,7 @@ fn start_mode(nodes: &[Subject], view: &ClusterView<'_>) -> &'static str {
     let are_brokers = nodes.iter().all(|node| matches!(node, Subject::Broker(_)));
     if is_waiting && is_underway && are_brokers {
         " in migration mode, not in KRaft mode, because Kafka has not migrated the metadata. Don't delete directories \
-         that end in -stray. Wait until all replicas are in sync"
+         that end in -stray or -delete. Wait until all replicas are in sync"
     } else {
         ""
     }

@@ -265,9 +265,17 @@ pub(crate) fn safe_advice(evaluated: &Evaluated, view: &ClusterView<'_>) -> (&'s
     let Evaluated { finding, check: Check { reason, .. }, .. } = evaluated;
     let cheaper = reason.cheaper.as_ref().filter(|cheaper| (cheaper.only_where)(view));
     let remedy = cheaper.map_or(&reason.remedy, |cheaper| &cheaper.remedy);
-    if !remedy.deletes_data || !any_in_mode(view, BrokerMode::Kraft) && is_one_cluster(view) {
+    if !remedy.deletes_data || !has_kraft_broker(view) && is_one_cluster(view) {
         (remedy, finding.id, finding.subject)
     } else {
         (&SAME_CLUSTER.reason.remedy, SAME_CLUSTER.id, Subject::Quorum)
     }
+}
+
+/// Such a broker loses its replicas with the controllers' data, also if it is down now.
+fn has_kraft_broker(view: &ClusterView<'_>) -> bool {
+    let is_stopped = |id: &NodeId| {
+        view.broker(*id).is_err() && view.log().is_ok_and(|log| log.broker(*id).is_some_and(|broker| !broker.migrating))
+    };
+    any_in_mode(view, BrokerMode::Kraft) || view.known_brokers.iter().any(is_stopped)
 }

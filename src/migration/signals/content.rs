@@ -9,6 +9,7 @@ use crate::migration::evidence::Evidence;
 use crate::migration::signals::brokers::{all_without_flag, any_on_zookeeper, uses_plain_zookeeper};
 use crate::migration::signals::deltas::earlier;
 use crate::migration::signals::migration_driver::assigned;
+use crate::migration::signals::min_isr::MinIsrs;
 use crate::migration::signals::phase::Phase;
 use crate::migration::signals::state::{ZkMigrationState, migration_state};
 use crate::migration::signals::truth::{all, not};
@@ -46,8 +47,9 @@ pub const UNDER_REPLICATED: Signal<u64> = signal("number of under-replicated par
     worst_response(view, |node, topics| Ok(under_replicated(node, topics)))
 });
 
-pub const UNDER_MIN_ISR: Signal<u64> =
-    signal("number of partitions under min.insync.replicas", |view, _| worst_response(view, under_min_isr));
+pub const UNDER_MIN_ISR: Signal<u64> = signal("number of partitions under min.insync.replicas", |view, _| {
+    worst_response(view, |node, topics| under_min_isr(view, node, topics))
+});
 
 /// Kafka stops using a log directory after an error of its disk.
 pub const FAILED_LOG_DIRS: Signal<u64> = signal("failed log directories", |view, _| {
@@ -197,25 +199,18 @@ fn is_under_replicated(partition: &Partition) -> bool {
     partition.isr.len() < partition.replicas.len()
 }
 
-/// Kafka caps `min.insync.replicas` at the number of replicas (`effectiveMinIsr` in `Partition.scala`). Only partitions
-/// with an out-of-sync replica can be below it.
-fn under_min_isr(node: &Node, topics: &Topics) -> SignalResult<u64> {
-    let (mut under_min, mut unreported) = (Vec::new(), None);
+/// Only partitions with an out-of-sync replica can be below `min.insync.replicas`.
+fn under_min_isr(view: &ClusterView<'_>, node: &Node, topics: &Topics) -> SignalResult<u64> {
+    let (mut under_min, mut failure) = (Vec::new(), None);
     for partition in topics.degraded.iter().filter(|partition| is_under_replicated(partition)) {
-        let (configs, _) = read_response(node, &node.min_isr, "DescribeConfigs", "Value")?;
-        match configs.iter().find(|config| *config.topic == *partition.topic) {
-            None => unreported = unreported.or(Some(partition)),
-            Some(config) if u32::try_from(partition.isr.len()).is_ok_and(|len| len < config.min_isr) => {
-                under_min.push(partition);
-            }
-            Some(_) => {}
+        match MinIsrs::of(view).required(partition.replica_set(), [partition.leader].into_iter()) {
+            Ok(required) if partition.isr.len() < required => under_min.push(partition),
+            Ok(_) => {}
+            Err(unread) => failure = failure.or(Some(unread)),
         }
     }
-    match unreported {
-        Some(partition) if under_min.is_empty() => {
-            let message = format!("the broker doesn't report min.insync.replicas of topic {}", partition.topic);
-            unknown(ErrorKind::NotShown, message, None)
-        }
+    match failure {
+        Some(failure) if under_min.is_empty() => Err(failure),
         _ => Ok(tally(node, topics, &under_min)),
     }
 }
@@ -296,11 +291,14 @@ pub const ABSENT_BROKERS_WITH_REPLICAS: Signal<u64> =
 fn count_partitions(view: &ClusterView<'_>, is_counted: fn(&Partition) -> bool) -> SignalResult<u64> {
     worst_response(view, |node, topics| {
         let partitions: Vec<&Partition> = topics.degraded.iter().filter(|partition| is_counted(partition)).collect();
-        let example =
-            |partition: &&Partition| match partition.isr.iter().copied().map(Subject::Broker).collect::<Vec<_>>() {
-                last if last.is_empty() => partition.to_string(),
-                last => format!("{partition} on {}", list(&last)),
-            };
+        let example = |partition: &&Partition| match holders(view, partition)
+            .into_iter()
+            .map(Subject::Broker)
+            .collect::<Vec<_>>()
+        {
+            last if last.is_empty() => partition.to_string(),
+            last => format!("{partition} on {}", list(&last)),
+        };
         Ok(tally(node, topics, &partitions).with_examples(partitions.iter().map(example)))
     })
 }
@@ -321,16 +319,39 @@ fn under_replicated(node: &Node, topics: &Topics) -> Measurement<u64> {
 }
 
 /// The brokers whose replicas are missing: those that are out of sync, or the last ones of a partition without a leader.
-pub(crate) fn brokers_without_replicas<'a>(view: &ClusterView<'a>) -> impl Iterator<Item = NodeId> + 'a {
+pub(crate) fn brokers_without_replicas(view: &ClusterView<'_>) -> impl Iterator<Item = NodeId> {
     let degraded = reported_topics(view).0.into_iter().flat_map(|(_, topics)| &topics.degraded);
     degraded.flat_map(|partition| {
         let is_missing = |id: &&NodeId| !partition.isr.contains(id);
         if partition.leader < 0 {
-            partition.isr.clone()
+            holders(view, partition)
         } else {
             partition.replicas.iter().filter(is_missing).copied().collect()
         }
     })
+}
+
+/// The brokers with all committed records. Up to Kafka 3.9, the last one stays in the ISR. With eligible leader
+/// replicas, the ISR can be empty (KIP-966). If those weren't read, any offline replica can be the last one.
+pub(crate) fn holders(view: &ClusterView<'_>, partition: &Partition) -> Vec<NodeId> {
+    if !partition.isr.is_empty() {
+        return partition.isr.clone();
+    }
+    let reported = view.brokers().flat_map(|node| &node.eligible_leaders.result).find_map(|partitions| {
+        let found = partitions.binary_search_by(|it| (&it.topic, it.index).cmp(&(&partition.topic, partition.index)));
+        partitions.get(found.ok()?)
+    });
+    let replicas = partition.replicas.iter().copied();
+    match reported {
+        Some(it) if !it.eligible.is_empty() || !it.last_known.is_empty() => {
+            replicas.filter(|id| it.eligible.contains(id) || it.last_known.contains(id)).collect()
+        }
+        _ => replicas.filter(|id| !is_online(view, partition, *id)).collect(),
+    }
+}
+
+pub(crate) fn is_online(view: &ClusterView<'_>, partition: &Partition, broker: NodeId) -> bool {
+    view.broker(broker).is_ok() && !partition.offline.contains(&broker)
 }
 
 /// One broker is enough to prove a problem. Zero problems must be confirmed by every queried broker.

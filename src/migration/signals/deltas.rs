@@ -25,7 +25,7 @@ pub const LOST_RECORDS: Signal<u64> =
         measured(lost(applied.value), applied.evidence)
     });
 
-/// Formatted controllers have an empty log. A broker that registers with them sets all its replicas aside.
+/// Formatted controllers have an empty log. A broker that registers with them drops all its replicas.
 pub const METADATA_EXISTS: Signal<bool> = signal("registered brokers", |view, _| {
     let log = view.log()?;
     let mut brokers = view.probe.nodes_of(NodeKind::Broker).peekable();

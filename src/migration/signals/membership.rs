@@ -1,5 +1,7 @@
 //! Signals for a change of the controllers (KIP-853).
 
+use std::collections::BTreeSet;
+
 use crate::migration::signals::configuration::configs;
 use crate::migration::signals::identity::is_one_name;
 use crate::migration::signals::{
@@ -107,13 +109,14 @@ pub(crate) fn listed_address(view: &ClusterView<'_>, id: NodeId) -> Option<Endpo
 /// Topics that a combined node would lose with its disk.
 pub const ONLY_REPLICAS: Signal<u64> = signal("number of topics with their only replica", |view, subject| {
     let id = controller_id(subject)?;
-    if !view.known_brokers.contains(&id) {
+    if !view.has_broker_role(id) {
         return measured(0, None);
     }
     let (node, topics) = view.topics()?;
-    let Some(few_replicas) = &topics.few_replicas else {
+    if topics.placement.is_none() {
         return unknown(ErrorKind::NotAsked, "not in this recording", None);
-    };
-    let alone = few_replicas.iter().filter(|it| it.alone.contains(&id)).map(|it| it.topic.to_string());
-    Ok(Measurement::count(&alone.collect::<Vec<_>>(), evidence(node, &node.topics, "Metadata", "ReplicaNodes")))
+    }
+    let alone: BTreeSet<&str> =
+        topics.replica_sets().filter(|set| set.replicas == [id]).map(|set| &**set.topic).collect();
+    Ok(Measurement::count(&Vec::from_iter(alone), evidence(node, &node.topics, "Metadata", "ReplicaNodes")))
 });

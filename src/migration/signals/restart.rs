@@ -5,6 +5,7 @@ use crate::migration::signals::configuration::{KNOWS_VOTERS, configs};
 use crate::migration::signals::content::{TOPICS_ONLY_ON_BROKERS, reported_topics};
 use crate::migration::signals::leader::Leader;
 use crate::migration::signals::membership::VOTERS;
+use crate::migration::signals::min_isr::MinIsrs;
 use crate::migration::signals::truth::{all, any, holds, not};
 use crate::migration::signals::zookeeper::znodes;
 use crate::migration::signals::{
@@ -12,10 +13,10 @@ use crate::migration::signals::{
     HAS_REPLICAS, IN_DUAL_WRITE, LAST_KNOWN_BROKER_MODE, LEADER_UNCHANGED, LOST_RECORDS, METADATA_EXISTS,
     MIGRATION_STATE, Measurement, POST_MIGRATION_OBSERVED, REGISTERED_MIGRATION_FLAG, REPORTED_CONTROLLER,
     ReportedController, Signal, SignalResult, VOTER_FETCHES, ZK_MIGRATION_READY, ZOOKEEPER_REFUSES, ZkMigrationState,
-    generation, is_hidden, measured, signal, unavailable, unknown,
+    generation, is_hidden, measured, signal, unknown,
 };
 use crate::migration::subject::Subject;
-use crate::probe::snapshot::{BrokerList, ErrorKind, Generation, Node, NodeId, Partition, Replica, Role};
+use crate::probe::snapshot::{BrokerList, ErrorKind, Generation, NodeId, Partition, Replica, Role};
 
 /// A harm that can't be ruled out leaves the answer unknown.
 pub const MAY_STOP: Signal<bool> = signal("no harm by a restart", |view, subject| {
@@ -127,18 +128,27 @@ fn broker_cant_register(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool
     harmful(format!("its {VOTERS} lacks controller {}, which leads, so it couldn't register again", leader.id()))
 }
 
-/// A broker that starts sets aside the replicas of all topics that the controllers don't have.
+/// A broker that starts drops the replicas of all topics that the controllers don't have.
 fn metadata_is_lost(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
-    const REASON: &str = "the controllers have lost metadata, so it would set its replicas aside";
     let is_on_zookeeper = view.broker(id).is_ok_and(|(_, role)| role == Role::ZookeeperBroker);
     if is_on_zookeeper || !view.live_leader().is_ok_and(|leader| !leader.is_followed_by(id)) {
         return measured(false, None);
     }
+    let reason = format!("the controllers have lost metadata, so it would {}", fate_of_stray_replicas(view, id));
     if LOST_RECORDS.read(view, Subject::Broker(id)).is_ok_and(|lost| lost.value > 0) {
-        return harmful(REASON);
+        return harmful(reason);
     }
     let has_other_topics = holds(TOPICS_ONLY_ON_BROKERS.at_least(1), view, Subject::Quorum);
-    harmful_if(any([has_other_topics, not(METADATA_EXISTS.read(view, Subject::Quorum))]), REASON)
+    harmful_if(any([has_other_topics, not(METADATA_EXISTS.read(view, Subject::Quorum))]), &reason)
+}
+
+/// Up to Kafka 3.6, a broker deletes them after a minute. Later releases only rename them (KAFKA-14616).
+fn fate_of_stray_replicas(view: &ClusterView<'_>, id: NodeId) -> &'static str {
+    match view.broker(id).ok().and_then(|(node, _)| node.versions()?.releases()) {
+        Some((oldest, _)) if oldest.minor() >= (3, 7) => "rename its partition directories to *-stray",
+        Some((_, newest)) if newest.minor() < (3, 7) => "delete its replicas",
+        _ => "delete its replicas, or rename them to *-stray from Kafka 3.7 on",
+    }
 }
 
 /// The first controller that restarted without its list of voters shows what the others have in their files.
@@ -186,16 +196,16 @@ fn nobody_elects_leaders(view: &ClusterView<'_>, id: NodeId) -> SignalResult<boo
 fn replicas_are_needed(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
     // A broker that has lost the controllers returns old metadata, so every response counts.
     let (responses, failure) = reported_topics(view);
-    let harms = responses.into_iter().flat_map(|(node, topics)| {
+    let harms = responses.into_iter().flat_map(|(_, topics)| {
         let omitted = || unknown(ErrorKind::NotConfirmed, "only the first degraded partitions were recorded", None);
-        let partitions = topics.degraded.iter().map(move |partition| loses_replica(partition, id, node));
+        let partitions = topics.degraded.iter().map(move |partition| loses_replica(view, partition, id));
         partitions.chain((topics.degraded_omitted > 0).then(omitted))
     });
     any(harms.chain(failure.map(Err)).chain([not(ALL_TOPICS_SHOWN.read(view, Subject::Cluster))]))
 }
 
-/// Without a leader, the partition has nothing to lose.
-fn loses_replica(partition: &Partition, broker: NodeId, node: &Node) -> SignalResult<bool> {
+/// A restart keeps the disk, so a partition without a leader has nothing to lose.
+fn loses_replica(view: &ClusterView<'_>, partition: &Partition, broker: NodeId) -> SignalResult<bool> {
     let in_sync = partition.isr.len();
     if partition.leader < 0 || !partition.isr.contains(&broker) {
         return measured(false, None);
@@ -204,14 +214,11 @@ fn loses_replica(partition: &Partition, broker: NodeId, node: &Node) -> SignalRe
     if in_sync == 1 {
         return reason();
     }
-    match (node.min_isr_of(&partition.topic), &node.min_isr.result) {
-        (Some(min_isr), _) if usize::try_from(min_isr).is_ok_and(|min_isr| min_isr == in_sync) => reason(),
-        (Some(_), _) => measured(false, None),
-        (None, Err(error)) => unavailable(error.clone(), None),
-        (None, Ok(_)) => {
-            let message = format!("the broker doesn't report min.insync.replicas of topic {}", partition.topic);
-            unknown(ErrorKind::NotShown, message, None)
-        }
+    let others = partition.isr.iter().copied().filter(|id| *id != broker);
+    if MinIsrs::of(view).required(partition.replica_set(), others)? == in_sync {
+        reason()
+    } else {
+        measured(false, None)
     }
 }
 

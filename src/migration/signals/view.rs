@@ -10,6 +10,7 @@ use crate::migration::signals::gauge::Gauges;
 use crate::migration::signals::identity::NodeIndex;
 use crate::migration::signals::leader::{Leader, LeaderResult, LeaderSearch};
 use crate::migration::signals::log::LeaderLog;
+use crate::migration::signals::min_isr::MinIsrs;
 use crate::migration::signals::phase::Phase;
 use crate::migration::signals::state::ZkMigrationState;
 use crate::migration::signals::{Known, SignalResult, api_versions_evidence, not_applicable, unavailable, unknown};
@@ -56,6 +57,7 @@ pub(crate) struct Once<'a> {
     pub(crate) cluster_match: OnceCell<SignalResult<ClusterMatch>>,
     pub(crate) listed_by_all: OnceCell<BTreeSet<NodeId>>,
     pub(crate) broker_settings: OnceCell<Vec<BrokerSetting<'a>>>,
+    pub(crate) min_isrs: OnceCell<MinIsrs<'a>>,
     /// The brokers that respond in their role.
     brokers: OnceCell<BTreeMap<NodeId, (&'a Node, Role)>>,
 }
@@ -153,6 +155,12 @@ impl<'a> ClusterView<'a> {
     /// A combined node has `process.roles=broker,controller`.
     pub(crate) fn is_combined(&self, id: NodeId) -> bool {
         self.known_controllers.contains(&id)
+    }
+
+    /// A broker that is down is in no list, but still has its replicas.
+    pub(crate) fn has_broker_role(&self, id: NodeId) -> bool {
+        let mut assigned = self.brokers().flat_map(|node| &node.topics.result).flat_map(|topics| &topics.assigned);
+        self.known_brokers.contains(&id) || assigned.any(|assigned| assigned.contains_key(&id))
     }
 
     pub(crate) fn any_response(&self) -> bool {

@@ -8,6 +8,7 @@ use crate::migration::signals::{
 };
 use crate::migration::subject::Subject;
 use crate::probe::snapshot::{Configs, Error, ErrorKind, Response, Znodes};
+use crate::probe::zookeeper::as_zookeeper_error;
 
 /// `/migration` with an offset means that the controllers of an earlier attempt have migrated the metadata.
 pub const MIGRATION_ZNODE_LEFT: Signal<bool> = signal("/migration of an earlier attempt", |view, _| {
@@ -23,13 +24,18 @@ pub const CONTROLLERS_USE_ZOOKEEPER: Signal<bool> = signal("/migration of the co
     measured(znodes.migration.is_some(), evidence)
 });
 
-/// Any other error can have its cause between this host and ZooKeeper, and matters only if ZooKeeper must respond.
+/// Unknown if ZooKeeper accepts the connection, and then hangs or closes it, as servers without a majority do. Any other
+/// error can have its cause between this host and ZooKeeper, and matters only if ZooKeeper must respond.
 pub const ZOOKEEPER_REFUSES: Signal<bool> =
     signal("refused connection to ZooKeeper", |view, _| match &view.probe.zookeeper.result {
         Err(error) if error.kind == ErrorKind::Refused => {
             Ok(Measurement::new(true, None).with_examples([error.message.to_string()]))
         }
         Err(error) if error.kind == ErrorKind::NoAddress => unavailable(without_address(view, error), None),
+        Err(error) if matches!(error.kind, ErrorKind::TimedOut | ErrorKind::Closed) => {
+            let message = format!("ZooKeeper accepts connections, but doesn't respond ({})", error.message);
+            unknown(ErrorKind::ZookeeperFailed, message, None)
+        }
         // No node needs ZooKeeper.
         Err(error) if error.kind == ErrorKind::NotAsked || must_respond(view) => unavailable(error.clone(), None),
         _ => measured(false, None),
@@ -82,7 +88,7 @@ pub(crate) fn znodes<'a>(view: &ClusterView<'a>, path: &'static str) -> Known<(&
     let znodes = match result {
         Ok(znodes) => znodes,
         Err(error) if error.kind == ErrorKind::NoAddress => return unavailable(without_address(view, error), evidence),
-        Err(error) => return unavailable(explained(error), evidence),
+        Err(error) => return unavailable(as_zookeeper_error(error), evidence),
     };
     match &znodes.cluster_id {
         Some(id) if cluster_ids(view).keys().any(|other| other != id) => {
@@ -101,22 +107,6 @@ fn without_address(view: &ClusterView<'_>, error: &Error) -> Error {
         || error.clone(),
         |hidden| Error::new(hidden.kind, format!("{}: {}", error.message, hidden.message)),
     )
-}
-
-/// The explanations of Kafka's errors are about its listeners.
-fn explained(error: &Error) -> Error {
-    let kind = match error.kind {
-        ErrorKind::Refused
-        | ErrorKind::ConnectTimedOut
-        | ErrorKind::UnknownHost
-        | ErrorKind::DnsFailed
-        | ErrorKind::Unreachable => ErrorKind::ZookeeperUnreachable,
-        ErrorKind::Denied => ErrorKind::ZookeeperLogin,
-        ErrorKind::NotAsked => ErrorKind::NotAsked,
-        kind if kind.is_lost() => ErrorKind::ZookeeperFailed,
-        _ => ErrorKind::ZookeeperTls,
-    };
-    Error::new(kind, error.message.clone())
 }
 
 /// Commands that read the znodes, if only somebody with the settings of a broker can do that. The error says why.

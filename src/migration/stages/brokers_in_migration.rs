@@ -51,8 +51,8 @@ pub(crate) const BROKER_IN_MIGRATION: Check =
         .config(enter_migration_mode)
         .one_at_a_time()
         .never(
-            "Don't set process.roles yet. Before the metadata has been migrated, the broker would set all its \
-                 replicas aside. Topics with a single replica could lose their data.",
+            "Don't set process.roles yet. Before the metadata has been migrated, the broker would delete all its \
+                 replicas, or rename them to *-stray from Kafka 3.7 on. Topics with a single replica could lose their data.",
         );
 
 pub const BROKERS_IN_MIGRATION: Stage = Stage {

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use std::collections::BTreeSet;
+
 use crate::kafka::responses::STATIC_BROKER_CONFIG;
 use crate::migration::signals::configuration::broker_configs;
 use crate::migration::signals::controller_settings::{Difference, broker_settings, configs_with_sources, differences};
@@ -103,8 +105,9 @@ pub(crate) const TOPICS_WITH_ONE_REPLICA: Check = notice("topics-with-one-replic
     if !is_migrated(view) || !Controllers.resolve(view).into_iter().any(lacks_factor) {
         return Vec::new();
     }
-    let topics = view.topics().into_iter().flat_map(|(_, topics)| topics.few_replicas.iter().flatten());
-    let alone: Vec<String> = topics.filter(|it| !it.alone.is_empty()).map(|it| it.topic.to_string()).collect();
+    let sets = view.topics().into_iter().flat_map(|(_, topics)| topics.replica_sets());
+    let alone: BTreeSet<String> = sets.filter(|set| set.replicas.len() == 1).map(|set| set.topic.to_string()).collect();
+    let alone = Vec::from_iter(alone);
     if alone.is_empty() { Vec::new() } else { remark(format!("topics with a single replica: {}", join(&alone))) }
 })
 .because(

@@ -2,8 +2,11 @@
 //!
 //! They need a probe at health depth, and a second probe to detect changes.
 
+use std::collections::BTreeMap;
+
 use crate::migration::signals::configuration::MIN_ISR_OF_FILE_APPLIES;
 use crate::migration::signals::content::TOPICS_ONLY_ON_BROKERS;
+use crate::migration::signals::min_isr::MinIsrs;
 use crate::migration::signals::protocol::has_misunderstood_protocol;
 use crate::migration::signals::{
     ALL_TOPICS_SHOWN, ANSWERS_AS_BROKER, APPLIED_LATE_MAX, FAILED_LOG_DIRS, FENCED_BROKERS, KNOWS_VOTERS,
@@ -12,12 +15,13 @@ use crate::migration::signals::{
     ZK_WRITE_BEHIND, ZK_WRITE_BEHIND_GROWS,
 };
 use crate::migration::stages::Subjects::{Cluster, Controllers, ExpectedBrokers, Quorum, Voters};
-use crate::migration::stages::check::{Assertion, Remedy, Severity, check};
+use crate::migration::stages::check::{Assertion, Check, Remedy, Severity, check, notice, remark};
 use crate::migration::stages::conditions::{
     BROKER_ANSWERS, CONFIGURATION_REPORTED, CONTROLLERS_DECLARED_IF_ANY, CONTROLLERS_EXPECTED, TOPICS_COMPARED,
     USES_QUORUM,
 };
 use crate::migration::stages::controller_settings::{SETTINGS_DIFFER, TOPICS_WITH_ONE_REPLICA};
+use crate::migration::stages::documentation;
 use crate::migration::stages::gates::Stage;
 use crate::migration::stages::manual_steps::{
     BROKERS, CLUSTER_DEFAULTS, CONTROLLER_CONFIGURATION, GAUGES, LOG_DIRS, REASSIGNMENTS_LISTED, REPLICATION, STATUS,
@@ -34,6 +38,8 @@ use crate::migration::stages::shared_checks::{
     QUORUM_HAS_LEADER, SAME_CLUSTER, VOTER_CAUGHT_UP, VOTER_HAS_DISK, ZOOKEEPER_RUNS,
 };
 use crate::migration::stages::upgrade::KEEP_MIN_ISR;
+use crate::migration::stages::zookeeper::ZOOKEEPER_NOT_REACHED;
+use crate::migration::subject::{Subject, list};
 
 /// In records. On an idle cluster, the dual write to ZooKeeper lags by fewer than ten records.
 /// Without ZooKeeper, the lag grows by two records per second.
@@ -53,12 +59,29 @@ const ZOOKEEPER_IS_BEHIND: &str = "Changes that are missing in ZooKeeper are los
     that still use ZooKeeper don't get them either.";
 const KEEP_KRAFT: &str = "Don't go back to ZooKeeper before ZkWriteBehindLag is 0.";
 
+const MIN_ISR_DIFFERS: Check = notice("min-isr-differs", |view, _| {
+    let mut brokers_by_value: BTreeMap<u32, Vec<Subject>> = BTreeMap::new();
+    for (id, value) in MinIsrs::of(view).of_brokers() {
+        brokers_by_value.entry(value).or_default().push(Subject::Broker(id));
+    }
+    if brokers_by_value.len() < 2 {
+        return Vec::new();
+    }
+    let values: Vec<String> =
+        brokers_by_value.iter().map(|(value, brokers)| format!("{value} on {}", list(brokers))).collect();
+    remark(format!("min.insync.replicas differs between the brokers: {}", values.join(", ")))
+})
+.because("A topic without a value of its own gets the value of each partition's leader, so it changes with elections.")
+.manual_steps(&[CLUSTER_DEFAULTS])
+.advice("Set the same min.insync.replicas on all brokers.")
+.documentation(documentation::MIGRATION);
+
 pub static HEALTH: Stage = Stage {
     id: "health",
     title: "Cluster healthy",
     complete_when: "all expected nodes respond, all replicas are in sync, nothing is being reassigned or deleted, and \
         the quorum is stable",
-    notices: &[SETTINGS_DIFFER, TOPICS_WITH_ONE_REPLICA, MIXED_VERSIONS, RELEASE_WITH_DEFECTS, UPGRADES_LIMITED, UPGRADE_UNFINISHED, STATIC_LIST_LEFT, EVEN_VOTERS, QUORUM_STILL_STATIC],
+    notices: &[SETTINGS_DIFFER, MIN_ISR_DIFFERS, TOPICS_WITH_ONE_REPLICA, MIXED_VERSIONS, RELEASE_WITH_DEFECTS, UPGRADES_LIMITED, UPGRADE_UNFINISHED, STATIC_LIST_LEFT, EVEN_VOTERS, QUORUM_STILL_STATIC, ZOOKEEPER_NOT_REACHED],
     step: None,
     checks: &[
         check("broker-answers", ExpectedBrokers, Assertion::Truth(ANSWERS_AS_BROKER.is(true)))
@@ -134,8 +157,8 @@ pub static HEALTH: Stage = Stage {
             .remedy(
                 "replace-disk",
                 "Check the disk and the owner of the directory. If the directory works again, restart the broker. Replace the \
-                 disk only while other brokers have in-sync replicas of all its partitions, because other records are lost \
-                 with it.",
+                 disk only while other brokers have in-sync replicas of all its partitions, because they would delete \
+                 their copies otherwise (kraft-check explain lost-disk).",
             ),
         check("min-isr-of-files", Cluster, Assertion::Truth(MIN_ISR_OF_FILE_APPLIES.is(true)))
             .optional()
@@ -168,8 +191,9 @@ pub static HEALTH: Stage = Stage {
                  logs and disks.",
             )
             .never(
-                "Don't enable unclean leader election, because records that exist only on the missing replicas would \
-                 be lost.",
+                "Don't start such a broker with an empty disk, because the other brokers would delete their copies \
+                 (kraft-check explain lost-disk). While its disk is intact, don't elect an unclean leader, because records \
+                 that only this broker has would be lost.",
             ),
         check("no-under-replicated", Cluster, Assertion::Count(UNDER_REPLICATED.at_most(0)))
             .severity(Severity::Error)
@@ -263,8 +287,11 @@ pub static HEALTH: Stage = Stage {
                 "the controllers have no metadata, because no broker has ever registered",
                 "can't tell whether the controllers have metadata",
             )
-            .because("With formatted controllers, brokers set all their replicas aside, and no topic exists any more.")
-            .source("KAFKA-14205; observed on 3.9.1: all partitions end in -stray")
+            .because(
+                "With formatted controllers, no topic exists any more. Brokers up to Kafka 3.6 delete all their replicas, \
+                 and later ones rename them to *-stray.",
+            )
+            .source("KAFKA-14205; KAFKA-14616; observed on 3.9.1: all partitions end in -stray")
             .manual_steps(&[REPLICATION])
             .remedy(
                 "restore-or-begin",
@@ -282,7 +309,10 @@ pub static HEALTH: Stage = Stage {
                 "the controllers have lost all metadata. Topics that only the running brokers still know: {value}",
                 "can't tell whether the controllers have the topics of the brokers",
             )
-            .because("The controllers have started with empty disks. A broker that restarts sets all its replicas aside.")
+            .because(
+                "The controllers have started with empty disks. A broker that restarts deletes all its replicas, or \
+                 renames them to *-stray from Kafka 3.7 on.",
+            )
             .source("KAFKA-14205; observed on 3.9.2: no broker is registered, but the brokers list topics")
             .manual_steps(&[REPLICATION, TOPICS_LISTED])
             .cured_by(RESTORE_METADATA)

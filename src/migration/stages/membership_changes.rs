@@ -11,6 +11,8 @@ use crate::migration::stages::config_changes::{
 };
 use crate::migration::stages::upgrade_changes::bootstrap_server;
 use crate::migration::subject::Subject;
+use crate::probe::node::ADVERTISED_LISTENERS;
+use crate::probe::snapshot::{Endpoint, Listener, NodeId};
 
 pub(crate) fn make_dynamic(view: &ClusterView<'_>, _: Subject) -> Vec<String> {
     let server = bootstrap_server(view);
@@ -29,11 +31,37 @@ pub(crate) fn replace_static_list(view: &ClusterView<'_>, node: Subject) -> Conf
     }
 }
 
+/// Keeps the other entries, because a combined node doesn't start without the listeners of its broker.
 pub(crate) fn advertise_listed_address(view: &ClusterView<'_>, controller: Subject) -> ConfigChange {
-    let listener = quorum_member(view).and_then(controller_listener).map_or(CONTROLLER_LISTENER, |(name, _)| name);
-    let listed = controller_id(controller).ok().and_then(|id| listed_address(view, id));
-    let address = listed.map(|endpoint| format!("{listener}://{endpoint}"));
-    ConfigChange { set: BTreeMap::from([("advertised.listeners", address)]), ..ConfigChange::default() }
+    let value = controller_id(controller).ok().and_then(|id| {
+        let (name, listed) = (listener_name(view), listed_address(view, id)?);
+        let own = configs(view, controller).ok().and_then(|(configs, _)| configs.value(ADVERTISED_LISTENERS));
+        let mut entries = match own {
+            Some(own) => own.split(',').map(|entry| entry.trim().to_owned()).collect(),
+            None => broker_listeners(view, id, None)?,
+        };
+        entries.retain(|entry| !entry.split_once("://").is_some_and(|(other, _)| other.eq_ignore_ascii_case(name)));
+        entries.push(format!("{name}://{listed}"));
+        Some(entries.join(","))
+    });
+    ConfigChange { set: BTreeMap::from([(ADVERTISED_LISTENERS, value)]), ..ConfigChange::default() }
+}
+
+fn listener_name<'a>(view: &ClusterView<'a>) -> &'a str {
+    quorum_member(view).and_then(controller_listener).map_or(CONTROLLER_LISTENER, |(name, _)| name)
+}
+
+/// The listeners that a combined node has registered as a broker, optionally on another host. Empty for a node that is
+/// only a controller, and `None` if they are unknown.
+fn broker_listeners(view: &ClusterView<'_>, id: NodeId, host: Option<&str>) -> Option<Vec<String>> {
+    if !view.has_broker_role(id) {
+        return Some(Vec::new());
+    }
+    let listeners = view.log().ok()?.broker(id)?.listeners.iter().map(|Listener { name, endpoint, .. }| {
+        let host = host.unwrap_or(&endpoint.host).to_owned();
+        format!("{name}://{}", Endpoint { host, port: endpoint.port })
+    });
+    Some(listeners.collect())
 }
 
 /// The directory id protects a controller that has joined again in the meantime.
@@ -60,13 +88,27 @@ pub(crate) fn new_member(view: &ClusterView<'_>, controller: Subject) -> ConfigC
     let has_static_list = |node: &Subject| HAS_STATIC_LIST.read(view, *node).is_ok_and(|has_list| has_list.value);
     let template = Subjects::Controllers.resolve(view).into_iter().find(has_static_list);
     let mut change = template.map(|template| replace_static_list(view, template)).unwrap_or_default();
-    let listener = quorum_member(view).and_then(controller_listener).map_or(CONTROLLER_LISTENER, |(name, _)| name);
-    let address = view.new_address.as_ref().map(|endpoint| format!("{listener}://{endpoint}"));
+    let Ok(id) = controller_id(controller) else { return change };
+    let listeners = view.new_address.as_ref().and_then(|endpoint| {
+        let mut listeners = broker_listeners(view, id, Some(&endpoint.host))?;
+        listeners.push(format!("{}://{endpoint}", listener_name(view)));
+        Some(listeners.join(","))
+    });
     change.set.extend([
-        ("node.id", controller_id(controller).ok().map(|id| id.to_string())),
-        ("listeners", address.clone()),
-        ("advertised.listeners", address),
+        ("node.id", Some(id.to_string())),
+        ("listeners", listeners.clone()),
+        (ADVERTISED_LISTENERS, listeners),
     ]);
+    // The copied file can have other roles than this node.
+    if view.known_controllers.iter().any(|other| view.has_broker_role(*other)) {
+        let roles = if view.has_broker_role(id) { "broker,controller" } else { "controller" };
+        change.set.insert("process.roles", Some(roles.to_owned()));
+    }
+    if view.has_broker_role(id) {
+        let note = "The node is also a broker, so copy the file of a combined node. If clients use other addresses than \
+                    those of the new host, correct advertised.listeners.";
+        change.note = Some(note.to_owned());
+    }
     change
 }
 

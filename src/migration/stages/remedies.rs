@@ -13,6 +13,12 @@ pub(crate) const START_ZOOKEEPER: Remedy = Remedy::new(
 
 pub(crate) const START_NODE: Remedy = Remedy::new("start-node", "Bring {nodes} back before you restart another node.");
 
+pub(crate) const KEEP_DISK: Remedy = Remedy::new(
+    "keep-disk",
+    "Start {nodes} with its disk, and wait until the other replicas are in sync. If the disk is lost, first make \
+     other brokers the leaders (kraft-check explain lost-disk).",
+);
+
 pub(crate) const WAIT_FOR_REASSIGNMENT: Remedy = Remedy::new(
     "wait-for-reassignment",
     "Wait until the reassignment has finished. To speed it up, raise its throttle. To stop it, run \
@@ -41,7 +47,7 @@ pub(crate) const CHECK_QUORUM: Remedy = Remedy::new(
 pub(crate) const RESTORE_METADATA: Remedy = Remedy::new(
     "restore-metadata",
     "Stop all automation, and don't restart any broker. Restore the controllers from the most recent metadata log \
-     (kraft-check explain controllers). Don't delete directories that end in -stray.",
+     (kraft-check explain controllers). Don't delete directories that end in -stray or -delete.",
 );
 
 pub(crate) const RESTART_LEADER: Remedy = Remedy {

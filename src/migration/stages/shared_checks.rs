@@ -262,7 +262,10 @@ pub(crate) const METADATA_MIGRATED: Check =
             "Kafka has not migrated the metadata",
             "can't tell whether Kafka has migrated the metadata",
         )
-        .because("A broker that runs KRaft before the metadata has been migrated sets all its replicas aside.")
+        .because(
+            "A broker that runs KRaft before the metadata has been migrated deletes all its replicas, or renames them \
+             to *-stray from Kafka 3.7 on.",
+        )
         .source(
             "KIP-866; QuorumController.java: ZkMigrationStateRecord of the metadata log; metric \
              kafka.controller:ZkMigrationState, Kafka 3.5 to 3.9",

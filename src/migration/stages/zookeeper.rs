@@ -1,14 +1,14 @@
-//! Notices about the changes that the controllers write to ZooKeeper.
+//! Notices about ZooKeeper, and about the changes that the controllers write to it.
 
 use crate::migration::signals::state::is_migrated;
 use crate::migration::signals::zookeeper::{commands_by_hand, must_respond};
 use crate::migration::signals::{
     BROKER_ON_ZOOKEEPER, CONTROLLERS_USE_ZOOKEEPER, ClusterView, DUAL_WRITE_ACTIVE, MIGRATION_STATE, SignalResult,
-    ZkMigrationState,
+    ZOOKEEPER_REFUSES, ZkMigrationState,
 };
 use crate::migration::stages::check::{Check, Occasion, Remark, notice, remark};
 use crate::migration::stages::documentation;
-use crate::migration::stages::manual_steps::{CONTROLLER_ZNODE, MIGRATION_ZNODE};
+use crate::migration::stages::manual_steps::{CONTROLLER_ZNODE, MIGRATION_ZNODE, ZOOKEEPER_BROKERS};
 use crate::migration::stages::shared_checks::ZOOKEEPER_RUNS;
 use crate::migration::stages::status::ZOOKEEPER_GETS_CHANGES;
 use crate::migration::subject::Subject;
@@ -23,6 +23,28 @@ pub(crate) const MIGRATION_ZNODE_NOT_CHECKED: Check =
         _ => Vec::new(),
     });
 
+/// A firewall and a server that has stopped accepting connections look the same from here.
+pub(crate) const ZOOKEEPER_NOT_REACHED: Check = notice("zookeeper-not-reached", |view, _| {
+    let is_needed = BROKER_ON_ZOOKEEPER.read(view, Subject::Quorum).is_ok_and(|it| it.value);
+    let seems_fine = ZOOKEEPER_REFUSES.read(view, Subject::Cluster).is_ok_and(|refuses| !refuses.value);
+    match &view.probe.zookeeper.result {
+        // A server that demands a login has a majority.
+        Err(error)
+            if is_needed && seems_fine && error.kind != ErrorKind::Denied && optional_dual_write(view).is_none() =>
+        {
+            remark(format!("can't check whether ZooKeeper is running: {}", error.message))
+        }
+        _ => Vec::new(),
+    }
+})
+.because("Brokers keep serving their clients without ZooKeeper, but a broker that stops can't start again.")
+.manual_steps(&[ZOOKEEPER_BROKERS])
+.advice(OPEN_PORT)
+.documentation(documentation::MIGRATION);
+
+const OPEN_PORT: &str = "Open the port of ZooKeeper for this host, or set another address with --zookeeper. For TLS, copy \
+    the zookeeper.ssl.* properties of a broker to the file for --command-config.";
+
 pub(crate) const DUAL_WRITE_NOT_CHECKED: Check = not_checked(|view, occasion| {
     let Some(Err(it)) = optional_dual_write(view) else { return Vec::new() };
     let is_problem = [it.error.kind.id(), ZOOKEEPER_RUNS.id].iter().any(|id| occasion.problems.contains(id));
@@ -36,13 +58,10 @@ const fn not_checked(find: fn(&ClusterView<'_>, Occasion<'_>) -> Vec<Remark>) ->
     notice("zookeeper-not-checked", find)
         .because(
             "kraft-check can't read /controller and /migration in ZooKeeper, so it doesn't know whether the \
-     controllers still write changes to ZooKeeper.",
+             controllers still write changes to ZooKeeper.",
         )
         .manual_steps(&[CONTROLLER_ZNODE, MIGRATION_ZNODE])
-        .advice(
-            "Open the port of ZooKeeper for this host, or set another address with --zookeeper. For TLS, copy the \
-     zookeeper.ssl.* properties of a broker to the file for --command-config.",
-        )
+        .advice(OPEN_PORT)
         .documentation(documentation::MIGRATION)
 }
 

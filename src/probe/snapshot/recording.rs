@@ -3,10 +3,11 @@
 use serde::{Deserialize, Serialize};
 
 use crate::kafka::responses::{BrokerLists, omit_repeated, restore_omitted};
-use crate::probe::snapshot::Snapshot;
+use crate::kafka::topics::{FewReplicas, Placement};
+use crate::probe::snapshot::{NodeId, Snapshot};
 
 /// Must change with every change of a recorded type.
-const FORMAT_VERSION: u32 = 7;
+const FORMAT_VERSION: u32 = 8;
 /// Has no sources of properties, and no epochs of controllers in ZooKeeper.
 const OLDEST_READ: u32 = 4;
 
@@ -64,11 +65,27 @@ pub fn read(text: &str) -> Result<Snapshot, String> {
         restore_omitted(probe.broker_lists_mut());
         let mut lists = BrokerLists::default();
         probe.broker_lists_mut().for_each(|list| _ = lists.share(list));
+        for topics in probe.nodes.iter_mut().flat_map(|node| &mut node.topics.result) {
+            if let Some(few_replicas) = &topics.few_replicas {
+                topics.placement = Some(few_replicas.iter().flat_map(partial_placement).collect());
+            }
+        }
     }
     match snapshot.probes.len() {
         1..=PROBES_MAX => Ok(snapshot),
         probes => Err(format!("the recording is damaged (it has {probes} probes instead of one or two)")),
     }
+}
+
+/// Up to format 7, a recording has no sets of replicas, only the brokers that are in one. So −1 stands for the others.
+fn partial_placement(few: &FewReplicas) -> impl Iterator<Item = Placement> {
+    const OTHER: NodeId = -1;
+    let by_width = [(1, &few.alone), (2, &few.in_pairs), (3, &few.in_full_sets)];
+    by_width.into_iter().filter(|(_, ids)| !ids.is_empty()).map(|(width, ids)| Placement {
+        topic: few.topic.clone(),
+        width,
+        brokers: ids.iter().flat_map(|id| [*id, OTHER, OTHER].into_iter().take(width)).collect(),
+    })
 }
 
 #[cfg(test)]

@@ -97,7 +97,7 @@ fn doors(role: Role, ports: &mut Ports) -> ExtraListeners {
     ExtraListeners { harness, login: of_broker(), expired: of_broker(), elsewhere: of_broker() }
 }
 
-fn new_folder() -> PathBuf {
+pub(crate) fn new_folder() -> PathBuf {
     static NUMBER: AtomicU32 = AtomicU32::new(1);
     loop {
         let number = NUMBER.fetch_add(1, Ordering::Relaxed);

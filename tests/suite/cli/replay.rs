@@ -45,7 +45,7 @@ fn invalid_recordings_are_rejected_with_a_reason() {
         ("empty.json", String::new(), "not a kraft-check recording"),
         ("page.json", "kafka_controller_x 1.0\n".to_owned(), "not a kraft-check recording"),
         ("other.json", "{\"kind\":\"report\",\"schema_version\":\"0.1\"}".to_owned(), "format_version is missing"),
-        ("later.json", recorded.replace("\"format_version\":4", "\"format_version\":8"), "recording format 8"),
+        ("later.json", recorded.replace("\"format_version\":4", "\"format_version\":9"), "recording format 9"),
         ("cut.json", recorded[..recorded.len() / 2].to_owned(), "not a kraft-check recording"),
         ("more.json", recorded.replacen("\"looks\"", "\"extra\":1,\"looks\"", 1), "unknown field `extra`"),
         ("blind.json", recorded.replace("\"depth\":\"stage\"", "\"depth\":\"abyss\""), "abyss"),

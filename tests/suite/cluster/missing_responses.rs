@@ -188,7 +188,7 @@ fn unhealthy_cluster_gets_no_stage_actions() {
                 // Without controllers, only the brokers can be healthy.
                 let is_first_step = WITHOUT_CONTROLLERS.contains(&&**name) && action.id == PROVISION_CONTROLLERS.0;
                 assert!(
-                    is_of_health(action) || is_first_step,
+                    is_of_health(action) || is_first_step || action.explain == "lost-disk",
                     "unexpected action {} for {} of {name}",
                     action.id,
                     stage.id

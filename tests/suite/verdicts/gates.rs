@@ -14,7 +14,7 @@ use kraft_check::migration::signals::UpgradeLimit;
 use kraft_check::migration::stages::{HEALTH, STAGES};
 use kraft_check::migration::subject::Subject;
 use kraft_check::probe::snapshot::{
-    ControllerRegistration, Error, Expected, FewReplicas, Gauge, MigrationZnode, MinIsr, Node, NodeId, NodeKind,
+    ControllerRegistration, Error, Expected, Gauge, MigrationZnode, MinIsr, Node, NodeId, NodeKind, Placement,
     Response, Snapshot, Topics,
 };
 use kraft_check::render::{Format, Style, render};
@@ -342,15 +342,13 @@ fn warns_about_zookeeper(report: &Report) -> bool {
 async fn topics_that_a_restart_makes_unavailable_are_warnings() {
     let mut snapshot = snapshot("metadata-copied").await;
     for node in nodes(&mut snapshot, NodeKind::Broker).filter(|node| node.topics.result.is_ok()) {
-        let few = |topic: &str, alone: &[NodeId], in_pairs: &[NodeId]| FewReplicas {
-            topic: topic.into(),
-            alone: alone.iter().copied().collect(),
-            in_pairs: in_pairs.iter().copied().collect(),
-            ..FewReplicas::default()
-        };
-        let few_replicas = vec![few("logs", &[1], &[]), few("orders", &[], &[1, 2]), few("other", &[2], &[2, 3])];
-        node.topics.result.as_mut().expect("topics").few_replicas = Some(few_replicas);
-        node.min_isr.result = Ok(vec![MinIsr { topic: "orders".to_owned(), min_isr: 2 }]);
+        let placed =
+            |topic: &str, on: &[NodeId]| Placement { topic: topic.into(), width: on.len(), brokers: on.into() };
+        let placement =
+            [placed("logs", &[1]), placed("orders", &[1, 2]), placed("other", &[2]), placed("other", &[2, 3])];
+        node.topics.result.as_mut().expect("topics").placement = Some(placement.into());
+        let min_isr = |topic: &str, value| MinIsr { topic: topic.into(), min_isr: Some(value), is_inherited: false };
+        node.min_isr.result = Ok(vec![min_isr("orders", 2), min_isr("other", 1)]);
     }
     let report = gate(&STAGES[2], Some(Subject::Broker(1)), &snapshot);
     assert_eq!(report.summary.to_string(), "Open: you can restart broker 1 now, but 2 topics will be interrupted.");

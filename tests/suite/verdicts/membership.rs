@@ -7,7 +7,7 @@ use kraft_check::migration::gates::{Answer, Question};
 use kraft_check::migration::report::{Report, Verdict};
 use kraft_check::migration::stages::QUORUM_DYNAMIC;
 use kraft_check::migration::subject::Subject;
-use kraft_check::probe::snapshot::{Endpoint, FewReplicas, Node, NodeId, Snapshot};
+use kraft_check::probe::snapshot::{Endpoint, Node, NodeId, Placement, Snapshot};
 use kraft_check::simulator::Fault;
 
 use crate::verdicts::gates::matches_schema;
@@ -184,8 +184,7 @@ async fn combined_node_keeps_the_only_replica_of_a_topic() {
             metadata.brokers = metadata.brokers.iter().cloned().chain([combined]).collect();
         }
         if let Ok(topics) = &mut node.topics.result {
-            let (topic, alone) = ("audit".into(), [3002].into());
-            topics.few_replicas.get_or_insert_default().push(FewReplicas { topic, alone, ..FewReplicas::default() });
+            topics.placement = Some([Placement { topic: "audit".into(), width: 1, brokers: [3002].into() }].into());
         }
     }
     let (verdict, actions) = answer(&REPLACE, 3002, &snapshot);

@@ -239,6 +239,12 @@ impl Network for Counting {
         Ok(ours)
     }
 
+    async fn zookeeper(&self, _: &Endpoint, _: bool) -> Result<DuplexStream, kafka::Error> {
+        let (ours, theirs) = duplex(64 * 1024);
+        tokio::spawn(kraft_check::simulator::serve_zookeeper(theirs, self.cluster.clone()));
+        Ok(ours)
+    }
+
     async fn page(&self, request: &HttpRequest) -> Result<HttpResponse, Error> {
         let id = request
             .url
@@ -271,6 +277,7 @@ async fn count(
                 "min.insync.replicas"
             }
             46 => "reassignments",
+            2 => "log ends",
             key => APIS.iter().find(|(known, _)| *known == key).expect("an API that is asked").1,
         };
         *asked.lock().expect("the count").entry((id, api)).or_default() += 1;
@@ -312,7 +319,7 @@ async fn health_requests_topics_and_reassignments_from_few_nodes() {
     taken_over.advance(SETTLE_MS);
     assert_eq!(
         nodes_asked_for_health(taken_over).await,
-        [vec![2, 3], vec![2, by], vec![2, 3]],
+        [vec![2, 3], vec![2, by], vec![2]],
         "partitions of broker 1 are out of sync"
     );
     let after = migrated_metadata(&[]);
@@ -342,7 +349,7 @@ async fn health_requests_topics_and_reassignments_from_few_nodes() {
 #[tokio::test(start_paused = true)]
 async fn topic_configs_are_requested_only_if_replicas_are_out_of_sync() {
     for cluster in [five(&[(4, Fault::UnderReplicated)]), on_kraft(&[(4, Fault::UnderReplicated)])] {
-        assert_eq!(nodes_asked_for_health(cluster).await[2], [1, 2], "from the brokers that reported the replica");
+        assert_eq!(nodes_asked_for_health(cluster).await[2], [1], "one broker is enough");
     }
 }
 

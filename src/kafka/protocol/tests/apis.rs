@@ -13,6 +13,9 @@ use kafka_protocol::messages::describe_log_dirs_response::{
     DescribeLogDirsPartition, DescribeLogDirsResult, DescribeLogDirsTopic,
 };
 use kafka_protocol::messages::describe_quorum_response::{Listener, Node, PartitionData, ReplicaState, TopicData};
+use kafka_protocol::messages::describe_topic_partitions_response::{
+    Cursor, DescribeTopicPartitionsResponsePartition, DescribeTopicPartitionsResponseTopic,
+};
 use kafka_protocol::messages::list_groups_response::ListedGroup;
 use kafka_protocol::messages::list_offsets_response::{ListOffsetsPartitionResponse, ListOffsetsTopicResponse};
 use kafka_protocol::messages::list_partition_reassignments_response::{
@@ -24,15 +27,15 @@ use kafka_protocol::messages::metadata_response::{
 use kafka_protocol::messages::{
     ApiVersionsRequest, ApiVersionsResponse, BrokerId, DescribeClusterRequest, DescribeClusterResponse,
     DescribeConfigsRequest, DescribeConfigsResponse, DescribeGroupsRequest, DescribeGroupsResponse,
-    DescribeLogDirsRequest, DescribeLogDirsResponse, DescribeQuorumRequest, DescribeQuorumResponse, FetchRequest,
-    FetchSnapshotRequest, GroupId, ListGroupsRequest, ListGroupsResponse, ListOffsetsRequest, ListOffsetsResponse,
-    ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse, MetadataRequest, MetadataResponse,
-    ResponseHeader, SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest, SaslHandshakeResponse,
-    TopicName,
+    DescribeLogDirsRequest, DescribeLogDirsResponse, DescribeQuorumRequest, DescribeQuorumResponse,
+    DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse, FetchRequest, FetchSnapshotRequest, GroupId,
+    ListGroupsRequest, ListGroupsResponse, ListOffsetsRequest, ListOffsetsResponse, ListPartitionReassignmentsRequest,
+    ListPartitionReassignmentsResponse, MetadataRequest, MetadataResponse, ResponseHeader, SaslAuthenticateRequest,
+    SaslAuthenticateResponse, SaslHandshakeRequest, SaslHandshakeResponse, TopicName,
 };
 use kafka_protocol::protocol::{Encodable, HeaderVersion, StrBytes};
 use kraft_check::kafka::protocol::{
-    ApiRequest, LastBrokers, Reader, fetch, groups, metadata, read_response, responses,
+    ApiRequest, LastBrokers, Reader, fetch, groups, metadata, partitions, read_response, responses,
 };
 use kraft_check::kafka::responses::Metadata;
 use kraft_check::kafka::{Error, sasl};
@@ -200,6 +203,29 @@ fn make_offsets(n: &[u8], version: i16) -> Bytes {
     frame::<ListOffsetsRequest>(&response, version)
 }
 
+fn make_partitions(n: &[u8], version: i16) -> Bytes {
+    let ids = |count: u8| (0..i32::from(count)).map(BrokerId).collect::<Vec<_>>();
+    let partition = |number: &u8| {
+        DescribeTopicPartitionsResponsePartition::default()
+            .with_partition_index(i32::from(*number))
+            .with_replica_nodes(ids(3))
+            .with_isr_nodes(ids(number % 2))
+            .with_eligible_leader_replicas((number % 5 > 0).then(|| ids(number % 3)))
+            .with_last_known_elr((number % 7 > 0).then(|| ids(number % 4)))
+    };
+    let topic = |number: &u8| {
+        DescribeTopicPartitionsResponseTopic::default()
+            .with_error_code(i16::from(*number > 250))
+            .with_name(Some(TopicName(text(n))))
+            .with_partitions(n.iter().take(5).map(partition).collect())
+    };
+    let cursor = Cursor::default().with_topic_name(TopicName(text(n))).with_partition_index(4);
+    let response = DescribeTopicPartitionsResponse::default()
+        .with_topics(n.iter().take(3).map(topic).collect())
+        .with_next_cursor((n.len() % 2 == 1).then_some(cursor));
+    frame::<DescribeTopicPartitionsRequest>(&response, version)
+}
+
 fn make_groups(n: &[u8], version: i16) -> Bytes {
     let group = |number: &u8| {
         let protocol_type = if number.is_multiple_of(2) { "consumer" } else { "connect" };
@@ -311,7 +337,11 @@ pub(crate) fn all() -> Vec<Api> {
             read!(ListPartitionReassignmentsRequest, responses::reassignments),
         ),
         in_all_versions::<DescribeLogDirsRequest>(make_log_dirs, read!(DescribeLogDirsRequest, responses::log_dirs)),
-        in_all_versions::<ListOffsetsRequest>(make_offsets, read!(ListOffsetsRequest, responses::highest_timestamps)),
+        in_all_versions::<ListOffsetsRequest>(make_offsets, read!(ListOffsetsRequest, partitions::highest_timestamps)),
+        in_all_versions::<DescribeTopicPartitionsRequest>(
+            make_partitions,
+            read!(DescribeTopicPartitionsRequest, partitions::eligible_leaders),
+        ),
         in_all_versions::<ListGroupsRequest>(make_groups, read!(ListGroupsRequest, groups::consumer_groups)),
         in_all_versions::<DescribeGroupsRequest>(make_members, read!(DescribeGroupsRequest, groups::old_members)),
         in_all_versions::<SaslHandshakeRequest>(make_sasl_handshake, read!(SaslHandshakeRequest, sasl::handshake)),

@@ -1,5 +1,6 @@
 //! kafka-protocol and our reader must read the same values.
 
+use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::sync::Arc;
 
@@ -10,24 +11,28 @@ use kafka_protocol::messages::metadata_response::{MetadataResponsePartition, Met
 use kafka_protocol::messages::{
     ApiVersionsRequest, ApiVersionsResponse, BrokerId, DescribeClusterRequest, DescribeClusterResponse,
     DescribeConfigsRequest, DescribeConfigsResponse, DescribeGroupsRequest, DescribeGroupsResponse,
-    DescribeLogDirsRequest, DescribeLogDirsResponse, DescribeQuorumRequest, FetchRequest, FetchSnapshotRequest,
-    ListGroupsRequest, ListOffsetsRequest, ListOffsetsResponse, ListPartitionReassignmentsRequest,
-    ListPartitionReassignmentsResponse, MetadataRequest, MetadataResponse, SaslAuthenticateRequest,
-    SaslHandshakeRequest,
+    DescribeLogDirsRequest, DescribeLogDirsResponse, DescribeQuorumRequest, DescribeTopicPartitionsRequest,
+    DescribeTopicPartitionsResponse, FetchRequest, FetchSnapshotRequest, ListGroupsRequest, ListOffsetsRequest,
+    ListOffsetsResponse, ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse, MetadataRequest,
+    MetadataResponse, SaslAuthenticateRequest, SaslHandshakeRequest,
 };
 use kafka_protocol::protocol::Request;
 
 use super::apis::{Api, correlation_id, read_fetch, read_fetch_snapshot, read_metadata};
+use crate::kafka::protocol::partitions::{self, EligibleLeadersPage};
 use crate::kafka::protocol::{
     self, ApiRequest, FetchPartitionBody, Leader, NO_ERROR, NOT_LEADER_OR_FOLLOWER, REPLICAS_MAX, Reader, SnapshotId,
-    SnapshotPartition, UNKNOWN_TOPIC_OR_PARTITION, groups, metadata, read_response, responses,
+    SnapshotPartition, TOPIC_AUTHORIZATION_FAILED, UNKNOWN_TOPIC_OR_PARTITION, groups, metadata, read_response,
+    responses,
 };
 use crate::kafka::responses::GroupMember;
 use crate::kafka::responses::{
     ApiVersions, Cluster, Configs, Features, Quorum, QuorumInfo, Replica, STATIC_BROKER_CONFIG, TOPIC_CONFIG,
 };
 use crate::kafka::sasl::{self, Authentication, Handshake};
-use crate::kafka::topics::{HighestTimestamp, LedPartitions, LogDirs, MinIsr, Reassignment, TopicSetting, Topics};
+use crate::kafka::topics::{
+    EligibleLeaders, HighestTimestamp, LedPartitions, LogDirs, LogEnd, MinIsr, Reassignment, TopicSetting, Topics,
+};
 use crate::kafka::{Endpoint, Error, NodeId};
 use crate::recordings::decode;
 
@@ -42,6 +47,10 @@ pub(crate) fn assert_same_values(api: &Api, frame: &Bytes) {
             let own = read_response::<MetadataRequest, _>(frame, version, correlation_id(frame), metadata::topics);
             assert_same_topics(&own.expect("topics"), &decode::<MetadataRequest>(frame, version));
             compare::<MetadataRequest, _>(frame, version, metadata::led_partitions, |it| Some(led_partitions(it)));
+            compare::<MetadataRequest, _>(frame, version, metadata::denied_topics, |it| {
+                let denied = it.topics.iter().filter(|topic| topic.error_code == TOPIC_AUTHORIZATION_FAILED);
+                Some(denied.map(|topic| topic.name.as_ref().map_or("", |name| name.as_str()).into()).collect())
+            });
         }
         DescribeQuorumRequest::KEY => {
             compare::<DescribeQuorumRequest, _>(frame, version, responses::quorum, quorum);
@@ -61,7 +70,16 @@ pub(crate) fn assert_same_values(api: &Api, frame: &Bytes) {
             compare::<DescribeLogDirsRequest, _>(frame, version, responses::log_dirs, log_dirs);
         }
         ListOffsetsRequest::KEY => {
-            compare::<ListOffsetsRequest, _>(frame, version, responses::highest_timestamps, highest_timestamps);
+            compare::<ListOffsetsRequest, _>(frame, version, partitions::highest_timestamps, highest_timestamps);
+            compare::<ListOffsetsRequest, _>(frame, version, partitions::log_ends, log_ends);
+        }
+        DescribeTopicPartitionsRequest::KEY => {
+            compare::<DescribeTopicPartitionsRequest, _>(
+                frame,
+                version,
+                partitions::eligible_leaders,
+                eligible_leaders,
+            );
         }
         ListGroupsRequest::KEY => compare::<ListGroupsRequest, _>(frame, version, groups::consumer_groups, |it| {
             let old = it
@@ -165,6 +183,14 @@ fn assert_same_topics(own: &Topics, other: &MetadataResponse) {
     assigned.sort_unstable();
     assigned.dedup();
     assert_eq!(own.assigned.iter().flatten().map(|(id, _)| *id).collect::<Vec<_>>(), assigned);
+    let placed = own.placement.iter().flat_map(|placement| placement.iter());
+    let placed: BTreeSet<Vec<NodeId>> = placed.flat_map(|it| it.brokers.chunks(it.width)).map(Vec::from).collect();
+    let healthy = partitions().filter(|partition| is_healthy(partition)).map(|partition| {
+        let mut replicas: Vec<NodeId> = partition.replica_nodes.iter().map(|id| id.0).collect();
+        replicas.sort_unstable();
+        replicas
+    });
+    assert_eq!(placed, healthy.collect());
     for (id, load) in own.loads.iter().flatten() {
         let widest = |topic: &MetadataResponseTopic| {
             let replicas = topic.partitions.iter().map(|it| &it.replica_nodes).filter(|it| it.contains(&BrokerId(*id)));
@@ -227,13 +253,43 @@ fn configs(response: &DescribeConfigsResponse) -> Option<Configs> {
 }
 
 fn min_isr(response: &DescribeConfigsResponse) -> Option<Vec<MinIsr>> {
-    let values = response.results.iter().filter_map(|result| {
-        let property = result.configs.iter().find(|it| it.name.as_str() == "min.insync.replicas")?;
-        Some(MinIsr { topic: result.resource_name.to_string(), min_isr: property.value.as_ref()?.parse().ok()? })
+    let values =
+        response.results.iter().filter(|it| it.error_code != UNKNOWN_TOPIC_OR_PARTITION).filter_map(|result| {
+            let topic = result.resource_name.as_str().into();
+            if result.error_code == TOPIC_AUTHORIZATION_FAILED {
+                return Some(MinIsr { topic, min_isr: None, is_inherited: false });
+            }
+            let property = result.configs.iter().find(|it| it.name.as_str() == "min.insync.replicas")?;
+            let min_isr = Some(property.value.as_ref()?.parse().ok()?);
+            Some(MinIsr { topic, min_isr, is_inherited: property.config_source != TOPIC_CONFIG })
+        });
+    let expected = [NO_ERROR, UNKNOWN_TOPIC_OR_PARTITION, TOPIC_AUTHORIZATION_FAILED];
+    response.results.iter().all(|result| expected.contains(&result.error_code)).then(|| values.collect())
+}
+
+fn log_ends(response: &ListOffsetsResponse) -> Option<Vec<LogEnd>> {
+    let partitions = response.topics.iter().flat_map(|topic| topic.partitions.iter().map(move |it| (topic, it)));
+    let ends = partitions.map(|(topic, it)| {
+        let end = LogEnd { topic: topic.name.as_str().into(), index: it.partition_index, offset: it.offset };
+        (it.error_code == NO_ERROR).then_some(end)
     });
-    let values: Vec<_> = values.collect();
-    let has_failed = response.results.iter().any(|result| result.error_code != NO_ERROR);
-    (!values.is_empty() || !has_failed).then_some(values)
+    ends.collect()
+}
+
+fn eligible_leaders(response: &DescribeTopicPartitionsResponse) -> Option<EligibleLeadersPage> {
+    let ids = |ids: &Option<Vec<BrokerId>>| ids.iter().flatten().map(|id| id.0).collect();
+    let partitions = response.topics.iter().flat_map(|topic| {
+        topic.partitions.iter().filter(|it| it.isr_nodes.is_empty()).map(move |it| EligibleLeaders {
+            topic: topic.name.as_ref().map_or("", |name| name.as_str()).into(),
+            index: it.partition_index,
+            eligible: ids(&it.eligible_leader_replicas),
+            last_known: ids(&it.last_known_elr),
+        })
+    });
+    let next = response.next_cursor.as_ref().map(|it| (it.topic_name.as_str().into(), it.partition_index));
+    let is_fine =
+        response.topics.iter().all(|topic| [NO_ERROR, UNKNOWN_TOPIC_OR_PARTITION].contains(&topic.error_code));
+    is_fine.then(|| EligibleLeadersPage { partitions: partitions.collect(), next })
 }
 
 fn topic_settings(response: &DescribeConfigsResponse) -> Option<Vec<TopicSetting>> {
@@ -253,8 +309,7 @@ fn led_partitions(response: &MetadataResponse) -> LedPartitions {
     for topic in &response.topics {
         let name: Arc<str> = topic.name.as_ref().map_or("", |name| name.as_str()).into();
         for partition in &topic.partitions {
-            let topics = led.entry(partition.leader_id.0).or_default();
-            topics.entry(Arc::clone(&name)).or_default().push(partition.partition_index);
+            led.entry(partition.leader_id.0).or_default().push((Arc::clone(&name), partition.partition_index));
         }
     }
     led

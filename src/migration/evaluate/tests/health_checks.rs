@@ -103,7 +103,9 @@ fn report_partition(snapshot: &mut Snapshot, partition: &Partition, min_isr: Opt
     both(snapshot, |probe| {
         for node in &mut probe.nodes[BROKER..] {
             node.topics = shows(vec![partition.clone()]);
-            let told = |min_isr| probe_response(Ok(vec![MinIsr { topic: "orders".to_owned(), min_isr }]));
+            let told = |min_isr| {
+                probe_response(Ok(vec![MinIsr { topic: "orders".into(), min_isr: Some(min_isr), is_inherited: false }]))
+            };
             node.min_isr = min_isr.map_or_else(silent, told);
         }
     });
@@ -379,7 +381,8 @@ fn omitted_partitions_leave_checks_unknown() {
                 ..Topics::default()
             };
             probe.nodes[BROKER].topics = probe_response(Ok(shows));
-            probe.nodes[BROKER].min_isr = probe_response(Ok(vec![MinIsr { topic: "orders".to_owned(), min_isr: 1 }]));
+            probe.nodes[BROKER].min_isr =
+                probe_response(Ok(vec![MinIsr { topic: "orders".into(), min_isr: Some(1), is_inherited: false }]));
         });
         let report = evaluate_tables(&[&HEALTH], None, &changed);
         ["no-offline-partition", "no-under-replicated", "no-under-min-isr"].map(|id| finding_status(&report, id))

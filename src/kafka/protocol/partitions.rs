@@ -1,0 +1,98 @@
+//! `ListOffsets` and `DescribeTopicPartitions`, which describe single partitions.
+
+use std::sync::Arc;
+
+use kafka_protocol::messages::{DescribeTopicPartitionsRequest, ListOffsetsRequest};
+
+use crate::kafka::protocol::metadata::topic_name;
+use crate::kafka::protocol::reader::{Malformed, Reader};
+use crate::kafka::protocol::{ApiRequest, UNKNOWN_TOPIC_OR_PARTITION};
+use crate::kafka::topics::{EligibleLeaders, HighestTimestamp, LogEnd};
+use crate::kafka::{Error, NodeId};
+
+struct Offset {
+    topic: Arc<str>,
+    index: i32,
+    error_code: i16,
+    timestamp: i64,
+    offset: i64,
+}
+
+/// Skips empty partitions and deleted topics.
+pub fn highest_timestamps(reader: &mut Reader<'_>, _: i16) -> Result<Vec<HighestTimestamp>, Error> {
+    let offsets = offsets(reader)?.into_iter().filter(|it| it.timestamp >= 0);
+    Ok(offsets.map(|Offset { topic, index, timestamp, .. }| HighestTimestamp { topic, index, timestamp }).collect())
+}
+
+/// Skips deleted topics.
+pub fn log_ends(reader: &mut Reader<'_>, _: i16) -> Result<Vec<LogEnd>, Error> {
+    Ok(offsets(reader)?
+        .into_iter()
+        .map(|Offset { topic, index, offset, .. }| LogEnd { topic, index, offset })
+        .collect())
+}
+
+fn offsets(reader: &mut Reader<'_>) -> Result<Vec<Offset>, Error> {
+    reader.take(4)?; // ThrottleTimeMs
+    let topics = reader.array(|topic| {
+        let name = topic_name(topic.raw_text()?);
+        topic.array(|partition| {
+            let (index, error_code) = (partition.int()?, partition.short()?);
+            let (timestamp, offset) = (partition.long()?, partition.long()?);
+            partition.take(4)?; // LeaderEpoch
+            Ok(Offset { topic: Arc::clone(&name), index, error_code, timestamp, offset })
+        })
+    })?;
+    reader.tags()?;
+    let existing = topics.into_iter().flatten().filter(|it| it.error_code != UNKNOWN_TOPIC_OR_PARTITION);
+    existing.map(|it| ListOffsetsRequest::check(it.error_code).map(|()| it)).collect()
+}
+
+/// One response to `DescribeTopicPartitions`.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct EligibleLeadersPage {
+    /// Only partitions without in-sync replicas.
+    pub partitions: Vec<EligibleLeaders>,
+    /// The topic and index at which the next request continues.
+    pub next: Option<(Arc<str>, i32)>,
+}
+
+/// Skips deleted topics.
+pub fn eligible_leaders(reader: &mut Reader<'_>, _: i16) -> Result<EligibleLeadersPage, Error> {
+    reader.take(4)?; // ThrottleTimeMs
+    let mut partitions = Vec::new();
+    let errors = reader.array(|topic| {
+        let (error_code, name) = (topic.short()?, topic_name(topic.raw_text()?));
+        topic.take(17)?; // TopicId, IsInternal
+        topic.array(|partition| {
+            partition.short()?; // ErrorCode, which only repeats that there is no leader
+            let index = partition.int()?;
+            partition.take(8)?; // LeaderId, LeaderEpoch
+            partition.ints()?; // ReplicaNodes
+            let isr = partition.ints()?;
+            let (eligible, last_known) = (nullable_ids(partition)?, nullable_ids(partition)?);
+            partition.ints()?; // OfflineReplicas
+            if isr.is_empty() {
+                partitions.push(EligibleLeaders { topic: Arc::clone(&name), index, eligible, last_known });
+            }
+            Ok(())
+        })?;
+        topic.take(4)?; // TopicAuthorizedOperations
+        Ok(error_code)
+    })?;
+    let next = if reader.byte()? < 0 {
+        None
+    } else {
+        let cursor = (topic_name(reader.raw_text()?), reader.int()?);
+        reader.tags()?;
+        Some(cursor)
+    };
+    reader.tags()?;
+    let mut errors = errors.into_iter().filter(|code| *code != UNKNOWN_TOPIC_OR_PARTITION);
+    errors.try_for_each(DescribeTopicPartitionsRequest::check)?;
+    Ok(EligibleLeadersPage { partitions, next })
+}
+
+fn nullable_ids(reader: &mut Reader<'_>) -> Result<Vec<NodeId>, Malformed> {
+    (0..reader.nullable_count()?.unwrap_or(0)).map(|_| reader.int()).collect()
+}

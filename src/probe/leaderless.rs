@@ -1,0 +1,108 @@
+//! Reads which replicas of a partition without a leader still have records. Nothing is sent in a healthy cluster.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use crate::kafka::connection::{ByteStream, Connection};
+use crate::kafka::protocol::DEGRADED_MAX;
+use crate::probe::network::Network;
+use crate::probe::pool::ProbeContext;
+use crate::probe::snapshot::{EligibleLeaders, Error, ErrorKind, Node, NodeId, Partition, Role};
+use crate::probe::{Nodes, Stopwatch, store_updates};
+
+/// With the longest names, the response stays below its limit.
+const TOPICS_PER_REQUEST: usize = 500;
+/// Kafka returns 2,000 partitions at a time, so this covers more partitions than `Metadata` can list.
+const PAGES_MAX: usize = 200;
+/// Enough for several answers, each of which repairs some partitions.
+const LOG_ENDS_MAX: usize = 1_000;
+
+pub(crate) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nodes) {
+    let kraft_broker =
+        nodes.values_mut().find(|node| node.role() == Some(Role::KraftBroker) && node.topics.result.is_ok());
+    if let Some(broker) = kraft_broker {
+        read_eligible_leaders(context, broker).await;
+    }
+    // The lengths only matter if there is a choice between two replicas.
+    let mut replicas: BTreeMap<NodeId, BTreeSet<(Arc<str>, i32)>> = BTreeMap::new();
+    for partition in nodes.values().flat_map(leaderless).filter(|partition| partition.replicas.len() > 2) {
+        for id in partition.replicas.iter().filter(|id| !partition.offline.contains(id)) {
+            replicas.entry(*id).or_default().insert((Arc::clone(&partition.topic), partition.index));
+        }
+    }
+    if replicas.is_empty() {
+        return;
+    }
+    let brokers = nodes.values().filter(|node| node.metadata.result.is_ok());
+    let tasks = brokers.filter_map(|broker| {
+        let partitions = replicas.remove(&broker.own_id()?)?.into_iter().take(LOG_ENDS_MAX).collect();
+        Some(read_log_ends(Arc::clone(context), broker.clone(), partitions))
+    });
+    let tasks = tasks.collect();
+    store_updates(context, nodes, tasks).await;
+}
+
+fn leaderless(node: &Node) -> impl Iterator<Item = &Partition> {
+    let degraded = node.topics.result.iter().flat_map(|topics| &topics.degraded);
+    degraded.filter(|partition| partition.leader < 0 && !partition.replicas.is_empty())
+}
+
+/// Only with eligible leader replicas can a partition have no in-sync replica at all (KIP-966).
+async fn read_eligible_leaders<N: Network>(context: &ProbeContext<N>, broker: &mut Node) {
+    let without_isr = leaderless(broker).filter(|partition| partition.isr.is_empty());
+    let topics: BTreeSet<Arc<str>> = without_isr.map(|partition| Arc::clone(&partition.topic)).collect();
+    if topics.is_empty() {
+        return;
+    }
+    let stopwatch = Stopwatch::start();
+    let result = match context.connection(broker).await {
+        Ok(mut pooled) => {
+            let result = eligible_leaders(&mut pooled.connection, &Vec::from_iter(topics)).await;
+            context.release(broker, pooled);
+            result
+        }
+        Err(error) => Err(error),
+    };
+    broker.eligible_leaders = stopwatch.finish(0, result);
+}
+
+async fn eligible_leaders<S: ByteStream>(
+    connection: &mut Connection<S>,
+    topics: &[Arc<str>],
+) -> Result<Vec<EligibleLeaders>, Error> {
+    let (mut partitions, mut pages) = (Vec::new(), 0);
+    for topics in topics.chunks(TOPICS_PER_REQUEST) {
+        let mut cursor = None;
+        loop {
+            let page = connection.eligible_leaders(topics, cursor).await.result?;
+            partitions.extend(page.partitions);
+            pages += 1;
+            if pages > PAGES_MAX || partitions.len() > DEGRADED_MAX {
+                return Err(Error::new(ErrorKind::TooLarge, "too many partitions have no in-sync replica"));
+            }
+            cursor = page.next;
+            if cursor.is_none() {
+                break;
+            }
+        }
+    }
+    partitions.sort_by(|one, other| (&one.topic, one.index).cmp(&(&other.topic, other.index)));
+    Ok(partitions)
+}
+
+async fn read_log_ends<N: Network>(
+    context: Arc<ProbeContext<N>>,
+    mut broker: Node,
+    partitions: Vec<(Arc<str>, i32)>,
+) -> Node {
+    let stopwatch = Stopwatch::start();
+    broker.log_ends = match context.connection(&broker).await {
+        Ok(mut pooled) => {
+            let response = pooled.connection.log_ends(&partitions).await;
+            context.release(&broker, pooled);
+            response
+        }
+        Err(error) => stopwatch.error(error),
+    };
+    broker
+}

@@ -1,0 +1,200 @@
+//! Reads the settings of topics. A ZooKeeper broker gets them from ZooKeeper, and blocks a request thread without a
+//! time limit until ZooKeeper responds (`ZkConfigRepository.scala`). Eight such requests stop all its clients.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use kafka_protocol::messages::DescribeConfigsRequest;
+use tokio::time::Instant;
+
+use crate::kafka::connection::{ByteStream, Connection};
+use crate::kafka::protocol::{ApiRequest, TOPIC_AUTHORIZATION_FAILED};
+use crate::probe::network::Network;
+use crate::probe::pool::ProbeContext;
+use crate::probe::snapshot::{Error, ErrorKind, MinIsr, Node, Response, Role, TopicSetting, Znodes};
+use crate::probe::zookeeper::{self, Target, as_zookeeper_error};
+use crate::probe::{NodeKey, Nodes, Stopwatch};
+
+/// A ZooKeeper broker needs one read for each topic. With the longest names, the response stays below its limit.
+const TOPICS_PER_REQUEST: usize = 250;
+/// The values of all topics are reused for this many times as long as they took to read. So a loop keeps a request
+/// thread busy for at most a twentieth of the time.
+const REUSE_FACTOR: u32 = 20;
+
+#[derive(Clone, Copy)]
+enum Request {
+    MinIsr,
+    Settings(&'static [&'static str]),
+}
+
+#[derive(Default)]
+struct Values {
+    min_isr: Vec<MinIsr>,
+    settings: Vec<TopicSetting>,
+}
+
+/// The only sender of `DescribeConfigs` for topics.
+pub(crate) struct TopicConfigs<'a, N: Network> {
+    pub(crate) context: &'a ProbeContext<N>,
+    /// ZooKeeper, and what it returned in this probe.
+    pub(crate) zookeeper: Option<&'a Target>,
+    pub(crate) znodes: &'a Response<Znodes>,
+}
+
+impl<N: Network> TopicConfigs<'_, N> {
+    /// For topics with a replica out of sync. Before a stop, for all topics that can lose a replica and stay online.
+    pub(crate) async fn read_min_isr(&self, nodes: &mut Nodes) {
+        let (mut topics, mut degraded) = (BTreeSet::new(), BTreeSet::new());
+        for set in nodes.values().flat_map(|node| &node.topics.result).flat_map(|topics| topics.replica_sets()) {
+            if set.in_sync.len() < set.replicas.len() {
+                degraded.insert(set.topic);
+                topics.insert(set.topic);
+            } else if self.context.plan.interruptions && set.replicas.len() > 1 {
+                topics.insert(set.topic);
+            }
+        }
+        if topics.is_empty() {
+            return;
+        }
+        let (history, began) = (&self.context.pool.history, Instant::now());
+        let reusable = history.min_isr().clone().filter(|(until, _)| began < *until);
+        let is_reused = reusable.is_some();
+        let mut known = reusable.map(|(_, values)| values).unwrap_or_default();
+        known.retain(|it| !degraded.contains(&it.topic) && topics.remove(&it.topic));
+        let topics: Vec<Arc<str>> = topics.into_iter().cloned().collect();
+        let Some((key, response)) = self.read(nodes, &topics, Request::MinIsr).await else { return };
+        let result = response.result.and_then(|values| any_permitted([known, values.min_isr].concat()));
+        if let (Ok(values), true) = (&result, self.context.plan.interruptions && !is_reused) {
+            *history.min_isr() = Some((Instant::now() + began.elapsed() * REUSE_FACTOR, values.clone()));
+        }
+        if let Some(node) = nodes.get_mut(&key) {
+            node.min_isr =
+                Response { result, at: response.at, latency_us: response.latency_us, version: response.version };
+        }
+    }
+
+    /// Returns the settings that were changed for single topics.
+    pub(crate) async fn settings(
+        &self,
+        nodes: &Nodes,
+        topics: &[Arc<str>],
+        names: &'static [&'static str],
+    ) -> Result<Vec<TopicSetting>, Error> {
+        let response = self.read(nodes, topics, Request::Settings(names)).await;
+        let (_, response) = response.ok_or_else(|| Error::new(ErrorKind::NotAsked, "no broker responded"))?;
+        Ok(response.result?.settings)
+    }
+
+    /// Uses the brokers that have returned their topics, and prefers a KRaft broker, which answers from memory.
+    async fn read(&self, nodes: &Nodes, topics: &[Arc<str>], request: Request) -> Option<(NodeKey, Response<Values>)> {
+        let mut brokers: Vec<_> = nodes.iter().filter(|(_, node)| node.topics.result.is_ok()).collect();
+        brokers.sort_by_key(|(_, node)| node.role() != Some(Role::KraftBroker));
+        let mut first_failure = None;
+        for (key, broker) in brokers {
+            let stopwatch = Stopwatch::start();
+            let (response, is_final) = match self.proof_of_zookeeper(broker).await {
+                Ok(registration) => {
+                    let response = self.send(broker, topics, request, registration).await;
+                    // The next broker would time out, too, if the cause is in ZooKeeper.
+                    let is_final = response.result.as_ref().err().is_none_or(|error| error.kind != ErrorKind::Closed);
+                    (stopwatch.answer(response), is_final)
+                }
+                Err(reason) => (stopwatch.error(withheld(request, &reason)), false),
+            };
+            if is_final {
+                return Some((key.clone(), response));
+            }
+            first_failure.get_or_insert((key.clone(), response));
+        }
+        first_failure
+    }
+
+    /// Returns the registration of a ZooKeeper broker, read just now. A KRaft broker needs none.
+    async fn proof_of_zookeeper(&self, broker: &Node) -> Result<Option<Bytes>, Error> {
+        if broker.role() == Some(Role::KraftBroker) {
+            return Ok(None);
+        }
+        let znodes = self.znodes.result.as_ref().map_err(as_zookeeper_error)?;
+        let cluster_id = broker.metadata.result.as_ref().ok().and_then(|metadata| metadata.cluster_id.as_ref());
+        let is_own = znodes.cluster_id.is_some() && znodes.cluster_id.as_ref() == cluster_id;
+        let (Some(target), Some(id), true) = (self.zookeeper, broker.own_id(), is_own) else {
+            let message = format!("{} isn't the ZooKeeper of this cluster", znodes.server);
+            return Err(Error::new(ErrorKind::ZookeeperUnreachable, message));
+        };
+        let registration = zookeeper::registration(self.context, &znodes.server, target, id).await;
+        let Some(registration) = registration.map_err(|error| as_zookeeper_error(&error))? else {
+            return Err(Error::new(ErrorKind::ZookeeperFailed, format!("broker {id} has no session in ZooKeeper")));
+        };
+        if self.context.pool.history.timed_out().get(&broker.endpoint) == Some(&registration) {
+            return Err(Error::new(ErrorKind::TimedOut, "an earlier request timed out"));
+        }
+        Ok(Some(registration))
+    }
+
+    /// Sends one request after the other, so each response proves again that the broker reaches ZooKeeper.
+    async fn send(
+        &self,
+        broker: &Node,
+        topics: &[Arc<str>],
+        request: Request,
+        registration: Option<Bytes>,
+    ) -> Response<Values> {
+        let stopwatch = Stopwatch::start();
+        let mut pooled = match self.context.connection(broker).await {
+            Ok(pooled) => pooled,
+            Err(error) => return stopwatch.error(error),
+        };
+        let (mut values, mut version) = (Values::default(), 0);
+        for topics in topics.chunks(TOPICS_PER_REQUEST) {
+            match values.add(&mut pooled.connection, topics, request).await {
+                Ok(used) => version = used,
+                Err(error) => {
+                    if let Some(registration) = registration.filter(|_| error.kind == ErrorKind::TimedOut) {
+                        self.context.pool.history.timed_out().insert(broker.endpoint.clone(), registration);
+                    }
+                    return stopwatch.error(error);
+                }
+            }
+        }
+        self.context.release(broker, pooled);
+        stopwatch.finish(version, Ok(values))
+    }
+}
+
+impl Values {
+    /// Returns the version of the request.
+    async fn add<S: ByteStream>(
+        &mut self,
+        connection: &mut Connection<S>,
+        topics: &[Arc<str>],
+        request: Request,
+    ) -> Result<i16, Error> {
+        match request {
+            Request::MinIsr => {
+                let response = connection.min_isr(topics).await;
+                self.min_isr.extend(response.result?);
+                Ok(response.version)
+            }
+            Request::Settings(names) => {
+                let response = connection.topic_settings(topics, names).await;
+                self.settings.extend(response.result?);
+                Ok(response.version)
+            }
+        }
+    }
+}
+
+fn any_permitted(values: Vec<MinIsr>) -> Result<Vec<MinIsr>, Error> {
+    let is_denied = !values.is_empty() && values.iter().all(|it| it.min_isr.is_none());
+    if is_denied { Err(DescribeConfigsRequest::error(TOPIC_AUTHORIZATION_FAILED)) } else { Ok(values) }
+}
+
+fn withheld(request: Request, reason: &Error) -> Error {
+    let settings = match request {
+        Request::MinIsr => "min.insync.replicas of topics wasn't",
+        Request::Settings(_) => "the settings of topics weren't",
+    };
+    let message = format!("{settings} read, because the broker might not reach ZooKeeper ({})", reason.message);
+    Error::new(reason.kind, message)
+}

@@ -1,0 +1,99 @@
+//! The last in-sync replica loses its disk. The printed steps must keep every record that another disk still has.
+
+use serde_json::Value;
+
+use crate::KAFKA;
+use crate::distribution::Distribution;
+use crate::everyday::ids;
+use crate::lab::{Lab, Quorum};
+
+const BROKERS: [i32; 3] = [1, 2, 3];
+/// With their replicas. Broker 1 comes first in `trio`, but has the shorter copy.
+const TOPICS: [(&str, &[i32]); 2] = [("pair", &[3, 2]), ("trio", &[3, 1, 2])];
+
+#[test]
+fn lost_disk_on_zookeeper_keeps_the_other_copies() {
+    let mut lab = Lab::on_zookeeper(&Distribution::fetch(KAFKA), 1, &BROKERS, "");
+    lose_last_replica(&mut lab);
+    let restore = save_copies(&lab, &rescue(&lab));
+    lab.start(3);
+    assert_all_copies_kept(&lab, &restore);
+}
+
+#[test]
+fn lost_disk_on_kafka_3_keeps_the_other_copies() {
+    let mut lab = Lab::on_kraft(&Distribution::fetch(KAFKA), &BROKERS, &[9], Quorum::Static);
+    lose_last_replica(&mut lab);
+    let restore = save_copies(&lab, &rescue(&lab));
+    let format = lab.eventually(|| {
+        let answer = lab.ask("status");
+        let advice = answer["next_actions"][0]["text"].as_str().unwrap_or_default();
+        let command = advice.split_once("first run ").and_then(|(_, rest)| rest.split(". ").next());
+        command.map(|command| command.trim_end_matches('.').to_owned()).ok_or_else(|| format!("{answer:#}"))
+    });
+    lab.paste(3, &format);
+    lab.start(3);
+    assert_all_copies_kept(&lab, &restore);
+}
+
+/// Kafka 4.4 has eligible leader replicas, so the ISR of these partitions is empty.
+#[test]
+fn lost_disk_of_a_combined_node_on_kafka_4_keeps_the_other_copies() {
+    let mut lab = Lab::on_kraft(&Distribution::fetch("4.4.0"), &BROKERS, &[3, 8, 9], Quorum::Static);
+    lose_last_replica(&mut lab);
+    let status = rescue(&lab);
+    assert!(lab.partitions("pair")[0].isr_nodes.is_empty());
+    assert!(status["problems"][0]["message"].to_string().contains("pair-0 on broker 3"), "{status:#}");
+    let blocked = lab.until("gate replace-controller 3", 2);
+    assert_eq!(ids(&blocked["next_actions"]), ["keep-disk", "save-copies", "restore-replicas"]);
+    let restore = save_copies(&lab, &blocked);
+    let open = lab.until("gate replace-controller 3", 0);
+    assert_eq!(ids(&open["next_actions"]), ["format-again"]);
+    lab.run_commands(3, &open["next_actions"][0]);
+    lab.start(3);
+    assert_all_copies_kept(&lab, &restore);
+}
+
+/// Broker 1 gets 10 records, and broker 2 gets 20. Only broker 3 gets all 25, and then loses its disk.
+fn lose_last_replica(lab: &mut Lab) {
+    lab.create_topics(&TOPICS.map(|(name, replicas)| (name.to_owned(), vec![replicas.to_vec()], None)));
+    for (records, stopping, isr) in [(10, &[][..], &[1, 2, 3][..]), (10, &[1], &[2, 3]), (5, &[2], &[3])] {
+        lab.stop(stopping);
+        lab.await_isr("trio", isr);
+        for (topic, _) in TOPICS.repeat(records) {
+            lab.eventually(|| if lab.write(topic) { Ok(()) } else { Err(format!("{topic} refuses a record")) });
+        }
+    }
+    lab.lose_disk(3);
+    lab.start(1);
+    lab.start(2);
+}
+
+/// Asks until `status` has the commands. No answer on the way may advise formatting.
+fn rescue(lab: &Lab) -> Value {
+    lab.eventually(|| {
+        let answer = lab.ask("status");
+        assert!(!answer["next_actions"].to_string().contains("kafka-storage.sh"), "{answer:#}");
+        let is_ready = ids(&answer["next_actions"]) == ["start-node", "save-copies", "restore-replicas"];
+        if is_ready { Ok(answer) } else { Err(format!("{answer:#}")) }
+    })
+}
+
+/// Returns the action for afterwards.
+fn save_copies(lab: &Lab, answer: &Value) -> Value {
+    println!("{:#}", answer["next_actions"]);
+    let save = &answer["next_actions"][1];
+    assert!(save["deletes_data"] == true && save["irreversible"] == true, "{save:#}");
+    lab.run_commands(3, save);
+    answer["next_actions"][2].clone()
+}
+
+fn assert_all_copies_kept(lab: &Lab, restore: &Value) {
+    lab.await_brokers();
+    lab.run_commands(3, restore);
+    for (topic, replicas) in TOPICS {
+        lab.await_isr(topic, replicas);
+        assert_eq!(lab.records(topic), 20, "{topic}");
+    }
+    lab.until("health", 0);
+}
