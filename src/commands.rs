@@ -27,7 +27,7 @@ use crate::migration::evaluate::since::{compared, other_cluster};
 use crate::migration::evaluate::{early_probe_delay, is_dual_write_settled, second_probe_delay, status};
 use crate::migration::exit;
 use crate::migration::exit::Exit;
-use crate::migration::gates::{restart, rollback};
+use crate::migration::gates::rollback;
 use crate::migration::report::{Diagnosis, Note, Report};
 use crate::migration::settings::Settings;
 use crate::migration::wait::Listener;
@@ -97,7 +97,7 @@ fn run_status(args: &StatusArgs, settings: &Settings, listener: &mut dyn Listene
     let depth = if args.probe.from.is_some() { Depth::Stage } else { Depth::Health };
     let since = recorded(args.since.as_deref())?;
     let observation = observe_or_load(&args.probe, depth, Some(args), None, settings, listener)?;
-    let mut report = status(&observation.snapshot, args.slow_after);
+    let mut report = status(&observation.snapshot.without_ignored_topics(), args.slow_after);
     if let Some(pause) = pause::required(&args.probe, None, settings)? {
         report = pause.enforce(report)?;
     }
@@ -112,9 +112,7 @@ fn run_gate(args: &GateArgs, settings: &Settings, listener: &mut dyn Listener) -
     if args.controllers_stopped && args.stage != rollback::QUESTION.name() {
         return Err(config::usage_error("--controllers-stopped is only for gate rollback".to_owned()));
     }
-    if args.without_interruption && args.stage != restart::QUESTION.name() {
-        return Err(config::usage_error("--without-interruption is only for gate restart".to_owned()));
-    }
+    goal.allow_without_interruption(args.without_interruption)?;
     let mut observation = observe_or_load(&args.probe, goal.depth(), None, Some(&goal), settings, listener)?;
     observation.snapshot.expected.controllers_stopped = args.controllers_stopped;
     observation.snapshot.expected.without_interruption = args.without_interruption;
@@ -142,16 +140,17 @@ fn run_evaluation(goal: &Goal, probe: &ProbeArgs, settings: &Settings, listener:
 
 /// Adds what only the command line knows.
 fn finish(report: Report, observation: Observation, settings: &Settings) -> CommandOutput {
-    let Observation { recording, warnings, access, .. } = observation;
-    let mut report = with_connection(report, settings);
+    let Observation { snapshot, recording, warnings, access } = observation;
+    let mut report = with_connection(report, &snapshot.expected, settings);
     report.recorded = access.is_none().then_some(report.ended);
     report.warnings.extend(warnings);
     CommandOutput { document: Box::new(report), files: recording.into_iter().collect() }
 }
 
-/// The commands in the advice query the same cluster as this one.
-pub(crate) fn with_connection(mut report: Report, settings: &Settings) -> Report {
+/// The commands in the advice query the same cluster as this one, and ignore the same topics.
+pub(crate) fn with_connection(mut report: Report, expected: &Expected, settings: &Settings) -> Report {
     for command in report.actions.iter_mut().filter_map(|action| action.only_if.as_mut()) {
+        command.extend(expected.ignored_topics.iter().map(|topic| format!("--ignore-topic={topic}")));
         command.extend(settings.connection_args());
     }
     Report { cluster_name: settings.cluster.clone(), ..report }
@@ -260,7 +259,7 @@ async fn snapshot_for<N: Network>(
             return Ok(snapshot);
         }
     }
-    let plan = Plan { interruptions: goal.stops_nodes(), ..plan.clone() };
+    let plan = Plan { interruptions: goal.is_about_stop(), ..plan.clone() };
     // Somebody acts on the answer of a gate, and nodes notice a restart of the last second only in the second probe.
     Ok(take_snapshot(network, &plan, expected, deadline, goal.is_gate()).await)
 }

@@ -27,7 +27,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::task::{self, JoinSet};
-use tokio::time::{Instant, timeout_at};
+use tokio::time::{Instant, timeout, timeout_at};
 
 use crate::kafka::connection::Limits;
 pub(crate) use crate::kafka::response::Stopwatch;
@@ -51,6 +51,8 @@ const DISCOVERED_CONTROLLERS_MAX: usize = 50;
 /// A silent node delays the rest of the probe. ZooKeeper then seems to have more records than the leader, because an idle
 /// quorum writes two per second.
 const LEADER_AGE_MAX: Duration = Duration::from_secs(1);
+/// For a node that has just used up a whole timeout. Otherwise, a frozen node would delay each of its ports in each probe.
+const SECOND_CHANCE: Duration = Duration::from_millis(250);
 /// A discovered controller can report further controllers that the broker doesn't know.
 const DISCOVERY_ROUNDS_MAX: usize = 3;
 
@@ -241,6 +243,8 @@ struct Collector<'a, N: Network> {
     requested_nodes: HashSet<NodeKey>,
     /// For these ids, the configured address takes precedence over the one that other nodes list.
     configured_ids: BTreeSet<NodeId>,
+    /// The id under which each address was configured or listed.
+    ids: HashMap<Endpoint, NodeId>,
     lists: BrokerLists,
     api_lists: SharedLists<(i16, i16, i16)>,
     listed_brokers: usize,
@@ -259,6 +263,7 @@ impl<'a, N: Network> Collector<'a, N> {
             requested_pages: BTreeSet::new(),
             requested_nodes: HashSet::new(),
             configured_ids: context.plan.brokers.iter().filter_map(|address| address.id).collect(),
+            ids: HashMap::new(),
             lists: BrokerLists::default(),
             api_lists: SharedLists::default(),
             listed_brokers: 0,
@@ -271,6 +276,7 @@ impl<'a, N: Network> Collector<'a, N> {
     fn add(&mut self, target: Target) {
         if let Target::Node(kind, address, _) = &target {
             self.requested_nodes.insert((*kind, address.endpoint.clone()));
+            self.ids.extend(address.id.map(|id| (address.endpoint.clone(), id)));
         }
         self.waiting.push_back(target);
     }
@@ -282,6 +288,7 @@ impl<'a, N: Network> Collector<'a, N> {
         {
             self.add_page(PageOwner::Id(id), template.of(Some(id), &endpoint));
         }
+        self.note_id(&endpoint, id);
         let is_new = || !self.requested_nodes.contains(&(NodeKind::Broker, endpoint.clone()));
         if self.listed_brokers < LISTED_BROKERS_MAX && !self.configured_ids.contains(&id) && is_new() {
             self.listed_brokers += 1;
@@ -296,12 +303,21 @@ impl<'a, N: Network> Collector<'a, N> {
             return;
         }
         self.discovered_controllers += 1;
+        if let Some(id) = id {
+            self.note_id(&endpoint, id);
+        }
         let url = self.context.plan.controller_pages.as_ref().map(|template| template.of(id, &endpoint));
         // Skip a URL whose `{id}` could not be replaced.
         if let Some(url) = url.filter(|url| !url.contains("{id}")) {
             self.add_page(id.map_or_else(|| PageOwner::Endpoint(endpoint.clone()), PageOwner::Id), url);
         }
         self.add(Target::Node(NodeKind::Controller, Address { id: None, endpoint }, Some(discovered_via)));
+    }
+
+    fn note_id(&mut self, endpoint: &Endpoint, id: NodeId) {
+        if self.ids.len() < LISTED_BROKERS_MAX && !self.ids.contains_key(endpoint) {
+            self.ids.insert(endpoint.clone(), id);
+        }
     }
 
     fn add_page(&mut self, owner: PageOwner, url: String) {
@@ -359,9 +375,14 @@ impl<'a, N: Network> Collector<'a, N> {
         }
         let context = Arc::clone(self.context);
         let handle = match target.clone() {
-            Target::Node(kind, address, discovered_via) => self.running.spawn(async move {
-                TargetResult::Node(Box::new(probe_node(&context, kind, address, discovered_via).await))
-            }),
+            Target::Node(kind, address, discovered_via) => {
+                let silence = context.pool.history.silence(self.ids.get(&address.endpoint).copied(), &address.endpoint);
+                self.running.spawn(async move {
+                    TargetResult::Node(Box::new(
+                        probe_unless_silent(&context, kind, address, discovered_via, silence).await,
+                    ))
+                })
+            }
             Target::Page(owner, url) => self.running.spawn(async move {
                 let page = read_page(&context, &url).await;
                 TargetResult::Page(MetricsPage { owner, url: redact_url(&url), page })
@@ -375,6 +396,13 @@ impl<'a, N: Network> Collector<'a, N> {
             TargetResult::Node(node) => *node,
             TargetResult::Page(page) => return self.pages.push(page),
         };
+        // A timeout that the deadline of the probe has cut short proves nothing.
+        if let Err(error) = &node.api_versions.result
+            && error.kind.is_timeout()
+            && u128::from(node.api_versions.latency_us) >= self.context.plan.request_timeout.as_micros()
+        {
+            self.context.pool.history.add_silence(self.ids.get(&node.endpoint).copied(), &node.endpoint, error);
+        }
         if let Ok(api_versions) = &mut node.api_versions.result {
             self.api_lists.share(&mut api_versions.apis);
         }
@@ -389,6 +417,27 @@ impl<'a, N: Network> Collector<'a, N> {
         }
         self.nodes.insert((node.node_kind, node.endpoint.clone()), node);
     }
+}
+
+/// `silence` is the error of a node that has just used up a whole timeout. It stays unless the node responds at once.
+async fn probe_unless_silent<N: Network>(
+    context: &ProbeContext<N>,
+    kind: NodeKind,
+    address: Address,
+    found: Option<DiscoveredVia>,
+    silence: Option<Error>,
+) -> Node {
+    let Some(error) = silence else { return probe_node(context, kind, address, found).await };
+    let stopwatch = Stopwatch::start();
+    let node = timeout(SECOND_CHANCE, Box::pin(probe_node(context, kind, address.clone(), found))).await;
+    node.unwrap_or_else(|_| Node {
+        node_kind: kind,
+        configured_id: address.id,
+        endpoint: address.endpoint,
+        found,
+        api_versions: stopwatch.error(error),
+        ..Node::default()
+    })
 }
 
 async fn read_page<N: Network>(context: &ProbeContext<N>, url: &str) -> Response<Page> {

@@ -66,7 +66,7 @@ pub struct GateArgs {
     /// Controller to add, remove or replace, or broker to remove
     #[arg(value_name = "ID[@HOST:PORT]", value_parser = member)]
     pub controller: Option<Member>,
-    /// Check whether this node may be stopped now, such as broker/7 or 7. Except for restart, one node has its turn at a time
+    /// Check whether this node may be stopped now, such as broker/7 or 7. For restart, 2,5 or rack/b means down together
     #[arg(long, value_name = "NODE", value_delimiter = ',', value_parser = node)]
     pub only: Vec<Selector>,
     /// Release that gate upgrade is about, 3.9, or 4.0 and later
@@ -78,7 +78,7 @@ pub struct GateArgs {
     /// Confirm that you stopped the controllers on purpose, after step 2 of gate rollback was open
     #[arg(long, hide_short_help = true)]
     pub controllers_stopped: bool,
-    /// Keep gate restart closed if clients couldn't read or write a topic during the restart
+    /// Keep the gate closed if clients couldn't read or write a topic during the restart
     #[arg(long, hide_short_help = true)]
     pub without_interruption: bool,
     #[command(flatten)]
@@ -211,6 +211,9 @@ pub struct ProbeArgs {
     /// although old clients stop working
     #[arg(long, help_heading = ADVANCED, hide_short_help = true)]
     pub accept_known_defects: bool,
+    /// Don't check the partitions of this topic, although the next step can take it offline
+    #[arg(long, value_name = "NAME", value_delimiter = ',', help_heading = ADVANCED, hide_short_help = true)]
+    pub ignore_topic: Vec<String>,
     /// ZooKeeper as in zookeeper.connect, if the address in the nodes' configuration can't be reached from here
     #[arg(
         long, value_name = "HOST:PORT[/PATH]", help_heading = ADVANCED, hide_short_help = true, value_parser = zookeeper

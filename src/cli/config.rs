@@ -98,6 +98,7 @@ pub fn resolve(args: &ProbeArgs, depth: Depth, settings: &Settings) -> Result<In
         Some(file) => {
             let mut snapshot = recording("--from", file, depth)?;
             snapshot.expected.accepts_defects = args.accept_known_defects;
+            snapshot.expected.ignored_topics = args.ignore_topic.iter().cloned().collect();
             Ok(Input::Recorded(snapshot))
         }
         None => live(args, depth, ("timeout", args.timeout), settings)?.require_address().map(Input::Live),
@@ -157,8 +158,8 @@ fn live(args: &ProbeArgs, depth: Depth, timeout: (&str, Duration), settings: &Se
         cluster_id: args.expect_cluster_id.clone(),
         zookeeper: args.zookeeper.is_some(),
         accepts_defects: args.accept_known_defects,
-        controllers_stopped: false,
-        without_interruption: false,
+        ignored_topics: args.ignore_topic.iter().cloned().collect(),
+        ..Expected::default()
     };
     Ok(Live { plan, expected, timeout: probe_timeout, access, notices })
 }

@@ -75,11 +75,13 @@ pub(crate) fn node_ids(text: &str) -> Result<BTreeSet<NodeId>, InvalidValue> {
 }
 
 /// Value of `--only`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Selector {
     Node(Subject),
     /// The broker or controller with this id.
     Id(NodeId),
+    /// All brokers with this `broker.rack`.
+    Rack(String),
 }
 
 pub(crate) fn node(text: &str) -> Result<Selector, InvalidValue> {
@@ -88,6 +90,7 @@ pub(crate) fn node(text: &str) -> Result<Selector, InvalidValue> {
         (None, Some(id)) => Ok(Selector::Id(id)),
         (Some("broker"), Some(id)) => Ok(Selector::Node(Subject::Broker(id))),
         (Some("controller"), Some(id)) => Ok(Selector::Node(Subject::Controller(id))),
+        (Some("rack"), _) if !id.is_empty() => Ok(Selector::Rack(id.to_owned())),
         _ => Err(InvalidValue(format!("'{text}' is not a node, such as 7, broker/7 or controller/3001"))),
     }
 }
@@ -100,7 +103,9 @@ pub(crate) fn member(text: &str) -> Result<Member, InvalidValue> {
         return Ok(Member { id: id.ok_or_else(invalid)?, endpoint: Some(endpoint) });
     }
     match node(text) {
-        Ok(Selector::Id(id) | Selector::Node(Subject::Controller(id))) => Ok(Member { id, endpoint: None }),
+        Ok(Selector::Id(id) | Selector::Node(Subject::Broker(id) | Subject::Controller(id))) => {
+            Ok(Member { id, endpoint: None })
+        }
         _ => Err(invalid()),
     }
 }

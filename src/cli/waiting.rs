@@ -1,5 +1,6 @@
 //! Arguments of `wait`.
 
+use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
@@ -30,6 +31,12 @@ pub struct WaitArgs {
     /// Also wait until the cluster is healthy
     #[arg(long, hide_short_help = true)]
     pub health: bool,
+    /// Keep the gate closed if clients couldn't read or write a topic during the restart
+    #[arg(long, hide_short_help = true)]
+    pub without_interruption: bool,
+    /// With health and --only: also wait until these nodes have restarted since this file from --snapshot
+    #[arg(long, value_name = "FILE", hide_short_help = true)]
+    pub restarted_since: Option<PathBuf>,
     /// Don't run the commands that --on-complete and similar settings specify
     #[arg(long, help_heading = HOOKS, hide_short_help = true)]
     pub no_hooks: bool,

@@ -1,21 +1,26 @@
 //! What a command checks: a stage, a gate, the cluster's health, or a stage and health, for all nodes or for one.
 
+use std::collections::BTreeMap;
+
 use crate::cli::Selector;
 use crate::cli::config::{self, CliError, usage_error};
 use crate::commands::pause::Pause;
 use crate::kafka::TargetRelease;
 use crate::migration::evaluate::evaluate_tables;
 use crate::migration::evaluate::node::health_of;
+use crate::migration::evaluate::restarted::{RESTARTED, former_processes};
+use crate::migration::exit;
 use crate::migration::gates::membership::Member;
 use crate::migration::gates::stage::needs_health;
 use crate::migration::gates::{self, Answer, GATES};
 use crate::migration::report::{Report, Verdict};
 use crate::migration::settings::Settings;
 use crate::migration::signals::ClusterView;
+use crate::migration::signals::process::brokers_in_rack;
 use crate::migration::stages::{HEALTH, STAGES, Stage};
 use crate::migration::subject::Subject;
 use crate::probe::Plan;
-use crate::probe::snapshot::{Depth, NodeId, NodeKind, Snapshot};
+use crate::probe::snapshot::{Depth, Incarnation, NodeId, NodeKind, Snapshot};
 
 #[derive(Debug, Clone)]
 pub struct Goal {
@@ -98,10 +103,35 @@ impl Goal {
             [] if is_restart => Err(usage_error(
                 "gate restart needs the node, such as --only broker/7 or --only controller/3001".to_owned(),
             )),
-            [_, _, ..] if !is_restart => Err(usage_error("--only: name one node".to_owned())),
+            [_, _, ..] | [Selector::Rack(_)] if !is_restart => Err(usage_error("--only: name one node".to_owned())),
             [Selector::Node(node)] => self.require_checks(*node).map(|()| Self { only: only.to_vec(), ..self }),
             _ => Ok(Self { only: only.to_vec(), ..self }),
         }
+    }
+
+    /// `--restarted-since`: the cluster must be healthy, and these nodes must run other processes than the returned ones.
+    pub(crate) fn after_restart(
+        self,
+        only: &[Selector],
+        before: &Snapshot,
+    ) -> Result<(Self, BTreeMap<NodeId, Incarnation>), CliError> {
+        if !self.is_health() || only.is_empty() {
+            return Err(usage_error("--restarted-since needs wait health with --only NODE".to_owned()));
+        }
+        let nodes = Self { only: only.to_vec(), ..self }.nodes(before)?;
+        let former = former_processes(&nodes, before).map_err(|reason| {
+            usage_error(format!("--restarted-since: this snapshot can't prove a restart, because {reason}"))
+        })?;
+        Ok((Self::about(Question::Complete(vec![&HEALTH, &RESTARTED])), former))
+    }
+
+    pub(crate) fn allow_without_interruption(&self, is_given: bool) -> Result<(), CliError> {
+        if is_given && !(self.is_gate() && self.is_about_stop()) {
+            return Err(usage_error(
+                "--without-interruption needs a gate for a node, such as gate restart --only 2".to_owned(),
+            ));
+        }
+        Ok(())
     }
 
     /// For the health of one node, only this node is probed.
@@ -147,9 +177,12 @@ impl Goal {
         !matches!(self.question, Question::Complete(_))
     }
 
-    /// Whether somebody stops a node if the answer is yes.
-    pub(crate) fn stops_nodes(&self) -> bool {
-        self.is_gate() && !self.only.is_empty()
+    /// Whether somebody stops a node if the answer is yes, or has just done so.
+    pub(crate) fn is_about_stop(&self) -> bool {
+        match &self.question {
+            Question::Gate(_, _, member) => member.is_some() || !self.only.is_empty(),
+            Question::Complete(stages) => stages.iter().any(|stage| stage.id == RESTARTED.id),
+        }
     }
 
     pub(crate) fn is_membership(&self) -> bool {
@@ -178,6 +211,7 @@ impl Goal {
 
     /// Exit code 64 if `--only` doesn't select one node.
     pub(crate) fn judge(&self, snapshot: &Snapshot) -> Result<Report, CliError> {
+        let snapshot = &*snapshot.without_ignored_topics();
         let nodes = self.nodes(snapshot)?;
         let only = nodes.first().copied();
         let report = match &self.question {
@@ -206,11 +240,15 @@ impl Goal {
     }
 
     fn nodes(&self, snapshot: &Snapshot) -> Result<Vec<Subject>, CliError> {
-        let node = |selector: &Selector| match *selector {
-            Selector::Node(node) => Ok(node),
-            Selector::Id(id) => self.find(id, snapshot),
-        };
-        self.only.iter().map(node).collect()
+        let mut nodes = Vec::new();
+        for selector in &self.only {
+            match selector {
+                Selector::Node(node) => nodes.push(*node),
+                Selector::Id(id) => nodes.push(self.find(*id, snapshot)?),
+                Selector::Rack(rack) => nodes.extend(rack_members(rack, snapshot)?),
+            }
+        }
+        Ok(nodes)
     }
 
     fn find(&self, id: NodeId, snapshot: &Snapshot) -> Result<Subject, CliError> {
@@ -220,12 +258,9 @@ impl Goal {
             (view.known_brokers.contains(&id), view.known_controllers.contains(&id))
         });
         let node = match (is_broker, is_controller) {
-            (true, true) => {
-                let message =
-                    format!("--only {id}: a broker and a controller have this id. Use broker/{id} or controller/{id}");
-                return Err(usage_error(message));
-            }
-            (true, false) => broker,
+            // A combined node has the same answer in both roles, but a stage can be about only one of them.
+            (true, true) if !self.has_checks(broker) => controller,
+            (true, _) => broker,
             // The node might not have started yet.
             (false, false) if self.has_checks(broker) => broker,
             (false, _) => controller,
@@ -260,4 +295,19 @@ impl Goal {
             format!("--only: {stage} has no checks for {nodes}, such as {node}")
         }))
     }
+}
+
+/// Empty if no broker responds, so that the answer can name that cause.
+fn rack_members(rack: &str, snapshot: &Snapshot) -> Result<Vec<Subject>, CliError> {
+    let Some(view) = snapshot.probes.last().map(|probe| ClusterView::new(snapshot, probe)) else {
+        return Ok(Vec::new());
+    };
+    let brokers = brokers_in_rack(&view, rack).map_err(|failure| CliError {
+        exit: if failure.error.kind.is_access_denied() { &exit::DENIED } else { &exit::UNKNOWN },
+        message: format!("--only rack/{rack}: can't read broker.rack: {}", failure.error.message),
+    })?;
+    if brokers.is_empty() && view.any_response() {
+        return Err(usage_error(format!("--only: no running broker has broker.rack={rack}")));
+    }
+    Ok(brokers)
 }

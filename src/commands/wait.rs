@@ -1,5 +1,6 @@
 //! Runs `wait`: probes the cluster until the wait ends or a signal arrives.
 
+use std::collections::BTreeMap;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -28,11 +29,16 @@ const TICK: Duration = Duration::from_millis(250);
 pub(crate) fn run(args: &WaitArgs, settings: &Settings, listener: &mut dyn Listener) -> RunResult {
     pause::refuse_replacement(&args.probe)?;
     let pause = pause::required(&args.probe, None, settings)?;
-    let goal = Goal::parse(&args.goal, args.to, args.controller.as_ref(), args.health)?
-        .only(&args.only)?
-        .after(pause)
-        .named(settings);
+    let goal = Goal::parse(&args.goal, args.to, args.controller.as_ref(), args.health)?;
+    let (goal, former_processes) = match &args.restarted_since {
+        Some(file) => goal.after_restart(&args.only, &config::recording("--restarted-since", file, Depth::Stage)?)?,
+        None => (goal.only(&args.only)?, BTreeMap::new()),
+    };
+    let goal = goal.after(pause).named(settings);
+    goal.allow_without_interruption(args.without_interruption)?;
     let mut waiting = config::waiting(&args.probe, goal.depth(), &args.waiting, settings)?;
+    waiting.live.expected.without_interruption = args.without_interruption;
+    waiting.live.expected.former_processes = former_processes;
     if args.no_hooks {
         waiting.hooks.clear();
     }
@@ -57,7 +63,7 @@ pub(crate) fn run(args: &WaitArgs, settings: &Settings, listener: &mut dyn Liste
         return Err(interrupted_error(ended_by.map_or(&exit::INTERRUPTED, exit::for_wait)));
     };
     let recording = args.probe.snapshot.clone().map(|file| (file, recording::write(&snapshot)));
-    let report = with_connection(report, settings);
+    let report = with_connection(report, &snapshot.expected, settings);
     Ok(CommandOutput { document: Box::new(report), files: recording.into_iter().collect() })
 }
 

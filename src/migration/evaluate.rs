@@ -7,6 +7,7 @@ pub mod next;
 pub mod node;
 pub mod notes;
 pub mod position;
+pub(crate) mod restarted;
 mod second_probe;
 pub mod since;
 pub mod status;
@@ -117,6 +118,7 @@ fn report(
         upgrade_limit: signals::quorum::upgrade_limit(view),
         stages,
         only: single(nodes),
+        interrupted: None,
         verdict,
         access_denied: verdict == Verdict::Unknown
             && evaluated.iter().any(|evaluated| evaluated.error_kind().is_some_and(ErrorKind::is_access_denied)),

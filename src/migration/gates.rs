@@ -8,11 +8,12 @@ pub mod stage;
 pub mod upgrade;
 
 use crate::kafka::TargetRelease;
-use crate::migration::evaluate::gate::{INTERRUPTIONS_CHECKED, TOPICS_UNAVAILABLE};
 use crate::migration::evaluate::node::NODE;
+use crate::migration::evaluate::restarted::RESTARTED;
 use crate::migration::evaluate::since;
 use crate::migration::gates::membership::Member;
 use crate::migration::report::Report;
+use crate::migration::stages::stop::{self, TOPICS_UNAVAILABLE};
 use crate::migration::stages::upgrade_to_3_9::UPGRADE_TO_3_9;
 use crate::migration::stages::{
     self, Check, Gate, NOTICES, STAGES, STATUS, Stage, Subjects, checks_of_gate, earlier, unique,
@@ -98,10 +99,11 @@ pub fn every_check() -> Vec<&'static Check> {
         |gate: &'static Gate| gate.done.iter().chain(gate.checks).chain(gate.turn.iter().flat_map(|turn| turn.next));
     unique(
         stages::all()
-            .chain([&NODE])
+            .chain([&NODE, &RESTARTED])
             .flat_map(|stage| stage.checks)
             .chain(every_gate().flat_map(of_gate))
-            .chain([&rollback::STEP_KNOWN, &since::RECORDED_TOPICS_KEPT, &INTERRUPTIONS_CHECKED])
+            .chain([&rollback::STEP_KNOWN, &since::RECORDED_TOPICS_KEPT])
+            .chain(&stop::CHECKS)
             .chain(STATUS.checks),
     )
 }

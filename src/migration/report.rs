@@ -298,6 +298,8 @@ pub struct StageStatus {
 
 #[derive(Debug, Clone)]
 pub struct Report {
+    /// Only if a gate that stops nodes is open.
+    pub interrupted: Option<InterruptedTopics>,
     pub question: Question,
     /// `None` for health, and if the stage is unknown.
     pub stage: Option<StageStatus>,
@@ -347,6 +349,17 @@ pub struct Report {
     pub recorded: Option<Timestamp>,
     /// Set by `kraft-check wait`.
     pub wait: Option<WaitSummary>,
+}
+
+/// The topics that clients can't use while the nodes of an open gate are down.
+#[derive(Debug, Clone, PartialEq, Eq, serde::Serialize)]
+pub struct InterruptedTopics {
+    pub offline: Vec<String>,
+    /// Writes with `acks=all` fail.
+    pub read_only: Vec<String>,
+    /// False if a warning names something that wasn't read.
+    #[serde(rename = "complete")]
+    pub is_complete: bool,
 }
 
 impl Report {

@@ -10,19 +10,18 @@ pub mod controller_settings;
 pub mod deltas;
 pub mod gauge;
 pub mod identity;
-pub mod interruption;
-pub mod last_copy;
 pub mod leader;
 pub mod log;
 pub mod membership;
 pub mod migration_driver;
 pub mod min_isr;
 pub mod phase;
+pub mod process;
 pub mod protocol;
 pub mod quorum;
-pub mod restart;
 pub mod rollback;
 pub mod state;
+pub mod stop;
 #[cfg(test)]
 mod tests;
 pub(crate) mod truth;
@@ -51,11 +50,9 @@ pub use crate::migration::signals::deltas::{
     APPLIED_LATE_MAX, LEADER_UNCHANGED, LOST_RECORDS, METADATA_EXISTS, METADATA_LAG, VOTER_FETCHES,
     ZK_WRITE_BEHIND_GROWS,
 };
-pub use crate::migration::signals::interruption::INTERRUPTED_TOPICS;
 pub use crate::migration::signals::quorum::{
     BOOTSTRAP_CONTROLLERS_IDENTIFIED, KAFKA_4_CONTROLLER, QuorumRole, REPLACED_CONTROLLERS, UpgradeLimit,
 };
-pub use crate::migration::signals::restart::MAY_STOP;
 pub use crate::migration::signals::rollback::{
     CONTROLLERS_STOPPED, MIGRATION_ZNODE_UNCHANGED, MISSING_IN_ZOOKEEPER, ON_PLAIN_ZOOKEEPER, ROLLBACK_STEP_KNOWN,
     Rollback, RollbackStep, STOPPED_ON_PURPOSE, WITHOUT_KRAFT_CONTROLLER, commands_to_leave_controllers,
@@ -113,7 +110,7 @@ const EXAMPLES_MAX: usize = 3;
 
 impl Measurement<u64> {
     /// The number of items, with the first few as examples.
-    fn count(items: &[impl ToString], evidence: Evidence) -> Self {
+    fn count(items: &[impl ToString], evidence: impl Into<Option<Evidence>>) -> Self {
         let count = u64::try_from(items.len()).unwrap_or(u64::MAX);
         Self::new(count, evidence).with_examples(items.iter().map(ToString::to_string))
     }
@@ -355,6 +352,11 @@ pub(crate) fn controller_id(subject: Subject) -> Known<NodeId> {
 
 fn api_versions_evidence(node: &Node, field: &'static str) -> Evidence {
     evidence(node, &node.api_versions, "ApiVersions", field)
+}
+
+/// For what applies to both roles of a node.
+pub(crate) fn node_id(subject: Subject) -> Known<NodeId> {
+    subject.id().map_or_else(|| unknown(ErrorKind::NotAsked, "only a node has an id", None), Ok)
 }
 
 fn evidence<T>(node: &Node, response: &Response<T>, api: &'static str, field: &'static str) -> Evidence {

@@ -23,10 +23,12 @@ pub mod quorum_dynamic;
 pub mod quorum_provisioned;
 pub mod releases;
 pub mod remedies;
+pub(crate) mod removal;
 pub(crate) mod rescue;
 pub mod shared_checks;
 pub mod start;
 pub mod status;
+pub(crate) mod stop;
 #[cfg(test)]
 mod tests;
 pub mod upgrade;

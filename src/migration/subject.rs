@@ -1,5 +1,6 @@
 //! What a finding is about.
 
+use std::collections::BTreeSet;
 use std::fmt;
 
 use serde::{Serialize, Serializer};
@@ -29,8 +30,16 @@ impl fmt::Display for Subject {
 /// Further nodes are only counted.
 const NAMES_MAX: usize = 8;
 
-/// Lists nodes for use in a sentence, such as `broker 3` or `controllers 3001, 3002 and 3003`.
+/// Lists nodes for use in a sentence, such as `broker 3` or `controllers 3001, 3002 and 3003`. If the list has both
+/// roles of a combined node, all are called nodes.
 pub fn list(subjects: &[Subject]) -> String {
+    let roles: BTreeSet<&Subject> = subjects.iter().filter(|subject| subject.id().is_some()).collect();
+    if count_nodes(subjects) < roles.len() {
+        let mut nodes = subjects.to_vec();
+        dedup_nodes(&mut nodes);
+        let ids: Vec<String> = nodes.iter().filter_map(|node| Some(node.id()?.to_string())).collect();
+        return format!("{} {}", if ids.len() == 1 { "node" } else { "nodes" }, join(&ids));
+    }
     let of_kind = |noun: &str, is_kind: fn(&Subject) -> Option<NodeId>| {
         let ids: Vec<String> = subjects.iter().filter_map(is_kind).map(|id| id.to_string()).collect();
         match ids.as_slice() {
@@ -78,7 +87,26 @@ pub fn join(items: &[String]) -> String {
     }
 }
 
+/// The number of processes. A combined node counts once.
+pub fn count_nodes(subjects: &[Subject]) -> usize {
+    subjects.iter().filter_map(|subject| subject.id()).collect::<BTreeSet<_>>().len()
+}
+
+/// Keeps the first name of each combined node, so that it is restarted once.
+pub fn dedup_nodes(subjects: &mut Vec<Subject>) {
+    let mut ids = BTreeSet::new();
+    subjects.retain(|subject| subject.id().is_none_or(|id| ids.insert(id)));
+}
+
 impl Subject {
+    /// `None` for the quorum and the cluster.
+    pub fn id(self) -> Option<NodeId> {
+        match self {
+            Self::Broker(id) | Self::Controller(id) => Some(id),
+            Self::Quorum | Self::Cluster => None,
+        }
+    }
+
     /// As in JSON and for `--only`, such as `broker/1` or `quorum`.
     pub fn path(self) -> String {
         match self {

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use crate::kafka::security::Security;
 use crate::probe::cluster_identity::is_quorum_complete;
-use crate::probe::snapshot::{BrokerLists, Configs, DiscoveredVia, Endpoint, Node, NodeId, NodeKind};
+use crate::probe::snapshot::{BrokerLists, Configs, DiscoveredVia, Endpoint, Node, NodeId, NodeKind, QuorumInfo};
 use crate::probe::{Address, Nodes, Plan};
 
 /// Each new controller, at its first reported address. Configurations come first because they contain the address that
@@ -15,7 +15,13 @@ pub(crate) fn controllers(nodes: &Nodes, plan: &Plan) -> Vec<(Address, Discovere
     let is_complete = !plan.controllers.is_empty() && is_quorum_complete(nodes);
     let sources = || nodes.values().filter(|node| !is_complete || node.node_kind == NodeKind::Controller);
     let with_id = |(id, endpoint): (NodeId, Endpoint)| (Some(id), endpoint);
+    // A dynamic quorum ignores `controller.quorum.voters`, which keeps the former address of a replaced controller.
+    let is_dynamic = nodes.values().filter_map(Node::quorum_info).any(QuorumInfo::is_dynamic);
+    let is_outdated = |endpoint: &Endpoint| {
+        is_dynamic && nodes.get(&(NodeKind::Controller, endpoint.clone())).is_some_and(|node| node.versions().is_none())
+    };
     let configured = sources().flat_map(|node| &node.configs.result).flat_map(Configs::controllers);
+    let configured = configured.filter(|(_, endpoint)| !is_outdated(endpoint));
     let voters = sources().filter_map(Node::quorum_info).flat_map(|quorum| quorum.nodes.iter().cloned());
     let registered =
         sources().flat_map(|node| &node.cluster.result).flat_map(|cluster| cluster.controllers.iter().cloned());

@@ -47,6 +47,7 @@ const PROPERTIES: [&str; 16] = [
 
 /// KRaft refuses a dynamic value.
 pub const ADVERTISED_LISTENERS: &str = "advertised.listeners";
+pub const BROKER_RACK: &str = "broker.rack";
 
 /// What a controller needs to connect to a secured ZooKeeper, and to read passwords there. The names
 /// of the TLS settings are those of Kafka, with the prefix `zookeeper.`.
@@ -73,7 +74,8 @@ pub const ZOOKEEPER_PROPERTIES: [&str; 16] = [
 fn properties(depth: Depth) -> &'static [&'static str] {
     static ALL: LazyLock<Vec<&str>> = LazyLock::new(|| {
         let settings = CONTROLLER_SETTINGS.iter().flat_map(|setting| [Some(setting.name), setting.former_name]);
-        let others = ZOOKEEPER_PROPERTIES.into_iter().chain([ADVERTISED_LISTENERS]).chain(settings.flatten());
+        let others =
+            ZOOKEEPER_PROPERTIES.into_iter().chain([ADVERTISED_LISTENERS, BROKER_RACK]).chain(settings.flatten());
         PROPERTIES.into_iter().chain(others.filter(|name| !PROPERTIES.contains(name))).collect()
     });
     if depth == Depth::Stage { &PROPERTIES } else { &ALL }

@@ -7,7 +7,8 @@ pub mod metrics;
 pub mod recording;
 pub mod requests;
 
-use std::collections::{BTreeSet, HashMap, HashSet};
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
@@ -36,6 +37,28 @@ pub struct Snapshot {
     /// Oldest first. There are two at health depth, or if a guard had to be confirmed. The last one is evaluated.
     #[serde(rename = "looks")]
     pub probes: Vec<Probe>,
+}
+
+impl Snapshot {
+    /// The snapshot as if the partitions of the ignored topics didn't exist. A broker still counts them as its replicas.
+    pub fn without_ignored_topics(&self) -> Cow<'_, Self> {
+        if self.expected.ignored_topics.is_empty() {
+            return Cow::Borrowed(self);
+        }
+        let is_kept = |topic: &str| !self.expected.ignored_topics.contains(topic);
+        let mut snapshot = self.clone();
+        for node in snapshot.probes.iter_mut().flat_map(|probe| &mut probe.nodes) {
+            if let Ok(topics) = &mut node.topics.result {
+                topics.degraded.retain(|partition| is_kept(&partition.topic));
+                let placement = topics.placement.take();
+                topics.placement = placement.map(|all| all.iter().filter(|it| is_kept(&it.topic)).cloned().collect());
+            }
+            if let Ok(reassignments) = &mut node.reassignments.result {
+                reassignments.retain(|reassignment| is_kept(&reassignment.topic));
+            }
+        }
+        Cow::Owned(snapshot)
+    }
 }
 
 /// How much a probe reads. All stages use the same depth, so one recording can be evaluated for every stage.
@@ -71,6 +94,21 @@ pub struct Expected {
     /// Whether clients must be able to use every topic during a restart.
     #[serde(skip)]
     pub without_interruption: bool,
+    /// `--ignore-topic`.
+    #[serde(skip)]
+    pub ignored_topics: BTreeSet<String>,
+    /// The nodes that must have restarted, as in the snapshot of `--restarted-since`.
+    #[serde(skip)]
+    pub former_processes: BTreeMap<NodeId, Incarnation>,
+}
+
+/// Each value changes when the node starts. Both are `None` for a node that is down and isn't registered.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Incarnation {
+    /// The time in `/brokers/ids`.
+    pub in_zookeeper: Option<String>,
+    /// `IncarnationId` of the registration in the metadata log.
+    pub in_log: Option<String>,
 }
 
 /// The results of one pass over the cluster. The fields of [`Node`] describe which node receives which request.
@@ -104,6 +142,9 @@ pub struct Znodes {
     /// From `/admin/reassign_partitions`. `None` if the brokers report reassignments, which they do from Kafka 2.4 on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reassignments: Option<Vec<Reassignment>>,
+    /// When each broker registered, from `/brokers/ids`. Only before a stop, and while a wait looks for its end.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub brokers: Option<BTreeMap<NodeId, String>>,
 }
 
 /// `/controller`, which belongs to the active controller.

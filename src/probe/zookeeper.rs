@@ -27,6 +27,8 @@ use crate::probe::{Nodes, Plan, Stopwatch};
 
 /// How long one server may be silent before the others get a session, too. Each session is a write for the ensemble.
 const NEXT_SERVER_AFTER: Duration = Duration::from_millis(500);
+/// Far below `globalOutstandingLimit`. One request after the other would take seconds for a large, distant cluster.
+const REQUESTS_AT_ONCE: usize = 50;
 /// More servers than any ensemble has.
 const SERVERS_MAX: usize = 9;
 /// In characters. Kafka generates 22.
@@ -74,6 +76,8 @@ pub(crate) struct Target {
     uses_tls: bool,
     /// Brokers don't report them before Kafka 2.4 (KIP-455).
     has_reassignments: bool,
+    /// The brokers whose registrations are read.
+    brokers: Option<Vec<NodeId>>,
 }
 
 /// Where to read the znodes. `None` unless the controllers write to ZooKeeper, or brokers need it for their next restart.
@@ -90,16 +94,23 @@ pub(crate) fn target(nodes: &Nodes, plan: &Plan) -> Option<Result<Target, Error>
     }
     let mut releases = nodes.values().filter_map(|node| node.versions()?.releases());
     let has_reassignments = releases.any(|(oldest, _)| oldest.minor() < (2, 4));
+    let on_zookeeper = || nodes.values().filter(|node| is_on_zookeeper(node)).filter_map(Node::own_id).collect();
+    let brokers = || plan.interruptions.then(on_zookeeper);
     let configured = || {
         nodes.values().find_map(|node| {
             let configs = node.configs.result.as_ref().ok()?;
             let address = ConnectString::parse(configs.value("zookeeper.connect")?)?.relative_to(node);
             let uses_tls = configs.value("zookeeper.ssl.client.enable") == Some("true");
-            Some(Target { address, uses_tls, has_reassignments })
+            Some(Target { address, uses_tls, has_reassignments, brokers: brokers() })
         })
     };
     // Another address can belong to a port without TLS.
-    let given = plan.zookeeper.clone().map(|address| Target { address, uses_tls: false, has_reassignments });
+    let given = plan.zookeeper.clone().map(|address| Target {
+        address,
+        uses_tls: false,
+        has_reassignments,
+        brokers: brokers(),
+    });
     let unknown = || Error::new(ErrorKind::NoAddress, "no node reports zookeeper.connect");
     Some(given.or_else(configured).ok_or_else(unknown))
 }
@@ -150,9 +161,18 @@ async fn read_server<N: Network>(
 ) -> Result<Znodes, Error> {
     let stream = connect(context, server, target).await?;
     let permit = timeout(NEXT_SERVER_AFTER, turn.acquire()).await;
+    let registrations: Vec<String> = target.brokers.iter().flatten().map(|id| format!("/brokers/ids/{id}")).collect();
     let mut paths = vec!["/cluster/id", "/controller", "/migration", "/controller_epoch"];
     paths.extend(target.has_reassignments.then_some("/admin/reassign_partitions"));
-    let znodes = znodes(server.clone(), get(context, server, stream, target, &paths).await?)?;
+    let common = paths.len();
+    paths.extend(registrations.iter().map(String::as_str));
+    let mut data = get(context, server, stream, target, &paths).await?;
+    let registrations = data.split_off(common.min(data.len()));
+    let brokers = target.brokers.as_ref().map(|ids| {
+        let registered = ids.iter().zip(registrations).filter_map(|(id, data)| Some((*id, data?)));
+        registered.map(|(id, data)| Ok((id, parse::<BrokerData>(&data)?.timestamp))).collect::<Result<_, Error>>()
+    });
+    let znodes = Znodes { brokers: brokers.transpose()?, ..znodes(server.clone(), data)? };
     if let Ok(Ok(permit)) = permit {
         // No other server is needed.
         permit.forget();
@@ -234,8 +254,11 @@ async fn get_all<S: ByteStream>(
     paths: &[&str],
 ) -> Result<Vec<Option<Bytes>>, Error> {
     let mut data = Vec::new();
-    for path in paths {
-        data.push(session.get(&format!("{}{path}", target.address.chroot)).await?);
+    // The first request goes alone, because ZooKeeper closes the connection after it has demanded a login.
+    let (first, others) = paths.split_at(paths.len().min(1));
+    for paths in [first].into_iter().chain(others.chunks(REQUESTS_AT_ONCE)) {
+        let paths: Vec<String> = paths.iter().map(|path| format!("{}{path}", target.address.chroot)).collect();
+        data.extend(session.get(&paths).await?);
     }
     session.close().await;
     Ok(data)
@@ -260,6 +283,7 @@ fn znodes(server: Endpoint, data: Vec<Option<Bytes>>) -> Result<Znodes, Error> {
             controller_epoch: data.and_then(|data| data.kraft_controller_epoch),
         }),
         controller_epoch,
+        brokers: None,
         reassignments: reassignments.transpose()?.map(|it| it.partitions.into_iter().map(Reassignment::from).collect()),
     })
 }
@@ -267,6 +291,11 @@ fn znodes(server: Endpoint, data: Vec<Option<Bytes>>) -> Result<Znodes, Error> {
 #[derive(Deserialize)]
 struct ClusterIdData {
     id: String,
+}
+
+#[derive(Deserialize)]
+struct BrokerData {
+    timestamp: String,
 }
 
 #[derive(Deserialize)]

@@ -301,8 +301,13 @@ pub(crate) fn instructions(text: &mut Text, action: &Action) {
         }
     }
     if let Some(command) = only_if {
-        let moment = if *one_at_a_time { "Before each restart" } else { "Before that" };
-        text.literal(&format!("      {moment}, this must return 0: "), &shell::command(command));
+        let is_for_first_node = action.nodes.len() > 1 && command.iter().any(|word| word == "--only");
+        let (moment, node) = match (one_at_a_time, is_for_first_node) {
+            (true, true) => ("Before each restart", " for that node"),
+            (true, false) => ("Before each restart", ""),
+            (false, _) => ("Before that", ""),
+        };
+        text.literal(&format!("      {moment}, this must return 0{node}: "), &shell::command(command));
     }
 }
 

@@ -101,6 +101,7 @@ pub(crate) fn report(report: &Report, exit: &Exit, with_findings: bool) -> impl 
             source: if report.recorded.is_some() { "recording" } else { "live" },
         },
         only: report.only,
+        interrupted_topics: report.interrupted.as_ref(),
         stage: report.stage.map(stage),
         rollback: report.rollback.map(<&str>::from),
         problems: report.problems.iter().map(problem).collect::<Vec<_>>(),

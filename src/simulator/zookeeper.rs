@@ -92,7 +92,7 @@ pub(crate) fn znode(cluster: &Cluster, path: &str) -> Option<String> {
         "/controller_epoch" => Some(quorum.epoch.saturating_add(1).to_string()),
         _ => {
             let broker = cluster.brokers.get(&path.strip_prefix("/brokers/ids/")?.parse().ok()?)?;
-            (broker.mode != Mode::Kraft).then(|| r#"{"version":5}"#.to_owned())
+            (broker.mode != Mode::Kraft).then(|| format!(r#"{{"version":5,"timestamp":"{}"}}"#, broker.started))
         }
     }
 }

@@ -89,6 +89,17 @@ impl Lab {
 
     /// An id in both lists is a combined node. Returns when all brokers list each other.
     pub(crate) fn on_kraft(kafka: &Distribution, brokers: &[i32], controllers: &[i32], quorum: Quorum) -> Self {
+        Self::with_lines(kafka, brokers, controllers, quorum, |_| String::new())
+    }
+
+    /// Like [`Lab::on_kraft`], with further lines for the file of each node.
+    pub(crate) fn with_lines(
+        kafka: &Distribution,
+        brokers: &[i32],
+        controllers: &[i32],
+        quorum: Quorum,
+        own_lines: impl Fn(i32) -> String,
+    ) -> Self {
         let mut lab = Self::new(kafka);
         let voters: BTreeMap<i32, SocketAddr> = controllers.iter().map(|id| (*id, lab.ports.take_local())).collect();
         let list = |entry: fn(i32, SocketAddr) -> String| {
@@ -117,7 +128,7 @@ impl Lab {
                 roles.into_iter().flatten().collect::<Vec<_>>().join(","),
                 listeners.into_iter().flatten().collect::<Vec<_>>().join(","),
             );
-            lab.add_host(id, broker, controller, &file);
+            lab.add_host(id, broker, controller, &(file + &own_lines(id)));
             let option = match (quorum, controller) {
                 (Quorum::Static, _) => None,
                 (Quorum::Dynamic, Some(_)) => Some(format!("--initial-controllers={initial}")),
@@ -190,6 +201,11 @@ impl Lab {
 
     pub(crate) fn kill(&mut self, id: i32) {
         self.host(id).jvm = None;
+    }
+
+    /// Questions no longer get the address of this node.
+    pub(crate) fn forget(&mut self, id: i32) {
+        self.hosts.remove(&id);
     }
 
     pub(crate) fn lose_disk(&mut self, id: i32) {

@@ -64,6 +64,7 @@ mod verdicts {
     mod sidecars;
     mod since;
     mod slow_stages;
+    mod stops;
     mod upgrade;
     mod upgrade_to_3_9;
     mod waits;

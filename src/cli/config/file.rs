@@ -42,7 +42,7 @@ pub(crate) const LOCAL_FILE: &str = "kraft-check.toml";
 pub(crate) type Values = BTreeMap<String, Value>;
 
 /// Only the command line sets them. A leftover value would silently change later runs.
-pub(crate) const FOR_ONE_RUN: [&str; 12] = [
+pub(crate) const FOR_ONE_RUN: [&str; 14] = [
     "all",
     "watch",
     "from",
@@ -53,6 +53,8 @@ pub(crate) const FOR_ONE_RUN: [&str; 12] = [
     "since",
     "controllers-stopped",
     "without-interruption",
+    "restarted-since",
+    "ignore-topic",
     "quiet",
     "no-hooks",
 ];

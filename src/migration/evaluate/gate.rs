@@ -10,15 +10,16 @@ use crate::migration::judge::problems::problems;
 use crate::migration::judge::results::{Results, evaluate_checks};
 use crate::migration::judge::sentences::clause;
 use crate::migration::report::{
-    Action, Clause, Finding, FindingStatus, Label, Problem, Question, Report, Summary, Verdict,
+    Action, Clause, Finding, FindingStatus, InterruptedTopics, Label, Problem, Question, Report, Summary, Verdict,
 };
 use crate::migration::signals::ClusterView;
-use crate::migration::signals::interruption::{Interruptions, MIN_ISR_ARRIVED};
-use crate::migration::signals::min_isr::MinIsrs;
-use crate::migration::stages::check::{Assertion, Severity, Subjects, check, notice};
-use crate::migration::stages::manual_steps::{TOPIC_REPLICAS, TOPICS};
-use crate::migration::stages::{Check, Gate, Remark, Stage, checks_of_gate, documentation};
-use crate::migration::subject::{Subject, join};
+use crate::migration::signals::process::has_both_roles;
+use crate::migration::signals::stop::interruptions::Interruptions;
+use crate::migration::signals::stop::stopping;
+use crate::migration::stages::shared_checks::MAY_RESTART;
+use crate::migration::stages::stop::{INTERRUPTIONS_CHECKED, NO_TOPIC_INTERRUPTED, TOPICS_UNAVAILABLE};
+use crate::migration::stages::{Check, Gate, Stage, checks_of_gate};
+use crate::migration::subject::{Subject, list};
 use crate::probe::snapshot::NodeKind;
 
 /// A gate with the results that decide whether it is open.
@@ -68,13 +69,18 @@ impl<'a> Judged<'a> {
             .into_iter()
             .partition(|check| !check.of.is_singleton() && gate.checks.iter().any(|own| own.id == check.id));
         let mut judged = Self::of(gate, Some(node), &common, None, view);
-        judged.evaluated.retain(|it| it.finding.subject != node);
+        // Both roles of a combined node.
+        let is_combined = node.id().is_some_and(|id| has_both_roles(view, id));
+        let is_own = |subject: Subject| subject == node || is_combined && subject.id() == node.id();
+        judged.evaluated.retain(|it| !is_own(it.finding.subject));
         judged.evaluated.extend(own.iter().map(|check| of_subject(check, view, node)));
         worst_first(&mut judged.evaluated);
         let kind = if matches!(node, Subject::Broker(_)) { NodeKind::Broker } else { NodeKind::Controller };
         let failed = judged.evaluated.iter().filter(|it| it.finding.status < FindingStatus::Skipped);
         let closes_gate = |outage: &Outage| failed.clone().any(|it| Some(it.finding.subject) == outage.node);
-        judged.outages.retain(|outage| outage.node != Some(node) && (outage.kind == kind || closes_gate(outage)));
+        judged
+            .outages
+            .retain(|outage| !outage.node.is_some_and(is_own) && (outage.kind == kind || closes_gate(outage)));
         let done: Vec<Evaluated> = gate.done.iter().map(|check| of_subject(check, view, node)).collect();
         let is_done = verdict(done.iter().map(|it| it.finding.status)) == Verdict::Complete;
         judged.done = done.first().filter(|_| is_done).map(|it| clause(&it.finding.message));
@@ -88,9 +94,9 @@ impl<'a> Judged<'a> {
         actions: impl FnOnce(Verdict, &Self) -> Vec<Action>,
     ) -> Report {
         let (gate, only, view) = (self.gate, single(&self.nodes), self.view);
-        if self.done.is_none() && self.nodes.iter().any(|node| matches!(node, Subject::Broker(_))) {
-            let checked = of_subject(&INTERRUPTIONS_CHECKED, view, Subject::Cluster);
-            self.evaluated.extend(Some(checked).filter(|it| it.finding.status != FindingStatus::Pass));
+        let stopping = self.nodes.first().copied().filter(|_| self.is_next && self.done.is_none() && stops_node(gate));
+        if let Some(node) = stopping {
+            self.evaluated.extend(failures_of_stop(node, view));
             worst_first(&mut self.evaluated);
         }
         let verdict = match self.done {
@@ -102,6 +108,7 @@ impl<'a> Judged<'a> {
             Verdict::Done | Verdict::Complete => Vec::new(),
             verdict => problems(verdict == Verdict::Unknown, &self.evaluated, &self.outages, view),
         };
+        let interruptions = stopping.filter(|_| verdict == Verdict::Complete).map(|node| Interruptions::of(view, node));
         let summary = match (&self.done, verdict) {
             (Some(done), _) => {
                 // Kafka migrates the metadata after the last restart, for example.
@@ -110,15 +117,21 @@ impl<'a> Judged<'a> {
                     if is_incomplete { "The stage isn't complete yet (kraft-check status)" } else { "Skip this step" };
                 Summary::new(Some(Label::Verdict("Done")), Clause::new(format!("{done}. {next}")))
             }
-            (None, Verdict::Complete) => open(gate, only, view),
+            (None, Verdict::Complete) => open(gate, &self.nodes, interruptions.as_ref()),
             _ => self.closed(verdict, &problems),
         };
         let actions = if self.is_next { actions(verdict, &self) } else { Vec::new() };
         let stages = stage.iter().map(|stage| (stage.id, stage.verdict)).collect();
         let is_open = verdict == Verdict::Complete;
-        let notices = [&TOPICS_UNAVAILABLE].into_iter().chain(gate.notices).filter(|_| is_open).collect();
+        let notices =
+            stopping.map(|_| &TOPICS_UNAVAILABLE).into_iter().chain(gate.notices).filter(|_| is_open).collect();
         let answer = Answer { question: Question::Gate, verdict, summary, stage, stages, problems, actions, notices };
-        report(answer, tables, &self.nodes, self.evaluated, view)
+        let interrupted = interruptions.map(|interruptions| InterruptedTopics {
+            offline: interruptions.offline.iter().map(ToString::to_string).collect(),
+            read_only: interruptions.read_only.iter().map(ToString::to_string).collect(),
+            is_complete: interruptions.unread.is_none(),
+        });
+        Report { interrupted, ..report(answer, tables, &self.nodes, self.evaluated, view) }
     }
 
     /// Why the gate isn't open: the worst problem, another node that comes first, or an earlier stage.
@@ -126,9 +139,8 @@ impl<'a> Judged<'a> {
         if let Some(summary) = nothing_reached(self.view) {
             return summary;
         }
-        let has_failed = |finding: &&Finding| {
-            single(&self.nodes) == Some(finding.subject) && finding.status < FindingStatus::Skipped
-        };
+        let has_failed =
+            |finding: &&Finding| self.nodes.contains(&finding.subject) && finding.status < FindingStatus::Skipped;
         let finding = || self.evaluated.iter().map(|it| &*it.finding).find(has_failed);
         let checks = self.earlier.map_or(&[][..], |stage| stage.checks);
         let clause = first_clause(problems).or_else(|| finding().map(of_finding));
@@ -207,62 +219,33 @@ pub(crate) fn remaining(gate: &'static Gate, only: Option<Subject>, view: &Resul
     merged(failed(&evaluated), view)
 }
 
-fn open(gate: &Gate, only: Option<Subject>, view: &ClusterView<'_>) -> Summary {
-    let open = |text| Summary::new(Some(Label::Verdict("Open")), Clause::new(text));
-    let Some(node) = only else { return open(format!("you can {}", gate.step)) };
+/// Whether the step of the gate begins with the stop of a node.
+fn stops_node(gate: &Gate) -> bool {
+    gate.turn.is_some() || gate.checks.iter().any(|check| check.id == MAY_RESTART.id)
+}
+
+/// What the interrupted topics mean for every gate that stops a node. `node` stands for all that stop together.
+fn failures_of_stop(node: Subject, view: &ClusterView<'_>) -> Vec<Evaluated> {
+    let has_broker = stopping(view, node).iter().any(|id| view.has_broker_role(*id));
+    let checks = [(&INTERRUPTIONS_CHECKED, has_broker), (&NO_TOPIC_INTERRUPTED, view.declared.without_interruption)];
+    let evaluated = checks.into_iter().filter(|(_, applies)| *applies).map(|(check, _)| of_subject(check, view, node));
+    evaluated.filter(|it| it.finding.status != FindingStatus::Pass).collect()
+}
+
+fn open(gate: &Gate, nodes: &[Subject], interruptions: Option<&Interruptions<'_>>) -> Summary {
     let step = if gate.step.contains("{node}") { gate.step } else { "restart {node}" };
-    let interruptions =
-        if let Subject::Broker(id) = node { Interruptions::of(view, &[id].into()) } else { Interruptions::default() };
-    let at_least = if interruptions.unread.is_some() { "at least " } else { "" };
-    let interruption = match interruptions.topics().len() {
-        0 if interruptions.unread.is_some() => {
-            ", but kraft-check can't tell which topics will be interrupted".to_owned()
-        }
+    let text = match nodes {
+        [] => format!("you can {}", gate.step),
+        [_] => format!("you can {} now", step.replace("{node}", &list(nodes))),
+        _ => format!("you can {} together now", step.replace("{node}", &list(nodes))),
+    };
+    let is_incomplete = interruptions.is_some_and(|interruptions| interruptions.unread.is_some());
+    let at_least = if is_incomplete { "at least " } else { "" };
+    let but = match interruptions.map_or(0, |interruptions| interruptions.topics().len()) {
+        0 if is_incomplete => ", but kraft-check can't tell which topics will be interrupted".to_owned(),
         0 => String::new(),
         1 => format!(", but {at_least}1 topic will be interrupted"),
         count => format!(", but {at_least}{count} topics will be interrupted"),
     };
-    open(format!("you can {} now{interruption}", step.replace("{node}", &node.to_string())))
+    Summary::new(Some(Label::Verdict("Open")), Clause::new(text + &but))
 }
-
-/// Every gate that stops a broker has this check.
-pub(crate) static INTERRUPTIONS_CHECKED: Check =
-    check("interruptions-checked", Subjects::Cluster, Assertion::Truth(MIN_ISR_ARRIVED.is(true)))
-        .severity(Severity::Error)
-        .predicate("reports min.insync.replicas of its topics")
-        .texts(
-            "a broker has reported min.insync.replicas of the topics",
-            "no broker has reported min.insync.replicas of the topics",
-            "can't tell which topics will be interrupted",
-        )
-        .because("A broker that doesn't answer this request is overloaded, or has lost its connection to ZooKeeper.")
-        .source("DescribeConfigs: min.insync.replicas; ZkConfigRepository.scala")
-        .manual_steps(&[TOPICS])
-        .remedy("check-slow-broker", "Check the logs of the brokers, and of ZooKeeper if they use it. Then ask again.");
-
-/// Every open gate has this notice.
-pub(crate) static TOPICS_UNAVAILABLE: Check = notice("topics-unavailable", |view, occasion| {
-    let mut remarks = Vec::new();
-    for node in occasion.nodes {
-        let Subject::Broker(id) = node else { continue };
-        let Interruptions { offline, read_only, unread } = Interruptions::of(view, &[*id].into());
-        let interruptions = [
-            (offline, "read or write", "it has an only replica"),
-            (read_only, "write to", "min.insync.replicas requires all replicas"),
-        ];
-        for (topics, effect, reason) in interruptions.iter().filter(|(topics, ..)| !topics.is_empty()) {
-            let topics = join(&topics.iter().map(ToString::to_string).collect::<Vec<_>>());
-            let clause = format!("while {node} is down, clients can't {effect} {topics}, because {reason}");
-            remarks.push(Remark::new(Some(*node), clause));
-        }
-        // A failed request has a warning of its own.
-        if let Some(error) = unread.filter(|error| MinIsrs::of(view).failure() != Some(error)) {
-            remarks.push(Remark::new(Some(*node), format!("can't check all topics of {node}: {}", error.message)));
-        }
-    }
-    remarks
-})
-.because("Topics with one or two replicas are unavailable while this broker is down.")
-.manual_steps(&[TOPIC_REPLICAS])
-.advice("Add replicas with kafka-reassign-partitions.sh before the restart, or tell the users of these topics.")
-.documentation(documentation::MIGRATION);

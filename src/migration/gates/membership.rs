@@ -3,25 +3,27 @@
 use std::fmt;
 
 use crate::migration::evaluate::gate::Judged;
+use crate::migration::gates::remove_broker::remove_broker;
 use crate::migration::gates::{Answer, Question};
 use crate::migration::judge::plan::{self, gate_command, gate_restart};
 use crate::migration::judge::results::Results;
 use crate::migration::judge::sentences::lowercase_first;
 use crate::migration::report::{Action, Report, Verdict};
-use crate::migration::signals::last_copy::LAST_COPIES;
-use crate::migration::signals::membership::{
-    FETCHES, IS_KNOWN, IS_NO_BROKER, OBSERVES, ONLY_REPLICAS, OTHER_VOTERS, QUORUM_IS_DYNAMIC, VOTES, is_dynamic,
-};
+use crate::migration::signals::membership::{FETCHES, IS_KNOWN, IS_NO_BROKER, OBSERVES, VOTES, is_dynamic};
+use crate::migration::signals::process::has_both_roles;
+use crate::migration::signals::stop::last_copy::LAST_COPIES;
 use crate::migration::signals::{ClusterView, FETCH_MAX, Signal, VOTER_LAG};
-use crate::migration::stages::check::Subjects::{Controllers, Quorum};
+use crate::migration::stages::check::Subjects::Controllers;
 use crate::migration::stages::check::{Assertion, Check, Remedy, Severity, check};
 use crate::migration::stages::gates::Gate;
 use crate::migration::stages::manual_steps::{REPLICATION, STATUS, TOPICS};
-use crate::migration::stages::membership_changes::{
-    add_voter, format_again, format_observer, new_member, remove_voter,
-};
+use crate::migration::stages::membership_changes::{add_voter, format_again, format_observer, new_member};
 use crate::migration::stages::remedies::KEEP_DISK;
+use crate::migration::stages::removal::{
+    CAN_CHANGE, LEFT_QUORUM, NO_ONLY_REPLICA, NOT_THE_ONLY_VOTER, REMOVE_VOTER, STOPS_FIRST,
+};
 use crate::migration::stages::shared_checks::{MAY_RESTART, QUORUM_HAS_LEADER, VOTER_HAS_DISK};
+use crate::migration::stages::stop::MAJORITY_REMAINS;
 use crate::migration::subject::Subject;
 use crate::probe::snapshot::{Endpoint, NodeId, Snapshot};
 
@@ -31,7 +33,10 @@ pub static ADD: Question = Question::new(
 );
 pub static REMOVE: Question = Question::new(
     &REMOVE_CONTROLLER,
-    Answer::Controller(|member, snapshot| membership(&REMOVE_CONTROLLER, member, snapshot)),
+    Answer::Controller(|member, snapshot| {
+        let is_combined = has_both_roles(&Results::of(snapshot), member.id);
+        if is_combined { remove_broker(member.id, snapshot) } else { membership(&REMOVE_CONTROLLER, member, snapshot) }
+    }),
 );
 pub static REPLACE: Question = Question::new(
     &REPLACE_CONTROLLER,
@@ -76,7 +81,7 @@ fn steps(gate: &'static Gate, member: &Member, view: &ClusterView<'_>) -> Vec<Ac
     let (is_running, is_new) = (holds(FETCHES), holds(OBSERVES));
     let remedies = match gate.id {
         id if id == ADD_CONTROLLER.id => vec![(true, &ADD_VOTER)],
-        id if id == REMOVE_CONTROLLER.id => vec![(true, &REMOVE_VOTER)],
+        id if id == REMOVE_CONTROLLER.id => vec![(true, &REMOVE_VOTER), (is_running, &STOP_CONTROLLER)],
         _ if !is_dynamic(view) => vec![(is_running, &STOP_CONTROLLER), (true, &FORMAT_AGAIN)],
         _ => vec![
             (is_running && !is_new, &STOP_CONTROLLER),
@@ -85,7 +90,7 @@ fn steps(gate: &'static Gate, member: &Member, view: &ClusterView<'_>) -> Vec<Ac
             (true, &ADD_VOTER),
         ],
     };
-    let is_sequence = remedies.len() > 1;
+    let is_sequence = gate.id == REPLACE_CONTROLLER.id;
     let needed: Vec<&Remedy> = remedies.into_iter().filter_map(|(is_needed, it)| is_needed.then_some(it)).collect();
     let action = |(index, remedy): (usize, &&Remedy)| {
         let mut action = plan::action(remedy, GUIDE, node, view);
@@ -97,13 +102,19 @@ fn steps(gate: &'static Gate, member: &Member, view: &ClusterView<'_>) -> Vec<Ac
         if needed.len() > 1 {
             action.text = format!("Step {} of {}: {}", index + 1, needed.len(), lowercase_first(&action.text));
         }
-        Action { only_if: precondition(remedy, member).filter(|_| is_sequence), ..action }
+        Action { only_if: precondition(remedy, member, view).filter(|_| is_sequence), ..action }
     };
     needed.iter().enumerate().map(action).collect()
 }
 
-fn precondition(remedy: &Remedy, member: &Member) -> Option<Vec<String>> {
+fn precondition(remedy: &Remedy, member: &Member, view: &ClusterView<'_>) -> Option<Vec<String>> {
     match remedy.id {
+        // A combined node stays a broker, and can become the last in-sync replica while it stops.
+        it if has_both_roles(view, member.id)
+            && [REMOVE_VOTER.id, FORMAT_AGAIN.id, START_OBSERVER.id].contains(&it) =>
+        {
+            Some(gate_command([REPLACE.name(), &member.to_string()]))
+        }
         it if it == STOP_CONTROLLER.id => Some(gate_restart(&[Subject::Controller(member.id)])),
         it if it == REMOVE_VOTER.id => Some(gate_command([REMOVE.name(), &member.id.to_string()])),
         it if it == ADD_VOTER.id => Some(gate_command([ADD.name(), &member.to_string()])),
@@ -112,13 +123,6 @@ fn precondition(remedy: &Remedy, member: &Member) -> Option<Vec<String>> {
 }
 
 pub(crate) const STOP_CONTROLLER: Remedy = Remedy::new("stop-controller", "Stop {nodes}.").one_at_a_time();
-
-pub(crate) const REMOVE_VOTER: Remedy = Remedy::new(
-    "remove-voter",
-    "Remove {nodes} from the quorum with the command below. Until another controller has been added, the quorum \
-     tolerates fewer failures.",
-)
-.commands(remove_voter);
 
 pub(crate) const START_OBSERVER: Remedy = Remedy {
     config: Some(new_member),
@@ -190,17 +194,15 @@ pub static ADD_CONTROLLER: Gate = Gate {
 pub static REMOVE_CONTROLLER: Gate = Gate {
     id: "gate:remove-controller",
     step: "remove {node}",
-    done: &[
-        check("controller-removed", Controllers, Assertion::Truth(VOTES.is(false)))
-            .predicate("have left the quorum")
-            .texts("{node} isn't a voter", "{node} is a voter", "can't tell whether {node} is a voter")
-            .because("A removed controller no longer counts for the majority.")
-            .source("KIP-853: CurrentVoters in DescribeQuorum")
-            .manual_steps(&[STATUS])
-            .cured_by(REMOVE_VOTER),
-        STOPPED,
+    done: &[LEFT_QUORUM, STOPPED],
+    checks: &[
+        NOT_A_BROKER,
+        CAN_CHANGE,
+        QUORUM_HAS_LEADER,
+        NOT_THE_ONLY_VOTER,
+        MAY_RESTART.when(STOPS_FIRST),
+        STOPPED.when(STOPS_FIRST),
     ],
-    checks: &[NOT_A_BROKER, CAN_CHANGE, QUORUM_HAS_LEADER, NOT_THE_ONLY_VOTER, MAY_RESTART, STOPPED],
     notices: &[],
     health: &[],
     turn: None,
@@ -224,23 +226,9 @@ pub static REPLACE_CONTROLLER: Gate = Gate {
             .cured_by(CORRECT_ID),
         QUORUM_HAS_LEADER,
         NOT_THE_ONLY_VOTER,
-        check("no-only-replica", Controllers, Assertion::Count(ONLY_REPLICAS.at_most(0)))
-            .severity(Severity::Critical)
-            .blocks()
-            .predicate("have no topic's only replica")
-            .texts(
-                "no topic has its only replica on {node}",
-                "topics whose only replica is on {node}: {value}{examples}",
-                "can't tell whether a topic has its only replica on {node}",
-            )
-            .because("A node that is also a broker loses its replicas with its disk.")
-            .source("Metadata: ReplicaNodes")
-            .manual_steps(&[TOPICS])
-            .remedy(
-                "move-only-replicas",
-                "First move these replicas to other brokers with kafka-reassign-partitions.sh.",
-            ),
+        NO_ONLY_REPLICA,
         NO_LAST_REPLICA,
+        MAJORITY_REMAINS,
         MAY_RESTART,
     ],
     notices: &[],
@@ -304,37 +292,3 @@ const STOPPED: Check = check("controller-stopped", Controllers, Assertion::Truth
     .source("KIP-853; KafkaRaftClient.java: shouldSendAddOrRemoveVoterRequest")
     .manual_steps(&[REPLICATION])
     .cured_by(STOP_CONTROLLER);
-
-const CAN_CHANGE: Check = check("quorum-can-change", Quorum, Assertion::Truth(QUORUM_IS_DYNAMIC.is(true)))
-    .severity(Severity::Error)
-    .blocks()
-    .predicate("can change")
-    .texts(
-        "commands can change the quorum",
-        "no command can change the quorum, because it is static",
-        "can't tell whether the quorum is dynamic",
-    )
-    .because("In a static quorum, every node lists the voters in controller.quorum.voters.")
-    .source("KIP-853; observed on 3.9.1: Cluster doesn't support adding voter because the kraft.version feature is 0")
-    .manual_steps(&[STATUS])
-    .remedy(
-        "change-static-quorum",
-        "Make the quorum dynamic first, which needs Kafka 4.1 (kraft-check stage quorum-dynamic). For older releases, \
-         see kraft-check explain controllers. To replace a controller by one with the same id and address, run \
-         kraft-check gate replace-controller.",
-    );
-
-const NOT_THE_ONLY_VOTER: Check = check("has-other-voters", Controllers, Assertion::Count(OTHER_VOTERS.at_least(1)))
-    .severity(Severity::Critical)
-    .blocks()
-    .predicate("aren't the only voter")
-    .texts(
-        "other controllers have the metadata, too",
-        "{node} is the only voter",
-        "can't tell how many controllers vote",
-    )
-    .because("The only voter has the only copy of the metadata, which the cluster can't do without.")
-    .source("KIP-595")
-    .manual_steps(&[STATUS])
-    .remedy("add-another-first", "Add another controller first (kraft-check gate add-controller ID@HOST:PORT).")
-    .never("Don't delete the data of this controller.");

@@ -1,4 +1,4 @@
-//! Whether a broker may be removed for good.
+//! Whether a broker may be removed for good. A combined node leaves the quorum in the same list of steps.
 
 use crate::kafka::metadata_version::level;
 use crate::migration::evaluate::gate::Judged;
@@ -9,17 +9,21 @@ use crate::migration::report::{Action, Report, Verdict};
 use crate::migration::signals::content::reported_topics;
 use crate::migration::signals::migration_driver::metadata_version;
 use crate::migration::signals::phase::Phase;
+use crate::migration::signals::process::has_both_roles;
 use crate::migration::signals::truth::{all, holds, not};
 use crate::migration::signals::{
     ClusterView, HAS_REPLICAS, IS_REGISTERED, Measurement, REASSIGNMENTS, Signal, broker_id, measured, signal, unknown,
 };
-use crate::migration::stages::check::{Assertion, Check, Remedy, Severity, Subjects, check};
+use crate::migration::stages::check::{AppliesWhen, Assertion, Check, Remedy, Severity, Subjects, check};
 use crate::migration::stages::conditions::applies;
 use crate::migration::stages::gates::Gate;
 use crate::migration::stages::manual_steps::{REPLICATION, STATUS, TOPICS};
 use crate::migration::stages::remedies::{START_NODE, WAIT_FOR_REASSIGNMENT};
-use crate::migration::stages::shared_checks::MAY_RESTART;
-use crate::migration::stages::upgrade_changes::bootstrap_server;
+use crate::migration::stages::removal::{
+    CAN_CHANGE, LEFT_QUORUM, NO_ONLY_REPLICA, NOT_THE_ONLY_VOTER, REMOVE_VOTER, STOPS_FIRST, is_one_of_two_voters,
+};
+use crate::migration::stages::shared_checks::{MAY_RESTART, QUORUM_HAS_LEADER};
+use crate::migration::stages::upgrade_changes::{bootstrap_server, other_bootstrap_server};
 use crate::migration::subject::Subject;
 use crate::probe::snapshot::{ErrorKind, NodeId, Snapshot};
 
@@ -29,16 +33,40 @@ static REMOVE_BROKER: Gate = Gate {
     id: "gate:remove-broker",
     step: "remove {node}",
     done: &[UNREGISTERED, EMPTY, NOT_A_CONTROLLER],
-    checks: &[NOT_A_CONTROLLER, EXISTS, REPLACEABLE, EMPTY, MAY_RESTART],
+    checks: &[NOT_A_CONTROLLER, EXISTS, NO_ONLY_REPLICA.when(IS_DOWN), REPLACEABLE, EMPTY, MAY_RESTART],
     notices: &[],
     health: &[],
     turn: None,
 };
 
-/// Hosts often have the id of their controller.
+/// For a combined node that still votes.
+static REMOVE_NODE: Gate = Gate {
+    id: REMOVE_BROKER.id,
+    step: "remove {node}",
+    done: &[UNREGISTERED, EMPTY, LEFT_QUORUM],
+    checks: &[
+        CAN_CHANGE,
+        QUORUM_HAS_LEADER,
+        NOT_THE_ONLY_VOTER,
+        NO_ONLY_REPLICA.when(IS_DOWN),
+        REPLACEABLE,
+        EMPTY,
+        MAY_RESTART.when(STOPS_FIRST),
+    ],
+    notices: &[],
+    health: &[],
+    turn: None,
+};
+
+/// A reassignment away from a stopped broker with the only replica never ends.
+const IS_DOWN: AppliesWhen =
+    applies("while the broker is down", |view, node| measured(view.broker(broker_id(node)?).is_err(), None));
+
+/// Operators often pass the id of a controller by mistake.
 const IS_NO_CONTROLLER: Signal<bool> = signal("id that no controller has", |view, subject| {
     let id = broker_id(subject)?;
-    measured(!view.known_controllers.contains(&id) || view.known_brokers.contains(&id), None)
+    let is_registered = view.log().is_ok_and(|log| log.broker(id).is_some());
+    measured(!view.known_controllers.contains(&id) || view.has_broker_role(id) || is_registered, None)
 });
 
 const NOT_A_CONTROLLER: Check =
@@ -141,12 +169,23 @@ const UNREGISTER: Remedy =
     Remedy::new("unregister-broker", "Once {nodes} is stopped, remove its registration with the command below.")
         .commands(unregister);
 
-fn remove_broker(id: NodeId, snapshot: &Snapshot) -> Report {
+pub(crate) fn remove_broker(id: NodeId, snapshot: &Snapshot) -> Report {
     let (view, node) = (&Results::of(snapshot), Subject::Broker(id));
-    Judged::about(&REMOVE_BROKER, node, view).report(&[], |verdict, judged| match verdict {
+    let votes = view.voters.contains(&id) && has_both_roles(view, id);
+    let gate = if votes { &REMOVE_NODE } else { &REMOVE_BROKER };
+    Judged::about(gate, node, view).report(&[], |verdict, judged| match verdict {
         Verdict::Done => Vec::new(),
         Verdict::Complete => {
-            let steps = [(&STOP, view.broker(id).is_ok()), (&UNREGISTER, view.phase() != Phase::OnZookeeper)];
+            let leaves_first = votes && is_one_of_two_voters(view, node);
+            let steps = [
+                (&REMOVE_VOTER, leaves_first),
+                (&STOP, view.broker(id).is_ok()),
+                (&REMOVE_VOTER, votes && !leaves_first),
+                (
+                    &UNREGISTER,
+                    view.phase() != Phase::OnZookeeper && IS_REGISTERED.read(view, node).is_ok_and(|it| it.value),
+                ),
+            ];
             let steps = steps.into_iter().filter(|(_, is_needed)| *is_needed);
             steps.map(|(remedy, _)| plan::action(remedy, "broker-removed", node, view)).collect()
         }
@@ -194,5 +233,5 @@ fn move_replicas(view: &ClusterView<'_>, broker: Subject) -> Vec<String> {
 
 fn unregister(view: &ClusterView<'_>, broker: Subject) -> Vec<String> {
     let Ok(id) = broker_id(broker) else { return Vec::new() };
-    vec![format!("kafka-cluster.sh unregister --bootstrap-server {} --id {id}", bootstrap_server(view))]
+    vec![format!("kafka-cluster.sh unregister --bootstrap-server {} --id {id}", other_bootstrap_server(view, id))]
 }

@@ -4,19 +4,21 @@ use crate::migration::evaluate::gate::Judged;
 use crate::migration::gates::{Answer, Question};
 use crate::migration::judge::evaluated::{of_subject, unknown_node, worst_first};
 use crate::migration::judge::plan::{failed, merged};
+use crate::migration::judge::problems::dangers;
 use crate::migration::judge::results::Results;
-use crate::migration::report::Report;
-use crate::migration::signals::{INTERRUPTED_TOPICS, measured};
+use crate::migration::report::{FindingStatus, Report, Verdict};
+use crate::migration::signals::process::has_both_roles;
+use crate::migration::signals::{REPORTED_CONTROLLER, ReportedController};
 use crate::migration::stages::Subjects;
 use crate::migration::stages::check::Subjects::{Controllers, KnownBrokers, Voters};
-use crate::migration::stages::check::{Assertion, Check, Remark, Severity, check, notice, remark};
-use crate::migration::stages::conditions::applies;
+use crate::migration::stages::check::{Check, Remark, notice, remark};
 use crate::migration::stages::documentation;
 use crate::migration::stages::gates::Gate;
-use crate::migration::stages::manual_steps::{REPLICATION, TOPIC_REPLICAS, TOPICS};
+use crate::migration::stages::manual_steps::{CONTROLLER_ZNODE, REPLICATION, TOPIC_REPLICAS};
 use crate::migration::stages::shared_checks::MAY_RESTART;
+use crate::migration::stages::stop::{MAJORITY_REMAINS, NO_SHARED_PARTITION, REPLICAS_CAN_RETURN};
 use crate::migration::stages::zookeeper::ZOOKEEPER_NOT_REACHED;
-use crate::migration::subject::{Subject, list};
+use crate::migration::subject::{Subject, dedup_nodes, list};
 use crate::probe::snapshot::Snapshot;
 
 pub static QUESTION: Question =
@@ -26,43 +28,38 @@ static RESTART: Gate = Gate {
     id: "gate:restart",
     step: "restart a node",
     done: &[],
-    checks: &[MAY_RESTART, NO_TOPIC_INTERRUPTED],
-    notices: &[ONLY_METADATA_COPY, LEADERS_NOT_BACK, ZOOKEEPER_NOT_REACHED],
+    checks: &[MAY_RESTART, REPLICAS_CAN_RETURN, NO_SHARED_PARTITION, MAJORITY_REMAINS],
+    notices: &[ONLY_METADATA_COPY, LEADERS_NOT_BACK, ACTIVE_CONTROLLER, ZOOKEEPER_NOT_REACHED],
     health: &[],
     turn: None,
 };
 
-const NO_TOPIC_INTERRUPTED: Check =
-    check("no-topic-interrupted", KnownBrokers, Assertion::Count(INTERRUPTED_TOPICS.at_most(0)))
-        .when(applies("with --without-interruption", |view, _| measured(view.declared.without_interruption, None)))
-        .severity(Severity::Error)
-        .blocks()
-        .predicate("have no topic that needs them")
-        .texts(
-            "every topic can be used without {node}",
-            "topics that can't be used while {node} is down: {value}{examples}",
-            "can't tell whether a topic needs {node}",
-        )
-        .because("Waiting doesn't help a topic that has a single replica, or as many as min.insync.replicas.")
-        .source("Metadata: ReplicaNodes; min.insync.replicas")
-        .manual_steps(&[TOPICS])
-        .remedy("add-replicas", "Add a replica to these topics first (kafka-reassign-partitions.sh).");
-
-/// Open if each of these nodes could stop now, while the others are running.
+/// Open if these nodes may be down at the same time.
 #[must_use]
 pub fn restart(nodes: &[Subject], snapshot: &Snapshot) -> Report {
-    let view = &Results::of(snapshot);
+    let mut nodes = nodes.to_vec();
+    dedup_nodes(&mut nodes);
+    let view = &Results::of(snapshot).for_stop_of(&nodes);
     let known = [KnownBrokers, Controllers].map(|subjects| subjects.resolve(view)).concat();
-    let evaluate = |node: &Subject| {
-        if known.contains(node) { of_subject(&MAY_RESTART, view, *node) } else { unknown_node(&MAY_RESTART, *node) }
-    };
-    let brokers = nodes.iter().filter(|node| matches!(node, Subject::Broker(_)));
-    let interruptions = brokers.map(|broker| of_subject(&NO_TOPIC_INTERRUPTED, view, *broker));
-    let mut evaluated: Vec<_> = nodes.iter().map(evaluate).chain(interruptions).collect();
+    let mut evaluated = Vec::new();
+    for node in nodes.iter().copied() {
+        if known.contains(&node) || node.id().is_some_and(|id| has_both_roles(view, id)) {
+            evaluated.extend([&MAY_RESTART, &REPLICAS_CAN_RETURN].map(|check| of_subject(check, view, node)));
+        } else {
+            evaluated.push(unknown_node(&MAY_RESTART, node));
+        }
+    }
+    if let Some(first) = nodes.first() {
+        evaluated.extend([&NO_SHARED_PARTITION, &MAJORITY_REMAINS].map(|check| of_subject(check, view, *first)));
+    }
+    if evaluated.iter().any(|it| it.finding.status == FindingStatus::Blocked) {
+        // What waiting would cure has the same cause, or doesn't matter yet.
+        evaluated.retain(|it| it.finding.status != FindingStatus::NotYet);
+    }
     worst_first(&mut evaluated);
     let judged = Judged {
         gate: &RESTART,
-        nodes: nodes.to_vec(),
+        nodes,
         is_next: true,
         earlier: None,
         done: None,
@@ -70,12 +67,15 @@ pub fn restart(nodes: &[Subject], snapshot: &Snapshot) -> Report {
         outages: Vec::new(),
         view,
     };
-    judged.report(&[], |_, judged| merged(failed(&judged.evaluated), view))
+    judged.report(&[], |verdict, judged| match verdict {
+        Verdict::Blocked => merged(dangers(&judged.evaluated), view),
+        _ => merged(failed(&judged.evaluated), view),
+    })
 }
 
 const ONLY_METADATA_COPY: Check =
     notice("only-metadata-copy", |view, occasion| match Voters.resolve(view).as_slice() {
-        [voter] if occasion.nodes.contains(voter) => {
+        [voter] if occasion.nodes.iter().any(|node| node.id() == voter.id()) => {
             vec![Remark::new(Some(*voter), format!("{voter} has the only copy of the metadata, so keep its disk"))]
         }
         _ => Vec::new(),
@@ -105,4 +105,21 @@ const LEADERS_NOT_BACK: Check = notice("leaders-not-back", |view, _| {
     "Wait 5 minutes, after which Kafka moves the leaders back unless auto.leader.rebalance.enable is false. Or run \
      kafka-leader-election.sh --election-type preferred --all-topic-partitions.",
 )
+.documentation(documentation::MIGRATION);
+
+const ACTIVE_CONTROLLER: Check = notice("active-controller", |view, occasion| {
+    let is_active = |node: &&Subject| {
+        let is_broker =
+            REPORTED_CONTROLLER.read(view, **node).is_ok_and(|it| it.value == ReportedController::OneBroker);
+        let metadata = view.node(**node).ok().and_then(|node| node.metadata.result.as_ref().ok());
+        is_broker && metadata.is_some_and(|metadata| metadata.controller_ids.first().copied() == node.id())
+    };
+    let active = occasion.nodes.iter().filter(|_| view.known_brokers.len() > 1).filter(is_active);
+    active
+        .map(|node| Remark::new(Some(*node), format!("{node} is the active controller, so restart it last")))
+        .collect()
+})
+.because("With ZooKeeper, each restart of the active controller moves it to a broker that might restart next.")
+.manual_steps(&[CONTROLLER_ZNODE])
+.advice("In a rolling restart, restart this broker last. Then the controller moves only once.")
 .documentation(documentation::MIGRATION);

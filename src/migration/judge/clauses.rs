@@ -1,12 +1,14 @@
 //! Clauses about the results of checks, for the answer in one sentence.
 
+use std::collections::BTreeMap;
+
 use crate::migration::judge::evaluated::Evaluated;
 use crate::migration::judge::sentences::clause;
 use crate::migration::report::{Clause, Finding, FindingStatus, Label, Problem, Progress, Summary, Verdict};
 use crate::migration::signals::ClusterView;
 use crate::migration::stages::Check;
 use crate::migration::subject::Subject;
-use crate::probe::snapshot::NodeKind;
+use crate::probe::snapshot::{NodeId, NodeKind};
 
 /// The summary for a single node.
 pub(crate) fn of_node(node: Subject, verdict: Verdict, evaluated: &[Evaluated], problems: &[Problem]) -> Summary {
@@ -90,16 +92,14 @@ pub(crate) fn progress(checks: &[&Check], evaluated: &[Evaluated]) -> Option<Pro
 }
 
 fn of_subjects(check: &Check, evaluated: &[Evaluated]) -> Progress {
-    let count = |is_counted: fn(FindingStatus) -> bool| {
-        evaluated
-            .iter()
-            .filter(|evaluated| evaluated.finding.id == check.id && is_counted(evaluated.finding.status))
-            .count()
-    };
-    Progress {
-        passed: count(|status| status == FindingStatus::Pass),
-        of: count(|status| status != FindingStatus::Skipped),
+    // A combined node counts once, and passes if both its roles do.
+    let mut passes: BTreeMap<Option<NodeId>, bool> = BTreeMap::new();
+    for finding in evaluated.iter().map(|evaluated| &evaluated.finding) {
+        if finding.id == check.id && finding.status != FindingStatus::Skipped {
+            *passes.entry(finding.subject.id()).or_insert(true) &= finding.status == FindingStatus::Pass;
+        }
     }
+    Progress { passed: passes.values().filter(|passes| **passes).count(), of: passes.len() }
 }
 
 fn describe(check: &Check, evaluated: &[Evaluated]) -> Option<Clause> {

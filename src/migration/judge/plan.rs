@@ -9,16 +9,16 @@ use crate::migration::report::{
 };
 use crate::migration::signals::brokers::any_in_mode;
 use crate::migration::signals::phase::Phase;
-use crate::migration::signals::restart::controllers_without_flag;
+use crate::migration::signals::stop::harms::MAY_STOP;
+use crate::migration::signals::stop::harms::controllers_without_flag;
 use crate::migration::signals::{
-    BrokerMode, ClusterView, HAS_REPLICAS, MAY_STOP, METADATA_EXISTS, MIGRATION_STATE, ZK_MIGRATION_READY,
-    ZkMigrationState,
+    BrokerMode, ClusterView, HAS_REPLICAS, METADATA_EXISTS, MIGRATION_STATE, ZK_MIGRATION_READY, ZkMigrationState,
 };
 use crate::migration::stages::remedies::{KEEP_DISK, RESTART_WITH_FLAG};
 use crate::migration::stages::shared_checks::ZOOKEEPER_RUNS;
 use crate::migration::stages::start::obstacles;
 use crate::migration::stages::{CauseStatus, Remedy, Severity, Subjects, Targets, rescue};
-use crate::migration::subject::{Subject, list};
+use crate::migration::subject::{Subject, dedup_nodes, list};
 use crate::probe::snapshot::{ErrorKind, NodeKind};
 
 /// For a gate with no earlier stage.
@@ -173,9 +173,9 @@ pub(crate) fn gate_command<'a>(arguments: impl IntoIterator<Item = &'a str>) -> 
     ["kraft-check", "gate"].into_iter().chain(arguments).map(ToOwned::to_owned).collect()
 }
 
+/// For the first node only, because a list would ask whether they may be down together.
 pub(crate) fn gate_restart(nodes: &[Subject]) -> Vec<String> {
-    let nodes: Vec<String> = nodes.iter().map(|node| node.path()).collect();
-    gate_command(["restart", "--only", &nodes.join(",")])
+    gate_command(["restart", "--only", &nodes.first().map(|node| node.path()).unwrap_or_default()])
 }
 
 /// With `--only` if there is a single node, and if all nodes that must come first are known.
@@ -196,9 +196,10 @@ fn start_nodes(outages: &[Outage], view: &ClusterView<'_>) -> Vec<Action> {
         _ => outage.kind != NodeKind::Broker || !lacks_metadata,
     };
     let down: Vec<&Outage> = outages.iter().filter(|outage| outage.is_down()).filter(must_start).collect();
-    let nodes: Vec<Subject> = down.iter().filter_map(|outage| outage.node).collect();
+    let roles: Vec<Subject> = down.iter().filter_map(|outage| outage.node).collect();
+    let (names, mut nodes) = (list(&roles), roles.clone());
+    dedup_nodes(&mut nodes);
     let have_hung = down.iter().all(|outage| outage.has_hung());
-    let names = list(&nodes);
     let is_empty = |node: &Subject| HAS_REPLICAS.read(view, *node).is_ok_and(|has_replicas| !has_replicas.value);
     let text = match (have_hung, nodes.as_slice()) {
         (_, [node @ Subject::Broker(id)]) if is_empty(node) => {
@@ -210,7 +211,10 @@ fn start_nodes(outages: &[Outage], view: &ClusterView<'_>) -> Vec<Action> {
         (true, [_]) => format!("Check or restart {names} before you restart another node."),
         (true, _) => format!("Check {names}. If a restart is necessary, restart one node at a time."),
     };
-    let text = if have_hung { text } else { text + &obstacles(&nodes, view) };
+    // The queue of a frozen process fills up, and then its port looks like that of a dead host.
+    let may_hang = down.iter().any(|outage| outage.error.kind == ErrorKind::ConnectTimedOut);
+    let if_running = if may_hang { " If the process is still running, it hangs, so restart it." } else { "" };
+    let text = if have_hung { text } else { text + if_running + &obstacles(&roles, view) };
     let explain = down.first().map_or(START_NODE, |outage| outage.error.kind.id());
     let start = (!nodes.is_empty()).then(|| Action {
         one_at_a_time: nodes.len() == 1 || down.iter().any(|outage| outage.has_hung()),
@@ -319,7 +323,9 @@ fn finished(mut action: Action, remedy: &Remedy, view: &ClusterView<'_>) -> Acti
     let leader = view.live_leader().ok().map(|leader| Subject::Controller(leader.id()));
     action.nodes.sort_by_key(|node| (matches!(node, Subject::Broker(_)), Some(*node) == leader, *node));
     let after_pause = remedy.after_pause.map(|text| reworded(action.clone(), text, view).text);
-    Action { after_pause, ..reworded(action, remedy.advice, view) }
+    let mut action = Action { after_pause, ..reworded(action, remedy.advice, view) };
+    dedup_nodes(&mut action.nodes);
+    action
 }
 
 pub(crate) fn reworded(action: Action, text: &str, view: &ClusterView<'_>) -> Action {

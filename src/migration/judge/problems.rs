@@ -13,7 +13,7 @@ use crate::migration::signals::phase::Phase;
 use crate::migration::signals::{BROKER_MODE, BrokerMode, ClusterView};
 use crate::migration::stages::shared_checks::SAME_CLUSTER;
 use crate::migration::stages::{CauseStatus, Check, Remedy, Severity};
-use crate::migration::subject::{Subject, join, list};
+use crate::migration::subject::{Subject, count_nodes, join, list};
 use crate::probe::snapshot::{ErrorKind, NodeId};
 
 /// The guard against nodes of two clusters.
@@ -119,7 +119,7 @@ fn of_group(kind: ErrorKind, group: &[&Outage]) -> Problem {
     let addresses = group.iter().filter_map(|outage| Some(outage.endpoint.as_ref()?.to_string()));
     let names = if nodes.is_empty() { join(&addresses.collect::<Vec<_>>()) } else { list(&nodes) };
     let (one, several) = state(kind);
-    let state = if group.len() == 1 { one } else { several };
+    let state = if group.len() == 1 || count_nodes(&nodes) == 1 { one } else { several };
     let is_running = group.iter().all(|outage| outage.responds_as_broker());
     let clause = if is_running {
         format!("this host reaches only the broker port of {}", names.replacen("controller", "node", 1))

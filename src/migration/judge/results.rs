@@ -58,6 +58,11 @@ impl<'a> Results<'a> {
         Self { view: ClusterView { new_address, ..self.view }, ..self }
     }
 
+    pub(crate) fn for_stop_of(self, nodes: &[Subject]) -> Self {
+        let stopping_together = nodes.iter().filter_map(|node| node.id()).filter(|_| nodes.len() > 1).collect();
+        Self { view: ClusterView { stopping_together, ..self.view }, ..self }
+    }
+
     /// One result for each subject of the check.
     pub(crate) fn of_check(&self, check: &'static Check) -> Vec<Evaluated> {
         let known = self.of_checks.borrow().iter().find(|(other, _)| is_same(check, other)).map(|it| it.1.clone());

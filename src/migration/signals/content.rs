@@ -51,6 +51,26 @@ pub const UNDER_MIN_ISR: Signal<u64> = signal("number of partitions under min.in
     worst_response(view, |node, topics| under_min_isr(view, node, topics))
 });
 
+pub const REPLICAS_ON_REMOVED_BROKERS: Signal<u64> =
+    signal("topics with a replica on a removed broker", |view, _| on_removed_brokers(view, |_| true));
+
+/// Kafka unregisters a broker even if it has replicas, and these never return. ZooKeeper keeps no registration of a
+/// stopped broker, so it can't tell one from a removed one.
+pub(crate) fn on_removed_brokers(view: &ClusterView<'_>, is_counted: impl Fn(&Partition) -> bool) -> SignalResult<u64> {
+    view.topics()?;
+    let Some(log) = view.log().ok().filter(|log| view.phase().is_without_zookeeper() && !log.is_new()) else {
+        return unknown(ErrorKind::NotShown, "no metadata log shows which brokers are registered", None);
+    };
+    let is_removed = |id: &&NodeId| !view.known_brokers.contains(id) && log.broker(**id).is_none();
+    let mut topics = BTreeSet::new();
+    for partition in reported_topics(view).0.into_iter().flat_map(|(_, topics)| &topics.degraded) {
+        if let Some(id) = partition.replicas.iter().find(is_removed).filter(|_| is_counted(partition)) {
+            topics.insert(format!("{} on broker {id}", partition.topic));
+        }
+    }
+    Ok(Measurement::count(&Vec::from_iter(topics), log.evidence("UnregisterBrokerRecord")))
+}
+
 /// Kafka stops using a log directory after an error of its disk.
 pub const FAILED_LOG_DIRS: Signal<u64> = signal("failed log directories", |view, _| {
     let (mut failed, mut evidence, mut failure) = (Vec::new(), None, None);

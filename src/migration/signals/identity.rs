@@ -30,8 +30,10 @@ impl<'a> NodeIndex<'a> {
                 (Some(id), 1, NodeKind::Broker) => index.brokers.entry(*id).or_default().push(node),
                 (Some(id), 1, NodeKind::Controller) => {
                     let known = index.controllers.entry(*id).or_insert(node);
-                    // A configured address has precedence over a discovered one.
-                    if node.found.is_none() {
+                    // A configured address has precedence over a discovered one, and a current one over a former one.
+                    if node.found.is_none()
+                        || known.found.is_some() && known.versions().is_none() && node.versions().is_some()
+                    {
                         *known = node;
                     }
                 }

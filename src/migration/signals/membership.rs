@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 
 use crate::migration::signals::configuration::configs;
 use crate::migration::signals::identity::is_one_name;
+use crate::migration::signals::process::has_both_roles;
 use crate::migration::signals::{
-    ClusterView, EVERY_BROKER_FOUND, Measurement, Signal, controller_id, evidence, measured, signal, unknown,
+    ClusterView, EVERY_BROKER_FOUND, Measurement, Signal, controller_id, evidence, measured, node_id, signal, unknown,
 };
 use crate::migration::subject::{Subject, list};
 use crate::probe::snapshot::{ApiVersions, Configs, Endpoint, ErrorKind, Node, NodeId};
@@ -41,7 +42,7 @@ pub const HAS_STATIC_LIST: Signal<bool> = signal(VOTERS, |view, subject| {
 /// Hosts often have the id of their broker.
 pub const IS_NO_BROKER: Signal<bool> = signal("id that no broker has", |view, subject| {
     let id = controller_id(subject)?;
-    measured(!view.known_brokers.contains(&id) || view.is_combined(id), None)
+    measured(!view.known_brokers.contains(&id) || view.is_combined(id) || has_both_roles(view, id), None)
 });
 
 /// A removed controller stays registered. The examples are the known controllers.
@@ -55,7 +56,7 @@ pub const IS_KNOWN: Signal<bool> = signal("known controller", |view, subject| {
 });
 
 pub const VOTES: Signal<bool> = signal("vote in the quorum", |view, subject| {
-    let id = controller_id(subject)?;
+    let id = node_id(subject)?;
     measured(view.voters.contains(&id), view.live_leader()?.evidence("CurrentVoters"))
 });
 
@@ -79,7 +80,7 @@ pub const HAS_NEW_DISK: Signal<bool> = signal("new disk of a voter", |view, subj
 });
 
 pub const OTHER_VOTERS: Signal<u64> = signal("number of other voters", |view, subject| {
-    let (id, leader) = (controller_id(subject)?, view.live_leader()?);
+    let (id, leader) = (node_id(subject)?, view.live_leader()?);
     let others = view.voters.iter().filter(|voter| **voter != id).count();
     measured(u64::try_from(others).unwrap_or(u64::MAX), leader.evidence("CurrentVoters"))
 });
@@ -108,7 +109,7 @@ pub(crate) fn listed_address(view: &ClusterView<'_>, id: NodeId) -> Option<Endpo
 
 /// Topics that a combined node would lose with its disk.
 pub const ONLY_REPLICAS: Signal<u64> = signal("number of topics with their only replica", |view, subject| {
-    let id = controller_id(subject)?;
+    let id = node_id(subject)?;
     if !view.has_broker_role(id) {
         return measured(0, None);
     }

@@ -268,7 +268,12 @@ pub const EVERY_BROKER_FOUND: Signal<bool> = signal("every registered broker", |
 
 /// PRE_MIGRATION or MIGRATION on any 3.x controller, or in the metadata log of a 3.x leader.
 pub const UNFINISHED_MIGRATION_OBSERVED: Signal<bool> =
-    signal("unfinished migration on a 3.x controller", |view, _| observed_anywhere(view, &[PRE_MIGRATION, MIGRATION]));
+    signal("unfinished migration on a 3.x controller", |view, _| {
+        let observed = observed_anywhere(view, &[PRE_MIGRATION, MIGRATION]);
+        // The election of a controller with Kafka 4 ends every migration.
+        let is_over = view.live_leader().is_ok_and(|leader| generation(leader.node) == Some(Generation::KraftOnly));
+        if observed.is_err() && is_over { measured(false, None) } else { observed }
+    });
 
 /// Also known if the mode of a broker isn't.
 pub const IN_DUAL_WRITE: Signal<bool> =

@@ -44,6 +44,8 @@ pub struct ClusterView<'a> {
     pub(crate) upgrade_to: Option<TargetRelease>,
     /// Of the controller that a gate is about.
     pub(crate) new_address: Option<Endpoint>,
+    /// The nodes that a gate stops at the same time. Empty for a single node.
+    pub(crate) stopping_together: BTreeSet<NodeId>,
     pub(crate) once: Once<'a>,
 }
 
@@ -109,6 +111,7 @@ impl<'a> ClusterView<'a> {
             earlier: None,
             upgrade_to: None,
             new_address: None,
+            stopping_together: BTreeSet::new(),
             once: Once::default(),
         }
     }

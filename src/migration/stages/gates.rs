@@ -68,6 +68,7 @@ pub(crate) const BROKERS: &[&str] = &[
     "topics-shown",
     "all-topics-shown",
     "no-offline-partition",
+    "no-replica-on-removed-broker",
     "no-under-replicated",
     "no-under-min-isr",
     "no-topic-deletion",

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use crate::migration::signals::configuration::MIN_ISR_OF_FILE_APPLIES;
-use crate::migration::signals::content::TOPICS_ONLY_ON_BROKERS;
+use crate::migration::signals::content::{REPLICAS_ON_REMOVED_BROKERS, TOPICS_ONLY_ON_BROKERS};
 use crate::migration::signals::min_isr::MinIsrs;
 use crate::migration::signals::protocol::has_misunderstood_protocol;
 use crate::migration::signals::{
@@ -37,6 +37,7 @@ use crate::migration::stages::shared_checks::{
     CONTROLLERS_KNOWN, DUAL_WRITE_WORKS, NO_UNEXPECTED_BROKER, NO_UNEXPECTED_VOTER, ONE_VOTER_AT_A_TIME,
     QUORUM_HAS_LEADER, SAME_CLUSTER, VOTER_CAUGHT_UP, VOTER_HAS_DISK, ZOOKEEPER_RUNS,
 };
+use crate::migration::stages::stop::REPLACE_REMOVED_REPLICA;
 use crate::migration::stages::upgrade::KEEP_MIN_ISR;
 use crate::migration::stages::zookeeper::ZOOKEEPER_NOT_REACHED;
 use crate::migration::subject::{Subject, list};
@@ -195,6 +196,20 @@ pub static HEALTH: Stage = Stage {
                  (kraft-check explain lost-disk). While its disk is intact, don't elect an unclean leader, because records \
                  that only this broker has would be lost.",
             ),
+        check("no-replica-on-removed-broker", Cluster, Assertion::Count(REPLICAS_ON_REMOVED_BROKERS.at_most(0)))
+            .optional()
+            .severity(Severity::Error)
+            .blocks()
+            .predicate("has no replica on a removed broker")
+            .texts(
+                "no replica is on a removed broker",
+                "topics with a replica on a broker that no longer exists: {value}{examples}",
+                "can't tell whether a replica is on a removed broker",
+            )
+            .because("A replica on an unregistered broker never returns, so waiting doesn't help.")
+            .source("Metadata: ReplicaNodes; UnregisterBrokerRecord")
+            .manual_steps(&[TOPICS, REPLICATION])
+            .cured_by(REPLACE_REMOVED_REPLICA),
         check("no-under-replicated", Cluster, Assertion::Count(UNDER_REPLICATED.at_most(0)))
             .severity(Severity::Error)
             .follows_outage()

@@ -9,7 +9,7 @@ use crate::migration::stages::check::{ConfigChange, Subjects};
 use crate::migration::stages::config_changes::{
     BOOTSTRAP_SERVERS, CONTROLLER_LISTENER, cluster_id_option, controller_listener, quorum_member,
 };
-use crate::migration::stages::upgrade_changes::bootstrap_server;
+use crate::migration::stages::upgrade_changes::{bootstrap_server, other_bootstrap_server};
 use crate::migration::subject::Subject;
 use crate::probe::node::ADVERTISED_LISTENERS;
 use crate::probe::snapshot::{Endpoint, Listener, NodeId};
@@ -66,10 +66,10 @@ fn broker_listeners(view: &ClusterView<'_>, id: NodeId, host: Option<&str>) -> O
 
 /// The directory id protects a controller that has joined again in the meantime.
 pub(crate) fn remove_voter(view: &ClusterView<'_>, controller: Subject) -> Vec<String> {
-    let Ok(id) = controller_id(controller) else { return Vec::new() };
+    let Some(id) = controller.id() else { return Vec::new() };
     let directory = view.live_leader().ok().and_then(|leader| leader.quorum_info.directories.get(&id));
     let directory = directory.map_or("DIRECTORY_ID", String::as_str);
-    let server = bootstrap_server(view);
+    let server = other_bootstrap_server(view, id);
     // One id in 64 starts with a dash, and would otherwise be taken for an option.
     vec![format!(
         "kafka-metadata-quorum.sh --bootstrap-server {server} remove-controller --controller-id {id} \

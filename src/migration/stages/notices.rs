@@ -12,7 +12,7 @@ use crate::migration::signals::{
 use crate::migration::stages::check::{Assertion, Check, Occasion, Remark, Subjects, check, notice, remark};
 use crate::migration::stages::conditions::applies;
 use crate::migration::stages::documentation;
-use crate::migration::stages::manual_steps::{ADVERTISED, BROKERS, CLUSTER_ID_ON_DISK, METRICS, STATE, STATUS};
+use crate::migration::stages::manual_steps::{ADVERTISED, BROKERS, CLUSTER_ID_ON_DISK, METRICS, STATE, STATUS, TOPICS};
 use crate::migration::stages::releases::RELEASE_UNKNOWN;
 use crate::migration::stages::shared_checks::NO_REGISTRATION_LEFT;
 use crate::migration::stages::zookeeper::{DUAL_WRITE_NOT_CHECKED, DUAL_WRITE_STOPPED};
@@ -33,7 +33,21 @@ pub static NOTICES: &[Check] = &[
     DUAL_WRITE_NOT_CHECKED,
     DUAL_WRITE_STOPPED,
     RELEASE_UNKNOWN,
+    TOPICS_IGNORED,
 ];
+
+const TOPICS_IGNORED: Check = notice("topics-ignored", |view, _| {
+    let topics: Vec<&str> = view.declared.ignored_topics.iter().map(String::as_str).collect();
+    if topics.is_empty() {
+        Vec::new()
+    } else {
+        remark(format!("not checked because of --ignore-topic: {}", topics.join(", ")))
+    }
+})
+.because("The answer says nothing about these topics. The next step can take them offline, or lose their records.")
+.manual_steps(&[TOPICS])
+.advice("Repair or delete these topics, and then remove --ignore-topic.")
+.documentation(documentation::MIGRATION);
 
 const ADDRESS_WITHOUT_ID: Check = notice("address-without-id", |view, occasion| {
     let explanation = "no broker advertises this address, so its id is unknown. Add the id: ID@HOST:PORT";

@@ -13,7 +13,7 @@ use crate::migration::stages::gates::Stage;
 use crate::migration::stages::manual_steps::{CONTROLLER_CONFIGURATION, STATUS};
 use crate::migration::stages::membership_changes::{advertise_listed_address, make_dynamic, replace_static_list};
 use crate::migration::stages::shared_checks::{CONTROLLER_VOTES, QUORUM_HAS_LEADER};
-use crate::migration::subject::Subject;
+use crate::migration::subject::{Subject, dedup_nodes};
 
 pub static QUORUM_DYNAMIC: Stage = Stage {
     id: "quorum-dynamic",
@@ -108,6 +108,7 @@ const ONCE_DYNAMIC: AppliesWhen =
 pub(crate) const STATIC_LIST_LEFT: Check = notice("static-list-left", |view, _| {
     let mut nodes = if is_dynamic(view) { Nodes.resolve(view) } else { Vec::new() };
     nodes.retain(|node| HAS_STATIC_LIST.read(view, *node).is_ok_and(|has_list| has_list.value));
+    dedup_nodes(&mut nodes);
     let nodes = match nodes.as_slice() {
         [] => return Vec::new(),
         [node] => format!("{node} still has"),

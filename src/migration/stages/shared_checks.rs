@@ -1,11 +1,12 @@
 //! Checks that several stages share. A stage can override the condition of a check.
 
 use crate::migration::signals::membership::HAS_NEW_DISK;
+use crate::migration::signals::stop::harms::MAY_STOP;
 use crate::migration::signals::{
     ALL_BROKERS_KNOWN, ANSWERS_AS_CONTROLLER, BOOTSTRAP_BROKERS_IDENTIFIED, BOOTSTRAP_CONTROLLERS_IDENTIFIED,
     BROKER_LIST_READ, BROKER_MODE, BrokerMode, CLUSTER_ID_MATCHES, CLUSTER_MATCH, ClusterMatch, ClusterView, DECLARED,
-    DUAL_WRITE_ACTIVE, EVERY_BROKER_FOUND, FETCH_MAX, LIVE_LEADER, MAY_STOP, MIGRATING_BROKERS, MIGRATION_STATE,
-    QUORUM_ROLE, QuorumRole, VOTER_LAG, ZK_MIGRATION_READY, ZOOKEEPER_REFUSES, ZkMigrationState,
+    DUAL_WRITE_ACTIVE, EVERY_BROKER_FOUND, FETCH_MAX, LIVE_LEADER, MIGRATING_BROKERS, MIGRATION_STATE, QUORUM_ROLE,
+    QuorumRole, VOTER_LAG, ZK_MIGRATION_READY, ZOOKEEPER_REFUSES, ZkMigrationState,
 };
 use crate::migration::stages::Subjects::{Cluster, ExpectedBrokers, ExpectedControllers, KnownBrokers, Quorum, Voters};
 use crate::migration::stages::causes::{NO_VOTE, REGISTRATION_REMAINS, any_broker_uses_quorum};

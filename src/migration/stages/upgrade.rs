@@ -18,6 +18,7 @@ use crate::migration::stages::manual_steps::{
 use crate::migration::stages::quorum_dynamic::ADDRESS_ADVERTISED;
 use crate::migration::stages::releases::{METRICS_LOST, UPGRADES_LIMITED};
 use crate::migration::stages::shared_checks::{MAY_RESTART, NO_BROKER_FORGOTTEN};
+use crate::migration::stages::stop::{MAJORITY_REMAINS, REPLICAS_CAN_RETURN};
 use crate::migration::stages::upgrade_changes::{
     accept_future_timestamps, correct_settings, enlarge_segments, keep_min_isr, raise_features, runs_kafka_3,
     unregister_controllers,
@@ -181,7 +182,7 @@ pub static UPGRADE: Gate = Gate {
     ],
     notices: &[UPGRADES_LIMITED, METRICS_LOST],
     health: &[BROKERS, CONTROLLERS],
-    turn: Some(Turn { done: RUNS_TARGET, next: &[MAY_RESTART, TURN] }),
+    turn: Some(Turn { done: RUNS_TARGET, next: &[MAJORITY_REMAINS, REPLICAS_CAN_RETURN, MAY_RESTART, TURN] }),
 };
 
 pub(crate) const TURN: Check =

@@ -12,6 +12,7 @@ use crate::migration::stages::check::ConfigChange;
 use crate::migration::subject::Subject;
 use crate::probe::changed_settings::{Change, known_name};
 use crate::probe::snapshot::Release;
+use crate::probe::snapshot::{Node, NodeId};
 use crate::probe::upgrade::{MIN_ISR, SEGMENT_BYTES, TIMESTAMP_AFTER_MAX};
 
 /// Accepts every timestamp, like Kafka 3.
@@ -19,7 +20,16 @@ const NO_LIMIT: i64 = i64::MAX;
 
 /// The address of the first broker that responds, in the order of their ids.
 pub(crate) fn bootstrap_server(view: &ClusterView<'_>) -> String {
-    let broker = view.index.brokers.values().flatten().find(|node| node.metadata.result.is_ok());
+    first_address(view.index.brokers.values().flatten().copied())
+}
+
+/// For a command that runs after this node has stopped.
+pub(crate) fn other_bootstrap_server(view: &ClusterView<'_>, leaving: NodeId) -> String {
+    first_address(view.index.brokers.iter().filter(|(id, _)| **id != leaving).flat_map(|(_, nodes)| nodes).copied())
+}
+
+fn first_address<'a>(mut brokers: impl Iterator<Item = &'a Node>) -> String {
+    let broker = brokers.find(|node| node.metadata.result.is_ok());
     broker.map_or_else(|| "$BROKER".to_owned(), |node| node.endpoint.to_string())
 }
 

@@ -54,7 +54,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
         let rejected = || Error::new(ErrorKind::Denied, "ZooKeeper rejects the Kerberos login");
         let mut message = exchange.first();
         loop {
-            let (code, response) = self.request(SASL, &message, &[]).await?;
+            let id = self.request(SASL, &message, &[]).await?;
+            let (code, response) = self.response(id).await?;
             if code != OK {
                 return Err(rejected());
             }
@@ -65,10 +66,22 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
         }
     }
 
-    /// `None` if there is no such znode.
-    pub(crate) async fn get(&mut self, path: &str) -> Result<Option<Bytes>, Error> {
+    /// Sends all requests before it reads a response. An item is `None` if there is no such znode.
+    pub(crate) async fn get(&mut self, paths: &[String]) -> Result<Vec<Option<Bytes>>, Error> {
         const NO_WATCH: u8 = 0;
-        match self.request(GET_DATA, path.as_bytes(), &[NO_WATCH]).await? {
+        let mut ids = Vec::new();
+        for path in paths {
+            ids.push(self.request(GET_DATA, path.as_bytes(), &[NO_WATCH]).await?);
+        }
+        let mut data = Vec::new();
+        for (id, path) in ids.into_iter().zip(paths) {
+            data.push(self.data(id, path).await?);
+        }
+        Ok(data)
+    }
+
+    async fn data(&mut self, request_id: i32, path: &str) -> Result<Option<Bytes>, Error> {
+        match self.response(request_id).await? {
             (OK, data) => Ok(Some(data)),
             (NO_NODE, _) => Ok(None),
             (NO_AUTH, _) => Err(Error::new(ErrorKind::Denied, format!("ZooKeeper requires a login for {path}"))),
@@ -77,8 +90,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
         }
     }
 
-    /// Returns the error code, and the data if there is any.
-    async fn request(&mut self, operation: i32, data: &[u8], rest: &[u8]) -> Result<(i32, Bytes), Error> {
+    /// Returns the id of the request.
+    async fn request(&mut self, operation: i32, data: &[u8], rest: &[u8]) -> Result<i32, Error> {
         let mut request = BytesMut::new();
         self.request_id += 1;
         request.put_i32(self.request_id);
@@ -87,11 +100,16 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
         request.put_slice(data);
         request.put_slice(rest);
         self.send(&request).await?;
+        Ok(self.request_id)
+    }
+
+    /// Returns the error code, and the data if there is any.
+    async fn response(&mut self, expected_id: i32) -> Result<(i32, Bytes), Error> {
         let mut response = self.receive().await?;
         let request_id = number(&mut response)?;
         response.try_get_i64().map_err(|_| malformed())?; // Transaction
         match number(&mut response)? {
-            _ if request_id != self.request_id => Err(malformed()),
+            _ if request_id != expected_id => Err(malformed()),
             OK => {
                 // −1 means no data.
                 let length = usize::try_from(number(&mut response)?).unwrap_or(0);

@@ -120,7 +120,8 @@ fn state(node: &NodeStatus) -> &'static str {
     match (node.is_down, node.mode, node.role) {
         (true, ..) => "down",
         (_, Some(BrokerMode::Kraft), Some(ControllerRole::Leader)) => "KRaft, leader",
-        (_, Some(BrokerMode::Kraft), Some(_)) => "KRaft, voter",
+        (_, Some(BrokerMode::Kraft), Some(ControllerRole::Voter)) => "KRaft, voter",
+        (_, Some(BrokerMode::Kraft), Some(ControllerRole::Observer)) => "KRaft, observer",
         (_, Some(BrokerMode::Kraft), None) => "KRaft",
         (_, Some(BrokerMode::Migration), _) => "migration mode",
         (_, Some(BrokerMode::Zookeeper), _) => "ZooKeeper",

@@ -132,13 +132,9 @@ async fn controller_without_a_vote_is_reported() {
     assert!(warnings(&report).contains(&"even-voters"));
     assert_eq!(answer(&ADD, 3003, &snapshot), (Verdict::Complete, vec!["add-voter"]));
     assert_eq!(answer(&REMOVE, 3003, &snapshot), (Verdict::NotYet, vec!["stop-controller"]));
-    // With two voters, neither can stop.
-    let report = ask(&REMOVE, 3002, &snapshot);
-    assert_eq!(
-        (report.verdict, report.actions.iter().filter(|it| it.id == "stop-controller").count()),
-        (Verdict::NotYet, 0)
-    );
-    assert_eq!(restart(&[Subject::Controller(3002)], &snapshot).verdict, Verdict::NotYet);
+    // With two voters, neither can stop before it has left the quorum.
+    assert_eq!(answer(&REMOVE, 3002, &snapshot), (Verdict::Complete, vec!["remove-voter", "stop-controller"]));
+    assert_eq!(restart(&[Subject::Controller(3002)], &snapshot).verdict, Verdict::Blocked);
 }
 
 /// The voter that is down leaves first, never one that is running.

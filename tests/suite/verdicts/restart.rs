@@ -63,7 +63,7 @@ fn a_restart_is_allowed_while_its_own_problem_closes_every_other_gate() {
 fn a_broker_whose_replicas_are_needed_must_not_stop() {
     let snapshot = after(|cluster| cluster.faults.add(NodeFault { node: 2, fault: Fault::UnderReplicated }));
     assert_eq!(restart(&[Subject::Broker(2)], &snapshot).verdict, Verdict::Complete);
-    let report = restart(&[Subject::Broker(2), Subject::Broker(3)], &snapshot);
+    let report = restart(&[Subject::Broker(3)], &snapshot);
     assert_eq!(report.verdict, Verdict::NotYet);
     assert!(report.summary.to_string().starts_with("Not yet: broker 3 must not stop yet ("), "{}", report.summary);
 }

@@ -159,6 +159,8 @@ const CASES: [(&str, Option<Change>, Change, FindingStatus); 36] = [
     })), |_| (), FindingStatus::Skipped),
     ("no-offline-partition", Some(|it| report_partition(it, &partition(-1, &[1, 2]), None)),
         |it| both(it, |probe| probe.nodes[OTHER_BROKER].topics = silent()), FindingStatus::Unknown),
+    // `tests/suite/verdicts/stops.rs` has a metadata log, without which the check is skipped.
+    ("no-replica-on-removed-broker", None, |_| (), FindingStatus::Skipped),
     ("no-under-replicated", Some(|it| report_partition(it, &partition(1, &[1]), Some(1))),
         |it| both(it, |probe| probe.nodes[BROKER].topics = silent()), FindingStatus::Unknown),
     ("no-under-min-isr", Some(|it| report_partition(it, &partition(1, &[1]), Some(2))), |it| report_partition(it, &partition(1, &[1]), None), FindingStatus::Unknown),
@@ -396,5 +398,5 @@ fn health_does_not_require_expected_nodes() {
     let undeclared = after(|it| it.expected = Expected::default());
     assert_eq!(undeclared.verdict, Verdict::Complete, "{}", undeclared.summary);
     let whole = HEALTH.checks.iter().filter(|check| check.of == Subjects::Cluster).count();
-    assert_eq!(whole, 11, "checks for the entire cluster");
+    assert_eq!(whole, 12, "checks for the entire cluster");
 }

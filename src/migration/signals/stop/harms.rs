@@ -2,21 +2,24 @@
 
 use crate::migration::signals::brokers::uses_plain_zookeeper;
 use crate::migration::signals::configuration::{KNOWS_VOTERS, configs};
-use crate::migration::signals::content::{TOPICS_ONLY_ON_BROKERS, reported_topics};
+use crate::migration::signals::content::{TOPICS_ONLY_ON_BROKERS, on_removed_brokers, reported_topics};
 use crate::migration::signals::leader::Leader;
 use crate::migration::signals::membership::VOTERS;
 use crate::migration::signals::min_isr::MinIsrs;
+use crate::migration::signals::process::is_shutting_down;
+use crate::migration::signals::stop::harmful;
+use crate::migration::signals::stop::majority::majority_is_lost;
 use crate::migration::signals::truth::{all, any, holds, not};
 use crate::migration::signals::zookeeper::znodes;
 use crate::migration::signals::{
     ALL_TOPICS_SHOWN, BROKER_MODE, BROKER_ON_ZOOKEEPER, BrokerMode, CLUSTER_MATCH, ClusterMatch, ClusterView,
     HAS_REPLICAS, IN_DUAL_WRITE, LAST_KNOWN_BROKER_MODE, LEADER_UNCHANGED, LOST_RECORDS, METADATA_EXISTS,
     MIGRATION_STATE, Measurement, POST_MIGRATION_OBSERVED, REGISTERED_MIGRATION_FLAG, REPORTED_CONTROLLER,
-    ReportedController, Signal, SignalResult, VOTER_FETCHES, ZK_MIGRATION_READY, ZOOKEEPER_REFUSES, ZkMigrationState,
-    generation, is_hidden, measured, signal, unknown,
+    ReportedController, Signal, SignalResult, ZK_MIGRATION_READY, ZOOKEEPER_REFUSES, ZkMigrationState, generation,
+    is_hidden, measured, signal, unknown,
 };
 use crate::migration::subject::Subject;
-use crate::probe::snapshot::{BrokerList, ErrorKind, Generation, NodeId, Partition, Replica, Role};
+use crate::probe::snapshot::{BrokerList, ErrorKind, Generation, NodeId, Partition, Role};
 
 /// A harm that can't be ruled out leaves the answer unknown.
 pub const MAY_STOP: Signal<bool> = signal("no harm by a restart", |view, subject| {
@@ -45,11 +48,6 @@ const BROKER_HARMS: &[Harm] = &[
 const CONTROLLER_HARMS: &[Harm] =
     &[controller_needs_zookeeper, voters_are_missing, election_finalizes, majority_is_lost];
 
-#[expect(clippy::unnecessary_wraps, reason = "one of several results")]
-fn harmful(reason: impl Into<String>) -> SignalResult<bool> {
-    Ok(Measurement::new(true, None).with_examples([reason.into()]))
-}
-
 /// If the fact is true, the restart does harm for this reason.
 fn harmful_if(fact: SignalResult<bool>, reason: &str) -> SignalResult<bool> {
     if fact?.value { harmful(reason) } else { measured(false, None) }
@@ -70,6 +68,9 @@ fn other_broker_is_down(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool
     let hangs = |id: NodeId| view.broker(id).is_err_and(|failure| failure.error.kind == ErrorKind::TimedOut);
     let others = view.known_brokers.iter().copied().filter(|other| *other != id && !(hangs(id) && hangs(*other)));
     any(others.map(|other| match view.broker(other) {
+        Ok(_) if is_shutting_down(view, other) && !is_shutting_down(view, id) => {
+            harmful(format!("broker {other} is shutting down"))
+        }
         Ok(_) => measured(false, None),
         Err(failure) if failure.error.kind.is_access_denied() => Err(failure),
         // It has been emptied to be removed.
@@ -204,6 +205,15 @@ fn replicas_are_needed(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool>
     any(harms.chain(failure.map(Err)).chain([not(ALL_TOPICS_SHOWN.read(view, Subject::Cluster))]))
 }
 
+/// Topics that keep this broker from stopping for good, because a missing replica is on a broker that no longer exists.
+pub const NEEDED_FOR_GOOD: Signal<u64> = signal("topics that wait for a removed broker", |view, subject| {
+    let needs_broker = |partition: &Partition| {
+        subject.id().is_some_and(|id| loses_replica(view, partition, id).is_ok_and(|loses| loses.value))
+    };
+    // This only decides between waiting and acting. `MAY_STOP` keeps the gate closed if something is unknown.
+    on_removed_brokers(view, needs_broker).or_else(|_| measured(0, None))
+});
+
 /// A restart keeps the disk, so a partition without a leader has nothing to lose.
 fn loses_replica(view: &ClusterView<'_>, partition: &Partition, broker: NodeId) -> SignalResult<bool> {
     let in_sync = partition.isr.len();
@@ -257,74 +267,6 @@ pub(crate) fn controllers_without_flag(view: &ClusterView<'_>) -> Vec<NodeId> {
         && (BROKER_ON_ZOOKEEPER.read(view, Subject::Quorum).is_ok_and(|on_zookeeper| on_zookeeper.value)
             || view.known_controllers.iter().any(|id| flag(id) == Some(true)));
     view.known_controllers.iter().copied().filter(|id| needs_flag && flag(id) == Some(false)).collect()
-}
-
-const WITHOUT_MAJORITY: &str = "the quorum would lose its majority";
-
-/// Without a leader, the restart can be what the others need to elect one. But they need a majority for that, and must
-/// confirm that there is none. A controller that responds and knows no leader belongs to no majority.
-fn majority_is_lost(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
-    let leader = match view.live_leader() {
-        Ok(leader) => leader,
-        Err(_) if !matches!(view.leader, Ok(None)) && knows_no_leader(view, id) => return measured(false, None),
-        Err(failure) if !matches!(view.leader, Ok(None)) => return Err(failure),
-        Err(_) => {
-            let all = &view.known_controllers;
-            let running = all.iter().filter(|id| view.controller(**id).is_ok()).count();
-            let is_needed = all.len() > 1 && running * 2 > all.len() && (running - 1) * 2 <= all.len();
-            // A controller that hangs is restarted to cure it.
-            let may_lead = |other: &&NodeId| may_lead(view, **other) && (**other != id || view.controller(id).is_ok());
-            return match all.iter().find(may_lead) {
-                _ if is_needed && view.controller(id).is_ok() => harmful(WITHOUT_MAJORITY),
-                Some(other) if !all.iter().any(|id| knows_no_leader(view, *id)) => {
-                    unknown(ErrorKind::Unreachable, format!("controller {other} might lead"), None)
-                }
-                _ => measured(false, None),
-            };
-        }
-    };
-    // For some seconds, a controller that has stopped still seems to fetch.
-    let fetches = |voter: &Replica| {
-        let has_vanished = view.controller(voter.id).is_err()
-            && view.earlier.as_ref().is_some_and(|it| it.controller(voter.id).is_ok());
-        match VOTER_FETCHES.read(view, Subject::Controller(voter.id)) {
-            _ if !leader.fetched_recently(voter) => measured(false, None),
-            _ if voter.id == id || voter.id == leader.id() => measured(true, None),
-            _ if has_vanished => measured(false, None),
-            fetches => fetches,
-        }
-    };
-    let voters = &leader.quorum_info.voters;
-    let results: Vec<(NodeId, SignalResult<bool>)> = voters.iter().map(|voter| (voter.id, fetches(voter))).collect();
-    let running = |of_unknown: bool| -> Vec<NodeId> {
-        let runs = |result: &SignalResult<bool>| result.as_ref().map_or(of_unknown, |fetches| fetches.value);
-        results.iter().filter(|(_, result)| runs(result)).map(|(id, _)| *id).collect()
-    };
-    // The first keep a leader, the second are needed for every change. A controller that has failed belongs to neither.
-    let needs = |group: &[NodeId]| group.contains(&id) && (group.len() - 1) * 2 <= voters.len();
-    let is_needed = |running: Vec<NodeId>| {
-        let caught_up: Vec<NodeId> = running.iter().copied().filter(|id| leader.is_caught_up(*id)).collect();
-        voters.len() > 1 && (needs(&running) || needs(&caught_up))
-    };
-    match (is_needed(running(true)), is_needed(running(false))) {
-        (true, _) => harmful(WITHOUT_MAJORITY),
-        (false, false) => measured(false, None),
-        (false, true) => {
-            results.into_iter().find_map(|(_, result)| result.err()).map_or_else(|| measured(false, None), Err)
-        }
-    }
-}
-
-/// Whether its response to `DescribeQuorum` is missing, although nothing shows that the controller has stopped.
-fn may_lead(view: &ClusterView<'_>, id: NodeId) -> bool {
-    let Some(node) = view.index.controllers.get(&id) else { return false };
-    let is_stopped = node.api_versions.result.as_ref().is_err_and(|error| error.kind == ErrorKind::Refused);
-    node.quorum.result.is_err() && !is_stopped
-}
-
-/// According to its response to `Fetch`.
-fn knows_no_leader(view: &ClusterView<'_>, id: NodeId) -> bool {
-    view.controller(id).is_ok_and(|node| node.cluster_check.result.as_ref().is_ok_and(|check| check.leader.is_none()))
 }
 
 /// Whether a majority of the controllers responds without a leader, or too many refuse connections for a majority.

@@ -1,11 +1,19 @@
-//! What clients notice while a set of brokers is down.
+//! What clients notice while a set of nodes is down.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use crate::migration::signals::content::reported_topics;
 use crate::migration::signals::min_isr::MinIsrs;
-use crate::migration::signals::{ClusterView, Measurement, Signal, broker_id, evidence, measured, signal, unavailable};
+use crate::migration::signals::stop::stopping;
+use crate::migration::signals::{
+    ALL_TOPICS_SHOWN, ClusterView, Measurement, Signal, evidence, measured, signal, unavailable,
+};
+use crate::migration::subject::Subject;
 use crate::probe::snapshot::{Error, ErrorKind, NodeId, ReplicaSet, Topics};
+
+const WITHOUT_PLACEMENT: Error =
+    Error { kind: ErrorKind::NotShown, message: Cow::Borrowed("the snapshot doesn't have the replicas of all topics") };
 
 /// Each set contains names of topics.
 #[derive(Debug, Default)]
@@ -19,10 +27,17 @@ pub(crate) struct Interruptions<'a> {
 }
 
 impl<'a> Interruptions<'a> {
-    pub(crate) fn of(view: &ClusterView<'a>, stopping: &BTreeSet<NodeId>) -> Self {
+    pub(crate) fn of(view: &ClusterView<'a>, node: Subject) -> Self {
+        let stopping = &stopping(view, node);
+        if !stopping.iter().any(|id| view.has_broker_role(*id)) {
+            return Self::default();
+        }
         let (responses, failure) = reported_topics(view);
         let mut interruptions = Self { unread: failure.map(|failure| failure.error), ..Self::default() };
         let min_isrs = MinIsrs::of(view);
+        if let Err(hidden) = ALL_TOPICS_SHOWN.read(view, Subject::Cluster) {
+            interruptions.unread.get_or_insert(hidden.error);
+        }
         for (_, topics) in responses {
             interruptions.unread = interruptions.unread.or_else(|| incomplete(topics, min_isrs));
             for set in topics.replica_sets().filter(|set| set.in_sync.iter().any(|id| stopping.contains(id))) {
@@ -58,18 +73,33 @@ fn incomplete(topics: &Topics, min_isrs: &MinIsrs<'_>) -> Option<Error> {
     if topics.degraded_omitted > 0 {
         Some(Error::new(ErrorKind::TooLarge, "only the first degraded partitions were recorded"))
     } else if topics.placement.is_none() || is_partial {
-        Some(Error::new(ErrorKind::NotShown, "the snapshot doesn't have the replicas of all topics"))
+        Some(WITHOUT_PLACEMENT)
     } else {
         None
     }
 }
 
 /// A lower bound if something wasn't read.
-pub const INTERRUPTED_TOPICS: Signal<u64> = signal("topics that need this broker", |view, subject| {
-    let interruptions = Interruptions::of(view, &[broker_id(subject)?].into());
-    let (node, _) = view.topics()?;
-    let known = Measurement::count(&interruptions.topics(), evidence(node, &node.topics, "Metadata", "ReplicaNodes"));
+pub const INTERRUPTED_TOPICS: Signal<u64> = signal("topics that need these nodes", |view, subject| {
+    let interruptions = Interruptions::of(view, subject);
+    let evidence = view.topics().ok().map(|(node, _)| evidence(node, &node.topics, "Metadata", "ReplicaNodes"));
+    let known = Measurement::count(&interruptions.topics(), evidence);
     Ok(Measurement { upper: interruptions.unread.map(|error| (u64::MAX, error)), ..known })
+});
+
+/// Topics with a partition that has several replicas on the nodes. Racks don't matter, because Kafka doesn't enforce them.
+pub const SHARED_TOPICS: Signal<u64> = signal("topics with several replicas on these nodes", |view, subject| {
+    let stopping = stopping(view, subject);
+    if stopping.iter().filter(|id| view.has_broker_role(**id)).count() < 2 {
+        return measured(0, None);
+    }
+    let (node, topics) = view.topics()?;
+    let sets = reported_topics(view).0.into_iter().flat_map(|(_, topics)| topics.replica_sets());
+    let shared = sets.filter(|set| set.replicas.iter().filter(|id| stopping.contains(id)).count() > 1);
+    let shared: BTreeSet<&str> = shared.map(|set| &**set.topic).collect();
+    let known = Measurement::count(&Vec::from_iter(shared), evidence(node, &node.topics, "Metadata", "ReplicaNodes"));
+    let is_partial = topics.few_replicas.is_some() || topics.placement.is_none() || topics.degraded_omitted > 0;
+    Ok(Measurement { upper: is_partial.then_some((u64::MAX, WITHOUT_PLACEMENT)), ..known })
 });
 
 /// Never false. Unknown if the request was lost, which a missing permission or a firewall doesn't explain.
