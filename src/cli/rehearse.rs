@@ -23,8 +23,8 @@ pub struct RehearseArgs {
     /// The next phase starts when standard input receives a line. `first` is the first phase.
     #[arg(long, value_name = "PHASE", value_parser = phase)]
     pub hold: Option<String>,
-    /// Kafka version of every simulated node
-    #[arg(long, value_name = "VERSION", default_value = "3.9", value_parser = str::parse::<Version>)]
+    /// Kafka version that the migration starts from, 3.5 to 3.9
+    #[arg(long, value_name = "VERSION", default_value = "3.9", value_parser = version)]
     pub kafka: Version,
     /// Number of brokers. Ids start at 1
     #[arg(long, value_name = "N", default_value_t = BROKERS, value_parser = clap::value_parser!(u16).range(1..=10_000))]
@@ -39,7 +39,7 @@ pub struct RehearseArgs {
     #[arg(long, value_name = "PORT", value_parser = clap::value_parser!(u16).range(1..))]
     pub first_port: Option<u16>,
     /// Command to run on the cluster that --hold starts, such as status. The cluster ends with it
-    #[arg(value_name = "COMMAND", requires = "hold", trailing_var_arg = true, allow_hyphen_values = true)]
+    #[arg(value_name = "COMMAND", trailing_var_arg = true, allow_hyphen_values = true)]
     pub command: Vec<OsString>,
 }
 
@@ -64,6 +64,13 @@ fn phase(text: &str) -> Result<String, RequestedList> {
     let phases = phases(&brokers, &controllers);
     let rows = phases.iter().map(|phase| (phase.id.as_str(), phase.description));
     Err(RequestedList(table(rows)))
+}
+
+fn version(text: &str) -> Result<Version, String> {
+    if text.split('.').next() == Some("4") {
+        return Err("a migration starts on Kafka 3. For Kafka 4, use --hold upgrade-finalized".to_owned());
+    }
+    text.parse()
 }
 
 fn fault(text: &str) -> Result<NodeFault, BoxedError> {

@@ -256,7 +256,15 @@ where
 
 impl Listening {
     fn reserve(port: u16) -> io::Result<Self> {
-        let reserved = bind((Ipv4Addr::LOCALHOST, port).into())?;
+        let address = (Ipv4Addr::LOCALHOST, port).into();
+        if port != 0 {
+            // SO_REUSEPORT would share the port with another rehearsal. Without it, the bind fails if the port is taken.
+            let exclusive = TcpSocket::new_v4()?;
+            exclusive.set_reuseaddr(true)?;
+            exclusive.bind(address)?;
+        }
+        let reserved = shared_socket()?;
+        reserved.bind(address)?;
         Ok(Self { address: reserved.local_addr()?, _reserved: reserved, task: None })
     }
 
@@ -265,7 +273,11 @@ impl Listening {
         F: Future<Output = io::Result<()>> + Send + 'static,
     {
         if open && self.task.is_none() {
-            let listener = bind(self.address)?.listen(BACKLOG)?;
+            let socket = shared_socket()?;
+            // Connections that are still closing must not keep the next rehearsal from using the port.
+            socket.set_reuseaddr(true)?;
+            socket.bind(self.address)?;
+            let listener = socket.listen(BACKLOG)?;
             self.task = Some(tokio::spawn(async move {
                 while let Ok((stream, _)) = listener.accept().await {
                     let _ = stream.set_nodelay(true);
@@ -281,12 +293,10 @@ impl Listening {
     }
 }
 
-/// Several sockets of this process can share the port, even while old connections are still closing.
-fn bind(address: SocketAddr) -> io::Result<TcpSocket> {
+/// The reservation of a port and its listener share the port.
+fn shared_socket() -> io::Result<TcpSocket> {
     let socket = TcpSocket::new_v4()?;
-    socket.set_reuseaddr(true)?;
     socket.set_reuseport(true)?;
-    socket.bind(address)?;
     Ok(socket)
 }
 

@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 use serde_json::Value;
 
 use crate::binary::run;
+use crate::cli::signals;
 use crate::host::Host;
 use crate::recordings::snapshots;
 use kraft_check::migration::evaluate::evaluate_stages;
@@ -96,6 +97,33 @@ fn rehearsal_covers_migration_and_rollback_on_every_release() {
 }
 
 #[test]
+fn table_fits_80_columns_and_ends_with_a_command_for_a_real_cluster() {
+    let ran = run("rehearse --brokers 3");
+    assert_eq!(ran.code, 0, "{ran:?}");
+    assert!(ran.stdout.lines().all(|line| line.len() < 80), "{}", ran.stdout);
+    let row = |title: &str| {
+        let cells = ran.stdout.lines().find_map(|line| line.strip_prefix(title)).expect("a row");
+        cells.split("  ").map(str::trim).filter(|cell| !cell.is_empty()).collect::<Vec<_>>()
+    };
+    assert_eq!(row("broker 3 on KRaft"), ["complete", "complete", "complete", "not yet"]);
+    assert!(ran.stdout.ends_with("  kraft-check stage brokers-migrated -b HOST:PORT\n"), "{}", ran.stdout);
+}
+
+#[test]
+fn fixed_ports_belong_to_one_rehearsal_at_a_time() {
+    // The system assigns only higher ports. The process id separates test runs on one machine.
+    let flags = format!("--brokers 2 --first-port {}", 10_000 + std::process::id() % 400 * 20);
+    // No controller listens in this phase, but their ports are reserved.
+    let held = HeldRehearsal::at("nothing-begun", &flags);
+    let second = run(&format!("rehearse {flags}"));
+    assert!(second.code == 70 && second.error().contains("Try another --first-port"), "{second:?}");
+    assert_eq!(held.ask("stage finalized")["verdict"], "not_yet");
+    drop(held);
+    let next = run(&format!("rehearse {flags}"));
+    assert_eq!(next.code, 0, "closed connections don't block the ports: {next:?}");
+}
+
+#[test]
 fn rehearsed_phases_have_the_verdicts_of_real_clusters() {
     const SAME: [(&str, &str); 12] = [
         ("nothing-begun", "3.8.1/forward/01-pure-zookeeper"),
@@ -133,8 +161,7 @@ fn held_rehearsal_advances_on_each_input_line() {
 
     let text = fs::read_to_string(held.config()).expect("the settings");
     assert!(text.starts_with("# Written by kraft-check rehearse"), "{text}");
-    let stop = Command::new("kill").arg(held.process.id().to_string()).output().expect("kill");
-    assert!(stop.status.success());
+    signals::send("-TERM", held.process.id());
     held.process.wait().expect("it ends");
     assert!(!held.config().exists(), "the configuration file is deleted at the end");
 }
@@ -180,6 +207,8 @@ fn invalid_rehearse_arguments_give_a_one_line_error() {
         ("--fault 1=cut:2s", "cut has no duration"),
         ("--fault 1=slow:soon", "'soon' is not a duration"),
         ("--kafka 3.4", "not one of 3.5, 3.6"),
+        ("--kafka 4.4", "For Kafka 4, use --hold upgrade-finalized"),
+        ("status", "command requires --hold PHASE. --hold help lists all phases"),
         ("--brokers 0", "0 is not in 1..=10000"),
     ] {
         let ran = run(&format!("rehearse {args}"));
