@@ -36,7 +36,7 @@ EXAMPLES = r"""
     command: stage brokers-migrated
     args: [-b, "b1:9092"]
   register: kraft
-  until: not kraft.retryable
+  until: not (kraft.retryable | default(false))
   retries: 60
   delay: 15
 """
@@ -59,6 +59,7 @@ retryable:
 import json
 
 from ansible.module_utils.basic import AnsibleModule
+from ansible.module_utils.common.process import get_bin_path
 
 
 def explain(report: dict) -> str:
@@ -83,7 +84,10 @@ def main() -> None:
         },
         supports_check_mode=True,
     )
-    executable = module.get_bin_path(module.params["executable"], required=True)
+    try:
+        executable = get_bin_path(module.params["executable"])
+    except ValueError as error:
+        module.fail_json(msg=str(error), retryable=False, verdict=None)
     command = [executable, *module.params["command"].split()]
     if module.params["only"]:
         command += ["--only", module.params["only"]]
