@@ -117,9 +117,9 @@ build() { # Rust's name of the architecture, that of Debian and Docker
     for sources in "${CARGO_HOME:-$HOME/.cargo}"/registry/src/*; do
         flags="$flags '--remap-path-prefix=$sources=crates',"
     done
-    cargo build --quiet --locked --release --target "$triple" --target-dir "$target" \
+    cargo build --quiet --locked --profile dist --target "$triple" --target-dir "$target" \
         --config "target.$triple.rustflags=[$flags]"
-    binary=$target/$triple/release/kraft-check
+    binary=$target/$triple/dist/kraft-check
     python3 packaging/ingredients.py "$triple" >"$work/documents/ingredients.cdx.json"
 
     name=kraft-check-$version-$1

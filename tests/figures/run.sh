@@ -56,10 +56,10 @@ if [ ! -x "$released" ]; then
     install -D "$scratch/released/target/$musl/release/kraft-check" "$released"
 fi
 # With symbols, for the table of functions.
-CARGO_PROFILE_RELEASE_STRIP=false build "$target/named" --release --target "$musl"
-named=$target/named/$musl/release/kraft-check
+CARGO_PROFILE_DIST_STRIP=false build "$target/named" --profile dist --target "$musl"
+named=$target/named/$musl/dist/kraft-check
 strip -o "$scratch/kraft-check" "$named"
-build "$target" --release --manifest-path tests/figures/Cargo.toml
+build "$target" --profile dist --manifest-path tests/figures/Cargo.toml
 build "$target" --test real_kafka
 
-"$target/release/kraft-check-figures" "$scratch/kraft-check" "$named" "$released" "$scratch" "$sizes"
+"$target/dist/kraft-check-figures" "$scratch/kraft-check" "$named" "$released" "$scratch" "$sizes"

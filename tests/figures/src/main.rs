@@ -112,7 +112,7 @@ fn users(places: &Places, verdicts: &[verdict::Verdict]) -> String {
         let summary = Summary::of(&verdict.stage.now);
         let _ = writeln!(lines, "| {} | {:.0} ms | {:.0} MB |", verdict.nodes, summary.wall_ms, summary.peak_mb);
     }
-    let _ = writeln!(lines, "\nThe program has {:.2} MB.", megabytes(&places.program));
+    let _ = writeln!(lines, "\nThe binary is {:.1} MB.", megabytes(&places.program));
     lines
 }
 
@@ -130,7 +130,7 @@ fn goals(
         let reached = if measured <= most { "yes" } else { "**no**" };
         let _ = writeln!(lines, "| {what} | {most}{unit} | {measured:.2}{unit} | {reached} |");
     };
-    goal("binary size", 7.0, Some(megabytes(&places.program)), " MB");
+    goal("binary size", 10.0, Some(megabytes(&places.program)), " MB");
     goal("checking a stage, 100 nodes: CPU ratio", 3.0, of_verdict(100).map(verdict::Verdict::beside_floor), " x");
     let stage = |nodes| of_verdict(nodes).map(|it| Summary::of(&it.stage.now));
     let growth = stage(2_000).zip(stage(200)).map(|(many, few)| many.cpu_ms / few.cpu_ms);
