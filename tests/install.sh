@@ -1,5 +1,6 @@
 #!/bin/sh
 # Installs what the tests need and is missing, by name: from Debian's packages, Maven Central, PyPI and crates.io.
+# `tests/run.sh` starts with this script.
 #
 #   sh tests/install.sh            for `sh tests/run.sh`: Java, Maven, OpenSSL, Kafka's jars
 #   sh tests/install.sh full       for `sh tests/run.sh full`: also ShellCheck, jq, Ansible, Nagios, Prometheus, MCP, cargo-deny, old Kafka clients,
@@ -16,6 +17,11 @@ default | full | release) ;;
     exit 64
     ;;
 esac
+
+if ! command -v cargo >/dev/null; then
+    echo "Rust is missing: install it from https://rustup.rs and open a new shell." >&2
+    exit 1
+fi
 
 as_root=
 [ "$(id -u)" = 0 ] || as_root=sudo
@@ -60,6 +66,10 @@ if [ "$tier" = release ]; then
 fi
 
 if [ -n "$missing" ]; then
+    if ! command -v apt-get >/dev/null; then
+        echo "Install your system's equivalents of these Debian packages:$missing" >&2
+        exit 1
+    fi
     echo "installing:$missing"
     $as_root apt-get update -q
     # shellcheck disable=SC2086 # the packages are words

@@ -1,11 +1,15 @@
 #!/bin/sh
-# The tests, in three tiers. `sh tests/install.sh` with the same argument installs what each needs.
+# The tests, in three tiers. Each tier first installs what it needs. CONTRIBUTING.md lists their durations.
 #
-#   sh tests/run.sh            what every change needs, in 10 to 15 minutes on 2 cores
-#   sh tests/run.sh full       what CI runs, in 50 minutes
+#   sh tests/run.sh            what every change needs
+#   sh tests/run.sh full       what CI runs
 #   sh tests/run.sh release    the rest: other versions of Kafka, rare situations, an hour of fuzzing, packages, the figures of docs/performance.md
 set -eu
 cd "$(dirname "$0")/.."
+
+tier=${1:-default}
+# This also rejects an unknown tier.
+sh tests/install.sh "$tier"
 
 scratch=$(mktemp -d)
 began=$(date +%s)
@@ -61,11 +65,27 @@ check_format() {
     done
 }
 
+check_lints() {
+    step cargo clippy --locked --all-targets -- -D warnings
+    # --all-targets leaves out the targets with `test = false`.
+    step cargo clippy --locked --test '*' -- -D warnings
+}
+
+# Includes the tests that plain `cargo test` ignores, because they need more than Rust.
+run_suite() { # arguments of cargo test
+    set -- "$@" -- --include-ignored
+    if ! unshare --map-root-user --pid --fork --mount-proc true 2>/dev/null; then
+        echo "    -  not run: wait_as_pid_1, because this machine doesn't allow PID namespaces" >>"$scratch/steps"
+        set -- "$@" --skip wait_as_pid_1
+    fi
+    step run_tests "$@"
+}
+
 run_default() {
     check_format
-    step cargo clippy --locked --all-targets -- -D warnings
+    check_lints
     RUSTDOCFLAGS='-D warnings' step cargo doc --locked --no-deps --lib
-    step run_tests --lib --test suite --
+    run_suite --lib --test suite
     step run_tests --test real_kafka -- --test-threads=2 smallest_migration lost_migration_flags left_over_from_an_earlier \
         created_in_kraft_mode
 }
@@ -74,7 +94,7 @@ run_full() {
     # A hundred thousand command lines and thousands of simulated histories need optimized code.
     export CARGO_PROFILE_DEV_OPT_LEVEL=1 KRAFT_CHECK_TEST_CASES=100
     check_format
-    step cargo clippy --locked --all-targets -- -D warnings
+    check_lints
     # The fuzz targets use the same versions of all crates as the program, and some of their own.
     cp Cargo.lock tests/fuzz/Cargo.lock
     for package in fuzz figures; do
@@ -83,7 +103,7 @@ run_full() {
     RUSTDOCFLAGS='-D warnings' step cargo doc --locked --no-deps
     step cargo deny check licenses bans sources
     step report_advisories
-    step run_tests --lib --test suite --
+    run_suite --lib --test suite
     step run_tests --test consumers --
     # Two clusters at a time. Alone run those that measure time, or that an election would disturb.
     step run_tests --test real_kafka -- --test-threads=2 --skip waiting:: --skip transients:: --skip fifty_probes
@@ -102,7 +122,7 @@ run_release() {
     step run_tests --test real_kafka -- --test-threads=2 --ignored
     # New random cases, ten times as many.
     export KRAFT_CHECK_TEST_CASES=1000 KRAFT_CHECK_TEST_SEED="$began"
-    step run_tests --release --test suite --
+    run_suite --profile dist --test suite
     step run_tests --test consumers -- --ignored
     step run_tests --test consumers -- releases::
     step sh packaging/build.sh
@@ -112,10 +132,4 @@ run_release() {
     step sh tests/figures/run.sh
 }
 
-case ${1:-default} in
-default | full | release) "run_${1:-default}" ;;
-*)
-    echo "unknown tier '$1': use no argument, full or release" >&2
-    exit 64
-    ;;
-esac
+"run_$tier"

@@ -16,7 +16,6 @@ jobs:
       - uses: actions/checkout@9c091bb21b7c1c1d1991bb908d89e4e9dddfe3e0 # v7.0.0
         with:
           persist-credentials: false
-      - run: sh tests/install.sh full
       - run: sh tests/run.sh full
 
   publish:

@@ -13,11 +13,25 @@ use crate::schema;
 /// Much longer than needed, because the machine can be busy.
 pub(crate) const AT_ONCE: Duration = Duration::from_secs(5);
 
+/// Uses the shell's `kill`, because minimal systems don't have the program.
+pub(crate) fn send(signal: &str, process: u32) {
+    let sent = Command::new("sh").args(["-c", &format!("kill {signal} {process}")]).status().expect("sh starts");
+    assert!(sent.success(), "kill {signal} {process}");
+}
+
+/// Starts the program in its arguments. Tests that run in the background or under `nohup` would pass on ignored signals.
+pub(crate) fn with_default_signals() -> Command {
+    let mut env = Command::new("env");
+    env.arg("--default-signal");
+    env
+}
+
 /// Sends the signal once the binary has connected to a node that never responds.
 fn interrupted(signal: &str, format: &[&str]) -> (Option<i32>, String) {
     let silent = TcpListener::bind("127.0.0.1:0").expect("a port");
     let address = silent.local_addr().expect("an address").to_string();
-    let child = Command::new(env!("CARGO_BIN_EXE_kraft-check"))
+    let child = with_default_signals()
+        .arg(env!("CARGO_BIN_EXE_kraft-check"))
         .args(["stage", "finalized", "-b", &address])
         .args(format)
         .stdout(Stdio::piped())
@@ -26,8 +40,7 @@ fn interrupted(signal: &str, format: &[&str]) -> (Option<i32>, String) {
         .expect("the binary starts");
     let connection = silent.accept().expect("a connection");
     let then = Instant::now();
-    let sent = Command::new("kill").args([signal, &child.id().to_string()]).status().expect("kill runs");
-    assert!(sent.success());
+    send(signal, child.id());
     let output = child.wait_with_output().expect("an end");
     assert!(then.elapsed() < AT_ONCE, "{signal}: {:?}", then.elapsed());
     drop(connection);
@@ -56,14 +69,14 @@ fn interrupted_probe_reports_an_error_and_dies_by_the_signal() {
 #[test]
 fn sigterm_ends_a_blocked_write() {
     // The report exceeds the pipe buffer. The signal handlers were installed during the probe.
-    let mut child = Command::new(env!("CARGO_BIN_EXE_kraft-check"))
+    let mut child = with_default_signals()
+        .arg(env!("CARGO_BIN_EXE_kraft-check"))
         .args(["stage", "brokers-migrated", "-b", "127.0.0.1:1", "--expect-brokers", "1-2000", "-o", "json"])
         .stdout(Stdio::piped())
         .spawn()
         .expect("the binary starts");
     let mut first = [0];
     child.stdout.as_mut().expect("a pipe").read_exact(&mut first).expect("a beginning");
-    let sent = Command::new("kill").args(["-TERM", &child.id().to_string()]).status().expect("kill runs");
-    assert!(sent.success());
+    send("-TERM", child.id());
     assert_eq!(child.wait().expect("an end").signal(), Some(15));
 }

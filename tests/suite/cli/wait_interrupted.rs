@@ -4,13 +4,13 @@
 use std::fs;
 use std::io::{BufRead, BufReader, Read};
 use std::os::unix::process::ExitStatusExt;
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Stdio};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
-use crate::cli::signals::AT_ONCE;
+use crate::cli::signals::{AT_ONCE, send, with_default_signals};
 use crate::schema;
 use crate::simulator::rehearsed::HeldRehearsal;
 
@@ -26,9 +26,9 @@ struct RunningWait {
 impl RunningWait {
     fn with(held: &HeldRehearsal, flags: &[&str], runner: &[&str]) -> Self {
         let words = ["wait", "brokers-migrated", "--interval", "50ms", "-o", "json"];
-        let line: Vec<&str> = runner.iter().copied().chain([env!("CARGO_BIN_EXE_kraft-check")]).collect();
-        let mut process = Command::new(line[0])
-            .args(&line[1..])
+        let mut process = with_default_signals()
+            .args(runner)
+            .arg(env!("CARGO_BIN_EXE_kraft-check"))
             .args(words)
             .args(flags)
             .current_dir(held.host.path("work"))
@@ -51,8 +51,7 @@ impl RunningWait {
     /// Sends a signal to process `id`. Returns the exit status, the document and the duration.
     fn stop(mut self, signal: &str, id: u32) -> (std::process::ExitStatus, Value, Duration) {
         let then = Instant::now();
-        let sent = Command::new("kill").args([signal, &id.to_string()]).status().expect("kill runs");
-        assert!(sent.success());
+        send(signal, id);
         let mut text = String::new();
         self.process.stdout.take().expect("its output").read_to_string(&mut text).expect("text");
         let status = self.process.wait().expect("an end");
@@ -137,21 +136,17 @@ fn inherited_ignored_signals_stay_ignored() {
     let mut begun = RunningWait::with(&held, &[], &["env", "--ignore-signal=HUP"]);
     assert!(begun.has_begun());
     let id = begun.process.id();
-    assert!(Command::new("kill").args(["-HUP", &id.to_string()]).status().expect("kill runs").success());
+    send("-HUP", id);
     sleep(Duration::from_millis(200));
     assert!(begun.process.try_wait().expect("the process status").is_none(), "the wait continues");
     assert_eq!(begun.stop("-TERM", id).0.signal(), Some(15));
 }
 
 #[test]
+#[ignore = "needs a PID namespace: sh tests/run.sh runs it"]
 fn wait_as_pid_1_exits_on_signals() {
     // The kernel doesn't apply the default action of signals to PID 1, so the tool has to exit explicitly.
     let runner = ["unshare", "--map-root-user", "--pid", "--fork", "--mount-proc"];
-    let possible = Command::new(runner[0]).args(&runner[1..]).arg("true").output().is_ok_and(|it| it.status.success());
-    if !possible {
-        println!("skipped: can't create a PID namespace on this machine");
-        return;
-    }
     let held = HeldRehearsal::at("metadata-copied", "--brokers 3");
     for (signal, code) in [("-TERM", 143), ("-INT", 130)] {
         let mut begun = RunningWait::with(&held, &[], &runner);

@@ -5,6 +5,7 @@ use std::os::unix::process::ExitStatusExt;
 use std::process::{Command, Stdio};
 
 use crate::binary::run;
+use crate::cli::signals;
 use crate::simulator::rehearsed::HeldRehearsal;
 
 #[test]
@@ -27,7 +28,7 @@ fn watch_prints_each_change_once_and_ends_quietly() {
     held.go_on_to("broker-2-on-kraft");
     let next = lines.find(|line| line.contains("brokers run KRaft")).expect("another report");
     assert!(next.ends_with("2 of 3 brokers run KRaft."), "{next}");
-    assert!(Command::new("kill").args(["-TERM", &watch.id().to_string()]).status().expect("kill runs").success());
+    signals::send("-TERM", watch.id());
     let mut errors = String::new();
     watch.stderr.take().expect("a pipe").read_to_string(&mut errors).expect("text");
     assert_eq!((watch.wait().expect("an end").signal(), errors.as_str()), (Some(15), ""));

@@ -155,6 +155,7 @@ fn on_a_terminal(variables: &str) -> String {
 }
 
 #[test]
+#[ignore = "needs the program script: sh tests/run.sh runs it"]
 fn colour_is_used_only_on_capable_terminals() {
     // Lines are wrapped only on a terminal.
     let words = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");

@@ -188,6 +188,7 @@ fn tool(args: &str) -> String {
 }
 
 #[test]
+#[ignore = "needs the program script: sh tests/run.sh runs it"]
 fn wait_output_matches_the_reviewed_transcript() {
     let mut held = HeldRehearsal::at("broker-1-on-kraft", "--brokers 3");
     let line = tool("wait brokers-migrated --interval 2s --timeout 5m --stable-for 1s");
@@ -211,6 +212,7 @@ fn wait_output_matches_the_reviewed_transcript() {
 }
 
 #[test]
+#[ignore = "needs the program script: sh tests/run.sh runs it"]
 fn progress_line_is_redrawn_at_most_four_times_a_second() {
     let held = HeldRehearsal::at("metadata-copied", "--brokers 2");
     let (bytes, code) = Terminal::with(&held, &tool("wait brokers-migrated --interval 10ms --timeout 5s")).over();
@@ -224,6 +226,7 @@ fn progress_line_is_redrawn_at_most_four_times_a_second() {
 }
 
 #[test]
+#[ignore = "needs the program script: sh tests/run.sh runs it"]
 fn interrupted_wait_leaves_only_the_report_on_screen() {
     let held = HeldRehearsal::at("metadata-copied", "--brokers 2");
     let mut terminal = Terminal::with(&held, &tool("wait brokers-migrated"));
@@ -237,6 +240,7 @@ fn interrupted_wait_leaves_only_the_report_on_screen() {
 }
 
 #[test]
+#[ignore = "needs the program script: sh tests/run.sh runs it"]
 fn a_defect_is_told_on_a_line_of_its_own() {
     let here = concat!(module_path!(), "::a_defect_is_told_on_a_line_of_its_own");
     let here = here.strip_prefix("suite::").expect("the name of this program");
@@ -251,7 +255,7 @@ fn a_defect_is_told_on_a_line_of_its_own() {
     }
     let held = HeldRehearsal::at("metadata-copied", "--brokers 2");
     let itself = std::env::current_exe().expect("this test");
-    let line = format!("{GOES_WRONG}=1 exec '{}' --exact {here} --nocapture", itself.display());
+    let line = format!("{GOES_WRONG}=1 exec '{}' --exact {here} --ignored --nocapture", itself.display());
     let (bytes, code) = Terminal::with(&held, &line).over();
     let screen = Screen::of(&bytes);
     assert_eq!(code, Some(0), "{:#?}", screen.left);
@@ -262,6 +266,7 @@ fn a_defect_is_told_on_a_line_of_its_own() {
 }
 
 #[test]
+#[ignore = "needs the program script: sh tests/run.sh runs it"]
 fn progress_line_respects_terminal_width_and_flags() {
     let held = HeldRehearsal::at("metadata-copied", "--brokers 2");
     let run = |before: &str, flags: &str| {
