@@ -7,9 +7,9 @@ cp -r CHANGELOG.md SECURITY.md docs "$1"
 cp -r packaging/ansible "$1/packaging"
 rm -r "$1/packaging/ansible/tests"
 # These pages link to the source.
-rm -r "$1/docs/developers" "$1/docs/performance.md"
+rm -r "$1/docs/developers"
 sed '/^## Development$/,$d' README.md >"$1/README.md"
-# The first command of the README evaluates this recording.
+# The examples in docs/ evaluate this recording.
 recording=protocol-fixtures/3.9.2/forward/08-a-broker-stopped.json
 mkdir -p "$1/${recording%/*}"
 cp "$recording" "$1/$recording"

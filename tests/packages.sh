@@ -59,16 +59,18 @@ has_extras() { # what, folder with man pages and completions, check_kraft...
 
 from_source() {
     export CARGO_INSTALL_ROOT="$work/cargo"
-    eval "$(sed -n 's/^cargo install/& --quiet/p' README.md)"
+    sh quickstart.sh >"$work/log"
+    grep -q '^finalized  *complete' "$work/log" || fail "quickstart.sh: no table"
     answers "source" "$work/cargo/bin/kraft-check"
 }
 
 install_script() {
-    command=$(grep '^sh packaging/install.sh' README.md)
+    command=$(grep '^sh packaging/install.sh' docs/installation.md)
     (export PREFIX="$work/script" && eval "$command") >/dev/null
     is_plugin "install.sh" "$work/script/bin/check_kraft"
     [ -s "$work/script/share/man/man1/kraft-check-status.1" ] || fail "install.sh: no man pages"
     answers "install.sh" "$work/script/bin/kraft-check"
+    [ "$(wc -c <"$work/script/bin/kraft-check")" -le 10000000 ] || fail "the binary is larger than 10 MB"
 
     mkdir "$work/changed" "$work/system"
     cp dist/SHA256SUMS dist/*-x86_64.tar.gz "$work/changed"

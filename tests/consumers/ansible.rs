@@ -7,7 +7,7 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use crate::programs::{ansible, on_path, project, python};
+use crate::programs::{ansible, example, on_path, project, python};
 use crate::recorded::{BLOCKED, COMPLETE, NOT_YET, Ran, Recorded, UNKNOWN};
 
 const SAFE: &str = "docs/recipes/ansible.yml";
@@ -77,6 +77,34 @@ fn unsafe_playbook_continues_after_the_last_retry() {
     let ran = play(UNSAFE, &Recorded::probes(&[NOT_YET]), &[]);
     assert_eq!((ran.code, ran.probes), (0, 3), "{ran:?}");
     assert!(ran.stdout.contains("TASK [Next step]"), "{ran:?}");
+}
+
+/// Runs the task of a README with two retries, followed by another task.
+fn play_example(document: &str, recorded: &Recorded) -> Ran {
+    let task =
+        example(document, "Ansible", "yaml").replace("retries: 60", "retries: 2").replace("delay: 15", "delay: 0");
+    // A recording replaces the address.
+    let task = task.replace(r#"[-b, "b1:9092"]"#, "[]");
+    let tasks = format!("{task}- name: Next step\n  ansible.builtin.debug:\n").replace('\n', "\n  ");
+    let playbook = recorded.file("example.yml");
+    fs::write(&playbook, format!("- hosts: localhost\n  gather_facts: false\n  tasks:\n  {tasks}")).expect("a file");
+    play(playbook.to_str().expect("a plain path"), recorded, &[])
+}
+
+#[test]
+fn readme_task_continues_only_after_the_stage() {
+    for (recordings, continues) in [([NOT_YET, UNKNOWN, COMPLETE], true), ([NOT_YET; 3], false)] {
+        let ran = play_example("README.md", &Recorded::probes(&recordings));
+        let result = (ran.code == 0, ran.stdout.contains("TASK [Next step]"), ran.probes);
+        assert_eq!(result, (continues, continues, 3), "{ran:?}");
+    }
+}
+
+#[test]
+fn collection_example_reports_that_kraft_check_is_missing() {
+    let ran = play_example("packaging/ansible/README.md", &Recorded::absent());
+    assert!(ran.code != 0 && ran.stdout.contains("Failed to find required executable"), "{ran:?}");
+    assert!(ran.stdout.contains(r#""retryable": false"#), "the module always returns it: {ran:?}");
 }
 
 /// `ansible-test` downloads pip for these tests. The first one is the most important, so it runs without `ansible-test`.

@@ -1,4 +1,4 @@
-//! Runs `docs/recipes/nagios.cfg` with a real Nagios and reads the results from its `status.dat`.
+//! Runs `docs/recipes/nagios.cfg` and the command in the README with a real Nagios and reads the results from its `status.dat`.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -7,15 +7,16 @@ use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 use std::{fs, thread};
 
-use crate::programs::{nagios, on_path, project};
+use crate::programs::{example, nagios, on_path, project};
 use crate::recorded::{BLOCKED, COMPLETE, NOT_YET, Ran, Recorded, UNKNOWN, recording};
+use crate::shell::HeldSimulation;
 
+const RECIPE: &str = "docs/recipes/nagios.cfg";
 const PATIENCE: Duration = Duration::from_mins(1);
 /// The main file of a Nagios site. Intervals count in seconds instead of minutes.
-/// HERE, RECIPE, USER and GROUP are placeholders.
+/// HERE, USER and GROUP are placeholders.
 const SITE: &str = "\
 cfg_file=HERE/objects.cfg
-cfg_file=RECIPE
 resource_file=HERE/resource.cfg
 log_file=HERE/nagios.log
 status_file=HERE/status.dat
@@ -75,19 +76,22 @@ struct Nagios {
 impl Nagios {
     /// Also adds the example host from the recipe's comment.
     fn watches(hosts: &[(&str, String)]) -> Self {
-        let site = Recorded::absent();
-        std::os::unix::fs::symlink(env!("CARGO_BIN_EXE_kraft-check"), site.file("check_kraft")).expect("a link");
-        let here = site.file("").display().to_string().trim_end_matches('/').to_owned();
-        let recipe = project("docs/recipes/nagios.cfg");
-        let main = SITE.replace("HERE", &here).replace("RECIPE", &recipe.display().to_string());
-        let main = main.replace("USER", &own("-u")).replace("GROUP", &own("-g"));
-        let mut objects = TEMPLATES.to_owned() + &shown(&recipe);
+        let mut objects = shown(&project(RECIPE));
         for (name, flags) in hosts {
             let _ = writeln!(
                 objects,
                 "define host {{\nuse generic-host\nhost_name {name}\naddress 127.0.0.1\nhostgroups kraft-migrations\n_KRAFT {flags}\n}}"
             );
         }
+        Self::start(&(fs::read_to_string(project(RECIPE)).expect("the recipe") + &objects))
+    }
+
+    fn start(objects: &str) -> Self {
+        let site = Recorded::absent();
+        std::os::unix::fs::symlink(env!("CARGO_BIN_EXE_kraft-check"), site.file("check_kraft")).expect("a link");
+        let here = site.file("").display().to_string().trim_end_matches('/').to_owned();
+        let main = SITE.replace("HERE", &here).replace("USER", &own("-u")).replace("GROUP", &own("-g"));
+        let objects = TEMPLATES.to_owned() + objects;
         for (file, text) in
             [("nagios.cfg", main), ("resource.cfg", format!("$USER1$={here}\n")), ("objects.cfg", objects)]
         {
@@ -212,6 +216,23 @@ fn nagios_shows_the_expected_state_for_every_result() {
     // This host runs a live probe, which also tests the quotes and braces in the recipe's comment.
     let silent = of("orders");
     assert!(silent.state == 2 && silent.text.starts_with("KRAFT CRITICAL - Can't reach any broker: "), "{silent:?}");
+}
+
+#[test]
+fn readme_command_reports_the_stage_in_nagios() {
+    for (phase, state, text) in [
+        ("broker-1-on-kraft", 1, "KRAFT WARNING - simulated: Not yet: 1 of 2 brokers run KRaft."),
+        ("broker-2-on-kraft", 0, "KRAFT OK - simulated: Complete: both brokers run KRaft."),
+    ] {
+        let held = HeldSimulation::at(phase);
+        let command = example("README.md", "## Automation", "text").replace("9092", &held.port());
+        let host = "define host {\nuse generic-host\nhost_name b1\naddress 127.0.0.1\n}\n";
+        let service = "define service {\nuse generic-service\nhost_name b1\nservice_description stage\n\
+                       check_command brokers_migrated\ncheck_interval 1\nmax_check_attempts 1\n}\n";
+        let services = Nagios::start(&[&command, host, service].concat()).shows();
+        let shown: Vec<_> = services.values().map(|shown| (shown.state, shown.text.as_str())).collect();
+        assert_eq!(shown, [(state, text)]);
+    }
 }
 
 /// Parses performance data with Perl's `Monitoring::Plugin`. Returns label, value, unit and threshold status.

@@ -49,6 +49,14 @@ pub(crate) fn project(file: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join(file)
 }
 
+/// The first code block of this language in a document, after `heading`.
+pub(crate) fn example(document: &str, heading: &str, language: &str) -> String {
+    let text = fs::read_to_string(project(document)).expect("a document");
+    let (_, section) = text.split_once(heading).unwrap_or_else(|| panic!("{document} has no {heading}"));
+    let block = section.split_once(&format!("```{language}\n")).and_then(|(_, rest)| rest.split_once("```"));
+    block.unwrap_or_else(|| panic!("{document} has no {language} block after {heading}")).0.to_owned()
+}
+
 /// Must match `tests/install.sh`.
 pub(crate) fn cache_folder() -> PathBuf {
     let set = |name: &str| env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);

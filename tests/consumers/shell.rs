@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use crate::programs::{on_path, project};
+use crate::programs::{example, on_path, project};
 use crate::recorded::Recorded;
 
 const KRAFT_CHECK: &str = env!("CARGO_BIN_EXE_kraft-check");
@@ -44,6 +44,14 @@ impl HeldSimulation {
             sleep(Duration::from_millis(20));
         }
         Self { folder, rehearsal }
+    }
+
+    /// The port of broker 1 on 127.0.0.1.
+    pub(crate) fn port(&self) -> String {
+        let config = fs::read_to_string(self.folder.join("kraft-check.toml")).expect("a config file");
+        let config: toml::Table = config.parse().expect("TOML");
+        let address = config["bootstrap-server"][0].as_str().expect("an address");
+        address.strip_prefix("127.0.0.1:").expect("a local address").to_owned()
     }
 
     /// Runs in the folder that contains `kraft-check.toml`.
@@ -87,6 +95,21 @@ fn next_command_does_not_run_after_a_failed_wait() {
 }
 
 #[test]
+fn readme_script_continues_only_after_the_stage() {
+    for (phase, code) in [("broker-2-on-kraft", 0), ("broker-1-on-kraft", 124)] {
+        let held = HeldSimulation::at(phase);
+        let script = example("README.md", "## Automation", "sh");
+        let script = script.replace("b1:9092", &format!("127.0.0.1:{}", held.port()));
+        let timeout = if code == 0 { "1m" } else { "2s" };
+        let script = script.replace("./next-step", "echo next").replace("30m", timeout);
+        // Without the config file, the address in the script is all that kraft-check knows.
+        let ran = held.run(&format!("export KRAFT_CHECK_CONFIG=/dev/null KRAFT_CHECK_INTERVAL=100ms\n{script}"));
+        let stdout = String::from_utf8_lossy(&ran.stdout);
+        assert_eq!((ran.status.code(), stdout.ends_with("next\n")), (Some(code), code == 0), "{ran:?}");
+    }
+}
+
+#[test]
 fn shellcheck_reports_no_issues() {
     let mut command = Command::new(on_path("shellcheck"));
     command.args(
@@ -95,6 +118,7 @@ fn shellcheck_reports_no_issues() {
             "packaging/build.sh",
             "packaging/documents.sh",
             "packaging/install.sh",
+            "quickstart.sh",
             "tests/install.sh",
             "tests/jars.sh",
             "tests/packages.sh",

@@ -1,14 +1,15 @@
 //! The commands, output and tables in README.md and docs/ are correct.
 
 use std::collections::BTreeMap;
+use std::os::unix::fs::symlink;
 use std::path::Path;
 use std::process::Command;
-use std::{fs, thread};
+use std::{env, fs, thread};
 
 use kraft_check::migration::exit;
 use serde_json::Value;
 
-use crate::binary::{RunOutput, run_in};
+use crate::binary::{RunOutput, run_command, run_in};
 use crate::host::Host;
 use crate::reviewed::transcripts::without_times;
 use crate::simulator::rehearsed::HeldRehearsal;
@@ -167,8 +168,44 @@ fn is_excerpt(excerpt: &str, text: &str) -> bool {
 
 #[test]
 fn readme_command_runs_the_tests_like_ci() {
-    assert!(read("README.md").contains("```sh\nsh tests/install.sh && sh tests/run.sh\n```\n"));
-    assert!(read(".ci/run").contains("sh tests/install.sh full\nsh tests/run.sh full\n"));
+    assert!(read("README.md").contains("```sh\nsh tests/run.sh\n```\n"));
+    assert!(read(".ci/run").ends_with("\nsh tests/run.sh full\n"));
+}
+
+#[test]
+fn readme_commands_report_missing_rust_in_one_sentence() {
+    assert_eq!(between(&read("README.md"), "```sh\n", "\n```"), "sh quickstart.sh");
+    let host = Host::new();
+    let programs = host.path("work");
+    for program in ["sh", "dirname"] {
+        let found = env::split_paths(&path()).map(|folder| folder.join(program)).find(|file| file.exists());
+        symlink(found.expect("a standard program"), programs.join(program)).expect("a link");
+    }
+    for script in ["quickstart.sh", "tests/run.sh", "tests/install.sh"] {
+        let mut shell = Command::new(programs.join("sh"));
+        shell.arg(script).current_dir(env!("CARGO_MANIFEST_DIR")).env("PATH", &programs);
+        let ran = run_command(shell);
+        assert_eq!((ran.code, ran.stderr.lines().count()), (1, 1), "{script}: {ran:?}");
+        assert!(ran.error().starts_with("Rust is missing: install it from https://rustup.rs"), "{script}: {ran:?}");
+    }
+}
+
+fn path() -> String {
+    env::var("PATH").expect("PATH is set")
+}
+
+#[test]
+fn script_with_a_simulated_cluster_in_the_background_works() {
+    let page = read("docs/rehearsal.md");
+    let host = Host::new();
+    let folder = Path::new(env!("CARGO_BIN_EXE_kraft-check")).parent().expect("a folder");
+    let mut shell = Command::new("sh");
+    shell.args(["-c", between(&page, "```sh\n", "```")]).current_dir(host.path("work")).env_clear();
+    // Other tests run at the same time, so a node can be slow.
+    shell.env("PATH", format!("{}:{}", folder.display(), path())).env("KRAFT_CHECK_REQUEST_TIMEOUT", "5s");
+    let ran = run_command(shell);
+    assert!(ran.code == 0 && ran.stdout.contains("1 of 5 brokers run KRaft"), "{ran:?}");
+    assert!(!host.path("work/kraft-check.toml").exists(), "the script stops the cluster");
 }
 
 const FOLDERS: [&str; 4] = ["", "docs", "docs/recipes", "packaging/ansible"];
@@ -264,10 +301,11 @@ fn example_config_file_equals_the_example_flags() {
 }
 
 #[test]
-fn measurements_use_the_release_profile_of_the_program() {
+fn measurements_use_the_profile_of_the_packages() {
     let profile = |manifest: &str| {
         let manifest: toml::Table = read(manifest).parse().expect("a manifest");
-        manifest["profile"]["release"].clone()
+        // `dist` inherits from `release`.
+        ["release", "dist"].map(|name| manifest["profile"][name].clone())
     };
     assert_eq!(profile("tests/figures/Cargo.toml"), profile("Cargo.toml"));
 }
