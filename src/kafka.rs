@@ -14,6 +14,7 @@ pub mod response;
 pub mod responses;
 pub mod sasl;
 pub mod security;
+pub mod shell;
 pub mod target_release;
 pub mod tcp;
 pub mod text;

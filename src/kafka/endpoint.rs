@@ -5,6 +5,8 @@ use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
 
+use crate::kafka::shell;
+
 /// `node.id` or `broker.id`: brokers and controllers share one namespace.
 pub type NodeId = i32;
 
@@ -24,6 +26,11 @@ impl Endpoint {
         let is_host = |c: char| c.is_ascii_alphanumeric() || ".-_:%".contains(c);
         let is_valid = (1..=HOST_MAX).contains(&host.len()) && host.chars().all(is_host) && port > 0;
         is_valid.then(|| Self { host: host.to_ascii_lowercase(), port })
+    }
+
+    /// As a word of a printed command. The host can come from an edited snapshot, or be an IPv6 address in brackets.
+    pub(crate) fn quoted(&self) -> String {
+        shell::quote(&self.to_string())
     }
 }
 

@@ -92,6 +92,7 @@ mod output {
     mod documents;
     pub(crate) mod nagios;
     mod outputs;
+    mod quoted_words;
     mod schema;
     mod verify_page;
     pub(crate) mod wait_output;

@@ -1,5 +1,6 @@
 //! Signals from the znodes of the migration.
 
+use crate::kafka::shell::quote;
 use crate::migration::evidence::{Evidence, Source};
 use crate::migration::signals::deltas::{earlier, is_same};
 use crate::migration::signals::{
@@ -146,7 +147,7 @@ pub(crate) fn shell(view: &ClusterView<'_>, command: &str) -> String {
     let address = configs(view).find_map(|configs| configs.value("zookeeper.connect")).filter(is_address);
     let uses_tls = configs(view).any(|configs| configs.value("zookeeper.ssl.client.enable") == Some("true"));
     let tls = if uses_tls { " -zk-tls-config-file server.properties" } else { "" };
-    format!("zookeeper-shell.sh {}{tls} {command}", address.unwrap_or("$ZOOKEEPER"))
+    format!("zookeeper-shell.sh {}{tls} {command}", address.map_or_else(|| "$ZOOKEEPER".to_owned(), quote))
 }
 
 fn configs<'a>(view: &ClusterView<'a>) -> impl Iterator<Item = &'a Configs> {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::kafka::shell;
 use crate::migration::signals::configuration::configs;
 use crate::migration::signals::membership::{HAS_STATIC_LIST, VOTERS, is_dynamic, listed_address};
 use crate::migration::signals::{ClusterView, controller_id};
@@ -68,7 +69,7 @@ fn broker_listeners(view: &ClusterView<'_>, id: NodeId, host: Option<&str>) -> O
 pub(crate) fn remove_voter(view: &ClusterView<'_>, controller: Subject) -> Vec<String> {
     let Ok(id) = controller_id(controller) else { return Vec::new() };
     let directory = view.live_leader().ok().and_then(|leader| leader.quorum_info.directories.get(&id));
-    let directory = directory.map_or("DIRECTORY_ID", String::as_str);
+    let directory = shell::quote(directory.map_or("DIRECTORY_ID", String::as_str));
     let server = bootstrap_server(view);
     // One id in 64 starts with a dash, and would otherwise be taken for an option.
     vec![format!(

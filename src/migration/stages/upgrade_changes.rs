@@ -17,10 +17,10 @@ use crate::probe::upgrade::{MIN_ISR, SEGMENT_BYTES, TIMESTAMP_AFTER_MAX};
 /// Accepts every timestamp, like Kafka 3.
 const NO_LIMIT: i64 = i64::MAX;
 
-/// The address of the first broker that responds, in the order of their ids.
+/// The address of the first broker that responds, in the order of their ids. Quoted for a shell.
 pub(crate) fn bootstrap_server(view: &ClusterView<'_>) -> String {
     let broker = view.index.brokers.values().flatten().find(|node| node.metadata.result.is_ok());
-    broker.map_or_else(|| "$BROKER".to_owned(), |node| node.endpoint.to_string())
+    broker.map_or_else(|| "$BROKER".to_owned(), |node| node.endpoint.quoted())
 }
 
 fn configure(view: &ClusterView<'_>, entity: &str, setting: &str, value: i64) -> String {

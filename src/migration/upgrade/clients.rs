@@ -110,7 +110,7 @@ pub struct OldClients {
     pub members: Result<BTreeSet<GroupMember>, Error>,
     /// Open connections of each client library that might send old requests. Java clients since 2.4 and this one don't.
     pub connections: BTreeMap<Software, u64>,
-    /// Kafka 3.9.1 and later log old requests. Holds the address of a broker if all brokers in `requests` run 3.9.
+    /// Kafka 3.9.1 and later log old requests. Holds the quoted address of a broker if all brokers in `requests` run 3.9.
     pub log_via: Option<String>,
 }
 
@@ -330,5 +330,5 @@ fn log_via(responses: &Responses<'_>, requests: &[OldRequests]) -> Option<String
         releases.is_some_and(|(oldest, _)| oldest.minor() == (3, 9))
     };
     let first = brokers.clone().next()??;
-    brokers.all(can_log).then(|| first.endpoint.to_string())
+    brokers.all(can_log).then(|| first.endpoint.quoted())
 }
