@@ -10,6 +10,7 @@ mod wire {
     mod client_properties;
     pub(crate) mod connect;
     mod connection_reuse;
+    mod doctor_logins;
     mod early_certificates;
     mod heavy_logs;
     pub(crate) mod hostile_peers;
