@@ -1,9 +1,10 @@
-//! Fuzzes what a Kerberos login reads: keytabs, ticket caches, krb5.conf, and the responses of KDCs, DNS and nodes.
+//! Fuzzes what a Kerberos login reads: keytabs, ticket caches, krb5.conf, and the responses of KDCs and nodes.
 
 #![no_main]
 
 mod memory;
 
+use std::path::Path;
 use std::time::SystemTime;
 
 use kraft_check::kafka::security::kerberos::crypto::{EncryptionType, Key};
@@ -12,13 +13,11 @@ use kraft_check::kafka::security::kerberos::krb5_conf::Krb5Conf;
 use kraft_check::kafka::security::kerberos::messages::{AS_REP, KdcResponse, TGS_REP, Ticket};
 use kraft_check::kafka::security::kerberos::principal::Principal;
 use kraft_check::kafka::security::kerberos::refusal::describe;
-use kraft_check::kafka::security::kerberos::{dns, keytab, ticket_cache};
+use kraft_check::kafka::security::kerberos::{keytab, ticket_cache};
 use libfuzzer_sys::fuzz_target;
 
 /// Maximum length of an error, in bytes.
 const LINE_MAX: usize = 1_000;
-/// Where the answers of a DNS response start.
-const ANSWERS: usize = 12;
 
 fuzz_target!(|bytes: &[u8]| {
     let (user, server) = (Principal::new(&["probe"], "LAB.TEST"), Principal::new(&["kafka", "b1"], "LAB.TEST"));
@@ -41,6 +40,9 @@ fuzz_target!(|bytes: &[u8]| {
     let ticket = Ticket { client: user, server, key, ends: SystemTime::now(), encoded: bytes.to_vec() };
     let (context, _) = Context::start(&ticket).expect("a first message");
     assert!(context.answer(bytes).is_err(), "an invented answer");
-    let _ = dns::hosts(bytes, ANSWERS);
-    let _ = Krb5Conf::default().add(&String::from_utf8_lossy(bytes), &mut |_, _| Ok(()));
+    let mut conf = Krb5Conf::default();
+    if conf.add(Path::new("krb5.conf"), &String::from_utf8_lossy(bytes), &mut |_, _| Ok(())).is_ok() {
+        let _ = (conf.kdcs("LAB.TEST"), conf.realm_of("b1.lab.test"));
+        assert!(!conf.realms_between("LAB.TEST", "FAR.TEST").contains(&"LAB.TEST"), "a path in a circle");
+    }
 });

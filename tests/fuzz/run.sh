@@ -83,7 +83,7 @@ awk 'inside && /^```/ { exit } inside; /^```toml/ { inside = 1 }' docs/configura
     done
 )
 
-# A keytab, a ticket cache, an error of a KDC, and a DNS response with one host.
+# A keytab, a ticket cache, and an error of a KDC.
 seeds=$work/seeds/kerberos perl -e '
     sub save { open $seed, ">", "$ENV{seeds}/$_[0]" or die $!; print $seed $_[1] }
     sub der { pack "CC/a*", @_ }
@@ -91,10 +91,11 @@ seeds=$work/seeds/kerberos perl -e '
     save("keytab", "\5\2" . pack "N/a*", pack "n n/a* n/a* x8 C n n/a*", 1, "LAB.TEST", "probe", 2, 18, "k" x 32);
     save("cache", "\5\4\0\0" . name("probe") . name("probe") . name("krbtgt", "LAB.TEST") .
         pack "n N/a* x8 N x17 N/a* N", 18, "k" x 32, 2 ** 31, "ticket", 0);
-    save("error", der(0x7e, der(0x30, der(0xa6, der(2, "\x19")) . der(0xab, der(0x1b, "NEEDED_PREAUTH")))));
-    save("dns", pack "x7 C x4 C n n N n/a*", 1, 0, 33, 1, 60, pack "n n n x", 10, 1, 88)'
+    save("error", der(0x7e, der(0x30, der(0xa6, der(2, "\x19")) . der(0xab, der(0x1b, "NEEDED_PREAUTH")))))'
 printf '[libdefaults]\ndefault_realm = LAB.TEST\n[realms]\nLAB.TEST = {\n  kdc = k1:88\n}\n[domain_realm]\n.lab.test = LAB.TEST\n' \
     >"$work/seeds/kerberos/krb5.conf"
+printf '[realms]\nLAB.TEST =\n{\nkdc = tcp/k1:88, [::1] # note\n}\n[capaths]\nLAB.TEST = {\nFAR.TEST = A B\nA = C\n}\n' \
+    >"$work/seeds/kerberos/capaths.conf"
 
 for target; do
     printf '\n== %s for %s seconds\n' "$target" "$seconds"

@@ -17,7 +17,7 @@ use crate::jvm::Jvm;
 use crate::ports::Ports;
 use crate::security::kdc::Kdc;
 
-const MODULE: &str = "com.sun.security.auth.module.Krb5LoginModule required";
+pub(crate) const MODULE: &str = "com.sun.security.auth.module.Krb5LoginModule required";
 const PATIENCE: Duration = Duration::from_mins(1);
 const ZOOKEEPER: i32 = 0;
 const BROKER: i32 = 1;
@@ -246,7 +246,7 @@ impl Drop for Cluster {
     }
 }
 
-const LOGGING: &str = "\
+pub(crate) const LOGGING: &str = "\
 log4j.rootLogger=INFO, stdout
 log4j.appender.stdout=org.apache.log4j.ConsoleAppender
 log4j.appender.stdout.layout=org.apache.log4j.PatternLayout

@@ -18,6 +18,7 @@ mod interruptions;
 mod jolokia;
 mod kafka_4;
 mod kerberos;
+mod kerberos_setups;
 mod log;
 mod lost_disks;
 mod lost_metadata;

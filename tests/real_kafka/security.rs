@@ -6,6 +6,7 @@ pub(crate) mod certificates;
 pub(crate) mod clients;
 pub(crate) mod kdc;
 pub(crate) mod properties;
+pub(crate) mod samba;
 pub(crate) mod zookeeper;
 
 use std::net::SocketAddr;

@@ -16,7 +16,9 @@ mod wire {
     pub(crate) mod hostile_peers;
     mod https;
     mod jolokia;
+    mod kdc_search;
     pub(crate) mod kerberos;
+    mod kerberos_setups;
     pub(crate) mod login;
     pub(crate) mod logins_set;
     mod logs;

@@ -36,6 +36,8 @@ const TYPOGRAPHIC_QUOTES: [&str; 15] = [
 pub(crate) struct Module {
     /// Class name without the package, which differs in some client distributions.
     pub(crate) class: String,
+    /// Whether the login fails if this module fails: `required` or `requisite`.
+    is_required: bool,
     options: BTreeMap<String, String>,
 }
 
@@ -66,8 +68,8 @@ pub(crate) fn line(text: &str) -> Result<Module, String> {
 }
 
 /// Parses a JAAS file, `NAME { Class FLAG NAME="VALUE" … ; };`, and returns the module of `KafkaClient` with this class,
-/// or else the first one.
-pub(crate) fn section(text: &str, class: &str) -> Result<Module, String> {
+/// or else the first one. Also returns the later modules with this class that can replace it.
+pub(crate) fn section(text: &str, class: &str) -> Result<(Module, Vec<Module>), String> {
     let mut tokens = Tokens::of(text);
     while let Some(token) = tokens.next()? {
         let Token::Word(name) = token else { return Err("expected a section name before {".to_owned()) };
@@ -80,8 +82,15 @@ pub(crate) fn section(text: &str, class: &str) -> Result<Module, String> {
         }
         tokens.skip(';');
         if name == SECTION {
-            let index = modules.iter().position(|module| module.class == class).unwrap_or_default();
-            return modules.into_iter().nth(index).ok_or_else(|| format!("{SECTION} contains no login module"));
+            if modules.iter().any(|module| module.class == class) {
+                modules.retain(|module| module.class == class);
+            }
+            if let Some(index) = modules.iter().position(|module| module.is_required) {
+                modules.truncate(index + 1);
+            }
+            let mut modules = modules.into_iter();
+            let first = modules.next().ok_or_else(|| format!("{SECTION} contains no login module"))?;
+            return Ok((first, modules.collect()));
         }
     }
     Err(format!("the section {SECTION} is missing"))
@@ -94,9 +103,9 @@ fn module(tokens: &mut Tokens<'_>) -> Result<Module, String> {
         _ => return Err("must start with the class of a login module".to_owned()),
     };
     let flags = ["required", "requisite", "sufficient", "optional"];
-    match tokens.next()? {
-        Some(Token::Word(flag)) if flags.contains(&flag.to_ascii_lowercase().as_str()) => {}
-        _ => return Err(format!("expected one of {} after the login module", flags.join(", "))),
+    let flag = if let Some(Token::Word(flag)) = tokens.next()? { flag.to_ascii_lowercase() } else { String::new() };
+    if !flags.contains(&flag.as_str()) {
+        return Err(format!("expected one of {} after the login module", flags.join(", ")));
     }
     let mut options = BTreeMap::new();
     loop {
@@ -116,7 +125,7 @@ fn module(tokens: &mut Tokens<'_>) -> Result<Module, String> {
         }
     }
     let class = class.rsplit(['.', '$']).next().unwrap_or_default().to_owned();
-    Ok(Module { class, options })
+    Ok(Module { class, is_required: matches!(flag.as_str(), "required" | "requisite"), options })
 }
 
 #[derive(PartialEq, Eq)]

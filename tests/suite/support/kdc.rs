@@ -66,7 +66,7 @@ pub(crate) fn krb5_conf(ports: &[u16]) -> String {
     )
 }
 
-fn receive(stream: &mut TcpStream) -> io::Result<Vec<u8>> {
+pub(crate) fn receive(stream: &mut TcpStream) -> io::Result<Vec<u8>> {
     let mut length = [0; 4];
     stream.read_exact(&mut length)?;
     let mut request = vec![0; u32::from_be_bytes(length) as usize];
@@ -177,8 +177,9 @@ fn open_request(request: &[u8], usage: u32) -> Option<(Principal, Key, Vec<u8>)>
     Some((Principal { names: read_names(part.get(3)?)?, realm: part.text(2)? }, session_key, authenticator))
 }
 
-fn krb_error(code: i32) -> Vec<u8> {
-    let info = sequence(&[sequence(&[field(0, &integer(EncryptionType::Aes256Sha1.number()))])]);
+pub(crate) fn krb_error(code: i32) -> Vec<u8> {
+    let salt = field(1, &text("LAB.TESTprobe"));
+    let info = sequence(&[sequence(&[field(0, &integer(EncryptionType::Aes256Sha1.number())), salt])]);
     let data = sequence(&[sequence(&[field(1, &integer(PA_ETYPE_INFO2)), field(2, &bytes(&info))])]);
     // The clock of this KDC is ten minutes behind.
     let clock = SystemTime::now() - Duration::from_mins(10);

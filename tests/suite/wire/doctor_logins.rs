@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use kraft_check::kafka::security::kerberos::krb5_conf::ConfSource;
 use kraft_check::kafka::security::kerberos::{Credentials, Source};
 use kraft_check::kafka::security::{Login, Secret, Security};
 use kraft_check::migration::doctor::examine;
@@ -20,7 +21,7 @@ fn examined(node: Node, login: Login) -> Diagnosis {
 fn kerberos(principal: &str) -> Login {
     let credentials =
         Credentials { source: Source::Keytab, file: "keytab".into(), principal: Some(principal.to_owned()) };
-    Login::kerberos(credentials, "kafka".to_owned(), Vec::new())
+    Login::kerberos(vec![credentials], "kafka".to_owned(), ConfSource::default())
 }
 
 #[test]

@@ -10,6 +10,7 @@ use std::time::{Duration, Instant, SystemTime};
 
 use kraft_check::kafka::security::Login;
 use kraft_check::kafka::security::kerberos::crypto::EncryptionType;
+use kraft_check::kafka::security::kerberos::krb5_conf::ConfSource;
 use kraft_check::kafka::security::kerberos::messages::{AS_REP, KdcResponse};
 use kraft_check::kafka::security::kerberos::{Credentials, Source, keytab, ticket_cache};
 use kraft_check::probe::Plan;
@@ -27,10 +28,10 @@ use crate::wire::login::{Guarded, first_errors, probe_at};
 use crate::wire::logins_set::access;
 
 /// The files of a client.
-struct Files(Host);
+pub(crate) struct Files(Host);
 
 impl Files {
-    fn new(kdcs: &[u16]) -> Self {
+    pub(crate) fn new(kdcs: &[u16]) -> Self {
         let host = Host::new();
         host.write("krb5.conf", krb5_conf(kdcs));
         host.write("keytab", kdc::keytab("probe", EncryptionType::Aes256Sha1, &key_bytes("probe")));
@@ -38,10 +39,11 @@ impl Files {
         Self(host)
     }
 
-    fn login(&self, source: Source) -> Login {
+    pub(crate) fn login(&self, source: Source) -> Login {
         let file = self.0.path(if source == Source::Keytab { "keytab" } else { "cache" });
         let credentials = Credentials { source, file, principal: None };
-        Login::kerberos(credentials, "kafka".to_owned(), vec![self.0.path("krb5.conf")])
+        let conf = ConfSource { files: vec![self.0.path("krb5.conf")], realm_and_kdcs: None };
+        Login::kerberos(vec![credentials], "kafka".to_owned(), conf)
     }
 }
 
@@ -51,7 +53,7 @@ fn plan_of(brokers: NodeId) -> Plan {
 }
 
 /// Probes brokers that require Kerberos. Also returns their listeners' statistics.
-async fn probe_brokers(brokers: NodeId, login: Login, guard: Guard) -> (Probe, Arc<Guard>) {
+pub(crate) async fn probe_brokers(brokers: NodeId, login: Login, guard: Guard) -> (Probe, Arc<Guard>) {
     let mut cluster = cluster(Version::V3_9, brokers, 1, 0);
     cluster.advance(5_000);
     let guard = Guard { gssapi: Some(accept_ticket), ..guard };
@@ -64,7 +66,7 @@ async fn probe_brokers(brokers: NodeId, login: Login, guard: Guard) -> (Probe, A
 }
 
 /// The error of the only broker.
-async fn error_of(login: Login) -> Error {
+pub(crate) async fn error_of(login: Login) -> Error {
     let (probe, _) = probe_brokers(1, login, Guard::with(&["GSSAPI"])).await;
     let error = first_errors(&probe, NodeKind::Broker).into_iter().next().expect("an error").clone();
     assert!(error.message.len() < 250 && !error.message.contains(char::is_control), "{error:?}");
@@ -157,6 +159,17 @@ async fn wrong_files_and_missing_kdcs_say_what_to_do() {
     ] {
         let error = error_of(Files::new(&ports).login(Source::Keytab)).await;
         assert!(error.kind == ErrorKind::KdcUnreachable && error.message.contains(&words), "{words}: {error:?}");
+    }
+}
+
+#[tokio::test]
+async fn wrong_key_names_the_salt_of_the_kdc_unless_it_is_the_default() {
+    let kdc = Kdc::start(|_| None);
+    let files = Files::new(&[kdc.port]);
+    for (user, advice) in [("probe", "so renew the keytab"), ("Probe", "(in ktutil, addent -s LAB.TESTprobe)")] {
+        files.0.write("keytab", kdc::keytab(user, EncryptionType::Aes256Sha1, &key_bytes("earlier")));
+        let error = error_of(files.login(Source::Keytab)).await;
+        assert!(error.message.ends_with(advice), "{error:?}");
     }
 }
 
@@ -263,7 +276,8 @@ pub(crate) fn listening_broker() -> u16 {
         runtime.block_on(async {
             let mut cluster = cluster(Version::V3_9, 1, 1, 0);
             cluster.advance(5_000);
-            let (cluster, guard) = (SharedCluster::new(cluster), Arc::new(Guard::with(&["GSSAPI"])));
+            let guard = Guard { gssapi: Some(accept_ticket), ..Guard::with(&["GSSAPI"]) };
+            let (cluster, guard) = (SharedCluster::new(cluster), Arc::new(guard));
             let listener = tokio::net::TcpListener::from_std(listener).expect("a listener");
             while let Ok((tcp, _)) = listener.accept().await {
                 tokio::spawn(crate::sasl_server::serve(tcp, Arc::clone(&guard), cluster.clone(), 1));

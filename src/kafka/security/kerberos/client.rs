@@ -15,7 +15,7 @@ use crate::kafka::security::kerberos::messages::{
     ap_request, encrypted, timestamp,
 };
 use crate::kafka::security::kerberos::principal::Principal;
-use crate::kafka::security::kerberos::refusal::{PREAUTH_REQUIRED, describe, old_key};
+use crate::kafka::security::kerberos::refusal::{BAD_INTEGRITY, PREAUTH_FAILED, PREAUTH_REQUIRED, describe, old_key};
 use crate::kafka::{Error, ErrorKind};
 
 /// KDCs shorten this to their own limit.
@@ -40,16 +40,38 @@ pub(crate) struct Client<'a> {
     pub(crate) deadline: Instant,
 }
 
+enum Outcome {
+    Ticket(Box<Ticket>),
+    /// With the salt that the KDC reported.
+    WrongKey(EncryptionType, Option<String>),
+}
+
 impl Client<'_> {
-    /// Like `kinit`, gets the ticket for the KDC with the newest key of each type.
-    pub(crate) async fn log_in(&self, client: &Principal, mut entries: Vec<Entry>) -> Result<Ticket, Error> {
-        entries.sort_by_key(|entry| Reverse(entry.version));
-        let keys: Vec<Key> = entries.into_iter().filter_map(|entry| entry.key).collect();
-        let key_of = |kind: EncryptionType| keys.iter().find(|key| key.kind == kind);
+    /// Gets the ticket for the KDC. `ktutil` can append a key with the version of an earlier one. Java then uses the last
+    /// one, and `kinit` the first.
+    pub(crate) async fn log_in(&self, client: &Principal, entries: &[Entry]) -> Result<Ticket, Error> {
+        let (last, first) = (newest_keys(entries.iter().rev()), newest_keys(entries.iter()));
+        let mut outcome = self.log_in_with(client, &last).await?;
+        // A KDC counts each wrong key, so the same key isn't sent twice.
+        if let Outcome::WrongKey(kind, _) = outcome
+            && key_of(&first, kind).map(Key::bytes) != key_of(&last, kind).map(Key::bytes)
+        {
+            outcome = self.log_in_with(client, &first).await?;
+        }
+        match outcome {
+            Outcome::Ticket(ticket) => Ok(*ticket),
+            Outcome::WrongKey(_, salt) => {
+                let salt = salt.filter(|salt| entries.iter().all(|entry| entry.principal.salt() != *salt));
+                Err(no_ticket(old_key(client, salt.as_deref())))
+            }
+        }
+    }
+
+    async fn log_in_with(&self, client: &Principal, keys: &[&Key]) -> Result<Outcome, Error> {
         let kinds: Vec<EncryptionType> =
-            EncryptionType::ALL.into_iter().filter(|kind| key_of(*kind).is_some()).collect();
+            EncryptionType::ALL.into_iter().filter(|kind| key_of(keys, *kind).is_some()).collect();
         let server = Principal::kdc(&client.realm, &client.realm);
-        let mut proof = None;
+        let (mut proof, mut used) = (None, None);
         loop {
             let request = KdcRequest {
                 kind: AS_REQ,
@@ -62,16 +84,22 @@ impl Client<'_> {
             let message = request.encode(proof.as_deref().map(|proof| (PA_ENC_TIMESTAMP, proof)));
             match self.exchange(&client.realm, &message, AS_REP).await? {
                 KdcResponse::Ticket(ticket) => {
-                    let ticket = key_of(ticket.kind).and_then(|key| ticket.open(key, FIRST_TICKET, request.nonce));
-                    return ticket.ok_or_else(|| no_ticket(old_key(client)));
+                    let kind = ticket.kind;
+                    let ticket = key_of(keys, kind).and_then(|key| ticket.open(key, FIRST_TICKET, request.nonce));
+                    return Ok(ticket.map_or(Outcome::WrongKey(kind, None), |ticket| Outcome::Ticket(Box::new(ticket))));
                 }
                 KdcResponse::Error(error) if error.code == PREAUTH_REQUIRED && proof.is_none() => {
-                    let accepted = error.encryption.into_iter().chain(kinds.iter().copied()).find_map(key_of);
-                    let key = accepted.ok_or_else(|| no_ticket(old_key(client)))?;
+                    let mut accepted = error.encryption.into_iter().chain(kinds.iter().map(|kind| (*kind, None)));
+                    let accepted = accepted.find_map(|(kind, salt)| Some((key_of(keys, kind)?, salt)));
+                    let (key, salt) = accepted.ok_or_else(|| no_ticket(old_key(client, None)))?;
                     let sealed = key.encrypt(TIMESTAMP, &timestamp(SystemTime::now())).map_err(no_ticket)?;
                     proof = Some(encrypted(key.kind, &sealed));
+                    used = Some(Outcome::WrongKey(key.kind, salt));
                 }
-                KdcResponse::Error(error) => return Err(no_ticket(describe(&error, client, client))),
+                KdcResponse::Error(error) => {
+                    let wrong_key = used.filter(|_| [PREAUTH_FAILED, BAD_INTEGRITY].contains(&error.code));
+                    return wrong_key.ok_or_else(|| no_ticket(describe(&error, client, client)));
+                }
             }
         }
     }
@@ -83,16 +111,33 @@ impl Client<'_> {
         let mut ticket = first;
         for _ in 0..REALMS_MAX {
             let Some(realm) = ticket.server.kdc_realm().map(ToOwned::to_owned) else { return Ok(ticket) };
-            let is_there = realm == target;
-            let server =
-                if is_there { Principal::new(&[service, host], &realm) } else { Principal::kdc(&target, &realm) };
-            ticket = self.next_ticket(&ticket, &server).await?;
+            if realm != target {
+                ticket = self.ticket_towards(&target, &realm, &ticket).await?;
+                continue;
+            }
+            ticket = self.next_ticket(&ticket, &Principal::new(&[service, host], &realm)).await?;
             // The KDC knows that the host is in another realm.
-            if let Some(referral) = ticket.server.kdc_realm().filter(|_| is_there) {
+            if let Some(referral) = ticket.server.kdc_realm() {
                 referral.clone_into(&mut target);
             }
         }
         Err(no_ticket(format!("too many realms between {} and {host}, so check krb5.conf", ticket.client)))
+    }
+
+    /// As in Java, `capaths` applies if the KDC of `realm` doesn't know a way to the target.
+    async fn ticket_towards(&self, target: &str, realm: &str, by: &Ticket) -> Result<Ticket, Error> {
+        let error = match self.next_ticket(by, &Principal::kdc(target, realm)).await {
+            Err(error) if error.kind == ErrorKind::NoTicket => error,
+            result => return result,
+        };
+        let path = self.conf.realms_between(&by.client.realm, target);
+        let ahead = path.rsplit(|passed| *passed == realm).next().unwrap_or_default();
+        for next in ahead {
+            if let Ok(ticket) = self.next_ticket(by, &Principal::kdc(next, realm)).await {
+                return Ok(ticket);
+            }
+        }
+        Err(error)
     }
 
     /// Asks the KDC that `by` is for.
@@ -125,6 +170,17 @@ impl Client<'_> {
         let response = self.kdcs.exchange(self.conf, realm, request, self.deadline).await?;
         KdcResponse::read(&response, expected).ok_or_else(|| malformed(realm))
     }
+}
+
+/// Sorted by version, and otherwise in the given order.
+fn newest_keys<'a>(entries: impl Iterator<Item = &'a Entry>) -> Vec<&'a Key> {
+    let mut entries: Vec<&Entry> = entries.collect();
+    entries.sort_by_key(|entry| Reverse(entry.version));
+    entries.into_iter().filter_map(|entry| entry.key.as_ref()).collect()
+}
+
+fn key_of<'a>(keys: &[&'a Key], kind: EncryptionType) -> Option<&'a Key> {
+    keys.iter().copied().find(|key| key.kind == kind)
 }
 
 fn malformed(realm: &str) -> Error {

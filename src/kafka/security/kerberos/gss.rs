@@ -1,5 +1,7 @@
 //! Kerberos in GSS-API tokens (RFC 4121), as SASL uses them (RFC 4752).
 
+use subtle::ConstantTimeEq;
+
 use crate::kafka::security::kerberos::clock::unique_now;
 use crate::kafka::security::kerberos::crypto::{Key, random_number};
 use crate::kafka::security::kerberos::messages::{Authenticator, Ticket, ap_request};
@@ -82,7 +84,7 @@ pub fn unwrap(key: &Key, usage: u32, sender: u8, token: &[u8]) -> Option<Vec<u8>
     data.rotate_left(rotation);
     let length = data.len().checked_sub(usize::from(u16::from_be_bytes([e1, e2])))?;
     let (text, sum) = data.split_at_checked(length)?;
-    (checksum(key, usage, text, flags, number) == sum).then(|| text.to_owned())
+    bool::from(checksum(key, usage, text, flags, number).ct_eq(sum)).then(|| text.to_owned())
 }
 
 /// Over the text and the header, in which the lengths count as 0.

@@ -12,12 +12,14 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout, timeout_at};
 
 use crate::kafka::io_errors::from_io_error;
-use crate::kafka::security::kerberos::dns::services;
+use crate::kafka::security::kerberos::dns::{name_servers, services};
 use crate::kafka::security::kerberos::krb5_conf::Krb5Conf;
+use crate::kafka::security::kerberos::messages::{KRB_ERROR, KdcResponse};
+use crate::kafka::security::kerberos::refusal::{RESPONSE_TOO_BIG, UNAVAILABLE};
 use crate::kafka::tcp::connect_tcp;
 use crate::kafka::{Endpoint, Error, ErrorKind};
 
-const PORT: u16 = 88;
+/// For a connection, and for a response by UDP. A KDC that has accepted a connection has time until the deadline.
 const TIMEOUT: Duration = Duration::from_secs(2);
 /// If a KDC hasn't responded after this time, the next one gets the request as well.
 const HEAD_START: Duration = Duration::from_millis(400);
@@ -49,6 +51,18 @@ impl fmt::Display for Kdc {
     }
 }
 
+/// Why no KDC has responded.
+#[derive(Default)]
+struct Failures {
+    first: Option<String>,
+    is_too_big_for_udp: bool,
+}
+
+enum Failure {
+    TooBigForUdp,
+    Other(String),
+}
+
 impl Kdcs {
     /// Returns the first response.
     pub(crate) async fn exchange(
@@ -70,8 +84,15 @@ impl Kdcs {
                 self.realms().insert(realm.to_owned(), Realm::Responds(kdcs));
                 Ok(response)
             }
-            Err(reason) => {
-                let message = format!("no KDC of the realm {realm} responds ({reason}), so check the network");
+            Err(Failures { first, is_too_big_for_udp }) => {
+                let silent = || kdcs.iter().find(|kdc| kdc.uses_tcp).map(|kdc| format!("{kdc}: no answer in time"));
+                let reason = first.or_else(silent).unwrap_or_default();
+                let message = if is_too_big_for_udp {
+                    format!("the ticket is too large for UDP ({reason}), so allow TCP connections to the KDC")
+                } else {
+                    let problem = format!("no KDC of the realm {realm} responds ({reason})");
+                    conf.explain(&problem, "check the KDCs and the network")
+                };
                 let error = Error::new(ErrorKind::KdcUnreachable, message);
                 // With more time, a KDC might have responded.
                 if Instant::now() < deadline {
@@ -89,74 +110,75 @@ impl Kdcs {
 
 /// First all by TCP, because tickets of Active Directory are often too large for UDP.
 async fn find(conf: &Krb5Conf, realm: &str) -> Result<Vec<Kdc>, Error> {
-    let mut endpoints: Vec<Endpoint> = conf.kdcs(realm).iter().map(|kdc| endpoint(kdc)).collect();
+    let mut endpoints = conf.kdcs(realm);
     for protocol in ["tcp", "udp"] {
         if endpoints.is_empty() && !conf.is_off("dns_lookup_kdc") {
-            let hosts = services(&format!("_kerberos._{protocol}.{realm}")).await;
-            endpoints = hosts.into_iter().map(|(host, port)| Endpoint { host, port }).collect();
+            endpoints = Box::pin(services(&format!("_kerberos._{protocol}.{realm}"), &name_servers())).await;
         }
     }
     if endpoints.is_empty() {
-        let message = format!("neither krb5.conf nor DNS has a KDC of the realm {realm}, so add one to krb5.conf");
+        let problem = format!("neither krb5.conf nor DNS has a KDC of the realm {realm}");
+        let message = conf.explain(&problem, &format!("add one to {}", conf.name()));
         return Err(Error::new(ErrorKind::KdcUnreachable, message));
     }
     let with = |uses_tcp| endpoints.iter().map(move |endpoint| Kdc { endpoint: endpoint.clone(), uses_tcp });
     Ok(with(true).chain(with(false)).collect())
 }
 
-/// Parses `HOST` or `HOST:PORT`, also after `tcp/` or `udp/`.
-fn endpoint(kdc: &str) -> Endpoint {
-    let kdc = kdc.trim_start_matches("tcp/").trim_start_matches("udp/");
-    let (host, port) = match kdc.rsplit_once(':') {
-        Some((host, port)) if !host.contains(':') || host.ends_with(']') => (host, port.parse().unwrap_or(PORT)),
-        _ => (kdc, PORT),
-    };
-    Endpoint { host: host.trim_matches(['[', ']']).to_owned(), port }
-}
-
-/// Returns the first error if no KDC responds.
-async fn first_response(kdcs: &[Kdc], request: &[u8], deadline: Instant) -> Result<(Kdc, Vec<u8>), String> {
+async fn first_response(kdcs: &[Kdc], request: &[u8], deadline: Instant) -> Result<(Kdc, Vec<u8>), Failures> {
     let request: Arc<[u8]> = request.into();
     let mut waiting = kdcs.iter();
     let mut asked = JoinSet::new();
-    let mut first_error = None;
+    let mut failures = Failures::default();
     loop {
-        let next = waiting.next();
-        if let Some(kdc) = next {
+        let mut until = deadline;
+        if let Some(kdc) = waiting.next() {
             asked.spawn(ask(kdc.clone(), Arc::clone(&request)));
+            until = until.min(Instant::now() + HEAD_START);
         }
-        let patience = if next.is_some() { HEAD_START } else { TIMEOUT };
-        match timeout_at(deadline.min(Instant::now() + patience), asked.join_next()).await {
+        match timeout_at(until, asked.join_next()).await {
             Ok(Some(Ok(Ok(response)))) => return Ok(response),
-            Ok(Some(Ok(Err(error)))) => _ = first_error.get_or_insert(error),
-            Ok(None) if next.is_none() => return Err(first_error.unwrap_or_default()),
-            Err(_) if Instant::now() >= deadline => {
-                let no_answer = || kdcs.first().map_or_else(String::new, |kdc| format!("{kdc}: no answer in time"));
-                return Err(first_error.unwrap_or_else(no_answer));
-            }
+            Ok(Some(Ok(Err(Failure::TooBigForUdp)))) => failures.is_too_big_for_udp = true,
+            Ok(Some(Ok(Err(Failure::Other(reason))))) => _ = failures.first.get_or_insert(reason),
+            Ok(None) => return Err(failures),
+            Err(_) if until == deadline => return Err(failures),
             _ => {}
         }
     }
 }
 
-async fn ask(kdc: Kdc, request: Arc<[u8]>) -> Result<(Kdc, Vec<u8>), String> {
-    let response = async {
-        if kdc.uses_tcp { by_tcp(&kdc.endpoint, &request).await } else { by_udp(&kdc.endpoint, &request).await }
+/// After two of the errors of a KDC, another KDC or TCP can still respond (RFC 4120, section 7.2.1).
+async fn ask(kdc: Kdc, request: Arc<[u8]>) -> Result<(Kdc, Vec<u8>), Failure> {
+    let response = if kdc.uses_tcp {
+        by_tcp(&kdc.endpoint, &request).await
+    } else {
+        in_time(by_udp(&kdc.endpoint, &request)).await
     };
-    let no_answer = |_| Err(Error::new(ErrorKind::TimedOut, format!("no answer within {} s", TIMEOUT.as_secs())));
-    match timeout(TIMEOUT, response).await.unwrap_or_else(no_answer) {
-        Ok(response) => Ok((kdc, response)),
-        Err(error) => Err(format!("{kdc}: {}", error.message)),
+    let response = response.map_err(|error| Failure::Other(format!("{kdc}: {}", error.message)))?;
+    match KdcResponse::read(&response, KRB_ERROR) {
+        Some(KdcResponse::Error(error)) if error.code == RESPONSE_TOO_BIG && !kdc.uses_tcp => {
+            Err(Failure::TooBigForUdp)
+        }
+        Some(KdcResponse::Error(error)) if error.code == UNAVAILABLE => {
+            Err(Failure::Other(format!("{kdc}: the service is unavailable")))
+        }
+        _ => Ok((kdc, response)),
     }
 }
 
+async fn in_time<T>(work: impl Future<Output = Result<T, Error>>) -> Result<T, Error> {
+    let no_answer = |_| Err(Error::new(ErrorKind::TimedOut, format!("no answer within {} s", TIMEOUT.as_secs())));
+    timeout(TIMEOUT, work).await.unwrap_or_else(no_answer)
+}
+
 async fn by_tcp(kdc: &Endpoint, request: &[u8]) -> Result<Vec<u8>, Error> {
-    let mut stream = connect_tcp(kdc).await?;
+    let mut stream = in_time(connect_tcp(kdc)).await?;
     let exchange = async {
         stream.write_all(&[&u32::try_from(request.len()).unwrap_or_default().to_be_bytes(), request].concat()).await?;
-        let length = stream.read_u32().await?.min(RESPONSE_MAX);
-        let mut response = Vec::new();
-        stream.take(length.into()).read_to_end(&mut response).await?;
+        let length = stream.read_u32().await?;
+        // Another service gives an absurd length. The empty response is reported as invalid.
+        let mut response = vec![0; if length > RESPONSE_MAX { 0 } else { length as usize }];
+        stream.read_exact(&mut response).await?;
         Ok(response)
     };
     exchange.await.map_err(|error| from_io_error(&error))

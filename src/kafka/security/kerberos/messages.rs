@@ -25,6 +25,11 @@ pub const PA_ENC_TIMESTAMP: i32 = 2;
 pub const PA_ETYPE_INFO2: i32 = 19;
 
 const VERSION: i32 = 5;
+/// Types of names.
+const USER: i32 = 1;
+const SERVICE: i32 = 2;
+/// A ticket is replaced this long before it expires.
+const EXPIRY_MARGIN: Duration = Duration::from_secs(10);
 /// Lets the KDC refer the client to the realm of a host.
 const CANONICALIZE: u32 = 0x0001_0000;
 
@@ -36,6 +41,12 @@ pub struct Ticket {
     pub key: Key,
     pub ends: SystemTime,
     pub encoded: Vec<u8>,
+}
+
+impl Ticket {
+    pub(crate) fn is_valid(&self) -> bool {
+        self.ends > SystemTime::now() + EXPIRY_MARGIN
+    }
 }
 
 pub(crate) struct KdcRequest<'a> {
@@ -54,7 +65,7 @@ impl KdcRequest<'_> {
         let options = if self.kind == TGS_REQ { CANONICALIZE } else { 0 };
         sequence(&[
             field(0, &flags(options)),
-            self.client.map(|client| field(1, &names(client))).unwrap_or_default(),
+            self.client.map(|client| field(1, &typed_names(USER, client))).unwrap_or_default(),
             field(2, &text(&self.server.realm)),
             field(3, &names(self.server)),
             field(5, &time(self.until)),
@@ -91,7 +102,7 @@ impl Authenticator<'_> {
             &[
                 field(0, &integer(VERSION)),
                 field(1, &text(&client.realm)),
-                field(2, &names(client)),
+                field(2, &typed_names(USER, client)),
                 field(3, &typed(*kind, checksum)),
                 field(4, &integer(microseconds(self.time))),
                 field(5, &time(self.time)),
@@ -133,10 +144,12 @@ pub fn typed(kind: i32, value: &[u8]) -> Vec<u8> {
 
 /// The names of a principal without its realm.
 pub fn names(principal: &Principal) -> Vec<u8> {
-    const USER: i32 = 1;
-    const SERVICE: i32 = 2;
+    typed_names(if principal.names.len() == 1 { USER } else { SERVICE }, principal)
+}
+
+/// For Java and `kinit`, a client is a user even if it has a name such as `kafka/b1`.
+fn typed_names(kind: i32, principal: &Principal) -> Vec<u8> {
     let names: Vec<Vec<u8>> = principal.names.iter().map(|name| text(name)).collect();
-    let kind = if names.len() == 1 { USER } else { SERVICE };
     sequence(&[field(0, &integer(kind)), field(1, &sequence(&names))])
 }
 
@@ -165,8 +178,8 @@ pub struct KdcError {
     pub text: String,
     /// The KDC's clock.
     pub time: Option<SystemTime>,
-    /// What the KDC accepts for pre-authentication, in its order.
-    pub encryption: Vec<EncryptionType>,
+    /// What the KDC accepts for pre-authentication, in its order, each with the salt of the key.
+    pub encryption: Vec<(EncryptionType, Option<String>)>,
 }
 
 impl KdcResponse {
@@ -203,13 +216,13 @@ impl SealedTicket {
 }
 
 /// Reads `ETYPE-INFO2` in the pre-authentication data of an error.
-fn encryption_types(data: &[u8]) -> Option<Vec<EncryptionType>> {
+fn encryption_types(data: &[u8]) -> Option<Vec<(EncryptionType, Option<String>)>> {
     let info = elements(data)?.into_iter().find_map(|element| {
         let fields = Fields::of_sequence(element)?;
         fields.bytes(2).filter(|_| fields.number(1) == Some(PA_ETYPE_INFO2))
     })?;
-    let kinds = elements(info)?.into_iter().filter_map(|entry| Fields::of_sequence(entry)?.number(0));
-    Some(kinds.filter_map(EncryptionType::from_number).collect())
+    let entries = elements(info)?.into_iter().filter_map(Fields::of_sequence);
+    Some(entries.filter_map(|entry| Some((EncryptionType::from_number(entry.number(0)?)?, entry.text(1)))).collect())
 }
 
 pub fn read_encrypted(bytes: &[u8]) -> Option<(EncryptionType, Vec<u8>)> {

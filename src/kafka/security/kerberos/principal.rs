@@ -34,6 +34,16 @@ impl Principal {
         Some(Self::new(&names.split('/').collect::<Vec<_>>(), realm))
     }
 
+    pub(crate) fn eq_ignore_case(&self, other: &Self) -> bool {
+        let parts = |it: &Self| it.names.iter().chain([&it.realm]).map(|part| part.to_lowercase()).collect::<Vec<_>>();
+        parts(self) == parts(other)
+    }
+
+    /// What `ktutil` adds to the password by default (RFC 4120, section 4).
+    pub(crate) fn salt(&self) -> String {
+        self.realm.clone() + &self.names.concat()
+    }
+
     /// The KDC of `realm`, for users who have a ticket of the realm `by`.
     pub fn kdc(realm: &str, by: &str) -> Self {
         Self::new(&[KDC, realm], by)

@@ -6,9 +6,17 @@ use crate::kafka::security::kerberos::messages::KdcError;
 use crate::kafka::security::kerberos::principal::Principal;
 use crate::kafka::security::secret::Secret;
 use crate::kafka::security::token::sanitize_peer_text;
+use crate::kafka::shell::quote;
 
 /// Error codes of KDCs (RFC 4120, section 7.5.9).
+pub(crate) const PREAUTH_FAILED: i32 = 24;
 pub(crate) const PREAUTH_REQUIRED: i32 = 25;
+pub(crate) const UNAVAILABLE: i32 = 29;
+pub(crate) const BAD_INTEGRITY: i32 = 31;
+pub(crate) const RESPONSE_TOO_BIG: i32 = 52;
+
+/// In a message, in bytes.
+const SALT_MAX: usize = 200;
 
 pub fn describe(error: &KdcError, client: &Principal, server: &Principal) -> String {
     match error.code {
@@ -18,10 +26,9 @@ pub fn describe(error: &KdcError, client: &Principal, server: &Principal) -> Str
         14 => format!("the KDC has no AES key for {server}, so enable AES for this account and renew its password"),
         18 => format!("the account {client} is disabled or locked, so ask an administrator to unlock it"),
         23 => format!("the password of {client} has expired, so change it and renew the keytab"),
-        24 | 31 => old_key(client),
+        PREAUTH_FAILED | BAD_INTEGRITY => old_key(client, None),
         32 => "the ticket has expired, so run kinit".to_owned(),
         37 => clock_skew(error.time),
-        52 => "the ticket is too large for UDP, so allow TCP connections to the KDC".to_owned(),
         code => {
             let text = sanitize_peer_text(&error.text, &Secret::new(""));
             let separator = if text.is_empty() { "" } else { ": " };
@@ -30,14 +37,24 @@ pub fn describe(error: &KdcError, client: &Principal, server: &Principal) -> Str
     }
 }
 
-pub(crate) fn old_key(client: &Principal) -> String {
-    format!("the key for {client} in the keytab is wrong or older than the password, so renew the keytab")
+/// `salt` is that of the KDC, if `ktutil` would choose another one. Active Directory keeps the case of the account's name.
+pub(crate) fn old_key(client: &Principal, salt: Option<&str>) -> String {
+    let problem = format!("the key for {client} in the keytab is wrong or older than the password");
+    match salt.filter(|salt| salt.len() <= SALT_MAX) {
+        Some(salt) => {
+            format!("{problem}, so renew the keytab with the KDC's salt (in ktutil, addent -s {})", quote(salt))
+        }
+        None => format!("{problem}, so renew the keytab"),
+    }
 }
 
 fn unknown_server(server: &Principal) -> String {
     match (server.kdc_realm(), server.names.last()) {
         (Some(realm), _) => {
-            format!("the realm {} doesn't trust the realm {realm}, so check domain_realm in krb5.conf", server.realm)
+            format!(
+                "the realm {} doesn't trust the realm {realm}, so check domain_realm and capaths in krb5.conf",
+                server.realm
+            )
         }
         (None, Some(host)) if !host.contains('.') => {
             format!("the KDC doesn't know {server}, so use the full host name and check sasl.kerberos.service.name")
