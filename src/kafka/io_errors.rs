@@ -9,7 +9,7 @@ use rustls::pki_types::UnixTime;
 use rustls::{AlertDescription, CertificateError, InvalidMessage};
 
 use crate::kafka::security::Security;
-use crate::kafka::security::tls::UntrustedIssuer;
+use crate::kafka::security::verifier::{ShortKey, UntrustedIssuer};
 use crate::kafka::{Error, ErrorKind};
 
 const NAMES_MAX: usize = 5;
@@ -129,6 +129,9 @@ fn from_other_error(other: &rustls::OtherError) -> Error {
             format!("the certificate is issued by {issuer}, which isn't trusted")
         };
         return Error::new(ErrorKind::TlsUnknownIssuer, message);
+    }
+    if let Some(key) = other.0.downcast_ref::<ShortKey>() {
+        return Error::new(ErrorKind::TlsUnsupportedKey, key.to_string());
     }
     match other.0.to_string().as_str() {
         "CaUsedAsEndEntity" => Error::new(

@@ -9,10 +9,12 @@ mod java;
 mod kubernetes;
 mod mcp;
 mod nagios;
+mod openssl_stores;
 mod prometheus;
 mod releases;
 mod shell;
 mod stores;
+mod tls_logins;
 
 mod programs;
 #[expect(dead_code, reason = "tests/suite uses the rest")]

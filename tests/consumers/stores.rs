@@ -15,23 +15,31 @@ use rustls::server::ResolvesServerCertUsingSni;
 use rustls::sign::CertifiedKey;
 use rustls::{ClientConfig, ClientConnection, ServerConfig, ServerConnection, SignatureScheme};
 
-use crate::programs::on_path;
+use crate::programs::{on_path, project};
 
-const PASSWORD: &str = "hushhush";
+pub(crate) const PASSWORD: &str = "hushhush";
 const KEY_PASSWORD: &str = "hushhush-of-the-key";
 const HOST: &str = "b1.example";
 
 /// Options of `keytool` for the current PKCS12 format and for the one of Java 8.
 const PKCS12: [&str; 2] = ["", "-J-Dkeystore.pkcs12.legacy"];
 
-struct Folder(PathBuf);
+pub(crate) struct Folder(pub(crate) PathBuf);
 
 impl Folder {
-    fn new(name: &str) -> Self {
+    pub(crate) fn new(name: &str) -> Self {
         let folder = env::temp_dir().join(format!("kraft-check-stores-{name}-{}", process::id()));
         let _ = fs::remove_dir_all(&folder);
         fs::create_dir_all(&folder).expect("a folder");
         Self(folder)
+    }
+
+    /// Runs shell commands with the functions of `stores.sh`.
+    pub(crate) fn sh(&self, commands: &str) {
+        let mut sh = Command::new("sh");
+        sh.arg("-c").arg(format!(". \"$0\"; {commands}")).arg(project("tests/consumers/stores.sh"));
+        let ran = sh.current_dir(&self.0).output().expect("sh starts");
+        assert!(ran.status.success(), "{commands}: {ran:?}");
     }
 
     /// Splits `args` at spaces and adds the store password.
@@ -80,7 +88,7 @@ impl Folder {
         fs::read_to_string(self.0.join(name)).expect("a file")
     }
 
-    fn store(&self, name: &str, password: Option<&str>, key_password: Option<&str>) -> Store {
+    pub(crate) fn store(&self, name: &str, password: Option<&str>, key_password: Option<&str>) -> Store {
         Store {
             bytes: fs::read(Path::new(&self.0).join(name)).expect("a store"),
             declared: Some("JKS".to_owned()),
@@ -96,7 +104,7 @@ impl Drop for Folder {
     }
 }
 
-fn settings(truststore: Store, keystore: Option<Store>) -> TlsSettings {
+pub(crate) fn settings(truststore: Store, keystore: Option<Store>) -> TlsSettings {
     TlsSettings {
         truststore: Some(truststore),
         keystore,
@@ -113,7 +121,7 @@ fn configured(truststore: Store, keystore: Option<Store>) -> Result<ClientConfig
     Ok(config)
 }
 
-fn own(config: &ClientConfig) -> Arc<CertifiedKey> {
+pub(crate) fn own(config: &ClientConfig) -> Arc<CertifiedKey> {
     let schemes = [SignatureScheme::ECDSA_NISTP256_SHA256];
     config.client_auth_cert_resolver.resolve(&[], &schemes).expect("a certificate")
 }
@@ -194,18 +202,6 @@ fn unencrypted_pkcs12_truststore_needs_no_password() {
     for password in [None, Some(PASSWORD)] {
         assert!(configured(folder.store("trust.store", password, None), None).is_ok());
     }
-}
-
-#[test]
-fn jceks_is_rejected_with_the_conversion_command() {
-    let folder = Folder::new("jceks");
-    folder.keytool("-genkeypair -alias a -keyalg EC -dname CN=a -storetype JCEKS -keystore a.store");
-    let refused = configured(folder.store("a.store", Some(PASSWORD), None), None).expect_err("no JCEKS");
-    assert!(refused.why.contains("keytool -importkeystore"), "{refused:?}");
-    folder.convert("a.store", "b.store", "-srcstoretype JCEKS");
-    let keystore = folder.store("b.store", Some(PASSWORD), None);
-    let converted = client_config(&settings(keystore.clone(), Some(keystore)));
-    assert!(converted.is_ok(), "{:?}", converted.err());
 }
 
 proptest! {

@@ -75,8 +75,12 @@ awk 'inside && /^```/ { exit } inside; /^```toml/ { inside = 1 }' docs/configura
         openssl pkcs8 -topk8 -iter 1 -in key.pem $opened | cat cert.pem - >encrypted.pem
         openssl pkcs12 -export -iter 1 -in whole.pem -out modern.p12 $opened
         openssl pkcs12 -export -iter 1 -in whole.pem -out legacy.p12 -legacy $opened
+        openssl pkcs8 -topk8 -iter 1 -v2prf hmacWithSHA512-256 -v2 aes-128-cbc -in key.pem $opened | cat cert.pem - >rare.pem
+        openssl pkcs12 -export -iter 1 -nomac -in whole.pem -out unchecked.p12 -certpbe PBE-SHA1-3DES $opened
         openssl pkcs12 -export -nomac -in whole.pem -out plain.p12 -keypbe NONE -certpbe NONE $opened
     }
+    # BER: the outer sequence with an indefinite length.
+    perl -0777 -pe 's/^\x30\x82../\x30\x80/s; $_ .= "\0\0"' plain.p12 >indefinite.p12
     for kind in JKS JCEKS; do
         keytool -genkeypair -alias probe -keyalg EC -groupname secp256r1 -dname CN=probe -storetype "$kind" \
             -keystore "probe.$kind" -storepass "$password" >/dev/null 2>&1

@@ -1,25 +1,31 @@
 //! Opens truststores and keystores.
 //! The content determines the format: since Java 9, `keytool` writes PKCS#12 even to `.jks` files.
 
+mod ber;
+pub(crate) mod chains;
 pub mod der;
 pub mod jks;
+mod passwords;
 pub mod pem;
 pub mod pkcs12;
 
 use std::fmt;
 
-use rustls::crypto::ring::sign::any_supported_type;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
-use rustls::sign::CertifiedKey;
 use strum::IntoStaticStr;
 
 use crate::kafka::security::Secret;
 use crate::kafka::security::secret::MASK;
+use crate::kafka::security::stores::chains::Names;
+use crate::kafka::security::stores::passwords::{Failure, ROUNDS_MAX};
 
 /// In bytes. The root certificates of an operating system have about 250,000.
 pub const STORE_LIMIT: u64 = 1024 * 1024;
 
 const ENTRIES_MAX: usize = 5_000;
+
+/// The integer 3. It follows the first tag and length, which have at most 6 bytes.
+const PKCS12_VERSION: &[u8] = &[der::INTEGER, 1, 3];
 
 #[derive(Clone)]
 pub struct Store {
@@ -33,8 +39,26 @@ pub struct Store {
 }
 
 impl Store {
-    fn key_password(&self) -> Option<&Secret> {
-        self.key_password.as_ref().or(self.password.as_ref())
+    /// Tries the key's password, the store's password, and the empty one, which properties don't distinguish from none.
+    fn unlock_key<T>(&self, decrypt: impl Fn(&str) -> Result<T, Failure>) -> Result<T, Failure> {
+        let configured = [&self.key_password, &self.password].into_iter().flatten().map(Secret::expose);
+        let mut passwords: Vec<&str> = configured.chain([""]).collect();
+        passwords.dedup();
+        let mut results = passwords.into_iter().map(decrypt);
+        results.find(|result| !matches!(result, Err(Failure::WrongPassword))).unwrap_or(Err(Failure::WrongPassword))
+    }
+
+    /// For a private key in a JKS or PKCS12 store.
+    fn wrong_key_password(&self) -> StoreError {
+        let (source, message) = match (&self.key_password, &self.password) {
+            (Some(_), _) => (StoreErrorSource::KeyPassword, "wrong password for the private key"),
+            (None, Some(_)) => (
+                StoreErrorSource::Password,
+                "wrong password for the private key, so correct it or set ssl.key.password",
+            ),
+            (None, None) => (StoreErrorSource::Password, "required, because the private key is encrypted"),
+        };
+        StoreError(source, message.to_owned())
     }
 }
 
@@ -61,6 +85,10 @@ fn unusable(message: impl Into<String>) -> StoreError {
     StoreError(StoreErrorSource::Contents, message.into())
 }
 
+fn too_many_rounds() -> StoreError {
+    unusable(format!("needs more than {ROUNDS_MAX} key derivation rounds, so export it again with fewer"))
+}
+
 #[derive(Default)]
 pub(crate) struct Contents {
     pub(crate) trusted: Vec<CertificateDer<'static>>,
@@ -68,8 +96,8 @@ pub(crate) struct Contents {
     pub(crate) others: Vec<CertificateDer<'static>>,
     /// Private keys with their certificate chains. The leaf comes first if the store defines an order.
     pub(crate) keys: Vec<(PrivateKeyDer<'static>, Vec<CertificateDer<'static>>)>,
-    /// Also set for a truststore, whose private keys aren't decrypted.
-    pub(crate) has_key: bool,
+    /// In a truststore, the certificate of each private key.
+    pub(crate) own: Vec<CertificateDer<'static>>,
     pub(crate) warnings: Vec<String>,
 }
 
@@ -80,6 +108,8 @@ enum Format {
     Jceks,
     Pkcs12,
     Pem,
+    Der,
+    Bcfks,
 }
 
 impl Format {
@@ -87,10 +117,14 @@ impl Format {
         match bytes {
             [0xfe, 0xed, 0xfe, 0xed, ..] => Some(Self::Jks),
             [0xce, 0xce, 0xce, 0xce, ..] => Some(Self::Jceks),
-            // A DER or BER SEQUENCE.
-            [0x30, ..] => Some(Self::Pkcs12),
-            // PEM files can start with other text.
+            [der::SEQUENCE, ..] if bytes.windows(PKCS12_VERSION.len()).take(7).any(|it| it == PKCS12_VERSION) => {
+                Some(Self::Pkcs12)
+            }
+            // PEM files can start with other text, also with the digit 0, which is the tag of a sequence.
             _ if bytes.windows(pem::BEGIN.len()).any(|window| window == pem::BEGIN.as_bytes()) => Some(Self::Pem),
+            _ if Names::of(bytes).is_some() => Some(Self::Der),
+            _ if is_bcfks(bytes) => Some(Self::Bcfks),
+            [der::SEQUENCE, ..] => Some(Self::Pkcs12),
             _ => None,
         }
     }
@@ -107,7 +141,13 @@ impl Format {
     }
 }
 
-/// Private keys in JKS and PEM truststores aren't decrypted, so they need no password.
+/// The format of Bouncy Castle's FIPS provider starts with three nested sequences, and then the identifier of its cipher.
+fn is_bcfks(bytes: &[u8]) -> bool {
+    let algorithm = (0..3).try_fold(bytes, |bytes, _| Some(der::read(bytes, der::SEQUENCE)?.0));
+    algorithm.is_some_and(|algorithm| algorithm.first() == Some(&der::OID))
+}
+
+/// Private keys in truststores aren't decrypted, so they need no password.
 pub(crate) fn open(store: &Store, purpose: StorePurpose) -> Result<Contents, StoreError> {
     if store.bytes.len() as u64 > STORE_LIMIT {
         let message = format!("has {} bytes, more than the limit of {STORE_LIMIT}", store.bytes.len());
@@ -119,7 +159,11 @@ pub(crate) fn open(store: &Store, purpose: StorePurpose) -> Result<Contents, Sto
     let mut contents = match format {
         Format::Jks => jks::open(store, purpose),
         Format::Jceks => Err(unusable(format!("is a JCEKS store, so {CONVERT}"))),
-        Format::Pkcs12 => pkcs12::open(store),
+        Format::Pkcs12 => pkcs12::open(store, purpose),
+        Format::Der => {
+            Err(unusable("is a DER certificate, so convert it with openssl x509 -inform der -in FILE -out FILE.pem"))
+        }
+        Format::Bcfks => Err(unusable(format!("is a BCFKS store, so {CONVERT} {BCFKS_OPTIONS}"))),
         Format::Pem => pem::open(store, purpose),
     }?;
     if let Some(declared) = store.declared.as_deref().filter(|declared| !format.is_declared_by(declared)) {
@@ -137,42 +181,5 @@ pub(crate) enum StorePurpose {
 
 const CONVERT: &str = "convert it with keytool -importkeystore -srckeystore STORE -destkeystore STORE.p12 \
                        -deststoretype PKCS12";
-
-/// Returns the first usable private key that has a certificate. The leaf comes first in the chain.
-pub(crate) fn client_certificate(contents: Contents) -> Result<(CertifiedKey, Vec<String>), StoreError> {
-    let Contents { keys, mut warnings, others, .. } = contents;
-    let count = keys.len();
-    let mut reason = "contains no private key";
-    for (key, mut chain) in keys {
-        let certificates: Vec<_> = chain.iter().chain(&others).cloned().collect();
-        let usable_key = any_supported_type(&key).ok();
-        let usable_key = usable_key
-            .or_else(|| der::with_public_key(&key, &certificates).find_map(|key| any_supported_type(&key).ok()));
-        let Some(signing_key) = usable_key else {
-            reason = "contains no supported private key (RSA with 2048 to 8192 bits, P-256, P-384 or Ed25519)";
-            continue;
-        };
-        // A certificate contains its encoded public key. Searching for these bytes also works for X.509 version 1,
-        // which rustls can't parse but a peer might accept.
-        let public_key = signing_key.public_key();
-        let matches_key = |leaf: &CertificateDer<'static>| {
-            let public_key = public_key.as_deref().filter(|public_key| !public_key.is_empty());
-            public_key.is_some_and(|public_key| leaf.windows(public_key.len()).any(|window| window == public_key))
-        };
-        if !chain.iter().any(matches_key) {
-            chain.clone_from(&others);
-        }
-        let Some(leaf_index) = chain.iter().position(matches_key) else {
-            reason = "contains a private key, but no matching certificate";
-            continue;
-        };
-        if let Some(up_to_leaf) = chain.get_mut(..=leaf_index) {
-            up_to_leaf.rotate_right(1);
-        }
-        if count > 1 {
-            warnings.push(format!("contains {count} private keys, and the first usable one is used"));
-        }
-        return Ok((CertifiedKey::new(chain, signing_key), warnings));
-    }
-    Err(unusable(reason))
-}
+const BCFKS_OPTIONS: &str = "-srcstoretype BCFKS -providerpath BC_FIPS_JAR \
+                             -providerclass org.bouncycastle.jcajce.provider.BouncyCastleFipsProvider";

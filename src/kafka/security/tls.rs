@@ -6,15 +6,14 @@ use std::sync::Arc;
 use rustls::client::WebPkiServerVerifier;
 use rustls::crypto::{CryptoProvider, ring};
 use rustls::pki_types::CertificateDer;
-use rustls::sign::SingleCertAndKey;
 use rustls::version::{TLS12, TLS13};
 use rustls::{ClientConfig, RootCertStore, SupportedCipherSuite, SupportedProtocolVersion};
 
+use crate::kafka::security::client_keys::ClientKeys;
 use crate::kafka::security::observed::Observations;
 use crate::kafka::security::stores;
 use crate::kafka::security::stores::{Contents, StoreError, StoreErrorSource, StorePurpose};
 pub use crate::kafka::security::stores::{STORE_LIMIT, Store};
-pub use crate::kafka::security::verifier::UntrustedIssuer;
 use crate::kafka::security::verifier::Verifier;
 
 const TRUSTSTORE: &str = "ssl.truststore.location";
@@ -64,11 +63,15 @@ pub fn client_config(settings: &TlsSettings) -> Result<(ClientConfig, Vec<String
         .with_custom_certificate_verifier(Arc::new(verifier));
     let Some(keystore) = &settings.keystore else { return Ok((builder.with_no_client_auth(), warnings)) };
     let to_config_error = |error: StoreError| blame(error, KEYSTORE, "ssl.keystore.password");
-    let (certified_key, store_warnings) =
-        stores::open(keystore, StorePurpose::Key).and_then(stores::client_certificate).map_err(to_config_error)?;
-    warnings.extend(store_warnings.into_iter().map(|warning| format!("{KEYSTORE}: {warning}")));
-    // Sent even if the peer lists other authorities, so that the peer reports why it rejects the certificate.
-    Ok((builder.with_client_cert_resolver(Arc::new(SingleCertAndKey::from(certified_key))), warnings))
+    let mut contents = stores::open(keystore, StorePurpose::Key).map_err(to_config_error)?;
+    let keys = ClientKeys::of(&contents).map_err(|reason| tls_error(KEYSTORE, reason))?;
+    if keys.has_several_users() {
+        contents
+            .warnings
+            .push("has keys of several users, so each node gets the first one whose issuer it accepts".to_owned());
+    }
+    warnings.extend(contents.warnings.into_iter().map(|warning| format!("{KEYSTORE}: {warning}")));
+    Ok((builder.with_client_cert_resolver(Arc::new(keys)), warnings))
 }
 
 fn tls_error(property: &'static str, reason: impl Into<String>) -> TlsConfigError {
@@ -117,14 +120,15 @@ fn trust(
 
 fn trusted(store: &Store, warnings: &mut Vec<String>) -> Result<Vec<CertificateDer<'static>>, TlsConfigError> {
     let to_config_error = |error| blame(error, TRUSTSTORE, "ssl.truststore.password");
-    let Contents { trusted, others, has_key, warnings: store_warnings, .. } =
+    let Contents { trusted, others, own, warnings: store_warnings, .. } =
         stores::open(store, StorePurpose::Trust).map_err(to_config_error)?;
     warnings.extend(store_warnings.into_iter().map(|warning| format!("{TRUSTSTORE}: {warning}")));
-    if !trusted.is_empty() || others.is_empty() {
-        return Ok(trusted);
+    // Java also trusts the certificate of each private key.
+    if !trusted.is_empty() || others.iter().all(|other| own.contains(other)) {
+        return Ok([trusted, own].concat());
     }
     // By default, `openssl pkcs12` doesn't mark certificates as trusted.
-    let by_java = if has_key { "Java trusts only that of the private key" } else { "Java would trust none" };
+    let by_java = if own.is_empty() { "Java would trust none" } else { "Java trusts only that of the private key" };
     warnings
         .push(format!("{TRUSTSTORE}: no certificate is marked as trusted, so {by_java}, but kraft-check trusts all"));
     Ok(others)

@@ -13,6 +13,8 @@ use x509_cert::der::Decode;
 
 use crate::kafka::security::early_certificates::{Version1, common_name, is_name_of};
 use crate::kafka::security::observed::{Observation, Observations};
+use crate::kafka::security::stores::chains::Names;
+use crate::kafka::security::stores::der;
 
 /// Adds the issuer's name, which rustls doesn't report.
 #[derive(Debug, thiserror::Error)]
@@ -23,7 +25,16 @@ pub struct UntrustedIssuer {
     pub is_self_signed: bool,
 }
 
+/// rustls reports such a key as a wrong signature.
+#[derive(Debug, thiserror::Error)]
+#[error("{owner} has an RSA key with {bits} bits, but kraft-check requires {RSA_BITS_MIN}")]
+pub struct ShortKey {
+    owner: &'static str,
+    bits: usize,
+}
+
 const NAME_MAX: usize = 200;
+const RSA_BITS_MIN: usize = 2048;
 
 #[derive(Debug)]
 pub(crate) struct Verifier {
@@ -54,6 +65,13 @@ impl Verifier {
         }
     }
 
+    /// The trusted and presented certificates that have the name of an issuer in the chain.
+    fn issuers<'a>(&'a self, chain: &'a [&'a CertificateDer<'a>]) -> impl Iterator<Item = &'a CertificateDer<'a>> {
+        let issuers: Vec<_> = chain.iter().filter_map(|certificate| Some(Names::of(certificate)?.issuer)).collect();
+        let candidates = self.trusted.iter().chain(chain.iter().copied());
+        candidates.filter(move |candidate| Names::of(candidate).is_some_and(|names| issuers.contains(&names.subject)))
+    }
+
     fn verify_name(&self, end_entity: &CertificateDer<'_>, server_name: &ServerName<'_>) -> Result<(), Error> {
         if !self.verifies_hostname {
             return Ok(());
@@ -81,11 +99,17 @@ impl ServerCertVerifier for Verifier {
         ocsp_response: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        let is_trusted = self.trusted.contains(end_entity);
-        if !is_trusted && let Some(certificate) = Version1::of(end_entity) {
-            certificate.verify(&self.trusted, now).map_err(|error| with_issuer(error, end_entity))?;
-        } else if !is_trusted {
-            self.verify_chain(end_entity, intermediates, server_name, ocsp_response, now)?;
+        if !self.trusted.contains(end_entity) {
+            let result = match Version1::of(end_entity) {
+                Some(certificate) => {
+                    certificate.verify(&self.trusted, now).map_err(|error| with_issuer(error, end_entity))
+                }
+                None => self.verify_chain(end_entity, intermediates, server_name, ocsp_response, now),
+            };
+            result.map_err(|error| {
+                let chain: Vec<_> = std::iter::once(end_entity).chain(intermediates).collect();
+                with_short_key(error, "the certificate's issuer", self.issuers(&chain))
+            })?;
         }
         self.verify_name(end_entity, server_name)?;
         Ok(ServerCertVerified::assertion())
@@ -103,6 +127,7 @@ impl ServerCertVerifier for Verifier {
             }
             None => self.chain.verify_tls12_signature(message, cert, dss),
         }
+        .map_err(|error| with_short_key(error, "the certificate", [cert]))
     }
 
     fn verify_tls13_signature(
@@ -117,6 +142,7 @@ impl ServerCertVerifier for Verifier {
             }
             None => self.chain.verify_tls13_signature(message, cert, dss),
         }
+        .map_err(|error| with_short_key(error, "the certificate", [cert]))
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
@@ -131,6 +157,26 @@ fn with_issuer(error: Error, last: &CertificateDer<'_>) -> Error {
         }
         error => error,
     }
+}
+
+fn with_short_key<'a>(
+    error: Error,
+    owner: &'static str,
+    signers: impl IntoIterator<Item = &'a CertificateDer<'a>>,
+) -> Error {
+    if error != Error::InvalidCertificate(CertificateError::BadSignature) {
+        return error;
+    }
+    let bits = signers.into_iter().filter_map(|signer| rsa_bits(signer)).find(|bits| *bits < RSA_BITS_MIN);
+    bits.map_or(error, |bits| CertificateError::Other(OtherError(Arc::new(ShortKey { owner, bits }))).into())
+}
+
+/// Only an RSA key is a sequence. Its first number is the modulus (RFC 8017).
+fn rsa_bits(certificate: &[u8]) -> Option<usize> {
+    let certificate = Certificate::from_der(certificate).ok()?;
+    let key = certificate.tbs_certificate().subject_public_key_info().subject_public_key.as_bytes()?;
+    let (modulus, _) = der::read(der::read(key, der::SEQUENCE)?.0, der::INTEGER)?;
+    Some(modulus.iter().skip_while(|byte| **byte == 0).count() * 8)
 }
 
 /// Reports the issuer of the last certificate in the chain, which is the missing authority.

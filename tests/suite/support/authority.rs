@@ -1,12 +1,11 @@
 //! Certificate authorities, certificates and TLS listeners for tests.
 
-use std::io::Write as _;
-use std::process::{Command, Stdio};
 use std::sync::Arc;
 
+use kraft_check::kafka::security::kerberos::asn1::{elements, sequence};
 use kraft_check::kafka::security::observed::Observations;
 use kraft_check::kafka::security::tls::{Store, TlsSettings};
-use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};
+use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair, SigningKey};
 use rustls::crypto::{CryptoProvider, ring};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::server::WebPkiClientVerifier;
@@ -67,8 +66,14 @@ impl Authority {
         self.issuer.pem()
     }
 
-    pub(crate) fn key_pem(&self) -> String {
-        self.issuer.key().serialize_pem()
+    /// Signs the certificate again, without its version and extensions.
+    pub(crate) fn as_version_1(&self, certificate: &CertificateDer<'_>) -> CertificateDer<'static> {
+        let parts = elements(certificate).expect("a certificate");
+        let fields = elements(parts[0]).expect("its content");
+        let content = sequence(&[fields[1..7].concat()]);
+        let signature = self.issuer.key().sign(&content).expect("a signature");
+        let bit_string = vec![0x03, u8::try_from(signature.len() + 1).expect("a short signature"), 0];
+        sequence(&[content, parts[1].to_vec(), bit_string, signature]).into()
     }
 
     pub(crate) fn roots(&self) -> Arc<RootCertStore> {
@@ -147,20 +152,4 @@ pub(crate) async fn listen(config: ServerConfig) -> u16 {
         }
     });
     port
-}
-
-/// `args` are separated by spaces.
-pub(crate) fn openssl(args: &str, input: &[u8]) -> Vec<u8> {
-    let started = Command::new("openssl")
-        .args(args.split_whitespace())
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
-        .spawn();
-    let mut openssl =
-        started.expect("`openssl` is missing and these tests need it; install it with: sh tests/install.sh");
-    openssl.stdin.take().expect("an input").write_all(input).expect("openssl reads its input");
-    let made = openssl.wait_with_output().expect("openssl exits");
-    assert!(made.status.success(), "openssl {args}: {}", String::from_utf8_lossy(&made.stderr));
-    made.stdout
 }

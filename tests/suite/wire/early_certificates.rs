@@ -2,17 +2,17 @@
 
 use std::sync::Arc;
 
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 use kraft_check::kafka::security::observed::{Observation, Observations};
 use kraft_check::kafka::security::tls::{TlsSettings, client_config};
-use rcgen::{CertificateParams, DnType, KeyPair};
-use rustls::pki_types::pem::PemObject;
+use rcgen::{DnType, date_time_ymd};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::version::{TLS12, TLS13};
 use rustls::{ClientConnection, ServerConnection, SupportedProtocolVersion};
 
-use crate::authority::{Authority, builder, openssl, provider, store};
-use crate::host::Host;
+use crate::authority::{Authority, builder, provider, store};
 
 const HOST: &str = "localhost";
 
@@ -26,18 +26,12 @@ fn version_3(authority: &Authority, common_name: &str) -> Server {
     Server { key: leaf.secret(), certificate: leaf.certificate }
 }
 
-/// Without extensions, OpenSSL 3.0 creates version 1.
-fn version_1(authority: &Authority, common_name: &str, args: &str) -> Server {
-    let key = KeyPair::generate().expect("a key");
-    let mut params = CertificateParams::new([]).expect("no names");
-    params.distinguished_name.push(DnType::CommonName, common_name);
-    let request = params.serialize_request(&key).and_then(|request| request.pem()).expect("a request");
-    let host = Host::new();
-    host.write("ca.pem", authority.pem() + &authority.key_pem());
-    let ca = host.path("ca.pem").display().to_string();
-    let made = openssl(&format!("x509 -req -set_serial 7 -CA {ca} -CAkey {ca} {args}"), request.as_bytes());
-    let certificate = CertificateDer::from_pem_slice(&made).expect("a certificate");
-    Server { certificate, key: PrivateKeyDer::try_from(key.serialize_der()).expect("a key") }
+fn version_1(authority: &Authority, common_name: &str, last_year: i32) -> Server {
+    let leaf = authority.issue_with(&[], |params| {
+        params.distinguished_name.push(DnType::CommonName, common_name);
+        params.not_after = date_time_ymd(last_year, 1, 1);
+    });
+    Server { key: leaf.secret(), certificate: authority.as_version_1(&leaf.certificate) }
 }
 
 fn shake_hands(
@@ -68,7 +62,7 @@ fn shake_hands(
 #[test]
 fn common_name_counts_without_subject_alt_name() {
     let authority = Authority::new("Test CA");
-    for server in [version_3(&authority, HOST), version_1(&authority, HOST, "")] {
+    for server in [version_3(&authority, HOST), version_1(&authority, HOST, 2090)] {
         for version in [&TLS12, &TLS13] {
             let observations = Observations::default();
             let settings = TlsSettings { observations: observations.clone(), ..authority.trusted() };
@@ -85,7 +79,7 @@ fn certificate_of_another_host_or_authority_is_rejected() {
     let other = Authority::new("Other CA");
     for (server, other_host, expired) in [
         (version_3(&authority, HOST), version_3(&authority, "b1.example"), None),
-        (version_1(&authority, HOST, ""), version_1(&authority, "b1.example", ""), Some("-days -1")),
+        (version_1(&authority, HOST, 2090), version_1(&authority, "b1.example", 2090), Some(2020)),
     ] {
         for version in [&TLS12, &TLS13] {
             let error = shake_hands(&authority.trusted(), &other_host, version).expect_err("another host");
@@ -102,13 +96,13 @@ fn certificate_of_another_host_or_authority_is_rejected() {
             let stolen = Server { certificate: server.certificate.clone(), key: other_host.key.clone_key() };
             shake_hands(&authority.trusted(), &stolen, version).expect_err("another key");
         }
-        if let Some(args) = expired {
-            let error = shake_hands(&authority.trusted(), &version_1(&authority, HOST, args), &TLS13);
+        if let Some(last_year) = expired {
+            let error = shake_hands(&authority.trusted(), &version_1(&authority, HOST, last_year), &TLS13);
             assert!(error.expect_err("expired").contains("expired"));
         }
     }
 }
 
-fn pem(server: &Server) -> Vec<u8> {
-    openssl("x509 -inform DER", &server.certificate)
+fn pem(server: &Server) -> String {
+    format!("-----BEGIN CERTIFICATE-----{}-----END CERTIFICATE-----", STANDARD.encode(&server.certificate))
 }

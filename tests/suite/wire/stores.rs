@@ -1,13 +1,15 @@
-//! Tests for truststores and keystores in every supported format. Stores created by Java are tested in
-//! `tests/consumers`.
+//! Tests for truststores and keystores in every supported format. Stores created by other programs are
+//! tested in `tests/consumers`.
 
 use kraft_check::kafka::security::Secret;
+use kraft_check::kafka::security::kerberos::asn1::{bytes, field, integer, sequence};
 use kraft_check::kafka::security::tls::{STORE_LIMIT, Store, TlsConfigError, TlsSettings, client_config};
 use proptest::prelude::*;
+use rcgen::DnType;
 use rustls::SignatureScheme;
 use rustls::pki_types::CertificateDer;
 
-use crate::authority::{Authority, Leaf, openssl, store};
+use crate::authority::{Authority, Leaf, store};
 use crate::random::config;
 
 const PASSWORD: &str = "hushhush";
@@ -77,104 +79,47 @@ fn invalid_truststore_certificates_are_ignored_if_one_is_valid() {
 }
 
 #[test]
-fn pem_keystore_accepts_all_common_key_formats() {
+fn pem_keystore_accepts_any_order_and_one_line() {
     let (leaf, chain, certificates) = chained();
     let certificates = certificates.each_ref();
     let key = leaf.key.serialize_pem();
     assert_presents_chain(store(format!("{chain}{key}")), &certificates);
     assert_presents_chain(store(format!("{key}{chain}").replace('\n', " ")), &certificates);
-    let sec1 = String::from_utf8(openssl("ec", key.as_bytes())).expect("text");
-    assert!(sec1.contains("BEGIN EC PRIVATE KEY"), "{sec1}");
-    assert_presents_chain(store(format!("{chain}{sec1}")), &certificates);
-    for cipher in ["-v2 aes-256-cbc", "-v2 aes-128-cbc -v2prf hmacWithSHA1", "-v2 des3", "-scrypt", "-v1 PBE-SHA1-3DES"]
-    {
-        let encrypted = openssl(&format!("pkcs8 -topk8 {cipher} -passout pass:{PASSWORD}"), key.as_bytes());
-        let pem = [chain.as_bytes(), &encrypted].concat();
-        assert_presents_chain(key_locked(pem.clone(), PASSWORD), &certificates);
-        assert_presents_chain(locked(pem.clone(), PASSWORD), &certificates);
-        assert_tls_config_error(
-            client_certificate_chain(key_locked(pem.clone(), "wrong")),
-            "ssl.key.password",
-            "wrong password for the private key",
-        );
-        assert_tls_config_error(client_certificate_chain(store(pem)), "ssl.key.password", "required");
-    }
-}
-
-#[test]
-fn pkcs1_rsa_key_is_accepted_unless_encrypted() {
-    let host = crate::host::Host::new();
-    let key = host.path("key").display().to_string();
-    let certificate = openssl(&format!("req -x509 -newkey rsa:2048 -nodes -keyout {key} -subj /CN=probe"), b"");
-    let pkcs1 = openssl(&format!("rsa -traditional -in {key}"), b"");
-    assert!(pkcs1.starts_with(b"-----BEGIN RSA PRIVATE KEY"));
-    let expected = CertificateDer::from(openssl("x509 -outform DER", &certificate));
-    assert_presents_chain(store([pkcs1.as_slice(), &certificate].concat()), &[&expected]);
-    let encrypted = openssl(&format!("rsa -traditional -aes128 -in {key} -passout pass:{PASSWORD}"), b"");
-    let store = key_locked([encrypted.as_slice(), &certificate].concat(), PASSWORD);
-    assert_tls_config_error(client_certificate_chain(store), "ssl.keystore.location", "openssl pkcs8 -topk8");
 }
 
 #[test]
 fn unusable_private_keys_are_rejected_with_a_reason() {
     let (leaf, chain, _) = chained();
-    let key = leaf.key.serialize_pem();
-    let legacy = "-v1 PBE-SHA1-RC4-128 -provider legacy -provider default";
-    let legacy = openssl(&format!("pkcs8 -topk8 {legacy} -passout pass:{PASSWORD}"), key.as_bytes());
-    let legacy = key_locked([chain.as_bytes(), &legacy].concat(), PASSWORD);
-    assert_tls_config_error(client_certificate_chain(legacy), "ssl.keystore.location", "openssl pkcs8 -topk8");
-    let p521 = openssl("genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-521", b"");
-    let p521 = store([chain.as_bytes(), &p521].concat());
-    assert_tls_config_error(client_certificate_chain(p521), "ssl.keystore.location", "no supported private key");
     let others = Authority::new("Other").issue(&["probe"]).key.serialize_pem();
-    assert_tls_config_error(
-        client_certificate_chain(store(format!("{chain}{others}"))),
-        "ssl.keystore.location",
-        "no matching certificate",
-    );
-    assert_tls_config_error(client_certificate_chain(store(chain)), "ssl.keystore.location", "no private key");
-    assert_tls_config_error(client_certificate_chain(store(key)), "ssl.keystore.location", "no matching certificate");
-}
-
-#[test]
-fn x509_v1_client_certificate_is_accepted() {
-    let host = crate::host::Host::new();
-    let key = host.path("key").display().to_string();
-    let request = openssl(&format!("req -new -newkey rsa:2048 -nodes -keyout {key} -subj /CN=probe"), b"");
-    let certificate = openssl(&format!("x509 -req -signkey {key}"), &request);
-    let key = std::fs::read(host.path("key")).expect("a key");
-    let expected = CertificateDer::from(openssl("x509 -outform DER", &certificate));
-    assert_presents_chain(store([key.as_slice(), &certificate].concat()), &[&expected]);
-}
-
-#[test]
-fn openssl_pkcs12_opens_in_current_and_legacy_format() {
-    let (leaf, chain, certificates) = chained();
-    let certificates = certificates.each_ref();
-    let input = format!("{}{chain}", leaf.key.serialize_pem());
-    for kind in ["", "-legacy", "-certpbe NONE -keypbe PBE-SHA1-3DES"] {
-        let made = openssl(&format!("pkcs12 -export {kind} -passout pass:{PASSWORD}"), input.as_bytes());
-        assert_presents_chain(locked(made.clone(), PASSWORD), &certificates);
-        assert_tls_config_error(
-            client_certificate_chain(locked(made.clone(), "wrong")),
-            "ssl.keystore.password",
-            "wrong password",
-        );
-        assert_tls_config_error(client_certificate_chain(store(made)), "ssl.keystore.password", "required");
+    for (text, words) in [
+        (format!("{chain}{others}"), "no matching certificate"),
+        (chain, "no private key"),
+        (leaf.key.serialize_pem(), "no matching certificate"),
+    ] {
+        assert_tls_config_error(client_certificate_chain(store(text)), "ssl.keystore.location", words);
     }
 }
 
 #[test]
-fn pkcs12_without_trust_attributes_is_accepted_with_a_warning() {
-    let pem = Authority::new("One").pem();
-    let made = openssl(&format!("pkcs12 -export -nokeys -passout pass:{PASSWORD}"), pem.as_bytes());
-    let warnings = trusting(locked(made.clone(), PASSWORD)).expect("a truststore");
-    assert!(matches!(warnings.as_slice(), [one] if one.contains("Java would trust none")), "{warnings:?}");
-    assert_tls_config_error(trusting(locked(made.clone(), "wrong")), "ssl.truststore.password", "wrong password");
-    assert_tls_config_error(trusting(store(made)), "ssl.truststore.password", "required");
-    // As in Java, unencrypted content needs no password, even if the store has a MAC.
-    let open = openssl(&format!("pkcs12 -export -nokeys -certpbe NONE -passout pass:{PASSWORD}"), pem.as_bytes());
-    assert_eq!(trusting(store(open)).map(|warnings| warnings.len()), Ok(1));
+fn node_gets_the_key_from_an_authority_that_it_lists() {
+    let authorities = ["One", "Two"].map(Authority::new);
+    for (users, warning_count) in [(["ops", "ops"], 0), (["ops", "guest"], 1)] {
+        let issue = |index: usize| {
+            authorities[index]
+                .issue_with(&[], |params| params.distinguished_name.push(DnType::CommonName, users[index]))
+        };
+        let leaves = [issue(0), issue(1)];
+        let keystore = store(leaves.each_ref().map(|leaf| leaf.keystore().bytes).concat());
+        let settings = TlsSettings { keystore: Some(keystore), ..authorities[0].trusted() };
+        let (config, warnings) = client_config(&settings).expect("a keystore");
+        assert_eq!(warnings.len(), warning_count, "{warnings:?}");
+        for (listed, expected) in [(&authorities[0], 0), (&authorities[1], 1), (&Authority::new("Three"), 0)] {
+            let name = listed.roots().subjects().remove(0);
+            let key =
+                config.client_auth_cert_resolver.resolve(&[name.as_ref()], &[SignatureScheme::ECDSA_NISTP256_SHA256]);
+            assert_eq!(key.expect("a key").cert, [leaves[expected].certificate.clone()]);
+        }
+    }
 }
 
 #[test]
@@ -186,11 +131,6 @@ fn wrong_store_type_setting_gives_a_warning() {
         trusting(declared("JKS\u{1b}[2J")),
         Ok(vec!["ssl.truststore.location: is read as PEM, although its type is set to JKS[2J".to_owned()])
     );
-    let made = openssl(&format!("pkcs12 -export -nokeys -passout pass:{PASSWORD}"), pem.as_bytes());
-    for (kind, count) in [("JKS", 1), ("pkcs12", 1), ("PEM", 2)] {
-        let declared = Store { declared: Some(kind.to_owned()), ..locked(made.clone(), PASSWORD) };
-        assert_eq!(trusting(declared).map(|warnings| warnings.len()), Ok(count), "{kind}");
-    }
 }
 
 #[test]
@@ -199,9 +139,6 @@ fn invalid_stores_are_rejected() {
         (Vec::new(), "isn't a JKS, PKCS12 or PEM file"),
         (b"hello".to_vec(), "isn't a JKS, PKCS12 or PEM file"),
         (vec![0x30, 0x82, 0xff, 0xff], "isn't a valid PKCS12 store"),
-        // Too many iterations, and scrypt, which can require a gigabyte of memory.
-        (der_of(&[0x30, 0x0a, 0x04, 0x02, 0x68, 0x68, 0x02, 0x04, 0x7f, 0xff, 0xff, 0xff]), "key derivation rounds"),
-        (der_of(&[0x06, 0x09, 0x2b, 0x06, 0x01, 0x04, 0x01, 0xda, 0x47, 0x04, 0x0b]), "unsupported encryption"),
         (vec![0x30, 0x80, 0x02, 0x01, 0x03], "keytool -importkeystore"),
         (vec![0xfe, 0xed, 0xfe, 0xed, 0, 0, 0, 2], "damaged"),
         ([&[0xfe, 0xed, 0xfe, 0xed, 0, 0, 0, 2, 0xff, 0xff, 0xff, 0xff][..], &[0; 20]].concat(), "entries"),
@@ -213,12 +150,25 @@ fn invalid_stores_are_rejected() {
     }
 }
 
-/// The start of a PKCS12 structure, with `inside` in an octet string.
-fn der_of(inside: &[u8]) -> Vec<u8> {
-    let length = |bytes: &[u8]| u8::try_from(bytes.len()).expect("a short one");
-    let bytes = [&[0x04, length(inside)], inside].concat();
-    let version = [0x02, 0x01, 0x03];
-    [&[0x30, length(&bytes) + 3], &version[..], &bytes].concat()
+/// A PKCS12 store without entries. `algorithm` is the encoded identifier of its integrity check.
+fn empty_pkcs12(algorithm: &[u8], rounds: i32) -> Store {
+    let data = b"\x06\x09\x2a\x86\x48\x86\xf7\x0d\x01\x07\x01".to_vec();
+    let content = sequence(&[data, field(0, &bytes(&sequence(&[])))]);
+    let digest = sequence(&[sequence(&[algorithm.to_vec()]), bytes(&[0; 20])]);
+    locked(sequence(&[integer(3), content, sequence(&[digest, bytes(b"salt"), integer(rounds)])]), PASSWORD)
+}
+
+#[test]
+fn integrity_check_that_cannot_be_done_is_named() {
+    let (sha1, pbmac1) = (b"\x06\x05\x2b\x0e\x03\x02\x1a", b"\x06\x09\x2a\x86\x48\x86\xf7\x0d\x01\x05\x0e");
+    let location = "ssl.truststore.location";
+    assert_tls_config_error(
+        trusting(empty_pkcs12(sha1, i32::MAX)),
+        location,
+        "more than 15000000 key derivation rounds",
+    );
+    assert_tls_config_error(trusting(empty_pkcs12(pbmac1, 2)), location, "unsupported integrity check (PBMAC1)");
+    assert_tls_config_error(trusting(empty_pkcs12(sha1, 2)), "ssl.truststore.password", "wrong password");
 }
 
 #[test]
@@ -249,36 +199,8 @@ fn store_debug_output_contains_no_secrets() {
     assert!(!shown.contains(PASSWORD) && !shown.contains("45, 45"), "{shown}");
 }
 
-fn good() -> [Store; 3] {
-    let (leaf, chain, _) = chained();
-    let key = leaf.key.serialize_pem();
-    // One iteration keeps the property tests fast.
-    let pkcs12 = format!("pkcs12 -export -iter 1 -passout pass:{PASSWORD}");
-    let pkcs12 = openssl(&pkcs12, format!("{key}{chain}").as_bytes());
-    let encrypted = openssl(&format!("pkcs8 -topk8 -iter 1 -passout pass:{PASSWORD}"), key.as_bytes());
-    [store(chain.clone()), key_locked([chain.as_bytes(), &encrypted].concat(), PASSWORD), locked(pkcs12, PASSWORD)]
-}
-
 proptest! {
     #![proptest_config(config(300))]
-    #[test]
-    fn damaged_store_is_rejected_or_gives_the_same_chain(
-        which in 0_usize..3, at in any::<prop::sample::Index>(), byte in any::<u8>(), cut in any::<bool>(),
-    ) {
-        static GOOD: std::sync::LazyLock<[Store; 3]> = std::sync::LazyLock::new(good);
-        let good = &GOOD[which];
-        let mut bytes = good.bytes.clone();
-        let at = at.index(bytes.len());
-        if cut { bytes.truncate(at) } else { bytes[at] = byte }
-        let damaged = Store { bytes, ..good.clone() };
-        // Certificates alone have no integrity check. A chain must match its key, and PKCS12 has a MAC.
-        let _ = trusting(damaged.clone());
-        if which > 0 && let Ok((chain, _)) = client_certificate_chain(damaged) {
-            let (whole, _) = client_certificate_chain(good.clone()).expect("a keystore");
-            prop_assert!(which == 1 || whole == chain);
-        }
-    }
-
     #[test]
     fn store_with_only_a_valid_header_is_rejected(
         magic in prop::sample::select(vec![&b"\xfe\xed\xfe\xed\0\0\0\x02\0\0\0\x01"[..], b"\x30\x82", b"-----BEGIN "]),

@@ -17,7 +17,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 use tokio::time::Instant;
 
-use crate::authority::{Authority, Leaf, builder, listen, mutual, openssl, server, store};
+use crate::authority::{Authority, Leaf, builder, listen, mutual, server, store};
 
 const HOST: &str = "127.0.0.1";
 
@@ -197,51 +197,16 @@ async fn client_certificate_is_rejected_as_server_certificate() {
     assert_probe_error(&authority.trusted(), port, ErrorKind::TlsFailed, "serverAuth").await;
 }
 
-/// A listener with a certificate from `openssl x509` with these arguments. `authority_key` is the key type of the
-/// authority.
-async fn made_by_openssl(authority_key: &str, args: &str) -> (TlsSettings, u16) {
-    let host = crate::host::Host::new();
-    let path = |name: &str| host.path(name).display().to_string();
-    let (ca, ca_key, leaf, leaf_key) = (path("ca.pem"), path("ca.key"), path("leaf.csr"), path("leaf.key"));
-    host.write("names", "subjectAltName=IP:127.0.0.1");
-    openssl(
-        &format!("req -x509 -newkey {authority_key} -nodes -keyout {ca_key} -out {ca} -subj /CN=Test -days 2"),
-        b"",
-    );
-    let key = "ec -pkeyopt ec_paramgen_curve:P-256";
-    openssl(&format!("req -new -newkey {key} -nodes -keyout {leaf_key} -out {leaf} -subj /CN=127.0.0.1"), b"");
-    let args = args.replace("NAMES", &path("names"));
-    let certificate =
-        openssl(&format!("x509 -req -in {leaf} -CA {ca} -CAkey {ca_key} -days 2 -set_serial 7 {args}"), b"");
-    let read = |name: &str| std::fs::read_to_string(name).expect("a file written by openssl");
-    let certificate = openssl("x509 -outform DER", &certificate);
-    let key = openssl("pkcs8 -topk8 -nocrypt -outform DER", read(&leaf_key).as_bytes());
-    let key = rustls::pki_types::PrivateKeyDer::try_from(key).expect("a key");
-    let key = rustls::crypto::ring::sign::any_supported_type(&key).expect("a key");
-    // No validation here, because rustls can't parse X.509 version 1.
-    let own = rustls::sign::CertifiedKey::new(vec![certificate.into()], key);
-    let resolver = Arc::new(rustls::sign::SingleCertAndKey::from(own));
-    let port = listen(builder(rustls::ALL_VERSIONS).with_no_client_auth().with_cert_resolver(resolver)).await;
-    (TlsSettings { truststore: Some(store(read(&ca))), ..Authority::new("unused").trusted() }, port)
-}
-
-#[tokio::test]
-async fn unsupported_signature_error_names_the_algorithm() {
-    let p521 = "ec -pkeyopt ec_paramgen_curve:P-521";
-    for (key, args, words) in [
-        (p521, "-sha256 -extfile NAMES", "with a P-521 key"),
-        (p521, "-sha512 -extfile NAMES", "P-521"),
-        ("rsa:2048", "-sha1 -extfile NAMES", "with SHA-1"),
-    ] {
-        let (settings, port) = made_by_openssl(key, args).await;
-        assert_probe_error(&settings, port, ErrorKind::TlsUnsupportedKey, words).await;
-    }
-}
-
 #[tokio::test]
 async fn x509_v1_server_certificate_is_rejected() {
-    let (settings, port) = made_by_openssl("rsa:2048", "-sha256").await;
-    assert_probe_error(&settings, port, ErrorKind::TlsFailed, "X.509 version 1").await;
+    let authority = Authority::new("Test CA");
+    let leaf = authority.issue(&[HOST]);
+    let key = rustls::crypto::ring::sign::any_supported_type(&leaf.secret()).expect("a key");
+    // No validation here, because rustls can't parse X.509 version 1.
+    let own = rustls::sign::CertifiedKey::new(vec![authority.as_version_1(&leaf.certificate)], key);
+    let resolver = Arc::new(rustls::sign::SingleCertAndKey::from(own));
+    let port = listen(builder(rustls::ALL_VERSIONS).with_no_client_auth().with_cert_resolver(resolver)).await;
+    assert_probe_error(&authority.trusted(), port, ErrorKind::TlsFailed, "X.509 version 1").await;
 }
 
 fn showing(authority: &Authority, keystore: Store) -> TlsSettings {

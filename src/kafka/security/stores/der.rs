@@ -6,6 +6,7 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer};
 pub(crate) const INTEGER: u8 = 0x02;
 pub(crate) const OCTET_STRING: u8 = 0x04;
 const BIT_STRING: u8 = 0x03;
+pub(crate) const OID: u8 = 0x06;
 pub(crate) const SEQUENCE: u8 = 0x30;
 /// Context-specific tag `[0]`, constructed.
 pub(crate) const ZEROTH: u8 = 0xa0;
@@ -59,27 +60,6 @@ pub(crate) fn write(tag: u8, parts: &[&[u8]]) -> Vec<u8> {
         long => [&[tag, 0x80 | u8::try_from(long.len()).unwrap_or(4)], long].concat(),
     };
     [header, content].concat()
-}
-
-/// Sums the iteration counts in a store: all integers that directly follow a salt.
-/// Ignores values nested deeper than `depth`, which no valid store contains.
-pub(crate) fn kdf_iterations(bytes: &[u8], depth: u8) -> u64 {
-    let mut sum = 0_u64;
-    let mut rest = bytes;
-    let mut follows_salt = false;
-    while let Some((tag, (value, after))) = rest.first().and_then(|tag| Some((*tag, read(rest, *tag)?))) {
-        if tag == INTEGER && follows_salt {
-            let number = value.iter().fold(0_u64, |sum, byte| sum.saturating_mul(256).saturating_add(u64::from(*byte)));
-            sum = sum.saturating_add(number);
-        }
-        // Constructed values, and octet strings, which can contain encoded values.
-        if (tag & 0x20 != 0 || tag == OCTET_STRING) && depth > 0 {
-            sum = sum.saturating_add(kdf_iterations(value, depth - 1));
-        }
-        follows_salt = tag == OCTET_STRING;
-        rest = after;
-    }
-    sum
 }
 
 /// Java omits the public key from elliptic curve private keys, but ring requires it.

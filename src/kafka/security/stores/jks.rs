@@ -3,8 +3,10 @@
 
 use ring::digest::{Context, SHA1_FOR_LEGACY_USE_ONLY, SHA1_OUTPUT_LEN};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer};
+use subtle::ConstantTimeEq;
 
 use crate::kafka::security::binary::Reader;
+use crate::kafka::security::stores::passwords::Failure;
 use crate::kafka::security::stores::{
     CONVERT, Contents, ENTRIES_MAX, Store, StoreError, StoreErrorSource, StorePurpose, der, unusable,
 };
@@ -22,7 +24,7 @@ const TRUSTED: u32 = 2;
 pub(crate) fn open(store: &Store, purpose: StorePurpose) -> Result<Contents, StoreError> {
     let (body, digest) = store.bytes.split_last_chunk::<SHA1_OUTPUT_LEN>().ok_or_else(damaged)?;
     if let Some(password) = &store.password
-        && sha1(&[&utf16(password.expose()), WHITENER, body]) != *digest
+        && bool::from(sha1(&[&utf16(password.expose()), WHITENER, body]).ct_ne(digest))
     {
         // The digest covers the password and the content, so the cause is unknown.
         let message = "wrong password, or the store is damaged";
@@ -50,10 +52,10 @@ pub(crate) fn open(store: &Store, purpose: StorePurpose) -> Result<Contents, Sto
                 let count = reader.number(4).ok_or_else(damaged)?;
                 let chain: Option<Vec<_>> = (0..count).map(|_| certificate(&mut reader, version)).collect();
                 let chain = chain.ok_or_else(damaged)?;
-                contents.has_key = true;
                 if purpose == StorePurpose::Key {
                     contents.keys.push((key(protected_key, store)?, chain));
                 } else {
+                    contents.own.extend(chain.first().cloned());
                     contents.others.extend(chain);
                 }
             }
@@ -67,39 +69,26 @@ fn damaged() -> StoreError {
     unusable("is a damaged or incomplete JKS store")
 }
 
-/// Layout: salt, encrypted key, SHA-1 of password and key. The cipher is an XOR with a chain of SHA-1 digests.
-/// Each digest covers the password and the previous digest, starting with the salt.
 fn key(protected_key: &[u8], store: &Store) -> Result<PrivateKeyDer<'static>, StoreError> {
-    let password = store.key_password();
-    let Some(password) = password else {
-        return Err(StoreError(
-            StoreErrorSource::Password,
-            "required, because the private key is encrypted".to_owned(),
-        ));
-    };
     let protected_key = encrypted_key(protected_key)
         .ok_or_else(|| unusable(format!("has a private key with unsupported encryption, so {CONVERT}")))?;
-    let decrypted_key = protected_key.split_first_chunk::<SHA1_OUTPUT_LEN>().and_then(|(salt, rest)| {
-        let (encrypted, expected_digest) = rest.split_last_chunk::<SHA1_OUTPUT_LEN>()?;
-        let password = utf16(password.expose());
-        let mut digest = *salt;
-        let mut decrypted = Vec::with_capacity(encrypted.len());
-        for block in encrypted.chunks(SHA1_OUTPUT_LEN) {
-            digest = sha1(&[&password, &digest]);
-            decrypted.extend(block.iter().zip(digest).map(|(byte, mask)| byte ^ mask));
-        }
-        (sha1(&[&password, &decrypted]) == *expected_digest).then_some(decrypted)
-    });
-    let Some(decrypted) = decrypted_key else {
-        let source =
-            if store.key_password.is_some() { StoreErrorSource::KeyPassword } else { StoreErrorSource::Password };
-        let message = match source {
-            StoreErrorSource::KeyPassword => "wrong password for the private key",
-            _ => "opens the store but not the private key, so set ssl.key.password",
-        };
-        return Err(StoreError(source, message.to_owned()));
-    };
-    Ok(PrivatePkcs8KeyDer::from(decrypted).into())
+    let key = store.unlock_key(|password| decrypt(protected_key, password).ok_or(Failure::WrongPassword));
+    Ok(PrivatePkcs8KeyDer::from(key.map_err(|_| store.wrong_key_password())?).into())
+}
+
+/// Layout: salt, encrypted key, SHA-1 of password and key. The cipher is an XOR with a chain of SHA-1 digests.
+/// Each digest covers the password and the previous digest, starting with the salt.
+fn decrypt(protected_key: &[u8], password: &str) -> Option<Vec<u8>> {
+    let (salt, rest) = protected_key.split_first_chunk::<SHA1_OUTPUT_LEN>()?;
+    let (encrypted, expected_digest) = rest.split_last_chunk::<SHA1_OUTPUT_LEN>()?;
+    let password = utf16(password);
+    let mut digest = *salt;
+    let mut decrypted = Vec::with_capacity(encrypted.len());
+    for block in encrypted.chunks(SHA1_OUTPUT_LEN) {
+        digest = sha1(&[&password, &digest]);
+        decrypted.extend(block.iter().zip(digest).map(|(byte, mask)| byte ^ mask));
+    }
+    bool::from(sha1(&[&password, &decrypted]).ct_eq(expected_digest)).then_some(decrypted)
 }
 
 /// Returns the encrypted key from an `EncryptedPrivateKeyInfo`, or `None` if it doesn't use `KeyProtector`.
@@ -127,7 +116,8 @@ fn sha1(parts: &[&[u8]]) -> [u8; SHA1_OUTPUT_LEN] {
 
 /// Version 2 stores the certificate type. In version 1, all certificates are X.509.
 fn certificate(reader: &mut Reader<'_>, version: u32) -> Option<CertificateDer<'static>> {
-    if version == 2 && reader.data(2)? != b"X.509" {
+    // cert-manager writes X509.
+    if version == 2 && !matches!(reader.data(2)?.to_ascii_uppercase().as_slice(), b"X.509" | b"X509") {
         return None;
     }
     reader.data(4).map(|bytes| CertificateDer::from(bytes.to_vec()))
