@@ -1,5 +1,6 @@
 #!/bin/sh
 # Installs the finished program from the packages of a release. `sh install.sh --help` describes it.
+# It only uses options that BusyBox has, because the image apache/kafka is based on Alpine.
 set -eu
 
 # A release adds its address here.
@@ -46,7 +47,7 @@ get() { # name
         if command -v curl >/dev/null; then
             curl --fail --silent --show-error --location --proto '=https' --output "$work/$1" "$address/$1"
         else
-            wget --quiet --https-only --output-document="$work/$1" "$address/$1"
+            wget -q -O "$work/$1" "$address/$1"
         fi
         ;;
     *://*) fail "$address isn't safe. Use https." ;;
@@ -62,7 +63,7 @@ get SHA256SUMS
 archive=$(sed -n "s/^[0-9a-f]*  \(kraft-check-[^ /]*-$machine\.tar\.gz\)$/\1/p" "$work/SHA256SUMS" | sort -V | tail -n 1)
 [ -n "$archive" ] || fail "$address has no package for $machine."
 get "$archive"
-(cd "$work" && grep "  $archive\$" SHA256SUMS | sha256sum --check --status) ||
+(cd "$work" && grep "  $archive\$" SHA256SUMS | sha256sum -c >/dev/null 2>&1) ||
     fail "The checksum of $archive is wrong, so nothing was installed." "Download it again. If the checksum is still wrong, report it."
 
 tar -C "$work" -xzf "$work/$archive"
@@ -70,7 +71,10 @@ content=$work/${archive%.tar.gz}
 prefix=${PREFIX:-$HOME/.local}
 copy() { # mode, file, target
     mkdir -p "$prefix/${3%/*}"
-    install -m "$1" "$content/$2" "$prefix/$3"
+    # A running binary can't be overwritten.
+    rm -f "$prefix/$3"
+    cp "$content/$2" "$prefix/$3"
+    chmod "$1" "$prefix/$3"
 }
 copy 755 kraft-check bin/kraft-check
 ln -sf kraft-check "$prefix/bin/check_kraft"

@@ -5,6 +5,7 @@
 
 mod advisories;
 mod ansible;
+mod busybox;
 mod java;
 mod kubernetes;
 mod mcp;
