@@ -75,15 +75,19 @@ awk 'inside && /^```/ { exit } inside; /^```toml/ { inside = 1 }' docs/configura
         openssl pkcs8 -topk8 -iter 1 -in key.pem $opened | cat cert.pem - >encrypted.pem
         openssl pkcs12 -export -iter 1 -in whole.pem -out modern.p12 $opened
         openssl pkcs12 -export -iter 1 -in whole.pem -out legacy.p12 -legacy $opened
+        openssl pkcs8 -topk8 -iter 1 -v2prf hmacWithSHA512-256 -v2 aes-128-cbc -in key.pem $opened | cat cert.pem - >rare.pem
+        openssl pkcs12 -export -iter 1 -nomac -in whole.pem -out unchecked.p12 -certpbe PBE-SHA1-3DES $opened
         openssl pkcs12 -export -nomac -in whole.pem -out plain.p12 -keypbe NONE -certpbe NONE $opened
     }
+    # BER: the outer sequence with an indefinite length.
+    perl -0777 -pe 's/^\x30\x82../\x30\x80/s; $_ .= "\0\0"' plain.p12 >indefinite.p12
     for kind in JKS JCEKS; do
         keytool -genkeypair -alias probe -keyalg EC -groupname secp256r1 -dname CN=probe -storetype "$kind" \
             -keystore "probe.$kind" -storepass "$password" >/dev/null 2>&1
     done
 )
 
-# A keytab, a ticket cache, an error of a KDC, and a DNS response with one host.
+# A keytab, a ticket cache, and an error of a KDC.
 seeds=$work/seeds/kerberos perl -e '
     sub save { open $seed, ">", "$ENV{seeds}/$_[0]" or die $!; print $seed $_[1] }
     sub der { pack "CC/a*", @_ }
@@ -91,10 +95,11 @@ seeds=$work/seeds/kerberos perl -e '
     save("keytab", "\5\2" . pack "N/a*", pack "n n/a* n/a* x8 C n n/a*", 1, "LAB.TEST", "probe", 2, 18, "k" x 32);
     save("cache", "\5\4\0\0" . name("probe") . name("probe") . name("krbtgt", "LAB.TEST") .
         pack "n N/a* x8 N x17 N/a* N", 18, "k" x 32, 2 ** 31, "ticket", 0);
-    save("error", der(0x7e, der(0x30, der(0xa6, der(2, "\x19")) . der(0xab, der(0x1b, "NEEDED_PREAUTH")))));
-    save("dns", pack "x7 C x4 C n n N n/a*", 1, 0, 33, 1, 60, pack "n n n x", 10, 1, 88)'
+    save("error", der(0x7e, der(0x30, der(0xa6, der(2, "\x19")) . der(0xab, der(0x1b, "NEEDED_PREAUTH")))))'
 printf '[libdefaults]\ndefault_realm = LAB.TEST\n[realms]\nLAB.TEST = {\n  kdc = k1:88\n}\n[domain_realm]\n.lab.test = LAB.TEST\n' \
     >"$work/seeds/kerberos/krb5.conf"
+printf '[realms]\nLAB.TEST =\n{\nkdc = tcp/k1:88, [::1] # note\n}\n[capaths]\nLAB.TEST = {\nFAR.TEST = A B\nA = C\n}\n' \
+    >"$work/seeds/kerberos/capaths.conf"
 
 for target; do
     printf '\n== %s for %s seconds\n' "$target" "$seconds"

@@ -10,12 +10,15 @@ mod wire {
     mod client_properties;
     pub(crate) mod connect;
     mod connection_reuse;
+    mod doctor_logins;
     mod early_certificates;
     mod heavy_logs;
     pub(crate) mod hostile_peers;
     mod https;
     mod jolokia;
+    mod kdc_search;
     pub(crate) mod kerberos;
+    mod kerberos_setups;
     pub(crate) mod login;
     pub(crate) mod logins_set;
     mod logs;
@@ -93,6 +96,7 @@ mod output {
     mod documents;
     pub(crate) mod nagios;
     mod outputs;
+    mod quoted_words;
     mod schema;
     mod verify_page;
     pub(crate) mod wait_output;

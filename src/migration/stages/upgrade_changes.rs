@@ -18,7 +18,7 @@ use crate::probe::upgrade::{MIN_ISR, SEGMENT_BYTES, TIMESTAMP_AFTER_MAX};
 /// Accepts every timestamp, like Kafka 3.
 const NO_LIMIT: i64 = i64::MAX;
 
-/// The address of the first broker that responds, in the order of their ids.
+/// The address of the first broker that responds, in the order of their ids. Quoted for a shell.
 pub(crate) fn bootstrap_server(view: &ClusterView<'_>) -> String {
     first_address(view.index.brokers.values().flatten().copied())
 }
@@ -30,7 +30,7 @@ pub(crate) fn other_bootstrap_server(view: &ClusterView<'_>, leaving: NodeId) ->
 
 fn first_address<'a>(mut brokers: impl Iterator<Item = &'a Node>) -> String {
     let broker = brokers.find(|node| node.metadata.result.is_ok());
-    broker.map_or_else(|| "$BROKER".to_owned(), |node| node.endpoint.to_string())
+    broker.map_or_else(|| "$BROKER".to_owned(), |node| node.endpoint.quoted())
 }
 
 fn configure(view: &ClusterView<'_>, entity: &str, setting: &str, value: i64) -> String {
