@@ -3,6 +3,9 @@
 #   ansible-playbook -i inventory.yml roll.yml -e kraft_stage=brokers-in-migration
 #   ansible-playbook -i inventory.yml roll.yml -e kraft_stage=brokers-migrated
 #
+# For an everyday rolling restart, use kraft_stage=restart. The play prints the topics that each restart interrupts. To stop it
+# before such a restart, add -e kraft_without_interruption=true.
+#
 # The roles come with the packages of kraft-check. In a checkout, install them once:
 #
 #   ansible-galaxy collection install ./packaging/ansible

@@ -29,6 +29,9 @@ if ! $service status >/dev/null 2>&1 9>&-; then
     $service start 9>&-
 fi
 
+# A wrong password in every minute would lock the account.
+[ ! -e "$file.rejected" ] || stop 77 "The login was rejected. Correct it, and delete $file.rejected."
+
 case $node in
 broker/*) stages='brokers-in-migration brokers-migrated' ;;
 *) stages=finalized ;;
@@ -37,6 +40,8 @@ for stage in $stages; do
     code=0
     report=$(kraft-check gate "$stage" --only "$node" "$@" -o json) || code=$?
     answer=$(printf '%s' "$report" | jq -r '.summary // .error.message')
+    is_rejected=$(printf '%s' "$report" | jq 'any(.problems[]?; .id == "sasl-failed" or .id == "no-ticket")')
+    [ "$code" != 77 ] || [ "$is_rejected" != true ] || touch "$file.rejected"
     responds=$(printf '%s' "$report" | jq --arg node "$node" 'any(.nodes[]?; .node == $node and .reachable)')
     [ "$responds" != true ] || rm -f "$file.started"
     if [ "$code" = 4 ]; then # done

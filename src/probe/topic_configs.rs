@@ -12,7 +12,7 @@ use crate::kafka::connection::{ByteStream, Connection};
 use crate::kafka::protocol::{ApiRequest, TOPIC_AUTHORIZATION_FAILED};
 use crate::probe::network::Network;
 use crate::probe::pool::ProbeContext;
-use crate::probe::snapshot::{Error, ErrorKind, MinIsr, Node, Response, Role, TopicSetting, Znodes};
+use crate::probe::snapshot::{Error, ErrorKind, MinIsr, Node, Response, Role, TopicSetting, Topics, Znodes};
 use crate::probe::zookeeper::{self, Target, as_zookeeper_error};
 use crate::probe::{NodeKey, Nodes, Stopwatch};
 
@@ -46,7 +46,7 @@ impl<N: Network> TopicConfigs<'_, N> {
     /// For topics with a replica out of sync. Before a stop, for all topics that can lose a replica and stay online.
     pub(crate) async fn read_min_isr(&self, nodes: &mut Nodes) {
         let (mut topics, mut degraded) = (BTreeSet::new(), BTreeSet::new());
-        for set in nodes.values().flat_map(|node| &node.topics.result).flat_map(|topics| topics.replica_sets()) {
+        for set in nodes.values().flat_map(|node| &node.topics.result).flat_map(Topics::replica_sets) {
             if set.in_sync.len() < set.replicas.len() {
                 degraded.insert(set.topic);
                 topics.insert(set.topic);

@@ -35,6 +35,8 @@ pub struct MetadataCache {
     pub topics: Arc<Vec<Topic>>,
     /// Cached, because each of N brokers lists N brokers in its `Metadata` response.
     pub(crate) listed: OnceLock<Vec<MetadataResponseBroker>>,
+    /// The position of each topic, because a gate requests the settings of all of them.
+    pub(crate) positions: OnceLock<BTreeMap<&'static str, usize>>,
 }
 
 #[derive(Debug, Clone)]
@@ -492,6 +494,6 @@ impl Cluster {
             MetadataSource::Quorum => self.topics_at(i64::MAX),
             MetadataSource::Broker(_) => Arc::clone(&self.topics),
         };
-        Arc::new(MetadataCache { source, brokers, topics, listed: OnceLock::new() })
+        Arc::new(MetadataCache { source, brokers, topics, listed: OnceLock::new(), positions: OnceLock::new() })
     }
 }

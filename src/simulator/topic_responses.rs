@@ -100,9 +100,12 @@ pub(crate) fn metadata(
 /// The `min.insync.replicas` of a topic, or an error code.
 pub(crate) fn min_in_sync(cluster: &Cluster, id: NodeId, name: &str) -> Result<usize, i16> {
     let cache = cluster.metadata_cache(id).ok_or(protocol::UNKNOWN_TOPIC_OR_PARTITION)?;
-    let find = |topics: &[Topic]| topics.iter().find(|topic| topic.name == name).map(|topic| topic.min_in_sync);
-    find(&cache.topics).ok_or(protocol::UNKNOWN_TOPIC_OR_PARTITION)?;
-    find(visible_topics(cluster, id, cache)).ok_or(protocol::TOPIC_AUTHORIZATION_FAILED)
+    let positions = cache.positions.get_or_init(|| cache.topics.iter().map(|topic| topic.name).zip(0..).collect());
+    let position = positions.get(name).ok_or(protocol::UNKNOWN_TOPIC_OR_PARTITION)?;
+    // The hidden topics come first.
+    let visible = visible_topics(cluster, id, cache);
+    let topic = (position + visible.len()).checked_sub(cache.topics.len()).and_then(|position| visible.get(position));
+    topic.map(|topic| topic.min_in_sync).ok_or(protocol::TOPIC_AUTHORIZATION_FAILED)
 }
 
 /// Only the settings that kraft-check reads.

@@ -45,10 +45,32 @@ fn playbook_migrates_to_kraft_and_stops_if_a_broker_stays_down() {
     assert_eq!(play(&mut cluster, controllers, "finalized", None), (true, vec![3001]));
     assert_eq!(ask("finalized", &whole(&cluster))["exit_code"], 0);
     assert_eq!(owners(&nodes), owners_before, "the properties files have another owner, mode or place");
+
+    crate::ask::create_placed_topics(cluster.endpoint(1), &[("solo".to_owned(), vec![vec![2]], None)])
+        .expect("a topic");
+    cluster.await_topics(&[("solo", 1)]);
+    assert_eq!(
+        play_with(&mut cluster, &brokers[1..], "restart", None, true),
+        (false, Vec::new()),
+        "solo needs broker 2"
+    );
+    assert_eq!(play(&mut cluster, brokers, "restart", None), (true, vec![1, 2]));
+    let log = fs::read_to_string(cluster.folder().join("ansible.log")).expect("the output of the play");
+    assert!(log.contains("While broker 2 is down, clients can't read or write solo"), "{log}");
 }
 
 /// Returns whether the playbook succeeded, and the nodes that it restarted. `dead` never comes back.
 fn play(cluster: &mut Cluster, nodes: &[(i32, PathBuf)], stage: &str, dead: Option<i32>) -> (bool, Vec<i32>) {
+    play_with(cluster, nodes, stage, dead, false)
+}
+
+fn play_with(
+    cluster: &mut Cluster,
+    nodes: &[(i32, PathBuf)],
+    stage: &str,
+    dead: Option<i32>,
+    without_interruption: bool,
+) -> (bool, Vec<i32>) {
     let inventory = cluster.folder().join("inventory.json");
     fs::write(&inventory, hosts(nodes)).expect("the inventory");
     let timeout = if dead.is_some() { "15s" } else { "2m" };
@@ -57,6 +79,8 @@ fn play(cluster: &mut Cluster, nodes: &[(i32, PathBuf)], stage: &str, dead: Opti
         "kraft_args": without(&whole(cluster), "--metrics"),
         "kraft_check_executable": env!("CARGO_BIN_EXE_kraft-check"),
         "kraft_delay": 1,
+        "kraft_stable_for": "1s",
+        "kraft_without_interruption": without_interruption,
         "kraft_timeout": timeout,
         "ansible_become": false,
         "ansible_python_interpreter": ansible("python"),

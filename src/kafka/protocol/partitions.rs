@@ -10,7 +10,7 @@ use crate::kafka::protocol::{ApiRequest, UNKNOWN_TOPIC_OR_PARTITION};
 use crate::kafka::topics::{EligibleLeaders, HighestTimestamp, LogEnd};
 use crate::kafka::{Error, NodeId};
 
-struct Offset {
+struct Listed {
     topic: Arc<str>,
     index: i32,
     error_code: i16,
@@ -21,18 +21,18 @@ struct Offset {
 /// Skips empty partitions and deleted topics.
 pub fn highest_timestamps(reader: &mut Reader<'_>, _: i16) -> Result<Vec<HighestTimestamp>, Error> {
     let offsets = offsets(reader)?.into_iter().filter(|it| it.timestamp >= 0);
-    Ok(offsets.map(|Offset { topic, index, timestamp, .. }| HighestTimestamp { topic, index, timestamp }).collect())
+    Ok(offsets.map(|Listed { topic, index, timestamp, .. }| HighestTimestamp { topic, index, timestamp }).collect())
 }
 
 /// Skips deleted topics.
 pub fn log_ends(reader: &mut Reader<'_>, _: i16) -> Result<Vec<LogEnd>, Error> {
     Ok(offsets(reader)?
         .into_iter()
-        .map(|Offset { topic, index, offset, .. }| LogEnd { topic, index, offset })
+        .map(|Listed { topic, index, offset, .. }| LogEnd { topic, index, offset })
         .collect())
 }
 
-fn offsets(reader: &mut Reader<'_>) -> Result<Vec<Offset>, Error> {
+fn offsets(reader: &mut Reader<'_>) -> Result<Vec<Listed>, Error> {
     reader.take(4)?; // ThrottleTimeMs
     let topics = reader.array(|topic| {
         let name = topic_name(topic.raw_text()?);
@@ -40,7 +40,7 @@ fn offsets(reader: &mut Reader<'_>) -> Result<Vec<Offset>, Error> {
             let (index, error_code) = (partition.int()?, partition.short()?);
             let (timestamp, offset) = (partition.long()?, partition.long()?);
             partition.take(4)?; // LeaderEpoch
-            Ok(Offset { topic: Arc::clone(&name), index, error_code, timestamp, offset })
+            Ok(Listed { topic: Arc::clone(&name), index, error_code, timestamp, offset })
         })
     })?;
     reader.tags()?;

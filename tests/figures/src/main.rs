@@ -13,6 +13,7 @@ mod several;
 mod spent;
 mod startup;
 mod tables;
+mod topics;
 mod verdict;
 
 use std::env;
@@ -28,6 +29,8 @@ const LOOKED_AT: [u16; 3] = [10, 100, 1_000];
 
 const SECURED_AT: [u16; 2] = [100, 1_000];
 
+const TOPICS: [u32; 3] = [2_000, 10_000, 20_000];
+
 struct Places {
     program: PathBuf,
     /// Like `program`, with symbols.
@@ -41,7 +44,9 @@ struct Places {
 fn main() {
     let words: Vec<String> = env::args().skip(1).collect();
     let [program, named, released, scratch, sizes] = words.as_slice() else {
-        panic!("kraft-check-figures PROGRAM PROGRAM-WITH-NAMES LAST-RELEASE SCRATCH smoke|log|clusters|NODES,NODES")
+        panic!(
+            "kraft-check-figures PROGRAM PROGRAM-WITH-NAMES LAST-RELEASE SCRATCH smoke|log|clusters|topics|NODES,NODES"
+        )
     };
     let own = env::current_exe().expect("this program's own path");
     let places = Places {
@@ -59,6 +64,11 @@ fn main() {
         println!("{}", secured::table(&[secured::measure(&places, 10, 1)]));
         println!("{}", log::table(&log::smoke(&places)));
         println!("{}", several::table(&several::measure(&places, 1)));
+        println!("{}", topics::table(&[topics::measure(&places, 100, 1)]));
+        return;
+    }
+    if sizes == "topics" {
+        println!("{}", topics::table(&TOPICS.map(|count| topics::measure(&places, count, 5))));
         return;
     }
     if sizes == "clusters" {
@@ -80,6 +90,7 @@ fn main() {
     let secured = SECURED_AT.map(|nodes| secured::measure(&places, nodes, if nodes > 100 { 11 } else { 21 }));
     tables.add("secured", secured::table(&secured));
     tables.add("clusters", several::table(&several::measure(&places, 11)));
+    tables.add("topics", topics::table(&TOPICS.map(|count| topics::measure(&places, count, 5))));
     tables.add("log", log::table(&log::measure(&places, 11)));
     let (mut exchanges, mut verdicts) = (Vec::new(), Vec::new());
     for nodes in sizes {

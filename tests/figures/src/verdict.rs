@@ -39,9 +39,13 @@ impl Verdict {
 
 /// Returns the running cluster and the path of its config file.
 pub(crate) fn cluster(places: &Places, brokers: u16) -> (Server, String) {
+    cluster_with(places, brokers, None)
+}
+
+pub(crate) fn cluster_with(places: &Places, brokers: u16, topics: Option<u32>) -> (Server, String) {
     let config = places.scratch.join("kraft-check.toml").display().to_string();
     let mut nodes = program(&places.beside.join("nodes"), &places.scratch);
-    nodes.arg(brokers.to_string()).arg(&config).arg(places.scratch.join(PORTS));
+    nodes.arg(brokers.to_string()).arg(&config).arg(places.scratch.join(PORTS)).args(topics.map(|it| it.to_string()));
     (Server::start(nodes), config)
 }
 

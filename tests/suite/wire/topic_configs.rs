@@ -68,7 +68,7 @@ impl Network for Outage {
                 tokio::spawn(serve_zookeeper(theirs, SharedCluster::new(empty)));
             }
             Zookeeper::Running | Zookeeper::LostByBrokers => {
-                _ = tokio::spawn(serve_zookeeper(theirs, self.cluster.clone()))
+                tokio::spawn(serve_zookeeper(theirs, self.cluster.clone()));
             }
         }
         Ok(ours)

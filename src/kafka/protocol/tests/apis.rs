@@ -210,8 +210,8 @@ fn make_partitions(n: &[u8], version: i16) -> Bytes {
             .with_partition_index(i32::from(*number))
             .with_replica_nodes(ids(3))
             .with_isr_nodes(ids(number % 2))
-            .with_eligible_leader_replicas((number % 5 > 0).then(|| ids(number % 3)))
-            .with_last_known_elr((number % 7 > 0).then(|| ids(number % 4)))
+            .with_eligible_leader_replicas((!number.is_multiple_of(5)).then(|| ids(number % 3)))
+            .with_last_known_elr((!number.is_multiple_of(7)).then(|| ids(number % 4)))
     };
     let topic = |number: &u8| {
         DescribeTopicPartitionsResponseTopic::default()

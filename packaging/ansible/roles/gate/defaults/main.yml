@@ -10,3 +10,7 @@ kraft_check_executable: kraft-check
 # How long to wait for something that can change by itself, such as a replica that isn't in sync yet.
 kraft_retries: 60
 kraft_delay: 15
+# Fail if clients couldn't use a topic while kraft_node is down. Otherwise, the role only prints these topics.
+kraft_without_interruption: false
+# A file on kraft_check_host for what kraft-check has read.
+kraft_snapshot: null

@@ -3,7 +3,9 @@
   kraft_check.migration.kraft_check:
     command: gate {{ kraft_stage }}
     only: "{{ kraft_node or omit }}"
-    args: "{{ kraft_args }}"
+    args: >-
+      {{ kraft_args + (['--without-interruption'] if kraft_without_interruption | bool else [])
+         + (['--snapshot', kraft_snapshot] if kraft_snapshot else []) }}
     executable: "{{ kraft_check_executable }}"
   delegate_to: "{{ kraft_check_host }}"
   become: false
@@ -11,3 +13,7 @@
   until: not (kraft_gate.retryable | default(false))
   retries: "{{ kraft_retries }}"
   delay: "{{ kraft_delay }}"
+
+- name: Show the answer, with the topics that will be interrupted
+  ansible.builtin.debug:
+    msg: "{{ [kraft_gate.report.summary] + kraft_gate.report.warnings | default([]) | map(attribute='message') | list }}"

@@ -1,4 +1,5 @@
 # See also the variables of the role gate.
+# The next stage of the migration, or restart for an everyday restart.
 kraft_stage: brokers-migrated
 # The node of this host, such as broker/7. Required.
 kraft_node: null
@@ -11,3 +12,5 @@ kraft_properties: /etc/kafka/server.properties
 kraft_restart: systemctl restart kafka
 # How long the restarted node may take. After that, the play stops.
 kraft_timeout: 15m
+# How long the cluster must stay healthy after an everyday restart.
+kraft_stable_for: 20s

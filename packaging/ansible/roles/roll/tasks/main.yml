@@ -24,19 +24,27 @@
       Correct kraft_node or kraft_properties of this host.
     quiet: true
 
+# The restart command can return before the node has stopped, so an everyday restart is compared with a snapshot.
+- name: Create a file for the state before the restart
+  ansible.builtin.tempfile:
+    prefix: kraft-check-
+  register: kraft_before
+  delegate_to: "{{ kraft_check_host }}"
+  become: false
+  changed_when: false
+  when: kraft_stage == 'restart'
+
 - name: Wait for the turn of this node
   ansible.builtin.include_role:
     name: kraft_check.migration.gate
-
-- name: Show why the node isn't restarted
-  ansible.builtin.debug:
-    msg: "{{ kraft_gate.report.summary }}"
-  when: kraft_gate.verdict != 'open'
+  vars:
+    kraft_snapshot: "{{ kraft_before.path | default(none) }}"
 
 - name: Take the node to the next stage
   when: kraft_gate.verdict == 'open'
   vars:
-    kraft_config: "{{ kraft_gate.report.next_actions[0].config }}"
+    kraft_config: >-
+      {{ (kraft_gate.report.next_actions | map(attribute='config') | select | list + [{'set': {}, 'rename': {}, 'remove': []}]) | first }}
   block:
     - name: Require a value for each property
       ansible.builtin.assert:
@@ -77,4 +85,23 @@
         executable: "{{ kraft_check_executable }}"
       delegate_to: "{{ kraft_check_host }}"
       become: false
-      when: not ansible_check_mode
+      when: not ansible_check_mode and kraft_stage != 'restart'
+
+    - name: Wait until the node has restarted, and the cluster is healthy
+      kraft_check.migration.kraft_check:
+        command: wait health
+        only: "{{ kraft_node }}"
+        args: "{{ kraft_args + ['--timeout', kraft_timeout, '--stable-for', kraft_stable_for, '--restarted-since', kraft_before.path] }}"
+        executable: "{{ kraft_check_executable }}"
+      delegate_to: "{{ kraft_check_host }}"
+      become: false
+      when: not ansible_check_mode and kraft_stage == 'restart'
+
+- name: Delete the state before the restart
+  ansible.builtin.file:
+    path: "{{ kraft_before.path }}"
+    state: absent
+  delegate_to: "{{ kraft_check_host }}"
+  become: false
+  changed_when: false
+  when: kraft_before.path is defined
