@@ -15,6 +15,7 @@ pub mod metrics;
 pub mod network;
 pub mod node;
 pub mod pool;
+pub mod rejections;
 pub mod security;
 pub mod snapshot;
 pub mod topic_configs;
@@ -37,6 +38,7 @@ use crate::probe::metrics::Requests;
 use crate::probe::network::Network;
 use crate::probe::node::probe_node;
 use crate::probe::pool::{ConnectionPool, ProbeContext};
+use crate::probe::rejections::Audience;
 use crate::probe::snapshot::{
     BrokerLists, Depth, DiscoveredVia, Endpoint, Error, ErrorKind, MetricName, MetricsPage, Node, NodeId, NodeKind,
     Page, PageOwner, Probe, Response, Timestamp,
@@ -449,10 +451,14 @@ async fn read_page<N: Network>(context: &ProbeContext<N>, url: &str) -> Response
     };
     let stopwatch = Stopwatch::start();
     let limits = Limits { request_timeout: plan.page_timeout, ..*limits };
-    let page = metrics::read(&pool.network, url, &plan.metric_names, requests);
-    let result = timeout_at(limits.request_deadline(), page).await;
-    let timed_out = |_| Err(Error::new(ErrorKind::TimedOut, limits.timeout_reason("answer")));
-    stopwatch.finish(0, result.unwrap_or_else(timed_out))
+    let page = Box::pin(async {
+        let page = metrics::read(&pool.network, url, &plan.metric_names, requests);
+        let timed_out = |_| Err(Error::new(ErrorKind::TimedOut, limits.timeout_reason("answer")));
+        timeout_at(limits.request_deadline(), page).await.unwrap_or_else(timed_out)
+    });
+    let Some(credentials) = pool.network.page_credentials() else { return stopwatch.finish(0, page.await) };
+    let (key, is_rejection) = ((Audience::MetricsEndpoints, credentials), |it: &Error| *it == metrics::unauthorized());
+    stopwatch.finish(0, pool.history.rejections.attempt(key, url, limits.request_deadline(), is_rejection, page).await)
 }
 
 /// Stores the nodes that these tasks return. If a task panics, its node stays unchanged.

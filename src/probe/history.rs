@@ -1,4 +1,4 @@
-//! What the probes of one command remember, so that a loop doesn't burden a broker.
+//! What the probes of one command remember, so that a loop neither burdens a broker nor locks an account.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -7,6 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use tokio::time::Instant;
 
+use crate::probe::rejections::Rejections;
 use crate::probe::snapshot::{Endpoint, Error, MinIsr, NodeId};
 
 /// Covers the other port of a combined node, and the second probe.
@@ -14,6 +15,7 @@ const SILENCE_LIFETIME: Duration = Duration::from_secs(3);
 
 #[derive(Default)]
 pub(crate) struct History {
+    pub(crate) rejections: Rejections,
     timed_out: Mutex<BTreeMap<Endpoint, Bytes>>,
     min_isr: Mutex<Option<(Instant, Vec<MinIsr>)>>,
     silent: Mutex<BTreeMap<Endpoint, Silence>>,
@@ -39,6 +41,11 @@ impl History {
     pub(crate) fn add_silence(&self, id: Option<NodeId>, endpoint: &Endpoint, error: &Error) {
         let silence = Silence { id, ended: Instant::now(), error: error.clone() };
         self.silent.lock().unwrap_or_else(PoisonError::into_inner).insert(endpoint.clone(), silence);
+    }
+
+    /// `wait` asks every node in every round.
+    pub(crate) fn forget_silence(&self) {
+        self.silent.lock().unwrap_or_else(PoisonError::into_inner).clear();
     }
 
     /// ZooKeeper brokers that didn't return the settings of topics in time, with their registration in ZooKeeper. The

@@ -98,11 +98,7 @@ fn ensure_ok_status(response: &HttpResponse) -> Result<(), Error> {
     let code = response.code;
     Err(match code {
         200 => return Ok(()),
-        401 => Error::new(
-            ErrorKind::Denied,
-            "the metrics endpoint requires valid credentials (HTTP 401), such as basic.auth.user.info in the file for \
-             --metrics-config",
-        ),
+        401 => unauthorized(),
         403 => Error::new(ErrorKind::Denied, "the metrics endpoint denies access (HTTP 403)"),
         300..=399 => not_metrics(format!("the metrics endpoint redirects to another URL (HTTP {code})")),
         404 if response.text.contains(STRIMZI_WITHOUT_GAUGE) => Error::new(
@@ -111,6 +107,12 @@ fn ensure_ok_status(response: &HttpResponse) -> Result<(), Error> {
         ),
         _ => not_metrics(format!("the metrics endpoint returned HTTP {code}")),
     })
+}
+
+pub(crate) fn unauthorized() -> Error {
+    let message = "the metrics endpoint requires valid credentials (HTTP 401), such as basic.auth.user.info in the \
+                   file for --metrics-config";
+    Error::new(ErrorKind::Denied, message)
 }
 
 fn not_metrics(message: impl Into<Cow<'static, str>>) -> Error {

@@ -9,6 +9,7 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::time::timeout;
 
 use crate::kafka::security::Security;
+use crate::kafka::security::refused::Fingerprint;
 use crate::kafka::tcp::{self, Stream};
 use crate::probe::metrics::http::Http;
 pub use crate::probe::metrics::http::{HttpRequest, HttpResponse};
@@ -40,6 +41,11 @@ pub trait Network: Send + Sync + 'static {
 
     /// Returns responses with any HTTP status. The body has at most `PAGE_LIMIT` bytes.
     fn page(&self, request: &HttpRequest) -> impl Future<Output = Result<HttpResponse, Error>> + Send;
+
+    /// What `page` sends as `Authorization`.
+    fn page_credentials(&self) -> Option<Fingerprint> {
+        None
+    }
 
     fn peer(_: &Self::Stream) -> Option<SocketAddr> {
         None
@@ -91,6 +97,10 @@ impl Network for TcpNetwork {
 
     fn security(&self, node_kind: NodeKind) -> &Security {
         self.security.of(node_kind)
+    }
+
+    fn page_credentials(&self) -> Option<Fingerprint> {
+        self.security.pages.authorization.as_ref().map(|secret| Fingerprint::of(secret.expose()))
     }
 
     async fn page(&self, request: &HttpRequest) -> Result<HttpResponse, Error> {

@@ -19,6 +19,7 @@ mod wire {
     mod kdc_search;
     pub(crate) mod kerberos;
     mod kerberos_setups;
+    mod lockout;
     pub(crate) mod login;
     pub(crate) mod logins_set;
     mod logs;

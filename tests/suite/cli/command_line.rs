@@ -27,7 +27,7 @@ const BAD: &[(&str, i32, &[&str])] = &[
         &["Use quorum-provisioned, brokers-in-migration, brokers-migrated, finalized or quorum-dynamic"],
     ),
     ("gate add-controller -b h:1", 64, &["gate add-controller needs the controller, such as 3004@HOST:PORT"]),
-    ("gate add-controller broker/1 -b h:1", 64, &["'broker/1' is not a controller, such as 3004 or 3004@HOST:PORT"]),
+    ("gate add-controller rack/a -b h:1", 64, &["'rack/a' is not a controller, such as 3004 or 3004@HOST:PORT"]),
     ("gate finalized 3001 -b h:1", 64, &["gate finalized needs --only 3001"]),
     (
         "gate remove-controller 3001 --only 3001 -b h:1",
@@ -324,7 +324,8 @@ fn long_help_has_every_flag_under_a_heading() {
     }
     let options = help.split("\nOptions:\n").nth(1).and_then(|rest| rest.split("\n\n\n").next()).expect("options");
     let rest = options.split("\nCluster:\n").next().expect("a heading follows");
-    assert_eq!(flags(rest), ["--only", "--to", "--health", "--help"], "{help}");
+    let own = ["--only", "--to", "--health", "--without-interruption", "--restarted-since", "--snapshot", "--help"];
+    assert_eq!(flags(rest), own, "{help}");
     let shown = Host::new().show(&[], "");
     for setting in shown["settings"].as_array().expect("settings") {
         let flag = format!("--{}", setting["key"].as_str().expect("a key"));

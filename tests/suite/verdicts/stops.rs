@@ -96,9 +96,10 @@ async fn value_of_every_possible_leader_counts() {
     let mut snapshot = snapshot("finalized", vec![topic("drift".to_owned(), &[3, 2], 1)]).await;
     for node in nodes(&mut snapshot) {
         node.min_isr.result.iter_mut().flatten().for_each(|value| value.is_inherited = true);
-        if let (Ok(configs), 3) = (&mut node.configs.result, node.endpoint.port) {
+        if let Ok(configs) = &mut node.configs.result {
+            let value = if node.endpoint.port == 3 { "2" } else { "1" };
             configs.properties.retain(|(name, _)| name != "min.insync.replicas");
-            configs.properties.push(("min.insync.replicas".to_owned(), Some("2".to_owned())));
+            configs.properties.push(("min.insync.replicas".to_owned(), Some(value.to_owned())));
         }
     }
     assert_eq!(read_only(&restart(&[Broker(2)], &snapshot)), ["drift"]);

@@ -88,7 +88,7 @@ pub(crate) fn scram(password: &str) -> Login {
     Login::scram(ScramHash::Sha512, "probe".to_owned(), Secret::new(password))
 }
 
-fn plain(password: &str) -> Login {
+pub(crate) fn plain(password: &str) -> Login {
     Login::plain("probe".to_owned(), Secret::new(password))
 }
 
@@ -176,7 +176,7 @@ async fn scram_keys_are_derived_once_per_salt() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn rejected_login_is_tried_once_per_node_with_kafkas_message() {
+async fn rejected_login_has_kafkas_message() {
     let by_scram = "SCRAM-SHA-512 login as probe was rejected (Authentication failed during authentication due to \
                     invalid credentials with SASL mechanism SCRAM-SHA-512)";
     let by_plain = "PLAIN login as probe was rejected (Authentication failed: Invalid username or password)";
@@ -190,14 +190,18 @@ async fn rejected_login_is_tried_once_per_node_with_kafkas_message() {
         for (node_kind, count) in [(NodeKind::Broker, 5), (NodeKind::Controller, 3)] {
             let error = first_errors(&probe, node_kind);
             assert_eq!(error.len(), count);
-            assert!(error.iter().all(|it| it.kind == ErrorKind::SaslFailed && it.message == words), "{error:?}");
+            assert!(
+                error.iter().all(|it| it.kind == ErrorKind::SaslFailed && it.message.ends_with(words)),
+                "{error:?}"
+            );
+            assert_eq!(error.iter().filter(|it| it.message == words).count(), 2, "the others aren't tried");
         }
         assert!(
             probe.nodes.iter().all(|node| node.api_versions.result.is_ok()),
             "ApiVersions succeeds without authentication"
         );
         let heard = guard.with_stats(|heard| (heard.connections, heard.rejected, heard.accepted));
-        assert_eq!(heard, (8, 8, 0), "one login attempt per node");
+        assert_eq!(heard, (8, 4, 0), "two brokers and two controllers");
         let reports = verdicts(&snapshot(probe, 1..=5, &whole_plan()));
         // The metrics endpoint shows that the migration isn't finalized.
         let refused = (Verdict::Unknown, 77);

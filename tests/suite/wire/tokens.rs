@@ -44,8 +44,10 @@ async fn error(login: Login) -> Option<Error> {
     let probe = probe(guarded(login)).await;
     let error = [NodeKind::Broker, NodeKind::Controller].map(|node_kind| first_errors(&probe, node_kind)).concat();
     assert!(error.is_empty() || error.len() == 8, "{error:?}");
-    assert!(error.iter().all(|it| *it == error[0] && !it.message.contains("hush")), "{error:?}");
-    error.first().map(|error| (*error).clone())
+    let shortest = (*error.iter().min_by_key(|it| it.message.len())?).clone();
+    let is_same = |it: &&Error| it.kind == shortest.kind && it.message.ends_with(&*shortest.message);
+    assert!(error.iter().all(is_same) && !shortest.message.contains("hush"), "{error:?}");
+    Some(shortest)
 }
 
 #[tokio::test(start_paused = true)]
@@ -118,7 +120,8 @@ async fn endpoint(answer: String) -> (String, Arc<AtomicUsize>, Arc<Mutex<String
             let _ = stream.write_all(answer.as_bytes()).await;
         }
     });
-    (format!("http://127.0.0.1:{port}/token"), asked, last)
+    // The process remembers the refusals of a URL, and another test can get the same port.
+    (format!("http://127.0.0.1:{port}/token?{}", fastrand::u64(..)), asked, last)
 }
 
 fn of_endpoint(url: &str) -> Login {
@@ -146,10 +149,21 @@ async fn endpoint_token_is_reused_until_it_expires() {
         assert_eq!(asked.load(Ordering::Relaxed), requests, "token that expires in {expires_in} s");
         let last = last.lock().expect("the request").clone();
         assert!(
-            last.starts_with("POST /token ") && last.to_lowercase().contains("authorization: basic z2f0"),
+            last.starts_with("POST /token?") && last.to_lowercase().contains("authorization: basic z2f0"),
             "{last}"
         );
         assert!(last.ends_with("grant_type=client_credentials&scope=kafka+read"), "{last}");
+    }
+}
+
+#[tokio::test]
+async fn refused_secret_is_never_sent_again() {
+    for (status, requests) in [("401 Unauthorized", 1), ("503 Service Unavailable", 3)] {
+        let (url, asked, _) = endpoint(http(status, "{}")).await;
+        for _ in 0..3 {
+            assert!(error(of_endpoint(&url)).await.is_some_and(|error| error.message.ends_with(&status[..3])));
+        }
+        assert_eq!(asked.load(Ordering::Relaxed), requests, "{status}");
     }
 }
 
@@ -188,7 +202,7 @@ async fn metadata_service_returns_a_token_for_a_user() {
          io.confluent.kafka.clients.plugins.auth.token.TokenUserLoginCallbackHandler\nsasl.jaas.config=\
          org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required username=\"gate\" \
          password=\"hushhush\" metadataServerUrls=\"http://127.0.0.1:{closed},{}\";\n",
-        url.trim_end_matches("token")
+        url.split("token").next().expect("the server")
     );
     let login = access(&Host::new(), &text).expect("valid properties").brokers.login.expect("a login");
     let login = Arc::into_inner(login).expect("the only reference");

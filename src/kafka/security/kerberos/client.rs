@@ -1,6 +1,7 @@
 //! Gets tickets from KDCs (RFC 4120, section 3).
 
 use std::cmp::Reverse;
+use std::path::Path;
 use std::time::{Duration, SystemTime};
 
 use tokio::time::Instant;
@@ -16,6 +17,7 @@ use crate::kafka::security::kerberos::messages::{
 };
 use crate::kafka::security::kerberos::principal::Principal;
 use crate::kafka::security::kerberos::refusal::{BAD_INTEGRITY, PREAUTH_FAILED, PREAUTH_REQUIRED, describe, old_key};
+use crate::kafka::security::refused::Fingerprint;
 use crate::kafka::{Error, ErrorKind};
 
 /// KDCs shorten this to their own limit.
@@ -49,7 +51,11 @@ enum Outcome {
 impl Client<'_> {
     /// Gets the ticket for the KDC. `ktutil` can append a key with the version of an earlier one. Java then uses the last
     /// one, and `kinit` the first.
-    pub(crate) async fn log_in(&self, client: &Principal, entries: &[Entry]) -> Result<Ticket, Error> {
+    pub(crate) async fn log_in(&self, client: &Principal, entries: &[Entry], keytab: &Path) -> Result<Ticket, Error> {
+        let keys: Vec<_> = entries.iter().map(|entry| (entry.version, entry.key.as_ref().map(Key::bytes))).collect();
+        let modified = keytab.metadata().and_then(|metadata| metadata.modified()).ok();
+        let fingerprint = Fingerprint::of((client.to_string(), keys, keytab, modified));
+        fingerprint.refusal().map_or(Ok(()), |message| Err(no_ticket(message)))?;
         let (last, first) = (newest_keys(entries.iter().rev()), newest_keys(entries.iter()));
         let mut outcome = self.log_in_with(client, &last).await?;
         // A KDC counts each wrong key, so the same key isn't sent twice.
@@ -62,7 +68,9 @@ impl Client<'_> {
             Outcome::Ticket(ticket) => Ok(*ticket),
             Outcome::WrongKey(_, salt) => {
                 let salt = salt.filter(|salt| entries.iter().all(|entry| entry.principal.salt() != *salt));
-                Err(no_ticket(old_key(client, salt.as_deref())))
+                let message = old_key(client, salt.as_deref());
+                fingerprint.set_refused(&message);
+                Err(no_ticket(message))
             }
         }
     }
