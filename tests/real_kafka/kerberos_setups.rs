@@ -106,11 +106,16 @@ impl Broker {
         self.write("krb5.conf", krb5_conf);
     }
 
-    fn doctor(&self) -> Output {
+    fn kraft_check(&self, words: &str) -> Command {
         let mut kraft_check = Command::new(env!("CARGO_BIN_EXE_kraft-check"));
         kraft_check.current_dir(&self.folder).env_clear().env("KAFKA_OPTS", JVM_OPTIONS.join(" "));
-        kraft_check.args(["doctor", "-o", "json", "--command-config", "client.properties", "--request-timeout", "20s"]);
-        kraft_check.args(["-b", &format!("localhost:{}", self.port)]).output().expect("the binary starts")
+        kraft_check.args(words.split(' ')).args(["--command-config", "client.properties", "--request-timeout", "20s"]);
+        kraft_check.args(["-b", &format!("localhost:{}", self.port)]);
+        kraft_check
+    }
+
+    fn doctor(&self) -> Output {
+        self.kraft_check("doctor -o json").output().expect("the binary starts")
     }
 
     /// The user of the last login, according to the broker.
@@ -152,6 +157,35 @@ impl Drop for Broker {
 
 fn keytab_login(file: &str, principal: &str) -> String {
     format!("required useKeyTab=true keyTab=\"{file}\" principal=\"{principal}\";")
+}
+
+#[test]
+#[ignore = "the suite has this with a mock KDC, so only the release tier runs it"]
+fn watch_with_an_old_keytab_does_not_lock_the_account() {
+    let (folder, mut ports) = (folder("lockout"), Ports::claim());
+    let address = ports.take_local();
+    let kdc = Kdc::start(&folder.join("kdc"), address, &["batch", "kafka/localhost"]);
+    for query in ["addpol -maxfailure 2 strict", "modprinc -policy strict batch", "ktadd -k new.keytab batch"] {
+        kdc.admin(&query.replace("new.keytab", &folder.join("new.keytab").to_string_lossy()));
+    }
+    let conf = krb5_conf("LAB.TEST", &address.to_string());
+    let broker = Broker::start(folder.clone(), &mut ports, &conf, &kdc.keytab("kafka/localhost"), "");
+    broker.configure(&conf, &keytab_login("kdc/batch.keytab", "batch"));
+    let _watch = Jvm::start(broker.kraft_check("status --watch -o json=report.json"), &folder.join("watch.log"));
+    let is_key_wrong = || {
+        let (file, deadline) = (folder.join("report.json"), Instant::now() + PATIENCE);
+        while !file.exists() {
+            assert!(Instant::now() < deadline, "no report");
+            sleep(Duration::from_millis(100));
+        }
+        let report = fs::read_to_string(&file).expect("a report");
+        fs::remove_file(file).expect("a report");
+        report.contains("in the keytab is wrong")
+    };
+    assert_eq!([(); 4].map(|()| is_key_wrong()), [true; 4]);
+    fs::rename(folder.join("new.keytab"), kdc.keytab("batch")).expect("a new keytab");
+    assert_eq!(broker.user_of(is_key_wrong), (Some("batch@LAB.TEST".to_owned()), false));
+    println!("{}", fs::read_to_string(folder.join("watch.log")).expect("the output"));
 }
 
 #[test]
