@@ -5,7 +5,7 @@
 #   sh tests/install.sh            for `sh tests/run.sh`: Java, Maven, OpenSSL, Kafka's jars
 #   sh tests/install.sh full       for `sh tests/run.sh full`: also ShellCheck, jq, Ansible, Nagios, Prometheus, MCP, cargo-deny, old Kafka clients,
 #                                  a Kerberos server
-#   sh tests/install.sh release    for `sh tests/run.sh release`: also Valgrind and what builds packages
+#   sh tests/install.sh release    for `sh tests/run.sh release`: also Valgrind, Samba and what builds packages
 set -eu
 cd "$(dirname "$0")/.."
 
@@ -43,6 +43,10 @@ if [ "$tier" != default ]; then
     need g++ command -v c++
     need shellcheck command -v shellcheck
     need jq command -v jq
+    need busybox command -v busybox
+    # They write key stores.
+    need libnss3-tools command -v pk12util
+    need libbcprov-java test -e /usr/share/java/bcprov.jar
     # For a client with Sarama.
     need golang-go command -v go
     need python3-venv python3 -c 'import ensurepip, venv'
@@ -51,6 +55,13 @@ fi
 if [ "$tier" = release ]; then
     need valgrind command -v valgrind
     need kcat command -v kcat
+    # An Active Directory. The test starts its own server, so the packages must not start theirs.
+    if ! test -e /usr/sbin/samba && command -v systemctl >/dev/null; then
+        $as_root systemctl mask --quiet smbd nmbd winbind samba-ad-dc
+    fi
+    need samba-ad-dc test -e /usr/sbin/samba
+    need samba-ad-provision test -d /usr/share/samba/setup/ad-schema
+    need ldb-tools command -v ldbmodify
     # For the packages.
     need musl-tools command -v musl-gcc
     need gcc-aarch64-linux-gnu command -v aarch64-linux-gnu-gcc
