@@ -15,11 +15,11 @@ pub mod nagios;
 pub mod prometheus;
 pub mod rehearsal;
 pub mod settings;
-pub mod shell;
 pub mod status_line;
 
 use clap::ValueEnum;
 
+use crate::kafka::shell::is_invisible;
 use crate::migration::exit;
 use crate::migration::exit::Exit;
 use crate::migration::report::{Note, Report, WarningKind};
@@ -235,38 +235,4 @@ fn escape(text: &str) -> String {
         }
     }
     escaped
-}
-
-/// A peer could use invisible characters to disguise text in a report. Covers Unicode category Cf, line separators,
-/// variation selectors and fillers.
-fn is_invisible(c: char) -> bool {
-    matches!(
-        c,
-        '\u{ad}'
-            | '\u{34f}'
-            | '\u{600}'..='\u{605}'
-            | '\u{61c}'
-            | '\u{6dd}'
-            | '\u{70f}'
-            | '\u{890}'..='\u{891}'
-            | '\u{8e2}'
-            | '\u{115f}'..='\u{1160}'
-            | '\u{17b4}'..='\u{17b5}'
-            | '\u{180b}'..='\u{180f}'
-            | '\u{200b}'..='\u{200f}'
-            | '\u{2028}'..='\u{202e}'
-            | '\u{2060}'..='\u{206f}'
-            | '\u{2800}'
-            | '\u{3164}'
-            | '\u{fe00}'..='\u{fe0f}'
-            | '\u{feff}'
-            | '\u{ffa0}'
-            | '\u{fff9}'..='\u{fffb}'
-            | '\u{110bd}'
-            | '\u{110cd}'
-            | '\u{13430}'..='\u{1343f}'
-            | '\u{1bca0}'..='\u{1bca3}'
-            | '\u{1d173}'..='\u{1d17a}'
-            | '\u{e0000}'..='\u{e0fff}'
-    )
 }

@@ -4,11 +4,11 @@ use std::path::Path;
 
 use crate::cli::ProbeArgs;
 use crate::cli::config::{self, CliError, error_at, usage_error};
+use crate::kafka::shell;
 use crate::migration::evaluate::since::{self, without_proof};
 use crate::migration::report::Report;
 use crate::migration::settings::{Origin, Settings};
 use crate::probe::snapshot::{Depth, Snapshot};
-use crate::render::shell;
 
 #[derive(Debug, Clone)]
 pub(crate) enum Pause {

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::value::RawValue;
 
+use crate::kafka::shell;
 use crate::migration::exit;
 use crate::migration::exit::Exit;
 use crate::migration::report::{Note, WarningKind};
@@ -13,7 +14,7 @@ use crate::render::human::Text;
 use crate::render::json::{line, notes, object, times};
 use crate::render::nagios::{plain, plugin_output};
 use crate::render::prometheus::Metrics;
-use crate::render::{Document, Row, Style, sanitize, shell};
+use crate::render::{Document, Row, Style, sanitize};
 
 /// Worst first. Any other exit code counts as unknown.
 const ORDER: [&Exit; 4] = [&exit::BLOCKED, &exit::NOT_YET, &exit::UNKNOWN, &exit::COMPLETE];

@@ -3,6 +3,7 @@
 pub mod event;
 pub mod nodes;
 
+use crate::kafka::shell;
 use crate::migration::stages::releases::{RELEASE_WITH_DEFECTS, UPGRADE_UNFINISHED};
 pub use crate::render::human::event::event;
 pub(crate) use crate::render::human::event::{format_duration, wait_failure};
@@ -19,7 +20,7 @@ use crate::migration::stages::{ConfigChange, STAGES};
 use crate::migration::subject::{Subject, list as list_nodes};
 use crate::render::headline::headline;
 use crate::render::json::minute;
-use crate::render::{Row, Style, about_settings, escape, explain, sanitize, shell};
+use crate::render::{Row, Style, about_settings, escape, explain, sanitize};
 
 /// The settings of a new properties file.
 type NewFile = BTreeMap<&'static str, Option<String>>;

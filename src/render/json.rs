@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use serde::Serialize;
 
+use crate::kafka::shell::is_invisible;
 use crate::migration::evidence::Source;
 use crate::migration::exit::Exit;
 use crate::migration::report::{
@@ -17,7 +18,7 @@ use crate::migration::report::{
 };
 use crate::migration::stages::STAGES;
 use crate::probe::snapshot::Timestamp;
-use crate::render::{explain, is_invisible, sanitize};
+use crate::render::{explain, sanitize};
 
 pub(crate) use crate::migration::judge::sentences::time;
 pub use crate::render::json::event::event;

@@ -2,7 +2,8 @@
 
 use serde_json::Value;
 
-use crate::render::{Document, Style, shell};
+use crate::kafka::shell;
+use crate::render::{Document, Style};
 
 /// `command` contains all flags.
 pub(crate) fn report(document: &dyn Document, command: &[String]) -> String {

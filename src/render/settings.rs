@@ -2,9 +2,10 @@
 
 use std::fmt::Write as _;
 
+use crate::kafka::shell::is_invisible;
 use crate::migration::settings::{Settings, Value};
 use crate::render::json::{line, object};
-use crate::render::{Document, Style, is_invisible, sanitize};
+use crate::render::{Document, Style, sanitize};
 
 impl Document for Settings {
     fn human(&self, _: Style) -> String {

@@ -124,6 +124,7 @@ fn shellcheck_reports_no_issues() {
             "tests/packages.sh",
             "tests/reproducible.sh",
             "tests/run.sh",
+            "tests/consumers/stores.sh",
             "tests/fuzz/run.sh",
             "tests/figures/run.sh",
             ".ci/run",

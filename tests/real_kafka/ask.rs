@@ -32,6 +32,9 @@ use kafka_protocol::records::{
     TimestampType,
 };
 
+/// A topic with the replicas of each partition, and its own `min.insync.replicas`.
+pub(crate) type Layout = (String, Vec<Vec<i32>>, Option<i32>);
+
 const CONNECT_LIMIT: Duration = Duration::from_secs(2);
 const ANSWER_LIMIT: Duration = Duration::from_secs(10);
 const CORRELATION: i32 = 1;
@@ -148,11 +151,7 @@ pub(crate) fn create_topic_with(
     create_topics(controller, vec![new_topic(name, partitions, replicas, min_isr)])
 }
 
-/// Each topic has a name, the replicas of each partition, and optionally `min.insync.replicas`.
-pub(crate) fn create_placed_topics(
-    controller: SocketAddr,
-    topics: &[(String, Vec<Vec<i32>>, Option<i32>)],
-) -> io::Result<()> {
+pub(crate) fn create_placed_topics(controller: SocketAddr, topics: &[Layout]) -> io::Result<()> {
     let topics = topics.iter().map(|(name, partitions, min_isr)| {
         let assignments = (0..).zip(partitions).map(|(index, replicas)| {
             let replicas = replicas.iter().copied().map(BrokerId).collect();

@@ -138,8 +138,12 @@ impl Lab {
                 ["kafka.tools.StorageTool", "format", "-t", "MkU3OEVBNTcwNTJENDM2Qg", "-c", "server.properties"];
             formatting.push(lab.java(id, &format.into_iter().chain(option.as_deref()).collect::<Vec<_>>()));
         }
-        formatting.into_iter().for_each(|format| format.finish(tools::LIMIT).expect("a formatted directory"));
-        ids.into_iter().for_each(|id| lab.start(id));
+        for format in formatting {
+            format.finish(tools::LIMIT).expect("a formatted directory");
+        }
+        for id in ids {
+            lab.start(id);
+        }
         lab.await_brokers();
         lab
     }
@@ -263,7 +267,7 @@ impl Lab {
     }
 
     /// Each list of replicas is a partition.
-    pub(crate) fn create_topics(&self, topics: &[(String, Vec<Vec<i32>>, Option<i32>)]) {
+    pub(crate) fn create_topics(&self, topics: &[ask::Layout]) {
         let controller = self.eventually(|| {
             let id = ask::metadata(self.any_broker()).map_err(|error| error.to_string())?.controller_id.0;
             self.running_brokers().get(&id).copied().ok_or_else(|| format!("the controller is {id}"))

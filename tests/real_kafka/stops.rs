@@ -14,7 +14,9 @@ const BROKERS: [i32; 5] = [1, 2, 3, 4, 5];
 const RACKS: [&str; 5] = ["a", "b", "c", "a", "b"];
 /// Each topic with the replicas of its partitions, and `min.insync.replicas`. On Kafka 3, broker 3 has the value 2 in its
 /// file. Kafka 4 would ignore it.
-const TOPICS: [(&str, &[&[i32]], Option<i32>); 6] = [
+type Topic = (&'static str, &'static [&'static [i32]], Option<i32>);
+
+const TOPICS: [Topic; 6] = [
     ("solo", &[&[4]], None),
     ("pair", &[&[1, 2]], Some(2)),
     ("relaxed", &[&[4, 5]], Some(1)),
@@ -76,7 +78,9 @@ fn stop_random_sets(release: &str, controllers: &[i32], further_topics: usize) {
         let needs_further = nodes.contains(&1) || nodes.contains(&2);
         let named_further = named(&open).iter().filter(|topic| topic.starts_with("further-")).count();
         assert_eq!(named_further, if needs_further { further_topics } else { 0 });
-        nodes.iter().for_each(|id| lab.start(*id));
+        for id in &nodes {
+            lab.start(*id);
+        }
         assert_eq!(lab.ask(&format!("{has_restarted} -t 3m"))["exit_code"], 0);
     }
     lab.jvm(2).hold(true);

@@ -52,7 +52,9 @@ fn asking_never_blocks_a_broker_without_zookeeper() {
     ask_everything(&lab, "");
 
     println!("down");
-    ZOOKEEPER_IDS.into_iter().for_each(|id| lab.kill(id));
+    for id in ZOOKEEPER_IDS {
+        lab.kill(id);
+    }
     assert_eq!(ids(&lab.until("health", 1)["problems"]), ["zookeeper-runs"]);
     ask_everything(&lab, "");
 

@@ -17,12 +17,12 @@ use crate::cli::earlier_names::KEY;
 use crate::cli::values::{did_you_mean, is_bare_number};
 use crate::cli::{Flag, earlier_names, every_flag};
 use crate::kafka::client_properties::config_providers::{Scope, is_outside};
+use crate::kafka::shell;
 use crate::kafka::text;
 use crate::migration::judge::sentences::sentence;
 use crate::migration::report::{Note, WarningKind};
 use crate::migration::settings::{Origin, Setting, Settings, Value};
 use crate::render::settings::quoted;
-use crate::render::shell;
 
 /// In bytes.
 const LIMIT: u64 = 1024 * 1024;
