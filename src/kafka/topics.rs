@@ -192,7 +192,7 @@ pub struct MinIsr {
     pub topic: Arc<str>,
     /// Replicas that must be in sync for a write with `acks=all`. `None` if this user isn't allowed to read the value.
     pub min_isr: Option<u32>,
-    /// Whether the topic has no value of its own, so that the value of each partition's leader applies.
+    /// Whether the topic has no override, so that the value of each partition's leader applies.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_inherited: bool,
 }

@@ -1,4 +1,4 @@
-//! Reads which replicas of a partition without a leader still have records. Nothing is sent in a healthy cluster.
+//! Reads which replicas of a partition without a leader still have records. A healthy cluster gets no request.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -189,7 +189,7 @@ async fn connect<N: Network>(
     stream.await.map_err(|_| Error::new(ErrorKind::ConnectTimedOut, context.limits.timeout_reason("connection")))?
 }
 
-/// The error that says most about the ensemble. A server that demands a login has opened a session, which needs a
+/// The error that says most about the ensemble. A server that requires a login has opened a session, which needs a
 /// majority. Servers that a firewall hides say nothing. Otherwise, the most common error counts.
 fn main_error(errors: &[(Endpoint, Error)]) -> Error {
     let weight = |kind: ErrorKind| {
@@ -254,7 +254,7 @@ async fn get_all<S: ByteStream>(
     paths: &[&str],
 ) -> Result<Vec<Option<Bytes>>, Error> {
     let mut data = Vec::new();
-    // The first request goes alone, because ZooKeeper closes the connection after it has demanded a login.
+    // The first request goes alone, because ZooKeeper closes the connection after it has asked for a login.
     let (first, others) = paths.split_at(paths.len().min(1));
     for paths in [first].into_iter().chain(others.chunks(REQUESTS_AT_ONCE)) {
         let paths: Vec<String> = paths.iter().map(|path| format!("{}{path}", target.address.chroot)).collect();

@@ -9,7 +9,7 @@ use crate::migration::stages::manual_steps::{STATUS, TOPICS};
 use crate::migration::stages::membership_changes::remove_voter;
 use crate::migration::subject::Subject;
 
-/// One of two voters must leave the quorum while it runs, because the other one alone is no majority.
+/// One of two voters must leave the quorum while it runs, because the other one alone isn't a majority.
 pub(crate) fn is_one_of_two_voters(view: &ClusterView<'_>, node: Subject) -> bool {
     view.voters.len() == 2 && node.id().is_some_and(|id| view.voters.contains(&id))
 }

@@ -127,7 +127,7 @@ pub(crate) static TOPICS_UNAVAILABLE: Check = notice("topics-unavailable", |view
             clauses.push(format!("{while_down}, some {users} stop, because they need {topic}"));
         }
     }
-    // A failed request has a warning of its own.
+    // A failed request has a separate warning.
     if let Some(error) = unread.filter(|error| MinIsrs::of(view).failure() != Some(error)) {
         clauses.push(format!("can't check all topics of {nodes}: {}", error.message));
     }

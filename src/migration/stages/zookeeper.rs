@@ -28,7 +28,7 @@ pub(crate) const ZOOKEEPER_NOT_REACHED: Check = notice("zookeeper-not-reached", 
     let is_needed = BROKER_ON_ZOOKEEPER.read(view, Subject::Quorum).is_ok_and(|it| it.value);
     let seems_fine = ZOOKEEPER_REFUSES.read(view, Subject::Cluster).is_ok_and(|refuses| !refuses.value);
     match &view.probe.zookeeper.result {
-        // A server that demands a login has a majority.
+        // A server that requires a login has a majority.
         Err(error)
             if is_needed && seems_fine && error.kind != ErrorKind::Denied && optional_dual_write(view).is_none() =>
         {
