@@ -131,6 +131,11 @@ fn take(lab: &mut Lab, id: i32, action: &Value) {
             lab.run_commands(id, action);
             lab.start(id);
         }
+        // As the text of the action says.
+        Some("add-voter") => {
+            let command = action["commands"][0].as_str().expect("a command");
+            lab.paste(id, &format!("{command} || {{ grep -q BROKER_NOT_AVAILABLE tools.log && {command}; }}"));
+        }
         _ => lab.run_commands(id, action),
     }
 }

@@ -7,7 +7,9 @@ use crate::migration::signals::{
     ClusterView, Known, Measurement, Signal, SignalResult, api_versions_evidence, generation, measured, signal, unknown,
 };
 use crate::migration::subject::Subject;
-use crate::probe::snapshot::{ControllerRegistration, ErrorKind, Generation, NodeId, NodeKind, Replica};
+use crate::probe::snapshot::{
+    ControllerRegistration, DiscoveredVia, ErrorKind, Generation, Node, NodeId, NodeKind, Replica,
+};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Display, IntoStaticStr)]
 #[strum(serialize_all = "snake_case")]
@@ -25,7 +27,13 @@ pub(crate) fn two_leaders(view: &ClusterView<'_>) -> SignalResult<bool> {
 }
 
 pub const BOOTSTRAP_CONTROLLERS_IDENTIFIED: Signal<bool> = signal("node id of every -C address", |view, _| {
-    let mut unidentified = view.index.unidentified.iter();
+    // Nodes keep the address of a replaced controller until they restart. The leader of a dynamic quorum lists all voters.
+    let is_outdated = |node: &Node| {
+        node.found == Some(DiscoveredVia::Configuration)
+            && node.api_versions.result.is_err()
+            && view.live_leader().is_ok_and(|leader| leader.quorum_info.is_dynamic())
+    };
+    let mut unidentified = view.index.unidentified.iter().filter(|(node, ids)| !(ids.is_empty() && is_outdated(node)));
     let Some((node, ids)) = unidentified.find(|(node, _)| node.node_kind == NodeKind::Controller) else {
         return measured(true, None);
     };

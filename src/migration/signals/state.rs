@@ -206,8 +206,13 @@ fn infer_state(view: &ClusterView<'_>, leader: &Node, error: &Error) -> Option<M
 
 /// False if any known broker or unidentified address could use ZooKeeper.
 fn all_on_kraft(view: &ClusterView<'_>) -> bool {
+    // A combined node can't use ZooKeeper, so its registrations tell its mode while it is down.
+    let is_combined = |id: NodeId| {
+        view.log().is_ok_and(|log| log.controller(id).is_some() && log.broker(id).is_some_and(|it| !it.migrating))
+    };
     let is_on_kraft = |id: &NodeId| {
-        view.broker(*id).is_ok_and(|(_, role)| role == Role::KraftBroker) || brokers::runs_kafka_4(view, *id)
+        view.broker(*id).map_or_else(|_| is_combined(*id), |(_, role)| role == Role::KraftBroker)
+            || brokers::runs_kafka_4(view, *id)
     };
     !view.expected_brokers.is_empty()
         && view.known_brokers.iter().all(is_on_kraft)
