@@ -13,7 +13,7 @@ sh tests/install.sh "$tier"
 
 scratch=$(mktemp -d)
 began=$(date +%s)
-touch "$scratch/steps" "$scratch/tests"
+touch "$scratch/steps" "$scratch/tests" "$scratch/reasons"
 print_times() {
     printf '\n== Time in seconds\n'
     cat "$scratch/steps"
@@ -21,6 +21,10 @@ print_times() {
     if [ -s "$scratch/tests" ]; then
         printf '\n== Tests over 10 seconds\n'
         sort -rn "$scratch/tests"
+    fi
+    if [ -s "$scratch/reasons" ]; then
+        printf '\n== Failures\n'
+        cat "$scratch/reasons"
     fi
     rm -r "$scratch"
 }
@@ -37,23 +41,25 @@ step() {
 
 # `cargo test` that reports how long each test takes, which libtest only does for nightly or with RUSTC_BOOTSTRAP.
 # Programs in the background of a script ignore SIGINT, so signals are reset for the tests that send them.
-# The output is searched for the secrets that the tests use. All of them contain this word.
+# The output is searched for the secrets that the tests use. All of them contain this word. The output of tests that
+# pass isn't shown, because it would bury the failures.
 run_tests() {
     log=$scratch/log
     failed=$scratch/failed
     {
         cargo test --locked --config "target.'cfg(unix)'.runner = ['env', '--default-signal', 'RUSTC_BOOTSTRAP=1']" "$@" \
             -Zunstable-options --report-time --show-output 2>&1 || touch "$failed"
-    } | tee "$log"
+    } | tee "$log" | awk '/^successes:$/ { hide = 1 } /^(failures:|test result:)/ { hide = 0 } !hide { print; fflush() }'
     sed -n 's/^test \(.*\) \.\.\. .*<\([0-9]*\)\.[0-9]*s>$/\2 \1/p' "$log" |
         awk '$1 >= 10 { printf "%5d  %s\n", $1, $2 }' >>"$scratch/tests"
-    if grep -qi hushhush "$log"; then
-        echo "a secret was printed: see the lines above that contain 'hushhush'"
+    if grep -i hushhush "$log"; then
+        echo "a secret was printed in the lines above"
         return 1
     fi
     if [ -e "$failed" ]; then
-        # The first panic of each test again: the reason stands among thousands of lines.
-        awk '/panicked at/ { left = seen[$2]++ ? 0 : 12 } left-- > 0' "$log"
+        # The first panic of each failed test, and the summary of an answer that it prints.
+        sed -n '/^failures:$/,$p' "$log" |
+            awk '/panicked at/ { left = seen[$2]++ ? 0 : 6 } left-- > 0 || /^  "summary":/' | cut -c 1-400 >"$scratch/reasons"
         return 1
     fi
 }

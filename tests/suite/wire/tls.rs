@@ -103,7 +103,7 @@ async fn zookeeper_gets_its_own_tls_settings() {
         let connection = network.zookeeper(&server, uses_tls).await;
         let mut stream = connection.map_err(|error| error.kind)?;
         // Without TLS, the server sends an alert or nothing.
-        stream.write_all(&[0; 64]).await.expect("an open connection");
+        stream.write_all(&[0, 0, 1, 0, 0, 0, 0, 0]).await.expect("an open connection");
         Ok::<_, ErrorKind>(())
     };
     for (is_enabled, uses_tls) in [(None, true), (Some(true), false)] {
