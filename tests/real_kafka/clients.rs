@@ -145,6 +145,11 @@ fn clients_that_fail_on_kafka_4_are_found_before() {
     by_hand::run(on, &kafka, cluster.folder());
     // Sarama only commits after it has received a record.
     let producer = start(&["java-2.0.1"], &cluster);
+    // The commit waits behind a fetch on the same connection.
+    let began = Instant::now();
+    while !OLD.iter().all(|name| logged(&cluster).iter().any(|id| id == name)) && began.elapsed() < LIMIT {
+        thread::sleep(Duration::from_millis(100));
+    }
     by_hand::run(off, &kafka, cluster.folder());
     let logged_requests = logged(&cluster);
     thread::sleep(Duration::from_secs(1));

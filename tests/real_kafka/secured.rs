@@ -171,7 +171,13 @@ fn assert_health(cluster: &Cluster, by_certificate: Verdict) {
     for (who, verdict) in
         [(User::Admin, Complete), (User::Probe, Complete), (User::Owner, by_certificate), (User::Nobody, Refused)]
     {
-        let document = run(&["health"], &flags(cluster, who, Form::Pem));
+        let ask = || run(&["health"], &flags(cluster, who, Form::Pem));
+        let mut document = ask();
+        // The cluster has changed only seconds ago. Missing permissions aren't retryable.
+        if document["retryable"] == true {
+            println!("{who:?} asks again after: {}", document["summary"]);
+            document = ask();
+        }
         assert_eq!(Verdict::of(&document), verdict, "{who:?}: {document:#}");
     }
 }
