@@ -137,9 +137,9 @@ pub(crate) const START_OBSERVER: Remedy = Remedy {
 pub(crate) const ADD_VOTER: Remedy = Remedy::new(
     "add-voter",
     "Run the command below on the host of {nodes}, with a copy of its properties file that has log.dirs and your \
-     client properties. If it reports BROKER_NOT_AVAILABLE, repeat it. Then add the address of the controller to \
-     controller.quorum.bootstrap.servers of all nodes, for their next restart. From Kafka 4.2 on, the controller joins \
-     without the command if it has controller.quorum.auto.join.enable=true.",
+     client properties for that address. If it reports BROKER_NOT_AVAILABLE, repeat it. Then add the address of the \
+     controller to controller.quorum.bootstrap.servers of all nodes, for their next restart. From Kafka 4.2 on, the \
+     controller joins without the command if it has controller.quorum.auto.join.enable=true.",
 )
 .commands(add_voter);
 

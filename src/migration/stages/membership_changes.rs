@@ -70,18 +70,31 @@ pub(crate) fn remove_voter(view: &ClusterView<'_>, controller: Subject) -> Vec<S
     let Some(id) = controller.id() else { return Vec::new() };
     let directory = view.live_leader().ok().and_then(|leader| leader.quorum_info.directories.get(&id));
     let directory = shell::quote(directory.map_or("DIRECTORY_ID", String::as_str));
-    let server = other_bootstrap_server(view, id);
+    let bootstrap = bootstrap_option(view, id);
     // One id in 64 starts with a dash, and would otherwise be taken for an option.
     vec![format!(
-        "kafka-metadata-quorum.sh --bootstrap-server {server} remove-controller --controller-id {id} \
+        "kafka-metadata-quorum.sh {bootstrap} remove-controller --controller-id {id} \
          --controller-directory-id={directory}"
     )]
 }
 
 /// The tool reads the id, the directory and the addresses of the controller from its properties file.
-pub(crate) fn add_voter(view: &ClusterView<'_>, _: Subject) -> Vec<String> {
-    let server = bootstrap_server(view);
-    vec![format!("kafka-metadata-quorum.sh --command-config FILE --bootstrap-server {server} add-controller")]
+pub(crate) fn add_voter(view: &ClusterView<'_>, controller: Subject) -> Vec<String> {
+    let Some(id) = controller.id() else { return Vec::new() };
+    vec![format!("kafka-metadata-quorum.sh --command-config FILE {} add-controller", bootstrap_option(view, id))]
+}
+
+/// The address for a command that adds or removes this voter. It is that of another voter if one responds, because a
+/// broker forwards the request to the last leader that it knew, and then fails with `NOT_LEADER_OR_FOLLOWER`
+/// (`RequestChannel.scala`: `shouldReturnNotController`).
+fn bootstrap_option(view: &ClusterView<'_>, changing: NodeId) -> String {
+    let voters = view.live_leader().into_iter().flat_map(|leader| &leader.quorum_info.voters);
+    let mut others =
+        voters.filter(|voter| voter.id != changing).filter_map(|voter| view.index.controllers.get(&voter.id));
+    match others.find(|node| node.versions().is_some()) {
+        Some(node) => format!("--bootstrap-controller {}", node.endpoint.quoted()),
+        None => format!("--bootstrap-server {}", other_bootstrap_server(view, changing)),
+    }
 }
 
 /// What distinguishes a new controller from the others, whose files can still have the static list.
