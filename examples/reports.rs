@@ -8,13 +8,14 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use kraft_check::migration::evaluate::{evaluate_tables, status};
-use kraft_check::migration::exit;
+use kraft_check::migration::evaluate::evaluate_tables;
+use kraft_check::migration::evaluate::status::status;
 use kraft_check::migration::gates::membership::Member;
 use kraft_check::migration::gates::{Answer, GATES, Question};
 use kraft_check::migration::report::Report;
-use kraft_check::migration::stages::{self, HEALTH};
+use kraft_check::migration::stages::health::HEALTH;
 use kraft_check::migration::subject::Subject;
+use kraft_check::migration::{exit, stages};
 use kraft_check::probe::snapshot::{Endpoint, Snapshot, recording};
 use kraft_check::render::{Format, Style, render};
 

@@ -24,17 +24,14 @@ use clap::error::ErrorKind;
 use clap::{ArgAction, Args, CommandFactory, FromArgMatches, Parser, Subcommand};
 use clap_complete::Shell;
 
+use crate::cli::args::{ClientsArgs, ConfigArgs, FileArgs, GateArgs, OutputArgs, ProbeArgs, StageArgs, StatusArgs};
 use crate::cli::config::{CliError, error_at, usage_error};
 use crate::cli::errors::to_cli_error;
-use crate::cli::values::node;
+use crate::cli::flags::Flag;
+use crate::cli::rehearse::RehearseArgs;
+use crate::cli::values::{Selector, node};
+use crate::cli::waiting::WaitArgs;
 use strum::IntoStaticStr;
-
-pub use crate::cli::args::{ClientsArgs, ConfigArgs, FileArgs, GateArgs, OutputArgs, ProbeArgs, StageArgs, StatusArgs};
-pub use crate::cli::flags::Flag;
-pub use crate::cli::outputs::{Output, parse_output_args_leniently};
-pub use crate::cli::rehearse::RehearseArgs;
-pub use crate::cli::values::Selector;
-pub use crate::cli::waiting::{WaitArgs, WaitingArgs};
 
 /// Default `--timeout` of `wait`, as text and as a value.
 pub(crate) const WAIT_TIMEOUT: (&str, Duration) = ("15m", Duration::from_mins(15));

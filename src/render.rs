@@ -20,9 +20,9 @@ pub mod status_line;
 use clap::ValueEnum;
 
 use crate::kafka::shell::is_invisible;
-use crate::migration::exit;
-use crate::migration::exit::Exit;
-use crate::migration::report::{Note, Report, WarningKind};
+use crate::migration::exit::{self, Exit};
+use crate::migration::report::warning::WarningKind;
+use crate::migration::report::{Note, Report};
 
 pub use crate::render::status_line::status_line;
 

@@ -21,7 +21,7 @@ use crate::kafka::TargetRelease;
 use crate::migration::gates::GATES;
 use crate::migration::gates::membership::Member;
 use crate::migration::stages;
-use crate::migration::stages::HEALTH;
+use crate::migration::stages::health::HEALTH;
 use crate::probe::snapshot::{MetricName, NodeId};
 use crate::probe::{ConnectString, PageTemplate};
 use crate::render::{Format, Style};

@@ -11,28 +11,26 @@ use std::io::Read;
 use std::path::Path;
 use std::time::Duration;
 
-use crate::cli::config::client::{Client, trust};
+use crate::cli::WAIT_TIMEOUT;
+use crate::cli::args::ProbeArgs;
+use crate::cli::config::client::{Client, ConfigNotes, trust};
 use crate::cli::values::Argv;
-use crate::cli::{ProbeArgs, WAIT_TIMEOUT, WaitingArgs};
+use crate::cli::waiting::WaitingArgs;
 use crate::kafka::client_properties::notes::PropertyWarning;
 use crate::kafka::endpoint::is_local;
 use crate::kafka::text;
-use crate::migration::exit;
-use crate::migration::exit::Exit;
+use crate::migration::exit::{self, Exit};
 use crate::migration::judge::sentences::sentence;
-use crate::migration::report::WarningKind;
+use crate::migration::report::warning::WarningKind;
 use crate::migration::settings::{Origin, Settings};
 use crate::migration::stages;
-use crate::migration::stages::Stage;
-use crate::migration::wait::{INTERVAL, Rules, Trigger};
+use crate::migration::stages::gates::Stage;
+use crate::migration::wait::event::Trigger;
+use crate::migration::wait::{INTERVAL, Rules};
 use crate::probe::security::ClientSecurity;
 use crate::probe::snapshot::{Depth, Expected, Snapshot, recording};
 use crate::probe::{Address, Plan};
 use crate::render::{Document, Row, Style, json, nagios, sanitize};
-
-pub use crate::cli::config::client::ConfigNotes;
-pub use crate::cli::config::file::ConfigCache;
-pub use crate::cli::config::layers::{load, output_args_fallback};
 
 const NO_ADDRESS: &str =
     "no address given. Set a broker with -b HOST:PORT, or a cluster of the config file with --cluster";

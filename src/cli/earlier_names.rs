@@ -3,7 +3,8 @@
 use std::borrow::Cow;
 use std::ffi::OsString;
 
-use crate::cli::{self, Cli, EarlyExit, Flag};
+use crate::cli::flags::Flag;
+use crate::cli::{self, Cli, EarlyExit};
 
 /// Words of a command line, and the words that replace them.
 const WORDS: [(&[&str], &[&str]); 8] = [

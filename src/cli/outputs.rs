@@ -6,7 +6,7 @@ use std::str::FromStr;
 
 use clap::ValueEnum;
 
-use crate::cli::OutputArgs;
+use crate::cli::args::OutputArgs;
 use crate::cli::values::InvalidValue;
 use crate::render::Format;
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 use clap::Args;
 use clap::builder::PossibleValuesParser;
 
-use crate::cli::ProbeArgs;
+use crate::cli::args::ProbeArgs;
 use crate::cli::help::{HOOKS, TIMING};
 use crate::cli::values::{Argv, Selector, duration, duration_or_zero, hook, member, node};
 use crate::kafka::TargetRelease;

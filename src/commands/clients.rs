@@ -4,14 +4,14 @@ use std::sync::Arc;
 
 use tokio::time::Instant;
 
-use crate::cli::config::{CliError, Input, Live};
-use crate::cli::{ClientsArgs, config};
+use crate::cli::args::ClientsArgs;
+use crate::cli::config::{self, CliError, Input, Live};
 use crate::commands::{CommandOutput, RunResult, recorded, remark, with_runtime};
 use crate::migration::exit;
 use crate::migration::settings::Settings;
 use crate::migration::upgrade::client_advice;
 use crate::migration::upgrade::clients::find_old_clients;
-use crate::migration::wait::Listener;
+use crate::migration::wait::event::Listener;
 use crate::probe::network::TcpNetwork;
 use crate::probe::pool::ConnectionPool;
 use crate::probe::snapshot::{Depth, Snapshot, recording};

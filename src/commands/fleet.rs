@@ -7,13 +7,16 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 
-use crate::cli::config::{self, CliError, ConfigCache, config_error, usage_error};
-use crate::cli::{Cli, Command, Output, OutputArgs};
+use crate::cli::args::OutputArgs;
+use crate::cli::config::file::ConfigCache;
+use crate::cli::config::layers::load;
+use crate::cli::config::{CliError, config_error, usage_error};
+use crate::cli::outputs::Output;
+use crate::cli::{Cli, Command};
 use crate::commands::{CommandOutput, internal, interrupted_error, run};
-use crate::migration::exit;
-use crate::migration::exit::Exit;
+use crate::migration::exit::{self, Exit};
 use crate::migration::settings::{Origin, Settings};
-use crate::migration::wait::{Event, Listener};
+use crate::migration::wait::event::{Event, Listener};
 use crate::probe::snapshot::Timestamp;
 use crate::render::fleet::{Fleet, Member};
 use crate::render::{Document, Format, render};
@@ -121,7 +124,7 @@ fn check_all(names: &[String], check: impl Fn(&str) -> Checked + Sync) -> Vec<Ch
 }
 
 fn check_one(args: &[OsString], name: &str, file: &ConfigCache) -> Checked {
-    match config::load(args, Some(name), file) {
+    match load(args, Some(name), file) {
         Err(exit) => Checked { answer: Err(exit.into()), output: None },
         Ok((Cli { command, output, .. }, settings)) => {
             let has_own_output = file.get().and_then(Option::as_ref).is_some_and(|file| file.has_own_output(name));

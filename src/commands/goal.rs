@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::cli::Selector;
 use crate::cli::config::{self, CliError, usage_error};
+use crate::cli::values::Selector;
 use crate::commands::pause::Pause;
 use crate::kafka::TargetRelease;
 use crate::migration::evaluate::evaluate_tables;
@@ -15,9 +15,11 @@ use crate::migration::gates::stage::needs_health;
 use crate::migration::gates::{self, Answer, GATES};
 use crate::migration::report::{Report, Verdict};
 use crate::migration::settings::Settings;
-use crate::migration::signals::ClusterView;
 use crate::migration::signals::process::brokers_in_rack;
-use crate::migration::stages::{HEALTH, STAGES, Stage};
+use crate::migration::signals::view::ClusterView;
+use crate::migration::stages::STAGES;
+use crate::migration::stages::gates::Stage;
+use crate::migration::stages::health::HEALTH;
 use crate::migration::subject::Subject;
 use crate::probe::Plan;
 use crate::probe::snapshot::{Depth, Incarnation, NodeId, NodeKind, Snapshot};

@@ -7,15 +7,18 @@ use std::ffi::OsString;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::PathBuf;
 
-use crate::cli::config::{CliError, ConfigCache};
+use crate::cli::args::OutputArgs;
+use crate::cli::config::file::ConfigCache;
+use crate::cli::config::layers::{load, output_args_fallback};
+use crate::cli::config::{self, CliError};
 use crate::cli::output::{LiveOutput, Terminal};
-use crate::cli::{Cli, Command, EarlyExit, Output, OutputArgs, config, help};
+use crate::cli::outputs::Output;
+use crate::cli::{Cli, Command, EarlyExit, help};
 use crate::commands::invoke::wait_reporter::WaitReporter;
 use crate::commands::{CommandOutput, RunResult, fleet};
-use crate::migration::exit;
-use crate::migration::exit::Exit;
+use crate::migration::exit::{self, Exit};
 use crate::migration::settings::Settings;
-use crate::migration::wait::Listener;
+use crate::migration::wait::event::Listener;
 use crate::render::{Format, NO_VERDICT, ONE_DOCUMENT, Style, render};
 
 #[derive(Debug)]
@@ -54,13 +57,12 @@ pub fn invoke_with(
     live_output: &mut dyn LiveOutput,
     run: impl FnOnce(&Command, Settings, &mut dyn Listener) -> RunResult,
 ) -> CommandResult {
-    let error_outcome = |exit, message| {
-        outcome(Err(CliError { exit, message }), &config::output_args_fallback(args), (&[], &[]), terminal, "")
-    };
+    let error_outcome =
+        |exit, message| outcome(Err(CliError { exit, message }), &output_args_fallback(args), (&[], &[]), terminal, "");
     let short = if terminal.width.is_some() { help::shorten(args) } else { args.to_vec() };
     let args = &short;
     let file = ConfigCache::new();
-    let attempt = || match config::load(args, None, &file) {
+    let attempt = || match load(args, None, &file) {
         Ok((Cli { command, output, .. }, settings)) => {
             let mut reporter = WaitReporter::new(live_output, &output, command.words());
             let settings = settings.and_then(|settings| refuse_events(&command, &output).map(|()| settings));

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use crate::cli::ProbeArgs;
+use crate::cli::args::ProbeArgs;
 use crate::cli::config::{self, CliError, error_at, usage_error};
 use crate::kafka::shell;
 use crate::migration::evaluate::since::{self, without_proof};

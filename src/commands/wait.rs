@@ -7,17 +7,19 @@ use std::time::Duration;
 
 use tokio::time::{Instant, interval, sleep};
 
-use crate::cli::config::{CliError, Live, Waiting};
-use crate::cli::{WaitArgs, config};
+use crate::cli::config::{self, CliError, Live, Waiting};
+use crate::cli::waiting::WaitArgs;
 use crate::commands::hooks::Hooks;
 use crate::commands::{
     CommandOutput, Goal, RunResult, block_on, interrupted_error, pause, remark, snapshot_for, with_connection,
 };
-use crate::migration::exit;
-use crate::migration::exit::Exit;
-use crate::migration::report::{Report, WaitEnd};
+use crate::migration::exit::{self, Exit};
+use crate::migration::report::Report;
+use crate::migration::report::wait::WaitEnd;
 use crate::migration::settings::{Origin, Settings};
-use crate::migration::wait::{AddressCheck, Event, EventKind, Listener, Next, ProbeTaken, WAKES_LATE_MAX, Wait};
+use crate::migration::wait::addresses::AddressCheck;
+use crate::migration::wait::event::{Event, EventKind, Listener};
+use crate::migration::wait::{Next, ProbeTaken, WAKES_LATE_MAX, Wait};
 use crate::probe::network::{Network, TcpNetwork};
 use crate::probe::pool::ConnectionPool;
 use crate::probe::snapshot::{Depth, Snapshot, recording};

@@ -8,7 +8,7 @@ pub mod node;
 pub mod notes;
 pub mod position;
 pub(crate) mod restarted;
-mod second_probe;
+pub mod second_probe;
 pub mod since;
 pub mod status;
 pub mod summary;
@@ -21,19 +21,21 @@ use std::rc::Rc;
 use crate::migration::judge::evaluated::{Evaluated, verdict};
 use crate::migration::judge::results::{Results, evaluate_checks};
 use crate::migration::judge::{clauses, nodes, notices, outages, problems};
-use crate::migration::report::{Action, Problem, Question, Report, StageStatus, Summary, Verdict};
+use crate::migration::report::summary::Summary;
+use crate::migration::report::{Action, Problem, Question, Report, StageStatus, Verdict};
+use crate::migration::signals;
 use crate::migration::signals::brokers::metadata_lags;
+use crate::migration::signals::cluster::kafka_versions;
 use crate::migration::signals::leader::Leader;
-use crate::migration::signals::{self, ClusterView, kafka_versions};
-use crate::migration::stages;
-use crate::migration::stages::{Check, HEALTH, NOTICES, Occasion, STAGES, Stage, earlier};
+use crate::migration::signals::rollback::rollback;
+use crate::migration::signals::view::ClusterView;
+use crate::migration::stages::check::{Check, Occasion};
+use crate::migration::stages::gates::Stage;
+use crate::migration::stages::health::HEALTH;
+use crate::migration::stages::notices::NOTICES;
+use crate::migration::stages::{self, STAGES, earlier};
 use crate::migration::subject::Subject;
 use crate::probe::snapshot::{ErrorKind, Snapshot};
-
-pub use crate::migration::evaluate::second_probe::{
-    confirmation_delay, early_probe_delay, is_dual_write_settled, second_probe_delay,
-};
-pub use crate::migration::evaluate::status::status;
 
 /// Evaluates one stage and all guards against the last probe. An earlier probe confirms guards and shows changes.
 #[must_use]
@@ -114,7 +116,7 @@ fn report(
     Report {
         question,
         stage,
-        rollback: signals::rollback(view),
+        rollback: rollback(view),
         upgrade_limit: signals::quorum::upgrade_limit(view),
         stages,
         only: single(nodes),

@@ -3,8 +3,10 @@
 //! Codes above 63 follow BSD's `sysexits.h` where it has an equivalent.
 
 use crate::migration::judge::outages::is_connection_error;
-use crate::migration::report::{Diagnosis, Fix, Problem, Question, Report, Verdict, WaitEnd, WaitSummary};
-use crate::migration::stages::Severity;
+use crate::migration::report::diagnosis::Diagnosis;
+use crate::migration::report::wait::{WaitEnd, WaitSummary};
+use crate::migration::report::{Fix, Problem, Question, Report, Verdict};
+use crate::migration::stages::check::Severity;
 use crate::migration::upgrade::clients::{Answer, OldClients};
 use crate::probe::snapshot::ErrorKind;
 

@@ -13,11 +13,13 @@ use crate::migration::evaluate::restarted::RESTARTED;
 use crate::migration::evaluate::since;
 use crate::migration::gates::membership::Member;
 use crate::migration::report::Report;
+use crate::migration::stages::check::{Check, Subjects};
+use crate::migration::stages::gates::{Gate, Stage};
+use crate::migration::stages::notices::NOTICES;
+use crate::migration::stages::status::STATUS;
 use crate::migration::stages::stop::{self, TOPICS_UNAVAILABLE};
 use crate::migration::stages::upgrade_to_3_9::UPGRADE_TO_3_9;
-use crate::migration::stages::{
-    self, Check, Gate, NOTICES, STAGES, STATUS, Stage, Subjects, checks_of_gate, earlier, unique,
-};
+use crate::migration::stages::{self, STAGES, checks_of_gate, earlier, unique};
 use crate::migration::subject::Subject;
 use crate::probe::snapshot::{Depth, NodeId, Snapshot};
 

@@ -11,16 +11,15 @@ use serde::Serialize;
 use strum::IntoStaticStr;
 
 use crate::migration::evidence::Evidence;
-use crate::migration::signals::{BrokerMode, Rollback, UpgradeLimit};
-use crate::migration::stages::{Cause, CauseStatus, ConfigChange, Severity};
+use crate::migration::report::summary::{Clause, Summary};
+use crate::migration::report::wait::WaitSummary;
+use crate::migration::signals::brokers::BrokerMode;
+use crate::migration::signals::quorum::UpgradeLimit;
+use crate::migration::signals::rollback::Rollback;
+use crate::migration::stages::check::{Cause, CauseStatus, ConfigChange, Severity};
 use crate::migration::subject::Subject;
 use crate::probe::snapshot::{Endpoint, Error, ErrorKind, NodeId, Timestamp};
 use crate::simulator::SIMULATED;
-
-pub use crate::migration::report::diagnosis::{Diagnosis, Hop, HopStatus, NodeDiagnosis};
-pub use crate::migration::report::summary::{Clause, Label, Summary};
-pub use crate::migration::report::wait::{WaitEnd, WaitSummary};
-pub use crate::migration::report::warning::WarningKind;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, IntoStaticStr)]
 #[strum(serialize_all = "snake_case")]

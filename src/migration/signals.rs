@@ -30,55 +30,19 @@ pub mod upgrade;
 pub mod view;
 pub mod zookeeper;
 
-pub use crate::migration::signals::brokers::{
-    BOOTSTRAP_BROKERS_IDENTIFIED, BrokerMode, LAST_KNOWN_BROKER_MODE, ReportedController,
-};
-pub use crate::migration::signals::cluster::{
-    ClusterMatch, cluster_ids, cluster_ids_differ, kafka_versions, nodes_in_other_cluster,
-};
-pub use crate::migration::signals::configuration::{
-    HAS_AUTHORIZER_OF_BROKERS, INTER_BROKER_LISTENER_MATCHES, KNOWS_VOTERS, LOG_DIRS_ALLOW_MIGRATION,
-    PROTOCOL_ALLOWS_MIGRATION, PROTOCOL_MATCHES_CONTROLLERS, RELEASE_CAN_MIGRATE, RELEASE_KEEPS_METADATA,
-};
-pub use crate::migration::signals::content::{
-    ABSENT_BROKERS_WITH_REPLICAS, ALL_TOPICS_SHOWN, FAILED_LOG_DIRS, FENCED_BROKERS, HAS_REPLICAS, IS_REGISTERED,
-    METADATA_ERRORS, OFFLINE_PARTITIONS, REASSIGNMENTS, TOPIC_COUNT, TOPICS_SHOWN, TOPICS_TO_DELETE, UNDER_MIN_ISR,
-    UNDER_REPLICATED, ZK_WRITE_BEHIND,
-};
-pub use crate::migration::signals::controller_settings::{MISSING_CRITICAL_SETTINGS, MISSING_SETTINGS};
-pub use crate::migration::signals::deltas::{
-    APPLIED_LATE_MAX, LEADER_UNCHANGED, LOST_RECORDS, METADATA_EXISTS, METADATA_LAG, VOTER_FETCHES,
-    ZK_WRITE_BEHIND_GROWS,
-};
-pub use crate::migration::signals::quorum::{
-    BOOTSTRAP_CONTROLLERS_IDENTIFIED, KAFKA_4_CONTROLLER, QuorumRole, REPLACED_CONTROLLERS, UpgradeLimit,
-};
-pub use crate::migration::signals::rollback::{
-    CONTROLLERS_STOPPED, MIGRATION_ZNODE_UNCHANGED, MISSING_IN_ZOOKEEPER, ON_PLAIN_ZOOKEEPER, ROLLBACK_STEP_KNOWN,
-    Rollback, RollbackStep, STOPPED_ON_PURPOSE, WITHOUT_KRAFT_CONTROLLER, commands_to_leave_controllers,
-    direction_is_hidden, may_have_begun, rollback, rollback_step,
-};
-pub use crate::migration::signals::state::{
-    ALL_BROKERS_KNOWN, EVERY_BROKER_FOUND, IN_DUAL_WRITE, POST_MIGRATION_OBSERVED, UNFINISHED_MIGRATION_OBSERVED,
-    ZkMigrationState, differing_gauges, state_is_exact,
-};
-pub use crate::migration::signals::turn::{
-    IN_KRAFT_MODE, IN_MIGRATION_MODE, TURN_TO_ENTER_MIGRATION, TURN_TO_FINALIZE, TURN_TO_GO_BACK, TURN_TO_RUN_KRAFT,
-    WITHOUT_MIGRATION_FLAG,
-};
-pub use crate::migration::signals::view::ClusterView;
-pub use crate::migration::signals::zookeeper::{
-    CONTROLLERS_USE_ZOOKEEPER, DUAL_WRITE_ACTIVE, MIGRATION_ZNODE_LEFT, ZOOKEEPER_REFUSES,
-};
-
 use crate::kafka::error::Seconds;
+use crate::migration::evidence::{Evidence, Source};
+use crate::migration::signals::brokers::{BrokerMode, ReportedController};
+use crate::migration::signals::cluster::ClusterMatch;
+use crate::migration::signals::quorum::QuorumRole;
+use crate::migration::signals::state::ZkMigrationState;
+use crate::migration::signals::view::ClusterView;
+use crate::migration::subject::Subject;
+use crate::probe::snapshot::{ApiVersions, Error, ErrorKind, Generation, Node, NodeId, Response};
+
 use std::borrow::Cow;
 use std::fmt;
 use std::time::Duration;
-
-use crate::migration::evidence::{Evidence, Source};
-use crate::migration::subject::Subject;
-use crate::probe::snapshot::{ApiVersions, Error, ErrorKind, Generation, Node, NodeId, Response};
 
 /// A value, or why it is unknown.
 pub type Known<T> = Result<T, Box<Unavailable>>;

@@ -36,23 +36,13 @@ pub mod upgrade_changes;
 pub mod upgrade_to_3_9;
 pub mod zookeeper;
 
-pub use crate::migration::stages::check::{
-    Alternative, AppliesWhen, Assertion, Cause, CauseStatus, Check, Clause, ConfigChange, ManualStep, Occasion, Reason,
-    Remark, Remedy, Severity, Subjects, Targets, Texts,
-};
-pub use crate::migration::stages::defects::driver_bug_lines;
-pub use crate::migration::stages::driver::DRIVER_STALLED;
-pub use crate::migration::stages::gates::{Gate, Stage, Step, Turn};
-pub use crate::migration::stages::guards::GUARDS;
-pub use crate::migration::stages::health::HEALTH;
-pub use crate::migration::stages::notices::NOTICES;
-pub use crate::migration::stages::quorum_dynamic::QUORUM_DYNAMIC;
-pub use crate::migration::stages::status::STATUS;
-pub use crate::migration::stages::upgrade::{FINALIZE_UPGRADE, UPGRADE, UPGRADE_ID};
-
 use crate::migration::stages::brokers_in_migration::BROKERS_IN_MIGRATION;
 use crate::migration::stages::brokers_migrated::BROKERS_MIGRATED;
+use crate::migration::stages::check::Check;
 use crate::migration::stages::finalized::FINALIZED;
+use crate::migration::stages::gates::{Gate, Stage};
+use crate::migration::stages::health::HEALTH;
+use crate::migration::stages::quorum_dynamic::QUORUM_DYNAMIC;
 use crate::migration::stages::quorum_provisioned::QUORUM_PROVISIONED;
 
 /// In the order of a migration.

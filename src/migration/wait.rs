@@ -11,15 +11,11 @@ mod tests;
 use std::time::Duration;
 
 use crate::migration::exit;
-use crate::migration::report::{Report, Verdict, WaitEnd, WaitSummary};
-use crate::probe::snapshot::Timestamp;
-
-pub use crate::migration::wait::addresses::AddressCheck;
-pub use crate::migration::wait::event::{
-    Event, EventKind, FailingCheck, HookResult, Listener, NAMES_MAX, ProbeSummary, ProgressChange, Trigger,
-    WaitProgress,
-};
+use crate::migration::report::wait::{WaitEnd, WaitSummary};
+use crate::migration::report::{Report, Verdict};
+use crate::migration::wait::event::{Event, EventKind, ProbeSummary, WaitProgress};
 use crate::migration::wait::movement::ProgressTracker;
+use crate::probe::snapshot::Timestamp;
 
 /// The default pause between two probes.
 pub const INTERVAL: Duration = Duration::from_secs(1);

@@ -3,10 +3,9 @@
 use serde::Serialize;
 
 use crate::migration::doctor::METRICS;
-use crate::migration::exit;
-use crate::migration::exit::Exit;
+use crate::migration::exit::{self, Exit};
 use crate::migration::judge::sentences::lowercase_first;
-use crate::migration::report::{Diagnosis, Hop, HopStatus, NodeDiagnosis};
+use crate::migration::report::diagnosis::{Diagnosis, Hop, HopStatus, NodeDiagnosis};
 use crate::probe::snapshot::ErrorKind;
 use crate::render::human::Text;
 use crate::render::human::nodes::NODES_MAX;

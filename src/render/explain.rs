@@ -9,25 +9,32 @@ use serde::Serialize;
 use strum::EnumIter;
 
 use crate::migration::evaluate::status::SLOW_STAGE_FIX;
-use crate::migration::exit::{EXITS, Exit};
+use crate::migration::exit::{self, EXITS, Exit};
 use crate::migration::gates::membership::FORMAT_AGAIN;
 use crate::migration::gates::{Answer, GATES, Question, every_check, every_notice};
+use crate::migration::report::warning::WarningKind;
 use crate::migration::report::{
     BEGIN_PAUSE, CHOOSE_DIRECTION, CONTINUE_FINALIZING, EARLIER_STAGE_FIRST, Fix, PROVISION_CONTROLLERS, Problem,
-    REMOVE_CONTROLLERS, SLOW_STAGE, STOP_ZOOKEEPER, WarningKind,
+    REMOVE_CONTROLLERS, SLOW_STAGE, STOP_ZOOKEEPER,
 };
-use crate::migration::signals::{ClusterView, Test};
+use crate::migration::signals::Test;
+use crate::migration::signals::view::ClusterView;
+use crate::migration::stages::check::{
+    Assertion, Cause, Check, Clause, ConfigChange, ManualStep, Reason, Remedy, Subjects,
+};
+use crate::migration::stages::defects::driver_bug_lines;
 use crate::migration::stages::documentation::{MIGRATION, MONITORING};
+use crate::migration::stages::driver::DRIVER_STALLED;
+use crate::migration::stages::gates::Stage;
+use crate::migration::stages::guards::GUARDS;
+use crate::migration::stages::health::HEALTH;
 use crate::migration::stages::manual_steps::{
     BROKER_APIS, BROKER_FLAG, BROKERS, CONTROLLER_FLAG, CONTROLLER_ZNODE, DRIVER_LOG, MIGRATION_ZNODE,
     NEW_CONFIGURATION, REPLICATION, STATE, STATE_RECORDS, STATUS, ZOOKEEPER_BROKERS,
 };
-use crate::migration::stages::{
-    Assertion, Cause, Check, ConfigChange, GUARDS, HEALTH, ManualStep, Reason, Remedy, STAGES, Stage, Subjects,
-};
+use crate::migration::stages::{self, STAGES};
 use crate::migration::subject::Subject;
 use crate::migration::upgrade::client_advice::OLD_CLIENTS;
-use crate::migration::{exit, stages};
 use crate::probe::snapshot::{Depth, ErrorKind, Expected, Probe, Snapshot};
 use crate::render::explain::errors::{LAST_LINES, OPEN_PORTS, Texts, texts};
 
@@ -367,8 +374,8 @@ fn slow_stage() -> Topic {
 }
 
 fn of_condition(check: &'static Check, cause: &'static Cause) -> Option<Topic> {
-    let stages::Clause { id, advice, .. } = cause.clause?;
-    let bugs = stages::driver_bug_lines().filter(|_| id == stages::DRIVER_STALLED);
+    let Clause { id, advice, .. } = cause.clause?;
+    let bugs = driver_bug_lines().filter(|_| id == DRIVER_STALLED);
     // The condition can concern other nodes than the check.
     let advice = advice.replace("{nodes}", "the affected nodes");
     Some(Topic {

@@ -5,8 +5,11 @@ use std::fmt::Write as _;
 use serde::Serialize;
 use strum::IntoEnumIterator;
 
-use crate::migration::stages;
-use crate::migration::stages::{ConfigChange, GUARDS, HEALTH, STAGES, Stage};
+use crate::migration::stages::check::ConfigChange;
+use crate::migration::stages::gates::Stage;
+use crate::migration::stages::guards::GUARDS;
+use crate::migration::stages::health::HEALTH;
+use crate::migration::stages::{self, STAGES};
 use crate::render::explain::{Kind, Topic, failure, requirement};
 use crate::render::human::wrapped;
 use crate::render::json::{line, object};

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use serde_json::value::RawValue;
 
 use crate::kafka::shell;
-use crate::migration::exit;
-use crate::migration::exit::Exit;
-use crate::migration::report::{Note, WarningKind};
+use crate::migration::exit::{self, Exit};
+use crate::migration::report::Note;
+use crate::migration::report::warning::WarningKind;
 use crate::migration::subject::join;
 use crate::probe::snapshot::Timestamp;
 use crate::render::human::Text;

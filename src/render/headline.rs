@@ -1,7 +1,8 @@
 //! The first line of a report: what is wrong, before the answer that follows from it.
 
 use crate::migration::judge::sentences::{lowercase_first, sentence};
-use crate::migration::report::{Label, Problem, Question, Report, Summary, Verdict};
+use crate::migration::report::summary::{Label, Summary};
+use crate::migration::report::{Problem, Question, Report, Verdict};
 use crate::migration::subject::Subject;
 
 pub(crate) struct Headline<'a> {

@@ -3,24 +3,27 @@
 pub mod event;
 pub mod nodes;
 
-use crate::kafka::shell;
-use crate::migration::stages::releases::{RELEASE_WITH_DEFECTS, UPGRADE_UNFINISHED};
-pub use crate::render::human::event::event;
-pub(crate) use crate::render::human::event::{format_duration, wait_failure};
-
-use std::collections::BTreeMap;
-
 use crate::kafka::metadata_version::level_name;
+use crate::kafka::shell;
 use crate::migration::judge::sentences::{lowercase_first, sentence};
 use crate::migration::report::{
     Action, Finding, FindingStatus, Fix, NodeLatency, NodeStatus, Note, Problem, Question, Report, Verdict,
 };
-use crate::migration::signals::{BrokerMode, Rollback, UpgradeLimit};
-use crate::migration::stages::{ConfigChange, STAGES};
+use crate::migration::signals::brokers::BrokerMode;
+use crate::migration::signals::quorum::UpgradeLimit;
+use crate::migration::signals::rollback::Rollback;
+use crate::migration::stages::STAGES;
+use crate::migration::stages::check::ConfigChange;
+use crate::migration::stages::releases::{RELEASE_WITH_DEFECTS, UPGRADE_UNFINISHED};
 use crate::migration::subject::{Subject, list as list_nodes};
 use crate::render::headline::headline;
 use crate::render::json::minute;
 use crate::render::{Row, Style, about_settings, escape, explain, sanitize};
+
+pub use crate::render::human::event::event;
+pub(crate) use crate::render::human::event::{format_duration, wait_failure};
+
+use std::collections::BTreeMap;
 
 /// The settings of a new properties file.
 type NewFile = BTreeMap<&'static str, Option<String>>;

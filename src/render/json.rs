@@ -13,9 +13,8 @@ use serde::Serialize;
 use crate::kafka::shell::is_invisible;
 use crate::migration::evidence::Source;
 use crate::migration::exit::Exit;
-use crate::migration::report::{
-    Action, Finding, FindingCause, NodeStatus, Note, Problem, Report, StageStatus, WaitSummary,
-};
+use crate::migration::report::wait::WaitSummary;
+use crate::migration::report::{Action, Finding, FindingCause, NodeStatus, Note, Problem, Report, StageStatus};
 use crate::migration::stages::STAGES;
 use crate::probe::snapshot::Timestamp;
 use crate::render::{explain, sanitize};

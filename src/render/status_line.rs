@@ -9,7 +9,8 @@ use std::time::Duration;
 
 use crate::migration::report::{Progress, Verdict};
 use crate::migration::subject::Subject;
-use crate::migration::wait::{FailingCheck, ProbeSummary, Rules, WaitProgress};
+use crate::migration::wait::Rules;
+use crate::migration::wait::event::{FailingCheck, ProbeSummary, WaitProgress};
 use crate::render::human::{format_duration, list, word};
 
 /// The width of the progress bar, in characters.

@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use kraft_check::migration::evaluate::{confirmation_delay, evaluate_stages, evaluate_tables, status};
+use kraft_check::migration::evaluate::{evaluate_stages, evaluate_tables};
+use kraft_check::migration::evaluate::second_probe::confirmation_delay;
+use kraft_check::migration::evaluate::status::status;
 use kraft_check::migration::report::Report;
 use kraft_check::migration::stages::STAGES;
 use kraft_check::migration::subject::Subject;

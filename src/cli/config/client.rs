@@ -10,7 +10,7 @@ use std::env;
 use std::path::Path;
 use std::time::Duration;
 
-use crate::cli::ProbeArgs;
+use crate::cli::args::ProbeArgs;
 use crate::cli::config::client::trust::Logins;
 use crate::cli::config::file::scope;
 use crate::cli::config::{CliError, config_error, error_at};
@@ -19,7 +19,8 @@ use crate::kafka::client_properties::config_providers::Scope;
 use crate::kafka::client_properties::notes::{PropertiesError, PropertyNotes, PropertyWarning};
 use crate::kafka::client_properties::{ClientProperties, Overrides, read_as_utf8, resolve_path};
 use crate::kafka::security::observed::{Observation, Observations};
-use crate::migration::report::{Note, WarningKind};
+use crate::migration::report::Note;
+use crate::migration::report::warning::WarningKind;
 use crate::migration::settings::{Origin, PROPERTY, Settings};
 use crate::probe::Address;
 use crate::probe::security::ClientSecurity;

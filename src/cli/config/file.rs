@@ -13,14 +13,15 @@ use clap::ArgAction;
 use toml::{Table, Value as Toml};
 
 use crate::cli::config::{CliError, config_error};
-use crate::cli::earlier_names::KEY;
+use crate::cli::earlier_names::{self, KEY};
+use crate::cli::every_flag;
+use crate::cli::flags::Flag;
 use crate::cli::values::{did_you_mean, is_bare_number};
-use crate::cli::{Flag, earlier_names, every_flag};
 use crate::kafka::client_properties::config_providers::{Scope, is_outside};
-use crate::kafka::shell;
-use crate::kafka::text;
+use crate::kafka::{shell, text};
 use crate::migration::judge::sentences::sentence;
-use crate::migration::report::{Note, WarningKind};
+use crate::migration::report::Note;
+use crate::migration::report::warning::WarningKind;
 use crate::migration::settings::{Origin, Setting, Settings, Value};
 use crate::render::settings::quoted;
 

@@ -7,16 +7,19 @@ use std::path::PathBuf;
 
 use clap::ArgAction;
 
-use crate::cli;
+use crate::cli::args::{FileArgs, OutputArgs};
 use crate::cli::config::file::{
-    ADDRESS, CONTROLLER_ADDRESS, ConfigCache, FOR_ONE_RUN, FOR_REHEARSE, PAUSES, PROOF, Selection, Values,
+    self, ADDRESS, CONTROLLER_ADDRESS, ConfigCache, FOR_ONE_RUN, FOR_REHEARSE, PAUSES, PROOF, Selection, Values,
 };
-use crate::cli::config::{CliError, config_error, error_at, file, usage_error};
-use crate::cli::earlier_names::KEY;
+use crate::cli::config::{CliError, config_error, error_at, usage_error};
+use crate::cli::earlier_names::{self, KEY};
+use crate::cli::flags::{self, Flag};
+use crate::cli::outputs::parse_output_args_leniently;
 use crate::cli::values::is_bare_number;
-use crate::cli::{Cli, EarlyExit, FileArgs, Flag, OutputArgs, default_command, earlier_names, flags};
+use crate::cli::{self, Cli, EarlyExit, default_command};
 use crate::migration::judge::sentences::sentence;
-use crate::migration::report::{Note, WarningKind};
+use crate::migration::report::Note;
+use crate::migration::report::warning::WarningKind;
 use crate::migration::settings::{Origin, PROPERTY, Setting, Settings, Value};
 
 /// Flags that select a cluster of the config file. They aren't keys of that file.
@@ -71,14 +74,14 @@ pub fn load(
         Ok(Settings { selection, all, typed, ..settings })
     });
     if settings.is_err() {
-        cli.output.output = cli::parse_output_args_leniently(&flags::with(&args, &flags)).output;
+        cli.output.output = parse_output_args_leniently(&flags::with(&args, &flags)).output;
     }
     Ok((cli, settings))
 }
 
 /// Returns the output flags of a command line that clap rejects, or else of the environment.
 pub fn output_args_fallback(args: &[OsString]) -> OutputArgs {
-    let mut output_args = cli::parse_output_args_leniently(args);
+    let mut output_args = parse_output_args_leniently(args);
     if output_args.output.is_empty() {
         let format = env::var(format!("{VARIABLE_PREFIX}OUTPUT")).unwrap_or_default();
         output_args.output.extend(format.parse());

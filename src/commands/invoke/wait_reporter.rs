@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
-use crate::cli::OutputArgs;
+use crate::cli::args::OutputArgs;
 use crate::cli::output::LiveOutput;
 use crate::migration::report::Verdict;
-use crate::migration::wait::{Event, EventKind, HookResult, Listener, Next, WaitProgress};
+use crate::migration::wait::Next;
+use crate::migration::wait::event::{Event, EventKind, HookResult, Listener, WaitProgress};
 use crate::render::{human, json, remark, status_line};
 
 /// Maximum time without a line on standard error. A long probe can exceed it.

@@ -9,16 +9,17 @@ use crate::migration::judge::plan::{failed, merged};
 use crate::migration::judge::problems::problems;
 use crate::migration::judge::results::{Results, evaluate_checks};
 use crate::migration::judge::sentences::clause;
-use crate::migration::report::{
-    Action, Clause, Finding, FindingStatus, InterruptedTopics, Label, Problem, Question, Report, Summary, Verdict,
-};
-use crate::migration::signals::ClusterView;
+use crate::migration::report::summary::{Clause, Label, Summary};
+use crate::migration::report::{Action, Finding, FindingStatus, InterruptedTopics, Problem, Question, Report, Verdict};
 use crate::migration::signals::process::has_both_roles;
 use crate::migration::signals::stop::interruptions::Interruptions;
 use crate::migration::signals::stop::stopping;
+use crate::migration::signals::view::ClusterView;
+use crate::migration::stages::check::Check;
+use crate::migration::stages::checks_of_gate;
+use crate::migration::stages::gates::{Gate, Stage};
 use crate::migration::stages::shared_checks::MAY_RESTART;
 use crate::migration::stages::stop::{INTERRUPTIONS_CHECKED, NO_TOPIC_INTERRUPTED, TOPICS_UNAVAILABLE};
-use crate::migration::stages::{Check, Gate, Stage, checks_of_gate};
 use crate::migration::subject::{Subject, list};
 use crate::probe::snapshot::NodeKind;
 

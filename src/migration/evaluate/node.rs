@@ -7,15 +7,18 @@ use crate::migration::judge::outages::outages;
 use crate::migration::judge::plan;
 use crate::migration::judge::problems::problems;
 use crate::migration::judge::results::Results;
-use crate::migration::report::{Clause, FindingStatus, Question, Report, Verdict};
+use crate::migration::report::summary::Clause;
+use crate::migration::report::{FindingStatus, Question, Report, Verdict};
 use crate::migration::signals::configuration::configs;
+use crate::migration::signals::view::ClusterView;
 use crate::migration::signals::{
-    ClusterView, FETCH_MAX, LISTED_BY_ALL_BROKERS, RUNS_KAFKA_4, Signal, controller_id, measured, signal, unknown,
+    FETCH_MAX, LISTED_BY_ALL_BROKERS, RUNS_KAFKA_4, Signal, controller_id, measured, signal, unknown,
 };
 use crate::migration::stages::check::{Assertion, Severity, Subjects, check};
+use crate::migration::stages::gates::Stage;
+use crate::migration::stages::health::HEALTH;
 use crate::migration::stages::manual_steps::{BROKERS, STATUS};
 use crate::migration::stages::remedies::{CHECK_ADDRESSES, CHECK_BROKER, CHECK_QUORUM};
-use crate::migration::stages::{HEALTH, Stage};
 use crate::migration::subject::Subject;
 use crate::probe::snapshot::{ClusterCheck, ErrorKind, Node, NodeKind, Snapshot};
 

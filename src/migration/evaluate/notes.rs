@@ -3,8 +3,10 @@
 use crate::migration::judge::outages::outages;
 use crate::migration::judge::sentences::sentence;
 use crate::migration::report::{NodeLatency, Note, Problem};
+use crate::migration::signals::cluster::cluster_ids;
 use crate::migration::signals::phase::Phase;
-use crate::migration::signals::{ClusterView, cluster_ids, state_is_exact};
+use crate::migration::signals::state::state_is_exact;
+use crate::migration::signals::view::ClusterView;
 use crate::migration::subject::{Subject, join, list};
 use crate::probe::snapshot::{Error, ErrorKind, Gauge, MetricsPage, Node};
 

@@ -1,10 +1,13 @@
 //! Position of the cluster relative to a stage. Depends on broker modes and the migration state, never on a verdict.
 
 use crate::migration::report::Position;
-use crate::migration::signals::{
-    ANSWERS_AS_CONTROLLER, BROKER_MODE, BrokerMode, ClusterView, MIGRATION_STATE, ZkMigrationState,
-};
-use crate::migration::stages::{STAGES, Stage, Step, Subjects, next};
+use crate::migration::signals::brokers::BrokerMode;
+use crate::migration::signals::state::ZkMigrationState;
+use crate::migration::signals::view::ClusterView;
+use crate::migration::signals::{ANSWERS_AS_CONTROLLER, BROKER_MODE, MIGRATION_STATE};
+use crate::migration::stages::check::Subjects;
+use crate::migration::stages::gates::{Stage, Step};
+use crate::migration::stages::{STAGES, next};
 use crate::migration::subject::Subject;
 
 /// - `Past`: a subject is ahead of the stage's targets, and none is behind.

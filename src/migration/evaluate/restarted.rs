@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 
 use crate::migration::judge::results::Results;
 use crate::migration::signals::process::{NOT_RESTARTED, incarnation};
-use crate::migration::stages::Stage;
 use crate::migration::stages::check::{Assertion, Severity, Subjects, check};
+use crate::migration::stages::gates::Stage;
 use crate::migration::stages::manual_steps::REPLICATION;
 use crate::migration::subject::Subject;
 use crate::probe::snapshot::{Incarnation, NodeId, Snapshot};

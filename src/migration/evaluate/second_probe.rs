@@ -6,10 +6,14 @@ use crate::migration::judge::evaluated::verdict;
 use crate::migration::judge::guards;
 use crate::migration::judge::results::{Results, evaluate_checks};
 use crate::migration::report::Verdict;
-use crate::migration::signals::{
-    ClusterView, DUAL_WRITE_ACTIVE, MIGRATION_STATE, MIGRATION_ZNODE_UNCHANGED, Signal, ZkMigrationState,
-};
-use crate::migration::stages::{self, GUARDS, HEALTH};
+use crate::migration::signals::rollback::MIGRATION_ZNODE_UNCHANGED;
+use crate::migration::signals::state::ZkMigrationState;
+use crate::migration::signals::view::ClusterView;
+use crate::migration::signals::zookeeper::DUAL_WRITE_ACTIVE;
+use crate::migration::signals::{MIGRATION_STATE, Signal};
+use crate::migration::stages;
+use crate::migration::stages::guards::GUARDS;
+use crate::migration::stages::health::HEALTH;
 use crate::migration::subject::Subject;
 use crate::probe::snapshot::{Depth, ErrorKind, Snapshot};
 

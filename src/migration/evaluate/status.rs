@@ -11,24 +11,27 @@ use crate::migration::judge::plan::simple;
 use crate::migration::judge::problems;
 use crate::migration::judge::results::{Results, evaluate_checks};
 use crate::migration::judge::sentences::{format_age, sentence};
+use crate::migration::report::summary::{Clause, Label, Summary};
 use crate::migration::report::{
-    Action, CONTINUE_FINALIZING, Clause, EARLIER_STAGE_FIRST, FORWARD_OR_BACK, FindingStatus, Fix, Label,
-    PROVISION_CONTROLLERS, Position, Problem, Question, Report, SLOW_STAGE, STOP_ZOOKEEPER, StageStatus, Summary,
-    Verdict,
+    Action, CONTINUE_FINALIZING, EARLIER_STAGE_FIRST, FORWARD_OR_BACK, FindingStatus, Fix, PROVISION_CONTROLLERS,
+    Position, Problem, Question, Report, SLOW_STAGE, STOP_ZOOKEEPER, StageStatus, Verdict,
 };
-use crate::migration::signals::brokers::all_in_mode;
+use crate::migration::signals::brokers::{BrokerMode, all_in_mode};
 use crate::migration::signals::phase::Phase;
 use crate::migration::signals::protocol::release_to_replace;
-use crate::migration::signals::{
-    BROKER_MODE, BrokerMode, ClusterView, MIGRATION_STATE, RUNS_KAFKA_4, ZkMigrationState, direction_is_hidden,
-    may_have_begun,
-};
+use crate::migration::signals::rollback::{direction_is_hidden, may_have_begun};
+use crate::migration::signals::state::ZkMigrationState;
+use crate::migration::signals::view::ClusterView;
+use crate::migration::signals::{BROKER_MODE, MIGRATION_STATE, RUNS_KAFKA_4};
+use crate::migration::stages::check::Severity;
 use crate::migration::stages::config_changes::{format_command, new_controller};
 use crate::migration::stages::finalized::FINALIZED;
+use crate::migration::stages::gates::Stage;
+use crate::migration::stages::health::HEALTH;
 use crate::migration::stages::quorum_provisioned::QUORUM_PROVISIONED;
 use crate::migration::stages::shared_checks::BROKER_RUNS_KRAFT;
 use crate::migration::stages::status::{CONTROLLER_KEEPS_FLAG, STATUS};
-use crate::migration::stages::{self, HEALTH, STAGES, Severity, Stage, checks_of, earlier};
+use crate::migration::stages::{self, STAGES, checks_of, earlier};
 use crate::migration::subject::{Subject, list};
 use crate::probe::snapshot::{Depth, Endpoint, NodeId, NodeKind, Snapshot};
 

@@ -4,10 +4,14 @@ use std::collections::BTreeSet;
 
 use crate::migration::judge::clauses::{failing_clause, first_clause, labelled, nothing_reached, stage_clause};
 use crate::migration::judge::evaluated::Evaluated;
-use crate::migration::report::{Clause, Problem, Summary, Verdict};
+use crate::migration::report::summary::{Clause, Summary};
+use crate::migration::report::{Problem, Verdict};
+use crate::migration::signals::MIGRATION_STATE;
 use crate::migration::signals::phase::Phase;
-use crate::migration::signals::{ClusterView, MIGRATION_STATE, ZkMigrationState};
-use crate::migration::stages::{HEALTH, Stage};
+use crate::migration::signals::state::ZkMigrationState;
+use crate::migration::signals::view::ClusterView;
+use crate::migration::stages::gates::Stage;
+use crate::migration::stages::health::HEALTH;
 use crate::migration::subject::Subject;
 
 pub(crate) fn summary(

@@ -6,14 +6,13 @@ use crate::migration::gates::{Answer, Question};
 use crate::migration::judge::plan;
 use crate::migration::judge::results::Results;
 use crate::migration::report::{Action, Report, Verdict};
-use crate::migration::signals::content::reported_topics;
+use crate::migration::signals::content::{HAS_REPLICAS, IS_REGISTERED, REASSIGNMENTS, reported_topics};
 use crate::migration::signals::migration_driver::metadata_version;
 use crate::migration::signals::phase::Phase;
 use crate::migration::signals::process::has_both_roles;
 use crate::migration::signals::truth::{all, holds, not};
-use crate::migration::signals::{
-    ClusterView, HAS_REPLICAS, IS_REGISTERED, Measurement, REASSIGNMENTS, Signal, broker_id, measured, signal, unknown,
-};
+use crate::migration::signals::view::ClusterView;
+use crate::migration::signals::{Measurement, Signal, broker_id, measured, signal, unknown};
 use crate::migration::stages::check::{AppliesWhen, Assertion, Check, Remedy, Severity, Subjects, check};
 use crate::migration::stages::conditions::applies;
 use crate::migration::stages::gates::Gate;

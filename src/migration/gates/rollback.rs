@@ -7,23 +7,26 @@ use crate::migration::judge::plan::{self, gate_for, simple};
 use crate::migration::judge::results::Results;
 use crate::migration::judge::sentences::sentence;
 use crate::migration::report::{Action, REMOVE_CONTROLLERS, Report, Verdict};
-use crate::migration::signals::zookeeper::{commands_by_hand, requires_login};
-use crate::migration::signals::{
-    BROKER_MODE, BrokerMode, CONTROLLERS_STOPPED, ClusterView, MIGRATION_STATE, MIGRATION_ZNODE_UNCHANGED,
-    MISSING_IN_ZOOKEEPER, ON_PLAIN_ZOOKEEPER, ROLLBACK_STEP_KNOWN, RollbackStep, STOPPED_ON_PURPOSE, TURN_TO_GO_BACK,
-    WITHOUT_KRAFT_CONTROLLER, ZkMigrationState, commands_to_leave_controllers, rollback_step,
+use crate::migration::signals::brokers::BrokerMode;
+use crate::migration::signals::rollback::{
+    CONTROLLERS_STOPPED, MIGRATION_ZNODE_UNCHANGED, MISSING_IN_ZOOKEEPER, ON_PLAIN_ZOOKEEPER, ROLLBACK_STEP_KNOWN,
+    RollbackStep, STOPPED_ON_PURPOSE, WITHOUT_KRAFT_CONTROLLER, commands_to_leave_controllers, rollback_step,
 };
+use crate::migration::signals::state::ZkMigrationState;
+use crate::migration::signals::turn::TURN_TO_GO_BACK;
+use crate::migration::signals::view::ClusterView;
+use crate::migration::signals::zookeeper::{commands_by_hand, requires_login};
+use crate::migration::signals::{BROKER_MODE, MIGRATION_STATE};
 use crate::migration::stages::check::Subjects::{ExpectedBrokers, Quorum};
 use crate::migration::stages::check::{Assertion, Check, Severity, Targets, check, notice, remark};
-use crate::migration::stages::checks_of_gate;
 use crate::migration::stages::conditions::{MIGRATED, NOT_FINALIZED};
 use crate::migration::stages::config_changes::{return_to_migration_mode, return_to_zookeeper};
-use crate::migration::stages::documentation;
 use crate::migration::stages::gates::{BROKERS, CONTROLLERS, Gate, Turn, turn};
 use crate::migration::stages::manual_steps::{
     BROKER_APIS, BROKER_FLAG, CONTROLLER_ZNODE, DIRECTORY_VERSION, MIGRATION_ZNODE, STATE, STATUS,
 };
 use crate::migration::stages::status::{CONTROLLER_KEEPS_FLAG, ZOOKEEPER_GETS_CHANGES};
+use crate::migration::stages::{checks_of_gate, documentation};
 use crate::migration::subject::Subject;
 use crate::probe::snapshot::{Depth, ErrorKind, NodeKind, Snapshot};
 

@@ -7,10 +7,13 @@ use crate::migration::gates::{Answer, Question};
 use crate::migration::judge::results::Results;
 use crate::migration::report::{Action, FindingStatus, Report, Verdict};
 use crate::migration::signals::phase::Phase;
-use crate::migration::signals::{ClusterView, may_have_begun};
+use crate::migration::signals::rollback::may_have_begun;
+use crate::migration::signals::view::ClusterView;
+use crate::migration::stages::check::Subjects;
+use crate::migration::stages::gates::{Stage, Step};
+use crate::migration::stages::health::HEALTH;
 use crate::migration::stages::{
-    HEALTH, Stage, Step, Subjects, brokers_in_migration, brokers_migrated, checks_of, checks_of_gate, earlier,
-    finalized, quorum_provisioned,
+    brokers_in_migration, brokers_migrated, checks_of, checks_of_gate, earlier, finalized, quorum_provisioned,
 };
 use crate::migration::subject::Subject;
 use crate::probe::snapshot::Snapshot;

@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 
 use crate::migration::judge::evaluated::Evaluated;
 use crate::migration::judge::sentences::clause;
-use crate::migration::report::{Clause, Finding, FindingStatus, Label, Problem, Progress, Summary, Verdict};
-use crate::migration::signals::ClusterView;
-use crate::migration::stages::Check;
+use crate::migration::report::summary::{Clause, Label, Summary};
+use crate::migration::report::{Finding, FindingStatus, Problem, Progress, Verdict};
+use crate::migration::signals::view::ClusterView;
+use crate::migration::stages::check::Check;
 use crate::migration::subject::Subject;
 use crate::probe::snapshot::{NodeId, NodeKind};
 

@@ -4,11 +4,13 @@ use std::fmt;
 
 use crate::migration::evidence::Evidence;
 use crate::migration::report::Value;
-use crate::migration::signals::{
-    BrokerMode, ClusterMatch, ClusterView, Measurement, Millis, QuorumRole, ReportedController, Signal, Test,
-    ZkMigrationState, is_hidden,
-};
-use crate::migration::stages::{Assertion, Occasion};
+use crate::migration::signals::brokers::{BrokerMode, ReportedController};
+use crate::migration::signals::cluster::ClusterMatch;
+use crate::migration::signals::quorum::QuorumRole;
+use crate::migration::signals::state::ZkMigrationState;
+use crate::migration::signals::view::ClusterView;
+use crate::migration::signals::{Measurement, Millis, Signal, Test, is_hidden};
+use crate::migration::stages::check::{Assertion, Occasion};
 use crate::migration::subject::Subject;
 use crate::probe::snapshot::{Error, ErrorKind};
 

@@ -5,8 +5,9 @@ use std::rc::Rc;
 use crate::migration::judge::compare::compare;
 use crate::migration::judge::sentences::{fill, sentence};
 use crate::migration::report::{Finding, FindingCause, FindingStatus, Verdict};
-use crate::migration::signals::{ClusterView, is_hidden, measured};
-use crate::migration::stages::{AppliesWhen, Cause, CauseStatus, Check};
+use crate::migration::signals::view::ClusterView;
+use crate::migration::signals::{is_hidden, measured};
+use crate::migration::stages::check::{AppliesWhen, Cause, CauseStatus, Check};
 use crate::migration::subject::Subject;
 use crate::probe::snapshot::{Error, ErrorKind};
 

@@ -8,8 +8,8 @@ use crate::migration::judge::compare::{Comparison, compare};
 use crate::migration::judge::evaluated::{Evaluated, causes, finding, unjudged};
 use crate::migration::judge::sentences::fill;
 use crate::migration::report::{Finding, FindingStatus};
-use crate::migration::signals::ClusterView;
-use crate::migration::stages::Check;
+use crate::migration::signals::view::ClusterView;
+use crate::migration::stages::check::Check;
 use crate::migration::subject::Subject;
 use crate::probe::snapshot::{Error, ErrorKind};
 

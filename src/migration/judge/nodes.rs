@@ -3,7 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::migration::report::{ControllerRole, NodeStatus};
-use crate::migration::signals::{BROKER_MODE, ClusterView, kafka_versions};
+use crate::migration::signals::BROKER_MODE;
+use crate::migration::signals::cluster::kafka_versions;
+use crate::migration::signals::view::ClusterView;
 use crate::migration::subject::Subject;
 use crate::probe::snapshot::{Node, NodeId, NodeKind};
 

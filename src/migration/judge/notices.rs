@@ -4,8 +4,8 @@ use crate::migration::judge::compare::compare;
 use crate::migration::judge::problems::nodes_of;
 use crate::migration::judge::sentences::{fill, sentence};
 use crate::migration::report::Note;
-use crate::migration::signals::ClusterView;
-use crate::migration::stages::{Assertion, Check, Occasion, Remark};
+use crate::migration::signals::view::ClusterView;
+use crate::migration::stages::check::{Assertion, Check, Occasion, Remark};
 
 pub(crate) fn warnings(
     notices: impl IntoIterator<Item = &'static Check>,

@@ -1,10 +1,10 @@
 //! Nodes that can't be queried, and why.
 
-use crate::migration::signals::ClusterView;
 use crate::migration::signals::content::brokers_without_replicas;
 use crate::migration::signals::identity::{node_error, wrong_id};
 use crate::migration::signals::phase::Phase;
-use crate::migration::stages::{Check, Subjects};
+use crate::migration::signals::view::ClusterView;
+use crate::migration::stages::check::{Check, Subjects};
 use crate::migration::subject::Subject;
 use crate::probe::snapshot::{Endpoint, Error, ErrorKind, NodeId, NodeKind};
 

@@ -7,17 +7,19 @@ use crate::migration::judge::sentences::advice;
 use crate::migration::report::{
     Action, CHOOSE_DIRECTION, DIRECTION_WITHOUT_MIGRATION_ZNODE, FindingStatus, START_NODE,
 };
-use crate::migration::signals::brokers::any_in_mode;
+use crate::migration::signals::brokers::{BrokerMode, any_in_mode};
+use crate::migration::signals::content::HAS_REPLICAS;
+use crate::migration::signals::deltas::METADATA_EXISTS;
 use crate::migration::signals::phase::Phase;
-use crate::migration::signals::stop::harms::MAY_STOP;
-use crate::migration::signals::stop::harms::controllers_without_flag;
-use crate::migration::signals::{
-    BrokerMode, ClusterView, HAS_REPLICAS, METADATA_EXISTS, MIGRATION_STATE, ZK_MIGRATION_READY, ZkMigrationState,
-};
+use crate::migration::signals::state::ZkMigrationState;
+use crate::migration::signals::stop::harms::{MAY_STOP, controllers_without_flag};
+use crate::migration::signals::view::ClusterView;
+use crate::migration::signals::{MIGRATION_STATE, ZK_MIGRATION_READY};
+use crate::migration::stages::check::{CauseStatus, Remedy, Severity, Subjects, Targets};
 use crate::migration::stages::remedies::{KEEP_DISK, RESTART_WITH_FLAG};
+use crate::migration::stages::rescue;
 use crate::migration::stages::shared_checks::ZOOKEEPER_RUNS;
 use crate::migration::stages::start::obstacles;
-use crate::migration::stages::{CauseStatus, Remedy, Severity, Subjects, Targets, rescue};
 use crate::migration::subject::{Subject, dedup_nodes, list};
 use crate::probe::snapshot::{ErrorKind, NodeKind};
 

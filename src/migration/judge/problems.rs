@@ -7,12 +7,13 @@ use crate::migration::judge::evaluated::Evaluated;
 use crate::migration::judge::outages::{Outage, explain, is_connection_error};
 use crate::migration::judge::sentences::{advice, clause, sentence};
 use crate::migration::report::{FindingStatus, Fix, Problem};
-use crate::migration::signals::brokers::any_in_mode;
+use crate::migration::signals::BROKER_MODE;
+use crate::migration::signals::brokers::{BrokerMode, any_in_mode};
 use crate::migration::signals::cluster::is_one_cluster;
 use crate::migration::signals::phase::Phase;
-use crate::migration::signals::{BROKER_MODE, BrokerMode, ClusterView};
+use crate::migration::signals::view::ClusterView;
+use crate::migration::stages::check::{CauseStatus, Check, Remedy, Severity};
 use crate::migration::stages::shared_checks::SAME_CLUSTER;
-use crate::migration::stages::{CauseStatus, Check, Remedy, Severity};
 use crate::migration::subject::{Subject, count_nodes, join, list};
 use crate::probe::snapshot::{ErrorKind, NodeId};
 

@@ -9,9 +9,12 @@ use crate::migration::judge::evaluated::{Evaluated, of_node, of_subjects, unjudg
 use crate::migration::judge::guards;
 use crate::migration::report::{FindingStatus, Verdict};
 use crate::migration::signals::identity::wrong_id;
-use crate::migration::signals::{ClusterView, RollbackStep, rollback_step};
+use crate::migration::signals::rollback::{RollbackStep, rollback_step};
+use crate::migration::signals::view::ClusterView;
+use crate::migration::stages::check::Check;
+use crate::migration::stages::guards::GUARDS;
+use crate::migration::stages::health::HEALTH;
 use crate::migration::stages::shared_checks::{BROKERS_KNOWN, CONTROLLERS_KNOWN};
-use crate::migration::stages::{Check, GUARDS, HEALTH};
 use crate::migration::subject::Subject;
 use crate::probe::snapshot::{Endpoint, NodeKind, Probe, Snapshot, Timestamp};
 

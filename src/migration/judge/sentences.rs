@@ -4,15 +4,15 @@ use std::fmt::Write as _;
 use std::time::{Duration, UNIX_EPOCH};
 
 use crate::migration::judge::compare::Comparison;
-use crate::migration::signals::ClusterView;
-use crate::migration::stages::Subjects;
+use crate::migration::signals::view::ClusterView;
+use crate::migration::stages::check::Subjects;
 use crate::migration::subject::{Subject, list};
 use crate::probe::snapshot::Timestamp;
 
 /// Names that keep their first letter within a sentence.
 const PROPER: [&str; 6] = ["Kafka", "KRaft", "ZooKeeper", "Metadata", "DescribeQuorum", "ApiVersions"];
 
-/// Replaces the placeholders of [`crate::migration::stages::Texts`]. Large clusters have thousands of texts.
+/// Replaces the placeholders of [`crate::migration::stages::check::Texts`]. Large clusters have thousands of texts.
 pub(crate) fn fill(text: &str, subject: Subject, comparison: &Comparison) -> String {
     let mut filled = String::with_capacity(text.len() + 16);
     let mut rest = text;

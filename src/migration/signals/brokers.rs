@@ -7,9 +7,10 @@ use std::fmt;
 use std::sync::Arc;
 
 use crate::kafka::metadata_version::level;
+use crate::migration::signals::view::ClusterView;
 use crate::migration::signals::{
-    ClusterView, Measurement, Signal, SignalResult, Unavailable, api_versions_evidence, broker_id, evidence,
-    generation, measured, read_response, signal, unavailable, unknown,
+    Measurement, Signal, SignalResult, Unavailable, api_versions_evidence, broker_id, evidence, generation, measured,
+    read_response, signal, unavailable, unknown,
 };
 use crate::probe::snapshot::{BrokerList, Error, ErrorKind, Generation, Node, NodeId, Role};
 

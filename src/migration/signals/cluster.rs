@@ -8,7 +8,8 @@ use std::fmt;
 use crate::migration::signals::identity::is_one_host;
 use crate::migration::signals::leader::Leader;
 use crate::migration::signals::log::LeaderLog;
-use crate::migration::signals::{ClusterView, Measurement, SignalResult, evidence, measured, unavailable, unknown};
+use crate::migration::signals::view::ClusterView;
+use crate::migration::signals::{Measurement, SignalResult, evidence, measured, unavailable, unknown};
 use crate::migration::subject::Subject;
 use crate::probe::snapshot::{Configs, Endpoint, Error, ErrorKind, Node, NodeId, QuorumInfo};
 

@@ -3,10 +3,11 @@
 use crate::kafka::metadata_version::{level, level_name};
 use crate::migration::evidence::Evidence;
 use crate::migration::signals::brokers::uses_plain_zookeeper;
+use crate::migration::signals::view::ClusterView;
 use crate::migration::signals::zookeeper::znodes;
 use crate::migration::signals::{
-    BROKER_MODE, ClusterView, Known, Measurement, Signal, SignalResult, evidence, measured, migration_driver,
-    read_response, signal, unavailable, unknown,
+    BROKER_MODE, Known, Measurement, Signal, SignalResult, evidence, measured, migration_driver, read_response, signal,
+    unavailable, unknown,
 };
 use crate::migration::subject::Subject;
 use crate::probe::snapshot::{ApiVersions, Configs, Error, ErrorKind, Node, NodeId, NodeKind, Role};

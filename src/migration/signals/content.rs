@@ -13,10 +13,11 @@ use crate::migration::signals::min_isr::MinIsrs;
 use crate::migration::signals::phase::Phase;
 use crate::migration::signals::state::{ZkMigrationState, migration_state};
 use crate::migration::signals::truth::{all, not};
+use crate::migration::signals::view::ClusterView;
 use crate::migration::signals::zookeeper::znodes;
 use crate::migration::signals::{
-    ClusterView, EXAMPLES_MAX, Known, Measurement, Signal, SignalResult, Unavailable, broker_id, evidence, is_hidden,
-    measured, read_response, signal, unavailable, unknown,
+    EXAMPLES_MAX, Known, Measurement, Signal, SignalResult, Unavailable, broker_id, evidence, is_hidden, measured,
+    read_response, signal, unavailable, unknown,
 };
 use crate::migration::subject::{Subject, list};
 use crate::probe::snapshot::{Error, ErrorKind, Gauge, Node, NodeId, Partition, Role, Topics};

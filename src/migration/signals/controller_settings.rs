@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use crate::migration::evidence::Evidence;
 use crate::migration::signals::configuration::configs;
-use crate::migration::signals::{ClusterView, Known, Measurement, Signal, SignalResult, signal, unknown};
+use crate::migration::signals::view::ClusterView;
+use crate::migration::signals::{Known, Measurement, Signal, SignalResult, signal, unknown};
 use crate::migration::subject::{Subject, list};
 use crate::probe::controller_settings::{CONTROLLER_SETTINGS, ControllerSetting};
 use crate::probe::snapshot::{Configs, ErrorKind, NodeId};

@@ -3,9 +3,10 @@
 
 use crate::migration::signals::leader::Leader;
 use crate::migration::signals::log::LeaderLog;
+use crate::migration::signals::view::ClusterView;
+use crate::migration::signals::zookeeper::MIGRATION_ZNODE_LEFT;
 use crate::migration::signals::{
-    ClusterView, Known, MIGRATION_ZNODE_LEFT, Measurement, Millis, Signal, broker_id, brokers, controller_id, measured,
-    signal, unknown,
+    Known, Measurement, Millis, Signal, broker_id, brokers, controller_id, measured, signal, unknown,
 };
 use crate::migration::subject::Subject;
 use crate::probe::snapshot::{ErrorKind, Gauge, NodeKind};

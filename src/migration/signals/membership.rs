@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use crate::migration::signals::configuration::configs;
 use crate::migration::signals::identity::is_one_name;
 use crate::migration::signals::process::has_both_roles;
-use crate::migration::signals::{
-    ClusterView, EVERY_BROKER_FOUND, Measurement, Signal, controller_id, evidence, measured, node_id, signal, unknown,
-};
+use crate::migration::signals::state::EVERY_BROKER_FOUND;
+use crate::migration::signals::view::ClusterView;
+use crate::migration::signals::{Measurement, Signal, controller_id, evidence, measured, node_id, signal, unknown};
 use crate::migration::subject::{Subject, list};
 use crate::probe::snapshot::{ApiVersions, Configs, Endpoint, ErrorKind, Node, NodeId};
 

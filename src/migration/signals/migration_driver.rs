@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use crate::kafka::metadata_version::level;
-use crate::migration::signals::ClusterView;
+use crate::migration::signals::view::ClusterView;
 use crate::probe::snapshot::{ApiVersions, Configs, NodeId, Topics};
 
 /// Minor release of a Kafka 3.x leader, from 4 to 9.

@@ -3,7 +3,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::migration::signals::{ClusterView, Known, unavailable, unknown};
+use crate::migration::signals::view::ClusterView;
+use crate::migration::signals::{Known, unavailable, unknown};
 use crate::probe::snapshot::{Error, ErrorKind, MinIsr, NodeId, ReplicaSet};
 use crate::probe::upgrade::MIN_ISR;
 

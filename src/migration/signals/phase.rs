@@ -1,11 +1,11 @@
 //! Where the cluster is between ZooKeeper and KRaft.
 
-use crate::migration::signals::brokers::any_in_mode;
+use crate::migration::signals::brokers::{BrokerMode, any_in_mode};
 use crate::migration::signals::configuration::has_not_started;
 use crate::migration::signals::rollback::has_left_controllers;
-use crate::migration::signals::state::{may_be_migrating, migration_state};
+use crate::migration::signals::state::{ZkMigrationState, may_be_migrating, migration_state};
 use crate::migration::signals::upgrade::NEWEST_LEVEL_FINALIZED;
-use crate::migration::signals::{BrokerMode, ClusterView, ZkMigrationState};
+use crate::migration::signals::view::ClusterView;
 use crate::migration::subject::Subject;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -2,7 +2,8 @@
 
 use crate::migration::signals::brokers::uses_plain_zookeeper;
 use crate::migration::signals::configuration::configs;
-use crate::migration::signals::{ClusterView, Known, Measurement, Signal, signal, unavailable, unknown};
+use crate::migration::signals::view::ClusterView;
+use crate::migration::signals::{Known, Measurement, Signal, signal, unavailable, unknown};
 use crate::migration::subject::Subject;
 use crate::probe::node::BROKER_RACK;
 use crate::probe::snapshot::{ErrorKind, Incarnation, NodeId, Role};

@@ -3,9 +3,8 @@
 use crate::kafka::releases::{self, Minor};
 use crate::migration::signals::configuration::configs;
 use crate::migration::signals::truth::all;
-use crate::migration::signals::{
-    ClusterView, Known, Measurement, Signal, SignalResult, measured, read_response, signal, unknown,
-};
+use crate::migration::signals::view::ClusterView;
+use crate::migration::signals::{Known, Measurement, Signal, SignalResult, measured, read_response, signal, unknown};
 use crate::migration::subject::{Subject, list};
 use crate::probe::snapshot::{ApiVersions, ErrorKind, NodeId, Release, Role};
 

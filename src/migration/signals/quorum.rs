@@ -3,8 +3,9 @@
 use strum::{Display, IntoStaticStr};
 
 use crate::migration::signals::leader::{newest_claims, quorum_evidence};
+use crate::migration::signals::view::ClusterView;
 use crate::migration::signals::{
-    ClusterView, Known, Measurement, Signal, SignalResult, api_versions_evidence, generation, measured, signal, unknown,
+    Known, Measurement, Signal, SignalResult, api_versions_evidence, generation, measured, signal, unknown,
 };
 use crate::migration::subject::Subject;
 use crate::probe::snapshot::{

@@ -5,12 +5,14 @@ use std::time::Duration;
 
 use strum::IntoStaticStr;
 
+use crate::migration::signals::brokers::{self, BrokerMode};
 use crate::migration::signals::deltas::earlier;
 use crate::migration::signals::log::LeaderLog;
-use crate::migration::signals::zookeeper::{shell, znodes};
+use crate::migration::signals::state::{POST_MIGRATION_OBSERVED, ZkMigrationState};
+use crate::migration::signals::view::ClusterView;
+use crate::migration::signals::zookeeper::{DUAL_WRITE_ACTIVE, shell, znodes};
 use crate::migration::signals::{
-    BROKER_MODE, BrokerMode, ClusterView, DUAL_WRITE_ACTIVE, Known, MIGRATION_STATE, Measurement,
-    POST_MIGRATION_OBSERVED, Signal, SignalResult, Unavailable, ZkMigrationState, brokers, measured, signal, unknown,
+    BROKER_MODE, Known, MIGRATION_STATE, Measurement, Signal, SignalResult, Unavailable, measured, signal, unknown,
 };
 use crate::migration::subject::Subject;
 use crate::probe::snapshot::log::MIGRATION;

@@ -5,10 +5,12 @@ use strum::IntoStaticStr;
 
 use std::fmt;
 
+use crate::migration::signals::content::FENCED_BROKERS;
 use crate::migration::signals::leader::Leader;
+use crate::migration::signals::view::ClusterView;
 use crate::migration::signals::{
-    ClusterView, FENCED_BROKERS, Measurement, Signal, SignalResult, Unavailable, api_versions_evidence, brokers,
-    cluster, derived_evidence, generation, measured, signal, unavailable, unknown,
+    Measurement, Signal, SignalResult, Unavailable, api_versions_evidence, brokers, cluster, derived_evidence,
+    generation, measured, signal, unavailable, unknown,
 };
 use crate::probe::snapshot::log::{MIGRATION, NONE, POST_MIGRATION, PRE_MIGRATION};
 use crate::probe::snapshot::{ApiVersions, Error, ErrorKind, Gauge, Generation, Node, NodeId, Role};

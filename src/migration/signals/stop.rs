@@ -8,7 +8,8 @@ pub mod majority;
 
 use std::collections::BTreeSet;
 
-use crate::migration::signals::{ClusterView, Measurement, SignalResult};
+use crate::migration::signals::view::ClusterView;
+use crate::migration::signals::{Measurement, SignalResult};
 use crate::migration::subject::Subject;
 use crate::probe::snapshot::NodeId;
 

@@ -1,6 +1,7 @@
 //! Three-valued logic. An unknown fact leaves the result unknown, unless the other facts decide.
 
-use crate::migration::signals::{ClusterView, Measurement, Signal, SignalResult, Test, Unavailable, measured, unknown};
+use crate::migration::signals::view::ClusterView;
+use crate::migration::signals::{Measurement, Signal, SignalResult, Test, Unavailable, measured, unknown};
 use crate::migration::subject::Subject;
 use crate::probe::snapshot::ErrorKind;
 

@@ -4,13 +4,16 @@
 
 use std::collections::BTreeSet;
 
+use crate::migration::signals::brokers::BrokerMode;
 use crate::migration::signals::leader::Leader;
 use crate::migration::signals::log::LeaderLog;
 use crate::migration::signals::phase::Phase;
+use crate::migration::signals::rollback::{ON_PLAIN_ZOOKEEPER, RollbackStep, rollback_step};
 use crate::migration::signals::upgrade::RUNS_TARGET;
+use crate::migration::signals::view::ClusterView;
 use crate::migration::signals::{
-    BROKER_MODE, BrokerMode, ClusterView, Known, Measurement, ON_PLAIN_ZOOKEEPER, RollbackStep, Signal, SignalResult,
-    ZK_MIGRATION_READY, broker_id, controller_id, is_caught_up, measured, rollback_step, signal, unknown,
+    BROKER_MODE, Known, Measurement, Signal, SignalResult, ZK_MIGRATION_READY, broker_id, controller_id, is_caught_up,
+    measured, signal, unknown,
 };
 use crate::migration::subject::{Subject, ranges};
 use crate::probe::snapshot::{ErrorKind, NodeId};

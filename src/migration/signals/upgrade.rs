@@ -8,10 +8,12 @@ use crate::kafka::releases::Minor;
 use crate::migration::evidence::Evidence;
 use crate::migration::signals::configuration::configs;
 use crate::migration::signals::migration_driver::metadata_version;
+use crate::migration::signals::state::ZkMigrationState;
 use crate::migration::signals::truth::{all, holds, not};
+use crate::migration::signals::view::ClusterView;
 use crate::migration::signals::{
-    BROKER_ON_ZOOKEEPER, ClusterView, Known, MIGRATION_STATE, Measurement, Signal, SignalResult, Unavailable,
-    ZkMigrationState, api_versions_evidence, evidence, measured, read_response, signal, unavailable, unknown,
+    BROKER_ON_ZOOKEEPER, Known, MIGRATION_STATE, Measurement, Signal, SignalResult, Unavailable, api_versions_evidence,
+    evidence, measured, read_response, signal, unavailable, unknown,
 };
 use crate::migration::subject::Subject;
 use crate::probe::changed_settings::{Change, Defect, Effect, changes, defect, is_set};

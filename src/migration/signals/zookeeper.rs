@@ -2,10 +2,12 @@
 
 use crate::kafka::shell::quote;
 use crate::migration::evidence::{Evidence, Source};
+use crate::migration::signals::cluster::cluster_ids;
 use crate::migration::signals::deltas::{earlier, is_same};
+use crate::migration::signals::state::ZkMigrationState;
+use crate::migration::signals::view::ClusterView;
 use crate::migration::signals::{
-    ClusterView, Known, MIGRATION_STATE, Measurement, Signal, SignalResult, ZkMigrationState, cluster_ids, is_hidden,
-    measured, signal, unavailable, unknown,
+    Known, MIGRATION_STATE, Measurement, Signal, SignalResult, is_hidden, measured, signal, unavailable, unknown,
 };
 use crate::migration::subject::Subject;
 use crate::probe::snapshot::{Configs, Error, ErrorKind, Response, Znodes};

@@ -1,11 +1,16 @@
 //! The brokers run in migration mode, and Kafka migrates the metadata.
 
+use crate::migration::signals::brokers::{BrokerMode, ReportedController};
 use crate::migration::signals::cluster::is_one_cluster;
-use crate::migration::signals::{
-    BROKER_MODE, BrokerMode, CONTROLLERS_USE_ZOOKEEPER, ClusterView, HAS_AUTHORIZER_OF_BROKERS, IN_MIGRATION_MODE,
-    INTER_BROKER_LISTENER_MATCHES, PROTOCOL_MATCHES_CONTROLLERS, REPLACED_CONTROLLERS, REPORTED_CONTROLLER,
-    ReportedController, TURN_TO_ENTER_MIGRATION, ZkMigrationState,
+use crate::migration::signals::configuration::{
+    HAS_AUTHORIZER_OF_BROKERS, INTER_BROKER_LISTENER_MATCHES, PROTOCOL_MATCHES_CONTROLLERS,
 };
+use crate::migration::signals::quorum::REPLACED_CONTROLLERS;
+use crate::migration::signals::state::ZkMigrationState;
+use crate::migration::signals::turn::{IN_MIGRATION_MODE, TURN_TO_ENTER_MIGRATION};
+use crate::migration::signals::view::ClusterView;
+use crate::migration::signals::zookeeper::CONTROLLERS_USE_ZOOKEEPER;
+use crate::migration::signals::{BROKER_MODE, REPORTED_CONTROLLER};
 use crate::migration::stages::causes::{BROKER_NOT_FOLLOWING, any_broker_uses_quorum};
 use crate::migration::stages::check::Subjects::{Controllers, ExpectedBrokers, Quorum};
 use crate::migration::stages::check::{Assertion, Check, Severity, check};

@@ -1,6 +1,8 @@
 //! The brokers run KRaft.
 
-use crate::migration::signals::{BrokerMode, IN_KRAFT_MODE, TURN_TO_RUN_KRAFT, ZkMigrationState};
+use crate::migration::signals::brokers::BrokerMode;
+use crate::migration::signals::state::ZkMigrationState;
+use crate::migration::signals::turn::{IN_KRAFT_MODE, TURN_TO_RUN_KRAFT};
 use crate::migration::stages::check::Assertion;
 use crate::migration::stages::check::Subjects::ExpectedBrokers;
 use crate::migration::stages::gates::{BROKERS, CONTROLLERS, Gate, Stage, Step, Turn, ZOOKEEPER, turn};

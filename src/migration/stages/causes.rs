@@ -2,10 +2,10 @@
 //!
 //! Each cause was reproduced in a real migration with Kafka 3.9 (`tests/real_kafka`).
 
-use crate::migration::signals::brokers::any_in_mode;
-use crate::migration::signals::{
-    BROKER_MODE, BrokerMode, ClusterView, QUORUM_ROLE, QuorumRole, REPORTED_CONTROLLER, ReportedController,
-};
+use crate::migration::signals::brokers::{BrokerMode, ReportedController, any_in_mode};
+use crate::migration::signals::quorum::QuorumRole;
+use crate::migration::signals::view::ClusterView;
+use crate::migration::signals::{BROKER_MODE, QUORUM_ROLE, REPORTED_CONTROLLER};
 use crate::migration::stages::check::{Cause, CauseStatus, Subjects};
 use crate::migration::subject::{Subject, list};
 

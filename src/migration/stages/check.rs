@@ -6,10 +6,12 @@ use std::fmt;
 use serde::Serialize;
 use strum::IntoStaticStr;
 
-use crate::migration::signals::{
-    BrokerMode, ClusterMatch, ClusterView, Millis, QuorumRole, ReportedController, Signal, SignalResult, Test,
-    ZkMigrationState,
-};
+use crate::migration::signals::brokers::{BrokerMode, ReportedController};
+use crate::migration::signals::cluster::ClusterMatch;
+use crate::migration::signals::quorum::QuorumRole;
+use crate::migration::signals::state::ZkMigrationState;
+use crate::migration::signals::view::ClusterView;
+use crate::migration::signals::{Millis, Signal, SignalResult, Test};
 use crate::migration::subject::Subject;
 
 #[derive(Debug)]

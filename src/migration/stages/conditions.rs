@@ -1,12 +1,17 @@
 //! Conditions under which a check applies.
 
+use crate::migration::signals::brokers::BrokerMode;
+use crate::migration::signals::cluster::ClusterMatch;
 use crate::migration::signals::configuration::configs;
+use crate::migration::signals::content::TOPIC_COUNT;
 use crate::migration::signals::phase::Phase;
+use crate::migration::signals::state::ZkMigrationState;
 use crate::migration::signals::truth::{all, any, holds, not};
+use crate::migration::signals::view::ClusterView;
 use crate::migration::signals::zookeeper::is_readable;
 use crate::migration::signals::{
-    ANSWERS_AS_BROKER, BROKER_MODE, BROKER_ON_ZOOKEEPER, BrokerMode, CLUSTER_MATCH, ClusterMatch, ClusterView,
-    LIVE_LEADER, MIGRATION_STATE, SignalResult, TOPIC_COUNT, ZK_MIGRATION_READY, ZkMigrationState, measured,
+    ANSWERS_AS_BROKER, BROKER_MODE, BROKER_ON_ZOOKEEPER, CLUSTER_MATCH, LIVE_LEADER, MIGRATION_STATE, SignalResult,
+    ZK_MIGRATION_READY, measured,
 };
 use crate::migration::stages::check::AppliesWhen;
 use crate::migration::subject::Subject;

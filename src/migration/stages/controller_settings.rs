@@ -6,10 +6,12 @@ use std::collections::BTreeSet;
 
 use crate::kafka::responses::STATIC_BROKER_CONFIG;
 use crate::migration::signals::configuration::broker_configs;
-use crate::migration::signals::controller_settings::{Difference, broker_settings, configs_with_sources, differences};
+use crate::migration::signals::controller_settings::{
+    Difference, MISSING_CRITICAL_SETTINGS, MISSING_SETTINGS, broker_settings, configs_with_sources, differences,
+};
+use crate::migration::signals::measured;
 use crate::migration::signals::state::is_migrated;
-use crate::migration::signals::{MISSING_CRITICAL_SETTINGS, MISSING_SETTINGS, measured};
-use crate::migration::stages::Subjects::Controllers;
+use crate::migration::stages::check::Subjects::Controllers;
 use crate::migration::stages::check::{AppliesWhen, Assertion, Check, Severity, check, notice, remark};
 use crate::migration::stages::conditions::{applies, reports_configuration};
 use crate::migration::stages::config_changes::{ENCODER_SECRET, EXIT_WITH_OTHER_SECRET, add_settings};

@@ -4,7 +4,8 @@
 
 pub mod clauses;
 
-use crate::migration::signals::{BROKER_ON_ZOOKEEPER, MIGRATION_STATE, ZkMigrationState};
+use crate::migration::signals::state::ZkMigrationState;
+use crate::migration::signals::{BROKER_ON_ZOOKEEPER, MIGRATION_STATE};
 use crate::migration::stages::check::{Cause, CauseStatus, Clause, Severity};
 use crate::migration::stages::driver::clauses::{
     a_broker_registered, assigned_registered, brokers_fetch, brokers_flagged, brokers_registered, confirmed,

@@ -1,8 +1,9 @@
 //! The migration is finalized, which can't be undone.
 
-use crate::migration::signals::{
-    BrokerMode, MIGRATION_STATE, TURN_TO_FINALIZE, WITHOUT_MIGRATION_FLAG, ZK_MIGRATION_READY, ZkMigrationState,
-};
+use crate::migration::signals::brokers::BrokerMode;
+use crate::migration::signals::state::ZkMigrationState;
+use crate::migration::signals::turn::{TURN_TO_FINALIZE, WITHOUT_MIGRATION_FLAG};
+use crate::migration::signals::{MIGRATION_STATE, ZK_MIGRATION_READY};
 use crate::migration::stages::check::Subjects::{Controllers, Quorum, Voters};
 use crate::migration::stages::check::{Assertion, Check, Targets, check};
 use crate::migration::stages::config_changes::leave_zookeeper;

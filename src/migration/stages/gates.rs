@@ -1,6 +1,8 @@
 //! What a stage and a gate consist of, and the groups of health checks that steps need.
 
-use crate::migration::signals::{BrokerMode, Signal, ZkMigrationState};
+use crate::migration::signals::Signal;
+use crate::migration::signals::brokers::BrokerMode;
+use crate::migration::signals::state::ZkMigrationState;
 use crate::migration::stages::check::{Assertion, Check, Subjects, check};
 use crate::migration::stages::manual_steps::REPLICATION;
 
@@ -14,7 +16,7 @@ pub struct Stage {
     pub complete_when: &'static str,
     /// The first check with several subjects determines the progress in reports.
     pub checks: &'static [Check],
-    /// Checks with [`Severity::Notice`](crate::migration::stages::Severity::Notice).
+    /// Checks with [`Severity::Notice`](crate::migration::stages::check::Severity::Notice).
     pub notices: &'static [Check],
     /// `None` for tables that no migration passes, such as health.
     pub step: Option<Step>,

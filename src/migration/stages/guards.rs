@@ -1,13 +1,15 @@
 //! Guards: states in which waiting doesn't help or continuing is unsafe, whatever the stage.
 
+use crate::migration::signals::brokers::{BrokerMode, LAST_KNOWN_BROKER_MODE};
+use crate::migration::signals::cluster::ClusterMatch;
+use crate::migration::signals::quorum::KAFKA_4_CONTROLLER;
+use crate::migration::signals::state::{POST_MIGRATION_OBSERVED, UNFINISHED_MIGRATION_OBSERVED, ZkMigrationState};
 use crate::migration::signals::{
-    BROKER_ON_ZOOKEEPER, BrokerMode, CLUSTER_MATCH, ClusterMatch, KAFKA_4_CONTROLLER, LAST_KNOWN_BROKER_MODE,
-    MIGRATION_STATE, POST_MIGRATION_OBSERVED, REGISTERED_MIGRATION_FLAG, RUNS_KAFKA_4, TWO_LEADERS,
-    UNFINISHED_MIGRATION_OBSERVED, ZkMigrationState,
+    BROKER_ON_ZOOKEEPER, CLUSTER_MATCH, MIGRATION_STATE, REGISTERED_MIGRATION_FLAG, RUNS_KAFKA_4, TWO_LEADERS,
 };
-use crate::migration::stages::Subjects::{Controllers, KnownBrokers, PossibleVoters, Quorum};
 use crate::migration::stages::brokers_in_migration::BROKER_IN_MIGRATION;
 use crate::migration::stages::causes::{BROKER_LOST_FLAG, any_broker_uses_quorum};
+use crate::migration::stages::check::Subjects::{Controllers, KnownBrokers, PossibleVoters, Quorum};
 use crate::migration::stages::check::{Assertion, Check, guard};
 use crate::migration::stages::manual_steps::{
     BROKER_APIS, BROKER_FLAG, CLUSTER_ID_OF_BROKERS, CLUSTER_ID_OF_CONTROLLERS, CLUSTER_ID_ON_DISK, CONTROLLER_FLAG,

@@ -4,17 +4,20 @@
 
 use std::collections::BTreeMap;
 
-use crate::migration::signals::configuration::MIN_ISR_OF_FILE_APPLIES;
-use crate::migration::signals::content::{REPLICAS_ON_REMOVED_BROKERS, TOPICS_ONLY_ON_BROKERS};
+use crate::migration::signals::configuration::{KNOWS_VOTERS, MIN_ISR_OF_FILE_APPLIES};
+use crate::migration::signals::content::{
+    ALL_TOPICS_SHOWN, FAILED_LOG_DIRS, FENCED_BROKERS, METADATA_ERRORS, OFFLINE_PARTITIONS, REASSIGNMENTS,
+    REPLICAS_ON_REMOVED_BROKERS, TOPICS_ONLY_ON_BROKERS, TOPICS_SHOWN, TOPICS_TO_DELETE, UNDER_MIN_ISR,
+    UNDER_REPLICATED, ZK_WRITE_BEHIND,
+};
+use crate::migration::signals::deltas::{
+    APPLIED_LATE_MAX, LEADER_UNCHANGED, LOST_RECORDS, METADATA_EXISTS, METADATA_LAG, VOTER_FETCHES,
+    ZK_WRITE_BEHIND_GROWS,
+};
 use crate::migration::signals::min_isr::MinIsrs;
 use crate::migration::signals::protocol::has_misunderstood_protocol;
-use crate::migration::signals::{
-    ALL_TOPICS_SHOWN, ANSWERS_AS_BROKER, APPLIED_LATE_MAX, FAILED_LOG_DIRS, FENCED_BROKERS, KNOWS_VOTERS,
-    LEADER_UNCHANGED, LISTED_BY_ALL_BROKERS, LOST_RECORDS, METADATA_ERRORS, METADATA_EXISTS, METADATA_LAG,
-    OFFLINE_PARTITIONS, REASSIGNMENTS, TOPICS_SHOWN, TOPICS_TO_DELETE, UNDER_MIN_ISR, UNDER_REPLICATED, VOTER_FETCHES,
-    ZK_WRITE_BEHIND, ZK_WRITE_BEHIND_GROWS,
-};
-use crate::migration::stages::Subjects::{Cluster, Controllers, ExpectedBrokers, Quorum, Voters};
+use crate::migration::signals::{ANSWERS_AS_BROKER, LISTED_BY_ALL_BROKERS};
+use crate::migration::stages::check::Subjects::{Cluster, Controllers, ExpectedBrokers, Quorum, Voters};
 use crate::migration::stages::check::{Assertion, Check, Remedy, Severity, check, notice, remark};
 use crate::migration::stages::conditions::{
     BROKER_ANSWERS, CONFIGURATION_REPORTED, CONTROLLERS_DECLARED_IF_ANY, CONTROLLERS_EXPECTED, TOPICS_COMPARED,

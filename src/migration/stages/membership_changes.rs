@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 
 use crate::kafka::shell;
 use crate::migration::signals::configuration::configs;
+use crate::migration::signals::controller_id;
 use crate::migration::signals::membership::{HAS_STATIC_LIST, VOTERS, is_dynamic, listed_address};
-use crate::migration::signals::{ClusterView, controller_id};
+use crate::migration::signals::view::ClusterView;
 use crate::migration::stages::check::{ConfigChange, Subjects};
 use crate::migration::stages::config_changes::{
     BOOTSTRAP_SERVERS, CONTROLLER_LISTENER, cluster_id_option, controller_listener, quorum_member,

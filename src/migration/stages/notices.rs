@@ -3,11 +3,13 @@
 use std::collections::BTreeSet;
 
 use crate::migration::evidence::{Evidence, Source};
+use crate::migration::signals::cluster::{cluster_ids, cluster_ids_differ, nodes_in_other_cluster};
 use crate::migration::signals::identity::unusable;
 use crate::migration::signals::phase::Phase;
+use crate::migration::signals::state::differing_gauges;
+use crate::migration::signals::view::ClusterView;
 use crate::migration::signals::{
-    BROKER_MODE, CLUSTER_MATCH, ClusterView, LIVE_LEADER, MIGRATING_BROKERS, MIGRATION_STATE, Signal, broker_id,
-    cluster_ids, cluster_ids_differ, differing_gauges, measured, nodes_in_other_cluster, signal,
+    BROKER_MODE, CLUSTER_MATCH, LIVE_LEADER, MIGRATING_BROKERS, MIGRATION_STATE, Signal, broker_id, measured, signal,
 };
 use crate::migration::stages::check::{Assertion, Check, Occasion, Remark, Subjects, check, notice, remark};
 use crate::migration::stages::conditions::applies;

@@ -1,11 +1,13 @@
 //! The controllers are set up.
 
-use crate::migration::signals::configuration::configs;
-use crate::migration::signals::{
-    ABSENT_BROKERS_WITH_REPLICAS, BrokerMode, ID_IS_FREE, LOG_DIRS_ALLOW_MIGRATION, MIGRATION_STATE,
-    MIGRATION_ZNODE_LEFT, PROTOCOL_ALLOWS_MIGRATION, QUORUM_IS_WHOLE, RELEASE_CAN_MIGRATE, RELEASE_KEEPS_METADATA,
-    ZK_MIGRATION_READY, ZkMigrationState,
+use crate::migration::signals::brokers::BrokerMode;
+use crate::migration::signals::configuration::{
+    LOG_DIRS_ALLOW_MIGRATION, PROTOCOL_ALLOWS_MIGRATION, RELEASE_CAN_MIGRATE, RELEASE_KEEPS_METADATA, configs,
 };
+use crate::migration::signals::content::ABSENT_BROKERS_WITH_REPLICAS;
+use crate::migration::signals::state::ZkMigrationState;
+use crate::migration::signals::zookeeper::MIGRATION_ZNODE_LEFT;
+use crate::migration::signals::{ID_IS_FREE, MIGRATION_STATE, QUORUM_IS_WHOLE, ZK_MIGRATION_READY};
 use crate::migration::stages::check::Subjects::{Cluster, Controllers, ExpectedBrokers, KnownBrokers, Quorum};
 use crate::migration::stages::check::{AppliesWhen, Assertion, Check, Remedy, Severity, check, notice, remark};
 use crate::migration::stages::conditions::{CONTROLLERS_CONFIGURED, MIGRATION_UNFINISHED, applies};

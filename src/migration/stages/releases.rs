@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use crate::kafka::metadata_version::level_name;
 use crate::kafka::releases;
+use crate::migration::signals::cluster::kafka_versions;
 use crate::migration::signals::configuration::configs;
-use crate::migration::signals::kafka_versions;
 use crate::migration::signals::migration_driver::metadata_version;
 use crate::migration::signals::phase::Phase;
 use crate::migration::signals::quorum::replaced;

@@ -1,7 +1,8 @@
 //! What the gates share that take a node out of the cluster.
 
+use crate::migration::signals::measured;
 use crate::migration::signals::membership::{ONLY_REPLICAS, OTHER_VOTERS, QUORUM_IS_DYNAMIC, VOTES};
-use crate::migration::signals::{ClusterView, measured};
+use crate::migration::signals::view::ClusterView;
 use crate::migration::stages::check::Subjects::{Controllers, Quorum};
 use crate::migration::stages::check::{AppliesWhen, Assertion, Check, Remedy, Severity, check};
 use crate::migration::stages::conditions::applies;

@@ -2,8 +2,8 @@
 
 use serde_json::{Value, json};
 
-use crate::migration::signals::ClusterView;
 use crate::migration::signals::stop::last_copy::{LastCopy, Rescue, last_copies};
+use crate::migration::signals::view::ClusterView;
 use crate::migration::stages::check::Remedy;
 use crate::migration::stages::upgrade_changes::bootstrap_server;
 use crate::migration::subject::Subject;

@@ -1,15 +1,21 @@
 //! Checks that several stages share. A stage can override the condition of a check.
 
+use crate::migration::signals::brokers::{BOOTSTRAP_BROKERS_IDENTIFIED, BrokerMode};
+use crate::migration::signals::cluster::ClusterMatch;
 use crate::migration::signals::membership::HAS_NEW_DISK;
+use crate::migration::signals::quorum::{BOOTSTRAP_CONTROLLERS_IDENTIFIED, QuorumRole};
+use crate::migration::signals::state::{ALL_BROKERS_KNOWN, EVERY_BROKER_FOUND, ZkMigrationState};
 use crate::migration::signals::stop::harms::MAY_STOP;
+use crate::migration::signals::view::ClusterView;
+use crate::migration::signals::zookeeper::{DUAL_WRITE_ACTIVE, ZOOKEEPER_REFUSES};
 use crate::migration::signals::{
-    ALL_BROKERS_KNOWN, ANSWERS_AS_CONTROLLER, BOOTSTRAP_BROKERS_IDENTIFIED, BOOTSTRAP_CONTROLLERS_IDENTIFIED,
-    BROKER_LIST_READ, BROKER_MODE, BrokerMode, CLUSTER_ID_MATCHES, CLUSTER_MATCH, ClusterMatch, ClusterView, DECLARED,
-    DUAL_WRITE_ACTIVE, EVERY_BROKER_FOUND, FETCH_MAX, LIVE_LEADER, MIGRATING_BROKERS, MIGRATION_STATE, QUORUM_ROLE,
-    QuorumRole, VOTER_LAG, ZK_MIGRATION_READY, ZOOKEEPER_REFUSES, ZkMigrationState,
+    ANSWERS_AS_CONTROLLER, BROKER_LIST_READ, BROKER_MODE, CLUSTER_ID_MATCHES, CLUSTER_MATCH, DECLARED, FETCH_MAX,
+    LIVE_LEADER, MIGRATING_BROKERS, MIGRATION_STATE, QUORUM_ROLE, VOTER_LAG, ZK_MIGRATION_READY,
 };
-use crate::migration::stages::Subjects::{Cluster, ExpectedBrokers, ExpectedControllers, KnownBrokers, Quorum, Voters};
 use crate::migration::stages::causes::{NO_VOTE, REGISTRATION_REMAINS, any_broker_uses_quorum};
+use crate::migration::stages::check::Subjects::{
+    Cluster, ExpectedBrokers, ExpectedControllers, KnownBrokers, Quorum, Voters,
+};
 use crate::migration::stages::check::{Assertion, Check, Severity, Targets, check};
 use crate::migration::stages::conditions::{
     BROKER_ANSWERS, BROKER_LIST_INCOMPLETE, BROKER_NEEDS_ZOOKEEPER, BROKERS_AND_LEADER, BROKERS_DECLARED,

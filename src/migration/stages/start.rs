@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 
 use crate::kafka::metadata_version::{level_name, release};
-use crate::migration::signals::ClusterView;
 use crate::migration::signals::migration_driver::metadata_version;
 use crate::migration::signals::phase::Phase;
 use crate::migration::signals::stop::last_copy::{Rescue, held_by, last_copies};
 use crate::migration::signals::upgrade::NEWEST_LEVEL_FINALIZED;
+use crate::migration::signals::view::ClusterView;
 use crate::migration::stages::config_changes::cluster_id_option;
 use crate::migration::subject::{Subject, join, list};
 use crate::probe::snapshot::NodeId;

@@ -2,13 +2,11 @@
 //!
 //! Health doesn't include it, because a rolling restart must be able to continue.
 
+use crate::migration::signals::state::ZkMigrationState;
 use crate::migration::signals::truth::{all, holds};
-use crate::migration::signals::zookeeper::is_readable;
-use crate::migration::signals::{
-    BROKER_ON_ZOOKEEPER, DUAL_WRITE_ACTIVE, MIGRATION_STATE, ZK_MIGRATION_READY, ZOOKEEPER_REFUSES, ZkMigrationState,
-    measured,
-};
-use crate::migration::stages::Subjects::{Controllers, Quorum};
+use crate::migration::signals::zookeeper::{DUAL_WRITE_ACTIVE, ZOOKEEPER_REFUSES, is_readable};
+use crate::migration::signals::{BROKER_ON_ZOOKEEPER, MIGRATION_STATE, ZK_MIGRATION_READY, measured};
+use crate::migration::stages::check::Subjects::{Controllers, Quorum};
 use crate::migration::stages::check::{AppliesWhen, Assertion, Check, Severity, check};
 use crate::migration::stages::conditions::{CONTROLLER_NEEDS_ZOOKEEPER, applies};
 use crate::migration::stages::controller_settings::CONTROLLER_HAS_CRITICAL_SETTINGS;

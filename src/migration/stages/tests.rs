@@ -4,7 +4,10 @@ use std::collections::BTreeSet;
 
 use crate::migration::exit::EXITS;
 use crate::migration::gates::{every_check, every_notice};
-use crate::migration::stages::{Cause, Check, GUARDS, HEALTH, Reason, STAGES, Severity, Texts, all};
+use crate::migration::stages::check::{Cause, Check, Reason, Severity, Texts};
+use crate::migration::stages::guards::GUARDS;
+use crate::migration::stages::health::HEALTH;
+use crate::migration::stages::{STAGES, all};
 
 #[test]
 fn stage_ids_are_pinned() {

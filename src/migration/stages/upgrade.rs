@@ -8,7 +8,7 @@ use crate::migration::signals::upgrade::{
     target,
 };
 use crate::migration::signals::{measured, unknown};
-use crate::migration::stages::Subjects::{Cluster, Nodes, Quorum};
+use crate::migration::stages::check::Subjects::{Cluster, Nodes, Quorum};
 use crate::migration::stages::check::{AppliesWhen, Assertion, Check, Remedy, Severity, check};
 use crate::migration::stages::conditions::applies;
 use crate::migration::stages::gates::{BROKERS, CONTROLLERS, Gate, Turn, turn};

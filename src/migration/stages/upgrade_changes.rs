@@ -2,17 +2,16 @@
 
 use crate::kafka::metadata_version;
 use crate::kafka::responses::STATIC_BROKER_CONFIG;
-use crate::migration::signals::ClusterView;
 use crate::migration::signals::configuration::{configs, replaced_min_isr};
 use crate::migration::signals::upgrade::{
     SEGMENT_BYTES_MIN, changed_settings, future_topics, limiting_controllers, min_isr_change, newest_level,
     topics_with_small_segments,
 };
+use crate::migration::signals::view::ClusterView;
 use crate::migration::stages::check::ConfigChange;
 use crate::migration::subject::Subject;
 use crate::probe::changed_settings::{Change, known_name};
-use crate::probe::snapshot::Release;
-use crate::probe::snapshot::{Node, NodeId};
+use crate::probe::snapshot::{Node, NodeId, Release};
 use crate::probe::upgrade::{MIN_ISR, SEGMENT_BYTES, TIMESTAMP_AFTER_MAX};
 
 /// Accepts every timestamp, like Kafka 3.

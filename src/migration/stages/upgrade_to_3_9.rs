@@ -4,13 +4,14 @@
 //! loads it.
 
 use crate::migration::signals::configuration::configs;
+use crate::migration::signals::measured;
 use crate::migration::signals::phase::Phase;
 use crate::migration::signals::protocol::{
     PROTOCOL_UNDERSTOOD, PROTOCOL_VERSION, SPEAKS_3_9, all_run_3_9, common_protocol, uses_zookeeper,
 };
 use crate::migration::signals::upgrade::RUNS_TARGET;
-use crate::migration::signals::{ClusterView, measured};
-use crate::migration::stages::Subjects::{KnownBrokers, Nodes};
+use crate::migration::signals::view::ClusterView;
+use crate::migration::stages::check::Subjects::{KnownBrokers, Nodes};
 use crate::migration::stages::check::{AppliesWhen, Assertion, Check, ConfigChange, Severity, check};
 use crate::migration::stages::conditions::applies;
 use crate::migration::stages::gates::{BROKERS, CONTROLLERS, Gate, Turn};

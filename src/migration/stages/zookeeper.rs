@@ -1,11 +1,11 @@
 //! Notices about ZooKeeper, and about the changes that the controllers write to it.
 
-use crate::migration::signals::state::is_migrated;
-use crate::migration::signals::zookeeper::{commands_by_hand, must_respond};
-use crate::migration::signals::{
-    BROKER_ON_ZOOKEEPER, CONTROLLERS_USE_ZOOKEEPER, ClusterView, DUAL_WRITE_ACTIVE, MIGRATION_STATE, SignalResult,
-    ZOOKEEPER_REFUSES, ZkMigrationState,
+use crate::migration::signals::state::{ZkMigrationState, is_migrated};
+use crate::migration::signals::view::ClusterView;
+use crate::migration::signals::zookeeper::{
+    CONTROLLERS_USE_ZOOKEEPER, DUAL_WRITE_ACTIVE, ZOOKEEPER_REFUSES, commands_by_hand, must_respond,
 };
+use crate::migration::signals::{BROKER_ON_ZOOKEEPER, MIGRATION_STATE, SignalResult};
 use crate::migration::stages::check::{Check, Occasion, Remark, notice, remark};
 use crate::migration::stages::documentation;
 use crate::migration::stages::manual_steps::{CONTROLLER_ZNODE, MIGRATION_ZNODE, ZOOKEEPER_BROKERS};

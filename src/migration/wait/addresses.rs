@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use crate::migration::subject::Subject;
-use crate::migration::wait::NAMES_MAX;
+use crate::migration::wait::event::NAMES_MAX;
 use crate::probe::snapshot::{ErrorKind, Node, NodeId, Probe, Snapshot};
 
 /// A wait ends after this time if no configured host can be resolved. Containers can start before their DNS records

@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use strum::IntoStaticStr;
 
-use crate::migration::report::{Finding, Progress, Report, Verdict, WaitEnd};
+use crate::migration::report::wait::WaitEnd;
+use crate::migration::report::{Finding, Progress, Report, Verdict};
 use crate::migration::subject::Subject;
 use crate::migration::wait::{Next, Rules};
 use crate::probe::snapshot::{NodeId, Timestamp};

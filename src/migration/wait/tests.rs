@@ -1,21 +1,20 @@
 use std::time::Duration;
 
-use crate::answers::{ON_KRAFT, RULES, broker, probe, probe_response, silent};
+use crate::answers::{ON_KRAFT, RULES, broker, probe, probe_response, silent, snapshot};
 use crate::kafka::ErrorKind;
 use crate::migration::evaluate::evaluate;
-use crate::migration::report::Progress;
-use crate::migration::report::{Finding, FindingStatus, Report, Value, Verdict, WaitEnd};
+use crate::migration::report::wait::WaitEnd;
+use crate::migration::report::{Finding, FindingStatus, Progress, Report, Value, Verdict};
 use crate::migration::stages::STAGES;
 use crate::migration::subject::Subject;
+use crate::migration::wait::addresses::AddressCheck;
+use crate::migration::wait::event::{EventKind, ProgressChange};
 use crate::migration::wait::{
-    AddressCheck, BACK_OFF_MAX, EventKind, INTERVAL, LARGE_CLUSTER_INTERVAL, Next, ProbeTaken, ProgressChange, Rules,
-    SHORT_PAUSE, Wait,
+    BACK_OFF_MAX, INTERVAL, LARGE_CLUSTER_INTERVAL, Next, ProbeTaken, Rules, SHORT_PAUSE, Wait,
 };
 use crate::probe::snapshot::{Error, Node, Timestamp};
-use proptest::prelude::*;
-
-use crate::answers::snapshot;
 use crate::random::config;
+use proptest::prelude::*;
 
 /// No jitter: every pause is exactly the interval.
 const EVEN: f64 = 0.5;

@@ -1,8 +1,8 @@
 //! The explanations of the warnings about settings.
 
 use crate::kafka::client_properties::notes::PropertyWarning;
-use crate::migration::report::WarningKind;
-use crate::migration::stages::ManualStep;
+use crate::migration::report::warning::WarningKind;
+use crate::migration::stages::check::ManualStep;
 use crate::migration::stages::documentation::{SASL, TLS};
 use crate::render::explain::errors::{CERTIFICATE_NAMES, Texts, texts};
 

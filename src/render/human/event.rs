@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use crate::migration::report::{WaitEnd, WaitSummary};
-use crate::migration::wait::{Event, EventKind, HookResult, ProgressChange};
+use crate::migration::report::wait::{WaitEnd, WaitSummary};
+use crate::migration::wait::event::{Event, EventKind, HookResult, ProgressChange};
 use crate::render::sanitize;
 
 pub fn event(event: &Event) -> String {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::kafka::NodeId;
 use crate::migration::report::{ControllerRole, NodeStatus};
-use crate::migration::signals::BrokerMode;
+use crate::migration::signals::brokers::BrokerMode;
 use crate::migration::subject::{Subject, ranges};
 use crate::render::sanitize;
 

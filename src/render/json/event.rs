@@ -3,7 +3,8 @@
 use serde::Serialize;
 
 use crate::migration::subject::Subject;
-use crate::migration::wait::{Event, EventKind, HookResult, Next, ProgressChange, Rules, Trigger};
+use crate::migration::wait::event::{Event, EventKind, HookResult, ProgressChange, Trigger};
+use crate::migration::wait::{Next, Rules};
 use crate::render::json::{line, object, sanitize, time, whole_ms};
 
 pub fn event(event: &Event, command: &[String]) -> String {

@@ -1,17 +1,18 @@
 use std::time::Duration;
 
+use crate::answers::{RULES, snapshot};
 use crate::migration::evaluate::evaluate;
 use crate::migration::report::{Finding, FindingStatus, Progress, Report, Verdict};
-use crate::migration::stages::{HEALTH, STAGES, Stage};
+use crate::migration::stages::STAGES;
+use crate::migration::stages::gates::Stage;
+use crate::migration::stages::health::HEALTH;
 use crate::migration::subject::Subject;
-use crate::migration::wait::{FailingCheck, Next, ProbeSummary, ProbeTaken, Rules, Wait, WaitProgress};
+use crate::migration::wait::event::{FailingCheck, ProbeSummary, WaitProgress};
+use crate::migration::wait::{Next, ProbeTaken, Rules, Wait};
 use crate::probe::snapshot::{NodeId, Timestamp};
+use crate::random::config;
 use crate::render::status_line;
 use proptest::prelude::*;
-
-use crate::answers::RULES;
-use crate::answers::snapshot;
-use crate::random::config;
 
 /// One column of an ordinary terminal stays free.
 const ROOM: usize = 79;

@@ -4,7 +4,8 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use kraft_check::migration::evaluate::{confirmation_delay, evaluate_tables};
+use kraft_check::migration::evaluate::evaluate_tables;
+use kraft_check::migration::evaluate::second_probe::confirmation_delay;
 use kraft_check::migration::report::{Report, Verdict};
 use kraft_check::migration::stages::STAGES;
 use kraft_check::probe::Plan;

@@ -2,17 +2,20 @@
 //! Missing responses must never make a cluster healthy or unhealthy.
 
 use kraft_check::kafka::ErrorKind;
-use std::sync::OnceLock;
-
 use kraft_check::migration::evaluate::{evaluate, evaluate_tables};
 use kraft_check::migration::report::{
     CHOOSE_DIRECTION, FindingStatus, PROVISION_CONTROLLERS, Report, START_NODE, Verdict,
 };
-use kraft_check::migration::stages::{Check, GUARDS, HEALTH, STAGES};
+use kraft_check::migration::stages::STAGES;
+use kraft_check::migration::stages::check::Check;
+use kraft_check::migration::stages::guards::GUARDS;
+use kraft_check::migration::stages::health::HEALTH;
 use kraft_check::migration::subject::Subject;
 use kraft_check::probe::snapshot::{Error, Response, Snapshot, recording};
 use kraft_check::render::{Format, Style, render};
 use kraft_check::simulator::{NodeFault, SharedCluster, Version, phases};
+use std::sync::OnceLock;
+
 use proptest::prelude::*;
 
 use crate::random::config;

@@ -4,11 +4,13 @@
 use std::sync::Arc;
 
 use kraft_check::kafka::ErrorKind;
-use kraft_check::migration::evaluate::{evaluate, status};
+use kraft_check::migration::evaluate::evaluate;
+use kraft_check::migration::evaluate::status::status;
 use kraft_check::migration::gates::rollback::rollback;
 use kraft_check::migration::gates::stage::gate;
 use kraft_check::migration::report::{Report, Verdict};
-use kraft_check::migration::stages::{HEALTH, STAGES};
+use kraft_check::migration::stages::STAGES;
+use kraft_check::migration::stages::health::HEALTH;
 use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Error, Expected, Node, NodeId, Response, Snapshot};

@@ -5,9 +5,11 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use kraft_check::kafka;
-use kraft_check::migration::evaluate::{confirmation_delay, evaluate_tables};
+use kraft_check::migration::evaluate::evaluate_tables;
+use kraft_check::migration::evaluate::second_probe::confirmation_delay;
 use kraft_check::migration::report::{Report, Verdict};
-use kraft_check::migration::stages::{HEALTH, STAGES};
+use kraft_check::migration::stages::STAGES;
+use kraft_check::migration::stages::health::HEALTH;
 use kraft_check::probe::network::{HttpRequest, HttpResponse, Network};
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Endpoint, Error, Expected, NodeId, NodeKind, PageOwner, Snapshot};

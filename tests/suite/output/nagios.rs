@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use kraft_check::cli::Output;
 use kraft_check::cli::config::CliError;
-use kraft_check::migration::evaluate::{evaluate, status};
+use kraft_check::cli::outputs::Output;
+use kraft_check::migration::evaluate::evaluate;
+use kraft_check::migration::evaluate::status::status;
 use kraft_check::migration::exit;
 use kraft_check::migration::report::{Report, Verdict};
 use kraft_check::migration::stages::STAGES;

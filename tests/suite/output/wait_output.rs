@@ -8,9 +8,11 @@ use std::time::Duration;
 use kraft_check::cli::output::{CapturedOutput, Terminal};
 use kraft_check::commands::invoke::{CommandResult, invoke_with};
 use kraft_check::migration::evaluate::evaluate;
-use kraft_check::migration::report::{Report, Verdict, WaitEnd, WaitSummary};
+use kraft_check::migration::report::wait::{WaitEnd, WaitSummary};
+use kraft_check::migration::report::{Report, Verdict};
 use kraft_check::migration::stages::STAGES;
-use kraft_check::migration::wait::{Event, EventKind, HookResult, Next, ProbeSummary, Trigger};
+use kraft_check::migration::wait::Next;
+use kraft_check::migration::wait::event::{Event, EventKind, HookResult, ProbeSummary, Trigger};
 use kraft_check::probe::snapshot::Timestamp;
 use serde_json::Value;
 

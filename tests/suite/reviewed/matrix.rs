@@ -7,7 +7,9 @@ use std::sync::OnceLock;
 use kraft_check::migration::evaluate::evaluate;
 use kraft_check::migration::gates::stage::gate;
 use kraft_check::migration::report::{Finding, FindingStatus, Position, Report, Verdict};
-use kraft_check::migration::stages::{GUARDS, HEALTH, STAGES};
+use kraft_check::migration::stages::STAGES;
+use kraft_check::migration::stages::guards::GUARDS;
+use kraft_check::migration::stages::health::HEALTH;
 use kraft_check::probe::snapshot::Depth;
 
 use crate::recordings::accidents;

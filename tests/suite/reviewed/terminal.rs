@@ -6,10 +6,9 @@ use std::process::{Child, Command, Stdio};
 use std::thread;
 use std::time::Duration;
 
-use kraft_check::cli::output;
-use kraft_check::cli::output::{CapturedOutput, Streams};
+use kraft_check::cli::output::{self, CapturedOutput, Streams};
 use kraft_check::commands::invoke::invoke_with;
-use kraft_check::migration::wait::{EventKind, Listener, WaitProgress};
+use kraft_check::migration::wait::event::{EventKind, Listener, WaitProgress};
 
 use crate::answers::RULES;
 use crate::output::wait_output::{event, sample};

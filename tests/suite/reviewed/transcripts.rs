@@ -9,7 +9,8 @@ use std::thread;
 
 use kraft_check::migration::evaluate::evaluate;
 use kraft_check::migration::report::FindingStatus;
-use kraft_check::migration::stages::{GUARDS, STAGES};
+use kraft_check::migration::stages::STAGES;
+use kraft_check::migration::stages::guards::GUARDS;
 use kraft_check::probe::snapshot::{Endpoint, NodeId};
 use kraft_check::simulator::{
     Cluster, Fault, MigrationState, NodeFault, Rehearsal, SharedCluster, Version, node_ids, phases,

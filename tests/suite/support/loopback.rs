@@ -7,7 +7,9 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use kraft_check::migration::report::Report;
-use kraft_check::migration::signals::{ClusterView, MIGRATION_STATE, ZkMigrationState};
+use kraft_check::migration::signals::MIGRATION_STATE;
+use kraft_check::migration::signals::state::ZkMigrationState;
+use kraft_check::migration::signals::view::ClusterView;
 use kraft_check::migration::subject::Subject;
 use kraft_check::probe::network::TcpNetwork;
 use kraft_check::probe::pool::ConnectionPool;

@@ -2,15 +2,8 @@
 
 pub(crate) mod limited;
 
-use kraft_check::kafka;
-use kraft_check::kafka::ErrorKind;
-use std::collections::{BTreeMap, BTreeSet};
-use std::io;
-use std::sync::atomic::{AtomicU32, Ordering};
-use std::sync::{Arc, Mutex};
-use std::time::Duration;
-
-use kraft_check::migration::evaluate::confirmation_delay;
+use kraft_check::kafka::{self, ErrorKind};
+use kraft_check::migration::evaluate::second_probe::confirmation_delay;
 use kraft_check::probe::network::{HttpRequest, HttpResponse, Network};
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{
@@ -18,6 +11,12 @@ use kraft_check::probe::snapshot::{
 };
 use kraft_check::probe::{Address, PageTemplate, Plan, probe};
 use kraft_check::simulator::{Cluster, Fault, SharedCluster, Version, page, serve_connection, serve_zookeeper};
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex, split};
 use tokio::time::{Instant, sleep};
 

@@ -1,8 +1,10 @@
 //! Known Kafka defects are reported when a migration is stuck although all requirements are met.
 
 use kraft_check::kafka::metadata_version::level_name;
-use kraft_check::migration::evaluate::{evaluate, evaluate_tables, status};
-use kraft_check::migration::stages::{HEALTH, STAGES};
+use kraft_check::migration::evaluate::status::status;
+use kraft_check::migration::evaluate::{evaluate, evaluate_tables};
+use kraft_check::migration::stages::STAGES;
+use kraft_check::migration::stages::health::HEALTH;
 use kraft_check::probe::snapshot::{Depth, Probe, Snapshot};
 use kraft_check::render::explain::find;
 use kraft_check::render::{Format, Style, render};

@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use kraft_check::migration::evaluate::evaluate;
 use kraft_check::migration::report::{Finding, FindingCause, FindingStatus};
-use kraft_check::migration::stages::CauseStatus;
 use kraft_check::migration::stages::STAGES;
+use kraft_check::migration::stages::check::CauseStatus;
 use kraft_check::migration::subject::Subject;
 use kraft_check::probe::snapshot::{
     Configs, ControllerRegistration, Endpoint, MetadataLog, MigrationZnode, Node, NodeId, Probe, Registration, Replica,

@@ -3,11 +3,13 @@
 use std::fs;
 use std::sync::Arc;
 
+use kraft_check::migration::evaluate::evaluate;
+use kraft_check::migration::evaluate::status::status;
 use kraft_check::migration::evaluate::upgrade::upgrade;
-use kraft_check::migration::evaluate::{evaluate, status};
 use kraft_check::migration::gates::restart::restart;
 use kraft_check::migration::report::{Report, Verdict};
-use kraft_check::migration::stages::{FINALIZE_UPGRADE, HEALTH};
+use kraft_check::migration::stages::health::HEALTH;
+use kraft_check::migration::stages::upgrade::FINALIZE_UPGRADE;
 use kraft_check::migration::subject::Subject;
 use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;

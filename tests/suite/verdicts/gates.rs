@@ -4,14 +4,15 @@ use std::collections::BTreeSet;
 
 use kraft_check::kafka::ErrorKind;
 use kraft_check::kafka::responses::DEFAULT_CONFIG;
-use kraft_check::migration::evaluate::{
-    confirmation_delay, early_probe_delay, evaluate, is_dual_write_settled, status,
-};
+use kraft_check::migration::evaluate::evaluate;
+use kraft_check::migration::evaluate::second_probe::{confirmation_delay, early_probe_delay, is_dual_write_settled};
+use kraft_check::migration::evaluate::status::status;
 use kraft_check::migration::gates::restart::restart;
 use kraft_check::migration::gates::stage::gate;
 use kraft_check::migration::report::{FindingStatus, Report, Verdict};
-use kraft_check::migration::signals::UpgradeLimit;
-use kraft_check::migration::stages::{HEALTH, STAGES};
+use kraft_check::migration::signals::quorum::UpgradeLimit;
+use kraft_check::migration::stages::STAGES;
+use kraft_check::migration::stages::health::HEALTH;
 use kraft_check::migration::subject::Subject;
 use kraft_check::probe::snapshot::{
     ControllerRegistration, Error, Expected, Gauge, MigrationZnode, MinIsr, Node, NodeId, NodeKind, Placement,

@@ -5,10 +5,11 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use kraft_check::migration::evaluate::{evaluate_tables, second_probe_delay};
+use kraft_check::migration::evaluate::evaluate_tables;
+use kraft_check::migration::evaluate::second_probe::second_probe_delay;
 use kraft_check::migration::exit::{COMPLETE, DENIED, NOT_YET, UNKNOWN, for_report};
 use kraft_check::migration::report::{FindingStatus, Report, Verdict};
-use kraft_check::migration::stages::HEALTH;
+use kraft_check::migration::stages::health::HEALTH;
 use kraft_check::migration::subject::Subject;
 use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;

@@ -7,13 +7,16 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use kafka_protocol::messages::ApiKey;
-use kraft_check::migration::evaluate::{evaluate_tables, status};
+use kraft_check::migration::evaluate::evaluate_tables;
+use kraft_check::migration::evaluate::status::status;
 use kraft_check::migration::exit::{BLOCKED, COMPLETE, DONE, UNKNOWN, for_report};
 use kraft_check::migration::gates::membership::Member;
 use kraft_check::migration::gates::rollback::rollback;
 use kraft_check::migration::gates::{self, GATES};
 use kraft_check::migration::report::Report;
-use kraft_check::migration::stages::{HEALTH, Stage, all};
+use kraft_check::migration::stages::all;
+use kraft_check::migration::stages::gates::Stage;
+use kraft_check::migration::stages::health::HEALTH;
 use kraft_check::migration::subject::Subject;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Depth, Expected, Gauge, MetricName, NodeId, Snapshot};

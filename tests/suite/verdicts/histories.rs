@@ -7,7 +7,8 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use kraft_check::migration::evaluate::{confirmation_delay, evaluate_stages};
+use kraft_check::migration::evaluate::evaluate_stages;
+use kraft_check::migration::evaluate::second_probe::confirmation_delay;
 use kraft_check::migration::report::{Report, Verdict};
 use kraft_check::migration::stages::STAGES;
 use kraft_check::probe::Plan;

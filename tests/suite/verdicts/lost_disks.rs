@@ -1,6 +1,6 @@
 //! No answer advises an empty disk for a broker that has the last in-sync replica of a partition.
 
-use kraft_check::migration::evaluate::status;
+use kraft_check::migration::evaluate::status::status;
 use kraft_check::migration::report::Report;
 use kraft_check::probe::snapshot::{EligibleLeaders, LogEnd, Node, NodeId, Partition, Snapshot};
 use kraft_check::simulator::Fault;

@@ -3,7 +3,8 @@
 use kraft_check::migration::evaluate::{evaluate, evaluate_tables};
 use kraft_check::migration::exit::for_report;
 use kraft_check::migration::report::{Finding, FindingStatus, Report, Verdict};
-use kraft_check::migration::stages::{GUARDS, STAGES};
+use kraft_check::migration::stages::STAGES;
+use kraft_check::migration::stages::guards::GUARDS;
 use kraft_check::migration::subject::Subject;
 use serde_json::Value;
 

@@ -7,12 +7,14 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use kraft_check::migration::evaluate::{evaluate_tables, status};
+use kraft_check::migration::evaluate::evaluate_tables;
+use kraft_check::migration::evaluate::status::status;
 use kraft_check::migration::gates::restart::restart;
 use kraft_check::migration::gates::rollback::rollback;
 use kraft_check::migration::gates::stage::gate;
 use kraft_check::migration::report::{Action, EARLIER_STAGE_FIRST, PROVISION_CONTROLLERS, Report, START_NODE, Verdict};
-use kraft_check::migration::stages::{HEALTH, STAGES};
+use kraft_check::migration::stages::STAGES;
+use kraft_check::migration::stages::health::HEALTH;
 use kraft_check::migration::subject::Subject;
 use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;

@@ -2,12 +2,14 @@
 //! agree, and damaged recordings cause no panic.
 
 use kraft_check::kafka::ErrorKind;
-use kraft_check::migration::evaluate::{evaluate, status};
+use kraft_check::migration::evaluate::evaluate;
+use kraft_check::migration::evaluate::status::status;
 use kraft_check::migration::exit::for_report;
 use kraft_check::migration::report::{
     CHOOSE_DIRECTION, FindingStatus, Fix, PROVISION_CONTROLLERS, Report, START_NODE, Verdict,
 };
-use kraft_check::migration::stages::{GUARDS, STAGES};
+use kraft_check::migration::stages::STAGES;
+use kraft_check::migration::stages::guards::GUARDS;
 use kraft_check::probe::snapshot::{Error, NodeKind, Response, Snapshot, recording};
 use kraft_check::render::{Format, Style, render};
 use proptest::prelude::*;

@@ -6,7 +6,7 @@ use kraft_check::migration::evaluate::evaluate;
 use kraft_check::migration::gates::remove_broker::QUESTION;
 use kraft_check::migration::gates::{Answer, restart};
 use kraft_check::migration::report::{Report, Verdict};
-use kraft_check::migration::stages::HEALTH;
+use kraft_check::migration::stages::health::HEALTH;
 use kraft_check::migration::subject::Subject;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Expected, NodeId, Snapshot};

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use kraft_check::migration::evaluate::status;
+use kraft_check::migration::evaluate::status::status;
 use kraft_check::migration::gates::restart::restart;
 use kraft_check::migration::gates::stage::gate;
 use kraft_check::migration::report::Verdict;

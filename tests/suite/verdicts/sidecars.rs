@@ -9,7 +9,8 @@ use std::time::Duration;
 
 use kraft_check::migration::gates::stage::{gate, needs_health};
 use kraft_check::migration::report::Verdict;
-use kraft_check::migration::stages::{STAGES, Stage};
+use kraft_check::migration::stages::STAGES;
+use kraft_check::migration::stages::gates::Stage;
 use kraft_check::migration::subject::Subject;
 use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;

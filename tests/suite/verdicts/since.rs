@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use kraft_check::migration::evaluate::since::{Pause, compared};
-use kraft_check::migration::evaluate::status;
+use kraft_check::migration::evaluate::status::status;
 use kraft_check::migration::gates::stage::gate;
 use kraft_check::migration::report::Report;
 use kraft_check::migration::stages::STAGES;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use kraft_check::migration::evaluate::status;
+use kraft_check::migration::evaluate::status::status;
 use kraft_check::migration::report::SLOW_STAGE;
 use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;

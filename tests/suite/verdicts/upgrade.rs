@@ -5,10 +5,11 @@ use std::sync::Arc;
 use kraft_check::kafka::releases::{REFUSED, Refused};
 use kraft_check::kafka::responses::{DEFAULT_CONFIG, STATIC_BROKER_CONFIG};
 use kraft_check::kafka::{Error, ErrorKind, TargetRelease};
-use kraft_check::migration::evaluate::status;
+use kraft_check::migration::evaluate::status::status;
 use kraft_check::migration::evaluate::upgrade::upgrade;
 use kraft_check::migration::report::{Report, Verdict};
-use kraft_check::migration::stages::{FINALIZE_UPGRADE, Gate, UPGRADE};
+use kraft_check::migration::stages::gates::Gate;
+use kraft_check::migration::stages::upgrade::{FINALIZE_UPGRADE, UPGRADE};
 use kraft_check::migration::subject::Subject;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{

@@ -6,12 +6,14 @@ use std::sync::Arc;
 use kraft_check::kafka::responses::{DEFAULT_CONFIG, STATIC_BROKER_CONFIG};
 use kraft_check::kafka::topics::Reassignment;
 use kraft_check::kafka::{Error, ErrorKind};
+use kraft_check::migration::evaluate::evaluate;
+use kraft_check::migration::evaluate::status::status;
 use kraft_check::migration::evaluate::upgrade::upgrade;
-use kraft_check::migration::evaluate::{evaluate, status};
 use kraft_check::migration::report::{Report, Verdict};
-use kraft_check::migration::stages::HEALTH;
+use kraft_check::migration::stages::health::HEALTH;
 use kraft_check::migration::stages::upgrade_to_3_9::UPGRADE_TO_3_9;
-use kraft_check::migration::subject::Subject::{self, Broker};
+use kraft_check::migration::subject::Subject;
+use kraft_check::migration::subject::Subject::Broker;
 use kraft_check::probe::snapshot::{NodeKind, Snapshot};
 use kraft_check::simulator::Fault;
 

@@ -7,7 +7,7 @@ use kraft_check::kafka::security::kerberos::{Credentials, Source};
 use kraft_check::kafka::security::{Login, Secret, Security};
 use kraft_check::migration::doctor::examine;
 use kraft_check::migration::exit;
-use kraft_check::migration::report::{Diagnosis, HopStatus};
+use kraft_check::migration::report::diagnosis::{Diagnosis, HopStatus};
 use kraft_check::probe::security::ClientSecurity;
 use kraft_check::probe::snapshot::{Error, ErrorKind, Node};
 

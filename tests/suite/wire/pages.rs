@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use kraft_check::migration::signals::{ClusterView, MIGRATING_BROKERS, MIGRATION_STATE, ZkMigrationState};
+use kraft_check::migration::signals::state::ZkMigrationState;
+use kraft_check::migration::signals::view::ClusterView;
+use kraft_check::migration::signals::{MIGRATING_BROKERS, MIGRATION_STATE};
 use kraft_check::migration::subject::Subject;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Depth, Error, ErrorKind, PageOwner, Snapshot};

@@ -12,7 +12,7 @@ use crate::kafka::client_properties::notes::{PropertiesError, PropertiesResult, 
 use crate::kafka::client_properties::{self, ClientProperties, Overrides};
 use crate::kafka::security::Security;
 use crate::migration::judge::sentences::sentence;
-use crate::migration::report::WarningKind;
+use crate::migration::report::warning::WarningKind;
 use crate::migration::settings::{PROPERTY, Settings};
 use crate::probe::Plan;
 use crate::probe::security::PageSecurity;

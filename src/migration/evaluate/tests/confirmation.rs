@@ -1,12 +1,12 @@
 //! A guard blocks only if two probes detect it for the same subject.
 
-use crate::migration::evaluate::{confirmation_delay, evaluate};
+use crate::answers::{ON_KRAFT, ON_ZOOKEEPER, broker, leader, leadership, page, probe, silent, snapshot};
+use crate::migration::evaluate::evaluate;
+use crate::migration::evaluate::second_probe::confirmation_delay;
 use crate::migration::report::{FindingStatus, Verdict};
 use crate::migration::stages::STAGES;
 use crate::migration::subject::Subject;
 use crate::probe::snapshot::Probe;
-
-use crate::answers::{ON_KRAFT, ON_ZOOKEEPER, broker, leader, leadership, page, probe, silent, snapshot};
 
 /// Two brokers on ZooKeeper, the first with the migration flag. `state` is the value of `ZkMigrationState`.
 fn probe_at(second_broker_flag: bool, state: f64) -> Probe {

@@ -4,16 +4,16 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use crate::answers::{
+    NOW, ON_KRAFT, broker, broker_at, leader, leadership, lists, page, probe, probe_response, silent, snapshot, standby,
+};
 use crate::migration::evaluate::evaluate_tables;
 use crate::migration::report::{FindingStatus, Report, Verdict};
-use crate::migration::stages::{HEALTH, Subjects};
+use crate::migration::stages::check::Subjects;
+use crate::migration::stages::health::HEALTH;
 use crate::probe::snapshot::{
     Configs, Depth, Expected, LogDirs, MetricsPage, MinIsr, Node, PageOwner, Partition, Probe, Quorum, QuorumInfo,
     Reassignment, Replica, Response, Sample, Snapshot, Topics,
-};
-
-use crate::answers::{
-    NOW, ON_KRAFT, broker, broker_at, leader, leadership, lists, page, probe, probe_response, silent, snapshot, standby,
 };
 
 const LEADER: usize = 0;

@@ -2,8 +2,10 @@
 
 use crate::migration::gates::GATES;
 use crate::migration::judge::results::is_same;
+use crate::migration::stages::STAGES;
+use crate::migration::stages::check::Check;
+use crate::migration::stages::health::HEALTH;
 use crate::migration::stages::status::STATUS;
-use crate::migration::stages::{Check, HEALTH, STAGES};
 
 #[test]
 fn checks_that_share_results_ask_the_same() {

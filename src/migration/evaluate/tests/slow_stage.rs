@@ -2,11 +2,10 @@
 
 use std::time::Duration;
 
-use crate::migration::evaluate::status;
+use crate::answers::{NOW, ON_KRAFT, ON_ZOOKEEPER, broker, leader, log, probe, registered, snapshot};
+use crate::migration::evaluate::status::status;
 use crate::migration::report::{SLOW_STAGE, Verdict};
 use crate::probe::snapshot::{MetadataLog, Registration};
-
-use crate::answers::{NOW, ON_KRAFT, ON_ZOOKEEPER, broker, leader, log, probe, registered, snapshot};
 
 const ZOOKEEPER: (&[i16], bool) = (ON_ZOOKEEPER, false);
 const MIGRATION: (&[i16], bool) = (ON_ZOOKEEPER, true);

@@ -1,17 +1,17 @@
 //! Every stage check: one change to a complete cluster makes exactly this check fail.
 //! Covers the checks that never fail in the recordings of real migrations.
 
-use crate::kafka::ErrorKind;
-use crate::migration::evaluate::evaluate;
-use crate::migration::report::{FindingStatus, Report, Verdict};
-use crate::migration::stages::{STAGES, Subjects};
-use crate::migration::subject::Subject;
-use crate::probe::snapshot::{Error, Node, Probe, Sample};
-
 use crate::answers::{
     ON_KRAFT, ON_ZOOKEEPER, broker, broker_at, cluster_check, leader, leadership, page, probe, probe_response, silent,
     snapshot, standby,
 };
+use crate::kafka::ErrorKind;
+use crate::migration::evaluate::evaluate;
+use crate::migration::report::{FindingStatus, Report, Verdict};
+use crate::migration::stages::STAGES;
+use crate::migration::stages::check::Subjects;
+use crate::migration::subject::Subject;
+use crate::probe::snapshot::{Error, Node, Probe, Sample};
 
 const PROVISIONED: usize = 0;
 const IN_MIGRATION: usize = 1;

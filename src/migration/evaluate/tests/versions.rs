@@ -4,14 +4,16 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use crate::answers::{ON_KRAFT, ON_ZOOKEEPER, broker, leader, page, probe, snapshot, standby};
 use crate::migration::evaluate::evaluate;
 use crate::migration::report::{Finding, FindingStatus, Report, Verdict};
-use crate::migration::signals::{BROKER_MODE, BrokerMode, ClusterView, MIGRATION_STATE, ZkMigrationState};
+use crate::migration::signals::brokers::BrokerMode;
+use crate::migration::signals::state::ZkMigrationState;
+use crate::migration::signals::view::ClusterView;
+use crate::migration::signals::{BROKER_MODE, MIGRATION_STATE};
 use crate::migration::stages::STAGES;
 use crate::migration::subject::Subject;
 use crate::probe::snapshot::{Generation, Node, Probe};
-
-use crate::answers::{ON_KRAFT, ON_ZOOKEEPER, broker, leader, page, probe, snapshot, standby};
 use crate::recordings::{accidents, snapshots};
 
 /// The releases that a list of APIs can distinguish, in order.

@@ -1,22 +1,27 @@
 //! Whether a node may stop now, judged as if it had already stopped. So two failed nodes don't wait for each other.
 
-use crate::migration::signals::brokers::uses_plain_zookeeper;
+use crate::migration::signals::brokers::{
+    BrokerMode, LAST_KNOWN_BROKER_MODE, ReportedController, uses_plain_zookeeper,
+};
+use crate::migration::signals::cluster::ClusterMatch;
 use crate::migration::signals::configuration::{KNOWS_VOTERS, configs};
-use crate::migration::signals::content::{TOPICS_ONLY_ON_BROKERS, on_removed_brokers, reported_topics};
+use crate::migration::signals::content::{
+    ALL_TOPICS_SHOWN, HAS_REPLICAS, TOPICS_ONLY_ON_BROKERS, on_removed_brokers, reported_topics,
+};
+use crate::migration::signals::deltas::{LEADER_UNCHANGED, LOST_RECORDS, METADATA_EXISTS};
 use crate::migration::signals::leader::Leader;
 use crate::migration::signals::membership::VOTERS;
 use crate::migration::signals::min_isr::MinIsrs;
 use crate::migration::signals::process::is_shutting_down;
+use crate::migration::signals::state::{IN_DUAL_WRITE, POST_MIGRATION_OBSERVED, ZkMigrationState};
 use crate::migration::signals::stop::harmful;
 use crate::migration::signals::stop::majority::majority_is_lost;
 use crate::migration::signals::truth::{all, any, holds, not};
-use crate::migration::signals::zookeeper::znodes;
+use crate::migration::signals::view::ClusterView;
+use crate::migration::signals::zookeeper::{ZOOKEEPER_REFUSES, znodes};
 use crate::migration::signals::{
-    ALL_TOPICS_SHOWN, BROKER_MODE, BROKER_ON_ZOOKEEPER, BrokerMode, CLUSTER_MATCH, ClusterMatch, ClusterView,
-    HAS_REPLICAS, IN_DUAL_WRITE, LAST_KNOWN_BROKER_MODE, LEADER_UNCHANGED, LOST_RECORDS, METADATA_EXISTS,
-    MIGRATION_STATE, Measurement, POST_MIGRATION_OBSERVED, REGISTERED_MIGRATION_FLAG, REPORTED_CONTROLLER,
-    ReportedController, Signal, SignalResult, ZK_MIGRATION_READY, ZOOKEEPER_REFUSES, ZkMigrationState, generation,
-    is_hidden, measured, signal, unknown,
+    BROKER_MODE, BROKER_ON_ZOOKEEPER, CLUSTER_MATCH, MIGRATION_STATE, Measurement, REGISTERED_MIGRATION_FLAG,
+    REPORTED_CONTROLLER, Signal, SignalResult, ZK_MIGRATION_READY, generation, is_hidden, measured, signal, unknown,
 };
 use crate::migration::subject::Subject;
 use crate::probe::snapshot::{BrokerList, ErrorKind, Generation, NodeId, Partition, Role};

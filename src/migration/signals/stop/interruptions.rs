@@ -3,12 +3,11 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-use crate::migration::signals::content::reported_topics;
+use crate::migration::signals::content::{ALL_TOPICS_SHOWN, reported_topics};
 use crate::migration::signals::min_isr::MinIsrs;
 use crate::migration::signals::stop::stopping;
-use crate::migration::signals::{
-    ALL_TOPICS_SHOWN, ClusterView, Measurement, Signal, evidence, measured, signal, unavailable,
-};
+use crate::migration::signals::view::ClusterView;
+use crate::migration::signals::{Measurement, Signal, evidence, measured, signal, unavailable};
 use crate::migration::subject::Subject;
 use crate::probe::snapshot::{Error, ErrorKind, NodeId, ReplicaSet, Topics};
 

@@ -3,10 +3,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::migration::signals::content::{holders, is_online, reported_topics};
-use crate::migration::signals::{
-    ALL_TOPICS_SHOWN, ClusterView, Known, Measurement, Signal, controller_id, evidence, measured, signal, unknown,
-};
+use crate::migration::signals::content::{ALL_TOPICS_SHOWN, holders, is_online, reported_topics};
+use crate::migration::signals::view::ClusterView;
+use crate::migration::signals::{Known, Measurement, Signal, controller_id, evidence, measured, signal, unknown};
 use crate::migration::subject::Subject;
 use crate::probe::snapshot::{ErrorKind, NodeId, Partition};
 

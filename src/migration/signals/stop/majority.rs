@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use crate::migration::signals::deltas::VOTER_FETCHES;
 use crate::migration::signals::leader::Leader;
 use crate::migration::signals::process::is_shutting_down;
 use crate::migration::signals::stop::{harmful, stopping};
-use crate::migration::signals::{
-    ClusterView, Measurement, Signal, SignalResult, VOTER_FETCHES, measured, signal, unknown,
-};
+use crate::migration::signals::view::ClusterView;
+use crate::migration::signals::{Measurement, Signal, SignalResult, measured, signal, unknown};
 use crate::migration::subject::Subject;
 use crate::probe::snapshot::{ErrorKind, NodeId, Replica};
 

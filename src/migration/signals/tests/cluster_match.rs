@@ -1,15 +1,17 @@
 //! What proves or disproves that brokers and controllers belong to one cluster.
 
-use crate::migration::evaluate::evaluate;
-use crate::migration::report::{Report, Verdict};
-use crate::migration::signals::{CLUSTER_MATCH, ClusterMatch, ClusterView, REPORTED_CONTROLLER, ReportedController};
-use crate::migration::stages::STAGES;
-use crate::migration::subject::Subject;
-use crate::probe::snapshot::{Cluster, Configs, ErrorKind, Node, NodeId, Probe, Response};
-
 use crate::answers::{
     ON_KRAFT, ON_ZOOKEEPER, broker, cluster_check, leadership, page, place, probe, probe_response, snapshot, standby,
 };
+use crate::migration::evaluate::evaluate;
+use crate::migration::report::{Report, Verdict};
+use crate::migration::signals::brokers::ReportedController;
+use crate::migration::signals::cluster::ClusterMatch;
+use crate::migration::signals::view::ClusterView;
+use crate::migration::signals::{CLUSTER_MATCH, REPORTED_CONTROLLER};
+use crate::migration::stages::STAGES;
+use crate::migration::subject::Subject;
+use crate::probe::snapshot::{Cluster, Configs, ErrorKind, Node, NodeId, Probe, Response};
 
 /// The active controller without a response to `Fetch`, which would prove its cluster.
 fn leader(id: NodeId, others: &[(NodeId, Option<i64>)]) -> Node {

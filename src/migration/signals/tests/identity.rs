@@ -1,10 +1,11 @@
 //! A response counts for a node id only if it came from an address of that node.
 
-use crate::migration::signals::{BROKER_MODE, BrokerMode, ClusterView, LIVE_LEADER};
+use crate::answers::{ON_KRAFT, broker, broker_at, leader, leadership, lists, place, probe, snapshot, standby};
+use crate::migration::signals::brokers::BrokerMode;
+use crate::migration::signals::view::ClusterView;
+use crate::migration::signals::{BROKER_MODE, LIVE_LEADER};
 use crate::migration::subject::Subject;
 use crate::probe::snapshot::{ErrorKind, Node, Peer};
-
-use crate::answers::{ON_KRAFT, broker, broker_at, leader, leadership, lists, place, probe, snapshot, standby};
 
 fn mode(id: i32, nodes: impl Into<Vec<Node>>) -> Result<BrokerMode, (ErrorKind, String)> {
     let snapshot = snapshot(&[id], &[], [probe(nodes, [])]);

@@ -3,24 +3,27 @@
 
 use std::sync::Arc;
 
+use crate::answers::{
+    ON_KRAFT, ON_ZOOKEEPER, broker, leader, leadership, lists, log, page, place, probe, probe_response, registered,
+    snapshot, standby,
+};
 use crate::migration::evaluate::{evaluate, evaluate_tables};
 use crate::migration::evidence::Source;
 use crate::migration::exit;
 use crate::migration::report::{FindingStatus, Report, Verdict};
-use crate::migration::signals::{
-    ALL_BROKERS_KNOWN, CLUSTER_MATCH, ClusterMatch, ClusterView, FENCED_BROKERS, MIGRATING_BROKERS, MIGRATION_STATE,
-    POST_MIGRATION_OBSERVED, UNFINISHED_MIGRATION_OBSERVED, ZkMigrationState,
+use crate::migration::signals::cluster::ClusterMatch;
+use crate::migration::signals::content::FENCED_BROKERS;
+use crate::migration::signals::state::{
+    ALL_BROKERS_KNOWN, POST_MIGRATION_OBSERVED, UNFINISHED_MIGRATION_OBSERVED, ZkMigrationState,
 };
-use crate::migration::stages::{HEALTH, STAGES};
+use crate::migration::signals::view::ClusterView;
+use crate::migration::signals::{CLUSTER_MATCH, MIGRATING_BROKERS, MIGRATION_STATE};
+use crate::migration::stages::STAGES;
+use crate::migration::stages::health::HEALTH;
 use crate::migration::subject::Subject;
 use crate::probe::snapshot::{
     ApiVersions, Configs, ControllerRegistration, Depth, Error, ErrorKind, Listener, MetadataLog, MetricsPage, Node,
     NodeId, Probe, Response, Sample,
-};
-
-use crate::answers::{
-    ON_KRAFT, ON_ZOOKEEPER, broker, leader, leadership, lists, log, page, place, probe, probe_response, registered,
-    snapshot, standby,
 };
 
 const MIGRATED: usize = 2;

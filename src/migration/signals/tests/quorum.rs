@@ -1,15 +1,16 @@
 //! A live leader claims the newest epoch, has a high watermark, and is followed by a majority.
 
-use crate::migration::evaluate::evaluate;
-use crate::migration::report::{FindingStatus, Verdict};
-use crate::migration::signals::{ClusterView, LIVE_LEADER, MIGRATION_STATE, ZkMigrationState};
-use crate::migration::stages::STAGES;
-use crate::migration::subject::Subject;
-use crate::probe::snapshot::{Error, ErrorKind, MetricsPage, Node};
-
 use crate::answers::{
     ON_KRAFT, ON_ZOOKEEPER, broker, leader, leadership, page, probe, probe_response, silent, snapshot, standby,
 };
+use crate::migration::evaluate::evaluate;
+use crate::migration::report::{FindingStatus, Verdict};
+use crate::migration::signals::state::ZkMigrationState;
+use crate::migration::signals::view::ClusterView;
+use crate::migration::signals::{LIVE_LEADER, MIGRATION_STATE};
+use crate::migration::stages::STAGES;
+use crate::migration::subject::Subject;
+use crate::probe::snapshot::{Error, ErrorKind, MetricsPage, Node};
 
 const CONTROLLERS: &[i32] = &[3001, 3002, 3003];
 const FRESH: Option<i64> = Some(500);

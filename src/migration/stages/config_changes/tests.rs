@@ -4,8 +4,8 @@ use crate::answers::{
     ON_KRAFT, ON_ZOOKEEPER, broker, leader, leadership, place, probe, probe_response, snapshot, standby,
 };
 use crate::kafka::responses::{DEFAULT_CONFIG, DYNAMIC_BROKER_CONFIG, STATIC_BROKER_CONFIG};
-use crate::migration::signals::ClusterView;
-use crate::migration::stages::ConfigChange;
+use crate::migration::signals::view::ClusterView;
+use crate::migration::stages::check::ConfigChange;
 use crate::migration::stages::config_changes::{
     add_settings, enter_migration_mode, format_command, leave_zookeeper, move_to_kraft, new_controller,
     restore_migration_flag,

@@ -1,12 +1,13 @@
 //! Assesses each condition of Kafka's migration driver.
 
 use crate::kafka::metadata_version::level_name;
-use crate::migration::signals::brokers::uses_plain_zookeeper;
-use crate::migration::signals::migration_driver;
-use crate::migration::signals::zookeeper::requires_login;
+use crate::migration::signals::brokers::{BrokerMode, uses_plain_zookeeper};
+use crate::migration::signals::quorum::QuorumRole;
+use crate::migration::signals::state::ZkMigrationState;
+use crate::migration::signals::view::ClusterView;
+use crate::migration::signals::zookeeper::{CONTROLLERS_USE_ZOOKEEPER, requires_login};
 use crate::migration::signals::{
-    BROKER_MODE, BrokerMode, CONTROLLERS_USE_ZOOKEEPER, ClusterView, MIGRATING_BROKERS, MIGRATION_STATE, QuorumRole,
-    ZK_MIGRATION_READY, ZkMigrationState, is_caught_up,
+    BROKER_MODE, MIGRATING_BROKERS, MIGRATION_STATE, ZK_MIGRATION_READY, is_caught_up, migration_driver,
 };
 use crate::migration::stages::causes::{all_modes_known, brokers, brokers_that, role};
 use crate::migration::stages::check::CauseStatus;

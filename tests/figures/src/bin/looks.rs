@@ -7,14 +7,16 @@ use std::fs;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use kraft_check::cli::config::{ConfigCache, Input, Live, load, resolve};
-use kraft_check::cli::{Cli, Command};
 use kraft_check::kafka;
+use kraft_check::cli::{Cli, Command};
+use kraft_check::cli::config::{Input, Live, resolve};
+use kraft_check::cli::config::file::ConfigCache;
+use kraft_check::cli::config::layers::load;
+use kraft_check::probe::{Plan, probe};
 use kraft_check::probe::network::{HttpRequest, HttpResponse, Network, TcpNetwork};
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::security::ClientSecurity;
 use kraft_check::probe::snapshot::{Depth, Endpoint, Error, NodeKind};
-use kraft_check::probe::{Plan, probe};
 use tokio::time::Instant;
 
 struct Counted {
