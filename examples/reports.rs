@@ -8,16 +8,16 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use kraft_check::migration::evaluate::evaluate_tables;
-use kraft_check::migration::evaluate::status::status;
-use kraft_check::migration::gates::membership::Member;
-use kraft_check::migration::gates::{Answer, GATES, Question};
-use kraft_check::migration::report::Report;
-use kraft_check::migration::stages::health::HEALTH;
-use kraft_check::migration::subject::Subject;
-use kraft_check::migration::{exit, stages};
+use kraft_check::checks::health::HEALTH;
 use kraft_check::probe::snapshot::{Endpoint, Snapshot, recording};
+use kraft_check::questions::complete::evaluate_tables;
+use kraft_check::questions::membership::controllers::Member;
+use kraft_check::questions::migration::stages;
+use kraft_check::questions::migration::status::status;
+use kraft_check::questions::{Answer, GATES, Question};
 use kraft_check::render::{Format, Style, render};
+use kraft_check::report::{Report, exit};
+use kraft_check::signals::subject::Subject;
 
 const NODES: [Subject; 4] =
     [Subject::Broker(1), Subject::Broker(2), Subject::Controller(3001), Subject::Controller(3003)];

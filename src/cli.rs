@@ -8,9 +8,9 @@ pub mod earlier_names;
 pub mod errors;
 pub mod flags;
 pub mod help;
-pub mod output;
-pub mod outputs;
+pub mod output_flag;
 pub mod rehearse;
+pub mod streams;
 pub mod values;
 pub mod waiting;
 
@@ -156,7 +156,7 @@ pub fn parse(
     let snapshot =
         matches.subcommand().and_then(|(_, matches)| matches.try_get_one::<PathBuf>("snapshot").ok()?.cloned());
     let mut cli = Cli::from_arg_matches(&matches).map_err(to_early_exit)?;
-    cli.output.output = outputs::output_args(&args, snapshot.as_deref())
+    cli.output.output = output_flag::output_args(&args, snapshot.as_deref())
         .map_err(|message| EarlyExit::Error(error_at(errors::origin(elsewhere, "output"), message)))?;
     Ok((cli, flags))
 }

@@ -23,23 +23,23 @@ use crate::cli::config::client::ConfigNotes;
 use crate::cli::config::{self, CliError, Input, Live};
 use crate::cli::{self, Command};
 use crate::commands::interrupt::until_signal;
-use crate::migration::doctor::examine;
-use crate::migration::evaluate::second_probe::{early_probe_delay, is_dual_write_settled, second_probe_delay};
-use crate::migration::evaluate::since::{compared, other_cluster};
-use crate::migration::evaluate::status::status;
-use crate::migration::exit::{self, Exit};
-use crate::migration::gates::rollback;
-use crate::migration::report::diagnosis::Diagnosis;
-use crate::migration::report::{Note, Report};
-use crate::migration::settings::Settings;
-use crate::migration::wait::event::Listener;
 use crate::probe::network::{Network, TcpNetwork};
 use crate::probe::pool::ConnectionPool;
 use crate::probe::security::ClientSecurity;
 use crate::probe::snapshot::{Depth, Expected, Snapshot, recording};
 use crate::probe::{Plan, probe};
-use crate::render::explained::{Stages, Topics};
+use crate::questions::doctor::examine;
+use crate::questions::migration::status::status;
+use crate::questions::rollback::gate;
+use crate::questions::second_probe::{early_probe_delay, is_dual_write_settled, second_probe_delay};
+use crate::questions::since::{compared, other_cluster};
+use crate::questions::wait::event::Listener;
+use crate::render::explain::output::{Stages, Topics};
 use crate::render::{Document, Literal, SCHEMA, explain};
+use crate::report::diagnosis::Diagnosis;
+use crate::report::exit::Exit;
+use crate::report::settings::Settings;
+use crate::report::{Note, Report, exit};
 
 pub use crate::commands::goal::Goal;
 pub use crate::commands::wait::Waiter;
@@ -111,7 +111,7 @@ fn run_gate(args: &GateArgs, settings: &Settings, listener: &mut dyn Listener) -
     let goal = Goal::gate(&args.stage, args.to, args.controller.as_ref())?.only(&args.only)?;
     let since = recorded(args.since.as_deref())?;
     let goal = goal.after(pause::required(&args.probe, since.as_ref(), settings)?).named(settings);
-    if args.controllers_stopped && args.stage != rollback::QUESTION.name() {
+    if args.controllers_stopped && args.stage != gate::QUESTION.name() {
         return Err(config::usage_error("--controllers-stopped is only for gate rollback".to_owned()));
     }
     goal.allow_without_interruption(args.without_interruption)?;

@@ -4,12 +4,16 @@
 
 #![cfg_attr(not(test), deny(clippy::unwrap_used, clippy::expect_used, clippy::panic, clippy::indexing_slicing))]
 
+pub mod checks;
 pub mod cli;
 pub mod commands;
+pub mod judge;
 pub mod kafka;
-pub mod migration;
 pub mod probe;
+pub mod questions;
 pub mod render;
+pub mod report;
+pub mod signals;
 pub mod simulator;
 
 // Shared with tests/suite.
@@ -17,6 +21,7 @@ pub mod simulator;
 extern crate self as kraft_check;
 #[cfg(test)]
 use testing::{answers, random, recordings};
+
 #[cfg(test)]
 #[expect(dead_code, reason = "tests/suite uses the rest")]
 mod testing {

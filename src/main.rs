@@ -4,10 +4,10 @@
 
 use std::process::ExitCode;
 
-use kraft_check::cli::{check_kraft, output};
+use kraft_check::cli::{check_kraft, streams};
 use kraft_check::commands::invoke::invoke;
 use kraft_check::commands::{interrupt, watch};
-use kraft_check::migration::exit;
+use kraft_check::report::exit;
 
 /// The allocator of musl returns memory to the kernel after each response, and asks for it again for the next one.
 #[cfg(target_env = "musl")]
@@ -19,19 +19,19 @@ fn main() -> ExitCode {
         Ok(args) => args,
         Err(text) => {
             // Monitoring must not take this for a result.
-            let _ = output::write(&text);
+            let _ = streams::write(&text);
             return ExitCode::from(exit::UNKNOWN.code);
         }
     };
-    let mut streams = output::Streams::default();
-    let outcome = watch::repeat(|| invoke(&args, output::Terminal::of_stdout(), &mut streams));
-    output::write_stderr(&outcome.stderr);
+    let mut streams = streams::Streams::default();
+    let outcome = watch::repeat(|| invoke(&args, streams::Terminal::of_stdout(), &mut streams));
+    streams::write_stderr(&outcome.stderr);
     let written_files =
-        outcome.files.iter().map(|(file, text)| output::write_file(file, text)).fold(Ok(()), Result::and);
-    let exit = match streams.finish().and(output::write(&outcome.stdout)).and(written_files) {
+        outcome.files.iter().map(|(file, text)| streams::write_file(file, text)).fold(Ok(()), Result::and);
+    let exit = match streams.finish().and(streams::write(&outcome.stdout)).and(written_files) {
         Ok(()) => outcome.exit,
         Err(error) => {
-            output::write_stderr(&format!("kraft-check: can't write the output: {error}\n"));
+            streams::write_stderr(&format!("kraft-check: can't write the output: {error}\n"));
             // A closed terminal sends SIGHUP, and then can't show the report.
             if outcome.exit.signal().is_some() { outcome.exit } else { &exit::OUTPUT }
         }

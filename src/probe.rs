@@ -2,7 +2,6 @@
 //!
 //! A probe never fails as a whole: each value is either a response or the error that prevented it.
 
-pub mod changed_settings;
 pub mod cluster_identity;
 pub mod controller_settings;
 pub mod discovery;
@@ -31,8 +30,7 @@ use tokio::task::{self, JoinSet};
 use tokio::time::{Instant, timeout, timeout_at};
 
 use crate::kafka::connection::Limits;
-pub(crate) use crate::kafka::response::Stopwatch;
-use crate::kafka::responses::SharedLists;
+use crate::kafka::model::SharedLists;
 use crate::kafka::security::secret::redact_url;
 use crate::probe::metrics::Requests;
 use crate::probe::network::Network;
@@ -44,6 +42,8 @@ use crate::probe::snapshot::{
     Page, PageOwner, Probe, Response, Timestamp,
 };
 use crate::probe::topic_configs::TopicConfigs;
+
+pub(crate) use crate::kafka::response::Stopwatch;
 pub use crate::probe::zookeeper::ConnectString;
 
 /// Limits how many brokers and metrics endpoints a faulty or malicious peer can make a probe contact.

@@ -5,7 +5,6 @@
 pub mod clients;
 pub mod diagnosis;
 pub mod explain;
-pub mod explained;
 pub mod fleet;
 pub mod headline;
 pub mod human;
@@ -20,9 +19,9 @@ pub mod status_line;
 use clap::ValueEnum;
 
 use crate::kafka::shell::is_invisible;
-use crate::migration::exit::{self, Exit};
-use crate::migration::report::warning::WarningKind;
-use crate::migration::report::{Note, Report};
+use crate::report::exit::Exit;
+use crate::report::warning::WarningKind;
+use crate::report::{Note, Report, exit};
 
 pub use crate::render::status_line::status_line;
 

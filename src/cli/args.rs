@@ -9,21 +9,21 @@ use std::time::Duration;
 use clap::builder::PossibleValuesParser;
 use clap::{ArgAction, Args, ValueEnum};
 
+use crate::checks::health::HEALTH;
 use crate::cli::config::metrics_endpoints::{MetricsUrls, broker_template, metrics_urls};
 use crate::cli::help::{ADVANCED, CLUSTER, METRICS, OUTPUT, SECURITY, TIMING};
-use crate::cli::outputs::Output;
+use crate::cli::output_flag::Output;
 use crate::cli::values::{
     ListedAddress, Selector, cluster_id, duration, listed_address, member, metric_name, node, node_ids, one_of, pause,
     property, zookeeper,
 };
 use crate::cli::waiting::WaitingArgs;
 use crate::kafka::TargetRelease;
-use crate::migration::gates::GATES;
-use crate::migration::gates::membership::Member;
-use crate::migration::stages;
-use crate::migration::stages::health::HEALTH;
 use crate::probe::snapshot::{MetricName, NodeId};
 use crate::probe::{ConnectString, PageTemplate};
+use crate::questions::GATES;
+use crate::questions::membership::controllers::Member;
+use crate::questions::migration::stages;
 use crate::render::{Format, Style};
 
 #[derive(Debug, Args)]

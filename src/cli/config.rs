@@ -11,26 +11,27 @@ use std::io::Read;
 use std::path::Path;
 use std::time::Duration;
 
+use crate::checks::step::Stage;
 use crate::cli::WAIT_TIMEOUT;
 use crate::cli::args::ProbeArgs;
 use crate::cli::config::client::{Client, ConfigNotes, trust};
 use crate::cli::values::Argv;
 use crate::cli::waiting::WaitingArgs;
+use crate::judge::sentences::sentence;
 use crate::kafka::client_properties::notes::PropertyWarning;
 use crate::kafka::endpoint::is_local;
 use crate::kafka::text;
-use crate::migration::exit::{self, Exit};
-use crate::migration::judge::sentences::sentence;
-use crate::migration::report::warning::WarningKind;
-use crate::migration::settings::{Origin, Settings};
-use crate::migration::stages;
-use crate::migration::stages::gates::Stage;
-use crate::migration::wait::event::Trigger;
-use crate::migration::wait::{INTERVAL, Rules};
 use crate::probe::security::ClientSecurity;
 use crate::probe::snapshot::{Depth, Expected, Snapshot, recording};
 use crate::probe::{Address, Plan};
+use crate::questions::migration::stages;
+use crate::questions::wait::event::Trigger;
+use crate::questions::wait::{INTERVAL, Rules};
 use crate::render::{Document, Row, Style, json, nagios, sanitize};
+use crate::report::exit;
+use crate::report::exit::Exit;
+use crate::report::settings::{Origin, Settings};
+use crate::report::warning::WarningKind;
 
 const NO_ADDRESS: &str =
     "no address given. Set a broker with -b HOST:PORT, or a cluster of the config file with --cluster";

@@ -7,7 +7,7 @@ use clap::error::{ContextKind, ContextValue, ErrorKind};
 use crate::cli::config::{CliError, error_at};
 use crate::cli::flags::Flag;
 use crate::cli::values::{InvalidValue, did_you_mean, one_of};
-use crate::migration::settings::Origin;
+use crate::report::settings::Origin;
 
 /// Names the setting as at its origin, such as an environment variable.
 pub(crate) fn to_cli_error(error: &clap::Error, elsewhere: &[Flag]) -> CliError {

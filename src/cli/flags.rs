@@ -7,7 +7,7 @@ use std::ffi::{OsStr, OsString};
 use clap::parser::ValueSource;
 use clap::{Arg, ArgAction, ArgMatches, Command};
 
-use crate::migration::settings::{Origin, Setting, Value};
+use crate::report::settings::{Origin, Setting, Value};
 
 #[derive(Debug)]
 pub struct Flag {

@@ -4,7 +4,7 @@ use std::ffi::OsString;
 
 use clap::{Arg, ArgAction};
 
-use crate::migration::exit::RULE;
+use crate::report::exit::RULE;
 
 /// Headings of flags in `--help`. `-h` shows only flags without `hide_short_help`.
 pub(crate) const CLUSTER: &str = "Cluster";

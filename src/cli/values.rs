@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use crate::kafka::client_properties::{config_providers, keys};
 use crate::kafka::security::secret::MASK;
-use crate::migration::gates::membership::Member;
-use crate::migration::subject::Subject;
 use crate::probe::snapshot::{Endpoint, Gauge, MetricName, NodeId};
 use crate::probe::{Address, ConnectString};
+use crate::questions::membership::controllers::Member;
+use crate::signals::subject::Subject;
 
 /// Program and arguments.
 pub type Argv = Vec<String>;

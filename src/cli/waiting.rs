@@ -10,9 +10,9 @@ use crate::cli::args::ProbeArgs;
 use crate::cli::help::{HOOKS, TIMING};
 use crate::cli::values::{Argv, Selector, duration, duration_or_zero, hook, member, node};
 use crate::kafka::TargetRelease;
-use crate::migration::gates::GATES;
-use crate::migration::gates::membership::Member;
-use crate::migration::stages;
+use crate::questions::GATES;
+use crate::questions::membership::controllers::Member;
+use crate::questions::migration::stages;
 
 #[derive(Debug, Args)]
 pub struct WaitArgs {

@@ -7,16 +7,16 @@ use tokio::time::Instant;
 use crate::cli::args::ClientsArgs;
 use crate::cli::config::{self, CliError, Input, Live};
 use crate::commands::{CommandOutput, RunResult, recorded, remark, with_runtime};
-use crate::migration::exit;
-use crate::migration::settings::Settings;
-use crate::migration::upgrade::client_advice;
-use crate::migration::upgrade::clients::find_old_clients;
-use crate::migration::wait::event::Listener;
 use crate::probe::network::TcpNetwork;
 use crate::probe::pool::ConnectionPool;
 use crate::probe::snapshot::{Depth, Snapshot, recording};
 use crate::probe::{Plan, probe};
+use crate::questions::upgrade::client_advice;
+use crate::questions::upgrade::clients::find_old_clients;
+use crate::questions::wait::event::Listener;
 use crate::render::clients::ClientsReport;
+use crate::report::exit;
+use crate::report::settings::Settings;
 
 pub(crate) fn run(args: &ClientsArgs, settings: Settings, listener: &mut dyn Listener) -> RunResult {
     let earlier = recorded(args.since.as_deref())?;

@@ -2,27 +2,27 @@
 
 use std::collections::BTreeMap;
 
+use crate::checks::health::HEALTH;
+use crate::checks::step::Stage;
 use crate::cli::config::{self, CliError, usage_error};
 use crate::cli::values::Selector;
 use crate::commands::pause::Pause;
 use crate::kafka::TargetRelease;
-use crate::migration::evaluate::evaluate_tables;
-use crate::migration::evaluate::node::health_of;
-use crate::migration::evaluate::restarted::{RESTARTED, former_processes};
-use crate::migration::exit;
-use crate::migration::gates::membership::Member;
-use crate::migration::gates::stage::needs_health;
-use crate::migration::gates::{self, Answer, GATES};
-use crate::migration::report::{Report, Verdict};
-use crate::migration::settings::Settings;
-use crate::migration::signals::process::brokers_in_rack;
-use crate::migration::signals::view::ClusterView;
-use crate::migration::stages::STAGES;
-use crate::migration::stages::gates::Stage;
-use crate::migration::stages::health::HEALTH;
-use crate::migration::subject::Subject;
 use crate::probe::Plan;
 use crate::probe::snapshot::{Depth, Incarnation, NodeId, NodeKind, Snapshot};
+use crate::questions;
+use crate::questions::complete::evaluate_tables;
+use crate::questions::health::node::health_of;
+use crate::questions::health::restarted::{RESTARTED, former_processes};
+use crate::questions::membership::controllers::Member;
+use crate::questions::migration::gates::needs_health;
+use crate::questions::migration::stages::STAGES;
+use crate::questions::{Answer, GATES};
+use crate::report::settings::Settings;
+use crate::report::{Report, Verdict, exit};
+use crate::signals::process::brokers_in_rack;
+use crate::signals::subject::Subject;
+use crate::signals::view::ClusterView;
 
 #[derive(Debug, Clone)]
 pub struct Goal {
@@ -42,7 +42,7 @@ enum Question {
     /// Whether these stages are complete. The first one determines the heading of the report.
     Complete(Vec<&'static Stage>),
     /// Whether the next step may be taken, with the release or the controller that it is about.
-    Gate(&'static gates::Question, Option<TargetRelease>, Option<Member>),
+    Gate(&'static questions::Question, Option<TargetRelease>, Option<Member>),
 }
 
 impl Goal {
@@ -100,7 +100,8 @@ impl Goal {
 
     /// Limits the question to one node, or that of a restart to some.
     pub(crate) fn only(self, only: &[Selector]) -> Result<Self, CliError> {
-        let is_restart = matches!(self.question, Question::Gate(gates::Question { answer: Answer::Nodes(_), .. }, ..));
+        let is_restart =
+            matches!(self.question, Question::Gate(questions::Question { answer: Answer::Nodes(_), .. }, ..));
         match only {
             [] if is_restart => Err(usage_error(
                 "gate restart needs the node, such as --only broker/7 or --only controller/3001".to_owned(),

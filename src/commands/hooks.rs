@@ -12,7 +12,7 @@ use tokio::process::{Child, Command};
 use tokio::sync::{mpsc, watch};
 use tokio::time::timeout;
 
-use crate::migration::wait::event::{HookResult, Trigger};
+use crate::questions::wait::event::{HookResult, Trigger};
 
 /// Timeout of each hook.
 pub const LIMIT: Duration = Duration::from_secs(10);

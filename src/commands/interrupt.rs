@@ -10,8 +10,8 @@ use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 use signal_hook::flag;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
-use crate::migration::exit;
-use crate::migration::exit::Exit;
+use crate::report::exit;
+use crate::report::exit::Exit;
 
 /// Signals that weren't ignored at startup.
 static OURS: LazyLock<Vec<i32>> = LazyLock::new(|| {

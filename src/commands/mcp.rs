@@ -13,8 +13,8 @@ use std::{env, thread};
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
-use crate::cli::output;
-use crate::migration::settings::Settings;
+use crate::cli::streams;
+use crate::report::settings::Settings;
 
 /// All of them begin with `initialize`, except the newest.
 const NEWEST_REVISION: &str = "2026-07-28";
@@ -365,5 +365,5 @@ fn send_error(id: &Value, code: i32, message: &str) -> io::Result<()> {
 }
 
 fn send(message: &Value) -> io::Result<()> {
-    output::write(&format!("{message}\n"))
+    streams::write(&format!("{message}\n"))
 }

@@ -5,10 +5,11 @@ use std::path::Path;
 use crate::cli::args::ProbeArgs;
 use crate::cli::config::{self, CliError, error_at, usage_error};
 use crate::kafka::shell;
-use crate::migration::evaluate::since::{self, without_proof};
-use crate::migration::report::Report;
-use crate::migration::settings::{Origin, Settings};
 use crate::probe::snapshot::{Depth, Snapshot};
+use crate::questions::since;
+use crate::questions::since::without_proof;
+use crate::report::Report;
+use crate::report::settings::{Origin, Settings};
 
 #[derive(Debug, Clone)]
 pub(crate) enum Pause {

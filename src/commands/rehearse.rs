@@ -11,23 +11,23 @@ use tokio::process::Command;
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 use tokio::time::Instant;
 
-use crate::cli;
 use crate::cli::config::layers::{VARIABLE_PREFIX as PREFIX, variable};
 use crate::cli::config::{self, CliError, Input, Live};
-use crate::cli::output::{self, TemporaryFile};
 use crate::cli::rehearse::{FIRST, RehearseArgs};
+use crate::cli::streams::TemporaryFile;
 use crate::cli::values::did_you_mean;
+use crate::cli::{self, streams};
 use crate::commands::{RunResult, block_on, internal, take_snapshot};
-use crate::migration::evaluate::evaluate_stages;
-use crate::migration::exit::{self, EXITS, Exit};
-use crate::migration::report::{PhaseReport, RehearsalReport};
-use crate::migration::settings::Settings;
 use crate::probe::Plan;
 use crate::probe::network::TcpNetwork;
 use crate::probe::pool::ConnectionPool;
 use crate::probe::security::ClientSecurity;
 use crate::probe::snapshot::{Depth, Expected, NodeId};
+use crate::questions::complete::evaluate_stages;
 use crate::render::{Document, Style};
+use crate::report::exit::{EXITS, Exit};
+use crate::report::settings::Settings;
+use crate::report::{PhaseReport, RehearsalReport, exit};
 use crate::simulator::{Cluster, Fault, FaultTarget, NodeFault, Phase, Rehearsal, node_ids, phases};
 
 /// Lets kraft-check in other terminals connect to the simulated cluster.
@@ -135,7 +135,7 @@ async fn walk(args: &RehearseArgs, phases: &[Phase], hold_from: Option<usize>) -
         reports.push(PhaseReport { id, title, stages });
         if let Some((file, input_lines)) = &mut hold {
             file.write(&config_file(&settings, &what)).map_err(write_error)?;
-            output::write_stderr(&format!(
+            streams::write_stderr(&format!(
                 "holding {}: run kraft-check in this directory. Press Enter for the next phase\n",
                 phase.id
             ));

@@ -13,17 +13,17 @@ use crate::commands::hooks::Hooks;
 use crate::commands::{
     CommandOutput, Goal, RunResult, block_on, interrupted_error, pause, remark, snapshot_for, with_connection,
 };
-use crate::migration::exit::{self, Exit};
-use crate::migration::report::Report;
-use crate::migration::report::wait::WaitEnd;
-use crate::migration::settings::{Origin, Settings};
-use crate::migration::wait::addresses::AddressCheck;
-use crate::migration::wait::event::{Event, EventKind, Listener};
-use crate::migration::wait::{Next, ProbeTaken, WAKES_LATE_MAX, Wait};
 use crate::probe::network::{Network, TcpNetwork};
 use crate::probe::pool::ConnectionPool;
 use crate::probe::snapshot::{Depth, Snapshot, recording};
+use crate::questions::wait::addresses::AddressCheck;
+use crate::questions::wait::event::{Event, EventKind, Listener};
+use crate::questions::wait::{Next, ProbeTaken, WAKES_LATE_MAX, Wait};
 use crate::render::json;
+use crate::report::exit::Exit;
+use crate::report::settings::{Origin, Settings};
+use crate::report::wait::WaitEnd;
+use crate::report::{Report, exit};
 
 /// Interval of progress updates.
 const TICK: Duration = Duration::from_millis(250);

@@ -4,9 +4,9 @@ use std::sync::{Arc, LazyLock};
 use std::thread::sleep;
 use std::time::Duration;
 
-use crate::cli::output;
+use crate::cli::streams;
 use crate::commands::invoke::CommandResult;
-use crate::migration::judge::sentences::time;
+use crate::judge::sentences::time;
 use crate::probe::history::History;
 use crate::probe::snapshot::Timestamp;
 use crate::render::Format;
@@ -29,10 +29,10 @@ pub fn repeat(mut invoke: impl FnMut() -> CommandResult) -> CommandResult {
             // The usual end needs no message, and the files keep the last report.
             return CommandResult { stdout: String::new(), stderr: String::new(), files: Vec::new(), ..result };
         }
-        if !result.repeats || result.files.iter().any(|(file, text)| output::write_file(file, text).is_err()) {
+        if !result.repeats || result.files.iter().any(|(file, text)| streams::write_file(file, text).is_err()) {
             return result;
         }
-        if last.as_ref() != Some(&result.stdout) && output::write_to_reader(&entry(&result, last.is_none())).is_err() {
+        if last.as_ref() != Some(&result.stdout) && streams::write_to_reader(&entry(&result, last.is_none())).is_err() {
             return result;
         }
         last = Some(result.stdout);

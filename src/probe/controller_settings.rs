@@ -2,7 +2,7 @@
 //!
 //! In ZooKeeper mode, the brokers' files decide. Once the metadata has been migrated, the controllers' files decide.
 
-use crate::kafka::responses::{Configs, DEFAULT_CONFIG, DYNAMIC_BROKER_CONFIG, STATIC_BROKER_CONFIG};
+use crate::kafka::model::{Configs, DEFAULT_CONFIG, DYNAMIC_BROKER_CONFIG, STATIC_BROKER_CONFIG};
 
 /// A setting that has the default of Kafka if only the brokers have it in their files.
 #[derive(Debug)]

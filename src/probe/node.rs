@@ -9,6 +9,7 @@ use tokio::time::{Instant, interval_at, timeout};
 use crate::kafka::connection::{ByteStream, Connection};
 use crate::kafka::io_errors::with_client_cert_hint;
 use crate::kafka::protocol::LastBrokers;
+use crate::kafka::releases::changed_settings;
 use crate::probe::controller_settings::CONTROLLER_SETTINGS;
 use crate::probe::network::Network;
 use crate::probe::pool::{PooledConnection, ProbeContext};
@@ -16,7 +17,7 @@ use crate::probe::snapshot::{
     ApiVersions, Configs, Depth, DiscoveredVia, Endpoint, Error, ErrorKind, Metadata, Node, NodeId, NodeKind, Peer,
     Response, Role,
 };
-use crate::probe::{Address, Stopwatch, changed_settings};
+use crate::probe::{Address, Stopwatch};
 
 /// A ZooKeeper broker in migration mode reports a random live broker as the controller. With 24 requests, two live
 /// brokers look like one only once in eight million probes.

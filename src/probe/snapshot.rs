@@ -13,16 +13,15 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-pub use crate::kafka::response::{Response, Timestamp};
-pub use crate::kafka::responses::GroupMember;
-pub use crate::kafka::responses::{
-    ApiVersions, BrokerList, BrokerLists, Cluster, ClusterCheck, Configs, Features, Generation, Metadata, Quorum,
-    QuorumInfo, Release, Replica, Role,
-};
-pub use crate::kafka::topics::{
+pub use crate::kafka::model::topics::{
     EligibleLeaders, HighestTimestamp, Load, LogDirs, LogEnd, MinIsr, Partition, Placement, Reassignment, ReplicaSet,
     TopicSetting, Topics,
 };
+pub use crate::kafka::model::{
+    ApiVersions, BrokerList, BrokerLists, Cluster, ClusterCheck, Configs, Features, Generation, GroupMember, Metadata,
+    Quorum, QuorumInfo, Release, Replica, Role,
+};
+pub use crate::kafka::response::{Response, Timestamp};
 pub use crate::kafka::{Endpoint, Error, ErrorKind, NodeId};
 pub use crate::probe::snapshot::log::{ControllerRegistration, Listener, MetadataLog, Registration, StateRecord};
 pub use crate::probe::snapshot::metrics::{Gauge, MetricName, Page, Sample};

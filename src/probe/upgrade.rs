@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::kafka::connection::{ByteStream, Connection};
-use crate::kafka::topics::{HighestTimestamp, LedPartitions};
+use crate::kafka::model::topics::{HighestTimestamp, LedPartitions};
 use crate::probe::network::Network;
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::{Error, Node, NodeKind, UpgradeResponses};

@@ -4,18 +4,17 @@ use std::time::Duration;
 
 use serde::Serialize;
 
-use crate::migration::exit;
-use crate::migration::exit::Exit;
-use crate::migration::report::{Action, Note, Verdict};
-use crate::migration::subject::{Subject, join, list};
-use crate::migration::upgrade::client_advice::summary;
-use crate::migration::upgrade::clients::{Answer, OldClients, OldRequests};
 use crate::probe::snapshot::{GroupMember, Software, Timestamp};
+use crate::questions::upgrade::client_advice::summary;
+use crate::questions::upgrade::clients::{Answer, OldClients, OldRequests};
 use crate::render::human::{Text, advice, instructions};
-use crate::render::json::{line, minute, notes, object, time, times};
+use crate::render::json::{self, line, minute, notes, object, time, times};
 use crate::render::nagios::{plain, plugin_output};
 use crate::render::prometheus::{Metrics, seconds};
-use crate::render::{Document, Row, Style, about_settings, json, sanitize};
+use crate::render::{Document, Row, Style, about_settings, sanitize};
+use crate::report::exit::Exit;
+use crate::report::{Action, Note, Verdict, exit};
+use crate::signals::subject::{Subject, join, list};
 
 /// More group members are only counted, unless all findings are requested.
 const MEMBERS_MAX: usize = 8;

@@ -2,15 +2,16 @@
 
 use serde::Serialize;
 
-use crate::migration::doctor::METRICS;
-use crate::migration::exit::{self, Exit};
-use crate::migration::judge::sentences::lowercase_first;
-use crate::migration::report::diagnosis::{Diagnosis, Hop, HopStatus, NodeDiagnosis};
+use crate::judge::sentences::lowercase_first;
 use crate::probe::snapshot::ErrorKind;
+use crate::questions::doctor::METRICS;
 use crate::render::human::Text;
 use crate::render::human::nodes::NODES_MAX;
 use crate::render::json::{line, notes, object, times};
 use crate::render::{Document, Style, explain, sanitize};
+use crate::report::diagnosis::{Diagnosis, Hop, HopStatus, NodeDiagnosis};
+use crate::report::exit;
+use crate::report::exit::Exit;
 
 impl Document for Diagnosis {
     fn exit(&self) -> &'static Exit {

@@ -3,40 +3,40 @@
 //! Most texts come from the tables that the evaluation uses. Only errors and the warnings about settings have separate texts.
 
 pub mod errors;
+pub mod output;
 pub mod warnings;
 
 use serde::Serialize;
 use strum::EnumIter;
 
-use crate::migration::evaluate::status::SLOW_STAGE_FIX;
-use crate::migration::exit::{self, EXITS, Exit};
-use crate::migration::gates::membership::FORMAT_AGAIN;
-use crate::migration::gates::{Answer, GATES, Question, every_check, every_notice};
-use crate::migration::report::warning::WarningKind;
-use crate::migration::report::{
-    BEGIN_PAUSE, CHOOSE_DIRECTION, CONTINUE_FINALIZING, EARLIER_STAGE_FIRST, Fix, PROVISION_CONTROLLERS, Problem,
-    REMOVE_CONTROLLERS, SLOW_STAGE, STOP_ZOOKEEPER,
-};
-use crate::migration::signals::Test;
-use crate::migration::signals::view::ClusterView;
-use crate::migration::stages::check::{
-    Assertion, Cause, Check, Clause, ConfigChange, ManualStep, Reason, Remedy, Subjects,
-};
-use crate::migration::stages::defects::driver_bug_lines;
-use crate::migration::stages::documentation::{MIGRATION, MONITORING};
-use crate::migration::stages::driver::DRIVER_STALLED;
-use crate::migration::stages::gates::Stage;
-use crate::migration::stages::guards::GUARDS;
-use crate::migration::stages::health::HEALTH;
-use crate::migration::stages::manual_steps::{
+use crate::checks::documentation::{MIGRATION, MONITORING};
+use crate::checks::guards::GUARDS;
+use crate::checks::health::HEALTH;
+use crate::checks::known_defects::driver_bug_lines;
+use crate::checks::manual_steps::{
     BROKER_APIS, BROKER_FLAG, BROKERS, CONTROLLER_FLAG, CONTROLLER_ZNODE, DRIVER_LOG, MIGRATION_ZNODE,
     NEW_CONFIGURATION, REPLICATION, STATE, STATE_RECORDS, STATUS, ZOOKEEPER_BROKERS,
 };
-use crate::migration::stages::{self, STAGES};
-use crate::migration::subject::Subject;
-use crate::migration::upgrade::client_advice::OLD_CLIENTS;
+use crate::checks::step::Stage;
+use crate::checks::{Assertion, Cause, Check, Clause, ConfigChange, ManualStep, Reason, Remedy, Subjects};
 use crate::probe::snapshot::{Depth, ErrorKind, Expected, Probe, Snapshot};
+use crate::questions::membership::controllers::FORMAT_AGAIN;
+use crate::questions::migration::driver::DRIVER_STALLED;
+use crate::questions::migration::stages;
+use crate::questions::migration::stages::STAGES;
+use crate::questions::migration::status::SLOW_STAGE_FIX;
+use crate::questions::upgrade::client_advice::OLD_CLIENTS;
+use crate::questions::{Answer, GATES, Question, every_check, every_notice};
 use crate::render::explain::errors::{LAST_LINES, OPEN_PORTS, Texts, texts};
+use crate::report::exit::{EXITS, Exit};
+use crate::report::warning::WarningKind;
+use crate::report::{
+    BEGIN_PAUSE, CHOOSE_DIRECTION, CONTINUE_FINALIZING, EARLIER_STAGE_FIRST, Fix, PROVISION_CONTROLLERS, Problem,
+    REMOVE_CONTROLLERS, SLOW_STAGE, STOP_ZOOKEEPER, exit,
+};
+use crate::signals::Test;
+use crate::signals::subject::Subject;
+use crate::signals::view::ClusterView;
 
 /// The number of suggestions for an unknown topic.
 const SUGGESTIONS: usize = 3;

@@ -5,16 +5,16 @@ use std::collections::BTreeMap;
 use serde_json::value::RawValue;
 
 use crate::kafka::shell;
-use crate::migration::exit::{self, Exit};
-use crate::migration::report::Note;
-use crate::migration::report::warning::WarningKind;
-use crate::migration::subject::join;
 use crate::probe::snapshot::Timestamp;
 use crate::render::human::Text;
 use crate::render::json::{line, notes, object, times};
 use crate::render::nagios::{plain, plugin_output};
 use crate::render::prometheus::Metrics;
 use crate::render::{Document, Row, Style, sanitize};
+use crate::report::exit::Exit;
+use crate::report::warning::WarningKind;
+use crate::report::{Note, exit};
+use crate::signals::subject::join;
 
 /// Worst first. Any other exit code counts as unknown.
 const ORDER: [&Exit; 4] = [&exit::BLOCKED, &exit::NOT_YET, &exit::UNKNOWN, &exit::COMPLETE];

@@ -1,9 +1,9 @@
 //! The first line of a report: what is wrong, before the answer that follows from it.
 
-use crate::migration::judge::sentences::{lowercase_first, sentence};
-use crate::migration::report::summary::{Label, Summary};
-use crate::migration::report::{Problem, Question, Report, Verdict};
-use crate::migration::subject::Subject;
+use crate::judge::sentences::{lowercase_first, sentence};
+use crate::report::summary::{Label, Summary};
+use crate::report::{Problem, Question, Report, Verdict};
+use crate::signals::subject::Subject;
 
 pub(crate) struct Headline<'a> {
     /// Without the name of the cluster.

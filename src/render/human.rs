@@ -3,22 +3,22 @@
 pub mod event;
 pub mod nodes;
 
-use crate::kafka::metadata_version::level_name;
+use crate::checks::ConfigChange;
+use crate::judge::sentences::{lowercase_first, sentence};
+use crate::kafka::releases::metadata_version::level_name;
 use crate::kafka::shell;
-use crate::migration::judge::sentences::{lowercase_first, sentence};
-use crate::migration::report::{
-    Action, Finding, FindingStatus, Fix, NodeLatency, NodeStatus, Note, Problem, Question, Report, Verdict,
-};
-use crate::migration::signals::brokers::BrokerMode;
-use crate::migration::signals::quorum::UpgradeLimit;
-use crate::migration::signals::rollback::Rollback;
-use crate::migration::stages::STAGES;
-use crate::migration::stages::check::ConfigChange;
-use crate::migration::stages::releases::{RELEASE_WITH_DEFECTS, UPGRADE_UNFINISHED};
-use crate::migration::subject::{Subject, list as list_nodes};
+use crate::questions::health::releases::{RELEASE_WITH_DEFECTS, UPGRADE_UNFINISHED};
+use crate::questions::migration::stages::STAGES;
 use crate::render::headline::headline;
 use crate::render::json::minute;
 use crate::render::{Row, Style, about_settings, escape, explain, sanitize};
+use crate::report::{
+    Action, Finding, FindingStatus, Fix, NodeLatency, NodeStatus, Note, Problem, Question, Report, Verdict,
+};
+use crate::signals::brokers::BrokerMode;
+use crate::signals::quorum::UpgradeLimit;
+use crate::signals::rollback_step::Rollback;
+use crate::signals::subject::{Subject, list as list_nodes};
 
 pub use crate::render::human::event::event;
 pub(crate) use crate::render::human::event::{format_duration, wait_failure};

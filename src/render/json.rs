@@ -11,15 +11,15 @@ use std::time::Duration;
 use serde::Serialize;
 
 use crate::kafka::shell::is_invisible;
-use crate::migration::evidence::Source;
-use crate::migration::exit::Exit;
-use crate::migration::report::wait::WaitSummary;
-use crate::migration::report::{Action, Finding, FindingCause, NodeStatus, Note, Problem, Report, StageStatus};
-use crate::migration::stages::STAGES;
 use crate::probe::snapshot::Timestamp;
+use crate::questions::migration::stages::STAGES;
 use crate::render::{explain, sanitize};
+use crate::report::exit::Exit;
+use crate::report::wait::WaitSummary;
+use crate::report::{Action, Finding, FindingCause, NodeStatus, Note, Problem, Report, StageStatus};
+use crate::signals::evidence::Source;
 
-pub(crate) use crate::migration::judge::sentences::time;
+pub(crate) use crate::judge::sentences::time;
 pub use crate::render::json::event::event;
 
 pub(crate) const SCHEMA_VERSION: &str = "1.0";

@@ -2,12 +2,12 @@
 //!
 //! Old receivers read only 4 KiB and display only the start of the first line.
 
-use crate::migration::exit::Exit;
-use crate::migration::report::{Problem, Progress, Question, Report};
-use crate::migration::subject::Subject;
 use crate::render::headline::headline;
 use crate::render::human::{nodes, wait_failure};
 use crate::render::{escape, explain, sanitize};
+use crate::report::exit::Exit;
+use crate::report::{Problem, Progress, Question, Report};
+use crate::signals::subject::Subject;
 
 /// In characters, including performance data.
 const FIRST_LINE_MAX: usize = 250;

@@ -2,10 +2,10 @@
 
 use serde::Serialize;
 
-use crate::migration::report::{PhaseReport, RehearsalReport, Report};
 use crate::render::human::word;
 use crate::render::json::{line, object};
 use crate::render::{Document, Style};
+use crate::report::{PhaseReport, RehearsalReport, Report};
 
 const LEGEND: &str = "\
 Each row is a phase of the migration to KRaft, or of a rollback to ZooKeeper.

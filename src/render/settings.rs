@@ -3,9 +3,9 @@
 use std::fmt::Write as _;
 
 use crate::kafka::shell::is_invisible;
-use crate::migration::settings::{Settings, Value};
 use crate::render::json::{line, object};
 use crate::render::{Document, Style, sanitize};
+use crate::report::settings::{Settings, Value};
 
 impl Document for Settings {
     fn human(&self, _: Style) -> String {

@@ -7,11 +7,11 @@ mod tests;
 
 use std::time::Duration;
 
-use crate::migration::report::{Progress, Verdict};
-use crate::migration::subject::Subject;
-use crate::migration::wait::Rules;
-use crate::migration::wait::event::{FailingCheck, ProbeSummary, WaitProgress};
+use crate::questions::wait::Rules;
+use crate::questions::wait::event::{FailingCheck, ProbeSummary, WaitProgress};
 use crate::render::human::{format_duration, list, word};
+use crate::report::{Progress, Verdict};
+use crate::signals::subject::Subject;
 
 /// The width of the progress bar, in characters.
 const BAR: usize = 10;

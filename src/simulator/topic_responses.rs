@@ -20,8 +20,8 @@ use kafka_protocol::messages::{
 };
 use kafka_protocol::protocol::StrBytes;
 
+use crate::kafka::model::TOPIC_CONFIG;
 use crate::kafka::protocol;
-use crate::kafka::responses::TOPIC_CONFIG;
 use crate::probe::snapshot::NodeId;
 use crate::simulator::cluster::{Cluster, MetadataCache};
 use crate::simulator::fault::Fault;

@@ -3,14 +3,13 @@
 use std::time::Duration;
 
 use kraft_check::kafka::ErrorKind;
-use kraft_check::migration::wait::Rules;
-use std::collections::{BTreeMap, BTreeSet};
-
 use kraft_check::probe::snapshot::{
     ApiVersions, ClusterCheck, Depth, Endpoint, Error, Expected, Features, Listener, Metadata, MetadataLog,
     MetricsPage, Node, NodeId, NodeKind, Page, PageOwner, Probe, Quorum, QuorumInfo, Registration, Replica, Response,
     Sample, Snapshot, StateRecord, Timestamp,
 };
+use kraft_check::questions::wait::Rules;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The leader's clock, in milliseconds.
 pub(crate) const NOW: i64 = 1_000_000;

@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use kraft_check::migration::exit::EXITS;
+use kraft_check::report::exit::EXITS;
 use serde_json::Value;
 
 use crate::programs::{ansible, project};

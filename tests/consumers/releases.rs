@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::process::Command;
 
+use kraft_check::kafka::model::{Configs, STATIC_BROKER_CONFIG};
+use kraft_check::kafka::releases::changed_settings::{Effect, changes};
 use kraft_check::kafka::releases::{Minor, minor};
-use kraft_check::kafka::responses::{Configs, STATIC_BROKER_CONFIG};
-use kraft_check::probe::changed_settings::{Effect, changes};
 
 use crate::programs::{cache_folder, on_path, project};
 use crate::random::{cases, seed};

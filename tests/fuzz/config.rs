@@ -12,10 +12,10 @@ use std::path::PathBuf;
 use std::process;
 use std::sync::LazyLock;
 
-use kraft_check::cli::output::{CapturedOutput, Terminal};
+use kraft_check::cli::streams::{CapturedOutput, Terminal};
 use kraft_check::commands::invoke::{CommandResult, invoke};
-use kraft_check::migration::exit::{COMPLETE, CONFIG, USAGE};
 use kraft_check::render::{Format, NO_VERDICT, ONE_DOCUMENT};
+use kraft_check::report::exit::{COMPLETE, CONFIG, USAGE};
 use libfuzzer_sys::fuzz_target;
 
 static FOLDER: LazyLock<PathBuf> = LazyLock::new(|| {

@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
-use kraft_check::migration::evaluate::{evaluate_stages, evaluate_tables};
-use kraft_check::migration::evaluate::second_probe::confirmation_delay;
-use kraft_check::migration::evaluate::status::status;
-use kraft_check::migration::report::Report;
-use kraft_check::migration::stages::STAGES;
-use kraft_check::migration::subject::Subject;
 use kraft_check::probe::snapshot::Snapshot;
+use kraft_check::questions::complete::{evaluate_stages, evaluate_tables};
+use kraft_check::questions::migration::stages::STAGES;
+use kraft_check::questions::migration::status::status;
+use kraft_check::questions::second_probe::confirmation_delay;
 use kraft_check::render::{Format, Style, render};
+use kraft_check::report::Report;
+use kraft_check::signals::subject::Subject;
 use serde::de::IgnoredAny;
 
 const EVERYTHING: Style = Style { findings: true, times: true, coloured: false, width: None };

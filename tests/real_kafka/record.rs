@@ -8,7 +8,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU32, Ordering};
 
-use kraft_check::cli::output::{CapturedOutput, Terminal};
+use kraft_check::cli::streams::{CapturedOutput, Terminal};
 use kraft_check::commands::invoke::invoke;
 use serde_json::Value;
 

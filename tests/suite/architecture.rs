@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use kraft_check::migration::stages::STAGES;
+use kraft_check::questions::migration::stages::STAGES;
 
 /// From top to bottom, as in docs/developers/architecture.md.
 const FOLDERS: [&str; 7] = ["commands", "cli", "render", "migration", "simulator", "probe", "kafka"];

@@ -19,11 +19,11 @@ use crate::kafka::client_properties::config_providers::Scope;
 use crate::kafka::client_properties::notes::{PropertiesError, PropertyNotes, PropertyWarning};
 use crate::kafka::client_properties::{ClientProperties, Overrides, read_as_utf8, resolve_path};
 use crate::kafka::security::observed::{Observation, Observations};
-use crate::migration::report::Note;
-use crate::migration::report::warning::WarningKind;
-use crate::migration::settings::{Origin, PROPERTY, Settings};
 use crate::probe::Address;
 use crate::probe::security::ClientSecurity;
+use crate::report::Note;
+use crate::report::settings::{Origin, PROPERTY, Settings};
+use crate::report::warning::WarningKind;
 
 const CONTROLLERS: &str = "bootstrap.controllers";
 

@@ -14,13 +14,13 @@ use crate::cli::config::file::{
 use crate::cli::config::{CliError, config_error, error_at, usage_error};
 use crate::cli::earlier_names::{self, KEY};
 use crate::cli::flags::{self, Flag};
-use crate::cli::outputs::parse_output_args_leniently;
+use crate::cli::output_flag::parse_output_args_leniently;
 use crate::cli::values::is_bare_number;
 use crate::cli::{self, Cli, EarlyExit, default_command};
-use crate::migration::judge::sentences::sentence;
-use crate::migration::report::Note;
-use crate::migration::report::warning::WarningKind;
-use crate::migration::settings::{Origin, PROPERTY, Setting, Settings, Value};
+use crate::judge::sentences::sentence;
+use crate::report::Note;
+use crate::report::settings::{Origin, PROPERTY, Setting, Settings, Value};
+use crate::report::warning::WarningKind;
 
 /// Flags that select a cluster of the config file. They aren't keys of that file.
 const SELECTION: [&str; 2] = ["cluster", "config"];

@@ -6,9 +6,9 @@ use crate::cli::config::{CliError, config_error, error_at};
 use crate::cli::values::{InvalidValue, node_id};
 use crate::kafka::endpoint::is_local;
 use crate::kafka::security::secret::redact_url;
-use crate::migration::settings::Origin;
 use crate::probe::snapshot::{Endpoint, NodeId, PageOwner};
 use crate::probe::{Address, PageTemplate, Plan};
+use crate::report::settings::Origin;
 
 /// Placeholders for hosts and ids that aren't known yet.
 const ANY_HOST: &str = "any-host";

@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use crate::cli::args::OutputArgs;
-use crate::cli::output::LiveOutput;
-use crate::migration::report::Verdict;
-use crate::migration::wait::Next;
-use crate::migration::wait::event::{Event, EventKind, HookResult, Listener, WaitProgress};
+use crate::cli::streams::LiveOutput;
+use crate::questions::wait::Next;
+use crate::questions::wait::event::{Event, EventKind, HookResult, Listener, WaitProgress};
 use crate::render::{human, json, remark, status_line};
+use crate::report::Verdict;
 
 /// Maximum time without a line on standard error. A long probe can exceed it.
 const SILENCE_MAX: Duration = Duration::from_mins(1);

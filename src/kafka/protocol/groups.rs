@@ -5,9 +5,9 @@ use std::sync::Arc;
 use kafka_protocol::messages::{DescribeGroupsRequest, ListGroupsRequest};
 
 use crate::kafka::Error;
+use crate::kafka::model::GroupMember;
 use crate::kafka::protocol::reader::Reader;
 use crate::kafka::protocol::{ApiRequest, NO_ERROR};
-use crate::kafka::responses::GroupMember;
 
 /// Type of the group protocol, and since 3.7 also a type of group, which old clients can't join (KIP-848).
 const CONSUMER: Option<&[u8]> = Some(b"consumer");

@@ -8,10 +8,10 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use kafka_protocol::messages::MetadataRequest;
 
+use crate::kafka::model::topics::{LedPartitions, Load, Partition, Placement, Topics};
+use crate::kafka::model::{BrokerList, Metadata};
 use crate::kafka::protocol::reader::{Malformed, Reader};
 use crate::kafka::protocol::{ApiRequest, NO_ERROR, TOPIC_AUTHORIZATION_FAILED};
-use crate::kafka::responses::{BrokerList, Metadata};
-use crate::kafka::topics::{LedPartitions, Load, Partition, Placement, Topics};
 use crate::kafka::{Endpoint, Error, ErrorKind, NodeId};
 
 /// More than any cluster has. Bounds the size of reports if a peer is faulty or malicious.

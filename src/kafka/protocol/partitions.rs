@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use kafka_protocol::messages::{DescribeTopicPartitionsRequest, ListOffsetsRequest};
 
+use crate::kafka::model::topics::{EligibleLeaders, HighestTimestamp, LogEnd};
 use crate::kafka::protocol::metadata::topic_name;
 use crate::kafka::protocol::reader::{Malformed, Reader};
 use crate::kafka::protocol::{ApiRequest, UNKNOWN_TOPIC_OR_PARTITION};
-use crate::kafka::topics::{EligibleLeaders, HighestTimestamp, LogEnd};
 use crate::kafka::{Error, NodeId};
 
 struct Listed {

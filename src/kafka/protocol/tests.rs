@@ -1,7 +1,7 @@
 mod apis;
+mod decode;
 mod fetch;
 mod fetches;
 mod frames;
 mod records;
-mod responses;
 mod second_opinion;

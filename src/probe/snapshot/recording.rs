@@ -2,8 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::kafka::responses::{BrokerLists, omit_repeated, restore_omitted};
-use crate::kafka::topics::{FewReplicas, Placement};
+use crate::kafka::model::topics::{FewReplicas, Placement};
+use crate::kafka::model::{BrokerLists, omit_repeated, restore_omitted};
 use crate::probe::snapshot::{NodeId, Snapshot};
 
 /// Must change with every change of a recorded type.

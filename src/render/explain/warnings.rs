@@ -1,10 +1,10 @@
 //! The explanations of the warnings about settings.
 
+use crate::checks::ManualStep;
+use crate::checks::documentation::{SASL, TLS};
 use crate::kafka::client_properties::notes::PropertyWarning;
-use crate::migration::report::warning::WarningKind;
-use crate::migration::stages::check::ManualStep;
-use crate::migration::stages::documentation::{SASL, TLS};
 use crate::render::explain::errors::{CERTIFICATE_NAMES, Texts, texts};
+use crate::report::warning::WarningKind;
 
 const VARIABLES: &ManualStep = &ManualStep {
     command: "env | grep ^KRAFT_CHECK_",

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use crate::migration::report::wait::{WaitEnd, WaitSummary};
-use crate::migration::wait::event::{Event, EventKind, HookResult, ProgressChange};
+use crate::questions::wait::event::{Event, EventKind, HookResult, ProgressChange};
 use crate::render::sanitize;
+use crate::report::wait::{WaitEnd, WaitSummary};
 
 pub fn event(event: &Event) -> String {
     let state = event.last_probe.as_ref().map_or_else(String::new, |probe| probe.summary.clone());

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use crate::kafka::NodeId;
-use crate::migration::report::{ControllerRole, NodeStatus};
-use crate::migration::signals::brokers::BrokerMode;
-use crate::migration::subject::{Subject, ranges};
 use crate::render::sanitize;
+use crate::report::{ControllerRole, NodeStatus};
+use crate::signals::brokers::BrokerMode;
+use crate::signals::subject::{Subject, ranges};
 
 /// In the order of the lines.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]

@@ -1,17 +1,17 @@
 use std::time::Duration;
 
 use crate::answers::{RULES, snapshot};
-use crate::migration::evaluate::evaluate;
-use crate::migration::report::{Finding, FindingStatus, Progress, Report, Verdict};
-use crate::migration::stages::STAGES;
-use crate::migration::stages::gates::Stage;
-use crate::migration::stages::health::HEALTH;
-use crate::migration::subject::Subject;
-use crate::migration::wait::event::{FailingCheck, ProbeSummary, WaitProgress};
-use crate::migration::wait::{Next, ProbeTaken, Rules, Wait};
+use crate::checks::health::HEALTH;
+use crate::checks::step::Stage;
 use crate::probe::snapshot::{NodeId, Timestamp};
+use crate::questions::complete::evaluate;
+use crate::questions::migration::stages::STAGES;
+use crate::questions::wait::event::{FailingCheck, ProbeSummary, WaitProgress};
+use crate::questions::wait::{Next, ProbeTaken, Rules, Wait};
 use crate::random::config;
 use crate::render::status_line;
+use crate::report::{Finding, FindingStatus, Progress, Report, Verdict};
+use crate::signals::subject::Subject;
 use proptest::prelude::*;
 
 /// One column of an ordinary terminal stays free.

@@ -1,8 +1,8 @@
 //! Invalid input gives one clear line, the right exit code and one JSON document, without network access.
 
-use kraft_check::cli::output::{CapturedOutput, Terminal};
+use kraft_check::cli::streams::{CapturedOutput, Terminal};
 use kraft_check::commands::invoke::invoke;
-use kraft_check::migration::exit;
+use kraft_check::report::exit;
 
 use crate::binary::{run, run_args, run_command};
 use crate::host::{Host, setting};

@@ -4,8 +4,8 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::process::Command;
 
-use kraft_check::migration::settings::{Origin, Setting, Settings, Value};
 use kraft_check::render::{Format, Style, render};
+use kraft_check::report::settings::{Origin, Setting, Settings, Value};
 use serde_json::json;
 
 use crate::binary::{RunOutput, run_command};

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use kraft_check::migration::doctor::examine;
-use kraft_check::migration::doctor::permissions::PERMISSIONS;
-use kraft_check::migration::exit;
-use kraft_check::migration::report::diagnosis::{Diagnosis, HopStatus, NodeDiagnosis};
 use kraft_check::probe::security::ClientSecurity;
 use kraft_check::probe::snapshot::{Depth, Error, ErrorKind, Node, NodeKind, Quorum, Snapshot};
+use kraft_check::questions::doctor::examine;
+use kraft_check::questions::doctor::permissions::PERMISSIONS;
 use kraft_check::render::{Format, Style, render};
+use kraft_check::report::diagnosis::{Diagnosis, HopStatus, NodeDiagnosis};
+use kraft_check::report::exit;
 use serde_json::Value;
 
 use crate::binary::run;

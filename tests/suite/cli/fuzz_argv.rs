@@ -3,10 +3,10 @@
 
 use std::ffi::OsString;
 
-use kraft_check::cli::output::{CapturedOutput, Terminal};
+use kraft_check::cli::streams::{CapturedOutput, Terminal};
 use kraft_check::commands::invoke::{CommandResult, invoke};
-use kraft_check::migration::exit::{EXITS, TIMEOUT};
 use kraft_check::render::SCHEMA;
+use kraft_check::report::exit::{EXITS, TIMEOUT};
 use serde_json::Value;
 
 use crate::output::nagios;

@@ -8,7 +8,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use kraft_check::commands::hooks::{Hooks, LIMIT};
-use kraft_check::migration::wait::event::{HookResult, Trigger};
+use kraft_check::questions::wait::event::{HookResult, Trigger};
 use serde_json::Value;
 use tokio::time::Instant;
 

@@ -3,8 +3,8 @@
 use std::io::{BufRead, BufReader, Write};
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 
-use kraft_check::migration::gates::GATES;
-use kraft_check::migration::stages;
+use kraft_check::questions::GATES;
+use kraft_check::questions::migration::stages;
 use serde_json::{Value, json};
 
 use crate::host::Host;

@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use kraft_check::migration::evaluate::evaluate;
-use kraft_check::migration::report::{Report, Verdict};
-use kraft_check::migration::stages::STAGES;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Expected, NodeId, Snapshot};
+use kraft_check::questions::complete::evaluate;
+use kraft_check::questions::migration::stages::STAGES;
+use kraft_check::report::{Report, Verdict};
 use kraft_check::simulator::{Cluster, Mode, SharedCluster, Version};
 
 use crate::simulated::{Fate, Simulated, cluster, plan, probe_at};

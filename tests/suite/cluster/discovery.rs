@@ -1,10 +1,10 @@
 //! Reports list the discovered nodes, including unreachable ones.
 
-use kraft_check::migration::evaluate::evaluate;
-use kraft_check::migration::report::Report;
-use kraft_check::migration::stages::STAGES;
 use kraft_check::probe::snapshot::{DiscoveredVia, Node};
+use kraft_check::questions::complete::evaluate;
+use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::render::{Format, Style, render};
+use kraft_check::report::Report;
 use serde_json::{Value, json};
 
 use crate::answers::{ON_KRAFT, broker, leader, lists, page, probe, silent, snapshot, standby};

@@ -4,13 +4,13 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use kraft_check::migration::evaluate::evaluate_tables;
-use kraft_check::migration::evaluate::second_probe::confirmation_delay;
-use kraft_check::migration::report::{Report, Verdict};
-use kraft_check::migration::stages::STAGES;
 use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Expected, NodeId, Probe, Snapshot};
+use kraft_check::questions::complete::evaluate_tables;
+use kraft_check::questions::migration::stages::STAGES;
+use kraft_check::questions::second_probe::confirmation_delay;
+use kraft_check::report::{Report, Verdict};
 use kraft_check::simulator::{Fault, Mode, NodeFault, SharedCluster, Version, phases};
 
 use crate::random::sample;

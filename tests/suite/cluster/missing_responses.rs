@@ -1,18 +1,16 @@
 //! Removes responses from snapshots of simulated clusters, in every phase and with every fault that `health` detects.
 //! Missing responses must never make a cluster healthy or unhealthy.
 
+use kraft_check::checks::Check;
+use kraft_check::checks::guards::GUARDS;
+use kraft_check::checks::health::HEALTH;
 use kraft_check::kafka::ErrorKind;
-use kraft_check::migration::evaluate::{evaluate, evaluate_tables};
-use kraft_check::migration::report::{
-    CHOOSE_DIRECTION, FindingStatus, PROVISION_CONTROLLERS, Report, START_NODE, Verdict,
-};
-use kraft_check::migration::stages::STAGES;
-use kraft_check::migration::stages::check::Check;
-use kraft_check::migration::stages::guards::GUARDS;
-use kraft_check::migration::stages::health::HEALTH;
-use kraft_check::migration::subject::Subject;
 use kraft_check::probe::snapshot::{Error, Response, Snapshot, recording};
+use kraft_check::questions::complete::{evaluate, evaluate_tables};
+use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::render::{Format, Style, render};
+use kraft_check::report::{CHOOSE_DIRECTION, FindingStatus, PROVISION_CONTROLLERS, Report, START_NODE, Verdict};
+use kraft_check::signals::subject::Subject;
 use kraft_check::simulator::{NodeFault, SharedCluster, Version, phases};
 use std::sync::OnceLock;
 
@@ -117,7 +115,7 @@ proptest! {
             prop_assert!(!has_failing_required_check(&before) || after.verdict != Verdict::Complete, "{}", name);
             if before.verdict == Verdict::Complete {
                 // Without the leader's own response, the other responses look like an election.
-                let told = |finding: &&kraft_check::migration::report::Finding| finding.status < FindingStatus::Unknown;
+                let told = |finding: &&kraft_check::report::Finding| finding.status < FindingStatus::Unknown;
                 let told: Vec<&str> = after.findings.iter().filter(told).map(|finding| finding.id).collect();
                 prop_assert!(told.iter().all(|id| *id == "quorum-has-leader"), "{}: {:?}", name, told);
             }
@@ -171,7 +169,7 @@ fn stage_with_health_has_the_worse_of_both_verdicts() {
 
 #[test]
 fn unhealthy_cluster_gets_no_stage_actions() {
-    let is_of_health = |action: &kraft_check::migration::report::Action| {
+    let is_of_health = |action: &kraft_check::report::Action| {
         [START_NODE, CHOOSE_DIRECTION.0].contains(&action.id)
             || HEALTH.checks.iter().any(|check| check.reason.remedy.id == action.id)
             || GUARDS.iter().any(|guard| guard.reason.remedy.id == action.id)

@@ -3,18 +3,18 @@
 
 use std::sync::Arc;
 
+use kraft_check::checks::health::HEALTH;
 use kraft_check::kafka::ErrorKind;
-use kraft_check::migration::evaluate::evaluate;
-use kraft_check::migration::evaluate::status::status;
-use kraft_check::migration::gates::rollback::rollback;
-use kraft_check::migration::gates::stage::gate;
-use kraft_check::migration::report::{Report, Verdict};
-use kraft_check::migration::stages::STAGES;
-use kraft_check::migration::stages::health::HEALTH;
 use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Error, Expected, Node, NodeId, Response, Snapshot};
+use kraft_check::questions::complete::evaluate;
+use kraft_check::questions::migration::gates::gate;
+use kraft_check::questions::migration::stages::STAGES;
+use kraft_check::questions::migration::status::status;
+use kraft_check::questions::rollback::gate::rollback;
 use kraft_check::render::{Format, Style, render};
+use kraft_check::report::{Report, Verdict};
 use kraft_check::simulator::{Cluster, Fault, FaultTarget, NodeFault, SharedCluster, Version, phases};
 
 use crate::random::sample;

@@ -4,16 +4,16 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use kraft_check::checks::health::HEALTH;
 use kraft_check::kafka;
-use kraft_check::migration::evaluate::evaluate_tables;
-use kraft_check::migration::evaluate::second_probe::confirmation_delay;
-use kraft_check::migration::report::{Report, Verdict};
-use kraft_check::migration::stages::STAGES;
-use kraft_check::migration::stages::health::HEALTH;
 use kraft_check::probe::network::{HttpRequest, HttpResponse, Network};
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Endpoint, Error, Expected, NodeId, NodeKind, PageOwner, Snapshot};
 use kraft_check::probe::{Address, Plan, probe};
+use kraft_check::questions::complete::evaluate_tables;
+use kraft_check::questions::migration::stages::STAGES;
+use kraft_check::questions::second_probe::confirmation_delay;
+use kraft_check::report::{Report, Verdict};
 use kraft_check::simulator::{Cluster, Mode, SharedCluster, Version, page, phases, serve_connection};
 use tokio::io::{DuplexStream, duplex};
 use tokio::time::Instant;

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::Command;
 use std::{env, fs, thread};
 
-use kraft_check::migration::exit;
+use kraft_check::report::exit;
 use serde_json::Value;
 
 use crate::binary::{RunOutput, run_command, run_in};

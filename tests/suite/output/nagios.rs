@@ -3,14 +3,13 @@
 use std::collections::BTreeMap;
 
 use kraft_check::cli::config::CliError;
-use kraft_check::cli::outputs::Output;
-use kraft_check::migration::evaluate::evaluate;
-use kraft_check::migration::evaluate::status::status;
-use kraft_check::migration::exit;
-use kraft_check::migration::report::{Report, Verdict};
-use kraft_check::migration::stages::STAGES;
+use kraft_check::cli::output_flag::Output;
 use kraft_check::probe::snapshot::{Error, ErrorKind, Node, NodeId, Response, Snapshot};
+use kraft_check::questions::complete::evaluate;
+use kraft_check::questions::migration::stages::STAGES;
+use kraft_check::questions::migration::status::status;
 use kraft_check::render::{Format, Style, render};
+use kraft_check::report::{Report, Verdict, exit};
 
 use crate::answers::{ON_KRAFT, ON_ZOOKEEPER, broker, leader, page, probe, probe_response, silent, snapshot, standby};
 use crate::recordings::snapshots;

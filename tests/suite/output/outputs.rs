@@ -8,10 +8,10 @@ use std::os::unix::process::ExitStatusExt;
 use std::path::PathBuf;
 use std::process::Command;
 
-use kraft_check::cli::output::{CapturedOutput, Terminal};
+use kraft_check::cli::streams::{CapturedOutput, Terminal};
 use kraft_check::commands::invoke::{CommandResult, invoke, invoke_with};
-use kraft_check::migration::exit;
 use kraft_check::render::Format;
+use kraft_check::report::exit;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use kraft_check::migration::exit::{EXITS, HUNG_UP, INTERRUPTED, TERMINATED};
-use kraft_check::migration::stages::STAGES;
+use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::render::SCHEMA;
+use kraft_check::report::exit::{EXITS, HUNG_UP, INTERRUPTED, TERMINATED};
 use serde_json::{Value, json};
 
 use crate::binary::run;

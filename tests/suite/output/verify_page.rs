@@ -1,9 +1,9 @@
 //! `docs/verify.md` agrees with the checks of all stages, for migrations of every release.
 
-use kraft_check::migration::evaluate::evaluate;
-use kraft_check::migration::report::Verdict;
-use kraft_check::migration::stages::STAGES;
 use kraft_check::probe::snapshot::{Gauge, Node, NodeKind, Snapshot};
+use kraft_check::questions::complete::evaluate;
+use kraft_check::questions::migration::stages::STAGES;
+use kraft_check::report::Verdict;
 
 use crate::recordings::snapshots;
 use crate::verify_page::VerifyPage;

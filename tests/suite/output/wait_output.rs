@@ -5,15 +5,15 @@ use std::fs;
 use std::process::Command;
 use std::time::Duration;
 
-use kraft_check::cli::output::{CapturedOutput, Terminal};
+use kraft_check::cli::streams::{CapturedOutput, Terminal};
 use kraft_check::commands::invoke::{CommandResult, invoke_with};
-use kraft_check::migration::evaluate::evaluate;
-use kraft_check::migration::report::wait::{WaitEnd, WaitSummary};
-use kraft_check::migration::report::{Report, Verdict};
-use kraft_check::migration::stages::STAGES;
-use kraft_check::migration::wait::Next;
-use kraft_check::migration::wait::event::{Event, EventKind, HookResult, ProbeSummary, Trigger};
 use kraft_check::probe::snapshot::Timestamp;
+use kraft_check::questions::complete::evaluate;
+use kraft_check::questions::migration::stages::STAGES;
+use kraft_check::questions::wait::Next;
+use kraft_check::questions::wait::event::{Event, EventKind, HookResult, ProbeSummary, Trigger};
+use kraft_check::report::wait::{WaitEnd, WaitSummary};
+use kraft_check::report::{Report, Verdict};
 use serde_json::Value;
 
 use crate::answers::RULES;

@@ -4,19 +4,20 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::fs;
 
-use kraft_check::migration::doctor::permissions::{PERMISSIONS, Permission};
-use kraft_check::migration::exit::{self, EXITS};
-use kraft_check::migration::gates::{every_check, every_notice};
-use kraft_check::migration::report::warning::WarningKind;
-use kraft_check::migration::report::{
-    CHOOSE_DIRECTION, EARLIER_STAGE_FIRST, PROVISION_CONTROLLERS, SLOW_STAGE, STOP_ZOOKEEPER,
-};
-use kraft_check::migration::stages::guards::GUARDS;
-use kraft_check::migration::stages::{self, STAGES};
+use kraft_check::checks::guards::GUARDS;
 use kraft_check::probe::snapshot::{Depth, ErrorKind};
+use kraft_check::questions::doctor::permissions::{PERMISSIONS, Permission};
+use kraft_check::questions::migration::stages;
+use kraft_check::questions::migration::stages::STAGES;
+use kraft_check::questions::{every_check, every_notice};
+use kraft_check::render::explain::output::{Stages, Topics};
 use kraft_check::render::explain::{Kind, find, topics};
-use kraft_check::render::explained::{Stages, Topics};
 use kraft_check::render::{Document, Format, Style, render};
+use kraft_check::report::exit::EXITS;
+use kraft_check::report::warning::WarningKind;
+use kraft_check::report::{
+    CHOOSE_DIRECTION, EARLIER_STAGE_FIRST, PROVISION_CONTROLLERS, SLOW_STAGE, STOP_ZOOKEEPER, exit,
+};
 
 use crate::binary::run;
 use crate::reviewed::hold;

@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::sync::OnceLock;
 
-use kraft_check::migration::evaluate::evaluate;
-use kraft_check::migration::gates::stage::gate;
-use kraft_check::migration::report::{Finding, FindingStatus, Position, Report, Verdict};
-use kraft_check::migration::stages::STAGES;
-use kraft_check::migration::stages::guards::GUARDS;
-use kraft_check::migration::stages::health::HEALTH;
+use kraft_check::checks::guards::GUARDS;
+use kraft_check::checks::health::HEALTH;
 use kraft_check::probe::snapshot::Depth;
+use kraft_check::questions::complete::evaluate;
+use kraft_check::questions::migration::gates::gate;
+use kraft_check::questions::migration::stages::STAGES;
+use kraft_check::report::{Finding, FindingStatus, Position, Report, Verdict};
 
 use crate::recordings::accidents;
 use crate::reviewed::hold;

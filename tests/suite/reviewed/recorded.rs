@@ -2,10 +2,10 @@
 
 use std::sync::OnceLock;
 
-use kraft_check::migration::evaluate::evaluate;
-use kraft_check::migration::report::Report;
-use kraft_check::migration::stages::STAGES;
 use kraft_check::probe::snapshot::Snapshot;
+use kraft_check::questions::complete::evaluate;
+use kraft_check::questions::migration::stages::STAGES;
+use kraft_check::report::Report;
 
 use crate::recordings::{accidents, snapshots, without_pages};
 

@@ -2,12 +2,12 @@
 
 use std::fmt::Write as _;
 
-use kraft_check::migration::evaluate::evaluate;
-use kraft_check::migration::evaluate::status::status;
-use kraft_check::migration::report::{Note, Report};
-use kraft_check::migration::stages::STAGES;
-use kraft_check::migration::subject::{Subject, list};
 use kraft_check::probe::snapshot::{ErrorKind, Node};
+use kraft_check::questions::complete::evaluate;
+use kraft_check::questions::migration::stages::STAGES;
+use kraft_check::questions::migration::status::status;
+use kraft_check::report::{Note, Report};
+use kraft_check::signals::subject::{Subject, list};
 
 use crate::answers::{ON_KRAFT, broker, broker_at, leader, page, probe, snapshot, standby};
 use crate::reviewed::hold;

@@ -6,9 +6,10 @@ use std::process::{Child, Command, Stdio};
 use std::thread;
 use std::time::Duration;
 
-use kraft_check::cli::output::{self, CapturedOutput, Streams};
+use kraft_check::cli::streams;
+use kraft_check::cli::streams::{CapturedOutput, Streams};
 use kraft_check::commands::invoke::invoke_with;
-use kraft_check::migration::wait::event::{EventKind, Listener, WaitProgress};
+use kraft_check::questions::wait::event::{EventKind, Listener, WaitProgress};
 
 use crate::answers::RULES;
 use crate::output::wait_output::{event, sample};
@@ -245,7 +246,7 @@ fn a_defect_is_told_on_a_line_of_its_own() {
     let here = here.strip_prefix("suite::").expect("the name of this program");
     if std::env::var_os(GOES_WRONG).is_some() {
         let args = ["kraft-check", "wait", "finalized", "-b", "h:1"].map(OsString::from);
-        let outcome = invoke_with(&args, output::Terminal::default(), &mut Streams::default(), |_, _, listener| {
+        let outcome = invoke_with(&args, streams::Terminal::default(), &mut Streams::default(), |_, _, listener| {
             listener.on_tick(WaitProgress { rules: RULES, elapsed: Duration::ZERO, last_probe: None });
             panic!("a defect")
         });
@@ -315,7 +316,7 @@ fn written(flags: &str, tell: impl FnOnce(&mut dyn Listener)) -> String {
     let line = format!("kraft-check wait brokers-migrated -b h:1 {flags}");
     let args: Vec<OsString> = line.split_whitespace().map(OsString::from).collect();
     let mut kept = CapturedOutput::on_terminal(COLUMNS - 1);
-    let outcome = invoke_with(&args, output::Terminal::default(), &mut kept, |_, _, listener| {
+    let outcome = invoke_with(&args, streams::Terminal::default(), &mut kept, |_, _, listener| {
         tell(listener);
         panic!("simulated panic")
     });

@@ -6,16 +6,16 @@ use std::net::TcpStream;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use kraft_check::migration::report::Report;
-use kraft_check::migration::signals::MIGRATION_STATE;
-use kraft_check::migration::signals::state::ZkMigrationState;
-use kraft_check::migration::signals::view::ClusterView;
-use kraft_check::migration::subject::Subject;
 use kraft_check::probe::network::TcpNetwork;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::security::ClientSecurity;
 use kraft_check::probe::snapshot::{Depth, Error, ErrorKind, Page, PageOwner, Probe, Snapshot};
 use kraft_check::probe::{Plan, probe};
+use kraft_check::report::Report;
+use kraft_check::signals::MIGRATION_STATE;
+use kraft_check::signals::migration_state::ZkMigrationState;
+use kraft_check::signals::subject::Subject;
+use kraft_check::signals::view::ClusterView;
 use rustls::{ServerConfig, ServerConnection, StreamOwned};
 use tokio::time::Instant;
 

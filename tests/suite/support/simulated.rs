@@ -3,13 +3,13 @@
 pub(crate) mod limited;
 
 use kraft_check::kafka::{self, ErrorKind};
-use kraft_check::migration::evaluate::second_probe::confirmation_delay;
 use kraft_check::probe::network::{HttpRequest, HttpResponse, Network};
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{
     Depth, Endpoint, Error, Expected, NodeId, NodeKind, PageOwner, Probe, Snapshot, Timestamp,
 };
 use kraft_check::probe::{Address, PageTemplate, Plan, probe};
+use kraft_check::questions::second_probe::confirmation_delay;
 use kraft_check::simulator::{Cluster, Fault, SharedCluster, Version, page, serve_connection, serve_zookeeper};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;

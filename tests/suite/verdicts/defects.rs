@@ -1,11 +1,11 @@
 //! Known Kafka defects are reported when a migration is stuck although all requirements are met.
 
-use kraft_check::kafka::metadata_version::level_name;
-use kraft_check::migration::evaluate::status::status;
-use kraft_check::migration::evaluate::{evaluate, evaluate_tables};
-use kraft_check::migration::stages::STAGES;
-use kraft_check::migration::stages::health::HEALTH;
+use kraft_check::checks::health::HEALTH;
+use kraft_check::kafka::releases::metadata_version::level_name;
 use kraft_check::probe::snapshot::{Depth, Probe, Snapshot};
+use kraft_check::questions::complete::{evaluate, evaluate_tables};
+use kraft_check::questions::migration::stages::STAGES;
+use kraft_check::questions::migration::status::status;
 use kraft_check::render::explain::find;
 use kraft_check::render::{Format, Style, render};
 
@@ -83,7 +83,7 @@ fn status_and_health_warn_about_defects_until_finalized() {
         set_release(&mut probe, minor);
         log_of(&mut probe).states.push(kraft_check::probe::snapshot::StateRecord { offset: Some(8), at: NOW, state });
         let snapshot = Snapshot { depth: Depth::Health, ..snapshot(&[], &[3001, 3002], [probe]) };
-        let is_it = |note: &kraft_check::migration::report::Note| note.id == "release-with-defects";
+        let is_it = |note: &kraft_check::report::Note| note.id == "release-with-defects";
         let by_status = status(&snapshot, None).warnings.iter().any(is_it);
         let by_health = evaluate_tables(&[&HEALTH], None, &snapshot).warnings.iter().any(is_it);
         let by_stage = evaluate(&STAGES[1], &snapshot).warnings.iter().any(is_it);

@@ -4,15 +4,15 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use kraft_check::migration::evaluate::evaluate;
-use kraft_check::migration::report::{Finding, FindingCause, FindingStatus};
-use kraft_check::migration::stages::STAGES;
-use kraft_check::migration::stages::check::CauseStatus;
-use kraft_check::migration::subject::Subject;
+use kraft_check::checks::CauseStatus;
 use kraft_check::probe::snapshot::{
     Configs, ControllerRegistration, Endpoint, MetadataLog, MigrationZnode, Node, NodeId, Probe, Registration, Replica,
     Response, Snapshot, StateRecord, Topics, Znodes,
 };
+use kraft_check::questions::complete::evaluate;
+use kraft_check::questions::migration::stages::STAGES;
+use kraft_check::report::{Finding, FindingCause, FindingStatus};
+use kraft_check::signals::subject::Subject;
 
 use crate::answers::{
     NOW, ON_KRAFT, ON_ZOOKEEPER, broker, leader, leadership, lists, log, page, probe, probe_response, registered,

@@ -3,17 +3,17 @@
 use std::fs;
 use std::sync::Arc;
 
-use kraft_check::migration::evaluate::evaluate;
-use kraft_check::migration::evaluate::status::status;
-use kraft_check::migration::evaluate::upgrade::upgrade;
-use kraft_check::migration::gates::restart::restart;
-use kraft_check::migration::report::{Report, Verdict};
-use kraft_check::migration::stages::health::HEALTH;
-use kraft_check::migration::stages::upgrade::FINALIZE_UPGRADE;
-use kraft_check::migration::subject::Subject;
+use kraft_check::checks::health::HEALTH;
 use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Error, ErrorKind, Expected, Node, NodeId, NodeKind, Quorum};
+use kraft_check::questions::complete::evaluate;
+use kraft_check::questions::migration::status::status;
+use kraft_check::questions::restart::restart;
+use kraft_check::questions::upgrade::old_clients::upgrade;
+use kraft_check::questions::upgrade::to_kafka_4::FINALIZE_UPGRADE;
+use kraft_check::report::{Report, Verdict};
+use kraft_check::signals::subject::Subject;
 use kraft_check::simulator::{Fault, SharedCluster, Version};
 
 use crate::simulated::{Fate, Simulated, cluster, content_plan, two_probes};

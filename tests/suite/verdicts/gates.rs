@@ -2,23 +2,23 @@
 
 use std::collections::BTreeSet;
 
+use kraft_check::checks::health::HEALTH;
 use kraft_check::kafka::ErrorKind;
-use kraft_check::kafka::responses::DEFAULT_CONFIG;
-use kraft_check::migration::evaluate::evaluate;
-use kraft_check::migration::evaluate::second_probe::{confirmation_delay, early_probe_delay, is_dual_write_settled};
-use kraft_check::migration::evaluate::status::status;
-use kraft_check::migration::gates::restart::restart;
-use kraft_check::migration::gates::stage::gate;
-use kraft_check::migration::report::{FindingStatus, Report, Verdict};
-use kraft_check::migration::signals::quorum::UpgradeLimit;
-use kraft_check::migration::stages::STAGES;
-use kraft_check::migration::stages::health::HEALTH;
-use kraft_check::migration::subject::Subject;
+use kraft_check::kafka::model::DEFAULT_CONFIG;
 use kraft_check::probe::snapshot::{
     ControllerRegistration, Error, Expected, Gauge, MigrationZnode, MinIsr, Node, NodeId, NodeKind, Placement,
     Response, Snapshot, Topics,
 };
+use kraft_check::questions::complete::evaluate;
+use kraft_check::questions::migration::gates::gate;
+use kraft_check::questions::migration::stages::STAGES;
+use kraft_check::questions::migration::status::status;
+use kraft_check::questions::restart::restart;
+use kraft_check::questions::second_probe::{confirmation_delay, early_probe_delay, is_dual_write_settled};
 use kraft_check::render::{Format, Style, render};
+use kraft_check::report::{FindingStatus, Report, Verdict};
+use kraft_check::signals::quorum::UpgradeLimit;
+use kraft_check::signals::subject::Subject;
 use kraft_check::simulator::{Cluster, SharedCluster, Version, phases};
 
 use crate::recordings::snapshots;

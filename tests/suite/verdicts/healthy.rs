@@ -5,15 +5,15 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use kraft_check::migration::evaluate::evaluate_tables;
-use kraft_check::migration::evaluate::second_probe::second_probe_delay;
-use kraft_check::migration::exit::{COMPLETE, DENIED, NOT_YET, UNKNOWN, for_report};
-use kraft_check::migration::report::{FindingStatus, Report, Verdict};
-use kraft_check::migration::stages::health::HEALTH;
-use kraft_check::migration::subject::Subject;
+use kraft_check::checks::health::HEALTH;
 use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Expected, NodeId, Snapshot};
+use kraft_check::questions::complete::evaluate_tables;
+use kraft_check::questions::second_probe::second_probe_delay;
+use kraft_check::report::exit::{COMPLETE, DENIED, NOT_YET, UNKNOWN, for_report};
+use kraft_check::report::{FindingStatus, Report, Verdict};
+use kraft_check::signals::subject::Subject;
 use kraft_check::simulator::{Broker, Cluster, Fault, Mode, NodeFault, SharedCluster, Version, phases};
 use tokio::time::Instant;
 

@@ -7,20 +7,21 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use kafka_protocol::messages::ApiKey;
-use kraft_check::migration::evaluate::evaluate_tables;
-use kraft_check::migration::evaluate::status::status;
-use kraft_check::migration::exit::{BLOCKED, COMPLETE, DONE, UNKNOWN, for_report};
-use kraft_check::migration::gates::membership::Member;
-use kraft_check::migration::gates::rollback::rollback;
-use kraft_check::migration::gates::{self, GATES};
-use kraft_check::migration::report::Report;
-use kraft_check::migration::stages::all;
-use kraft_check::migration::stages::gates::Stage;
-use kraft_check::migration::stages::health::HEALTH;
-use kraft_check::migration::subject::Subject;
+use kraft_check::checks::health::HEALTH;
+use kraft_check::checks::step::Stage;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Depth, Expected, Gauge, MetricName, NodeId, Snapshot};
 use kraft_check::probe::{PageTemplate, Plan};
+use kraft_check::questions;
+use kraft_check::questions::GATES;
+use kraft_check::questions::complete::evaluate_tables;
+use kraft_check::questions::membership::controllers::Member;
+use kraft_check::questions::migration::stages::all;
+use kraft_check::questions::migration::status::status;
+use kraft_check::questions::rollback::gate::rollback;
+use kraft_check::report::Report;
+use kraft_check::report::exit::{BLOCKED, COMPLETE, DONE, UNKNOWN, for_report};
+use kraft_check::signals::subject::Subject;
 use kraft_check::simulator::{Cluster, Fault, FaultTarget, NodeFault, Phase, SharedCluster, Version, phases};
 
 use crate::cluster::silent_nodes::SIMILAR;
@@ -79,26 +80,26 @@ fn of_stage(stage: &'static Stage) -> Vec<Question> {
     )
 }
 
-fn of_gate(question: &'static gates::Question) -> Vec<Question> {
+fn of_gate(question: &'static questions::Question) -> Vec<Question> {
     let command = format!("gate {}", question.name());
     let accepts = |node| question.only.is_some_and(|nodes| nodes.includes(node));
     match question.answer {
-        gates::Answer::Cluster(ask) => with_nodes(&command, accepts, ask),
-        gates::Answer::Nodes(ask) => nodes()
+        questions::Answer::Cluster(ask) => with_nodes(&command, accepts, ask),
+        questions::Answer::Nodes(ask) => nodes()
             .map(|node| {
                 let name = node.to_string().replace(' ', "/");
                 Question::new(format!("{command} --only {name}"), move |snapshot| ask(&[node], snapshot))
             })
             .collect(),
-        gates::Answer::Release(ask) => {
+        questions::Answer::Release(ask) => {
             let to = TARGET.parse().expect("a release");
             with_nodes(&format!("{command} --to {TARGET}"), accepts, move |only, snapshot| ask(to, only, snapshot))
         }
-        gates::Answer::Broker(ask) => {
+        questions::Answer::Broker(ask) => {
             let question = |id| Question::new(format!("{command} {id}"), move |snapshot| ask(id, snapshot));
             BROKERS.into_iter().chain([NEW_BROKER]).map(question).collect()
         }
-        gates::Answer::Controller(ask) => {
+        questions::Answer::Controller(ask) => {
             let known = CONTROLLERS.map(|id| Member { id, endpoint: None });
             let new = Member { id: NEW_CONTROLLER, endpoint: Some(endpoint(NEW_CONTROLLER)) };
             let question =

@@ -1,8 +1,8 @@
 //! No answer advises an empty disk for a broker that has the last in-sync replica of a partition.
 
-use kraft_check::migration::evaluate::status::status;
-use kraft_check::migration::report::Report;
 use kraft_check::probe::snapshot::{EligibleLeaders, LogEnd, Node, NodeId, Partition, Snapshot};
+use kraft_check::questions::migration::status::status;
+use kraft_check::report::Report;
 use kraft_check::simulator::Fault;
 
 use crate::verdicts::upgrade::snapshot;

@@ -7,18 +7,18 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use kraft_check::migration::evaluate::evaluate_tables;
-use kraft_check::migration::evaluate::status::status;
-use kraft_check::migration::gates::restart::restart;
-use kraft_check::migration::gates::rollback::rollback;
-use kraft_check::migration::gates::stage::gate;
-use kraft_check::migration::report::{Action, EARLIER_STAGE_FIRST, PROVISION_CONTROLLERS, Report, START_NODE, Verdict};
-use kraft_check::migration::stages::STAGES;
-use kraft_check::migration::stages::health::HEALTH;
-use kraft_check::migration::subject::Subject;
+use kraft_check::checks::health::HEALTH;
 use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Expected, NodeId, Snapshot};
+use kraft_check::questions::complete::evaluate_tables;
+use kraft_check::questions::migration::gates::gate;
+use kraft_check::questions::migration::stages::STAGES;
+use kraft_check::questions::migration::status::status;
+use kraft_check::questions::restart::restart;
+use kraft_check::questions::rollback::gate::rollback;
+use kraft_check::report::{Action, EARLIER_STAGE_FIRST, PROVISION_CONTROLLERS, Report, START_NODE, Verdict};
+use kraft_check::signals::subject::Subject;
 use kraft_check::simulator::{Cluster, Fault, MigrationState, Mode, NodeFault, SharedCluster, Version, phases};
 use tokio::time::{Instant, sleep};
 

@@ -1,17 +1,15 @@
 //! Properties of every recording: missing responses never complete a stage, and node order doesn't matter. All formats
 //! agree, and damaged recordings cause no panic.
 
+use kraft_check::checks::guards::GUARDS;
 use kraft_check::kafka::ErrorKind;
-use kraft_check::migration::evaluate::evaluate;
-use kraft_check::migration::evaluate::status::status;
-use kraft_check::migration::exit::for_report;
-use kraft_check::migration::report::{
-    CHOOSE_DIRECTION, FindingStatus, Fix, PROVISION_CONTROLLERS, Report, START_NODE, Verdict,
-};
-use kraft_check::migration::stages::STAGES;
-use kraft_check::migration::stages::guards::GUARDS;
 use kraft_check::probe::snapshot::{Error, NodeKind, Response, Snapshot, recording};
+use kraft_check::questions::complete::evaluate;
+use kraft_check::questions::migration::stages::STAGES;
+use kraft_check::questions::migration::status::status;
 use kraft_check::render::{Format, Style, render};
+use kraft_check::report::exit::for_report;
+use kraft_check::report::{CHOOSE_DIRECTION, FindingStatus, Fix, PROVISION_CONTROLLERS, Report, START_NODE, Verdict};
 use proptest::prelude::*;
 use proptest::sample::Index;
 use serde_json::Value;

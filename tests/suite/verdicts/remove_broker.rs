@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
-use kraft_check::migration::evaluate::evaluate;
-use kraft_check::migration::gates::remove_broker::QUESTION;
-use kraft_check::migration::gates::{Answer, restart};
-use kraft_check::migration::report::{Report, Verdict};
-use kraft_check::migration::stages::health::HEALTH;
-use kraft_check::migration::subject::Subject;
+use kraft_check::checks::health::HEALTH;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Expected, NodeId, Snapshot};
+use kraft_check::questions::complete::evaluate;
+use kraft_check::questions::membership::remove_broker::QUESTION;
+use kraft_check::questions::{Answer, restart};
+use kraft_check::report::{Report, Verdict};
+use kraft_check::signals::subject::Subject;
 use kraft_check::simulator::{Cluster, Fault, NodeFault, SharedCluster, Version, phases};
 
 use crate::simulated::{Fate, Simulated, cluster, content_plan, two_probes};

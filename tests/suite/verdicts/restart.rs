@@ -2,15 +2,15 @@
 
 use std::sync::Arc;
 
-use kraft_check::migration::evaluate::status::status;
-use kraft_check::migration::gates::restart::restart;
-use kraft_check::migration::gates::stage::gate;
-use kraft_check::migration::report::Verdict;
-use kraft_check::migration::stages::STAGES;
-use kraft_check::migration::subject::Subject;
 use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Error, ErrorKind, Expected, NodeId, Response, Snapshot};
+use kraft_check::questions::migration::gates::gate;
+use kraft_check::questions::migration::stages::STAGES;
+use kraft_check::questions::migration::status::status;
+use kraft_check::questions::restart::restart;
+use kraft_check::report::Verdict;
+use kraft_check::signals::subject::Subject;
 use kraft_check::simulator::{Cluster, Fault, Mode, NodeFault, SharedCluster, Version, phases};
 
 use crate::binary::run;

@@ -1,10 +1,10 @@
 //! The way back to ZooKeeper, on simulated clusters.
 
 use kraft_check::kafka::ErrorKind;
-use kraft_check::migration::gates::rollback::rollback;
-use kraft_check::migration::report::Report;
-use kraft_check::migration::subject::Subject;
 use kraft_check::probe::snapshot::{Error, MigrationZnode, NodeKind, Probe, Response, Timestamp};
+use kraft_check::questions::rollback::gate::rollback;
+use kraft_check::report::Report;
+use kraft_check::signals::subject::Subject;
 
 use crate::verdicts::gates::{matches_schema, snapshot};
 

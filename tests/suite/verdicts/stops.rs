@@ -2,17 +2,17 @@
 
 use std::sync::Arc;
 
-use kraft_check::migration::evaluate::evaluate;
-use kraft_check::migration::gates::restart::restart;
-use kraft_check::migration::gates::stage::gate;
-use kraft_check::migration::report::{Report, Verdict};
-use kraft_check::migration::stages::STAGES;
-use kraft_check::migration::stages::health::HEALTH;
-use kraft_check::migration::subject::Subject;
-use kraft_check::migration::subject::Subject::{Broker, Controller};
+use kraft_check::checks::health::HEALTH;
 use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Expected, Node, NodeId, Snapshot, recording};
+use kraft_check::questions::complete::evaluate;
+use kraft_check::questions::migration::gates::gate;
+use kraft_check::questions::migration::stages::STAGES;
+use kraft_check::questions::restart::restart;
+use kraft_check::report::{Report, Verdict};
+use kraft_check::signals::subject::Subject;
+use kraft_check::signals::subject::Subject::{Broker, Controller};
 use kraft_check::simulator::topics::{Partition, Topic};
 use kraft_check::simulator::{Cluster, Fault, NodeFault, SharedCluster, Version, phases};
 use tokio::time::Instant;

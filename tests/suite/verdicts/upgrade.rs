@@ -2,21 +2,21 @@
 
 use std::sync::Arc;
 
+use kraft_check::checks::step::Gate;
+use kraft_check::kafka::model::{DEFAULT_CONFIG, STATIC_BROKER_CONFIG};
 use kraft_check::kafka::releases::{REFUSED, Refused};
-use kraft_check::kafka::responses::{DEFAULT_CONFIG, STATIC_BROKER_CONFIG};
 use kraft_check::kafka::{Error, ErrorKind, TargetRelease};
-use kraft_check::migration::evaluate::status::status;
-use kraft_check::migration::evaluate::upgrade::upgrade;
-use kraft_check::migration::report::{Report, Verdict};
-use kraft_check::migration::stages::gates::Gate;
-use kraft_check::migration::stages::upgrade::{FINALIZE_UPGRADE, UPGRADE};
-use kraft_check::migration::subject::Subject;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{
     ControllerRegistration, Depth, Expected, HighestTimestamp, Node, NodeId, NodeKind, Sample, Snapshot,
 };
 use kraft_check::probe::{PageTemplate, Plan};
+use kraft_check::questions::migration::status::status;
+use kraft_check::questions::upgrade::old_clients::upgrade;
+use kraft_check::questions::upgrade::to_kafka_4::{FINALIZE_UPGRADE, UPGRADE};
 use kraft_check::render::explain;
+use kraft_check::report::{Report, Verdict};
+use kraft_check::signals::subject::Subject;
 use kraft_check::simulator::{Cluster, Fault, NodeFault, SharedCluster, Version, phases};
 
 use crate::simulated::{Fate, Simulated, cluster, plan, two_probes};

@@ -3,18 +3,18 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use kraft_check::kafka::responses::{DEFAULT_CONFIG, STATIC_BROKER_CONFIG};
-use kraft_check::kafka::topics::Reassignment;
+use kraft_check::checks::health::HEALTH;
+use kraft_check::kafka::model::topics::Reassignment;
+use kraft_check::kafka::model::{DEFAULT_CONFIG, STATIC_BROKER_CONFIG};
 use kraft_check::kafka::{Error, ErrorKind};
-use kraft_check::migration::evaluate::evaluate;
-use kraft_check::migration::evaluate::status::status;
-use kraft_check::migration::evaluate::upgrade::upgrade;
-use kraft_check::migration::report::{Report, Verdict};
-use kraft_check::migration::stages::health::HEALTH;
-use kraft_check::migration::stages::upgrade_to_3_9::UPGRADE_TO_3_9;
-use kraft_check::migration::subject::Subject;
-use kraft_check::migration::subject::Subject::Broker;
 use kraft_check::probe::snapshot::{NodeKind, Snapshot};
+use kraft_check::questions::complete::evaluate;
+use kraft_check::questions::migration::status::status;
+use kraft_check::questions::upgrade::old_clients::upgrade;
+use kraft_check::questions::upgrade::to_kafka_3_9::UPGRADE_TO_3_9;
+use kraft_check::report::{Report, Verdict};
+use kraft_check::signals::subject::Subject;
+use kraft_check::signals::subject::Subject::Broker;
 use kraft_check::simulator::Fault;
 
 use crate::verdicts::gates::{OF_2_8, limit_node, matches_schema};

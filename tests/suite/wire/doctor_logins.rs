@@ -5,11 +5,11 @@ use std::sync::Arc;
 use kraft_check::kafka::security::kerberos::krb5_conf::ConfSource;
 use kraft_check::kafka::security::kerberos::{Credentials, Source};
 use kraft_check::kafka::security::{Login, Secret, Security};
-use kraft_check::migration::doctor::examine;
-use kraft_check::migration::exit;
-use kraft_check::migration::report::diagnosis::{Diagnosis, HopStatus};
 use kraft_check::probe::security::ClientSecurity;
 use kraft_check::probe::snapshot::{Error, ErrorKind, Node};
+use kraft_check::questions::doctor::examine;
+use kraft_check::report::diagnosis::{Diagnosis, HopStatus};
+use kraft_check::report::exit;
 
 use crate::answers::{CONTROLLER, ON_KRAFT, broker, probe, snapshot};
 

@@ -3,12 +3,10 @@
 use std::sync::Arc;
 
 use kraft_check::kafka::security::Secret;
-use kraft_check::migration::evaluate::evaluate;
-use kraft_check::migration::stages::STAGES;
-use kraft_check::probe::security::ClientSecurity;
-use kraft_check::probe::security::Hosts;
-use kraft_check::probe::security::PageSecurity;
+use kraft_check::probe::security::{ClientSecurity, Hosts, PageSecurity};
 use kraft_check::probe::snapshot::{ErrorKind, recording};
+use kraft_check::questions::complete::evaluate;
+use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::render::{Format, Style, render};
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};
 use rustls::crypto::{CryptoProvider, ring};

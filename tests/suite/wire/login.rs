@@ -2,21 +2,21 @@
 //! The tests run in memory under a paused clock, and once over TLS.
 
 use kraft_check::kafka;
-use std::collections::BTreeSet;
-use std::sync::Arc;
-use std::time::Duration;
-
 use kraft_check::kafka::security::{Login, ScramHash, Secret, Security};
-use kraft_check::migration::evaluate::evaluate;
-use kraft_check::migration::exit::for_report;
-use kraft_check::migration::report::Verdict;
-use kraft_check::migration::stages::STAGES;
 use kraft_check::probe::network::{HttpRequest, HttpResponse, Network, TcpNetwork};
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::security::ClientSecurity;
 use kraft_check::probe::snapshot::{Endpoint, Error, ErrorKind, Expected, NodeId, NodeKind, Probe, Snapshot};
 use kraft_check::probe::{Plan, probe};
+use kraft_check::questions::complete::evaluate;
+use kraft_check::questions::migration::stages::STAGES;
+use kraft_check::report::Verdict;
+use kraft_check::report::exit::for_report;
 use kraft_check::simulator::{Fault, Mode, NodeFault, SharedCluster, Version, page, phases};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
 use tokio::io::{DuplexStream, duplex};
 use tokio::net::TcpListener;
 use tokio::time::{Instant, sleep};

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use kraft_check::migration::signals::state::ZkMigrationState;
-use kraft_check::migration::signals::view::ClusterView;
-use kraft_check::migration::signals::{MIGRATING_BROKERS, MIGRATION_STATE};
-use kraft_check::migration::subject::Subject;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Depth, Error, ErrorKind, PageOwner, Snapshot};
 use kraft_check::probe::{Plan, probe};
+use kraft_check::signals::migration_state::ZkMigrationState;
+use kraft_check::signals::subject::Subject;
+use kraft_check::signals::view::ClusterView;
+use kraft_check::signals::{MIGRATING_BROKERS, MIGRATION_STATE};
 use tokio::time::Instant;
 
 use crate::answers::{self, leader};

@@ -6,18 +6,18 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use bytes::BytesMut;
 use kafka_protocol::messages::DescribeConfigsRequest;
+use kraft_check::checks::health::HEALTH;
 use kraft_check::kafka::protocol::RawRequest;
-use kraft_check::migration::evaluate::evaluate;
-use kraft_check::migration::gates::restart::restart;
-use kraft_check::migration::gates::stage::gate;
-use kraft_check::migration::report::{Report, Verdict};
-use kraft_check::migration::stages::STAGES;
-use kraft_check::migration::stages::health::HEALTH;
-use kraft_check::migration::subject::Subject;
 use kraft_check::probe::Plan;
 use kraft_check::probe::network::{HttpRequest, HttpResponse, Network};
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Depth, Endpoint, Error, ErrorKind, Expected, NodeId, NodeKind, Snapshot};
+use kraft_check::questions::complete::evaluate;
+use kraft_check::questions::migration::gates::gate;
+use kraft_check::questions::migration::stages::STAGES;
+use kraft_check::questions::restart::restart;
+use kraft_check::report::{Report, Verdict};
+use kraft_check::signals::subject::Subject;
 use kraft_check::simulator::{Cluster, Mode, SharedCluster, Version, answer, phases, serve_zookeeper};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
 

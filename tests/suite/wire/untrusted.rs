@@ -6,13 +6,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kraft_check::kafka::security::Secret;
-use kraft_check::migration::settings::{Origin, Setting, Settings, Value};
 use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;
-use kraft_check::probe::security::ClientSecurity;
-use kraft_check::probe::security::Hosts;
-use kraft_check::probe::security::PageSecurity;
+use kraft_check::probe::security::{ClientSecurity, Hosts, PageSecurity};
 use kraft_check::probe::snapshot::{Configs, Endpoint, ErrorKind};
+use kraft_check::report::settings::{Origin, Setting, Settings, Value};
 use kraft_check::simulator::{SharedCluster, Version};
 
 use crate::binary::{run, run_within};

@@ -7,15 +7,15 @@ use std::path::Path;
 use crate::cli::config::client::{ConfigNotes, find};
 use crate::cli::config::file::{LOCAL_FILE, ignored_keys, scope};
 use crate::cli::config::{CliError, config_error, metrics_endpoints};
+use crate::judge::sentences::sentence;
 use crate::kafka::client_properties::config_providers::Scope;
 use crate::kafka::client_properties::notes::{PropertiesError, PropertiesResult, PropertyNotes};
 use crate::kafka::client_properties::{self, ClientProperties, Overrides};
 use crate::kafka::security::Security;
-use crate::migration::judge::sentences::sentence;
-use crate::migration::report::warning::WarningKind;
-use crate::migration::settings::{PROPERTY, Settings};
 use crate::probe::Plan;
 use crate::probe::security::PageSecurity;
+use crate::report::settings::{PROPERTY, Settings};
+use crate::report::warning::WarningKind;
 
 const PROTOCOL: &str = "security.protocol";
 const ALGORITHM: &str = "ssl.endpoint.identification.algorithm";

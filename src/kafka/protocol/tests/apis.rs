@@ -34,10 +34,10 @@ use kafka_protocol::messages::{
     SaslAuthenticateResponse, SaslHandshakeRequest, SaslHandshakeResponse, TopicName,
 };
 use kafka_protocol::protocol::{Encodable, HeaderVersion, StrBytes};
+use kraft_check::kafka::model::Metadata;
 use kraft_check::kafka::protocol::{
-    ApiRequest, LastBrokers, Reader, fetch, groups, metadata, partitions, read_response, responses,
+    ApiRequest, LastBrokers, Reader, decode, fetch, groups, metadata, partitions, read_response,
 };
-use kraft_check::kafka::responses::Metadata;
 use kraft_check::kafka::{Error, sasl};
 
 use super::fetches::{make_fetch, make_fetch_snapshot};
@@ -322,21 +322,21 @@ macro_rules! read {
 
 pub(crate) fn all() -> Vec<Api> {
     let all = [
-        in_all_versions::<ApiVersionsRequest>(make_api_versions, read!(ApiVersionsRequest, responses::api_versions)),
+        in_all_versions::<ApiVersionsRequest>(make_api_versions, read!(ApiVersionsRequest, decode::api_versions)),
         in_all_versions::<MetadataRequest>(make_metadata, |frame, version| {
             let with_topics = read!(MetadataRequest, metadata::topics)(frame, version);
             let without_topics = read_metadata(frame, version).map(drop);
             let partitions = read!(MetadataRequest, metadata::led_partitions)(frame, version);
             with_topics.and(without_topics).and(partitions)
         }),
-        in_all_versions::<DescribeQuorumRequest>(make_quorum, read!(DescribeQuorumRequest, responses::quorum)),
-        in_all_versions::<DescribeClusterRequest>(make_cluster, read!(DescribeClusterRequest, responses::cluster)),
-        in_all_versions::<DescribeConfigsRequest>(make_configs, read!(DescribeConfigsRequest, responses::min_isr)),
+        in_all_versions::<DescribeQuorumRequest>(make_quorum, read!(DescribeQuorumRequest, decode::quorum)),
+        in_all_versions::<DescribeClusterRequest>(make_cluster, read!(DescribeClusterRequest, decode::cluster)),
+        in_all_versions::<DescribeConfigsRequest>(make_configs, read!(DescribeConfigsRequest, decode::min_isr)),
         in_all_versions::<ListPartitionReassignmentsRequest>(
             make_reassignments,
-            read!(ListPartitionReassignmentsRequest, responses::reassignments),
+            read!(ListPartitionReassignmentsRequest, decode::reassignments),
         ),
-        in_all_versions::<DescribeLogDirsRequest>(make_log_dirs, read!(DescribeLogDirsRequest, responses::log_dirs)),
+        in_all_versions::<DescribeLogDirsRequest>(make_log_dirs, read!(DescribeLogDirsRequest, decode::log_dirs)),
         in_all_versions::<ListOffsetsRequest>(make_offsets, read!(ListOffsetsRequest, partitions::highest_timestamps)),
         in_all_versions::<DescribeTopicPartitionsRequest>(
             make_partitions,

@@ -19,27 +19,26 @@ use kafka_protocol::messages::{
 use kafka_protocol::protocol::Request;
 
 use super::apis::{Api, correlation_id, read_fetch, read_fetch_snapshot, read_metadata};
+use crate::kafka::model::topics::{
+    EligibleLeaders, HighestTimestamp, LedPartitions, LogDirs, LogEnd, MinIsr, Reassignment, TopicSetting, Topics,
+};
+use crate::kafka::model::{
+    ApiVersions, Cluster, Configs, Features, GroupMember, Quorum, QuorumInfo, Replica, STATIC_BROKER_CONFIG,
+    TOPIC_CONFIG,
+};
 use crate::kafka::protocol::partitions::{self, EligibleLeadersPage};
 use crate::kafka::protocol::{
     self, ApiRequest, FetchPartitionBody, Leader, NO_ERROR, NOT_LEADER_OR_FOLLOWER, REPLICAS_MAX, Reader, SnapshotId,
-    SnapshotPartition, TOPIC_AUTHORIZATION_FAILED, UNKNOWN_TOPIC_OR_PARTITION, groups, metadata, read_response,
-    responses,
-};
-use crate::kafka::responses::GroupMember;
-use crate::kafka::responses::{
-    ApiVersions, Cluster, Configs, Features, Quorum, QuorumInfo, Replica, STATIC_BROKER_CONFIG, TOPIC_CONFIG,
+    SnapshotPartition, TOPIC_AUTHORIZATION_FAILED, UNKNOWN_TOPIC_OR_PARTITION, decode, groups, metadata, read_response,
 };
 use crate::kafka::sasl::{self, Authentication, Handshake};
-use crate::kafka::topics::{
-    EligibleLeaders, HighestTimestamp, LedPartitions, LogDirs, LogEnd, MinIsr, Reassignment, TopicSetting, Topics,
-};
 use crate::kafka::{Endpoint, Error, NodeId};
 use crate::recordings::decode;
 
 pub(crate) fn assert_same_values(api: &Api, frame: &Bytes) {
     let version = api.version;
     match api.key {
-        ApiVersionsRequest::KEY => compare::<ApiVersionsRequest, _>(frame, version, responses::api_versions, |it| {
+        ApiVersionsRequest::KEY => compare::<ApiVersionsRequest, _>(frame, version, decode::api_versions, |it| {
             Some(Some(api_versions(it, version)))
         }),
         MetadataRequest::KEY => {
@@ -53,21 +52,21 @@ pub(crate) fn assert_same_values(api: &Api, frame: &Bytes) {
             });
         }
         DescribeQuorumRequest::KEY => {
-            compare::<DescribeQuorumRequest, _>(frame, version, responses::quorum, quorum);
+            compare::<DescribeQuorumRequest, _>(frame, version, decode::quorum, quorum);
         }
         DescribeClusterRequest::KEY => {
-            compare::<DescribeClusterRequest, _>(frame, version, responses::cluster, cluster);
+            compare::<DescribeClusterRequest, _>(frame, version, decode::cluster, cluster);
         }
         DescribeConfigsRequest::KEY => {
-            compare::<DescribeConfigsRequest, _>(frame, version, responses::configs, configs);
-            compare::<DescribeConfigsRequest, _>(frame, version, responses::min_isr, min_isr);
-            compare::<DescribeConfigsRequest, _>(frame, version, responses::topic_settings, topic_settings);
+            compare::<DescribeConfigsRequest, _>(frame, version, decode::configs, configs);
+            compare::<DescribeConfigsRequest, _>(frame, version, decode::min_isr, min_isr);
+            compare::<DescribeConfigsRequest, _>(frame, version, decode::topic_settings, topic_settings);
         }
         ListPartitionReassignmentsRequest::KEY => {
-            compare::<ListPartitionReassignmentsRequest, _>(frame, version, responses::reassignments, reassignments);
+            compare::<ListPartitionReassignmentsRequest, _>(frame, version, decode::reassignments, reassignments);
         }
         DescribeLogDirsRequest::KEY => {
-            compare::<DescribeLogDirsRequest, _>(frame, version, responses::log_dirs, log_dirs);
+            compare::<DescribeLogDirsRequest, _>(frame, version, decode::log_dirs, log_dirs);
         }
         ListOffsetsRequest::KEY => {
             compare::<ListOffsetsRequest, _>(frame, version, partitions::highest_timestamps, highest_timestamps);

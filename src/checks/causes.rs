@@ -1,0 +1,153 @@
+//! Possible causes of a finding, and how to distinguish them. Uses only signals that a probe at stage depth reads.
+//!
+//! Each cause was reproduced in a real migration with Kafka 3.9 (`tests/real_kafka`).
+
+use crate::checks::{Cause, CauseStatus, Subjects};
+use crate::signals::brokers::{BrokerMode, ReportedController, any_in_mode};
+use crate::signals::quorum::QuorumRole;
+use crate::signals::subject::{Subject, list};
+use crate::signals::view::ClusterView;
+use crate::signals::{BROKER_MODE, QUORUM_ROLE, REPORTED_CONTROLLER};
+
+pub(crate) static BROKER_NOT_FOLLOWING: &[Cause] = &[
+    Cause {
+        words: "the controllers can't connect to the broker, or can't log in",
+        identified_by: "the broker reports no active controller, or the log of the leading controller has failed \
+            logins",
+        assess: |view, subject| match controller_of(view, subject) {
+            Some(ReportedController::Nobody) => confirmed(format!("no controller has sent metadata to {subject}")),
+            _ => CauseStatus::Possible,
+        },
+        clause: None,
+    },
+    Cause {
+        words: "a ZooKeeper controller is still active, and the KRaft controllers are left over from an earlier \
+            attempt",
+        identified_by: "every broker reports the same controller, and /controller has kraftControllerEpoch -1",
+        assess: |view, subject| match controller_of(view, subject) {
+            Some(ReportedController::Nobody) => CauseStatus::RuledOut("the broker reports no active controller"),
+            _ if any_broker_uses_quorum(view) => CauseStatus::RuledOut(OTHERS_FOLLOW_QUORUM),
+            _ => CauseStatus::Possible,
+        },
+        clause: None,
+    },
+];
+
+const OTHERS_FOLLOW_QUORUM: &str = "another broker follows the KRaft controllers";
+
+/// Why a ZooKeeper broker has no migration flag although the metadata has been migrated.
+pub(crate) static BROKER_LOST_FLAG: &[Cause] = &[
+    Cause {
+        words: "the broker was restarted without the migration flag",
+        identified_by: "other ZooKeeper brokers report a random controller each time, because a KRaft controller is \
+            active",
+        assess: |view, subject| {
+            if any_broker_uses_quorum(view) {
+                confirmed(format!("{subject} was restarted without the migration flag"))
+            } else {
+                CauseStatus::Possible
+            }
+        },
+        clause: None,
+    },
+    Cause {
+        words: "the controllers are left over from an earlier attempt, and their metadata is outdated",
+        identified_by: "no broker follows the KRaft controllers, and /controller has kraftControllerEpoch -1",
+        assess: |view, _| {
+            if any_broker_uses_quorum(view) {
+                CauseStatus::RuledOut(OTHERS_FOLLOW_QUORUM)
+            } else {
+                CauseStatus::Possible
+            }
+        },
+        clause: None,
+    },
+];
+
+pub(crate) static REGISTRATION_REMAINS: &[Cause] = &[
+    Cause {
+        words: "an expected broker is down that used ZooKeeper before",
+        identified_by: "an expected broker doesn't respond",
+        assess: |view, _| {
+            let unknown_brokers = brokers(view, |mode| mode.is_none());
+            if unknown_brokers.is_empty() {
+                CauseStatus::RuledOut("every expected broker runs KRaft")
+            } else {
+                confirmed(brokers_that(&unknown_brokers, "is not responding", "are not responding"))
+            }
+        },
+        clause: None,
+    },
+    Cause {
+        words: "a broker that is no longer in the cluster was never moved to KRaft",
+        identified_by: "every expected broker runs KRaft, but a ZooKeeper broker is still registered",
+        assess: |view, _| {
+            if all_modes_known(view) {
+                confirmed("a former broker was never moved to KRaft")
+            } else {
+                CauseStatus::Possible
+            }
+        },
+        clause: None,
+    },
+];
+
+pub(crate) static NO_VOTE: &[Cause] = &[
+    Cause {
+        words: "the controller was never added to the quorum",
+        identified_by: "the leader lists the controller as an observer",
+        assess: |view, subject| match role(view, subject) {
+            Some(QuorumRole::Observer) => confirmed(format!("{subject} was never added to the quorum")),
+            Some(_) => CauseStatus::RuledOut("the controller isn't an observer"),
+            None => CauseStatus::Possible,
+        },
+        clause: None,
+    },
+    Cause {
+        words: "the controller can't reach the leader, or isn't in controller.quorum.voters",
+        identified_by: "the leader lists the controller neither as a voter nor as an observer",
+        assess: |view, subject| match role(view, subject) {
+            Some(QuorumRole::Absent) => confirmed(format!("{subject} doesn't fetch the metadata log")),
+            Some(_) => CauseStatus::RuledOut("the controller fetches the metadata log"),
+            None => CauseStatus::Possible,
+        },
+        clause: None,
+    },
+];
+
+fn confirmed(proof: impl Into<String>) -> CauseStatus {
+    CauseStatus::Confirmed(proof.into(), Vec::new())
+}
+
+/// Whether the mode of every known broker is known.
+pub(crate) fn all_modes_known(view: &ClusterView<'_>) -> bool {
+    brokers(view, |mode| mode.is_none()).is_empty()
+}
+
+/// Includes undeclared brokers, because they also delay the metadata migration.
+pub(crate) fn brokers(view: &ClusterView<'_>, is_match: impl Fn(Option<BrokerMode>) -> bool) -> Vec<i32> {
+    let subjects = Subjects::KnownBrokers.resolve(view).into_iter();
+    let matching = subjects.filter(|subject| is_match(BROKER_MODE.read(view, *subject).ok().map(|mode| mode.value)));
+    matching.filter_map(|subject| if let Subject::Broker(id) = subject { Some(id) } else { None }).collect()
+}
+
+/// Whether any broker runs KRaft, or follows the KRaft controllers in ZooKeeper mode.
+/// Then the controllers aren't left over from an earlier attempt.
+pub(crate) fn any_broker_uses_quorum(view: &ClusterView<'_>) -> bool {
+    let follows = |subject| controller_of(view, subject) == Some(ReportedController::AnyBroker);
+    any_in_mode(view, BrokerMode::Kraft) || Subjects::KnownBrokers.resolve(view).into_iter().any(follows)
+}
+
+fn controller_of(view: &ClusterView<'_>, subject: Subject) -> Option<ReportedController> {
+    REPORTED_CONTROLLER.read(view, subject).ok().map(|controller| controller.value)
+}
+
+pub(crate) fn role(view: &ClusterView<'_>, subject: Subject) -> Option<QuorumRole> {
+    QUORUM_ROLE.read(view, subject).ok().map(|role| role.value)
+}
+
+/// The brokers with the verb in the right number, such as `brokers 3 and 4 are down`.
+pub(crate) fn brokers_that(ids: &[i32], singular: &str, plural: &str) -> String {
+    let brokers: Vec<Subject> = ids.iter().copied().map(Subject::Broker).collect();
+    format!("{} {}", list(&brokers), if ids.len() == 1 { singular } else { plural })
+}

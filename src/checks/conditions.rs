@@ -1,0 +1,186 @@
+//! Conditions under which a check applies.
+
+use crate::checks::AppliesWhen;
+use crate::probe::snapshot::{ErrorKind, Node, NodeId, NodeKind};
+use crate::signals::brokers::BrokerMode;
+use crate::signals::cluster::ClusterMatch;
+use crate::signals::configuration::configs;
+use crate::signals::migration_state::ZkMigrationState;
+use crate::signals::phase::Phase;
+use crate::signals::subject::Subject;
+use crate::signals::topics::TOPIC_COUNT;
+use crate::signals::truth::{all, any, holds, not};
+use crate::signals::view::ClusterView;
+use crate::signals::zookeeper::is_readable;
+use crate::signals::{
+    ANSWERS_AS_BROKER, BROKER_MODE, BROKER_ON_ZOOKEEPER, CLUSTER_MATCH, LIVE_LEADER, MIGRATION_STATE, SignalResult,
+    ZK_MIGRATION_READY, measured,
+};
+
+pub(crate) const fn applies(
+    words: &'static str,
+    holds: fn(&ClusterView<'_>, Subject) -> SignalResult<bool>,
+) -> AppliesWhen {
+    AppliesWhen { words, holds, allows_no_subjects: false, reported_by: &[] }
+}
+
+/// Controllers only need the migration flag while there is something to migrate.
+pub(crate) const MIGRATION_UNFINISHED: AppliesWhen =
+    applies("while a broker uses ZooKeeper and the migration isn't finalized", |view, subject| {
+        let is_finalized = holds(MIGRATION_STATE.at_least(ZkMigrationState::PostMigration), view, subject);
+        all([BROKER_ON_ZOOKEEPER.read(view, subject), not(is_finalized)])
+    });
+
+pub(crate) const NOT_FINALIZED: AppliesWhen = applies("until the migration is finalized", |view, subject| {
+    not(holds(MIGRATION_STATE.at_least(ZkMigrationState::PostMigration), view, subject))
+});
+
+/// A ZooKeeper broker needs the migration flag, and a combined node reports the flag of its controller.
+pub(crate) const RUNS_KRAFT_AND_NOT_COMBINED: AppliesWhen = AppliesWhen {
+    reported_by: &["broker-runs-kraft"],
+    ..applies("to brokers that run KRaft and aren't controllers", |view, subject| {
+        let is_combined = matches!(subject, Subject::Broker(id) if view.is_combined(id));
+        all([measured(!is_combined, None), holds(BROKER_MODE.is(BrokerMode::Kraft), view, subject)])
+    })
+};
+
+/// A registration is only left over once no broker runs on ZooKeeper.
+pub(crate) const NO_BROKER_ON_ZOOKEEPER: AppliesWhen =
+    applies("once no broker uses ZooKeeper", |view, subject| not(BROKER_ON_ZOOKEEPER.read(view, subject)));
+
+/// Every table has a check that fails, or is unknown, for a broker that doesn't respond.
+pub(crate) const BROKER_ANSWERS: AppliesWhen =
+    applies("to brokers that respond", |view, subject| measured(ANSWERS_AS_BROKER.read(view, subject).is_ok(), None));
+
+pub(crate) const BROKERS_DECLARED: AppliesWhen =
+    applies("with --expect-brokers", |view, _| measured(view.declared.brokers.is_some(), None));
+
+pub(crate) const BROKERS_AND_LEADER: AppliesWhen = AppliesWhen {
+    reported_by: &["quorum-has-leader"],
+    ..applies("if a broker is known and the controller quorum has a leader", |view, subject| {
+        all([measured(!view.known_brokers.is_empty(), None), LIVE_LEADER.read(view, subject)])
+    })
+};
+
+pub(crate) const CONTROLLERS_DECLARED: AppliesWhen =
+    applies("with --expect-controllers", |view, _| measured(view.declared.controllers.is_some(), None));
+
+/// A cluster that hasn't started the migration has no controllers.
+pub(crate) const CONTROLLERS_EXPECTED: AppliesWhen = AppliesWhen {
+    allows_no_subjects: true,
+    ..applies("once a controller is running or a broker has joined the migration", |view, _| {
+        measured(view.declared.controllers.is_some() || view.phase() != Phase::OnZookeeper, None)
+    })
+};
+
+/// A recording can be older than the request for log directories. Then only `GlobalTopicCount` reveals hidden topics.
+pub(crate) const TOPICS_COMPARED: AppliesWhen =
+    applies("if the brokers or controllers report how many topics exist", |view, subject| {
+        let is_asked = view.brokers().any(|node| !node.log_dirs.was_skipped());
+        measured(is_asked || TOPIC_COUNT.read(view, subject).is_ok(), None)
+    });
+
+pub(crate) const CONTROLLERS_CONFIGURED: AppliesWhen = AppliesWhen {
+    allows_no_subjects: true,
+    ..applies("with an address in -C", |view, _| measured(view.has_controllers(), None))
+};
+
+/// Also skips the check before a quorum exists, when there are no voters.
+pub(crate) const CONTROLLERS_DECLARED_IF_ANY: AppliesWhen =
+    AppliesWhen { allows_no_subjects: true, ..CONTROLLERS_DECLARED };
+
+/// Brokers in `--expect-brokers` are checked individually, but an unidentified address might be another broker.
+pub(crate) const BROKER_LIST_INCOMPLETE: AppliesWhen =
+    applies("without --expect-brokers, or if an address in -b belongs to an unknown broker", |view, _| {
+        let is_responding_broker = |node: &Node| node.node_kind == NodeKind::Broker && node.api_versions.result.is_ok();
+        let has_unknown = || view.index.unidentified.iter().any(|(node, _)| is_responding_broker(node));
+        measured(view.declared.brokers.is_none() || has_unknown(), None)
+    });
+
+pub(crate) const CLUSTER_DECLARED: AppliesWhen =
+    applies("with --expect-cluster-id", |view, _| measured(view.declared.cluster_id.is_some(), None));
+
+/// Before the metadata migration, brokers correctly follow the ZooKeeper controller.
+pub(crate) const MIGRATED_AND_ON_ZOOKEEPER: AppliesWhen =
+    applies("to brokers in migration mode, once the metadata has been migrated", |view, subject| {
+        all([
+            holds(BROKER_MODE.is(BrokerMode::Migration), view, subject),
+            holds(MIGRATION_STATE.at_least(ZkMigrationState::Migration), view, subject),
+        ])
+    });
+
+pub(crate) const MIGRATED: AppliesWhen = applies("once the metadata has been migrated", |view, subject| {
+    holds(MIGRATION_STATE.at_least(ZkMigrationState::Migration), view, subject)
+});
+
+pub(crate) const ON_ZOOKEEPER: AppliesWhen = applies("to brokers that use ZooKeeper", |view, subject| {
+    holds(BROKER_MODE.at_most(BrokerMode::Migration), view, subject)
+});
+
+/// Kafka before 3.7 doesn't report the configuration of a controller.
+pub(crate) const CONFIGURATION_REPORTED: AppliesWhen = AppliesWhen {
+    allows_no_subjects: true,
+    reported_by: &["quorum-has-leader"],
+    ..applies("to controllers that report their configuration, if the quorum has a leader", |view, subject| {
+        all([LIVE_LEADER.read(view, subject), reports_configuration(view, subject)])
+    })
+};
+
+/// A missing permission or a lost response isn't a reason to skip a check.
+pub(crate) fn reports_configuration(view: &ClusterView<'_>, node: Subject) -> SignalResult<bool> {
+    let is_missing = |kind| matches!(kind, ErrorKind::NotListed | ErrorKind::NotAsked);
+    match configs(view, node) {
+        Ok((_, evidence)) => measured(true, evidence),
+        // `controller-answers` reports a node that is down.
+        Err(failure) if is_missing(failure.error.kind) || view.node(node).is_err() => measured(false, None),
+        Err(failure) => Err(failure),
+    }
+}
+
+/// Afterwards, the controllers can't be set up again without going back.
+pub(crate) const NO_BROKER_IN_MIGRATION: AppliesWhen =
+    applies("before the first broker is in migration mode", |view, _| {
+        let has_joined = |id: &NodeId| holds(BROKER_MODE.at_least(BrokerMode::Migration), view, Subject::Broker(*id));
+        not(any(view.known_brokers.iter().map(has_joined)))
+    });
+
+/// Otherwise, the last offset of the quorum belongs to another log.
+pub(crate) const USES_QUORUM: AppliesWhen = AppliesWhen {
+    reported_by: &["broker-answers", "same-cluster"],
+    ..applies("to KRaft brokers, if brokers and controllers belong to the same cluster", |view, subject| {
+        all([
+            holds(BROKER_MODE.is(BrokerMode::Kraft), view, subject),
+            holds(CLUSTER_MATCH.is(ClusterMatch::Same), view, subject),
+        ])
+    })
+};
+
+pub(crate) const DUAL_WRITE_CHECKED: AppliesWhen = applies(
+    "while a broker uses ZooKeeper and the metadata has been migrated, if ZooKeeper can be reached",
+    |view, subject| {
+        all([
+            // `quorum-has-leader` reports a missing leader.
+            measured(view.phase() != Phase::OnZookeeper && view.live_leader().is_ok(), None),
+            BROKER_ON_ZOOKEEPER.read(view, subject),
+            holds(MIGRATION_STATE.is(ZkMigrationState::Migration), view, subject),
+            is_readable(view),
+        ])
+    },
+);
+
+pub(crate) const AWAITS_MIGRATION: AppliesWhen = applies("before the metadata has been migrated", |view, subject| {
+    holds(MIGRATION_STATE.at_most(ZkMigrationState::PreMigration), view, subject)
+});
+
+/// A broker can't start without ZooKeeper, and gets no new partition leaders from the controllers.
+pub(crate) const BROKER_NEEDS_ZOOKEEPER: AppliesWhen =
+    applies("while a broker uses ZooKeeper", |view, subject| BROKER_ON_ZOOKEEPER.read(view, subject));
+
+/// `zookeeper-runs` is about the time before.
+pub(crate) const CONTROLLER_NEEDS_ZOOKEEPER: AppliesWhen = AppliesWhen {
+    allows_no_subjects: true,
+    ..applies("once all brokers run KRaft, while a controller has the migration flag", |view, subject| {
+        let has_flag = |id: &NodeId| ZK_MIGRATION_READY.read(view, Subject::Controller(*id));
+        all([not(BROKER_ON_ZOOKEEPER.read(view, subject)), any(view.known_controllers.iter().map(has_flag))])
+    })
+};

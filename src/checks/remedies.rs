@@ -1,0 +1,107 @@
+//! Remedies that several checks and guards share. One id has one text.
+
+use crate::checks::config_changes::restore_migration_flag;
+use crate::checks::{Remedy, Targets};
+
+pub(crate) const CHECK_ADDRESSES: Remedy =
+    Remedy::new("check-addresses", "Make sure that -b, -C and --expect-cluster-id belong to the same cluster.");
+
+pub(crate) const START_ZOOKEEPER: Remedy = Remedy::new(
+    "start-zookeeper",
+    "Start ZooKeeper before you restart a node. If ZooKeeper is running, set its address with --zookeeper.",
+);
+
+pub(crate) const START_NODE: Remedy = Remedy::new("start-node", "Bring {nodes} back before you restart another node.");
+
+pub(crate) const KEEP_DISK: Remedy = Remedy::new(
+    "keep-disk",
+    "Start {nodes} with its disk, and wait until the other replicas are in sync. If the disk is lost, first make \
+     other brokers the leaders (kraft-check explain lost-disk).",
+);
+
+pub(crate) const WAIT_FOR_REASSIGNMENT: Remedy = Remedy::new(
+    "wait-for-reassignment",
+    "Wait until the reassignment has finished. To speed it up, raise its throttle. To stop it, run \
+     kafka-reassign-partitions.sh --cancel.",
+);
+
+pub(crate) const CHECK_BROKER: Remedy = Remedy::new(
+    "check-broker",
+    "Check the log of {nodes} for errors, and the connection to the controllers. If you find no reason, restart one \
+     broker at a time without changing its configuration.",
+)
+.one_at_a_time();
+
+pub(crate) const CHECK_VOTER: Remedy = Remedy::new(
+    "check-voter",
+    "Check the log of {nodes} for errors, and the connection to the leader. If you find no reason, restart one \
+     controller at a time without changing its configuration.",
+)
+.one_at_a_time();
+
+pub(crate) const CHECK_QUORUM: Remedy = Remedy::new(
+    "check-quorum",
+    "Start the controllers that are down, and make sure that all controllers can reach each other.",
+);
+
+pub(crate) const RESTORE_METADATA: Remedy = Remedy::new(
+    "restore-metadata",
+    "Stop all automation, and don't restart any broker. Restore the controllers from the most recent metadata log \
+     (kraft-check explain controllers). Don't delete directories that end in -stray or -delete.",
+);
+
+pub(crate) const RESTART_LEADER: Remedy = Remedy {
+    on: Targets::Leader,
+    ..Remedy::new(
+        "restart-leader",
+        "Restart {leader} without changing its configuration. The next leading controller writes the missing changes to \
+         ZooKeeper.",
+    )
+    .one_at_a_time()
+};
+
+pub(crate) const RESTART_WITH_FLAG: Remedy = Remedy {
+    config: Some(restore_migration_flag),
+    ..Remedy::new(
+        "restart-with-flag",
+        "Restart {nodes} with the migration flag and the configuration below, one controller at a time, the leader \
+         last. Do this now, because an election can end the migration.",
+    )
+    .one_at_a_time()
+};
+
+pub(crate) const FORMAT_CONTROLLERS: Remedy = Remedy {
+    on: Targets::Controllers,
+    deletes_data: true,
+    irreversible: true,
+    ..Remedy::new(
+        "format-controllers",
+        "Stop {controllers}, and delete the controllers' data. Metadata that exists only there is lost. Then format the \
+         controllers, and start them with the migration flag.",
+    )
+};
+
+/// Cheaper than a restart of every broker, as long as no broker has joined the controllers.
+pub(crate) const FORMAT_FOR_RELEASE: Remedy = Remedy {
+    on: Targets::Controllers,
+    deletes_data: true,
+    irreversible: true,
+    ..Remedy::new(
+        "format-for-release",
+        "Upgrade all brokers to the same release, and set inter.broker.protocol.version to this release. Then stop \
+         {controllers}, delete the controllers' data, and format them with kafka-storage.sh format -t CLUSTER_ID -c FILE \
+         --release-version RELEASE. No broker uses them yet.",
+    )
+};
+
+/// For a broker that lost its flag, unless the controllers are left over from an earlier attempt.
+pub(crate) const FLAG_OR_FORMAT: Remedy = Remedy {
+    deletes_data: true,
+    irreversible: true,
+    ..Remedy::new(
+        "flag-or-format",
+        "Find out whether the controllers are left over from an earlier attempt (kraft-check explain \
+         broker-lost-migration-flag). If not, restart {nodes} with the migration flag. Otherwise stop {controllers}, \
+         delete the controllers' data, and format them again. Metadata that exists only there is lost.",
+    )
+};

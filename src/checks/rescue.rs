@@ -1,0 +1,113 @@
+//! The commands that make another replica the leader, after the last in-sync replica has lost its disk.
+
+use serde_json::{Value, json};
+
+use crate::checks::Remedy;
+use crate::probe::snapshot::{NodeId, Partition};
+use crate::questions::upgrade::changes::bootstrap_server;
+use crate::signals::stop::last_copy::{LastCopy, Rescue, last_copies};
+use crate::signals::subject::Subject;
+use crate::signals::view::ClusterView;
+
+/// Keeps a command short enough to paste. The next answer has the next partitions.
+const PARTITIONS_MAX: usize = 50;
+
+pub(crate) const SAVE_COPIES: Remedy = Remedy {
+    deletes_data: true,
+    ..Remedy::new(
+        "save-copies",
+        "Only if the disk of {nodes} is lost: elect the longest remaining copies with the commands below, before you \
+         start the broker. Records that only this disk had are lost, and this can't be undone. Then run kraft-check \
+         status again.",
+    )
+    .irreversible()
+    .commands(elect)
+};
+
+pub(crate) const RESTORE_REPLICAS: Remedy = Remedy::new(
+    "restore-replicas",
+    "The commands above take replicas away from {nodes}. When the broker is running again, add them back with the \
+     commands below.",
+)
+.commands(restore);
+
+/// A partition, and the broker with its longest copy.
+struct Election<'a> {
+    partition: &'a Partition,
+    winner: NodeId,
+    /// All replicas except for the lost one.
+    others: Vec<NodeId>,
+}
+
+impl Election<'_> {
+    /// An unclean election takes the first running replica, however short it is (`PartitionChangeBuilder.java`).
+    fn needs_reassignment(&self) -> bool {
+        self.others.first() != Some(&self.winner)
+    }
+
+    fn assignment(&self, replicas: &[NodeId]) -> Value {
+        json!({ "topic": self.partition.topic, "partition": self.partition.index, "replicas": replicas })
+    }
+}
+
+/// The brokers whose partitions can be rescued now, each with its steps.
+pub(crate) fn steps(view: &ClusterView<'_>) -> Vec<(Subject, &'static Remedy)> {
+    let copies = last_copies(view).into_iter().filter(|copy| matches!(copy.rescue, Rescue::Elect(_)));
+    let mut brokers: Vec<Subject> = copies.flat_map(|copy| copy.holders).map(Subject::Broker).collect();
+    brokers.sort();
+    brokers.dedup();
+    let mut steps = Vec::new();
+    for broker in brokers {
+        steps.push((broker, &SAVE_COPIES));
+        if elections(view, broker).iter().any(Election::needs_reassignment) {
+            steps.push((broker, &RESTORE_REPLICAS));
+        }
+    }
+    steps
+}
+
+fn elections<'a>(view: &ClusterView<'a>, broker: Subject) -> Vec<Election<'a>> {
+    let elections = last_copies(view).into_iter().filter_map(|LastCopy { partition, holders, rescue }| {
+        let Rescue::Elect(winner) = rescue else { return None };
+        let others = partition.replicas.iter().copied().filter(|id| !holders.contains(id)).collect();
+        holders.iter().any(|id| Subject::Broker(*id) == broker).then_some(Election { partition, winner, others })
+    });
+    elections.take(PARTITIONS_MAX).collect()
+}
+
+/// Kafka's tool refuses an assignment with a broker that is down, so the new order omits the lost replica.
+fn elect(view: &ClusterView<'_>, broker: Subject) -> Vec<String> {
+    let elections = elections(view, broker);
+    let reordered = elections.iter().filter(|election| election.needs_reassignment()).map(|election| {
+        let mut replicas = election.others.clone();
+        replicas.sort_by_key(|id| *id != election.winner);
+        election.assignment(&replicas)
+    });
+    let mut commands = reassign(view, "longest.json", reordered.collect());
+    let partitions = elections.iter().map(|it| json!({ "topic": it.partition.topic, "partition": it.partition.index }));
+    commands.push(write(&json!({ "partitions": partitions.collect::<Vec<_>>() }), "elect.json"));
+    let server = bootstrap_server(view);
+    commands.push(format!(
+        "kafka-leader-election.sh --bootstrap-server {server} --election-type unclean --path-to-json-file elect.json"
+    ));
+    commands
+}
+
+fn restore(view: &ClusterView<'_>, broker: Subject) -> Vec<String> {
+    let reordered = elections(view, broker).into_iter().filter(Election::needs_reassignment);
+    reassign(view, "restore.json", reordered.map(|it| it.assignment(&it.partition.replicas)).collect())
+}
+
+fn reassign(view: &ClusterView<'_>, file: &str, partitions: Vec<Value>) -> Vec<String> {
+    if partitions.is_empty() {
+        return Vec::new();
+    }
+    let tool = format!("kafka-reassign-partitions.sh --bootstrap-server {}", bootstrap_server(view));
+    let execute = format!("{tool} --execute --additional --reassignment-json-file {file}");
+    vec![write(&json!({ "version": 1, "partitions": Value::Array(partitions) }), file), execute]
+}
+
+/// The names come from a response, so a quote in one must not end the argument.
+fn write(content: &Value, file: &str) -> String {
+    format!("printf '%s' '{}' >{file}", content.to_string().replace('\'', "\\u0027"))
+}

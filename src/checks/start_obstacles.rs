@@ -1,0 +1,89 @@
+//! Why a KRaft node that is down might not start. Only the node's own log shows the reason.
+
+use std::collections::BTreeSet;
+
+use crate::checks::config_changes::cluster_id_option;
+use crate::kafka::releases::metadata_version::{level_name, release};
+use crate::probe::snapshot::NodeId;
+use crate::questions::migration::driver::signals::metadata_version;
+use crate::questions::upgrade::signals::NEWEST_LEVEL_FINALIZED;
+use crate::signals::phase::Phase;
+use crate::signals::stop::last_copy::{Rescue, held_by, last_copies};
+use crate::signals::subject::{Subject, join, list};
+use crate::signals::view::ClusterView;
+
+/// Sentences that follow the advice to start these nodes, each after a space.
+pub(crate) fn obstacles(nodes: &[Subject], view: &ClusterView<'_>) -> String {
+    // Several nodes at once have another cause, such as a power failure.
+    let single = match nodes {
+        [Subject::Broker(id) | Subject::Controller(id)] => Some(*id),
+        [Subject::Broker(id), Subject::Controller(same)] if id == same => Some(*id),
+        _ => None,
+    };
+    let controllers = &view.known_controllers;
+    let has_no_controller =
+        !controllers.is_empty() && controllers.iter().all(|id| nodes.contains(&Subject::Controller(*id)));
+    let disk = if has_no_controller {
+        Some(BEFORE_FORMATTING.to_owned())
+    } else {
+        last_replicas(nodes, view).or_else(|| new_disk(single?, view))
+    };
+    let release = single.and_then(|_| older_release(view));
+    disk.into_iter().chain(release).fold(String::new(), |text, sentence| text + " " + &sentence)
+}
+
+/// With formatted controllers, the brokers drop all their replicas.
+const BEFORE_FORMATTING: &str =
+    "If the disks of all controllers are lost, read kraft-check explain controllers before you format one.";
+
+/// Also for a broker that uses ZooKeeper, which starts with an empty disk without any command.
+fn last_replicas(nodes: &[Subject], view: &ClusterView<'_>) -> Option<String> {
+    let is_starting = |id: &NodeId| nodes.contains(&Subject::Broker(*id)) || nodes.contains(&Subject::Controller(*id));
+    let mut copies = last_copies(view);
+    copies.retain(|copy| copy.holders.iter().any(is_starting));
+    let holders: BTreeSet<NodeId> = copies.iter().flat_map(|copy| &copy.holders).copied().filter(is_starting).collect();
+    let holders: Vec<Subject> = holders.into_iter().map(Subject::Broker).collect();
+    let partitions: Vec<String> = copies.iter().map(|copy| copy.partition.to_string()).collect();
+    let if_lost = if copies.iter().any(|copy| matches!(copy.rescue, Rescue::Elect(_))) {
+        ""
+    } else if copies.iter().any(|copy| copy.rescue == Rescue::Later) {
+        " If a disk is lost, start the other brokers, wait a minute, and run kraft-check status again."
+    } else {
+        " If the disk is lost, follow kraft-check explain lost-disk."
+    };
+    let (holders, partitions) = (list(&holders), join(&partitions));
+    (!copies.is_empty()).then(|| {
+        format!(
+            "Don't start {holders} with an empty disk, because the other brokers would delete their copies of \
+             {partitions}.{if_lost}"
+        )
+    })
+}
+
+/// A broker that uses ZooKeeper needs no formatted disk.
+fn new_disk(id: NodeId, view: &ClusterView<'_>) -> Option<String> {
+    if view.known_controllers.contains(&id) {
+        let follow = format!("If its disk was replaced, follow kraft-check gate replace-controller {id}.");
+        return view.live_leader().is_ok().then_some(follow);
+    }
+    let is_registered = view.log().is_ok_and(|log| log.broker(id).is_some_and(|broker| !broker.migrating));
+    if !is_registered && !view.phase().is_without_zookeeper() {
+        return None;
+    }
+    let is_only_broker = view.log().is_ok() && view.known_brokers.iter().all(|other| *other == id);
+    Some(if is_only_broker || held_by(view, id).is_ok() {
+        let format = format!("kafka-storage.sh format {} -c FILE --ignore-formatted", cluster_id_option(view));
+        format!("If a disk was replaced, first run {format}.")
+    } else {
+        "If a disk was replaced, first read kraft-check explain lost-disk.".to_owned()
+    })
+}
+
+/// During an upgrade, the former release still works.
+fn older_release(view: &ClusterView<'_>) -> Option<String> {
+    let may_have_upgraded = matches!(view.phase(), Phase::Finalized | Phase::OnKraft | Phase::Unknown)
+        && NEWEST_LEVEL_FINALIZED.read(view, Subject::Quorum).is_ok_and(|is_finalized| is_finalized.value);
+    let level = metadata_version(view).filter(|_| may_have_upgraded)?;
+    let release = release(level)?;
+    Some(format!("Releases before Kafka {release} can't start with metadata.version {}.", level_name(level)))
+}

@@ -1,0 +1,95 @@
+//! Notices about ZooKeeper, and about the changes that the controllers write to it.
+
+use crate::checks::manual_steps::{CONTROLLER_ZNODE, MIGRATION_ZNODE, ZOOKEEPER_BROKERS};
+use crate::checks::shared::ZOOKEEPER_RUNS;
+use crate::checks::{Check, Occasion, Remark, documentation, notice, remark};
+use crate::probe::snapshot::{Error, ErrorKind};
+use crate::questions::migration::status_checks::ZOOKEEPER_GETS_CHANGES;
+use crate::signals::migration_state::{ZkMigrationState, is_migrated};
+use crate::signals::subject::Subject;
+use crate::signals::view::ClusterView;
+use crate::signals::zookeeper::{
+    CONTROLLERS_USE_ZOOKEEPER, DUAL_WRITE_ACTIVE, ZOOKEEPER_REFUSES, commands_by_hand, must_respond,
+};
+use crate::signals::{BROKER_ON_ZOOKEEPER, MIGRATION_STATE, SignalResult};
+
+/// For a gate before the metadata migration.
+pub(crate) const MIGRATION_ZNODE_NOT_CHECKED: Check =
+    not_checked(|view, _| match CONTROLLERS_USE_ZOOKEEPER.read(view, Subject::Quorum) {
+        Err(it) if !is_migrated(view) && it.error.kind != ErrorKind::NotAsked => {
+            unread("can't check /migration in ZooKeeper", &it.error, view)
+        }
+        _ => Vec::new(),
+    });
+
+/// A firewall and a server that has stopped accepting connections look the same from here.
+pub(crate) const ZOOKEEPER_NOT_REACHED: Check = notice("zookeeper-not-reached", |view, _| {
+    let is_needed = BROKER_ON_ZOOKEEPER.read(view, Subject::Quorum).is_ok_and(|it| it.value);
+    let seems_fine = ZOOKEEPER_REFUSES.read(view, Subject::Cluster).is_ok_and(|refuses| !refuses.value);
+    match &view.probe.zookeeper.result {
+        // A server that requires a login has a majority.
+        Err(error)
+            if is_needed && seems_fine && error.kind != ErrorKind::Denied && optional_dual_write(view).is_none() =>
+        {
+            remark(format!("can't check whether ZooKeeper is running: {}", error.message))
+        }
+        _ => Vec::new(),
+    }
+})
+.because("Brokers keep serving their clients without ZooKeeper, but a broker that stops can't start again.")
+.manual_steps(&[ZOOKEEPER_BROKERS])
+.advice(OPEN_PORT)
+.documentation(documentation::MIGRATION);
+
+const OPEN_PORT: &str = "Open the port of ZooKeeper for this host, or set another address with --zookeeper. For TLS, copy \
+    the zookeeper.ssl.* properties of a broker to the file for --command-config.";
+
+pub(crate) const DUAL_WRITE_NOT_CHECKED: Check = not_checked(|view, occasion| {
+    let Some(Err(it)) = optional_dual_write(view) else { return Vec::new() };
+    let is_problem = [it.error.kind.id(), ZOOKEEPER_RUNS.id].iter().any(|id| occasion.problems.contains(id));
+    if is_problem || matches!(it.error.kind, ErrorKind::NotAsked | ErrorKind::NotConfirmed) {
+        return Vec::new();
+    }
+    unread("can't check whether ZooKeeper gets all changes", &it.error, view)
+});
+
+const fn not_checked(find: fn(&ClusterView<'_>, Occasion<'_>) -> Vec<Remark>) -> Check {
+    notice("zookeeper-not-checked", find)
+        .because(
+            "kraft-check can't read /controller and /migration in ZooKeeper, so it doesn't know whether the \
+             controllers still write changes to ZooKeeper.",
+        )
+        .manual_steps(&[CONTROLLER_ZNODE, MIGRATION_ZNODE])
+        .advice(OPEN_PORT)
+        .documentation(documentation::MIGRATION)
+}
+
+fn unread(effect: &str, error: &Error, view: &ClusterView<'_>) -> Vec<Remark> {
+    let by_hand = commands_by_hand(view).and_then(|(_, commands)| commands.into_iter().last());
+    let by_hand = by_hand.map(|command| format!(". To check by hand, run {command} with the settings of a broker"));
+    remark(format!("{effect}: {}{}", error.message, by_hand.unwrap_or_default()))
+}
+
+/// Only a way back would need these changes.
+pub(crate) const DUAL_WRITE_STOPPED: Check = notice("dual-write-stopped", |view, occasion| {
+    let has_stopped = matches!(optional_dual_write(view), Some(Ok(active)) if !active.value);
+    let is_needed = || BROKER_ON_ZOOKEEPER.read(view, Subject::Quorum).is_ok_and(|it| it.value);
+    if !has_stopped || is_needed() || occasion.problems.contains(&ZOOKEEPER_GETS_CHANGES.id) {
+        return Vec::new();
+    }
+    remark("the controllers no longer write changes to ZooKeeper, so you would lose them on the way back")
+})
+.because(
+    "The controllers no longer write changes to ZooKeeper. The brokers don't need them, but going back to \
+     ZooKeeper would lose the missing changes.",
+)
+.manual_steps(&[CONTROLLER_ZNODE, MIGRATION_ZNODE])
+.advice("Restart the leading controller without changing its configuration, if you might go back to ZooKeeper.")
+.documentation(documentation::MIGRATION);
+
+/// `None` outside of dual write, and if ZooKeeper must respond, because checks report it then.
+fn optional_dual_write(view: &ClusterView<'_>) -> Option<SignalResult<bool>> {
+    let is_dual_write =
+        MIGRATION_STATE.read(view, Subject::Quorum).is_ok_and(|state| state.value == ZkMigrationState::Migration);
+    (is_dual_write && !must_respond(view)).then(|| DUAL_WRITE_ACTIVE.read(view, Subject::Quorum))
+}

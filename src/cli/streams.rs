@@ -1,0 +1,258 @@
+//! All output of the process: standard output, standard error, the status line and files.
+
+pub mod status_line;
+
+use std::fs::{self, File, Metadata, OpenOptions, Permissions};
+use std::io::{self, IsTerminal, Write};
+use std::os::unix::fs::{FileTypeExt, MetadataExt, PermissionsExt, fchown};
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use rustix::io::Errno;
+use tokio::net::unix::pipe;
+use tokio::time::sleep;
+
+use crate::cli::streams::status_line::StatusLine;
+
+/// A closed pipe isn't an error, because the reader can stop reading at any time.
+pub fn write(document: &str) -> io::Result<()> {
+    match write_to_reader(document) {
+        Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
+        result => result,
+    }
+}
+
+pub(crate) fn write_to_reader(document: &str) -> io::Result<()> {
+    let mut stdout = io::stdout().lock();
+    stdout.write_all(document.as_bytes()).and_then(|()| stdout.flush())
+}
+
+pub trait LiveOutput {
+    fn stdout(&mut self, text: &str);
+    /// Writes to standard error.
+    fn remark(&mut self, text: &str);
+    /// Maximum length of the status line, or None if standard error isn't a terminal.
+    fn line_width(&self) -> Option<usize>;
+    /// Replaces the line below all other output. Any other output removes it, and so does an empty line.
+    fn status_line(&mut self, line: &str);
+}
+
+#[derive(Debug, Default)]
+pub struct Streams {
+    failed: Option<io::Error>,
+    bottom: StatusLine,
+}
+
+impl Streams {
+    pub fn finish(self) -> io::Result<()> {
+        self.failed.map_or(Ok(()), Err)
+    }
+}
+
+impl LiveOutput for Streams {
+    fn stdout(&mut self, text: &str) {
+        if io::stdout().is_terminal() {
+            write_stderr(&self.bottom.update(""));
+        }
+        if self.failed.is_none() {
+            self.failed = write(text).err();
+        }
+    }
+
+    fn remark(&mut self, text: &str) {
+        write_stderr(&(self.bottom.update("") + text));
+    }
+
+    fn line_width(&self) -> Option<usize> {
+        status_line::max_width()
+    }
+
+    fn status_line(&mut self, line: &str) {
+        status_line::install_panic_hook();
+        write_stderr(&self.bottom.update(line));
+    }
+}
+
+/// Captures the output for tests.
+#[derive(Debug, Default)]
+pub struct CapturedOutput {
+    pub stdout: String,
+    pub stderr: String,
+    /// Line width if standard error is treated as a terminal.
+    pub room: Option<usize>,
+    bottom: StatusLine,
+}
+
+impl CapturedOutput {
+    pub fn on_terminal(width: usize) -> Self {
+        Self { room: Some(width), ..Self::default() }
+    }
+}
+
+impl LiveOutput for CapturedOutput {
+    fn stdout(&mut self, text: &str) {
+        self.stdout.push_str(text);
+    }
+
+    fn remark(&mut self, text: &str) {
+        self.status_line("");
+        self.stderr.push_str(text);
+    }
+
+    fn line_width(&self) -> Option<usize> {
+        self.room
+    }
+
+    fn status_line(&mut self, line: &str) {
+        self.stderr.push_str(&self.bottom.update(line));
+    }
+}
+
+/// Ignores errors, because there is nowhere left to report them.
+pub fn write_stderr(line: &str) {
+    let _ = io::stderr().write_all(line.as_bytes());
+}
+
+/// What standard output supports. The default is a pipe or a file.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Terminal {
+    pub coloured: bool,
+    /// `None` if standard output isn't a terminal.
+    pub width: Option<usize>,
+}
+
+impl Terminal {
+    pub fn of_stdout() -> Self {
+        let unset = |name| std::env::var_os(name).is_none_or(|value| value.is_empty());
+        let width = status_line::width(&io::stdout());
+        Self { coloured: width.is_some() && unset("NO_COLOR") && !is_dumb(), width }
+    }
+}
+
+fn is_dumb() -> bool {
+    std::env::var_os("TERM").is_some_and(|term| term == "dumb")
+}
+
+/// How long to wait for a program to open a named pipe, because it could have been started at the same time.
+const READER_TIMEOUT: Duration = Duration::from_secs(5);
+const READER_INTERVAL: Duration = Duration::from_millis(20);
+
+/// Replaces a regular file atomically.
+/// Descriptors, devices and pipes are written directly. Otherwise, root could replace `/dev/null`, and
+/// `-o json=/dev/stdout >> log` would replace the log.
+pub fn write_file(file: &Path, text: &str) -> io::Result<()> {
+    let result = match (descriptor(file), fs::metadata(file)) {
+        (Some(1), _) => write(text),
+        (Some(2), _) => io::stderr().write_all(text.as_bytes()),
+        (None, Ok(metadata)) if metadata.is_file() => {
+            // Replaces the target of a symbolic link instead of the link.
+            fs::canonicalize(file).and_then(|file| replace(&file, text, |part| copy_owner_and_mode(&metadata, part)))
+        }
+        (_, Ok(metadata)) => {
+            let is_pipe = metadata.file_type().is_fifo();
+            // Another descriptor of a regular file starts at its beginning.
+            let target = if is_pipe { open_pipe(file) } else { OpenOptions::new().append(true).open(file) };
+            target.and_then(|mut target| target.write_all(text.as_bytes()))
+        }
+        (_, Err(_)) => replace(file, text, |_| Ok(())),
+    };
+    result.map_err(|error| with_path(file, &error))
+}
+
+/// The number of a descriptor of this process, also through links. For example, `/dev/stdout` is 1.
+fn descriptor(file: &Path) -> Option<u32> {
+    let descriptors = fs::canonicalize("/proc/self/fd").ok()?;
+    let mut file = file.to_owned();
+    // The kernel follows as many links.
+    for _ in 0..40 {
+        let folder = fs::canonicalize(Path::new(".").join(file.parent()?)).ok()?;
+        let name = file.file_name()?;
+        if folder == descriptors {
+            return name.to_str()?.parse().ok();
+        }
+        file = folder.join(fs::read_link(folder.join(name)).ok()?);
+    }
+    None
+}
+
+/// Opening a pipe without a reader would block, whatever `--timeout` says.
+fn open_pipe(file: &Path) -> io::Result<File> {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    runtime.block_on(async {
+        let began = Instant::now();
+        loop {
+            match pipe::OpenOptions::new().open_sender(file) {
+                Err(error) if Errno::from_io_error(&error) != Some(Errno::NXIO) => return Err(error),
+                Err(_) if began.elapsed() < READER_TIMEOUT => sleep(READER_INTERVAL).await,
+                Err(_) => return Err(io::Error::new(io::ErrorKind::TimedOut, "no program reads this pipe")),
+                Ok(sender) => return sender.into_blocking_fd().map(File::from),
+            }
+        }
+    })
+}
+
+fn copy_owner_and_mode(original: &Metadata, part: &File) -> io::Result<()> {
+    // Only root can give a file to another user.
+    let _ = fchown(part, Some(original.uid()), Some(original.gid()));
+    part.set_permissions(original.permissions())
+}
+
+fn with_path(file: &Path, error: &io::Error) -> io::Error {
+    io::Error::new(error.kind(), format!("{}: {error}", file.display()))
+}
+
+/// `prepare` receives the new file before it has content.
+fn replace(file: &Path, text: &str, prepare: impl FnOnce(&File) -> io::Result<()>) -> io::Result<()> {
+    let mut name = file.as_os_str().to_owned();
+    // Other users can't guess this name and create the file first.
+    name.push(format!(".{:016x}.part", fastrand::u64(..)));
+    let part_path = Path::new(&name);
+    let mut part = File::create_new(part_path)?;
+    let result = prepare(&part).and_then(|()| part.write_all(text.as_bytes())).and_then(|()| part.sync_all());
+    result.and_then(|()| fs::rename(part_path, file)).inspect_err(|_| {
+        // The first error is more useful than a failed cleanup.
+        let _ = fs::remove_file(part_path);
+    })
+}
+
+/// A file that is removed on drop, unless another process has replaced it. The heading identifies it as ours.
+#[derive(Debug)]
+pub struct TemporaryFile {
+    path: &'static Path,
+    heading: &'static str,
+    text: String,
+}
+
+impl TemporaryFile {
+    /// Fails with `AlreadyExists` if there is a file without this heading, which another program or user wrote.
+    pub fn claim(path: &'static Path, heading: &'static str) -> io::Result<Self> {
+        let file = Self { path, heading, text: String::new() };
+        match fs::symlink_metadata(path) {
+            Ok(_) if !file.is_ours() => {
+                let message = format!("{} exists and belongs to another program", path.display());
+                Err(io::Error::new(io::ErrorKind::AlreadyExists, message))
+            }
+            _ => Ok(file),
+        }
+    }
+
+    pub fn write(&mut self, text: &str) -> io::Result<()> {
+        self.text = format!("{}{text}", self.heading);
+        // kraft-check rejects a config file that other users can change, which depends on the umask.
+        let result = replace(self.path, &self.text, |part| part.set_permissions(Permissions::from_mode(0o644)));
+        result.map_err(|error| with_path(self.path, &error))
+    }
+
+    fn is_ours(&self) -> bool {
+        fs::read_to_string(self.path).is_ok_and(|text| text.starts_with(self.heading))
+    }
+}
+
+impl Drop for TemporaryFile {
+    fn drop(&mut self) {
+        if fs::read_to_string(self.path).is_ok_and(|text| text == self.text) {
+            // The next `claim` accepts a leftover file.
+            let _ = fs::remove_file(self.path);
+        }
+    }
+}

@@ -1,0 +1,183 @@
+//! The result of one check for one subject.
+
+use std::rc::Rc;
+
+use crate::checks::{AppliesWhen, Cause, CauseStatus, Check};
+use crate::judge::compare::compare;
+use crate::judge::sentences::{fill, sentence};
+use crate::probe::snapshot::{Error, ErrorKind};
+use crate::report::{Finding, FindingCause, FindingStatus, Verdict};
+use crate::signals::subject::Subject;
+use crate::signals::view::ClusterView;
+use crate::signals::{is_hidden, measured};
+
+#[derive(Clone)]
+pub(crate) struct Evaluated {
+    /// Shared, because large clusters have thousands of findings.
+    pub(crate) finding: Rc<Finding>,
+    pub(crate) check: &'static Check,
+    /// Why the value is unknown.
+    pub(crate) error: Option<Rc<Error>>,
+    /// Set if a hidden value or a wrong id might conceal a danger. Only counts if everything else is complete.
+    pub(crate) is_doubt: bool,
+    /// Whether a second probe could show the value.
+    pub(crate) is_unconfirmed: bool,
+}
+
+impl Evaluated {
+    pub(crate) fn set_status(&mut self, status: FindingStatus) {
+        Rc::make_mut(&mut self.finding).status = status;
+    }
+
+    pub(crate) fn skip(&mut self) {
+        self.set_status(FindingStatus::Skipped);
+        self.error = None;
+    }
+
+    pub(crate) fn error_kind(&self) -> Option<ErrorKind> {
+        self.error.as_ref().map(|error| error.kind)
+    }
+}
+
+pub(crate) fn of_subjects(check: &'static Check, view: &ClusterView<'_>) -> Vec<Evaluated> {
+    let subjects = check.of.resolve(view);
+    if subjects.is_empty() {
+        let is_excused = |when: AppliesWhen| {
+            when.allows_no_subjects && (when.holds)(view, Subject::Quorum).is_ok_and(|applies| !applies.value)
+        };
+        let applies = !check.when.is_some_and(is_excused);
+        return vec![no_subjects(check, applies)];
+    }
+    subjects.into_iter().map(|subject| of_subject(check, view, subject)).collect()
+}
+
+/// An unknown node yields a single finding.
+pub(crate) fn of_node(checks: &[&'static Check], view: &ClusterView<'_>, node: Subject) -> Vec<Evaluated> {
+    let node_checks = || checks.iter().copied().filter(|check| check.of.includes(node));
+    let matching = node_checks().filter(|check| check.of.resolve(view).contains(&node));
+    let evaluated: Vec<Evaluated> = matching.map(|check| of_subject(check, view, node)).collect();
+    if !evaluated.is_empty() {
+        return evaluated;
+    }
+    node_checks().next().or(checks.first().copied()).map(|check| unknown_node(check, node)).into_iter().collect()
+}
+
+pub(crate) fn of_subject(check: &'static Check, view: &ClusterView<'_>, subject: Subject) -> Evaluated {
+    let comparison = compare(&check.demand, view, subject);
+    let applies = check.when.map_or_else(|| measured(true, None), |when| (when.holds)(view, subject));
+    let applies = applies.map(|applies| applies.value);
+    let condition = check.when.map_or("", |when| when.words);
+    let is_reported = applies.is_err() && check.when.is_some_and(|when| !when.reported_by.is_empty());
+    let unknown = |reason: &str| format!("{}: {reason}", fill(check.texts.unknown, subject, &comparison));
+    let (status, message) = match (&applies, comparison.holds) {
+        (Ok(false), _) => (FindingStatus::Skipped, format!("not checked for {subject}: applies only {condition}")),
+        (_, Some(true)) => (FindingStatus::Pass, fill(check.texts.passed, subject, &comparison)),
+        (Ok(true), Some(false)) => {
+            let status = if check.blocks { FindingStatus::Blocked } else { FindingStatus::NotYet };
+            (status, fill(check.texts.failed, subject, &comparison))
+        }
+        (Err(failure), _) if is_reported => (FindingStatus::Skipped, unknown(&failure.error.message)),
+        (Err(failure), Some(false)) => {
+            let reason = format!("it matters only {condition}, and that is unknown ({})", failure.error.message);
+            (FindingStatus::Unknown, unknown(&reason))
+        }
+        (Ok(true), None) if comparison.error_kind().is_some_and(|kind| is_needed(view, kind)) => {
+            (FindingStatus::Unknown, unknown(comparison.reason()))
+        }
+        (_, None) if check.required => (FindingStatus::Unknown, unknown(comparison.reason())),
+        (_, None) => (FindingStatus::Skipped, unknown(comparison.reason())),
+    };
+    let applies_or_unknown = !matches!(applies, Ok(false));
+    let error = comparison.error.or(applies.err().map(|failure| failure.error));
+    let causes = if status == FindingStatus::NotYet { causes(check.causes, view, subject) } else { Vec::new() };
+    let confirmed = causes.iter().find_map(|cause| match &cause.status {
+        CauseStatus::Confirmed(proof, _) => {
+            let name = format!("{subject} ");
+            let proof = proof.strip_prefix(&name).map_or_else(|| proof.clone(), |rest| format!("it {rest}"));
+            Some(format!("{message}, because {proof}"))
+        }
+        _ => None,
+    });
+    Evaluated {
+        finding: Rc::new(Finding {
+            expected: comparison.expected,
+            observed: comparison.observed,
+            evidence: comparison.evidence.map(Box::new),
+            causes,
+            ..finding(check.id, status, subject, confirmed.unwrap_or(message))
+        }),
+        check,
+        is_unconfirmed: applies_or_unknown && error.as_ref().is_some_and(|error| error.kind == ErrorKind::NotConfirmed),
+        error: error.filter(|_| status == FindingStatus::Unknown).map(Rc::new),
+        is_doubt: false,
+    }
+}
+
+/// Whether an unreadable optional check makes the verdict unknown. For example, a metrics endpoint is
+/// optional, but must respond if it is configured. `--expect-brokers` replaces what a user isn't allowed to read.
+fn is_needed(view: &ClusterView<'_>, kind: ErrorKind) -> bool {
+    match kind {
+        // `quorum-has-leader` reports that no controller leads.
+        ErrorKind::NotConfirmed | ErrorKind::NotLoaded | ErrorKind::Unreachable => false,
+        ErrorKind::Denied => view.declared.brokers.is_none(),
+        kind => is_hidden(kind),
+    }
+}
+
+pub(crate) fn causes(table: &'static [Cause], view: &ClusterView<'_>, subject: Subject) -> Vec<FindingCause> {
+    let assessments = table.iter().map(|cause| FindingCause { cause, status: (cause.assess)(view, subject) });
+    let mut causes: Vec<FindingCause> = assessments.collect();
+    let is_confirmed = |cause: &FindingCause| matches!(cause.status, CauseStatus::Confirmed(..));
+    if causes.iter().any(is_confirmed) {
+        causes.retain(is_confirmed);
+    }
+    causes
+}
+
+fn no_subjects(check: &'static Check, applies: bool) -> Evaluated {
+    let status = if check.required && applies { FindingStatus::Unknown } else { FindingStatus::Skipped };
+    unjudged(check, status, Subject::Quorum, check.of.no_subjects_message())
+}
+
+pub(crate) fn unknown_node(check: &'static Check, node: Subject) -> Evaluated {
+    let message = format!("{node} is unknown: no node lists it, and no --expect-* flag names it");
+    unjudged(check, FindingStatus::Unknown, node, &message)
+}
+
+pub(crate) fn unjudged(check: &'static Check, status: FindingStatus, subject: Subject, message: &str) -> Evaluated {
+    Evaluated {
+        finding: Rc::new(finding(check.id, status, subject, message)),
+        check,
+        error: Some(Rc::new(Error::new(ErrorKind::NoExpectation, message.to_owned()))),
+        is_doubt: false,
+        is_unconfirmed: false,
+    }
+}
+
+/// Without a value.
+pub(crate) fn finding(id: &'static str, status: FindingStatus, subject: Subject, clause: impl Into<String>) -> Finding {
+    Finding {
+        id,
+        status,
+        subject,
+        expected: None,
+        observed: None,
+        evidence: None,
+        message: sentence(clause),
+        causes: Vec::new(),
+    }
+}
+
+/// Results with the same status keep their order. Needs no buffer as large as the findings.
+pub(crate) fn worst_first(evaluated: &mut [Evaluated]) {
+    evaluated.sort_by_cached_key(|evaluated| evaluated.finding.status);
+}
+
+pub(crate) fn verdict(statuses: impl Iterator<Item = FindingStatus>) -> Verdict {
+    match statuses.filter(|status| *status != FindingStatus::Skipped).min() {
+        Some(FindingStatus::Blocked) => Verdict::Blocked,
+        Some(FindingStatus::NotYet) => Verdict::NotYet,
+        Some(FindingStatus::Pass) => Verdict::Complete,
+        Some(FindingStatus::Unknown | FindingStatus::Skipped) | None => Verdict::Unknown,
+    }
+}

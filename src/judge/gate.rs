@@ -1,0 +1,252 @@
+//! The answer of a gate: open, done, or closed with the reason.
+
+use crate::checks::Check;
+use crate::checks::shared::MAY_RESTART;
+use crate::checks::step::{Gate, Stage};
+use crate::checks::stop::{INTERRUPTIONS_CHECKED, NO_TOPIC_INTERRUPTED, TOPICS_UNAVAILABLE};
+use crate::judge::evaluated::{Evaluated, of_subject, verdict, worst_first};
+use crate::judge::outages::{Outage, outages};
+use crate::judge::plan::{failed, merged};
+use crate::judge::problems::problems;
+use crate::judge::results::{Results, evaluate_checks};
+use crate::judge::sentences::clause;
+use crate::judge::summary::{first_clause, labelled, nothing_reached, of_finding, stage_clause};
+use crate::probe::snapshot::NodeKind;
+use crate::questions::complete::{Answer, report, single};
+use crate::questions::migration::stages::checks_of_gate;
+use crate::questions::migration::status::status_of;
+use crate::report::summary::{Clause, Label, Summary};
+use crate::report::{Action, Finding, FindingStatus, InterruptedTopics, Problem, Question, Report, Verdict};
+use crate::signals::process::has_both_roles;
+use crate::signals::stop::interruptions::Interruptions;
+use crate::signals::stop::stopping;
+use crate::signals::subject::{Subject, list};
+use crate::signals::view::ClusterView;
+
+/// A gate with the results that decide whether it is open.
+pub(crate) struct Judged<'a> {
+    pub(crate) gate: &'static Gate,
+    /// The nodes that the answer is about. Empty for the whole cluster.
+    pub(crate) nodes: Vec<Subject>,
+    /// Whether it is the turn of this node. Otherwise, there is nothing to do but to wait.
+    pub(crate) is_next: bool,
+    /// The stage that must be complete first.
+    pub(crate) earlier: Option<&'static Stage>,
+    /// What the nodes have done, if the step has been taken.
+    pub(crate) done: Option<String>,
+    /// Worst result first.
+    pub(crate) evaluated: Vec<Evaluated>,
+    pub(crate) outages: Vec<Outage>,
+    pub(crate) view: &'a Results<'a>,
+}
+
+impl<'a> Judged<'a> {
+    /// While another node has its turn, only guards are checked.
+    pub(crate) fn of(
+        gate: &'static Gate,
+        only: Option<Subject>,
+        checks: &[&'static Check],
+        done: Option<String>,
+        view: &'a Results<'a>,
+    ) -> Self {
+        let turn = only.and_then(|node| turn(gate, node, view));
+        // A reason against any restart is a problem, and has nothing to do with the other nodes' turns.
+        let is_next = |turn: &Evaluated| turn.finding.status == FindingStatus::Pass || turn.check.severity.is_some();
+        let is_next = turn.as_ref().is_none_or(is_next);
+        let mut evaluated = evaluate_checks(if is_next { checks } else { &[] }, false, view, None);
+        if only.is_none() && done.is_none() {
+            let is_new = |it: &Evaluated| checks.iter().all(|check| check.id != it.finding.id);
+            evaluated.extend(undecided(gate.done, view).into_iter().filter(is_new));
+            worst_first(&mut evaluated);
+        }
+        let done = unless_dangerous(done, turn, &mut evaluated);
+        let outages = if is_next { outages(view) } else { Vec::new() };
+        Self { gate, nodes: Vec::from_iter(only), is_next, earlier: None, done, evaluated, outages, view }
+    }
+
+    /// For a question about one node, which can be new or gone. Health checks are about the others.
+    pub(crate) fn about(gate: &'static Gate, node: Subject, view: &'a Results<'a>) -> Self {
+        let (own, common): (Vec<_>, Vec<_>) = checks_of_gate(None, gate)
+            .into_iter()
+            .partition(|check| !check.of.is_singleton() && gate.checks.iter().any(|own| own.id == check.id));
+        let mut judged = Self::of(gate, Some(node), &common, None, view);
+        // Both roles of a combined node.
+        let is_combined = node.id().is_some_and(|id| has_both_roles(view, id));
+        let is_own = |subject: Subject| subject == node || is_combined && subject.id() == node.id();
+        judged.evaluated.retain(|it| !is_own(it.finding.subject));
+        judged.evaluated.extend(own.iter().map(|check| of_subject(check, view, node)));
+        worst_first(&mut judged.evaluated);
+        let kind = if matches!(node, Subject::Broker(_)) { NodeKind::Broker } else { NodeKind::Controller };
+        let failed = judged.evaluated.iter().filter(|it| it.finding.status < FindingStatus::Skipped);
+        let closes_gate = |outage: &Outage| failed.clone().any(|it| Some(it.finding.subject) == outage.node);
+        judged
+            .outages
+            .retain(|outage| !outage.node.is_some_and(is_own) && (outage.kind == kind || closes_gate(outage)));
+        let done: Vec<Evaluated> = gate.done.iter().map(|check| of_subject(check, view, node)).collect();
+        let is_done = verdict(done.iter().map(|it| it.finding.status)) == Verdict::Complete;
+        judged.done = done.first().filter(|_| is_done).map(|it| clause(&it.finding.message));
+        judged
+    }
+
+    /// `actions` gets the verdict.
+    pub(crate) fn report(
+        mut self,
+        tables: &[&'static Stage],
+        actions: impl FnOnce(Verdict, &Self) -> Vec<Action>,
+    ) -> Report {
+        let (gate, only, view) = (self.gate, single(&self.nodes), self.view);
+        let stopping = self.nodes.first().copied().filter(|_| self.is_next && self.done.is_none() && stops_node(gate));
+        if let Some(node) = stopping {
+            self.evaluated.extend(failures_of_stop(node, view));
+            worst_first(&mut self.evaluated);
+        }
+        let verdict = match self.done {
+            Some(_) => Verdict::Done,
+            None => verdict(self.evaluated.iter().map(|evaluated| evaluated.finding.status)),
+        };
+        let stage = tables.first().and_then(|stage| status_of(stage, view));
+        let problems = match verdict {
+            Verdict::Done | Verdict::Complete => Vec::new(),
+            verdict => problems(verdict == Verdict::Unknown, &self.evaluated, &self.outages, view),
+        };
+        let interruptions = stopping.filter(|_| verdict == Verdict::Complete).map(|node| Interruptions::of(view, node));
+        let summary = match (&self.done, verdict) {
+            (Some(done), _) => {
+                // Kafka migrates the metadata after the last restart, for example.
+                let is_incomplete = only.is_none() && stage.is_some_and(|stage| stage.verdict != Verdict::Complete);
+                let next =
+                    if is_incomplete { "The stage isn't complete yet (kraft-check status)" } else { "Skip this step" };
+                Summary::new(Some(Label::Verdict("Done")), Clause::new(format!("{done}. {next}")))
+            }
+            (None, Verdict::Complete) => open(gate, &self.nodes, interruptions.as_ref()),
+            _ => self.closed(verdict, &problems),
+        };
+        let actions = if self.is_next { actions(verdict, &self) } else { Vec::new() };
+        let stages = stage.iter().map(|stage| (stage.id, stage.verdict)).collect();
+        let is_open = verdict == Verdict::Complete;
+        let notices =
+            stopping.map(|_| &TOPICS_UNAVAILABLE).into_iter().chain(gate.notices).filter(|_| is_open).collect();
+        let answer = Answer { question: Question::Gate, verdict, summary, stage, stages, problems, actions, notices };
+        let interrupted = interruptions.map(|interruptions| InterruptedTopics {
+            offline: interruptions.offline.iter().map(ToString::to_string).collect(),
+            read_only: interruptions.read_only.iter().map(ToString::to_string).collect(),
+            is_complete: interruptions.unread.is_none(),
+        });
+        Report { interrupted, ..report(answer, tables, &self.nodes, self.evaluated, view) }
+    }
+
+    /// Why the gate isn't open: the worst problem, another node that comes first, or an earlier stage.
+    fn closed(&self, verdict: Verdict, problems: &[Problem]) -> Summary {
+        if let Some(summary) = nothing_reached(self.view) {
+            return summary;
+        }
+        let has_failed =
+            |finding: &&Finding| self.nodes.contains(&finding.subject) && finding.status < FindingStatus::Skipped;
+        let finding = || self.evaluated.iter().map(|it| &*it.finding).find(has_failed);
+        let checks = self.earlier.map_or(&[][..], |stage| stage.checks);
+        let clause = first_clause(problems).or_else(|| finding().map(of_finding));
+        let clause = clause.or_else(|| stage_clause(checks, verdict, &self.evaluated));
+        labelled(false, verdict, clause.unwrap_or_default())
+    }
+}
+
+/// A danger outweighs a step that is done, even if it is only possible. `turn` matters only for a step that isn't done.
+fn unless_dangerous(done: Option<String>, turn: Option<Evaluated>, evaluated: &mut Vec<Evaluated>) -> Option<String> {
+    if done.is_none() {
+        evaluated.extend(turn);
+        worst_first(evaluated);
+        return None;
+    }
+    if evaluated.iter().any(|it| it.check.is_guard() && it.finding.status == FindingStatus::Blocked) {
+        return None;
+    }
+    if evaluated.iter().any(|it| it.is_doubt) {
+        // What the next step needs doesn't matter for a step that is done.
+        evaluated.retain(|it| it.is_doubt);
+        for doubt in evaluated.iter_mut() {
+            doubt.set_status(FindingStatus::Unknown);
+        }
+        return None;
+    }
+    done
+}
+
+/// `None` if the gate restarts no node.
+pub(crate) fn turn(gate: &'static Gate, node: Subject, view: &ClusterView<'_>) -> Option<Evaluated> {
+    let mut checks = gate.turn.as_ref()?.next.iter();
+    let mut evaluated = of_subject(checks.next()?, view, node);
+    while evaluated.finding.status == FindingStatus::Pass
+        && let Some(check) = checks.next()
+    {
+        evaluated = of_subject(check, view, node);
+    }
+    Some(evaluated)
+}
+
+/// What the nodes have done, if all of them have taken the step.
+pub(crate) fn done_by_all(checks: &'static [Check], view: &Results<'_>) -> Option<String> {
+    let mut evaluated: Vec<Evaluated> = checks.iter().flat_map(|check| view.of_check(check)).collect();
+    worst_first(&mut evaluated);
+    let is_done = verdict(evaluated.iter().map(|evaluated| evaluated.finding.status)) == Verdict::Complete;
+    let first = || evaluated.first().map(|it| clause(&it.finding.message));
+    is_done.then(|| {
+        stage_clause(checks, Verdict::Complete, &evaluated).map(|clause| clause.text).or_else(first).unwrap_or_default()
+    })
+}
+
+/// Why it is unknown whether the nodes have taken the step: no node must act, but a required value wasn't read.
+fn undecided(checks: &'static [Check], view: &Results<'_>) -> Vec<Evaluated> {
+    let mut evaluated: Vec<Evaluated> = checks.iter().flat_map(|check| view.of_check(check)).collect();
+    let is_decided = evaluated.iter().any(|it| it.finding.status < FindingStatus::Unknown);
+    evaluated.retain(|it| !is_decided && it.finding.status == FindingStatus::Unknown);
+    evaluated
+}
+
+pub(crate) fn done_by(gate: &'static Gate, node: Subject, view: &ClusterView<'_>) -> Option<String> {
+    let is_done = gate.turn.as_ref()?.done.read(view, node).is_ok_and(|done| done.value);
+    let check = gate.done.first().filter(|_| is_done)?;
+    Some(clause(&of_subject(check, view, node).finding.message))
+}
+
+/// What is left to do, or only the step of one node.
+pub(crate) fn remaining(gate: &'static Gate, only: Option<Subject>, view: &Results<'_>) -> Vec<Action> {
+    let evaluated: Vec<Evaluated> = match only {
+        Some(node) => {
+            let checks = gate.done.iter().filter(|check| check.of.includes(node));
+            checks.map(|check| of_subject(check, view, node)).collect()
+        }
+        None => gate.done.iter().flat_map(|check| view.of_check(check)).collect(),
+    };
+    merged(failed(&evaluated), view)
+}
+
+/// Whether the step of the gate begins with the stop of a node.
+fn stops_node(gate: &Gate) -> bool {
+    gate.turn.is_some() || gate.checks.iter().any(|check| check.id == MAY_RESTART.id)
+}
+
+/// What the interrupted topics mean for every gate that stops a node. `node` stands for all that stop together.
+fn failures_of_stop(node: Subject, view: &ClusterView<'_>) -> Vec<Evaluated> {
+    let has_broker = stopping(view, node).iter().any(|id| view.has_broker_role(*id));
+    let checks = [(&INTERRUPTIONS_CHECKED, has_broker), (&NO_TOPIC_INTERRUPTED, view.declared.without_interruption)];
+    let evaluated = checks.into_iter().filter(|(_, applies)| *applies).map(|(check, _)| of_subject(check, view, node));
+    evaluated.filter(|it| it.finding.status != FindingStatus::Pass).collect()
+}
+
+fn open(gate: &Gate, nodes: &[Subject], interruptions: Option<&Interruptions<'_>>) -> Summary {
+    let step = if gate.step.contains("{node}") { gate.step } else { "restart {node}" };
+    let text = match nodes {
+        [] => format!("you can {}", gate.step),
+        [_] => format!("you can {} now", step.replace("{node}", &list(nodes))),
+        _ => format!("you can {} together now", step.replace("{node}", &list(nodes))),
+    };
+    let is_incomplete = interruptions.is_some_and(|interruptions| interruptions.unread.is_some());
+    let at_least = if is_incomplete { "at least " } else { "" };
+    let but = match interruptions.map_or(0, |interruptions| interruptions.topics().len()) {
+        0 if is_incomplete => ", but kraft-check can't tell which topics will be interrupted".to_owned(),
+        0 => String::new(),
+        1 => format!(", but {at_least}1 topic will be interrupted"),
+        count => format!(", but {at_least}{count} topics will be interrupted"),
+    };
+    Summary::new(Some(Label::Verdict("Open")), Clause::new(text + &but))
+}

@@ -1,0 +1,81 @@
+//! The table of nodes: where each one is, and what it runs.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::probe::snapshot::{Node, NodeId, NodeKind};
+use crate::report::{ControllerRole, NodeStatus};
+use crate::signals::BROKER_MODE;
+use crate::signals::cluster::kafka_versions;
+use crate::signals::subject::Subject;
+use crate::signals::view::ClusterView;
+
+/// Brokers come first, then controllers, then addresses without a known id. A combined node is one entry.
+pub(crate) fn nodes(view: &ClusterView<'_>) -> Vec<NodeStatus> {
+    let mut versions: BTreeMap<Subject, String> = BTreeMap::new();
+    for (version, subjects) in kafka_versions(view) {
+        versions.extend(subjects.into_iter().map(|subject| (subject, version.clone())));
+    }
+    let version = |subject: Subject| versions.get(&subject).cloned();
+    // Brokers list only live brokers.
+    let has_broker_list = view.brokers().any(|node| node.metadata.result.is_ok());
+    let broker = |id: &NodeId| {
+        let subject = Subject::Broker(*id);
+        let found = view.broker(*id).ok().map(|(node, _)| node);
+        let node = found.or_else(|| view.index.brokers.get(id)?.first().copied());
+        NodeStatus {
+            node: Some(subject),
+            endpoint: node.map(|node| node.endpoint.clone()),
+            reachable: node.is_some_and(is_reachable),
+            is_down: node.map_or(has_broker_list, |node| !is_reachable(node)),
+            mode: BROKER_MODE.read(view, subject).ok().filter(|mode| mode.upper.is_none()).map(|mode| mode.value),
+            role: if view.is_combined(*id) { role(view, *id) } else { None },
+            kafka_version: version(subject),
+        }
+    };
+    let controller = |id: NodeId| {
+        let node = view.index.controllers.get(&id).copied();
+        let has_left = view.live_leader().is_ok_and(|leader| leader.has_lost(id));
+        NodeStatus {
+            node: Some(Subject::Controller(id)),
+            endpoint: node.map(|node| node.endpoint.clone()),
+            reachable: node.is_some_and(is_reachable),
+            is_down: node.map_or(has_left, |node| !is_reachable(node) && !view.leads_out_of_reach(id)),
+            mode: None,
+            role: role(view, id),
+            kafka_version: version(Subject::Controller(id)),
+        }
+    };
+    let unidentified = |(node, _): &(&Node, BTreeSet<NodeId>)| NodeStatus {
+        node: None,
+        endpoint: Some(node.endpoint.clone()),
+        reachable: is_reachable(node),
+        is_down: !is_reachable(node),
+        mode: None,
+        role: None,
+        kafka_version: None,
+    };
+    let controllers: BTreeSet<NodeId> = view.known_controllers.union(&view.expected_controllers).copied().collect();
+    let only_controllers = controllers.into_iter().filter(|id| !view.known_brokers.contains(id));
+    // An address that responds belongs to a listed broker, such as one behind a load balancer.
+    let is_listed = |(node, _): &&(&Node, BTreeSet<NodeId>)| {
+        node.node_kind == NodeKind::Broker && is_reachable(node) && !view.known_brokers.is_empty()
+    };
+    let unidentified = view.index.unidentified.iter().filter(|node| !is_listed(node)).map(unidentified);
+    view.known_brokers.iter().map(broker).chain(only_controllers.map(controller)).chain(unidentified).collect()
+}
+
+fn is_reachable(node: &Node) -> bool {
+    node.api_versions.result.is_ok()
+}
+
+fn role(view: &ClusterView<'_>, id: NodeId) -> Option<ControllerRole> {
+    let leader = view.live_leader().ok()?;
+    let is_observer = || leader.quorum_info.observers.iter().any(|observer| observer.id == id);
+    if leader.id() == id {
+        Some(ControllerRole::Leader)
+    } else if view.voters.contains(&id) {
+        Some(ControllerRole::Voter)
+    } else {
+        is_observer().then_some(ControllerRole::Observer)
+    }
+}

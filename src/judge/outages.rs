@@ -1,0 +1,135 @@
+//! Nodes that can't be queried, and why.
+
+use crate::checks::{Check, Subjects};
+use crate::probe::snapshot::{Endpoint, Error, ErrorKind, NodeId, NodeKind};
+use crate::signals::identity::{node_error, wrong_id};
+use crate::signals::phase::Phase;
+use crate::signals::subject::Subject;
+use crate::signals::topics::brokers_without_replicas;
+use crate::signals::view::ClusterView;
+
+/// What shows that the node is running.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum SignOfLife {
+    /// It responds as a broker, so only its controller port can't be reached.
+    BrokerPort,
+    /// The brokers follow this controller, so only this host can't reach it.
+    Followers,
+}
+
+/// A node that can't be queried.
+#[derive(Debug, Clone)]
+pub(crate) struct Outage {
+    /// `None` if the id is unknown.
+    pub(crate) node: Option<Subject>,
+    pub(crate) kind: NodeKind,
+    /// `None` if the address is unknown.
+    pub(crate) endpoint: Option<Endpoint>,
+    pub(crate) error: Error,
+    pub(crate) sign_of_life: Option<SignOfLife>,
+}
+
+impl Outage {
+    /// Whether the node itself is probably down, instead of its address or the credentials being wrong.
+    pub(crate) fn is_down(&self) -> bool {
+        self.sign_of_life.is_none() && (self.error.kind == ErrorKind::NoAddress || is_connection_error(self.error.kind))
+    }
+
+    pub(crate) fn responds_as_broker(&self) -> bool {
+        self.sign_of_life == Some(SignOfLife::BrokerPort)
+    }
+
+    /// Whether the node accepts connections, but doesn't respond.
+    pub(crate) fn has_hung(&self) -> bool {
+        self.error.kind == ErrorKind::TimedOut
+    }
+
+    /// A broker that is down doesn't explain why the controllers have a problem, and a controller doesn't explain why
+    /// replicas are missing.
+    fn explains(&self, check: &Check) -> bool {
+        check.follows_outage && (self.kind == NodeKind::Controller) == check.of.is_about_controllers()
+    }
+}
+
+/// Whether the failed nodes explain why the check has failed. Replicas of another broker need a reason of their own.
+pub(crate) fn explain(outages: &[Outage], check: &Check, view: &ClusterView<'_>) -> bool {
+    let is_down = |id: NodeId| outages.iter().any(|outage| outage.node == Some(Subject::Broker(id)));
+    outages.iter().any(|outage| outage.explains(check))
+        && (check.of != Subjects::Cluster || brokers_without_replicas(view).all(is_down))
+}
+
+pub(crate) fn is_connection_error(kind: ErrorKind) -> bool {
+    let kinds = [
+        ErrorKind::Refused,
+        ErrorKind::ConnectTimedOut,
+        ErrorKind::TimedOut,
+        ErrorKind::Closed,
+        ErrorKind::Unreachable,
+    ];
+    kinds.contains(&kind)
+}
+
+/// Expected nodes and configured addresses that can't be queried.
+pub(crate) fn outages(view: &ClusterView<'_>) -> Vec<Outage> {
+    let mut outages: Vec<Outage> = view.known_brokers.iter().filter_map(|id| broker_outage(view, *id)).collect();
+    let has_missing_broker = outages.iter().any(|outage| outage.endpoint.is_none());
+    if view.phase() != Phase::OnZookeeper {
+        let controllers = view.known_controllers.union(&view.expected_controllers);
+        outages.extend(controllers.filter_map(|id| controller_outage(view, *id)));
+    }
+    for (node, ids) in view.index.unidentified.iter().filter(|(node, _)| node.found.is_none()) {
+        let is_broker = node.node_kind == NodeKind::Broker;
+        // The address probably belongs to a missing broker, or the controllers aren't set up yet.
+        let is_explained = if is_broker { has_missing_broker } else { view.phase() == Phase::OnZookeeper };
+        let error = node_error(node).filter(|_| !is_explained).or_else(|| wrong_id(node, ids));
+        if let Some(error) = error {
+            let (kind, endpoint) = (node.node_kind, Some(node.endpoint.clone()));
+            outages.push(Outage { node: None, kind, endpoint, error, sign_of_life: None });
+        }
+    }
+    outages
+}
+
+fn broker_outage(view: &ClusterView<'_>, id: NodeId) -> Option<Outage> {
+    let nodes = view.index.brokers.get(&id).map(Vec::as_slice).unwrap_or_default();
+    let (node, kind) = (Some(Subject::Broker(id)), NodeKind::Broker);
+    let is_ambiguous = view.index.unidentified.iter().any(|(_, ids)| ids.len() > 1 && ids.contains(&id));
+    if is_ambiguous {
+        return None;
+    }
+    let Some(first) = nodes.first() else {
+        // Brokers list only live brokers.
+        let is_listed_by_none = view.brokers().any(|node| node.metadata.result.is_ok());
+        let mut silent = view.unidentified_brokers().filter_map(|node| Some((&node.endpoint, node_error(node)?)));
+        let message = match silent.next() {
+            Some((endpoint, error)) => format!("no broker lists it ({endpoint}: {})", error.message),
+            None => "no broker lists it".to_owned(),
+        };
+        let error = Error::new(ErrorKind::NoAddress, message);
+        return is_listed_by_none.then_some(Outage { node, kind, endpoint: None, error, sign_of_life: None });
+    };
+    if nodes.iter().any(|node| node_error(node).is_none()) {
+        return None;
+    }
+    Some(Outage { node, kind, endpoint: Some(first.endpoint.clone()), error: node_error(first)?, sign_of_life: None })
+}
+
+fn controller_outage(view: &ClusterView<'_>, id: NodeId) -> Option<Outage> {
+    let (node, kind) = (Some(Subject::Controller(id)), NodeKind::Controller);
+    if view.replaced_controllers().any(|(replaced, ..)| replaced == id) {
+        return None;
+    }
+    if let Some(controller) = view.index.controllers.get(&id) {
+        let (endpoint, error) = (Some(controller.endpoint.clone()), node_error(controller)?);
+        let sign_of_life = view.broker(id).is_ok().then_some(SignOfLife::BrokerPort);
+        if sign_of_life.is_none() && view.leads_out_of_reach(id) {
+            let message = format!("{}, but the brokers follow it", error.message);
+            let error = Error::new(ErrorKind::Unreachable, message);
+            return Some(Outage { node, kind, endpoint, error, sign_of_life: Some(SignOfLife::Followers) });
+        }
+        return Some(Outage { node, kind, endpoint, error, sign_of_life });
+    }
+    let has_lost = view.live_leader().is_ok_and(|leader| leader.has_lost(id));
+    let error = Error::new(ErrorKind::NoAddress, "it no longer fetches from the leader");
+    has_lost.then_some(Outage { node, kind, endpoint: None, error, sign_of_life: None })
+}

@@ -1,0 +1,149 @@
+//! Compares each check and each guard with the last probe, once. Every question about this probe uses the same results.
+
+use std::cell::{OnceCell, RefCell};
+use std::ops::Deref;
+use std::sync::LazyLock;
+
+use crate::checks::Check;
+use crate::checks::guards::GUARDS;
+use crate::checks::health::HEALTH;
+use crate::checks::shared::{BROKERS_KNOWN, CONTROLLERS_KNOWN};
+use crate::judge::evaluated::{Evaluated, of_node, of_subjects, unjudged, verdict, worst_first};
+use crate::judge::guards;
+use crate::kafka::TargetRelease;
+use crate::probe::snapshot::{Endpoint, NodeKind, Probe, Snapshot, Timestamp};
+use crate::report::{FindingStatus, Verdict};
+use crate::signals::identity::wrong_id;
+use crate::signals::rollback_step::{RollbackStep, rollback_step};
+use crate::signals::subject::Subject;
+use crate::signals::view::ClusterView;
+
+/// The last probe with its results.
+pub(crate) struct Results<'a> {
+    pub(crate) began: Timestamp,
+    view: ClusterView<'a>,
+    of_checks: RefCell<Vec<(&'static Check, Vec<Evaluated>)>>,
+    of_guards: OnceCell<Vec<Evaluated>>,
+}
+
+impl<'a> Deref for Results<'a> {
+    type Target = ClusterView<'a>;
+
+    fn deref(&self) -> &ClusterView<'a> {
+        &self.view
+    }
+}
+
+impl<'a> Results<'a> {
+    pub(crate) fn of(snapshot: &'a Snapshot) -> Self {
+        static NOTHING: LazyLock<Probe> = LazyLock::new(Probe::default);
+        let (last, earlier) = snapshot.probes.split_last().unwrap_or((&*NOTHING, &[]));
+        let earlier = earlier.last().map(|probe| Box::new(ClusterView::new(snapshot, probe)));
+        Self {
+            began: snapshot.probes.first().unwrap_or(last).began,
+            view: ClusterView { earlier, ..ClusterView::new(snapshot, last) },
+            of_checks: RefCell::default(),
+            of_guards: OnceCell::new(),
+        }
+    }
+
+    /// The last probe of the recording is the earlier one.
+    pub(crate) fn since(recorded: &'a Snapshot, current: &'a Snapshot) -> Self {
+        let current = Self::of(current);
+        Self { view: ClusterView { earlier: Some(Box::new(Self::of(recorded).view)), ..current.view }, ..current }
+    }
+
+    pub(crate) fn for_upgrade(self, upgrade_to: Option<TargetRelease>) -> Self {
+        Self { view: ClusterView { upgrade_to, ..self.view }, ..self }
+    }
+
+    pub(crate) fn for_address(self, new_address: Option<Endpoint>) -> Self {
+        Self { view: ClusterView { new_address, ..self.view }, ..self }
+    }
+
+    pub(crate) fn for_stop_of(self, nodes: &[Subject]) -> Self {
+        let stopping_together = nodes.iter().filter_map(|node| node.id()).filter(|_| nodes.len() > 1).collect();
+        Self { view: ClusterView { stopping_together, ..self.view }, ..self }
+    }
+
+    /// One result for each subject of the check.
+    pub(crate) fn of_check(&self, check: &'static Check) -> Vec<Evaluated> {
+        let known = self.of_checks.borrow().iter().find(|(other, _)| is_same(check, other)).map(|it| it.1.clone());
+        known.unwrap_or_else(|| {
+            let evaluated = of_subjects(check, &self.view);
+            self.of_checks.borrow_mut().push((check, evaluated.clone()));
+            evaluated
+        })
+    }
+
+    fn of_guards(&self) -> &[Evaluated] {
+        self.of_guards.get_or_init(|| GUARDS.iter().flat_map(|guard| guards::findings(guard, &self.view)).collect())
+    }
+}
+
+/// Several tables contain some checks, and some under another condition.
+pub(crate) fn is_same(one: &Check, other: &Check) -> bool {
+    let variant = |check: &Check| (check.id, check.when.map(|when| when.words), check.required, check.blocks);
+    variant(one) == variant(other)
+}
+
+/// Evaluates all checks and guards, worst result first.
+pub(crate) fn evaluate_checks(
+    checks: &[&'static Check],
+    with_health: bool,
+    results: &Results<'_>,
+    only: Option<Subject>,
+) -> Vec<Evaluated> {
+    let mut evaluated: Vec<Evaluated> = match only {
+        None => checks.iter().flat_map(|check| results.of_check(check)).collect(),
+        Some(node) => {
+            let is_health_check =
+                |check: &&'static Check| with_health && HEALTH.checks.iter().any(|other| other.id == check.id);
+            let (health_checks, stage_checks): (Vec<_>, Vec<_>) = checks.iter().copied().partition(is_health_check);
+            health_checks
+                .into_iter()
+                .flat_map(|check| results.of_check(check))
+                .chain(of_node(&stage_checks, results, node))
+                .collect()
+        }
+    };
+    evaluated.extend_from_slice(results.of_guards());
+    // Without controllers, no guard triggers. And what another node may hide doesn't change what one node has done.
+    let has_no_controllers = are_controllers_absent(results);
+    let is_other = |subject| only.is_some_and(|only| subject != only && subject != Subject::Quorum);
+    for doubt in evaluated.iter_mut().filter(|it| it.is_doubt && (has_no_controllers || is_other(it.finding.subject))) {
+        doubt.is_doubt = false;
+        doubt.skip();
+    }
+    evaluated.extend(wrong_ids(results));
+    let certain_statuses =
+        evaluated.iter().filter(|evaluated| !evaluated.is_doubt).map(|evaluated| evaluated.finding.status);
+    if verdict(certain_statuses) != Verdict::Complete {
+        // Another finding already prevents completion.
+        evaluated.iter_mut().filter(|evaluated| evaluated.is_doubt).for_each(Evaluated::skip);
+    }
+    worst_first(&mut evaluated);
+    evaluated
+}
+
+/// Whether the controllers aren't set up yet, or have left on the way back to ZooKeeper. Before a broker is the controller
+/// again, only a person knows that they were stopped.
+fn are_controllers_absent(view: &ClusterView<'_>) -> bool {
+    let mut controllers = view.probe.nodes_of(NodeKind::Controller);
+    let needs_none = |step| match step {
+        RollbackStep::LeaveKraft | RollbackStep::StopControllers => false,
+        RollbackStep::DeleteZnodes => view.declared.controllers_stopped,
+        RollbackStep::LeaveMigration | RollbackStep::Done => true,
+    };
+    !controllers.any(|node| node.api_versions.result.is_ok()) && rollback_step(view).is_ok_and(needs_none)
+}
+
+/// An address with a wrong id hides the node that has this id.
+fn wrong_ids(view: &ClusterView<'_>) -> impl Iterator<Item = Evaluated> {
+    view.index.unidentified.iter().filter_map(|(node, ids)| {
+        let error = wrong_id(node, ids)?;
+        let check = if node.node_kind == NodeKind::Broker { &BROKERS_KNOWN } else { &CONTROLLERS_KNOWN };
+        let message = format!("{}: {}: {}", check.texts.unknown, node.endpoint, error.message);
+        Some(Evaluated { is_doubt: true, ..unjudged(check, FindingStatus::Unknown, Subject::Cluster, &message) })
+    })
+}

@@ -1,0 +1,107 @@
+//! The next action of the migration.
+//!
+//! A stage's advice is only safe once all earlier stages are complete: finalizing too early cuts off brokers.
+
+use crate::checks::health::HEALTH;
+use crate::checks::step::{BROKERS, Stage, Step};
+use crate::checks::{Remedy, Subjects};
+use crate::judge::evaluated::{Evaluated, verdict};
+use crate::judge::outages::Outage;
+use crate::judge::plan::{due, gate_for, gate_restart, reworded, simple, urgent};
+use crate::judge::results::Results;
+use crate::probe::snapshot::NodeKind;
+use crate::questions::migration::stages::earlier;
+use crate::questions::migration::stages::finalized::MIGRATION_FINALIZED;
+use crate::questions::migration::stages::quorum_provisioned::UPGRADE_BROKERS;
+use crate::report::{Action, EARLIER_STAGE_FIRST, PROVISION_CONTROLLERS, Verdict};
+use crate::signals::ZK_MIGRATION_READY;
+use crate::signals::brokers::BrokerMode;
+use crate::signals::inter_broker_protocol::release_to_replace;
+use crate::signals::phase::Phase;
+use crate::signals::subject::join;
+use crate::signals::view::ClusterView;
+
+pub(crate) fn actions(
+    stage: Option<&'static Stage>,
+    with_health: bool,
+    evaluated: &[Evaluated],
+    outages: &[Outage],
+    view: &Results<'_>,
+) -> Vec<Action> {
+    if let Some(urgent) = urgent(evaluated, outages, view) {
+        return urgent;
+    }
+    let steps = due(evaluated, view);
+    let is_complete = || verdict(evaluated.iter().map(|it| it.finding.status)) == Verdict::Complete;
+    if stage.is_some() && view.phase() == Phase::OnZookeeper && !is_complete() {
+        let brokers = HEALTH.checks.iter().filter(|check| BROKERS.contains(&check.id));
+        let of_brokers = brokers.flat_map(|check| view.of_check(check)).map(|it| it.finding.status);
+        if !with_health || verdict(of_brokers) == Verdict::Complete {
+            return vec![provision_hint(view)];
+        }
+    }
+    if steps.is_empty() {
+        return steps;
+    }
+    let earlier_stages = || stage.into_iter().flat_map(earlier);
+    let verdict_of = |earlier: &Stage| {
+        verdict(earlier.checks.iter().flat_map(|check| view.of_check(check)).map(|evaluated| evaluated.finding.status))
+    };
+    let mut required_stages = with_health.then_some(&HEALTH).into_iter().chain(earlier_stages());
+    if let Some(earlier) = required_stages.find(|earlier| verdict_of(earlier) != Verdict::Complete) {
+        let id = earlier.id;
+        let text = match verdict_of(earlier) {
+            _ if id == HEALTH.id => "Find out first whether the cluster is healthy (kraft-check health).".to_owned(),
+            Verdict::Unknown => format!("Find out first whether {id} is complete (kraft-check stage {id})."),
+            _ => format!("Complete {id} first."),
+        };
+        return vec![simple(EARLIER_STAGE_FIRST, id, text)];
+    }
+    steps.into_iter().map(|action| with_precondition(finalizing(action, view), stage, view)).collect()
+}
+
+/// For a cluster without KRaft controllers.
+pub(crate) fn provision_hint(view: &ClusterView<'_>) -> Action {
+    if release_to_replace(view).is_some() {
+        let Remedy { id, advice, .. } = UPGRADE_BROKERS;
+        return simple(id, id, advice.to_owned());
+    }
+    let (id, text) = PROVISION_CONTROLLERS;
+    let controllers = view.probe.nodes_of(NodeKind::Controller);
+    let addresses: Vec<String> = controllers.map(|node| node.endpoint.to_string()).collect();
+    let hint = if addresses.is_empty() {
+        "If they are running already, add one with -C HOST:PORT.".to_owned()
+    } else {
+        format!("If they are running already, correct -C, because no controller responds at {}.", join(&addresses))
+    };
+    simple(id, id, format!("{text} {hint}"))
+}
+
+/// Replaces the advice to finalize once a controller runs without the migration flag.
+const FINALIZING: &str = "Restart {controllers} with the configuration below, one at a time, the leader last. Any \
+                          election can finalize the migration now, and that can't be undone.";
+
+fn finalizing(action: Action, view: &ClusterView<'_>) -> Action {
+    let controllers = Subjects::Controllers.resolve(view);
+    let mut flags = controllers.into_iter().map(|node| ZK_MIGRATION_READY.read(view, node));
+    let is_finalizing = action.id == MIGRATION_FINALIZED.reason.remedy.id;
+    let has_begun = is_finalizing && flags.any(|flag| flag.is_ok_and(|flag| !flag.value));
+    if has_begun { reworded(action, FINALIZING, view) } else { action }
+}
+
+/// Each restart requires an open gate. What can't be undone requires a healthy cluster.
+fn with_precondition(action: Action, stage: Option<&Stage>, view: &ClusterView<'_>) -> Action {
+    if action.irreversible && !action.one_at_a_time {
+        return Action { only_if: Some(["kraft-check", "health"].map(ToOwned::to_owned).to_vec()), ..action };
+    }
+    if !action.one_at_a_time || stage.is_some_and(|stage| earlier(stage).is_empty()) {
+        return action;
+    }
+    let is_step = |step: &&Step| step.gate.done.iter().any(|check| check.reason.remedy.id == action.id);
+    let Some((stage, step)) = stage.and_then(|stage| Some((stage, stage.step.as_ref().filter(is_step)?))) else {
+        return Action { only_if: Some(gate_restart(&action.nodes)), ..action };
+    };
+    // Without --expect-brokers, kraft-check misses a ZooKeeper broker that is down.
+    let knows_brokers = view.declared.brokers.is_some() || step.brokers == BrokerMode::Kraft;
+    Action { only_if: Some(gate_for(stage.id, &action.nodes, knows_brokers)), ..action }
+}

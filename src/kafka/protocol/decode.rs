@@ -1,0 +1,322 @@
+//! Reads responses into the types of a snapshot. The fields are in wire order.
+//! Source: `clients/src/main/resources/common/message/*Response.json` (Kafka 3.4 to 4.1).
+
+use std::sync::Arc;
+
+use kafka_protocol::messages::{
+    ApiVersionsRequest, DescribeClusterRequest, DescribeConfigsRequest, DescribeLogDirsRequest, DescribeQuorumRequest,
+    ListPartitionReassignmentsRequest,
+};
+
+use crate::kafka::model::topics::{LogDirs, MinIsr, Reassignment, TopicSetting};
+use crate::kafka::model::{
+    ApiVersions, Cluster, Configs, Features, Quorum, QuorumInfo, Replica, STATIC_BROKER_CONFIG, TOPIC_CONFIG,
+};
+use crate::kafka::protocol::metadata::{endpoints, topic_name};
+use crate::kafka::protocol::reader::{Malformed, Reader};
+use crate::kafka::protocol::{self, ApiRequest};
+use crate::kafka::{Error, ErrorKind, NodeId};
+
+/// Returns `None` if the node doesn't support this version of the request.
+pub fn api_versions(reader: &mut Reader<'_>, version: i16) -> Result<Option<ApiVersions>, Error> {
+    let error_code = reader.short()?;
+    if error_code == protocol::UNSUPPORTED_VERSION {
+        // The rest has the format of version 0 (KIP-511).
+        reader.take(reader.left())?;
+        return Ok(None);
+    }
+    ApiVersionsRequest::check(error_code)?;
+    let apis = reader.array(|api| Ok((api.short()?, api.short()?, api.short()?)))?;
+    if version >= 1 {
+        reader.take(4)?; // ThrottleTimeMs
+    }
+    // `SupportedFeatures`, `FinalizedFeaturesEpoch`, `FinalizedFeatures` (KIP-584), `ZkMigrationReady` (KIP-866)
+    let [supported, epoch, finalized, zk_migration_ready] = reader.tagged([0, 1, 2, 3])?;
+    let zk_migration_ready = Reader::field(zk_migration_ready, Reader::bool)?.unwrap_or_default();
+    // `FinalizedFeatures` has the maximum level first.
+    let finalized = Reader::field(finalized, metadata_version)?.flatten().map(|(highest, _)| highest);
+    Ok(Some(ApiVersions {
+        apis: apis.into(),
+        zk_migration_ready: (version >= 3).then_some(zk_migration_ready),
+        features: Features {
+            supported: Reader::field(supported, metadata_version)?.flatten(),
+            finalized,
+            epoch: Reader::field(epoch, Reader::long)?.filter(|epoch| *epoch >= 0),
+        },
+    }))
+}
+
+/// Returns the two levels of `metadata.version`, in wire order. All other features are ignored.
+fn metadata_version(reader: &mut Reader<'_>) -> Result<Option<(i16, i16)>, Malformed> {
+    let features = reader.array(|feature| {
+        let is_metadata_version = feature.raw_text()? == Some(b"metadata.version");
+        let levels = (feature.short()?, feature.short()?);
+        Ok(is_metadata_version.then_some(levels))
+    })?;
+    Ok(features.into_iter().flatten().next())
+}
+
+pub fn quorum(reader: &mut Reader<'_>, version: i16) -> Result<Quorum, Error> {
+    DescribeQuorumRequest::check(reader.short()?)?;
+    if version >= 2 {
+        reader.raw_text()?; // ErrorMessage
+    }
+    let topics = reader.array(|topic| {
+        topic.raw_text()?; // TopicName
+        topic.array(|partition| quorum_partition(partition, version))
+    })?;
+    let mut nodes = Vec::new();
+    if version >= 2 {
+        reader.array(|node| {
+            let id = node.int()?;
+            node.array(|listener| {
+                listener.raw_text()?; // Name
+                nodes.push((id, listener.text()?, i32::from(listener.short()?.cast_unsigned())));
+                Ok(())
+            })
+        })?;
+    }
+    reader.tags()?;
+    let mut partitions = topics.into_iter().flatten();
+    let (Some((error_code, quorum)), None) = (partitions.next(), partitions.next()) else {
+        let message = "DescribeQuorum didn't return exactly one partition";
+        return Err(Error::new(ErrorKind::Malformed, message));
+    };
+    if error_code == protocol::NOT_LEADER_OR_FOLLOWER {
+        return Ok(Quorum::NotLeader);
+    }
+    DescribeQuorumRequest::check(error_code)?;
+    Ok(Quorum::Leader(QuorumInfo { nodes: endpoints::<DescribeQuorumRequest>(nodes)?, ..quorum }))
+}
+
+/// Returns the error code and the quorum without the endpoints of its nodes.
+fn quorum_partition(reader: &mut Reader<'_>, version: i16) -> Result<(i16, QuorumInfo), Malformed> {
+    reader.take(4)?; // PartitionIndex
+    let error_code = reader.short()?;
+    if version >= 2 {
+        reader.raw_text()?; // ErrorMessage
+    }
+    let (leader, epoch, high_watermark) = (reader.int()?, reader.int()?, reader.long()?);
+    let mut directories = Vec::new();
+    let voters = reader.array(|voter| replica(voter, version, &mut directories))?;
+    let observers = reader.array(|observer| replica(observer, version, &mut Vec::new()))?;
+    let directories = directories.into_iter().collect();
+    Ok((error_code, QuorumInfo { leader, epoch, high_watermark, voters, observers, nodes: Vec::new(), directories }))
+}
+
+fn replica(
+    reader: &mut Reader<'_>,
+    version: i16,
+    directories: &mut Vec<(NodeId, String)>,
+) -> Result<Replica, Malformed> {
+    let id = reader.int()?;
+    if version >= 2 {
+        let directory = reader.uuid()?;
+        if directory != [0; 16] {
+            directories.push((id, protocol::uuid(directory)));
+        }
+    }
+    let log_end_offset = reader.long()?;
+    let (last_fetch, last_caught_up) = if version >= 1 { (reader.long()?, reader.long()?) } else { (-1, -1) };
+    let known = |timestamp: i64| (timestamp >= 0).then_some(timestamp);
+    Ok(Replica { id, log_end_offset, last_fetch: known(last_fetch), last_caught_up: known(last_caught_up) })
+}
+
+pub fn cluster(reader: &mut Reader<'_>, version: i16) -> Result<Cluster, Error> {
+    reader.take(4)?; // ThrottleTimeMs
+    DescribeClusterRequest::check(reader.short()?)?;
+    reader.raw_text()?; // ErrorMessage
+    reader.take(1)?; // EndpointType
+    let cluster_id = reader.text()?.to_owned();
+    reader.take(4)?; // ControllerId
+    let controllers = reader.array(|node| {
+        let controller = (node.int()?, node.text()?, node.int()?);
+        node.raw_text()?; // Rack
+        if version >= 2 {
+            node.take(1)?; // IsFenced
+        }
+        Ok(controller)
+    })?;
+    reader.take(4)?; // ClusterAuthorizedOperations
+    reader.tags()?;
+    Ok(Cluster { cluster_id, controllers: endpoints::<DescribeClusterRequest>(controllers)? })
+}
+
+/// A node or topic in a response to `DescribeConfigs`.
+struct Resource<'a> {
+    error_code: i16,
+    name: &'a str,
+    properties: Vec<Property<'a>>,
+}
+
+struct Property<'a> {
+    name: &'a str,
+    value: Option<&'a str>,
+    source: i8,
+    /// The value in the properties file, if the request asked for synonyms.
+    in_file: Option<&'a str>,
+}
+
+fn resources<'a>(reader: &mut Reader<'a>, version: i16) -> Result<Vec<Resource<'a>>, Malformed> {
+    reader.take(4)?; // ThrottleTimeMs
+    let resources = reader.array(|resource| {
+        let error_code = resource.short()?;
+        resource.raw_text()?; // ErrorMessage
+        resource.take(1)?; // ResourceType
+        Ok(Resource { error_code, name: resource.text()?, properties: resource.array(|it| property(it, version))? })
+    })?;
+    reader.tags()?;
+    Ok(resources)
+}
+
+fn property<'a>(reader: &mut Reader<'a>, version: i16) -> Result<Property<'a>, Malformed> {
+    let (name, value) = (reader.text()?, reader.nullable_text()?);
+    reader.take(1)?; // ReadOnly
+    let source = reader.byte()?;
+    reader.take(1)?; // IsSensitive
+    let mut in_file = None;
+    reader.array(|synonym| {
+        synonym.raw_text()?; // Name
+        let value = synonym.nullable_text()?;
+        if synonym.byte()? == STATIC_BROKER_CONFIG {
+            in_file = in_file.or(value);
+        }
+        Ok(())
+    })?;
+    if version >= 3 {
+        reader.take(1)?; // ConfigType
+        reader.raw_text()?; // Documentation
+    }
+    Ok(Property { name, value, source, in_file })
+}
+
+/// The request can contain several ids, but a node responds only for its own.
+pub fn configs(reader: &mut Reader<'_>, version: i16) -> Result<Configs, Error> {
+    let resources = resources(reader, version)?;
+    let has_code = |code: i16| resources.iter().filter(move |resource| resource.error_code == code);
+    let mut successes = has_code(protocol::NO_ERROR);
+    match (successes.next(), successes.next()) {
+        (Some(Resource { name, properties, .. }), None) => Ok(Configs {
+            id: name.parse().map_err(|_| {
+                Error::new(ErrorKind::Malformed, "DescribeConfigs returned a node id that isn't a number")
+            })?,
+            properties: properties.iter().map(|it| (it.name.to_owned(), it.value.map(ToOwned::to_owned))).collect(),
+            sources: properties.iter().map(|property| property.source).collect(),
+            is_whole: false,
+            min_isr_in_file: properties.iter().find(|it| it.name == MIN_ISR).and_then(|it| it.in_file?.parse().ok()),
+        }),
+        (Some(_), Some(_)) => Err(Error::new(ErrorKind::Malformed, "DescribeConfigs returned several node ids")),
+        (None, _) => {
+            has_code(protocol::CLUSTER_AUTHORIZATION_FAILED)
+                .try_for_each(|denied| DescribeConfigsRequest::check(denied.error_code))?;
+            Err(Error::new(ErrorKind::ErrorCode, "DescribeConfigs rejected every known node id"))
+        }
+    }
+}
+
+/// From `TopicConfig.java`.
+pub(crate) const MIN_ISR: &str = "min.insync.replicas";
+
+/// Skips topics that have been deleted.
+pub fn min_isr(reader: &mut Reader<'_>, version: i16) -> Result<Vec<MinIsr>, Error> {
+    let mut values = Vec::new();
+    for topic in resources(reader, version)?.iter().filter(|it| it.error_code != protocol::UNKNOWN_TOPIC_OR_PARTITION) {
+        if topic.error_code == protocol::TOPIC_AUTHORIZATION_FAILED {
+            values.push(MinIsr { topic: topic.name.into(), min_isr: None, is_inherited: false });
+            continue;
+        }
+        DescribeConfigsRequest::check(topic.error_code)?;
+        let property = topic.properties.iter().find(|property| property.name == MIN_ISR);
+        values.extend(property.and_then(|property| {
+            let min_isr = Some(property.value?.parse().ok()?);
+            Some(MinIsr { topic: topic.name.into(), min_isr, is_inherited: property.source != TOPIC_CONFIG })
+        }));
+    }
+    Ok(values)
+}
+
+/// Only what was changed for a single topic. Skips topics that have been deleted.
+pub fn topic_settings(reader: &mut Reader<'_>, version: i16) -> Result<Vec<TopicSetting>, Error> {
+    let mut settings = Vec::new();
+    for topic in resources(reader, version)?.iter().filter(|it| it.error_code != protocol::UNKNOWN_TOPIC_OR_PARTITION) {
+        DescribeConfigsRequest::check(topic.error_code)?;
+        let changed = topic.properties.iter().filter(|property| property.source == TOPIC_CONFIG);
+        settings.extend(changed.filter_map(|property| {
+            let (name, value) = (property.name.to_owned(), property.value?.to_owned());
+            Some(TopicSetting { topic: topic.name.into(), name, value })
+        }));
+    }
+    Ok(settings)
+}
+
+/// What `kafka-configs.sh --entity-default` has set for all brokers.
+pub fn cluster_defaults(reader: &mut Reader<'_>, version: i16) -> Result<Vec<(String, String)>, Error> {
+    let resources = resources(reader, version)?;
+    resources.iter().try_for_each(|resource| DescribeConfigsRequest::check(resource.error_code))?;
+    let properties = resources.iter().flat_map(|resource| &resource.properties);
+    Ok(properties.filter_map(|it| Some((it.name.to_owned(), it.value?.to_owned()))).collect())
+}
+
+/// Bounds memory.
+const TOPICS_ON_BROKER_MAX: usize = 100_000;
+
+/// Before version 3, a user without the permission gets an empty response.
+pub fn log_dirs(reader: &mut Reader<'_>, version: i16) -> Result<LogDirs, Error> {
+    reader.take(4)?; // ThrottleTimeMs
+    if version >= 3 {
+        DescribeLogDirsRequest::check(reader.short()?)?;
+    }
+    let mut log_dirs = LogDirs::default();
+    let directories = reader.array(|directory| {
+        let (error_code, path) = (directory.short()?, directory.text()?);
+        if error_code != protocol::NO_ERROR {
+            log_dirs.failed.push(path.to_owned());
+        }
+        directory.array(|topic| {
+            let name = topic_name(topic.raw_text()?);
+            // PartitionIndex, PartitionSize, OffsetLag, IsFutureKey
+            topic.array(|partition| partition.take(21).map(drop))?;
+            if log_dirs.topics.len() <= TOPICS_ON_BROKER_MAX {
+                log_dirs.topics.insert(name);
+            }
+            Ok(())
+        })?;
+        if version >= 4 {
+            directory.take(16)?; // TotalBytes, UsableBytes
+        }
+        Ok(())
+    })?;
+    reader.tags()?;
+    if log_dirs.topics.len() > TOPICS_ON_BROKER_MAX {
+        let message = format!("the broker has more than {TOPICS_ON_BROKER_MAX} topics");
+        return Err(Error::new(ErrorKind::TooLarge, message));
+    }
+    if directories.is_empty() {
+        return Err(DescribeLogDirsRequest::error(protocol::CLUSTER_AUTHORIZATION_FAILED));
+    }
+    Ok(log_dirs)
+}
+
+pub fn reassignments(reader: &mut Reader<'_>, _: i16) -> Result<Vec<Reassignment>, Error> {
+    reader.take(4)?; // ThrottleTimeMs
+    let error_code = reader.short()?;
+    if error_code == protocol::NOT_CONTROLLER {
+        return Err(Error::new(ErrorKind::ErrorCode, "the broker isn't the active controller (error 41)"));
+    }
+    ListPartitionReassignmentsRequest::check(error_code)?;
+    reader.raw_text()?; // ErrorMessage
+    let topics = reader.array(|topic| {
+        let name = topic_name(topic.raw_text()?);
+        topic.array(|partition| {
+            Ok(Reassignment {
+                topic: Arc::clone(&name),
+                index: partition.int()?,
+                replicas: partition.ints()?,
+                adding: partition.ints()?,
+                removing: partition.ints()?,
+            })
+        })
+    })?;
+    reader.tags()?;
+    Ok(topics.into_iter().flatten().collect())
+}

@@ -1,0 +1,269 @@
+//! Diagnoses every connection hop by hop: DNS, TCP, TLS, SASL, `ApiVersions`, permissions and metrics.
+//!
+//! The snapshot comes from a health probe, so a pass here covers every command with the same flags.
+
+pub mod permissions;
+
+use std::net::IpAddr;
+use std::str::FromStr;
+
+use crate::kafka::security::{Login, Security};
+use crate::kafka::shell;
+use crate::probe::security::ClientSecurity;
+use crate::probe::snapshot::{Error, ErrorKind, Gauge, Generation, MetricsPage, Node, NodeKind, Snapshot};
+use crate::questions::doctor::permissions::{Attempt, LOG, METADATA, PERMISSIONS, Permission};
+use crate::report::diagnosis::{Diagnosis, Hop, HopStatus, NodeDiagnosis};
+use crate::signals::identity::node_error;
+use crate::signals::migration_state::state_is_exact;
+use crate::signals::subject::Subject;
+use crate::signals::topics::{TOPICS_SHOWN, missing_topics};
+use crate::signals::view::ClusterView;
+
+/// The name of the hop to a metrics endpoint.
+pub const METRICS: &str = "metrics";
+
+/// Ordered as a connection takes them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum ConnectStep {
+    Dns,
+    Tcp,
+    Tls,
+    Sasl,
+    ApiVersions,
+}
+
+/// Examines the last probe of the snapshot. `access` must be what that probe connected with.
+pub fn examine(snapshot: &Snapshot, access: &ClientSecurity) -> Diagnosis {
+    let mut diagnosis = Diagnosis {
+        cluster_name: None,
+        label: None,
+        nodes: Vec::new(),
+        warnings: Vec::new(),
+        began: snapshot.probes.first().map(|probe| probe.began).unwrap_or_default(),
+        ended: snapshot.probes.last().map(|probe| probe.ended).unwrap_or_default(),
+    };
+    let Some(probe) = snapshot.probes.last() else { return diagnosis };
+    let view = ClusterView::new(snapshot, probe);
+    // ACLs apply to the whole cluster, so any broker that responds can be used in the grant commands.
+    let broker = view.nodes().find(|(_, node)| node.node_kind == NodeKind::Broker && node.versions().is_some());
+    let bootstrap_server = broker.map_or_else(|| "HOST:PORT".to_owned(), |(_, node)| node.endpoint.quoted());
+    let missing = Missing { topics: hidden_topics(&view), state: !state_is_exact(&view) };
+    for (subject, node) in view.nodes() {
+        let security = access.of(node.node_kind);
+        let mut hops = connection_hops(node, security);
+        hops.extend(rights(node, security, &bootstrap_server, &missing));
+        let pages = probe.pages.iter().filter(|page| subject.is_some() && view.page_owner(page) == subject);
+        hops.extend(pages.map(|page| metrics(&view, page, must_export_state(node))));
+        diagnosis.nodes.push(NodeDiagnosis { subject, place: node.endpoint.to_string(), hops });
+    }
+    // Metrics endpoints of nodes that were not probed get a separate entry.
+    let probed_subjects: Vec<Option<Subject>> = diagnosis.nodes.iter().map(|node| node.subject).collect();
+    for page in &probe.pages {
+        let owner = view.page_owner(page);
+        if owner.is_none() || !probed_subjects.contains(&owner) {
+            diagnosis.nodes.push(NodeDiagnosis {
+                subject: owner,
+                place: page.url.clone(),
+                hops: vec![metrics(&view, page, false)],
+            });
+        }
+    }
+    diagnosis
+}
+
+fn connection_hops(node: &Node, security: &Security) -> Vec<Hop> {
+    // The probe doesn't log in to a node with another role.
+    let wrong_role = node_error(node).filter(|error| error.kind == ErrorKind::WrongTarget);
+    let error = wrong_role.as_ref().or_else(|| failing(node));
+    let failed_at = error.map(|error| failed_step(error.kind));
+    let is_address = IpAddr::from_str(&node.endpoint.host).is_ok();
+    let steps = [
+        (ConnectStep::Dns, "dns", !is_address, "host name resolved".to_owned()),
+        (ConnectStep::Tcp, "tcp", true, "connected".to_owned()),
+        (ConnectStep::Tls, "tls", security.tls.is_some(), "certificate verified".to_owned()),
+        (ConnectStep::Sasl, "sasl", security.login.is_some(), logged_in(security)),
+        (ConnectStep::ApiVersions, "api-versions", true, answered(node)),
+    ];
+    let mut hops = Vec::new();
+    for (step, name, is_used, message) in steps {
+        let step_error = error.filter(|_| failed_at == Some(step));
+        if !is_used && step_error.is_none() {
+            continue;
+        }
+        // Kafka handles `ApiVersions` before authentication, so this step can pass although the login fails.
+        let is_unreached = failed_at.is_some_and(|failed_at| step > failed_at)
+            && !(step == ConnectStep::ApiVersions && failed_at == Some(ConnectStep::Sasl));
+        let name = name.to_owned();
+        hops.push(match step_error {
+            Some(error) => failure(name, error),
+            None if step == ConnectStep::Sasl && wrong_role.is_some() => {
+                hop(name, HopStatus::NotTried, "the node doesn't have the expected role".to_owned())
+            }
+            None if is_unreached => hop(name, HopStatus::NotTried, "an earlier step failed".to_owned()),
+            None => hop(name, HopStatus::Passed, message),
+        });
+    }
+    hops
+}
+
+/// The error of `ApiVersions`, or else a SASL error of a later request.
+fn failing(node: &Node) -> Option<&Error> {
+    let is_login_error = |error: &&Error| failed_step(error.kind) == ConnectStep::Sasl;
+    let later_errors = [node.metadata.result.as_ref().err(), node.quorum.result.as_ref().err()];
+    node.api_versions.result.as_ref().err().or_else(|| later_errors.into_iter().flatten().find(is_login_error))
+}
+
+fn failed_step(kind: ErrorKind) -> ConnectStep {
+    match kind {
+        ErrorKind::UnknownHost | ErrorKind::DnsFailed => ConnectStep::Dns,
+        ErrorKind::Refused | ErrorKind::Unreachable | ErrorKind::ConnectTimedOut => ConnectStep::Tcp,
+        ErrorKind::TlsExpected
+        | ErrorKind::TlsNotSpoken
+        | ErrorKind::TlsUnknownIssuer
+        | ErrorKind::TlsWrongHostname
+        | ErrorKind::TlsExpired
+        | ErrorKind::TlsCaAsServer
+        | ErrorKind::TlsUnsupportedKey
+        | ErrorKind::TlsClientRefused
+        | ErrorKind::TlsAlert
+        | ErrorKind::TlsFailed => ConnectStep::Tls,
+        ErrorKind::SaslExpected
+        | ErrorKind::SaslNotSpoken
+        | ErrorKind::SaslMechanism
+        | ErrorKind::SaslFailed
+        | ErrorKind::NoToken
+        | ErrorKind::NoTicket
+        | ErrorKind::KdcUnreachable
+        | ErrorKind::TicketRejected => ConnectStep::Sasl,
+        _ => ConnectStep::ApiVersions,
+    }
+}
+
+fn logged_in(security: &Security) -> String {
+    let Some(login) = &security.login else { return String::new() };
+    let user = login.user().map_or_else(String::new, |user| format!(" as {user}"));
+    format!("logged in{user} ({})", login.mechanism())
+}
+
+fn answered(node: &Node) -> String {
+    let Ok(api_versions) = &node.api_versions.result else { return String::new() };
+    let role = api_versions.role().map_or_else(|| "an unknown role".to_owned(), |role| role.to_string());
+    format!("responded as {role}")
+}
+
+struct Missing {
+    /// Set if responses omit topics.
+    topics: Option<Error>,
+    /// Whether the migration state is unknown or known only as a range.
+    state: bool,
+}
+
+fn rights(node: &Node, security: &Security, bootstrap_server: &str, missing: &Missing) -> Vec<Hop> {
+    // Any user can list the nodes, so this error isn't a missing permission.
+    let metadata_error = node
+        .metadata
+        .result
+        .as_ref()
+        .err()
+        .filter(|error| error.kind != ErrorKind::NotAsked && failed_step(error.kind) != ConnectStep::Sasl);
+    let mut hops: Vec<Hop> = metadata_error.map(|error| failure("metadata".to_owned(), error)).into_iter().collect();
+    for permission in &PERMISSIONS {
+        for (&api, attempt) in permission.apis.iter().zip((permission.attempts)(node)) {
+            let name = format!("{} on {}", permission.operation, permission.resource.words());
+            let attempt = match (attempt, &missing.topics) {
+                // Kafka silently omits topics that the user isn't allowed to describe.
+                (Attempt::Asked(Ok(())), Some(error)) if api == METADATA => Attempt::Asked(Err(error)),
+                (attempt, _) => attempt,
+            };
+            match attempt {
+                Attempt::Asked(Ok(())) => hops.push(hop(name, HopStatus::Passed, format!("{api} succeeded"))),
+                Attempt::Asked(Err(error)) if failed_step(error.kind) == ConnectStep::Sasl => {}
+                Attempt::Asked(Err(error)) if api == LOG && error.kind == ErrorKind::Denied && !missing.state => {
+                    let message = "the migration state is known without the metadata log";
+                    hops.push(hop(name, HopStatus::NotNeeded, message.to_owned()));
+                }
+                Attempt::Asked(Err(error)) => {
+                    // A super user sees all topics, so there are none.
+                    let is_permission_missing = error.kind == ErrorKind::Denied
+                        || error.kind == ErrorKind::NotShown && !is_super_user(node, security);
+                    let hop = failure(name, error);
+                    hops.push(if is_permission_missing {
+                        with_grant(hop, permission, security, bootstrap_server)
+                    } else {
+                        hop
+                    });
+                }
+                Attempt::Nothing(reason) => {
+                    hops.push(hop(name, HopStatus::NotTried, format!("{api} isn't needed, because {reason}")));
+                }
+                Attempt::Never => {}
+            }
+        }
+    }
+    hops
+}
+
+fn is_super_user(node: &Node, security: &Security) -> bool {
+    let user = security.login.as_deref().and_then(acl_name);
+    let users = node.configs.result.as_ref().ok().and_then(|configs| configs.value("super.users"));
+    user.zip(users)
+        .is_some_and(|(user, users)| users.split(';').any(|it| it.trim().strip_prefix("User:") == Some(user)))
+}
+
+fn hidden_topics(view: &ClusterView<'_>) -> Option<Error> {
+    let shown = TOPICS_SHOWN.read(view, Subject::Cluster).err().map(|unavailable| unavailable.error);
+    let missing = || missing_topics(view).map(|message| Error::new(ErrorKind::NotShown, message));
+    shown.filter(|error| error.kind == ErrorKind::NotShown).or_else(missing)
+}
+
+/// The name after `User:`. Kafka's default rule keeps only the first part of a Kerberos principal (`KerberosRule.java`).
+fn acl_name(login: &Login) -> Option<&str> {
+    let user = login.user()?;
+    if login.is_kerberos() { user.split(['/', '@']).next() } else { Some(user) }
+}
+
+fn with_grant(mut hop: Hop, permission: &Permission, security: &Security, bootstrap_server: &str) -> Hop {
+    // The principal is unknown for client certificates (ssl.principal.mapping.rules) and for OAuth tokens.
+    let login = security.login.as_deref().filter(|login| login.mechanism() != "OAUTHBEARER");
+    let principal = format!("User:{}", login.and_then(acl_name).unwrap_or("NAME"));
+    // A user who lacks permissions usually can't read the brokers' rules either.
+    if login.is_some_and(Login::is_kerberos) {
+        hop.words.extend([" (as ", &principal, ", unless sasl.kerberos.principal.to.local.rules is set)"]);
+    }
+    hop.grant = Some(format!(
+        "kafka-acls.sh --bootstrap-server {bootstrap_server} --command-config admin.properties --add \
+         --allow-principal {} --operation {} {}",
+        shell::quote(&principal),
+        permission.operation,
+        permission.resource.flag()
+    ));
+    hop
+}
+
+/// Only controllers of Kafka 3.5 to 3.9 must export `ZkMigrationState`.
+fn must_export_state(node: &Node) -> bool {
+    let api_versions = node.api_versions.result.as_ref();
+    node.node_kind == NodeKind::Controller
+        && api_versions.is_ok_and(|api_versions| api_versions.generation() == Generation::Migrating)
+}
+
+fn metrics(view: &ClusterView<'_>, page: &MetricsPage, requires_state: bool) -> Hop {
+    let error = match &page.page.result {
+        Ok(_) if requires_state => view.gauges.error(page, Gauge::ZkMigrationState),
+        Ok(_) => None,
+        Err(error) => Some(error),
+    };
+    let name = METRICS.to_owned();
+    match error {
+        None => hop(name, HopStatus::Passed, page.url.clone()),
+        Some(error) => Hop { words: format!("{}: {}", page.url, error.message), ..failure(name, error) },
+    }
+}
+
+fn hop(name: String, outcome: HopStatus, message: String) -> Hop {
+    Hop { name, outcome, words: message, error_kind: None, grant: None }
+}
+
+fn failure(name: String, error: &Error) -> Hop {
+    Hop { error_kind: Some(error.kind), ..hop(name, HopStatus::Failed, error.message.to_string()) }
+}

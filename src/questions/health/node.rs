@@ -1,0 +1,143 @@
+//! Whether a single node is healthy, from the responses of this node and its leader. For the health checks of containers.
+
+use crate::checks::health::HEALTH;
+use crate::checks::manual_steps::{BROKERS, STATUS};
+use crate::checks::remedies::{CHECK_ADDRESSES, CHECK_BROKER, CHECK_QUORUM};
+use crate::checks::step::Stage;
+use crate::checks::{Assertion, Severity, Subjects, check};
+use crate::judge::evaluated::{of_subject, verdict, worst_first};
+use crate::judge::outages::outages;
+use crate::judge::plan;
+use crate::judge::problems::problems;
+use crate::judge::results::Results;
+use crate::judge::summary::{first_clause, labelled};
+use crate::probe::snapshot::{ClusterCheck, ErrorKind, Node, NodeKind, Snapshot};
+use crate::questions::complete::{Answer, report};
+use crate::report::summary::Clause;
+use crate::report::{FindingStatus, Question, Report, Verdict};
+use crate::signals::configuration::configs;
+use crate::signals::subject::Subject;
+use crate::signals::view::ClusterView;
+use crate::signals::{
+    FETCH_MAX, LISTED_BY_ALL_BROKERS, RUNS_KAFKA_4, Signal, controller_id, measured, signal, unknown,
+};
+
+pub(crate) static NODE: Stage = Stage {
+    id: "node",
+    title: "Node healthy",
+    complete_when: "the node responds, a broker isn't fenced, and a controller knows the leader",
+    notices: &[],
+    step: None,
+    checks: &[
+        check("node-has-id", Subjects::Nodes, Assertion::Truth(HAS_ID.is(true)))
+            .severity(Severity::Error)
+            .predicate("have the expected id")
+            .texts(
+                "{node} has this address",
+                "the address belongs to another node, not to {node}",
+                "can't identify {node}",
+            )
+            .because("Another node says nothing about this one.")
+            .source("DescribeConfigs: a node rejects every other id")
+            .manual_steps(&[BROKERS])
+            .cured_by(CHECK_ADDRESSES),
+        check("broker-not-fenced", Subjects::ExpectedBrokers, Assertion::Truth(LISTED_BY_ALL_BROKERS.is(true)))
+            .severity(Severity::Error)
+            .predicate("aren't fenced")
+            .texts("{node} isn't fenced", "{node} is fenced or not registered", "can't tell whether {node} is fenced")
+            .because("Clients don't get the address of a fenced broker.")
+            .source("Metadata: Brokers; KRaftMetadataCache.scala lists brokers that are not fenced")
+            .manual_steps(&[BROKERS])
+            .cured_by(CHECK_BROKER),
+        check("controller-knows-leader", Subjects::Controllers, Assertion::Truth(KNOWS_LEADER.is(true)))
+            .severity(Severity::Error)
+            .predicate("know the leader")
+            .texts("{node} knows the leader", "{node} knows no leader", "can't tell whether {node} knows the leader")
+            .because("A controller without a leader belongs to no majority, although its port is open.")
+            .source("Fetch: CurrentLeader; DescribeQuorum; observed on 3.9.1 and 4.4.0")
+            .manual_steps(&[STATUS])
+            .cured_by(CHECK_QUORUM),
+    ],
+};
+
+/// Kafka before 3.7 doesn't report the configuration of a controller, so the address must be right.
+const HAS_ID: Signal<bool> = signal("node id", |view, subject| {
+    view.node(subject)?;
+    match configs(view, subject) {
+        Ok((_, evidence)) => measured(true, evidence),
+        Err(failure) if failure.error.kind == ErrorKind::NotListed => measured(true, None),
+        Err(failure) if failure.error.kind == ErrorKind::ErrorCode => {
+            unknown(ErrorKind::WrongTarget, "the address belongs to another node", failure.evidence)
+        }
+        Err(failure) => Err(failure),
+    }
+});
+
+const KNOWS_LEADER: Signal<bool> = signal("leader that the controller knows", |view, subject| {
+    let id = controller_id(subject)?;
+    let node = view.controller(id)?;
+    if let Ok(leader) = view.live_leader() {
+        return measured(leader.fetched_within(id, FETCH_MAX) || leader.is_live_observer(id), None);
+    }
+    let names_leader = |check: &ClusterCheck| check.leader.is_some_and(|leader| leader != id);
+    match &node.cluster_check.result {
+        _ if node.quorum_info().is_some() => return measured(false, None),
+        Ok(check) if !names_leader(check) => return measured(false, None),
+        Ok(_) => {}
+        Err(error) => return unknown(error.kind, error.message.clone(), None),
+    }
+    let others: Vec<&Node> = view.probe.nodes_of(NodeKind::Controller).filter(|it| it.found.is_some()).collect();
+    if others.is_empty() {
+        // Kafka 3 forgets a leader that doesn't respond.
+        let is_outdated = RUNS_KAFKA_4.read(view, subject)?.value;
+        return if is_outdated {
+            unknown(ErrorKind::NoAddress, "the leader's address is unknown", None)
+        } else {
+            measured(true, None)
+        };
+    }
+    let mut errors = others.iter().filter_map(|it| {
+        Some((&it.endpoint, it.api_versions.result.as_ref().err().or(it.quorum.result.as_ref().err())?))
+    });
+    match errors.find(|(_, error)| error.kind != ErrorKind::Refused) {
+        Some((address, error)) => unknown(error.kind, format!("{address}: {}", error.message), None),
+        None => measured(false, None),
+    }
+});
+
+/// The snapshot can have other nodes.
+pub(crate) fn health_of(node: Subject, snapshot: &Snapshot) -> Report {
+    let view = &Results::of(snapshot);
+    let checks = HEALTH.checks.iter().filter(|check| ["broker-answers", "controller-answers"].contains(&check.id));
+    let checks = checks.chain(NODE.checks).filter(|check| check.of.includes(node));
+    let mut evaluated: Vec<_> = checks.map(|check| of_subject(check, view, node)).collect();
+    // Another node says nothing about this one.
+    if let Some(unidentified) = evaluated.iter().position(|it| it.finding.status == FindingStatus::Unknown) {
+        evaluated = vec![evaluated.swap_remove(unidentified)];
+    }
+    worst_first(&mut evaluated);
+    let verdict = verdict(evaluated.iter().map(|it| it.finding.status));
+    let outages: Vec<_> = outages(view).into_iter().filter(|it| it.node.is_none_or(|other| other == node)).collect();
+    let problems = problems(verdict == Verdict::Unknown, &evaluated, &outages, view);
+    let clause =
+        if verdict == Verdict::Complete { Some(Clause::new(healthy(node, view))) } else { first_clause(&problems) };
+    let answer = Answer {
+        question: Question::Health,
+        verdict,
+        summary: labelled(true, verdict, clause.unwrap_or_default()),
+        stage: None,
+        stages: Vec::new(),
+        problems,
+        actions: plan::next(&evaluated, &outages, view),
+        notices: Vec::new(),
+    };
+    report(answer, &[&NODE], &[node], evaluated, view)
+}
+
+fn healthy(node: Subject, view: &ClusterView<'_>) -> String {
+    match node {
+        Subject::Controller(id) if view.live_leader().is_ok_and(|leader| leader.id() == id) => format!("{node} leads"),
+        Subject::Controller(_) => format!("{node} knows the leader"),
+        _ => format!("{node} responds, and clients can use it"),
+    }
+}

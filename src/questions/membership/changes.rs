@@ -1,0 +1,140 @@
+//! Commands and configuration changes for the controllers of a dynamic quorum.
+
+use std::collections::BTreeMap;
+
+use crate::checks::config_changes::{
+    BOOTSTRAP_SERVERS, CONTROLLER_LISTENER, cluster_id_option, controller_listener, quorum_member,
+};
+use crate::checks::{ConfigChange, Subjects};
+use crate::kafka::shell;
+use crate::probe::node::ADVERTISED_LISTENERS;
+use crate::probe::snapshot::{Endpoint, Listener, NodeId};
+use crate::questions::membership::signals::{HAS_STATIC_LIST, VOTERS, is_dynamic, listed_address};
+use crate::questions::upgrade::changes::{bootstrap_server, other_bootstrap_server};
+use crate::signals::configuration::configs;
+use crate::signals::controller_id;
+use crate::signals::subject::Subject;
+use crate::signals::view::ClusterView;
+
+pub(crate) fn make_dynamic(view: &ClusterView<'_>, _: Subject) -> Vec<String> {
+    let server = bootstrap_server(view);
+    vec![format!("kafka-features.sh --bootstrap-server {server} upgrade --feature kraft.version=1")]
+}
+
+/// The addresses stay the same.
+pub(crate) fn replace_static_list(view: &ClusterView<'_>, node: Subject) -> ConfigChange {
+    let own = configs(view, node).ok().and_then(|(configs, _)| configs.value(VOTERS));
+    let without_id = |voter: &str| voter.trim().split_once('@').map_or(voter, |(_, address)| address).to_owned();
+    let addresses = own.map(|voters| voters.split(',').map(without_id).collect::<Vec<_>>().join(","));
+    ConfigChange {
+        set: BTreeMap::from([(BOOTSTRAP_SERVERS, addresses)]),
+        remove: vec![VOTERS],
+        ..ConfigChange::default()
+    }
+}
+
+/// Keeps the other entries, because a combined node doesn't start without the listeners of its broker.
+pub(crate) fn advertise_listed_address(view: &ClusterView<'_>, controller: Subject) -> ConfigChange {
+    let value = controller_id(controller).ok().and_then(|id| {
+        let (name, listed) = (listener_name(view), listed_address(view, id)?);
+        let own = configs(view, controller).ok().and_then(|(configs, _)| configs.value(ADVERTISED_LISTENERS));
+        let mut entries = match own {
+            Some(own) => own.split(',').map(|entry| entry.trim().to_owned()).collect(),
+            None => broker_listeners(view, id, None)?,
+        };
+        entries.retain(|entry| !entry.split_once("://").is_some_and(|(other, _)| other.eq_ignore_ascii_case(name)));
+        entries.push(format!("{name}://{listed}"));
+        Some(entries.join(","))
+    });
+    ConfigChange { set: BTreeMap::from([(ADVERTISED_LISTENERS, value)]), ..ConfigChange::default() }
+}
+
+fn listener_name<'a>(view: &ClusterView<'a>) -> &'a str {
+    quorum_member(view).and_then(controller_listener).map_or(CONTROLLER_LISTENER, |(name, _)| name)
+}
+
+/// The listeners that a combined node has registered as a broker, optionally on another host. Empty for a node that is
+/// only a controller, and `None` if they are unknown.
+fn broker_listeners(view: &ClusterView<'_>, id: NodeId, host: Option<&str>) -> Option<Vec<String>> {
+    if !view.has_broker_role(id) {
+        return Some(Vec::new());
+    }
+    let listeners = view.log().ok()?.broker(id)?.listeners.iter().map(|Listener { name, endpoint, .. }| {
+        let host = host.unwrap_or(&endpoint.host).to_owned();
+        format!("{name}://{}", Endpoint { host, port: endpoint.port })
+    });
+    Some(listeners.collect())
+}
+
+/// The directory id protects a controller that has joined again in the meantime.
+pub(crate) fn remove_voter(view: &ClusterView<'_>, controller: Subject) -> Vec<String> {
+    let Some(id) = controller.id() else { return Vec::new() };
+    let directory = view.live_leader().ok().and_then(|leader| leader.quorum_info.directories.get(&id));
+    let directory = shell::quote(directory.map_or("DIRECTORY_ID", String::as_str));
+    let bootstrap = bootstrap_option(view, id);
+    // One id in 64 starts with a dash, and would otherwise be taken for an option.
+    vec![format!(
+        "kafka-metadata-quorum.sh {bootstrap} remove-controller --controller-id {id} \
+         --controller-directory-id={directory}"
+    )]
+}
+
+/// The tool reads the id, the directory and the addresses of the controller from its properties file.
+pub(crate) fn add_voter(view: &ClusterView<'_>, controller: Subject) -> Vec<String> {
+    let Some(id) = controller.id() else { return Vec::new() };
+    vec![format!("kafka-metadata-quorum.sh --command-config FILE {} add-controller", bootstrap_option(view, id))]
+}
+
+/// The address for a command that adds or removes this voter. It is that of another voter if one responds, because a
+/// broker forwards the request to the last leader that it knew, and then fails with `NOT_LEADER_OR_FOLLOWER`
+/// (`RequestChannel.scala`: `shouldReturnNotController`).
+fn bootstrap_option(view: &ClusterView<'_>, changing: NodeId) -> String {
+    let voters = view.live_leader().into_iter().flat_map(|leader| &leader.quorum_info.voters);
+    let mut others =
+        voters.filter(|voter| voter.id != changing).filter_map(|voter| view.index.controllers.get(&voter.id));
+    match others.find(|node| node.versions().is_some()) {
+        Some(node) => format!("--bootstrap-controller {}", node.endpoint.quoted()),
+        None => format!("--bootstrap-server {}", other_bootstrap_server(view, changing)),
+    }
+}
+
+/// What distinguishes a new controller from the others, whose files can still have the static list.
+pub(crate) fn new_member(view: &ClusterView<'_>, controller: Subject) -> ConfigChange {
+    let has_static_list = |node: &Subject| HAS_STATIC_LIST.read(view, *node).is_ok_and(|has_list| has_list.value);
+    let template = Subjects::Controllers.resolve(view).into_iter().find(has_static_list);
+    let mut change = template.map(|template| replace_static_list(view, template)).unwrap_or_default();
+    let Ok(id) = controller_id(controller) else { return change };
+    let listeners = view.new_address.as_ref().and_then(|endpoint| {
+        let mut listeners = broker_listeners(view, id, Some(&endpoint.host))?;
+        listeners.push(format!("{}://{endpoint}", listener_name(view)));
+        Some(listeners.join(","))
+    });
+    change.set.extend([
+        ("node.id", Some(id.to_string())),
+        ("listeners", listeners.clone()),
+        (ADVERTISED_LISTENERS, listeners),
+    ]);
+    // The copied file can have other roles than this node.
+    if view.known_controllers.iter().any(|other| view.has_broker_role(*other)) {
+        let roles = if view.has_broker_role(id) { "broker,controller" } else { "controller" };
+        change.set.insert("process.roles", Some(roles.to_owned()));
+    }
+    if view.has_broker_role(id) {
+        let note = "The node is also a broker, so copy the file of a combined node. If clients use other addresses than \
+                    those of the new host, correct advertised.listeners.";
+        change.note = Some(note.to_owned());
+    }
+    change
+}
+
+pub(crate) fn format_observer(view: &ClusterView<'_>, _: Subject) -> Vec<String> {
+    vec![format!("kafka-storage.sh format {} -c FILE --no-initial-controllers", cluster_id_option(view))]
+}
+
+/// A static quorum has no observers among its controllers.
+pub(crate) fn format_again(view: &ClusterView<'_>, controller: Subject) -> Vec<String> {
+    if is_dynamic(view) {
+        return format_observer(view, controller);
+    }
+    vec![format!("kafka-storage.sh format {} -c FILE", cluster_id_option(view))]
+}

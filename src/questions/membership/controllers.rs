@@ -1,0 +1,295 @@
+//! Whether a controller may be added, removed or replaced now (KIP-853).
+
+use std::fmt;
+
+use crate::checks::Subjects::Controllers;
+use crate::checks::manual_steps::{REPLICATION, STATUS, TOPICS};
+use crate::checks::remedies::KEEP_DISK;
+use crate::checks::shared::{MAY_RESTART, QUORUM_HAS_LEADER, VOTER_HAS_DISK};
+use crate::checks::step::Gate;
+use crate::checks::stop::MAJORITY_REMAINS;
+use crate::checks::{Assertion, Check, Remedy, Severity, check};
+use crate::judge::gate::Judged;
+use crate::judge::plan::{self, gate_command, gate_restart};
+use crate::judge::results::Results;
+use crate::judge::sentences::lowercase_first;
+use crate::probe::snapshot::{Endpoint, NodeId, Snapshot};
+use crate::questions::membership::changes::{add_voter, format_again, format_observer, new_member};
+use crate::questions::membership::removal::{
+    CAN_CHANGE, LEFT_QUORUM, NO_ONLY_REPLICA, NOT_THE_ONLY_VOTER, REMOVE_VOTER, STOPS_FIRST,
+};
+use crate::questions::membership::remove_broker::remove_broker;
+use crate::questions::membership::signals::{FETCHES, IS_KNOWN, IS_NO_BROKER, OBSERVES, VOTES, is_dynamic};
+use crate::questions::{Answer, Question};
+use crate::report::{Action, Report, Verdict};
+use crate::signals::process::has_both_roles;
+use crate::signals::stop::last_copy::LAST_COPIES;
+use crate::signals::subject::Subject;
+use crate::signals::view::ClusterView;
+use crate::signals::{FETCH_MAX, Signal, VOTER_LAG};
+
+pub static ADD: Question = Question::new(
+    &ADD_CONTROLLER,
+    Answer::Controller(|member, snapshot| membership(&ADD_CONTROLLER, member, snapshot)),
+);
+pub static REMOVE: Question = Question::new(
+    &REMOVE_CONTROLLER,
+    Answer::Controller(|member, snapshot| {
+        let is_combined = has_both_roles(&Results::of(snapshot), member.id);
+        if is_combined { remove_broker(member.id, snapshot) } else { membership(&REMOVE_CONTROLLER, member, snapshot) }
+    }),
+);
+pub static REPLACE: Question = Question::new(
+    &REPLACE_CONTROLLER,
+    Answer::Controller(|member, snapshot| membership(&REPLACE_CONTROLLER, member, snapshot)),
+);
+
+/// The topic that explains all steps.
+const GUIDE: &str = "controllers";
+
+/// The controller that joins, leaves or is replaced.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Member {
+    pub id: NodeId,
+    /// `None` if the controller keeps its address, or leaves.
+    pub endpoint: Option<Endpoint>,
+}
+
+impl fmt::Display for Member {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.endpoint {
+            Some(endpoint) => write!(f, "{}@{endpoint}", self.id),
+            None => write!(f, "{}", self.id),
+        }
+    }
+}
+
+pub fn membership(gate: &'static Gate, member: &Member, snapshot: &Snapshot) -> Report {
+    let view = &Results::of(snapshot).for_address(member.endpoint.clone());
+    let node = Subject::Controller(member.id);
+    let judged = Judged::about(gate, node, view);
+    judged.report(&[], |verdict, judged| match verdict {
+        Verdict::Done => Vec::new(),
+        Verdict::Complete => steps(gate, member, view),
+        _ => plan::next(&judged.evaluated, &judged.outages, view),
+    })
+}
+
+/// A replaced controller leaves the quorum and joins again, because two voters can't have the same id.
+fn steps(gate: &'static Gate, member: &Member, view: &ClusterView<'_>) -> Vec<Action> {
+    let node = Subject::Controller(member.id);
+    let holds = |signal: Signal<bool>| signal.read(view, node).is_ok_and(|it| it.value);
+    let (is_running, is_new) = (holds(FETCHES), holds(OBSERVES));
+    let remedies = match gate.id {
+        id if id == ADD_CONTROLLER.id => vec![(true, &ADD_VOTER)],
+        id if id == REMOVE_CONTROLLER.id => vec![(true, &REMOVE_VOTER), (is_running, &STOP_CONTROLLER)],
+        _ if !is_dynamic(view) => vec![(is_running, &STOP_CONTROLLER), (true, &FORMAT_AGAIN)],
+        _ => vec![
+            (is_running && !is_new, &STOP_CONTROLLER),
+            (holds(VOTES), &REMOVE_VOTER),
+            (!is_new, if member.endpoint.is_some() { &START_OBSERVER } else { &FORMAT_AGAIN }),
+            (true, &ADD_VOTER),
+        ],
+    };
+    let is_sequence = gate.id == REPLACE_CONTROLLER.id;
+    let needed: Vec<&Remedy> = remedies.into_iter().filter_map(|(is_needed, it)| is_needed.then_some(it)).collect();
+    let action = |(index, remedy): (usize, &&Remedy)| {
+        let mut action = plan::action(remedy, GUIDE, node, view);
+        if remedy.id == STOP_CONTROLLER.id && gate.id == REPLACE_CONTROLLER.id && holds(VOTES) {
+            let text = lowercase_first(&action.text);
+            action.text =
+                format!("If you have just replaced {node}, you are done, because it votes. Otherwise, {text}");
+        }
+        if needed.len() > 1 {
+            action.text = format!("Step {} of {}: {}", index + 1, needed.len(), lowercase_first(&action.text));
+        }
+        Action { only_if: precondition(remedy, member, view).filter(|_| is_sequence), ..action }
+    };
+    needed.iter().enumerate().map(action).collect()
+}
+
+fn precondition(remedy: &Remedy, member: &Member, view: &ClusterView<'_>) -> Option<Vec<String>> {
+    match remedy.id {
+        // A combined node stays a broker, and can become the last in-sync replica while it stops.
+        it if has_both_roles(view, member.id)
+            && [REMOVE_VOTER.id, FORMAT_AGAIN.id, START_OBSERVER.id].contains(&it) =>
+        {
+            Some(gate_command([REPLACE.name(), &member.to_string()]))
+        }
+        it if it == STOP_CONTROLLER.id => Some(gate_restart(&[Subject::Controller(member.id)])),
+        it if it == REMOVE_VOTER.id => Some(gate_command([REMOVE.name(), &member.id.to_string()])),
+        it if it == ADD_VOTER.id => Some(gate_command([ADD.name(), &member.to_string()])),
+        _ => None,
+    }
+}
+
+pub(crate) const STOP_CONTROLLER: Remedy = Remedy::new("stop-controller", "Stop {nodes}.").one_at_a_time();
+
+pub(crate) const START_OBSERVER: Remedy = Remedy {
+    config: Some(new_member),
+    commands: Some(format_observer),
+    ..Remedy::new(
+        "start-observer",
+        "Copy the properties file of another controller for {nodes}, and change it as below. Then format an empty \
+         directory with the command below, and start the controller. It fetches the metadata, but doesn't vote yet.",
+    )
+};
+
+pub(crate) const ADD_VOTER: Remedy = Remedy::new(
+    "add-voter",
+    "Run the command below on the host of {nodes}, with a copy of its properties file that has log.dirs and your \
+     client properties for that address. If it reports BROKER_NOT_AVAILABLE, repeat it. Then add the address of the \
+     controller to controller.quorum.bootstrap.servers of all nodes, for their next restart. From Kafka 4.2 on, the \
+     controller joins without the command if it has controller.quorum.auto.join.enable=true.",
+)
+.commands(add_voter);
+
+/// For a controller that keeps its id and its address.
+pub(crate) const FORMAT_AGAIN: Remedy = Remedy::new(
+    "format-again",
+    "Format an empty directory with the command below, and start {nodes} with its former properties file and \
+     address. It fetches the metadata from the other controllers.",
+)
+.commands(format_again);
+
+pub static ADD_CONTROLLER: Gate = Gate {
+    id: "gate:add-controller",
+    step: "add {node}",
+    done: &[VOTES_NOW, VOTER_HAS_DISK],
+    checks: &[
+        NOT_A_BROKER,
+        CAN_CHANGE,
+        QUORUM_HAS_LEADER,
+        VOTER_HAS_DISK,
+        NO_LAST_REPLICA,
+        check("controller-fetches", Controllers, Assertion::Truth(OBSERVES.is(true)))
+            .severity(Severity::Error)
+            .predicate("fetch the metadata")
+            .texts(
+                "{node} fetches the metadata",
+                "{node} isn't running yet",
+                "can't tell whether {node} fetches the metadata",
+            )
+            .because("Kafka refuses a voter that isn't running.")
+            .source("KIP-853; observed on 3.9.1: BROKER_NOT_AVAILABLE")
+            .manual_steps(&[REPLICATION])
+            .cured_by(START_OBSERVER)
+            .never("Don't format the controller with --standalone, because this creates a separate quorum."),
+        check("controller-has-metadata", Controllers, Assertion::Lag(VOTER_LAG.at_most(FETCH_MAX)))
+            .predicate("have all metadata")
+            .texts(
+                "{node} has all metadata",
+                "{node} is {value} behind the leader",
+                "can't tell whether {node} has all metadata",
+            )
+            .because("A voter without the metadata can't replace a failed one.")
+            .source("KIP-836: LastCaughtUpTimestamp")
+            .manual_steps(&[REPLICATION])
+            .remedy("wait-for-metadata", "Wait until {nodes} has fetched all metadata, and ask again."),
+    ],
+    notices: &[],
+    health: OTHERS_HEALTHY,
+    turn: None,
+};
+
+pub static REMOVE_CONTROLLER: Gate = Gate {
+    id: "gate:remove-controller",
+    step: "remove {node}",
+    done: &[LEFT_QUORUM, STOPPED],
+    checks: &[
+        NOT_A_BROKER,
+        CAN_CHANGE,
+        QUORUM_HAS_LEADER,
+        NOT_THE_ONLY_VOTER,
+        MAY_RESTART.when(STOPS_FIRST),
+        STOPPED.when(STOPS_FIRST),
+    ],
+    notices: &[],
+    health: &[],
+    turn: None,
+};
+
+/// Also for a static quorum, so this works during a migration.
+pub static REPLACE_CONTROLLER: Gate = Gate {
+    id: "gate:replace-controller",
+    step: "replace {node}",
+    done: &[],
+    checks: &[
+        NOT_A_BROKER,
+        check("controller-exists", Controllers, Assertion::Truth(IS_KNOWN.is(true)))
+            .severity(Severity::Error)
+            .blocks()
+            .predicate("are known")
+            .texts("{node} is known", "there is no {node}{examples}", "can't tell whether there is a {node}")
+            .because("Only a controller that exists can be replaced.")
+            .source("KIP-853: CurrentVoters in DescribeQuorum; RegisterControllerRecord")
+            .manual_steps(&[STATUS])
+            .cured_by(CORRECT_ID),
+        QUORUM_HAS_LEADER,
+        NOT_THE_ONLY_VOTER,
+        NO_ONLY_REPLICA,
+        NO_LAST_REPLICA,
+        MAJORITY_REMAINS,
+        MAY_RESTART,
+    ],
+    notices: &[],
+    health: OTHERS_HEALTHY,
+    turn: None,
+};
+
+/// For every gate that prints a format command for a node that might be a broker, too.
+const NO_LAST_REPLICA: Check = check("no-last-replica", Controllers, Assertion::Count(LAST_COPIES.at_most(0)))
+    .severity(Severity::Critical)
+    .blocks()
+    .predicate("have no partition's last in-sync replica")
+    .texts(
+        "no partition has its last in-sync replica on {node}",
+        "partitions whose last in-sync replica is on {node}: {value}{examples}",
+        "can't tell whether a partition has its last in-sync replica on {node}",
+    )
+    .because("If this replica returns empty, Kafka elects it, and the other brokers delete their copies.")
+    .source("Metadata: IsrNodes; KIP-966: EligibleLeaderReplicas, LastKnownElr; observed on 3.9.2 and 4.4.0")
+    .manual_steps(&[TOPICS])
+    .cured_by(KEEP_DISK)
+    .never("Don't format a disk of this node before every partition has a leader.");
+
+const CORRECT_ID: Remedy = Remedy::new("correct-id", "Correct the id of the controller in the command.");
+
+const NOT_A_BROKER: Check = check("controller-not-a-broker", Controllers, Assertion::Truth(IS_NO_BROKER.is(true)))
+    .severity(Severity::Error)
+    .blocks()
+    .predicate("aren't brokers")
+    .texts(
+        "{node} isn't a broker",
+        "there is no {node}, because a broker has this id",
+        "can't tell whether {node} is a broker",
+    )
+    .because("Brokers and controllers share one range of ids.")
+    .source("observed on 4.0.2: process.roles did not contain 'controller'")
+    .manual_steps(&[STATUS])
+    .cured_by(CORRECT_ID)
+    .never("Don't stop or format the broker.");
+
+/// Ids of health checks.
+const OTHERS_HEALTHY: &[&[&str]] = &[&["voter-caught-up", "voter-fetches", "leader-unchanged", "no-metadata-error"]];
+
+const VOTES_NOW: Check = check("controller-added", Controllers, Assertion::Truth(VOTES.is(true)))
+    .predicate("already vote")
+    .texts("{node} already votes", "{node} doesn't vote yet", "can't tell whether {node} votes")
+    .because("Only voters keep the quorum alive when a controller fails.")
+    .source("KIP-853: CurrentVoters in DescribeQuorum")
+    .manual_steps(&[STATUS])
+    .cured_by(ADD_VOTER);
+
+const STOPPED: Check = check("controller-stopped", Controllers, Assertion::Truth(FETCHES.is(false)))
+    .severity(Severity::Error)
+    .predicate("are stopped")
+    .texts(
+        "{node} no longer fetches the metadata",
+        "{node} still fetches the metadata",
+        "can't tell whether {node} still fetches the metadata",
+    )
+    .because("With controller.quorum.auto.join.enable=true, a running controller joins again at once.")
+    .source("KIP-853; KafkaRaftClient.java: shouldSendAddOrRemoveVoterRequest")
+    .manual_steps(&[REPLICATION])
+    .cured_by(STOP_CONTROLLER);

@@ -1,0 +1,236 @@
+//! Whether a broker may be removed for good. A combined node leaves the quorum in the same list of steps.
+
+use crate::checks::conditions::applies;
+use crate::checks::manual_steps::{REPLICATION, STATUS, TOPICS};
+use crate::checks::remedies::{START_NODE, WAIT_FOR_REASSIGNMENT};
+use crate::checks::shared::{MAY_RESTART, QUORUM_HAS_LEADER};
+use crate::checks::step::Gate;
+use crate::checks::{AppliesWhen, Assertion, Check, Remedy, Severity, Subjects, check};
+use crate::judge::gate::Judged;
+use crate::judge::plan;
+use crate::judge::results::Results;
+use crate::kafka::releases::metadata_version::level;
+use crate::probe::snapshot::{ErrorKind, NodeId, Snapshot};
+use crate::questions::membership::removal::{
+    CAN_CHANGE, LEFT_QUORUM, NO_ONLY_REPLICA, NOT_THE_ONLY_VOTER, REMOVE_VOTER, STOPS_FIRST, is_one_of_two_voters,
+};
+use crate::questions::migration::driver::signals::metadata_version;
+use crate::questions::upgrade::changes::{bootstrap_server, other_bootstrap_server};
+use crate::questions::{Answer, Question};
+use crate::report::{Action, Report, Verdict};
+use crate::signals::phase::Phase;
+use crate::signals::process::has_both_roles;
+use crate::signals::subject::Subject;
+use crate::signals::topics::{HAS_REPLICAS, IS_REGISTERED, REASSIGNMENTS, reported_topics};
+use crate::signals::truth::{all, holds, not};
+use crate::signals::view::ClusterView;
+use crate::signals::{Measurement, Signal, broker_id, measured, signal, unknown};
+
+pub static QUESTION: Question = Question::new(&REMOVE_BROKER, Answer::Broker(remove_broker));
+
+static REMOVE_BROKER: Gate = Gate {
+    id: "gate:remove-broker",
+    step: "remove {node}",
+    done: &[UNREGISTERED, EMPTY, NOT_A_CONTROLLER],
+    checks: &[NOT_A_CONTROLLER, EXISTS, NO_ONLY_REPLICA.when(IS_DOWN), REPLACEABLE, EMPTY, MAY_RESTART],
+    notices: &[],
+    health: &[],
+    turn: None,
+};
+
+/// For a combined node that still votes.
+static REMOVE_NODE: Gate = Gate {
+    id: REMOVE_BROKER.id,
+    step: "remove {node}",
+    done: &[UNREGISTERED, EMPTY, LEFT_QUORUM],
+    checks: &[
+        CAN_CHANGE,
+        QUORUM_HAS_LEADER,
+        NOT_THE_ONLY_VOTER,
+        NO_ONLY_REPLICA.when(IS_DOWN),
+        REPLACEABLE,
+        EMPTY,
+        MAY_RESTART.when(STOPS_FIRST),
+    ],
+    notices: &[],
+    health: &[],
+    turn: None,
+};
+
+/// A reassignment away from a stopped broker with the only replica never ends.
+const IS_DOWN: AppliesWhen =
+    applies("while the broker is down", |view, node| measured(view.broker(broker_id(node)?).is_err(), None));
+
+/// Operators often pass the id of a controller by mistake.
+const IS_NO_CONTROLLER: Signal<bool> = signal("id that no controller has", |view, subject| {
+    let id = broker_id(subject)?;
+    let is_registered = view.log().is_ok_and(|log| log.broker(id).is_some());
+    measured(!view.known_controllers.contains(&id) || view.has_broker_role(id) || is_registered, None)
+});
+
+const NOT_A_CONTROLLER: Check =
+    check("broker-not-a-controller", Subjects::KnownBrokers, Assertion::Truth(IS_NO_CONTROLLER.is(true)))
+        .severity(Severity::Error)
+        .blocks()
+        .predicate("aren't controllers")
+        .texts(
+            "{node} isn't a controller",
+            "there is no {node}, because a controller has this id",
+            "can't tell whether {node} is a controller",
+        )
+        .because("Brokers and controllers share one range of ids.")
+        .source("KIP-631: node.id")
+        .manual_steps(&[STATUS])
+        .remedy("correct-broker-id", "Correct the id of the broker in the command.")
+        .never("Don't stop the controller.");
+
+const UNREGISTERED: Check = check("broker-removed", Subjects::KnownBrokers, Assertion::Truth(IS_REGISTERED.is(false)))
+    .predicate("are removed")
+    .texts("{node} isn't registered", "{node} is registered", "can't tell whether {node} is registered")
+    .because("The registration of a removed broker prevents later upgrades of metadata.version.")
+    .source("UnregisterBrokerRecord; KAFKA-20395")
+    .manual_steps(&[REPLICATION])
+    .cured_by(UNREGISTER);
+
+const EMPTY: Check = check("broker-empty", Subjects::KnownBrokers, Assertion::Truth(HAS_REPLICAS.is(false)))
+    .severity(Severity::Error)
+    .predicate("have no replicas")
+    .texts("{node} has no replicas", "{node} still has replicas{examples}", "can't tell whether {node} has replicas")
+    .because("The replicas of a removed broker are lost.")
+    .source("Metadata: ReplicaNodes")
+    .manual_steps(&[TOPICS])
+    .cured_by(MOVE_REPLICAS);
+
+/// The replicas of a partition are on different brokers.
+const OTHERS_SUFFICE: Signal<bool> = signal("enough other brokers for the replicas", |view, subject| {
+    let id = broker_id(subject)?;
+    let (responses, failure) = reported_topics(view);
+    if let Some(failure) = failure.filter(|_| responses.is_empty()) {
+        return Err(failure);
+    }
+    let remaining = others(view, id).count();
+    all(responses.into_iter().map(|(_, topics)| {
+        let Some(loads) = &topics.loads else { return unknown(ErrorKind::NotAsked, "not in this recording", None) };
+        let is_too_wide = |replicas: u32| usize::try_from(replicas).is_ok_and(|replicas| replicas > remaining);
+        match loads.get(&id).filter(|load| is_too_wide(load.replicas)) {
+            Some(load) => {
+                let (topic, needed) = (&load.widest, load.replicas);
+                let reason = format!("{topic} needs {needed} replicas, but only {remaining} brokers would remain");
+                Ok(Measurement::new(false, None).with_examples([reason]))
+            }
+            None => measured(true, None),
+        }
+    }))
+});
+
+/// Until a reassignment ends, its partitions have additional replicas.
+const REPLACEABLE: Check =
+    check("broker-replaceable", Subjects::KnownBrokers, Assertion::Truth(OTHERS_SUFFICE.is(true)))
+        .optional()
+        .when(applies("while no partition is being reassigned", |view, _| {
+            not(holds(REASSIGNMENTS.at_least(1), view, Subject::Cluster))
+        }))
+        .severity(Severity::Error)
+        .predicate("can be replaced by the other brokers")
+        .texts(
+            "the other brokers can take the replicas of {node}",
+            "the other brokers can't take the replicas of {node}{examples}",
+            "can't tell whether the other brokers can take the replicas of {node}",
+        )
+        .because("Kafka keeps the replicas of a partition on different brokers.")
+        .source("kafka-reassign-partitions.sh: Replication factor larger than available brokers")
+        .manual_steps(&[TOPICS])
+        .remedy(
+            ADD_BROKER,
+            "Add a broker first. Or reassign these topics to fewer brokers, which makes them less safe \
+             (kafka-reassign-partitions.sh).",
+        );
+
+const ADD_BROKER: &str = "add-broker";
+
+/// Without its registration, the broker is removed or down.
+const EXISTS: Check = check("broker-exists", Subjects::KnownBrokers, Assertion::Truth(IS_REGISTERED.is(true)))
+    .predicate("exist")
+    .texts("{node} exists", "{node} isn't registered, but has replicas", "can't tell whether {node} exists")
+    .because("Only a broker that exists can be removed.")
+    .source("RegisterBrokerRecord; Metadata: Brokers")
+    .manual_steps(&[REPLICATION])
+    .cured_by(START_NODE);
+
+const MOVE_REPLICAS: Remedy = Remedy::new(
+    "move-replicas",
+    "Move the replicas of {nodes} to other brokers with the commands below. Before the last one, read plan.json, and \
+     make sure that these brokers have enough free disk space.",
+)
+.commands(move_replicas);
+const STOP: Remedy = Remedy::new("stop-broker", "Stop {nodes}, and leave it stopped.");
+const UNREGISTER: Remedy =
+    Remedy::new("unregister-broker", "Once {nodes} is stopped, remove its registration with the command below.")
+        .commands(unregister);
+
+pub(crate) fn remove_broker(id: NodeId, snapshot: &Snapshot) -> Report {
+    let (view, node) = (&Results::of(snapshot), Subject::Broker(id));
+    let votes = view.voters.contains(&id) && has_both_roles(view, id);
+    let gate = if votes { &REMOVE_NODE } else { &REMOVE_BROKER };
+    Judged::about(gate, node, view).report(&[], |verdict, judged| match verdict {
+        Verdict::Done => Vec::new(),
+        Verdict::Complete => {
+            let leaves_first = votes && is_one_of_two_voters(view, node);
+            let steps = [
+                (&REMOVE_VOTER, leaves_first),
+                (&STOP, view.broker(id).is_ok()),
+                (&REMOVE_VOTER, votes && !leaves_first),
+                (
+                    &UNREGISTER,
+                    view.phase() != Phase::OnZookeeper && IS_REGISTERED.read(view, node).is_ok_and(|it| it.value),
+                ),
+            ];
+            let steps = steps.into_iter().filter(|(_, is_needed)| *is_needed);
+            steps.map(|(remedy, _)| plan::action(remedy, "broker-removed", node, view)).collect()
+        }
+        _ => {
+            let actions = plan::next(&judged.evaluated, &judged.outages, view);
+            let has_too_few = actions.iter().any(|action| action.id == ADD_BROKER);
+            let is_moving = holds(REASSIGNMENTS.at_least(1), view, node).is_ok_and(|is_moving| is_moving.value);
+            let possible = |action: Action| match action.id == MOVE_REPLICAS.id {
+                true if is_moving => Some(plan::action(&WAIT_FOR_REASSIGNMENT, "no-reassignment", node, view)),
+                true if has_too_few => None,
+                _ => Some(action),
+            };
+            actions.into_iter().filter_map(possible).collect()
+        }
+    })
+}
+
+/// Those that can get the replicas.
+fn others<'a>(view: &'a ClusterView<'_>, id: NodeId) -> impl Iterator<Item = NodeId> + 'a {
+    let is_listed = |id: &NodeId| view.broker_lists.iter().any(|list| list.iter().any(|(listed, _)| listed == id));
+    view.known_brokers.iter().copied().filter(move |other| *other != id && is_listed(other))
+}
+
+/// Kafka 4.3 and newer can keep new replicas away from the broker.
+fn move_replicas(view: &ClusterView<'_>, broker: Subject) -> Vec<String> {
+    let (Ok(id), server) = (broker_id(broker), bootstrap_server(view)) else { return Vec::new() };
+    let can_cordon = metadata_version(view) >= level("4.3");
+    let cordon = format!(
+        "kafka-configs.sh --bootstrap-server {server} --alter --entity-type brokers --entity-name {id} --add-config \
+         'cordoned.log.dirs=*'"
+    );
+    let topics = format!(
+        "kafka-topics.sh --bootstrap-server {server} --describe | sed -nE 's/.*Topic: ([^[:space:]]+).*Replicas: \
+         ([0-9]+,)*{id}[^0-9].*/{{\"topic\":\"\\1\"}}/p' | sort -u | paste -sd, | sed 's/.*/{{\"version\":1,\"topics\":[&]}}/' \
+         >topics.json"
+    );
+    let others = others(view, id).map(|other| other.to_string()).collect::<Vec<_>>().join(",");
+    let reassign = format!("kafka-reassign-partitions.sh --bootstrap-server {server}");
+    let plan = format!(
+        "{reassign} --generate --topics-to-move-json-file topics.json --broker-list {others} | tee /dev/stderr | tail -n 1 >plan.json"
+    );
+    let execute = format!("{reassign} --execute --reassignment-json-file plan.json");
+    can_cordon.then_some(cordon).into_iter().chain([topics, plan, execute]).collect()
+}
+
+fn unregister(view: &ClusterView<'_>, broker: Subject) -> Vec<String> {
+    let Ok(id) = broker_id(broker) else { return Vec::new() };
+    vec![format!("kafka-cluster.sh unregister --bootstrap-server {} --id {id}", other_bootstrap_server(view, id))]
+}

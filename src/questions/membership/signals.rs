@@ -1,0 +1,123 @@
+//! Signals for a change of the controllers (KIP-853).
+
+use std::collections::BTreeSet;
+
+use crate::probe::snapshot::{ApiVersions, Configs, Endpoint, ErrorKind, Node, NodeId};
+use crate::signals::configuration::configs;
+use crate::signals::identity::is_one_name;
+use crate::signals::migration_state::EVERY_BROKER_FOUND;
+use crate::signals::process::has_both_roles;
+use crate::signals::subject::{Subject, list};
+use crate::signals::view::ClusterView;
+use crate::signals::{Measurement, Signal, controller_id, evidence, measured, node_id, signal, unknown};
+
+pub(crate) const VOTERS: &str = "controller.quorum.voters";
+
+/// Only voters of a dynamic quorum have directory ids. The finalized `kraft.version` proves nothing, because Kafka 3.9
+/// accepts 1 without an effect.
+pub const QUORUM_IS_DYNAMIC: Signal<bool> = signal("directory ids of all voters", |view, _| {
+    let leader = view.live_leader()?;
+    measured(leader.quorum_info.is_dynamic(), leader.evidence("CurrentVoters"))
+});
+
+pub(crate) fn is_dynamic(view: &ClusterView<'_>) -> bool {
+    QUORUM_IS_DYNAMIC.read(view, Subject::Quorum).is_ok_and(|is_dynamic| is_dynamic.value)
+}
+
+/// Kafka 4.1 and newer can turn a static quorum into a dynamic one.
+pub(crate) fn can_become_dynamic(view: &ClusterView<'_>) -> bool {
+    let is_new_enough = |node: &Node| {
+        let releases = node.api_versions.result.as_ref().ok().and_then(ApiVersions::releases);
+        releases.is_some_and(|(oldest, _)| oldest.minor() >= (4, 1))
+    };
+    let all_known = EVERY_BROKER_FOUND.read(view, Subject::Quorum).is_ok_and(|found| found.value);
+    view.live_leader().is_ok() && all_known && view.nodes().all(|(_, node)| is_new_enough(node))
+}
+
+pub const HAS_STATIC_LIST: Signal<bool> = signal(VOTERS, |view, subject| {
+    let (configs, evidence) = configs(view, subject)?;
+    measured(configs.value(VOTERS).is_some(), evidence)
+});
+
+/// Hosts often have the id of their broker.
+pub const IS_NO_BROKER: Signal<bool> = signal("id that no broker has", |view, subject| {
+    let id = controller_id(subject)?;
+    measured(!view.known_brokers.contains(&id) || view.is_combined(id) || has_both_roles(view, id), None)
+});
+
+/// A removed controller stays registered. The examples are the known controllers.
+pub const IS_KNOWN: Signal<bool> = signal("known controller", |view, subject| {
+    let id = controller_id(subject)?;
+    let is_registered = || view.log().is_ok_and(|log| log.controller(id).is_some());
+    let is_known = view.known_controllers.contains(&id) || is_registered();
+    let known: Vec<Subject> = view.known_controllers.iter().map(|id| Subject::Controller(*id)).collect();
+    let leader = view.live_leader()?;
+    Ok(Measurement::new(is_known, leader.evidence("CurrentVoters")).with_examples([format!("only {}", list(&known))]))
+});
+
+pub const VOTES: Signal<bool> = signal("vote in the quorum", |view, subject| {
+    let id = node_id(subject)?;
+    measured(view.voters.contains(&id), view.live_leader()?.evidence("CurrentVoters"))
+});
+
+/// Whether the controller fetches from the leader, or its former disk still seems to.
+pub const FETCHES: Signal<bool> = signal("fetches from the leader", |view, subject| {
+    let (id, leader) = (controller_id(subject)?, view.live_leader()?);
+    let is_running = if view.voters.contains(&id) { !leader.has_lost(id) } else { leader.is_live_observer(id) };
+    measured(is_running, leader.evidence("LastFetchTimestamp"))
+});
+
+/// Whether the controller could become a voter.
+pub const OBSERVES: Signal<bool> = signal("fetches as an observer", |view, subject| {
+    let (id, leader) = (controller_id(subject)?, view.live_leader()?);
+    measured(leader.is_live_observer(id), leader.evidence("Observers"))
+});
+
+/// Such a controller is an observer, and the quorum waits for its former directory.
+pub const HAS_NEW_DISK: Signal<bool> = signal("new disk of a voter", |view, subject| {
+    let (id, leader) = (controller_id(subject)?, view.live_leader()?);
+    measured(leader.has_new_disk(id), leader.evidence("Observers"))
+});
+
+pub const OTHER_VOTERS: Signal<u64> = signal("number of other voters", |view, subject| {
+    let (id, leader) = (node_id(subject)?, view.live_leader()?);
+    let others = view.voters.iter().filter(|voter| **voter != id).count();
+    measured(u64::try_from(others).unwrap_or(u64::MAX), leader.evidence("CurrentVoters"))
+});
+
+/// In a dynamic quorum, nodes use the address that a controller advertises, instead of the one in the static list.
+pub const ADVERTISES_LISTED_ADDRESS: Signal<bool> = signal("advertised address", |view, subject| {
+    let id = controller_id(subject)?;
+    let log = view.log()?;
+    let Some(listener) = log.controller(id).and_then(|registration| registration.listeners.first()) else {
+        return unknown(ErrorKind::NotAsked, "the controller isn't registered", None);
+    };
+    let Some(listed) = listed_address(view, id) else {
+        return unknown(ErrorKind::NotAsked, format!("no node reports {VOTERS}"), None);
+    };
+    let advertised = &listener.endpoint;
+    let is_same = advertised.port == listed.port && is_one_name(&advertised.host, &listed.host);
+    let example = format!("{advertised} instead of {listed}");
+    Ok(Measurement::new(is_same, log.evidence("RegisterControllerRecord")).with_examples([example]))
+});
+
+/// The address of a controller in `controller.quorum.voters` of any node.
+pub(crate) fn listed_address(view: &ClusterView<'_>, id: NodeId) -> Option<Endpoint> {
+    let configs = view.nodes().filter_map(|(_, node)| node.configs.result.as_ref().ok());
+    configs.flat_map(Configs::voters).find(|(voter, _)| *voter == id).map(|(_, endpoint)| endpoint)
+}
+
+/// Topics that a combined node would lose with its disk.
+pub const ONLY_REPLICAS: Signal<u64> = signal("number of topics with their only replica", |view, subject| {
+    let id = node_id(subject)?;
+    if !view.has_broker_role(id) {
+        return measured(0, None);
+    }
+    let (node, topics) = view.topics()?;
+    if topics.placement.is_none() {
+        return unknown(ErrorKind::NotAsked, "not in this recording", None);
+    }
+    let alone: BTreeSet<&str> =
+        topics.replica_sets().filter(|set| set.replicas == [id]).map(|set| &**set.topic).collect();
+    Ok(Measurement::count(&Vec::from_iter(alone), evidence(node, &node.topics, "Metadata", "ReplicaNodes")))
+});

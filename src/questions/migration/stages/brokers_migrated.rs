@@ -1,0 +1,56 @@
+//! The brokers run KRaft.
+
+use crate::checks::Assertion;
+use crate::checks::Subjects::ExpectedBrokers;
+use crate::checks::shared::{
+    BROKER_FLAG_OFF, BROKER_IN_EXPECTED_CLUSTER, BROKER_LISTS_OTHERS, BROKER_RUNS_KRAFT, BROKERS_KNOWN,
+    METADATA_MIGRATED, NO_BROKER_FORGOTTEN, NO_BROKER_LEFT_OUT, NO_REGISTRATION_LEFT, NO_UNEXPECTED_BROKER,
+    QUORUM_HAS_LEADER, SAME_CLUSTER,
+};
+use crate::checks::step::{BROKERS, CONTROLLERS, Gate, Stage, Step, Turn, ZOOKEEPER, turn};
+use crate::checks::zookeeper::MIGRATION_ZNODE_NOT_CHECKED;
+use crate::signals::brokers::BrokerMode;
+use crate::signals::migration_state::ZkMigrationState;
+use crate::signals::turn::{IN_KRAFT_MODE, TURN_TO_RUN_KRAFT};
+
+pub const BROKERS_MIGRATED: Stage = Stage {
+    id: "brokers-migrated",
+    title: "Brokers migrated to KRaft",
+    complete_when: "every expected broker runs KRaft without the migration flag, Kafka has migrated the metadata, and \
+        no ZooKeeper broker is registered",
+    checks: &[
+        BROKER_RUNS_KRAFT,
+        NO_UNEXPECTED_BROKER,
+        BROKER_LISTS_OTHERS,
+        BROKERS_KNOWN,
+        NO_BROKER_FORGOTTEN.optional(),
+        NO_BROKER_LEFT_OUT,
+        BROKER_IN_EXPECTED_CLUSTER,
+        QUORUM_HAS_LEADER,
+        SAME_CLUSTER,
+        BROKER_FLAG_OFF,
+        // The checks above also pass if the cluster never used ZooKeeper or the metadata was never migrated.
+        METADATA_MIGRATED,
+        NO_REGISTRATION_LEFT,
+    ],
+    notices: &[],
+    step: Some(Step { gate: &RUN_KRAFT, brokers: BrokerMode::Kraft, state: ZkMigrationState::Migration }),
+};
+
+pub static RUN_KRAFT: Gate = Gate {
+    id: "gate:brokers-migrated",
+    step: "restart the brokers in KRaft mode, one at a time",
+    done: &[BROKER_RUNS_KRAFT, NO_UNEXPECTED_BROKER, BROKER_LISTS_OTHERS, BROKERS_KNOWN, NO_BROKER_FORGOTTEN],
+    checks: &[],
+    notices: &[MIGRATION_ZNODE_NOT_CHECKED],
+    health: &[BROKERS, CONTROLLERS, ZOOKEEPER],
+    turn: Some(Turn {
+        done: IN_KRAFT_MODE,
+        next: &[turn(
+            "turn-to-run-kraft",
+            ExpectedBrokers,
+            Assertion::Truth(TURN_TO_RUN_KRAFT.is(true)),
+            "{node} must not move to KRaft yet{examples}",
+        )],
+    }),
+};

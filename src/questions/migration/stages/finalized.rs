@@ -1,0 +1,121 @@
+//! The migration is finalized, which can't be undone.
+
+use crate::checks::Subjects::{Controllers, Quorum, Voters};
+use crate::checks::config_changes::leave_zookeeper;
+use crate::checks::manual_steps::{CONTROLLER_FLAG, NEW_CONFIGURATION, STATE, STATE_RECORDS};
+use crate::checks::shared::{
+    BROKER_FLAG_OFF, BROKER_IN_EXPECTED_CLUSTER, BROKER_LISTS_OTHERS, BROKER_RUNS_KRAFT, BROKERS_KNOWN,
+    CONTROLLERS_KNOWN, NO_BROKER_FORGOTTEN, NO_BROKER_LEFT_OUT, NO_REGISTRATION_LEFT, NO_UNEXPECTED_BROKER,
+    QUORUM_HAS_LEADER, SAME_CLUSTER,
+};
+use crate::checks::step::{BROKERS, CONTROLLERS, Gate, Stage, Step, Turn, turn};
+use crate::checks::zookeeper::MIGRATION_ZNODE_NOT_CHECKED;
+use crate::checks::{Assertion, Check, Targets, check};
+use crate::signals::brokers::BrokerMode;
+use crate::signals::migration_state::ZkMigrationState;
+use crate::signals::turn::{TURN_TO_FINALIZE, WITHOUT_MIGRATION_FLAG};
+use crate::signals::{MIGRATION_STATE, ZK_MIGRATION_READY};
+
+/// A macro, because `concat!` accepts no constants.
+macro_rules! finalize {
+    () => {
+        "finalize the migration, which can't be undone: restart {controllers} with the configuration below, one at a \
+         time, the leader last."
+    };
+}
+
+pub(crate) const MIGRATION_FINALIZED: Check = check(
+    "migration-finalized",
+    Quorum,
+    Assertion::State(MIGRATION_STATE.at_least(ZkMigrationState::PostMigration)),
+)
+.predicate("has finalized the migration")
+.texts("the migration is finalized", "the migration isn't finalized", "can't tell whether the migration is finalized")
+.because("Until the migration is finalized, the controllers write every change to ZooKeeper too.")
+.source(
+    "KIP-866; ActivationRecordsGenerator.java: ZkMigrationStateRecord of the metadata log; metric \
+             kafka.controller:ZkMigrationState, Kafka 3.5 to 3.9",
+)
+.manual_steps(&[STATE, STATE_RECORDS, NEW_CONFIGURATION])
+.remedy(
+    "finalize",
+    concat!(
+        "Run like this for some days, because until then you can go back to ZooKeeper (kraft-check gate rollback). To \
+         enforce the pause, run kraft-check status --snapshot soak.json now, and kraft-check gate finalized --since \
+         soak.json --soak 72h later. Then ",
+        finalize!()
+    ),
+)
+.after_pause(finalize!())
+.on(Targets::Controllers)
+.config(leave_zookeeper)
+.one_at_a_time()
+.irreversible()
+.never(
+    "Don't restart a controller without the migration flag while a broker is down or uses ZooKeeper. Kafka \
+             finalizes the migration without checking the brokers.",
+);
+
+pub(crate) const CONTROLLER_FLAG_OFF: Check =
+    check("controller-flag-off", Controllers, Assertion::Truth(ZK_MIGRATION_READY.is(false)))
+        .predicate("run without the migration flag")
+        .texts(
+            "{node} runs without the migration flag",
+            "{node} still has the migration flag",
+            "can't tell whether {node} still has the migration flag",
+        )
+        .because("A controller with the migration flag still needs ZooKeeper.")
+        .source("ApiVersionsResponse tag 3 is the node's own configuration, Kafka 3.5 to 3.9")
+        .manual_steps(&[CONTROLLER_FLAG, NEW_CONFIGURATION])
+        .remedy(
+            "restart-without-flag",
+            "Restart {nodes} without the migration flag, with the configuration below. Restart one controller at a \
+                 time, the leader last. This also finalizes the migration if it isn't finalized yet, which can't be \
+                 undone.",
+        )
+        .config(leave_zookeeper)
+        .one_at_a_time()
+        .irreversible();
+
+pub const FINALIZED: Stage = Stage {
+    id: "finalized",
+    title: "Migration finalized",
+    complete_when: "the migration is finalized, every broker runs KRaft, and no node has the migration flag",
+    checks: &[
+        MIGRATION_FINALIZED,
+        QUORUM_HAS_LEADER,
+        SAME_CLUSTER,
+        CONTROLLER_FLAG_OFF,
+        CONTROLLERS_KNOWN,
+        BROKER_RUNS_KRAFT,
+        NO_UNEXPECTED_BROKER,
+        BROKER_LISTS_OTHERS,
+        BROKERS_KNOWN,
+        NO_BROKER_FORGOTTEN.optional(),
+        NO_BROKER_LEFT_OUT,
+        BROKER_IN_EXPECTED_CLUSTER,
+        BROKER_FLAG_OFF,
+        NO_REGISTRATION_LEFT,
+    ],
+    notices: &[],
+    step: Some(Step { gate: &FINALIZE, brokers: BrokerMode::Kraft, state: ZkMigrationState::PostMigration }),
+};
+
+/// ZooKeeper isn't required, because finalizing is the way out if ZooKeeper is broken.
+pub static FINALIZE: Gate = Gate {
+    id: "gate:finalized",
+    step: "finalize the migration, which can't be undone",
+    done: &[CONTROLLER_FLAG_OFF, MIGRATION_FINALIZED, SAME_CLUSTER, NO_BROKER_FORGOTTEN],
+    checks: &[],
+    notices: &[MIGRATION_ZNODE_NOT_CHECKED],
+    health: &[BROKERS, CONTROLLERS],
+    turn: Some(Turn {
+        done: WITHOUT_MIGRATION_FLAG,
+        next: &[turn(
+            "turn-to-finalize",
+            Voters,
+            Assertion::Truth(TURN_TO_FINALIZE.is(true)),
+            "{node} must not leave migration mode yet{examples}",
+        )],
+    }),
+};

@@ -1,0 +1,243 @@
+//! The controllers are set up.
+
+use crate::checks::Subjects::{Cluster, Controllers, ExpectedBrokers, KnownBrokers, Quorum};
+use crate::checks::conditions::{CONTROLLERS_CONFIGURED, MIGRATION_UNFINISHED, applies};
+use crate::checks::manual_steps::{
+    BROKER_CONFIGURATION, CLUSTER_ID_ON_DISK, CONTROLLER_FLAG, KAFKA_VERSION, MIGRATION_ZNODE, REPLICATION, STATE,
+    STATE_RECORDS, TOPICS, ZOOKEEPER_BROKERS,
+};
+use crate::checks::remedies::{FORMAT_CONTROLLERS, RESTART_WITH_FLAG};
+use crate::checks::shared::{
+    CONTROLLER_ANSWERS, CONTROLLER_VOTES, CONTROLLERS_KNOWN, KEEP_CONTROLLER_DATA, NO_UNEXPECTED_VOTER,
+    QUORUM_HAS_LEADER, SAME_CLUSTER, VOTER_CAUGHT_UP, VOTER_HAS_DISK,
+};
+use crate::checks::step::{BROKERS, Gate, Stage, Step};
+use crate::checks::zookeeper::MIGRATION_ZNODE_NOT_CHECKED;
+use crate::checks::{AppliesWhen, Assertion, Check, Remedy, Severity, check, documentation, notice, remark};
+use crate::signals::brokers::BrokerMode;
+use crate::signals::configuration::{
+    LOG_DIRS_ALLOW_MIGRATION, PROTOCOL_ALLOWS_MIGRATION, RELEASE_CAN_MIGRATE, RELEASE_KEEPS_METADATA, configs,
+};
+use crate::signals::migration_state::ZkMigrationState;
+use crate::signals::subject::list;
+use crate::signals::topics::ABSENT_BROKERS_WITH_REPLICAS;
+use crate::signals::zookeeper::MIGRATION_ZNODE_LEFT;
+use crate::signals::{ID_IS_FREE, MIGRATION_STATE, QUORUM_IS_WHOLE, ZK_MIGRATION_READY};
+
+pub const QUORUM_PROVISIONED: Stage = Stage {
+    id: "quorum-provisioned",
+    title: "KRaft controller quorum provisioned",
+    complete_when: "every expected controller is a voter, keeps up with the leader and, until the migration is \
+        finalized, has the migration flag",
+    checks: &[
+        CONTROLLER_VOTES,
+        QUORUM_HAS_LEADER,
+        CONTROLLER_ANSWERS,
+        VOTER_CAUGHT_UP,
+        VOTER_HAS_DISK,
+        CONTROLLERS_KNOWN,
+        NO_UNEXPECTED_VOTER,
+        check("controller-flag-on", Controllers, Assertion::Truth(ZK_MIGRATION_READY.is(true)))
+            .when(MIGRATION_UNFINISHED)
+            .severity(Severity::Error)
+            .predicate("have the migration flag")
+            .texts(
+                "{node} has the migration flag",
+                "{node} doesn't have the migration flag",
+                "can't tell whether {node} has the migration flag",
+            )
+            .because(
+                "Only a controller with the migration flag can migrate the metadata. The election of a controller \
+                 without the migration flag finalizes a running migration.",
+            )
+            .source("KIP-866; ActivationRecordsGenerator.java; ApiVersionsResponse tag 3, Kafka 3.5 to 3.9")
+            .manual_steps(&[CONTROLLER_FLAG])
+            .cured_by(RESTART_WITH_FLAG)
+            .never("Don't restart a broker or the leading controller while a voter doesn't have the migration flag."),
+        check("quorum-can-migrate", Quorum, Assertion::State(MIGRATION_STATE.at_least(ZkMigrationState::PreMigration)))
+            .severity(Severity::Error)
+            .predicate("can migrate from ZooKeeper")
+            .texts(
+                "ZkMigrationState is {value}",
+                "the controller quorum was first started without the migration flag",
+                "can't tell whether the controller quorum was first started with the migration flag",
+            )
+            .because("Controllers that were first started without the migration flag can never migrate the metadata.")
+            .source("KIP-866; ActivationRecordsGenerator.java: empty log, flag off")
+            .manual_steps(&[STATE, STATE_RECORDS])
+            .cured_by(FORMAT_CONTROLLERS)
+            .never(KEEP_CONTROLLER_DATA),
+        check("quorum-whole", Quorum, Assertion::Truth(QUORUM_IS_WHOLE.is(true)))
+            .severity(Severity::Error)
+            .predicate("has all its voters")
+            .texts(
+                "the controller quorum has all its voters",
+                "the controller quorum doesn't have all its voters",
+                "can't tell whether the controller quorum has all its voters",
+            )
+            .because("A dynamic quorum starts with one voter, and doesn't know how many will be added.")
+            .source("KIP-853: kafka-storage format --standalone, kafka-metadata-quorum add-controller")
+            .manual_steps(&[REPLICATION])
+            .remedy("declare-controllers", "List the ids of all controllers in --expect-controllers."),
+        SAME_CLUSTER,
+    ],
+    notices: &[],
+    step: Some(Step { gate: &PROVISION_QUORUM, brokers: BrokerMode::Zookeeper, state: ZkMigrationState::PreMigration }),
+};
+
+/// Otherwise, the upgrade comes first, and changes the rest.
+const CAN_MIGRATE: AppliesWhen = AppliesWhen {
+    reported_by: &["release-can-migrate"],
+    ..applies("to releases that can migrate", |view, node| RELEASE_CAN_MIGRATE.read(view, node))
+};
+
+pub(crate) const UPGRADE_BROKERS: Remedy =
+    Remedy::new("upgrade-brokers", "Upgrade the brokers to Kafka 3.9 first (kraft-check gate upgrade --to 3.9).");
+
+pub static PROVISION_QUORUM: Gate = Gate {
+    id: "gate:quorum-provisioned",
+    step: "set up the controllers",
+    done: &[],
+    checks: &[
+        check("release-can-migrate", ExpectedBrokers, Assertion::Truth(RELEASE_CAN_MIGRATE.is(true)))
+            .severity(Severity::Critical)
+            .blocks()
+            .predicate("run a release that can migrate")
+            .texts(
+                "{node} runs a release that can migrate",
+                "{node} can't migrate to KRaft{examples}",
+                "can't tell whether {node} runs a release that can migrate",
+            )
+            .because("Only Kafka 3.4 to 3.9 can migrate from ZooKeeper to KRaft.")
+            .source("KIP-866; highest versions of StopReplica and other requests in ApiVersions")
+            .manual_steps(&[KAFKA_VERSION])
+            .cured_by(UPGRADE_BROKERS),
+        check("release-keeps-metadata", ExpectedBrokers, Assertion::Truth(RELEASE_KEEPS_METADATA.is(true)))
+            .severity(Severity::Critical)
+            .blocks()
+            .predicate("run a release that migrates all metadata")
+            .texts(
+                "{node} runs a release that migrates all metadata",
+                "{node} would damage metadata during the migration{examples}",
+                "can't tell whether the release of {node} migrates all metadata",
+            )
+            .because("Kafka 3.4 doesn't migrate ACLs. Kafka 3.5 and 3.6 migrate quotas under wrong names.")
+            .source("KAFKA-16222, KAFKA-16411")
+            .manual_steps(&[KAFKA_VERSION])
+            .remedy(
+                "upgrade-or-accept",
+                "Upgrade to Kafka 3.9 first. If the cluster doesn't need this metadata, add --accept-known-defects.",
+            ),
+        check("protocol-allows-migration", ExpectedBrokers, Assertion::Truth(PROTOCOL_ALLOWS_MIGRATION.is(true)))
+            .when(CAN_MIGRATE)
+            .severity(Severity::Error)
+            .blocks()
+            .predicate("have a new enough inter.broker.protocol.version")
+            .texts(
+                "inter.broker.protocol.version of {node} allows the migration",
+                "inter.broker.protocol.version of {node} is too old{examples}",
+                "can't read inter.broker.protocol.version of {node}",
+            )
+            .because("The migration needs the protocol of Kafka 3.4 or later, and Kafka 3.9 needs that of 3.6.")
+            .source("KafkaConfig.scala, 3.4 to 3.9; KAFKA-17457")
+            .manual_steps(&[BROKER_CONFIGURATION])
+            .remedy(
+                "raise-protocol-version",
+                "Set inter.broker.protocol.version to the installed release, and restart one broker at a time. \
+                 Otherwise, the controllers or brokers can't start in migration mode.",
+            )
+            .one_at_a_time(),
+        check("log-dirs-allow-migration", ExpectedBrokers, Assertion::Truth(LOG_DIRS_ALLOW_MIGRATION.is(true)))
+            .when(CAN_MIGRATE)
+            .severity(Severity::Error)
+            .blocks()
+            .predicate("have log directories that the migration supports")
+            .texts(
+                "the migration supports the log directories of {node}",
+                "{node} has several log directories, which this version can't migrate{examples}",
+                "can't read log.dirs of {node}",
+            )
+            .because("Kafka 3.7 and later can migrate brokers with several log directories.")
+            .source("KIP-858; KafkaConfig.scala, 3.4 to 3.9")
+            .manual_steps(&[BROKER_CONFIGURATION])
+            .remedy(
+                "upgrade-for-log-dirs",
+                "Upgrade the brokers to Kafka 3.9, and set inter.broker.protocol.version to 3.9. Otherwise, brokers \
+                 can't start in migration mode: Cannot enable ZooKeeper migration with multiple log directories (aka \
+                 JBOD) without setting 'inter.broker.protocol.version' to 3.7-IV2 or higher.",
+            ),
+        check("no-absent-broker-with-replicas", Cluster, Assertion::Count(ABSENT_BROKERS_WITH_REPLICAS.at_most(0)))
+            .severity(Severity::Error)
+            .predicate("has no absent broker with replicas")
+            .texts(
+                "every broker that has replicas is running",
+                "brokers that have replicas but aren't running: {value}{examples}",
+                "can't tell whether every broker that has replicas is running",
+            )
+            .because("Kafka doesn't migrate the metadata before every broker that has replicas is registered.")
+            .source("KRaftMigrationDriver.java: areZkBrokersReadyForMigration")
+            .manual_steps(&[TOPICS, ZOOKEEPER_BROKERS])
+            .remedy(
+                "restore-or-reassign",
+                "Start these brokers. If a broker was removed, move its replicas to other brokers with \
+             kafka-reassign-partitions.sh.",
+            ),
+        check("controller-id-free", Controllers, Assertion::Truth(ID_IS_FREE.is(true)))
+            .when(CONTROLLERS_CONFIGURED)
+            .severity(Severity::Error)
+            .blocks()
+            .predicate("have ids that no broker has")
+            .texts(
+                "no broker has the id of {node}",
+                "a broker has the same id as {node}",
+                "can't tell whether a broker has the same id as {node}",
+            )
+            .because("Brokers and controllers share one range of ids. The migration begins, but never ends.")
+            .source("observed on 3.9.1: the broker is missing among the observers of the quorum")
+            .manual_steps(&[ZOOKEEPER_BROKERS])
+            .remedy(
+                "change-controller-id",
+                "Choose another id for {nodes}, such as 3001. Controllers must be separate processes during the \
+                 migration, not brokers with a second role.",
+            ),
+        check("no-migration-znode", Quorum, Assertion::Truth(MIGRATION_ZNODE_LEFT.is(false)))
+            .optional()
+            .severity(Severity::Error)
+            .blocks()
+            .predicate("finds no progress of an earlier attempt in ZooKeeper")
+            .texts(
+                "ZooKeeper has no /migration of an earlier attempt",
+                "/migration in ZooKeeper is left over from an earlier attempt",
+                "can't tell whether /migration is left over from an earlier attempt",
+            )
+            .because("New controllers would assume that the metadata has been migrated, and would never migrate it.")
+            .source("KAFKA-17146, KAFKA-19480")
+            .manual_steps(&[MIGRATION_ZNODE])
+            .remedy(
+                "delete-migration-znode",
+                "Delete /migration with zookeeper-shell.sh $ZOOKEEPER delete /migration. If zookeeper.connect has a \
+                 path, add it to the address.",
+            )
+            .never("Don't delete /controller, because it belongs to a running broker."),
+    ],
+    notices: &[BROKER_ID_GENERATED, MIGRATION_ZNODE_NOT_CHECKED],
+    health: &[BROKERS],
+    turn: None,
+};
+
+/// Closes no gate, because the restart in migration mode sets the id.
+const BROKER_ID_GENERATED: Check = notice("broker-id-generated", |view, _| {
+    let mut brokers = KnownBrokers.resolve(view);
+    brokers.retain(|broker| configs(view, *broker).is_ok_and(|(it, _)| it.value("node.id") == Some("-1")));
+    if brokers.is_empty() {
+        return Vec::new();
+    }
+    remark(format!("no broker.id is set on {}, which the migration doesn't support", list(&brokers)))
+})
+.because("A broker has no broker.id in its properties file. Kafka refuses to start such a broker in migration mode.")
+.manual_steps(&[CLUSTER_ID_ON_DISK])
+.advice(
+    "Set broker.id to the current id, and broker.id.generation.enable=false. kraft-check adds both to the \
+     configuration of the restart in migration mode.",
+)
+.documentation(documentation::MIGRATION);

@@ -1,0 +1,95 @@
+//! What `status` checks at any time, besides the stages and the cluster's health.
+//!
+//! Health doesn't include it, because a rolling restart must be able to continue.
+
+use crate::checks::Subjects::{Controllers, Quorum};
+use crate::checks::conditions::{CONTROLLER_NEEDS_ZOOKEEPER, applies};
+use crate::checks::controller_settings::CONTROLLER_HAS_CRITICAL_SETTINGS;
+use crate::checks::manual_steps::{CONTROLLER_FLAG, CONTROLLER_ZNODE, MIGRATION_ZNODE};
+use crate::checks::remedies::{RESTART_LEADER, RESTART_WITH_FLAG, START_ZOOKEEPER};
+use crate::checks::step::Stage;
+use crate::checks::{AppliesWhen, Assertion, Check, Severity, check};
+use crate::questions::upgrade::to_kafka_3_9::PROTOCOL_FITS;
+use crate::signals::migration_state::ZkMigrationState;
+use crate::signals::truth::{all, holds};
+use crate::signals::zookeeper::{DUAL_WRITE_ACTIVE, ZOOKEEPER_REFUSES, is_readable};
+use crate::signals::{BROKER_ON_ZOOKEEPER, MIGRATION_STATE, ZK_MIGRATION_READY, measured};
+
+pub static STATUS: Stage = Stage {
+    id: "status",
+    title: "Controllers ready to stay in charge",
+    complete_when: "the controllers have the settings of the brokers and, until somebody finalizes the migration, keep \
+        the migration flag and write changes to ZooKeeper",
+    notices: &[],
+    step: None,
+    checks: &[
+        CONTROLLER_KEEPS_FLAG.when(WAY_BACK_OPEN),
+        ZOOKEEPER_GETS_CHANGES.when(WAY_BACK_CHECKED),
+        CONTROLLER_HAS_CRITICAL_SETTINGS,
+        PROTOCOL_FITS.optional(),
+        check("controllers-have-zookeeper", Quorum, Assertion::Truth(ZOOKEEPER_REFUSES.is(false)))
+            .optional()
+            .when(CONTROLLER_NEEDS_ZOOKEEPER)
+            .severity(Severity::Error)
+            .predicate("has a running ZooKeeper")
+            .texts(
+                "ZooKeeper doesn't refuse connections",
+                "ZooKeeper is down, so a controller that stops can't start again, and the way back is closed{examples}",
+                "can't tell whether ZooKeeper is down",
+            )
+            .because("Until the migration is finalized, a controller exits 30 s after its start if ZooKeeper is down.")
+            .source("observed on 3.9.1: Encountered fatal fault; after two restarts, the quorum has no majority")
+            .manual_steps(&[CONTROLLER_ZNODE])
+            .cured_by(START_ZOOKEEPER)
+            .never("Don't restart a controller before that, except to finalize the migration."),
+    ],
+};
+
+pub(crate) const CONTROLLER_KEEPS_FLAG: Check =
+    check("controller-keeps-flag", Controllers, Assertion::Truth(ZK_MIGRATION_READY.is(true)))
+        .severity(Severity::Error)
+        .predicate("still have the migration flag")
+        .texts(
+            "{node} still has the migration flag",
+            "{node} doesn't have the migration flag, so its election would finalize the migration",
+            "can't tell whether {node} still has the migration flag",
+        )
+        .because("The first elected controller without the migration flag finalizes the migration.")
+        .source("ActivationRecordsGenerator.java; observed on 3.9.1")
+        .manual_steps(&[CONTROLLER_FLAG])
+        .cured_by(RESTART_WITH_FLAG);
+
+pub(crate) const ZOOKEEPER_GETS_CHANGES: Check =
+    check("zookeeper-gets-changes", Quorum, Assertion::Truth(DUAL_WRITE_ACTIVE.is(true)))
+        .severity(Severity::Error)
+        .predicate("still writes changes to ZooKeeper")
+        .texts(
+            "the controllers still write changes to ZooKeeper",
+            "the controllers no longer write changes to ZooKeeper, so these would be lost on the way back",
+            "can't tell whether the controllers still write changes to ZooKeeper",
+        )
+        .because("You can go back to ZooKeeper until you finalize the migration, but only with what ZooKeeper has.")
+        .source(
+            "KRaftMigrationDriver.java; observed on 3.9.1 after an election while ZooKeeper was unreachable for longer \
+             than its session timeout",
+        )
+        .manual_steps(&[CONTROLLER_ZNODE, MIGRATION_ZNODE])
+        .cured_by(RESTART_LEADER)
+        .never("Don't go back to ZooKeeper before that, because new topics would be lost.");
+
+const WAY_BACK_CHECKED: AppliesWhen = AppliesWhen {
+    allows_no_subjects: true,
+    ..applies(
+        "once all brokers run KRaft, until the migration is finalized, if ZooKeeper can be reached",
+        |view, subject| all([(WAY_BACK_OPEN.holds)(view, subject), is_readable(view)]),
+    )
+};
+
+/// While a broker uses ZooKeeper, a missing flag is a danger that blocks every stage. It also matters if that is unknown.
+const WAY_BACK_OPEN: AppliesWhen = AppliesWhen {
+    allows_no_subjects: true,
+    ..applies("once all brokers run KRaft, until the migration is finalized", |view, subject| {
+        let is_danger = BROKER_ON_ZOOKEEPER.read(view, subject).is_ok_and(|on_zookeeper| on_zookeeper.value);
+        all([holds(MIGRATION_STATE.is(ZkMigrationState::Migration), view, subject), measured(!is_danger, None)])
+    })
+};

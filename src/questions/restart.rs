@@ -1,0 +1,124 @@
+//! Whether a node may restart now, whatever the restart is for. A danger that the restart cures doesn't matter.
+
+use crate::checks::Subjects::{Controllers, KnownBrokers, Voters};
+use crate::checks::manual_steps::{CONTROLLER_ZNODE, REPLICATION, TOPIC_REPLICAS};
+use crate::checks::shared::MAY_RESTART;
+use crate::checks::step::Gate;
+use crate::checks::stop::{MAJORITY_REMAINS, NO_SHARED_PARTITION, REPLICAS_CAN_RETURN};
+use crate::checks::zookeeper::ZOOKEEPER_NOT_REACHED;
+use crate::checks::{Check, Remark, Subjects, documentation, notice, remark};
+use crate::judge::evaluated::{of_subject, unknown_node, worst_first};
+use crate::judge::gate::Judged;
+use crate::judge::plan::{failed, merged};
+use crate::judge::problems::dangers;
+use crate::judge::results::Results;
+use crate::probe::snapshot::Snapshot;
+use crate::questions::{Answer, Question};
+use crate::report::{FindingStatus, Report, Verdict};
+use crate::signals::REPORTED_CONTROLLER;
+use crate::signals::brokers::ReportedController;
+use crate::signals::process::has_both_roles;
+use crate::signals::subject::{Subject, dedup_nodes, list};
+
+pub static QUESTION: Question =
+    Question { only: Some(Subjects::Nodes), ..Question::new(&RESTART, Answer::Nodes(restart)) };
+
+static RESTART: Gate = Gate {
+    id: "gate:restart",
+    step: "restart a node",
+    done: &[],
+    checks: &[MAY_RESTART, REPLICAS_CAN_RETURN, NO_SHARED_PARTITION, MAJORITY_REMAINS],
+    notices: &[ONLY_METADATA_COPY, LEADERS_NOT_BACK, ACTIVE_CONTROLLER, ZOOKEEPER_NOT_REACHED],
+    health: &[],
+    turn: None,
+};
+
+/// Open if these nodes may be down at the same time.
+#[must_use]
+pub fn restart(nodes: &[Subject], snapshot: &Snapshot) -> Report {
+    let mut nodes = nodes.to_vec();
+    dedup_nodes(&mut nodes);
+    let view = &Results::of(snapshot).for_stop_of(&nodes);
+    let known = [KnownBrokers, Controllers].map(|subjects| subjects.resolve(view)).concat();
+    let mut evaluated = Vec::new();
+    for node in nodes.iter().copied() {
+        if known.contains(&node) || node.id().is_some_and(|id| has_both_roles(view, id)) {
+            evaluated.extend([&MAY_RESTART, &REPLICAS_CAN_RETURN].map(|check| of_subject(check, view, node)));
+        } else {
+            evaluated.push(unknown_node(&MAY_RESTART, node));
+        }
+    }
+    if let Some(first) = nodes.first() {
+        evaluated.extend([&NO_SHARED_PARTITION, &MAJORITY_REMAINS].map(|check| of_subject(check, view, *first)));
+    }
+    if evaluated.iter().any(|it| it.finding.status == FindingStatus::Blocked) {
+        // What waiting would cure has the same cause, or doesn't matter yet.
+        evaluated.retain(|it| it.finding.status != FindingStatus::NotYet);
+    }
+    worst_first(&mut evaluated);
+    let judged = Judged {
+        gate: &RESTART,
+        nodes,
+        is_next: true,
+        earlier: None,
+        done: None,
+        evaluated,
+        outages: Vec::new(),
+        view,
+    };
+    judged.report(&[], |verdict, judged| match verdict {
+        Verdict::Blocked => merged(dangers(&judged.evaluated), view),
+        _ => merged(failed(&judged.evaluated), view),
+    })
+}
+
+const ONLY_METADATA_COPY: Check =
+    notice("only-metadata-copy", |view, occasion| match Voters.resolve(view).as_slice() {
+        [voter] if occasion.nodes.iter().any(|node| node.id() == voter.id()) => {
+            vec![Remark::new(Some(*voter), format!("{voter} has the only copy of the metadata, so keep its disk"))]
+        }
+        _ => Vec::new(),
+    })
+    .because(
+        "A single controller has the only copy of the metadata. Without its disk, the brokers delete all their \
+         replicas, or rename them to *-stray from Kafka 3.7 on.",
+    )
+    .manual_steps(&[REPLICATION])
+    .advice("Keep the disk of this controller. Add two controllers, so that one of them can fail.")
+    .documentation(documentation::MIGRATION);
+
+/// The last restart isn't quite over.
+const LEADERS_NOT_BACK: Check = notice("leaders-not-back", |view, _| {
+    let led_by_others = view.topics().into_iter().flat_map(|(_, topics)| &topics.led_by_others);
+    let (brokers, counts): (Vec<Subject>, Vec<u32>) =
+        led_by_others.map(|(id, count)| (Subject::Broker(*id), *count)).unzip();
+    if brokers.is_empty() {
+        return Vec::new();
+    }
+    let count: u32 = counts.iter().sum();
+    remark(format!("other brokers still lead {count} partitions of {} since the last restart", list(&brokers)))
+})
+.because("After a restart, other brokers still lead the partitions of this broker, and have its load.")
+.manual_steps(&[TOPIC_REPLICAS])
+.advice(
+    "Wait 5 minutes, after which Kafka moves the leaders back unless auto.leader.rebalance.enable is false. Or run \
+     kafka-leader-election.sh --election-type preferred --all-topic-partitions.",
+)
+.documentation(documentation::MIGRATION);
+
+const ACTIVE_CONTROLLER: Check = notice("active-controller", |view, occasion| {
+    let is_active = |node: &&Subject| {
+        let is_broker =
+            REPORTED_CONTROLLER.read(view, **node).is_ok_and(|it| it.value == ReportedController::OneBroker);
+        let metadata = view.node(**node).ok().and_then(|node| node.metadata.result.as_ref().ok());
+        is_broker && metadata.is_some_and(|metadata| metadata.controller_ids.first().copied() == node.id())
+    };
+    let active = occasion.nodes.iter().filter(|_| view.known_brokers.len() > 1).filter(is_active);
+    active
+        .map(|node| Remark::new(Some(*node), format!("{node} is the active controller, so restart it last")))
+        .collect()
+})
+.because("With ZooKeeper, each restart of the active controller moves it to a broker that might restart next.")
+.manual_steps(&[CONTROLLER_ZNODE])
+.advice("In a rolling restart, restart this broker last. Then the controller moves only once.")
+.documentation(documentation::MIGRATION);

@@ -1,0 +1,3 @@
+//! The rollback of a migration that isn't finalized.
+
+pub mod gate;

@@ -1,0 +1,368 @@
+//! The way back to ZooKeeper.
+
+use crate::checks::Subjects::{ExpectedBrokers, Quorum};
+use crate::checks::conditions::{MIGRATED, NOT_FINALIZED};
+use crate::checks::config_changes::{return_to_migration_mode, return_to_zookeeper};
+use crate::checks::manual_steps::{
+    BROKER_APIS, BROKER_FLAG, CONTROLLER_ZNODE, DIRECTORY_VERSION, MIGRATION_ZNODE, STATE, STATUS,
+};
+use crate::checks::step::{BROKERS, CONTROLLERS, Gate, Turn, turn};
+use crate::checks::{Assertion, Check, Severity, Targets, check, documentation, notice, remark};
+use crate::judge::gate::{Judged, done_by, done_by_all, remaining};
+use crate::judge::outages::Outage;
+use crate::judge::plan::{self, gate_for, simple};
+use crate::judge::results::Results;
+use crate::judge::sentences::sentence;
+use crate::probe::snapshot::{Depth, ErrorKind, NodeKind, Snapshot};
+use crate::questions::migration::stages::checks_of_gate;
+use crate::questions::migration::status_checks::{CONTROLLER_KEEPS_FLAG, ZOOKEEPER_GETS_CHANGES};
+use crate::questions::{Answer, Question};
+use crate::report::{Action, REMOVE_CONTROLLERS, Report, Verdict};
+use crate::signals::brokers::BrokerMode;
+use crate::signals::migration_state::ZkMigrationState;
+use crate::signals::rollback_step::{
+    CONTROLLERS_STOPPED, MIGRATION_ZNODE_UNCHANGED, MISSING_IN_ZOOKEEPER, ON_PLAIN_ZOOKEEPER, ROLLBACK_STEP_KNOWN,
+    RollbackStep, STOPPED_ON_PURPOSE, WITHOUT_KRAFT_CONTROLLER, commands_to_leave_controllers, rollback_step,
+};
+use crate::signals::subject::Subject;
+use crate::signals::turn::TURN_TO_GO_BACK;
+use crate::signals::view::ClusterView;
+use crate::signals::zookeeper::{commands_by_hand, requires_login};
+use crate::signals::{BROKER_MODE, MIGRATION_STATE};
+
+pub static QUESTION: Question = Question {
+    steps: &ROLLBACK,
+    summary: Some("take the next step back to ZooKeeper"),
+    only: Some(ExpectedBrokers),
+    depth: Depth::Health,
+    answer: Answer::Cluster(rollback),
+};
+
+/// `only` asks whether this broker may be stopped now.
+#[must_use]
+pub fn rollback(only: Option<Subject>, snapshot: &Snapshot) -> Report {
+    let view = &Results::of(snapshot);
+    let step = rollback_step(view).ok();
+    let gate = step.map_or(&ROLLBACK[0], rollback_gate);
+    let checks = if step.is_some() { checks_of_gate(None, gate) } else { vec![&STEP_KNOWN] };
+    let done = match only {
+        Some(node) => done_by(rollback_gate(RollbackStep::Done), node, view),
+        None if step == Some(RollbackStep::Done) => done_by_all(gate.done, view),
+        None => None,
+    };
+    let mut judged = Judged::of(gate, only, &checks, done, view);
+    judged.outages.retain(|outage| is_unexpected(outage, step, view));
+    judged.report(&[], |verdict, judged| match (verdict, only) {
+        (Verdict::Done, None) => remove_controllers(view).into_iter().collect(),
+        (Verdict::Done, Some(_)) => Vec::new(),
+        (Verdict::Complete, _) => steps(gate, only, view),
+        _ => match by_hand(view).filter(|_| verdict == Verdict::Unknown && only.is_none()) {
+            Some(by_hand) => vec![by_hand],
+            None => plan::next(&judged.evaluated, &judged.outages, view),
+        },
+    })
+}
+
+/// Once the controllers have been stopped, they must stay down.
+fn is_unexpected(outage: &Outage, step: Option<RollbackStep>, view: &ClusterView<'_>) -> bool {
+    let mut controllers = view.probe.nodes_of(NodeKind::Controller);
+    let is_controller = matches!(outage.node, Some(Subject::Controller(_)))
+        || controllers.any(|node| outage.endpoint.as_ref() == Some(&node.endpoint));
+    !is_controller || matches!(step, Some(RollbackStep::LeaveKraft | RollbackStep::StopControllers))
+}
+
+fn steps(gate: &'static Gate, only: Option<Subject>, view: &Results<'_>) -> Vec<Action> {
+    // The answer for one node is this precondition.
+    let with_precondition = |action: Action| match only {
+        None if action.one_at_a_time => {
+            let command = gate_for(QUESTION.name(), &action.nodes, view.declared.brokers.is_some());
+            Action { only_if: Some(command), ..action }
+        }
+        _ => action,
+    };
+    remaining(gate, only, view).into_iter().map(|action| with_commands(with_precondition(action), view)).collect()
+}
+
+/// Going back without a look at ZooKeeper can lose topics.
+fn by_hand(view: &ClusterView<'_>) -> Option<Action> {
+    let (error, commands) = commands_by_hand(view)?;
+    let text = if error.kind == ErrorKind::ZookeeperLogin { ZOOKEEPER_LOGIN } else { ZOOKEEPER_TLS };
+    Some(Action { commands, ..simple("read-zookeeper", error.kind.id(), text.to_owned()) })
+}
+
+/// Without a controller, every minute counts, so the commands are there before the controllers stop.
+fn with_commands(action: Action, view: &ClusterView<'_>) -> Action {
+    if ![STOP_CONTROLLERS_ID, DELETE_ZNODES_ID].contains(&action.id) {
+        return action;
+    }
+    let commands = commands_to_leave_controllers(view);
+    if commands.is_empty() {
+        return action;
+    }
+    let order = "run these commands at once, in this order. Until then, the cluster has no controller.";
+    let text =
+        if action.id == STOP_CONTROLLERS_ID { format!("{} After that, {order}", action.text) } else { sentence(order) };
+    let login = "They need the login of a broker: export KAFKA_OPTS=-Djava.security.auth.login.config=FILE.";
+    let login = if requires_login(view) { format!(" {login}") } else { String::new() };
+    Action { text: text + &login, commands, irreversible: true, ..action }
+}
+
+/// Controllers with the metadata of this attempt would prevent the next one.
+fn remove_controllers(view: &ClusterView<'_>) -> Option<Action> {
+    let has_controllers = view.probe.nodes_of(NodeKind::Controller).next().is_some();
+    let (id, text) = REMOVE_CONTROLLERS;
+    has_controllers.then(|| Action { deletes_data: true, ..simple(id, id, text.to_owned()) })
+}
+
+/// The name for `wait`. All steps share it.
+const ID: &str = "gate:rollback";
+
+pub(crate) const STOP_CONTROLLERS_ID: &str = "stop-controllers";
+pub(crate) const DELETE_ZNODES_ID: &str = "delete-znodes";
+
+// What to do if ZooKeeper needs settings that kraft-check doesn't have.
+pub(crate) const ZOOKEEPER_TLS: &str = "Copy the zookeeper.ssl.* properties of a broker to the file for \
+    --command-config. Until then, check /controller and /migration by hand.";
+pub(crate) const ZOOKEEPER_LOGIN: &str = "Check /controller and /migration by hand, with the login of a broker: export \
+    KAFKA_OPTS=-Djava.security.auth.login.config=FILE.";
+
+/// In the order of the steps.
+static ROLLBACK: [Gate; 4] = [LEAVE_KRAFT, STOP_CONTROLLERS, DELETE_ZNODES, LEAVE_MIGRATION];
+
+fn rollback_gate(step: RollbackStep) -> &'static Gate {
+    let [leave_kraft, stop_controllers, delete_znodes, leave_migration] = &ROLLBACK;
+    match step {
+        RollbackStep::LeaveKraft => leave_kraft,
+        RollbackStep::StopControllers => stop_controllers,
+        RollbackStep::DeleteZnodes => delete_znodes,
+        RollbackStep::LeaveMigration | RollbackStep::Done => leave_migration,
+    }
+}
+
+const LEAVE_KRAFT: Gate = Gate {
+    id: ID,
+    step: "take step 1 of 4 back to ZooKeeper: restart the KRaft brokers in migration mode",
+    done: &[BROKER_LEFT_KRAFT],
+    checks: &[
+        check("rollback-allowed", Quorum, Assertion::State(MIGRATION_STATE.is(ZkMigrationState::Migration)))
+            .severity(Severity::Error)
+            .blocks()
+            .predicate("can go back to ZooKeeper")
+            .texts(
+                "the migration isn't finalized",
+                "the migration is finalized or never took place, so the cluster can't go back to ZooKeeper: {value}",
+                "can't tell whether the cluster can go back to ZooKeeper",
+            )
+            .because("After the migration has been finalized, the controllers don't accept ZooKeeper brokers.")
+            .source("ClusterControlManager.java; observed on 3.9.1: Controller does not support registering ZK brokers")
+            .manual_steps(&[STATE])
+            .remedy("stay-on-kraft", "Stay on KRaft. If a broker runs in migration mode, restart it in KRaft mode.")
+            .never("Don't restart a broker in migration mode, because it would know no topic."),
+        CONTROLLER_KEEPS_FLAG.when(NOT_FINALIZED),
+        ZOOKEEPER_GETS_CHANGES.when(MIGRATED).optional().blocks(),
+        ZOOKEEPER_HAS_CHANGES,
+    ],
+    notices: &[FORMATTED_DIRECTORIES],
+    health: &[BROKERS, CONTROLLERS],
+    turn: Some(TURN),
+};
+
+const STOP_CONTROLLERS: Gate = Gate {
+    id: ID,
+    step: "take step 2 of 4 back to ZooKeeper: stop all controllers",
+    done: &[ALL_CONTROLLERS_STOPPED],
+    checks: &[ZOOKEEPER_GETS_CHANGES.when(MIGRATED).optional().blocks(), ZOOKEEPER_HAS_CHANGES],
+    notices: &[FORMATTED_DIRECTORIES],
+    health: &[BROKERS],
+    turn: Some(TURN),
+};
+
+const DELETE_ZNODES: Gate = Gate {
+    id: ID,
+    step: "take step 3 of 4 back to ZooKeeper: delete /controller and /migration",
+    done: &[check("znodes-deleted", Quorum, Assertion::Truth(WITHOUT_KRAFT_CONTROLLER.is(true)))
+        .predicate("has left ZooKeeper")
+        .texts(
+            "a broker can be the controller",
+            "/controller and /migration in ZooKeeper still belong to the KRaft controllers",
+            "can't tell whether /controller in ZooKeeper belongs to a KRaft controller",
+        )
+        .because("Brokers elect a controller among themselves after /controller has been deleted.")
+        .source("KafkaController.scala; observed on 3.9.1: a broker is the controller 7 s later")
+        .manual_steps(&[CONTROLLER_ZNODE, MIGRATION_ZNODE])
+        .remedy(
+            DELETE_ZNODES_ID,
+            "Delete /controller and /migration in ZooKeeper with the commands of kraft-check gate rollback.",
+        )
+        .irreversible()
+        .never("Don't start the controllers again, because the cluster would then have two controllers.")],
+    checks: &[
+        ALL_CONTROLLERS_STOPPED,
+        check("controllers-stopped-on-purpose", Quorum, Assertion::Truth(STOPPED_ON_PURPOSE.is(true)))
+            .severity(Severity::Critical)
+            .blocks()
+            .predicate("was stopped on purpose")
+            .texts(
+                "somebody stopped the controllers on purpose",
+                "all controllers are down, and only a person knows whether they were stopped on purpose",
+                "can't tell whether the controllers were stopped on purpose",
+            )
+            .because(
+                "After a failure of the controllers, ZooKeeper can lack the latest changes. Without the controllers, these \
+                 are lost, such as new topics.",
+            )
+            .source("observed on 3.9.1: a topic was lost after a crash of all controllers")
+            .manual_steps(&[MIGRATION_ZNODE])
+            .remedy(
+                "confirm-stop",
+                "If the controllers have failed, start them. If you stopped them after step 2 was open, run kraft-check gate \
+                 rollback --controllers-stopped, which prints the commands.",
+            )
+            .on(Targets::Nobody)
+            .never("Don't delete /controller or /migration after a failure of the controllers."),
+        check("zookeeper-is-quiet", Quorum, Assertion::Truth(MIGRATION_ZNODE_UNCHANGED.is(true)))
+            .severity(Severity::Error)
+            .predicate("doesn't write to ZooKeeper")
+            .texts(
+                "no controller writes to ZooKeeper",
+                "a controller still writes to ZooKeeper",
+                "can't tell whether a controller still writes to ZooKeeper",
+            )
+            .because("If /controller is deleted while a controller is running, the cluster has two controllers.")
+            .source("observed on 3.9.1: the controller went on writing /migration")
+            .manual_steps(&[CONTROLLER_ZNODE, MIGRATION_ZNODE])
+            .remedy("find-controller", "Stop the controller whose id is in /controller in ZooKeeper."),
+    ],
+    notices: &[FORMATTED_DIRECTORIES],
+    health: &[],
+    turn: Some(TURN),
+};
+
+const LEAVE_MIGRATION: Gate = Gate {
+    id: ID,
+    step: "take the last step back to ZooKeeper: restart the brokers without the migration flag",
+    done: &[check("broker-left-migration", ExpectedBrokers, Assertion::Broker(BROKER_MODE.is(BrokerMode::Zookeeper)))
+        .predicate("use ZooKeeper without the migration flag")
+        .texts(
+            "{node} uses ZooKeeper without the migration flag",
+            "{node} still has the migration flag",
+            "can't tell whether {node} still has the migration flag",
+        )
+        .because("A broker with the migration flag looks for KRaft controllers.")
+        .source("KIP-866")
+        .manual_steps(&[BROKER_FLAG])
+        .remedy(
+            "leave-migration-mode",
+            "Stop all automation of the migration. Then restart {nodes} with the configuration below. Restart one \
+             broker at a time, and wait until all replicas are in sync before the next restart (kraft-check wait \
+             gate:rollback). Without the controllers, kraft-check wait health can't succeed.",
+        )
+        .config(return_to_zookeeper)
+        .one_at_a_time()],
+    checks: &[],
+    // Without KRaft controllers, brokers in migration mode don't answer requests for the controller.
+    notices: &[FORMATTED_DIRECTORIES],
+    health: &[&[
+        "broker-answers",
+        "broker-listed",
+        "no-unexpected-broker",
+        "broker-lists-others",
+        "broker-addresses-known",
+        "topics-shown",
+        "no-offline-partition",
+        "no-under-replicated",
+        "no-under-min-isr",
+    ]],
+    turn: Some(TURN),
+};
+
+const TURN: Turn = Turn {
+    done: ON_PLAIN_ZOOKEEPER,
+    next: &[turn(
+        "turn-to-go-back",
+        ExpectedBrokers,
+        Assertion::Truth(TURN_TO_GO_BACK.is(true)),
+        "{node} must not be restarted yet{examples}",
+    )],
+};
+
+/// For a cluster whose next step is unknown.
+pub static STEP_KNOWN: Check = check("rollback-step-known", Quorum, Assertion::Truth(ROLLBACK_STEP_KNOWN.is(true)))
+    .severity(Severity::Error)
+    .predicate("has a known position on the way back")
+    .texts(
+        "the next step on the way back is known",
+        "the next step on the way back is unknown",
+        "can't tell how far the cluster is on the way back to ZooKeeper",
+    )
+    .because("The next step depends on the mode of the brokers and on /controller in ZooKeeper.")
+    .source("KIP-866")
+    .manual_steps(&[BROKER_APIS, CONTROLLER_ZNODE])
+    .remedy("make-zookeeper-readable", "Open the port of ZooKeeper for this host, or set --zookeeper.");
+
+const BROKER_LEFT_KRAFT: Check =
+    check("broker-left-kraft", ExpectedBrokers, Assertion::Broker(BROKER_MODE.at_most(BrokerMode::Migration)))
+        .predicate("have left KRaft")
+        .texts("{node} uses ZooKeeper", "{node} runs KRaft", "can't tell whether {node} runs KRaft")
+        .because("Only a broker in migration mode can return to ZooKeeper.")
+        .source("KIP-866; observed on 3.7.2 and 3.9.1")
+        .manual_steps(&[BROKER_APIS])
+        .remedy(
+            "return-to-migration-mode",
+            "Stop all automation of the migration. Then restart {nodes} in migration mode with the configuration \
+             below. Restart one broker at a time, and wait until all replicas are in sync before the next restart.",
+        )
+        .config(return_to_migration_mode)
+        .one_at_a_time()
+        .never("Don't delete or format the broker's log directories, because they contain the topics.");
+
+const ALL_CONTROLLERS_STOPPED: Check =
+    check("controllers-stopped", Quorum, Assertion::Truth(CONTROLLERS_STOPPED.is(true)))
+        .predicate("is stopped")
+        .texts(
+            "all controllers are stopped",
+            "a controller is still running{examples}",
+            "can't tell whether all controllers are stopped",
+        )
+        .because("A running controller would go on writing to ZooKeeper.")
+        .source("observed on 3.9.1: two controllers at the same time")
+        .manual_steps(&[STATUS])
+        .remedy(
+            STOP_CONTROLLERS_ID,
+            "Stop all automation of the migration. Then stop {controllers}, and leave them stopped.",
+        )
+        .on(Targets::Controllers)
+        .never("Don't delete /controller while a controller is running, because the cluster would have two.");
+
+const ZOOKEEPER_HAS_CHANGES: Check =
+    check("zookeeper-has-changes", Quorum, Assertion::Count(MISSING_IN_ZOOKEEPER.at_most(0)))
+        .when(MIGRATED)
+        .severity(Severity::Error)
+        .predicate("has written all changes to ZooKeeper")
+        .texts(
+            "ZooKeeper has all metadata changes",
+            "ZooKeeper doesn't have the latest metadata changes yet: {value}",
+            "can't tell whether ZooKeeper has all metadata changes",
+        )
+        .because("Changes that ZooKeeper doesn't have are lost on the way back, such as new topics.")
+        .source("KRaftMigrationDriver.java; observed on 3.9.1")
+        .manual_steps(&[CONTROLLER_ZNODE, MIGRATION_ZNODE, STATUS])
+        .remedy(
+            "wait-for-zookeeper",
+            "Wait until ZooKeeper has all changes. If the number grows, check ZooKeeper, and then restart {leader} \
+             without changing its configuration.",
+        )
+        .on(Targets::Nobody)
+        .never("Don't stop the controllers before that, because new topics would be lost.");
+
+const FORMATTED_DIRECTORIES: Check = notice("formatted-directories", |_, occasion| {
+    let clause = "brokers whose log directories were formatted during the migration need a manual change before the last \
+                  restart (kraft-check explain rollback)";
+    if occasion.nodes.is_empty() { remark(clause) } else { Vec::new() }
+})
+.because("A broker can't return to ZooKeeper if its log directories were formatted during the migration. Only the \
+     disk shows this.")
+.manual_steps(&[DIRECTORY_VERSION])
+.advice("Before the last restart of such a broker, change version=1 to version=0 and node.id to broker.id in \
+     meta.properties (kraft-check explain rollback).")
+.documentation(documentation::MIGRATION);

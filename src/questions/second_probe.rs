@@ -1,0 +1,85 @@
+//! Whether a second probe must follow the first one, and when.
+
+use std::time::Duration;
+
+use crate::checks::guards::GUARDS;
+use crate::checks::health::HEALTH;
+use crate::judge::evaluated::verdict;
+use crate::judge::guards;
+use crate::judge::results::{Results, evaluate_checks};
+use crate::probe::snapshot::{Depth, ErrorKind, Snapshot};
+use crate::questions::migration::stages;
+use crate::report::Verdict;
+use crate::signals::migration_state::ZkMigrationState;
+use crate::signals::rollback_step::MIGRATION_ZNODE_UNCHANGED;
+use crate::signals::subject::Subject;
+use crate::signals::view::ClusterView;
+use crate::signals::zookeeper::DUAL_WRITE_ACTIVE;
+use crate::signals::{MIGRATION_STATE, Signal};
+
+/// Delay before the second probe, which confirms a guard.
+const CONFIRM_GUARD_AFTER: Duration = Duration::from_secs(2);
+/// In this time, the metadata log of an idle quorum grows by ten records, and each is written to ZooKeeper.
+const CONFIRM_ZOOKEEPER_AFTER: Duration = Duration::from_secs(5);
+/// In this time, every healthy follower fetches twice.
+const CHECK_HEALTH_AFTER: Duration = Duration::from_secs(1);
+
+/// When a second probe must follow the only one. `None` if the first one decides: it shows no danger, and if it contains
+/// health, a healthy cluster. With `always_twice`, health needs two probes in any case. If no node responded, a second
+/// probe would only double the time until the timeout.
+#[must_use]
+pub fn second_probe_delay(snapshot: &Snapshot, always_twice: bool) -> Option<Duration> {
+    let is_decided = || {
+        let evaluated = evaluate_checks(&stages::checks_of([&HEALTH]), true, &Results::of(snapshot), None);
+        let verdict = verdict(evaluated.iter().map(|it| it.finding.status));
+        verdict == Verdict::Complete && !evaluated.iter().any(|it| it.is_unconfirmed)
+    };
+    let mut nodes = snapshot.probes.iter().flat_map(|probe| &probe.nodes);
+    let can_decide = snapshot.depth >= Depth::Health && nodes.any(|node| node.api_versions.result.is_ok());
+    let health_delay = || (can_decide && (always_twice || !is_decided())).then_some(CHECK_HEALTH_AFTER);
+    confirmation_delay(snapshot).or_else(health_delay)
+}
+
+/// When a second probe must confirm a danger that the only probe shows. `None` if there is no danger.
+#[must_use]
+pub fn confirmation_delay(snapshot: &Snapshot) -> Option<Duration> {
+    let [only] = snapshot.probes.as_slice() else { return None };
+    let view = ClusterView::new(snapshot, only);
+    if awaits_dual_write(&view) || is_unconfirmed(MIGRATION_ZNODE_UNCHANGED, &view) {
+        return Some(CONFIRM_ZOOKEEPER_AFTER);
+    }
+    has_danger(&view).then_some(CONFIRM_GUARD_AFTER)
+}
+
+/// The pause between attempts at the second probe, if the first one only leaves open whether changes reach ZooKeeper.
+/// That they don't takes the whole delay to prove. That they do often shows a moment after an election.
+#[must_use]
+pub fn early_probe_delay(snapshot: &Snapshot) -> Option<Duration> {
+    let view = ClusterView::new(snapshot, snapshot.probes.first()?);
+    let needs_whole_delay = || is_unconfirmed(MIGRATION_ZNODE_UNCHANGED, &view) || has_danger(&view);
+    (awaits_dual_write(&view) && !needs_whole_delay()).then_some(CHECK_HEALTH_AFTER)
+}
+
+/// Whether the last probe shows that changes reach ZooKeeper, or that they needn't.
+#[must_use]
+pub fn is_dual_write_settled(snapshot: &Snapshot) -> bool {
+    let results = Results::of(snapshot);
+    let is_active = DUAL_WRITE_ACTIVE.read(&results, Subject::Quorum);
+    is_finalized(&results) || is_active.map_or_else(|it| it.error.kind == ErrorKind::NotAsked, |it| it.value)
+}
+
+fn awaits_dual_write(view: &ClusterView<'_>) -> bool {
+    is_unconfirmed(DUAL_WRITE_ACTIVE, view) && !is_finalized(view)
+}
+
+fn is_finalized(view: &ClusterView<'_>) -> bool {
+    MIGRATION_STATE.read(view, Subject::Quorum).is_ok_and(|state| state.value == ZkMigrationState::PostMigration)
+}
+
+fn is_unconfirmed(signal: Signal<bool>, view: &ClusterView<'_>) -> bool {
+    signal.read(view, Subject::Quorum).is_err_and(|it| it.error.kind == ErrorKind::NotConfirmed)
+}
+
+fn has_danger(view: &ClusterView<'_>) -> bool {
+    GUARDS.iter().any(|guard| guards::triggers_for_any(guard, view))
+}

@@ -1,0 +1,257 @@
+//! Compares the cluster with an earlier recording.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use crate::checks::manual_steps::{REPLICATION, TOPICS_LISTED};
+use crate::checks::remedies::RESTORE_METADATA;
+use crate::checks::{Assertion, Check, Occasion, Severity, Subjects, check, documentation, notice, remark};
+use crate::judge::failed_requests::cluster_id;
+use crate::judge::notices::warnings;
+use crate::judge::plan::{merged, simple};
+use crate::judge::problems::{dangers, problems};
+use crate::judge::results::Results;
+use crate::judge::sentences::{format_age, lowercase_first, minute};
+use crate::judge::summary::{first_clause, labelled};
+use crate::probe::snapshot::{Snapshot, Timestamp};
+use crate::questions::complete::evaluate;
+use crate::questions::migration::stages::brokers_migrated::BROKERS_MIGRATED;
+use crate::report::summary::{Clause, Summary};
+use crate::report::{Action, BEGIN_PAUSE, Question, Report, Verdict};
+use crate::signals::brokers::{BrokerMode, any_in_mode};
+use crate::signals::deltas::earlier;
+use crate::signals::subject::{Subject, list};
+use crate::signals::view::ClusterView;
+use crate::signals::{Signal, Unavailable, measured, signal};
+
+pub(crate) static NOTICES: &[Check] = &[METADATA_LOST, NODES_NOT_COMPARED, NODES_CHANGED];
+
+/// Adds what has changed since the recording. Lost topics outweigh every other answer.
+#[must_use]
+pub fn compared(mut report: Report, recorded: &Snapshot, current: &Snapshot) -> Report {
+    let view = &Results::since(recorded, current);
+    let lost = view.of_check(&RECORDED_TOPICS_KEPT);
+    if dangers(&lost).next().is_none() {
+        // Only the worst notice counts.
+        report.warnings.extend(warnings(NOTICES, Occasion::default(), view).into_iter().next());
+        return report;
+    }
+    report.problems.splice(0..0, problems(false, &lost, &[], view));
+    report.findings.splice(0..0, lost.iter().map(|it| (*it.finding).clone()));
+    let summary = labelled(false, Verdict::Blocked, first_clause(&report.problems).unwrap_or_default());
+    let summary = Summary { cluster: report.summary.cluster, ..summary };
+    Report { verdict: Verdict::Blocked, access_denied: false, summary, actions: merged(lost.iter(), view), ..report }
+}
+
+/// Topics that are missing while the metadata log continues have been deleted.
+const TOPICS_LOST: Signal<u64> = signal("topics of the recording that are lost", |view, _| {
+    let recorded = earlier(view)?;
+    let missing = recorded.topics()?.1.topics.saturating_sub(view.topics()?.1.topics);
+    measured(if has_lost_metadata(recorded, view) { missing.into() } else { 0 }, None)
+});
+
+pub(crate) static RECORDED_TOPICS_KEPT: Check = check(
+    "recorded-topics-kept",
+    Subjects::Quorum,
+    Assertion::Count(TOPICS_LOST.at_most(0)),
+)
+.optional()
+.severity(Severity::Critical)
+.blocks()
+.predicate("has the topics of the recording in --since")
+.texts(
+    "the controllers have the topics of the recording",
+    "the controllers have lost their metadata. Topics of the recording that are missing: {value}",
+    "can't compare the topics with the recording",
+)
+.because("The metadata log is shorter than in the recording, so the controllers have started with empty or old disks.")
+.source("KAFKA-14205; observed on 3.9.2: all partitions end in -stray")
+.manual_steps(&[REPLICATION, TOPICS_LISTED])
+.cured_by(RESTORE_METADATA)
+.never("Don't create the missing topics again, and don't delete any data.");
+
+/// The recording, and its age.
+fn recording<'v, 'a>(current: &'v ClusterView<'a>) -> Option<(&'v ClusterView<'a>, String)> {
+    let recorded = current.earlier.as_deref()?;
+    Some((recorded, format_age(current.probe.ended.since(recorded.probe.ended))))
+}
+
+const METADATA_LOST: Check = notice("metadata-lost", |view, _| match recording(view) {
+    Some((recorded, age)) if has_lost_metadata(recorded, view) => remark(format!(
+        "the controllers have lost metadata since the recording {age} ago, so topics can be missing. Don't delete \
+         directories that end in -stray or -delete, and restore the controllers (kraft-check explain controllers)"
+    )),
+    _ => Vec::new(),
+})
+.because(
+    "The metadata log of the controllers is shorter than in the recording in --since. The controllers have started \
+     with empty or old disks.",
+)
+.manual_steps(&[REPLICATION])
+.advice("Stop all automation, and restore the controllers (kraft-check explain controllers).")
+.documentation(documentation::KRAFT_TOOLS);
+
+const NODES_NOT_COMPARED: Check = notice("nodes-not-compared", |view, _| {
+    let Some((recorded, age)) = recording(view) else { return Vec::new() };
+    let Err(failure) = processes(recorded).and(processes(view)) else { return Vec::new() };
+    remark(format!("can't compare the nodes with the recording {age} ago: {}", failure.error.message))
+})
+.because(
+    "kraft-check can't tell whether nodes were added, removed, replaced or restarted since the recording in \
+     --since, because it needs the metadata log of both times.",
+)
+.manual_steps(&[REPLICATION])
+.advice(
+    "Make sure that a controller responds, and that the user of kraft-check may read the metadata log \
+     (kraft-check doctor).",
+)
+.documentation(documentation::MIGRATION);
+
+const NODES_CHANGED: Check = notice("nodes-changed", |view, _| {
+    let Some((recorded, age)) = recording(view) else { return Vec::new() };
+    let (Ok(before), Ok(now)) = (processes(recorded), processes(view)) else { return Vec::new() };
+    let mut groups: BTreeMap<&str, Vec<Subject>> = BTreeMap::new();
+    for node in before.keys().chain(now.keys()).collect::<BTreeSet<_>>() {
+        if let Some(change) = change(before.get(node), now.get(node)) {
+            groups.entry(change).or_default().push(*node);
+        }
+    }
+    let changes: Vec<String> = groups.iter().map(|(change, nodes)| format!("{} {change}", list(nodes))).collect();
+    if changes.is_empty() {
+        return Vec::new();
+    }
+    remark(format!("changes since the recording {age} ago: {}", changes.join(", ")))
+})
+.because("Nodes were added, removed, replaced or restarted since the recording in --since.")
+.manual_steps(&[REPLICATION])
+.advice(
+    "Make sure that each change was intended. A replaced broker needs a manual change before it can return to \
+     ZooKeeper (kraft-check explain rollback).",
+)
+.documentation(documentation::MIGRATION);
+
+/// The id of the recorded cluster if it differs from that of the current one. Unknown ids don't differ.
+#[must_use]
+pub fn other_cluster(recorded: &Snapshot, current: &Snapshot) -> Option<String> {
+    let id = |snapshot: &Snapshot| cluster_id(&Results::of(snapshot));
+    id(recorded).zip(id(current)).filter(|(recorded, current)| recorded != current).map(|(recorded, _)| recorded)
+}
+
+/// The metadata log never becomes shorter, and the epoch never falls, unless the controllers start with empty disks. On the
+/// way back to ZooKeeper, they do.
+fn has_lost_metadata(recorded: &ClusterView<'_>, current: &ClusterView<'_>) -> bool {
+    let quorum = |view: &ClusterView<'_>| {
+        let leader = view.live_leader().ok().filter(|_| any_in_mode(view, BrokerMode::Kraft))?;
+        Some((leader.quorum_info.epoch, leader.quorum_info.high_watermark))
+    };
+    let quorums = quorum(recorded).zip(quorum(current)).filter(|_| cluster_id(recorded) == cluster_id(current));
+    quorums.is_some_and(|(before, now)| now.0 < before.0 || now.1 < before.1)
+}
+
+/// What identifies the process and the disks of a node.
+struct Process<'a> {
+    /// Each start has its own id. `None` if the node doesn't register.
+    incarnation: Option<&'a str>,
+    /// Each formatted directory has its own id. Empty if unknown.
+    directories: Vec<&'a str>,
+}
+
+/// The registered brokers and the voters.
+fn processes<'a>(view: &ClusterView<'a>) -> Result<BTreeMap<Subject, Process<'a>>, Box<Unavailable>> {
+    let (log, leader) = (view.log()?, view.live_leader()?);
+    let brokers = log.records.brokers.iter().map(|broker| {
+        let directories = broker.log_dirs.iter().map(String::as_str).collect();
+        (Subject::Broker(broker.id), Process { incarnation: Some(&broker.incarnation), directories })
+    });
+    let controllers = view.voters.iter().map(|id| {
+        let incarnation = log.controller(*id).and_then(|controller| controller.incarnation.as_deref());
+        let directories = leader.quorum_info.directories.get(id).map(String::as_str).into_iter().collect();
+        (Subject::Controller(*id), Process { incarnation, directories })
+    });
+    Ok(brokers.chain(controllers).collect())
+}
+
+fn change(before: Option<&Process<'_>>, now: Option<&Process<'_>>) -> Option<&'static str> {
+    let (before, now) = match (before, now) {
+        (Some(before), Some(now)) => (before, now),
+        (None, _) => return Some("added"),
+        (_, None) => return Some("removed"),
+    };
+    let has_directories = !before.directories.is_empty() && !now.directories.is_empty();
+    if has_directories && !now.directories.iter().any(|directory| before.directories.contains(directory)) {
+        return Some("replaced");
+    }
+    let has_restarted = before.incarnation.zip(now.incarnation).is_some_and(|(before, now)| before != now);
+    has_restarted.then_some("restarted")
+}
+
+/// The pause before the migration is finalized. Restarts don't matter.
+#[derive(Debug, Clone)]
+pub struct Pause {
+    pub required: Duration,
+    /// When all brokers ran KRaft, and the id of their cluster.
+    pub proof: (Timestamp, String),
+}
+
+impl Pause {
+    /// # Errors
+    /// Returns the reason if the recording proves nothing.
+    pub fn since(recorded: &Snapshot, required: Duration) -> Result<Self, String> {
+        let baseline = evaluate(&BROKERS_MIGRATED, recorded);
+        if baseline.verdict != Verdict::Complete {
+            return Err(format!("{} wasn't complete at the time of this recording", BROKERS_MIGRATED.id));
+        }
+        let id = baseline.cluster_id.ok_or("this recording doesn't contain the id of its cluster")?;
+        Ok(Self { required, proof: (baseline.ended, id) })
+    }
+
+    /// Keeps an open gate closed until the pause is over, and mentions its end in the advice to finalize.
+    ///
+    /// # Errors
+    /// Returns the reason if the proof belongs to another cluster.
+    pub fn enforce(&self, mut report: Report) -> Result<Report, String> {
+        let (began, id) = &self.proof;
+        if report.cluster_id.as_ref().is_some_and(|current| current != id) {
+            return Err(format!("this is a recording of another cluster, {id}"));
+        }
+        let required = u64::try_from(self.required.as_millis()).unwrap_or(u64::MAX);
+        let ends = Timestamp(began.0.saturating_add(required));
+        let is_over = report.ended >= ends;
+        for action in &mut report.actions {
+            if let Some(text) = action.after_pause.take() {
+                let wait = format!("Wait until {}, because this cluster requires a pause.", minute(ends));
+                action.text = if is_over { text } else { format!("{wait} Then {}", lowercase_first(&text)) };
+            }
+        }
+        if is_open(&report) && !is_over {
+            let age = format_age(report.ended.since(*began));
+            let required = format_age(self.required);
+            let reason = format!("all brokers have run KRaft for {age}, and --soak requires {required}");
+            report = closed(report, format!("{reason}. Opens on {}", minute(ends)));
+        }
+        Ok(report)
+    }
+}
+
+/// Nothing proves when the pause began, so the gate stays closed. `command` creates the proof.
+#[must_use]
+pub fn without_proof(report: Report, reason: &str, command: String) -> Report {
+    let is_next = report.actions.iter().any(|action| action.after_pause.is_some());
+    let report = match is_open(&report) {
+        true => closed(report, format!("nothing proves how long all brokers have run KRaft ({reason})")),
+        false if is_next => report,
+        false => return report,
+    };
+    let (id, text) = BEGIN_PAUSE;
+    Report { actions: vec![Action { commands: vec![command], ..simple(id, id, text.to_owned()) }], ..report }
+}
+
+/// A gate whose steps are done needs no pause any more.
+fn is_open(report: &Report) -> bool {
+    report.question == Question::Gate && report.verdict == Verdict::Complete
+}
+
+fn closed(report: Report, reason: String) -> Report {
+    let summary = labelled(false, Verdict::NotYet, Clause::new(reason));
+    Report { verdict: Verdict::NotYet, actions: Vec::new(), summary, ..report }
+}

@@ -1,0 +1,220 @@
+//! Scripts depend on stage ids, finding ids and exit codes, so these are pinned here.
+
+use std::collections::BTreeSet;
+
+use crate::checks::guards::GUARDS;
+use crate::checks::health::HEALTH;
+use crate::checks::{Cause, Check, Reason, Severity, Texts};
+use crate::questions::migration::stages::{STAGES, all};
+use crate::questions::{every_check, every_notice};
+use crate::report::exit::EXITS;
+
+#[test]
+fn stage_ids_are_pinned() {
+    let ids: Vec<&str> = STAGES.iter().map(|stage| stage.id).collect();
+    assert_eq!(ids, ["quorum-provisioned", "brokers-in-migration", "brokers-migrated", "finalized"]);
+}
+
+#[test]
+fn exit_codes_are_pinned() {
+    let codes: Vec<(u8, &str, bool)> = EXITS.iter().map(|exit| (exit.code, exit.name, exit.retryable)).collect();
+    assert_eq!(
+        codes,
+        [
+            (0, "complete", false),
+            (1, "not yet", true),
+            (2, "blocked", false),
+            (3, "unknown", true),
+            (4, "done", false),
+            (64, "usage", false),
+            (70, "internal", false),
+            (74, "output", false),
+            (77, "denied", false),
+            (78, "config", false),
+            (124, "timeout", true),
+        ]
+    );
+}
+
+#[test]
+fn finding_ids_are_pinned() {
+    let ids: BTreeSet<&str> = STAGES.iter().flat_map(|stage| stage.checks).map(|check| check.id).collect();
+    let pinned = [
+        "broker-addresses-known",
+        "broker-flag-off",
+        "broker-follows-quorum",
+        "broker-in-migration",
+        "broker-lists-others",
+        "broker-of-cluster",
+        "broker-runs-kraft",
+        "broker-set-complete",
+        "controller-addresses-known",
+        "controller-answers",
+        "controller-flag-off",
+        "controller-flag-on",
+        "controller-votes",
+        "dual-write-active",
+        "every-broker-found",
+        "metadata-copied",
+        "migration-finalized",
+        "no-registration-left",
+        "no-unexpected-broker",
+        "no-unexpected-voter",
+        "quorum-can-migrate",
+        "quorum-has-leader",
+        "quorum-whole",
+        "same-cluster",
+        "voter-caught-up",
+        "voter-has-disk",
+    ];
+    assert_eq!(ids.into_iter().collect::<Vec<_>>(), pinned);
+    let guards: Vec<&str> = GUARDS.iter().map(|guard| guard.id).collect();
+    let pinned = [
+        "finalized-over-zookeeper",
+        "broker-lost-migration-flag",
+        "voter-without-flag",
+        "quorum-without-migration",
+        "two-leaders",
+        "other-cluster",
+        "zookeeper-beside-kafka-4",
+        "kafka-4-before-the-end",
+    ];
+    assert_eq!(guards, pinned);
+}
+
+#[test]
+fn unknown_conditions_are_reported_by_existing_checks() {
+    let ids: BTreeSet<&str> = checks().map(|check| check.id).collect();
+    let reported_by: BTreeSet<&str> =
+        checks().filter_map(|check| check.when).flat_map(|when| when.reported_by).copied().collect();
+    assert!(!reported_by.is_empty() && reported_by.is_subset(&ids), "{reported_by:?}");
+}
+
+/// A text of the tables, with the id that it belongs to.
+type Text = (&'static str, &'static str);
+
+fn checks() -> impl Iterator<Item = &'static Check> {
+    every_check().into_iter().chain(GUARDS)
+}
+
+fn reasons() -> impl Iterator<Item = (&'static str, &'static Reason)> {
+    checks().map(|check| (check.id, &check.reason))
+}
+
+fn causes() -> impl Iterator<Item = (&'static str, &'static Cause)> {
+    checks().flat_map(|check| check.causes.iter().map(|cause| (check.id, cause)))
+}
+
+/// Texts that the program completes, so they have no final period.
+fn clauses() -> Vec<Text> {
+    let of_check = |check: &'static Check| {
+        let Texts { passed, failed, unknown } = check.texts;
+        let claim = (!check.is_guard()).then_some(check.claim);
+        let condition = check.when.map(|when| when.words);
+        [passed, failed, unknown].into_iter().chain(claim).chain(condition).map(|text| (check.id, text))
+    };
+    let mut clauses: Vec<Text> = checks().flat_map(of_check).collect();
+    clauses.extend(causes().flat_map(|(id, cause)| [(id, cause.words), (id, cause.identified_by)]));
+    clauses.extend(all().map(|stage| (stage.id, stage.complete_when)));
+    clauses
+}
+
+fn sentences() -> Vec<Text> {
+    let of_reason = |(id, reason): (&'static str, &'static Reason)| {
+        let manual_steps = reason.manual_steps.iter().map(|step| step.shows);
+        [reason.because, reason.remedy.advice]
+            .into_iter()
+            .chain(reason.never)
+            .chain(manual_steps)
+            .map(move |text| (id, text))
+    };
+    let mut sentences: Vec<Text> = reasons().flat_map(of_reason).collect();
+    sentences.extend(causes().filter_map(|(_, cause)| cause.clause.map(|clause| (clause.id, clause.advice))));
+    sentences
+}
+
+#[test]
+fn every_check_and_guard_is_documented() {
+    for (id, text) in clauses() {
+        assert!(!text.is_empty() && !text.ends_with('.'), "{id}: {text:?}");
+    }
+    for (id, text) in sentences() {
+        assert!(text.ends_with('.') && text.starts_with(char::is_uppercase), "{id}: {text:?}");
+    }
+    for (id, reason) in reasons() {
+        assert!(!reason.source.is_empty() && !reason.remedy.id.is_empty() && !reason.manual_steps.is_empty(), "{id}");
+        assert!(reason.never.is_none_or(|never| never.starts_with("Don't ")), "{id}");
+    }
+}
+
+#[test]
+fn texts_have_plain_words_and_an_upper_bound() {
+    const FORBIDDEN: [&str; 9] =
+        ["seen", "told", "declared", "demanded", "beyond", "the copy", "nobody", "see that", "the flag"];
+    // The name of a node, or a list of eight names.
+    let filled = |text: &str| {
+        let nodes = "controllers 3001, 3002, 3003, 3004, 3005, 3006, 3007, 3008 and 99 more";
+        text.replace("{nodes}", nodes).replace("{controllers}", nodes).replace("{node}", "controller 3001")
+    };
+    for (id, text) in clauses().into_iter().chain(sentences()) {
+        let words = format!(" {} ", text.to_lowercase().replace([',', '.', ':'], " "));
+        let forbidden = FORBIDDEN.iter().find(|word| words.contains(&format!(" {word} ")));
+        assert_eq!(forbidden, None, "{id}: {text}");
+        assert!(filled(text).len() <= 512, "{id}: {text}");
+    }
+}
+
+#[test]
+fn placeholders_are_known() {
+    let without = |text: &str, names: &[&str]| names.iter().fold(text.to_owned(), |text, name| text.replace(name, ""));
+    for (id, text) in clauses() {
+        assert!(!without(text, &["{node}", "{value}", "{examples}"]).contains('{'), "{id}: {text}");
+    }
+    for (id, text) in sentences() {
+        assert!(!without(text, &["{nodes}", "{controllers}", "{leader}", "{id}"]).contains('{'), "{id}: {text}");
+    }
+    for check in checks().filter(|check| check.of.is_singleton()) {
+        let Texts { passed, failed, unknown } = check.texts;
+        let texts = if check.is_guard() { vec![failed] } else { vec![passed, failed, unknown] };
+        assert!(texts.iter().all(|text| !text.contains("{node}")), "{}", check.id);
+        assert!(!check.reason.remedy.advice.contains("{nodes}"), "{}", check.id);
+    }
+}
+
+#[test]
+fn advice_names_its_risk() {
+    for (id, reason) in reasons() {
+        assert!(
+            !reason.remedy.deletes_data
+                || reason.remedy.advice.contains("{controllers}") && reason.remedy.advice.contains("lost"),
+            "{id}"
+        );
+        assert!(!reason.remedy.deletes_data || reason.remedy.irreversible, "{id}");
+    }
+    for check in HEALTH.checks {
+        assert!(check.severity.is_some(), "{}", check.id);
+    }
+}
+
+#[test]
+fn check_and_guard_ids_are_unique() {
+    for stage in STAGES {
+        let mut seen = BTreeSet::new();
+        for id in stage.checks.iter().map(|check| check.id).chain(GUARDS.iter().map(|guard| guard.id)) {
+            assert!(seen.insert(id), "{id} twice in {}", stage.id);
+            assert!(id.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-'), "{id}");
+        }
+    }
+}
+
+/// In the wrong list, a notice would close a gate, and a requirement wouldn't.
+#[test]
+fn only_notices_have_their_severity() {
+    for check in checks() {
+        assert_ne!(check.severity, Some(Severity::Notice), "{}", check.id);
+    }
+    for Check { id, severity, reason, .. } in every_notice() {
+        assert_eq!(*severity, Some(Severity::Notice), "{id}");
+        assert!(reason.because.ends_with('.') && reason.remedy.advice.ends_with('.'), "{id}");
+    }
+}

@@ -1,0 +1,10 @@
+//! The upgrade to Kafka 4, which follows the migration.
+
+pub mod changes;
+pub mod client_advice;
+pub mod clients;
+pub mod gates;
+pub mod old_clients;
+pub mod signals;
+pub mod to_kafka_3_9;
+pub mod to_kafka_4;

@@ -1,0 +1,115 @@
+//! Commands and configuration changes for an upgrade.
+
+use crate::checks::ConfigChange;
+use crate::kafka::model::STATIC_BROKER_CONFIG;
+use crate::kafka::releases::changed_settings::{Change, known_name};
+use crate::kafka::releases::metadata_version;
+use crate::probe::snapshot::{Node, NodeId, Release};
+use crate::probe::upgrade::{MIN_ISR, SEGMENT_BYTES, TIMESTAMP_AFTER_MAX};
+use crate::questions::upgrade::signals::{
+    SEGMENT_BYTES_MIN, changed_settings, future_topics, limiting_controllers, min_isr_change, newest_level,
+    topics_with_small_segments,
+};
+use crate::signals::configuration::{configs, replaced_min_isr};
+use crate::signals::subject::Subject;
+use crate::signals::view::ClusterView;
+
+/// Accepts every timestamp, like Kafka 3.
+const NO_LIMIT: i64 = i64::MAX;
+
+/// The address of the first broker that responds, in the order of their ids. Quoted for a shell.
+pub(crate) fn bootstrap_server(view: &ClusterView<'_>) -> String {
+    first_address(view.index.brokers.values().flatten().copied())
+}
+
+/// For a command that runs after this node has stopped.
+pub(crate) fn other_bootstrap_server(view: &ClusterView<'_>, leaving: NodeId) -> String {
+    first_address(view.index.brokers.iter().filter(|(id, _)| **id != leaving).flat_map(|(_, nodes)| nodes).copied())
+}
+
+fn first_address<'a>(mut brokers: impl Iterator<Item = &'a Node>) -> String {
+    let broker = brokers.find(|node| node.metadata.result.is_ok());
+    broker.map_or_else(|| "$BROKER".to_owned(), |node| node.endpoint.quoted())
+}
+
+fn configure(view: &ClusterView<'_>, entity: &str, setting: &str, value: i64) -> String {
+    let server = bootstrap_server(view);
+    format!("kafka-configs.sh --bootstrap-server {server} --alter {entity} --add-config {setting}={value}")
+}
+
+/// One command for each topic. Names that could contain shell syntax are left out.
+fn configure_topics<'a>(
+    view: &ClusterView<'_>,
+    topics: impl IntoIterator<Item = &'a str>,
+    setting: &str,
+    value: i64,
+) -> Vec<String> {
+    let is_legal = |name: &&str| name.chars().all(|c| c.is_ascii_alphanumeric() || "._-".contains(c));
+    let topics = topics.into_iter().filter(is_legal);
+    topics
+        .map(|topic| configure(view, &format!("--entity-type topics --entity-name {topic}"), setting, value))
+        .collect()
+}
+
+pub(crate) fn enlarge_segments(view: &ClusterView<'_>, _: Subject) -> Vec<String> {
+    configure_topics(view, topics_with_small_segments(view), SEGMENT_BYTES, SEGMENT_BYTES_MIN)
+}
+
+pub(crate) fn accept_future_timestamps(view: &ClusterView<'_>, _: Subject) -> Vec<String> {
+    configure_topics(view, future_topics(view).unwrap_or_default(), TIMESTAMP_AFTER_MAX, NO_LIMIT)
+}
+
+pub(crate) fn keep_min_isr(view: &ClusterView<'_>, _: Subject) -> Vec<String> {
+    let replaced = replaced_min_isr(view).map(|(in_file, ..)| in_file);
+    let value = replaced.or_else(|| min_isr_change(view).ok().map(|(now, _)| now));
+    value
+        .map(|value| configure(view, "--entity-type brokers --entity-default", MIN_ISR, i64::from(value)))
+        .into_iter()
+        .collect()
+}
+
+pub(crate) fn unregister_controllers(view: &ClusterView<'_>, _: Subject) -> Vec<String> {
+    let server = bootstrap_server(view);
+    let unregister = |id| format!("kafka-cluster.sh unregister-controller --bootstrap-server {server} --id {id}");
+    limiting_controllers(view).unwrap_or_default().into_iter().map(unregister).collect()
+}
+
+/// `kafka-features.sh` has `--release-version` from Kafka 4.0 on.
+pub(crate) fn raise_features(view: &ClusterView<'_>, _: Subject) -> Vec<String> {
+    let Some(release) = newest_level(view).and_then(metadata_version::release) else { return Vec::new() };
+    let option = if runs_kafka_3(view) { "--metadata" } else { "--release-version" };
+    vec![format!("kafka-features.sh --bootstrap-server {} upgrade {option} {release}", bootstrap_server(view))]
+}
+
+/// Whether the newest node runs Kafka 3.
+pub(crate) fn runs_kafka_3(view: &ClusterView<'_>) -> bool {
+    newest_level(view).is_some_and(|level| Release::of_level(level).minor() < (4, 0))
+}
+
+/// Only what is in the properties file.
+pub(crate) fn correct_settings(view: &ClusterView<'_>, node: Subject) -> ConfigChange {
+    let mut correction = ConfigChange::default();
+    let Ok((configs, _)) = configs(view, node) else { return correction };
+    let (mut lines, mut notes) = (Vec::new(), Vec::new());
+    let is_in_file = |change: &Change| configs.source(&change.name) == Some(STATIC_BROKER_CONFIG);
+    for change in changed_settings(view, node).into_iter().filter(is_in_file) {
+        if change.set.is_empty() && change.remove {
+            notes.push(format!("{}.", change.message));
+        }
+        for (name, value) in change.set {
+            match known_name(&name) {
+                Some(name) => _ = correction.set.insert(name, value),
+                None => lines.push(format!("{name}={}", value.as_deref().unwrap_or("<value>"))),
+            }
+        }
+        let Some(name) = known_name(&change.name) else { continue };
+        match change.rename {
+            Some(new) => _ = correction.rename.insert(name, new),
+            None if change.remove => correction.remove.push(name),
+            None => {}
+        }
+    }
+    notes.extend((!lines.is_empty()).then(|| format!("Also set {}.", lines.join(" and "))));
+    correction.note = (!notes.is_empty()).then(|| notes.join(" "));
+    correction
+}

@@ -1,0 +1,143 @@
+//! The answer about old clients in one sentence, and what to do.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use crate::judge::plan::simple;
+use crate::judge::sentences::format_age;
+use crate::probe::snapshot::{ErrorKind, NodeId};
+use crate::questions::upgrade::clients::{Answer, OldClients, OldRequests, Sender};
+use crate::report::Action;
+use crate::signals::subject::{Subject, join, list};
+
+/// The topic for `kraft-check explain`, and the id of the action.
+pub const OLD_CLIENTS: &str = "old-clients";
+
+/// Sarama before 1.41 commits offsets in version 1, whatever its configuration says.
+const SARAMA: &str = "Go programs must replace github.com/Shopify/sarama by github.com/IBM/sarama 1.41 or later.";
+
+pub fn summary(clients: &OldClients) -> String {
+    let OldClients { target, requests, .. } = clients;
+    match clients.answer() {
+        Answer::Found => {
+            let count = clients.count();
+            let plural = if count == 1 { "" } else { "s" };
+            let will = if requests.iter().all(|old| old.none_since.is_some()) { "might" } else { "will" };
+            let (senders, brokers) = (senders(requests), names(clients.brokers()));
+            format!(
+                "Some {senders} {will} stop working on Kafka {target}: {brokers} received {count} old request{plural}."
+            )
+        }
+        Answer::NoneFound => {
+            let time = clients.shortest().map(|(_, time)| format_age(time)).unwrap_or_default();
+            format!("Kafka {target} supports all client requests of the last {time}.")
+        }
+        Answer::Unknown if let Some((endpoint, error)) = &clients.outage => {
+            format!("Unknown: {endpoint}: {}.", error.message)
+        }
+        Answer::Unknown => match clients.shortest() {
+            Some((id, time)) => {
+                let (time, required) = (format_age(time), format_age(clients.required));
+                format!("Unknown: broker {id} has counted requests for {time}, but --observed requires {required}.")
+            }
+            None if clients.observed.is_empty() => "Unknown: no broker responded.".to_owned(),
+            None => format!("Unknown: {} can't be checked for old clients.", names(unobserved(clients))),
+        },
+    }
+}
+
+/// Why an upgrade might still affect old clients although none was found. `None` once a broker runs Kafka 4, because no
+/// check is possible any more.
+pub fn not_checked(clients: &OldClients) -> Option<String> {
+    let command = format!("kraft-check clients --to {}", clients.target);
+    if let Some((id, time)) = clients.shortest() {
+        let (time, required) = (format_age(time), format_age(clients.required));
+        return Some(format!(
+            "Old clients were only checked for {time}, since the start of broker {id}. Run {command} when all brokers \
+             have been running for {required}."
+        ));
+    }
+    let errors = || clients.observed.values().filter_map(|time| time.as_ref().err());
+    let error = errors().next().filter(|_| errors().all(|error| error.kind != ErrorKind::WrongTarget))?;
+    let brokers = names(unobserved(clients));
+    Some(format!("Old clients weren't checked on {brokers}: {}. Run {command} before the upgrade.", error.message))
+}
+
+fn unobserved(clients: &OldClients) -> impl Iterator<Item = NodeId> {
+    clients.observed.iter().filter(|(_, time)| time.is_err()).map(|(id, _)| *id)
+}
+
+fn names(brokers: impl IntoIterator<Item = NodeId>) -> String {
+    list(&brokers.into_iter().map(Subject::Broker).collect::<Vec<_>>())
+}
+
+fn senders(requests: &[OldRequests]) -> String {
+    let senders: BTreeSet<Sender> = requests.iter().map(|requests| requests.request.sender).collect();
+    let name = |sender| match sender {
+        Sender::Producer => "producers",
+        Sender::Consumer => "consumers",
+        Sender::AdminTool => "admin tools",
+    };
+    join(&senders.into_iter().map(|sender| name(sender).to_owned()).collect::<Vec<_>>())
+}
+
+/// `None` if there is nothing to do.
+pub fn action(clients: &OldClients) -> Option<Action> {
+    let (text, commands) = match clients.answer() {
+        Answer::NoneFound => return None,
+        Answer::Found => upgrade_clients(clients),
+        Answer::Unknown => (complete_observation(clients)?, Vec::new()),
+    };
+    let nodes = clients.brokers().into_iter().map(Subject::Broker).collect();
+    Some(Action { nodes, commands, ..simple(OLD_CLIENTS, OLD_CLIENTS, text) })
+}
+
+fn complete_observation(clients: &OldClients) -> Option<String> {
+    if let Some((_, time)) = clients.shortest() {
+        // Rounded up, because `format_age` rounds down.
+        let seconds = clients.required.saturating_sub(time).as_secs() + 1;
+        let unit = [86_400, 3_600, 60].into_iter().find(|unit| seconds >= 2 * unit).unwrap_or(1);
+        let rest = Duration::from_secs(seconds.next_multiple_of(unit));
+        return Some(format!("Run this command again in {}.", format_age(rest)));
+    }
+    let mut errors = clients.observed.values().filter_map(|time| time.as_ref().err());
+    Some(match errors.next()?.kind {
+        ErrorKind::WrongTarget => "Search the logs of these brokers for UnsupportedVersionException.".to_owned(),
+        ErrorKind::NotAsked => "Set the metrics endpoints of all brokers with --broker-metrics.".to_owned(),
+        ErrorKind::WithoutMetric | ErrorKind::NotShown => {
+            format!("Export RequestsPerSec on all brokers (kraft-check explain {OLD_CLIENTS}).")
+        }
+        _ => "Make sure that the metrics endpoints of all brokers respond (kraft-check doctor).".to_owned(),
+    })
+}
+
+/// Old clients have no name in the metrics, but Kafka 3.9.1 and later can log their requests (KAFKA-18272).
+fn upgrade_clients(clients: &OldClients) -> (String, Vec<String>) {
+    let mut text = "Upgrade the old clients before the brokers. If they are already upgraded or no longer needed, add \
+                    --accept-known-defects to kraft-check gate upgrade."
+        .to_owned();
+    if clients.requests.iter().any(|old| old.request.name == "OffsetCommit") {
+        text.extend([" ", SARAMA]);
+    }
+    let Some(bootstrap_server) = &clients.log_via else {
+        return (
+            text + " To find the clients, upgrade the brokers to Kafka 3.9.2, which can log their addresses.",
+            vec![],
+        );
+    };
+    let brokers: Vec<String> = clients.brokers().iter().map(ToString::to_string).collect();
+    let set_level = |level: &str| {
+        let command = |broker: &str| {
+            format!(
+                "kafka-configs.sh --bootstrap-server {bootstrap_server} --alter --entity-type broker-loggers \
+                 --entity-name {broker} --add-config kafka.request.logger={level}"
+            )
+        };
+        match brokers.as_slice() {
+            [broker] => command(broker),
+            brokers => format!("for id in {}; do {}; done", brokers.join(" "), command("$id")),
+        }
+    };
+    text += " To find the clients, log their addresses in kafka-request.log for an hour (Kafka 3.9.1 or later):";
+    (text, vec![set_level("INFO"), "sleep 3600".to_owned(), set_level("WARN")])
+}

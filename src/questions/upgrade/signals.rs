@@ -1,0 +1,286 @@
+//! Signals for an upgrade to Kafka 4.
+
+use std::collections::BTreeSet;
+
+use crate::kafka::TargetRelease;
+use crate::kafka::releases::changed_settings::{Change, Defect, Effect, changes, defect, is_set};
+use crate::kafka::releases::metadata_version::level_name;
+use crate::kafka::releases::{Minor, metadata_version};
+use crate::probe::snapshot::{
+    ApiVersions, Error, ErrorKind, HighestTimestamp, Node, NodeId, Release, TopicSetting, UpgradeResponses,
+};
+use crate::probe::upgrade::{MIN_ISR, SEGMENT_BYTES, TIMESTAMP_AFTER_MAX, TIMESTAMP_TYPE};
+use crate::questions::migration::driver::signals::metadata_version;
+use crate::signals::configuration::configs;
+use crate::signals::evidence::Evidence;
+use crate::signals::migration_state::ZkMigrationState;
+use crate::signals::subject::Subject;
+use crate::signals::truth::{all, holds, not};
+use crate::signals::view::ClusterView;
+use crate::signals::{
+    BROKER_ON_ZOOKEEPER, Known, MIGRATION_STATE, Measurement, Signal, SignalResult, Unavailable, api_versions_evidence,
+    evidence, measured, read_response, signal, unavailable, unknown,
+};
+
+/// The lowest value of `segment.bytes` with which Kafka 4.1 starts (KIP-1030).
+pub(crate) const SEGMENT_BYTES_MIN: i64 = 1024 * 1024;
+/// In milliseconds. The default of `message.timestamp.after.max.ms` from Kafka 4.0 on (KIP-1030).
+const TIMESTAMP_AFTER_MAX_MS: i64 = 3_600_000;
+const JAVA_MIN: u32 = 17;
+/// `metadata.version` 3.3-IV3, the lowest that Kafka 4 supports (`MetadataVersion.java`: `MINIMUM_VERSION`).
+const LEVEL_MIN: i16 = 7;
+
+/// The release from `--to`, or else the newest that any node runs.
+pub(crate) fn target(view: &ClusterView<'_>) -> Option<Minor> {
+    let newest = || newest_level(view).map(|level| Release::of_level(level).minor());
+    view.upgrade_to.map(TargetRelease::minor).or_else(newest)
+}
+
+/// The oldest release that the node can have. Zero if unknown, so that every change since then counts.
+pub(crate) fn running(view: &ClusterView<'_>, subject: Subject) -> Minor {
+    let versions = view.node(subject).ok().and_then(Node::versions);
+    versions.and_then(ApiVersions::releases).map(|(oldest, _)| oldest.minor()).unwrap_or_default()
+}
+
+/// The highest `metadata.version` that any node supports.
+pub(crate) fn newest_level(view: &ClusterView<'_>) -> Option<i16> {
+    view.nodes().filter_map(|(_, node)| highest_level(node)).max()
+}
+
+fn highest_level(node: &Node) -> Option<i16> {
+    node.versions()?.features.supported.map(|(_, highest)| highest)
+}
+
+/// Brokers that use ZooKeeper decide, even if no controller is known.
+pub const LEFT_ZOOKEEPER: Signal<bool> = signal("end of the migration from ZooKeeper", |view, _| {
+    let is_over = holds(MIGRATION_STATE.at_least(ZkMigrationState::PostMigration), view, Subject::Quorum);
+    all([not(BROKER_ON_ZOOKEEPER.read(view, Subject::Cluster)), is_over])
+});
+
+/// Also true if someone has accepted the defect.
+pub const TARGET_IS_SOUND: Signal<bool> = signal("release without a serious defect", |view, _| {
+    let to = view.upgrade_to.filter(|to| to.patch.is_some() && !view.declared.accepts_defects);
+    let defect = to.and_then(defect);
+    let describe = |defect: &Defect| format!("{}. Use {} or later", defect.effect, defect.fixed);
+    Ok(Measurement::new(defect.is_none(), None).with_examples(defect.map(describe)))
+});
+
+pub const RUNS_TARGET: Signal<bool> = signal("release of the upgrade", |view, subject| {
+    let node = view.node(subject)?;
+    let releases = node.versions().and_then(ApiVersions::releases);
+    let Some((oldest, _)) = releases else {
+        return unknown(ErrorKind::NotShown, "the node doesn't report its release", None);
+    };
+    let is_new = target(view).is_some_and(|target| oldest.minor() >= target);
+    measured(is_new, api_versions_evidence(node, "SupportedFeatures"))
+});
+
+/// Whether the node supports as much as the newest one.
+pub const SUPPORTS_NEWEST_LEVEL: Signal<bool> = signal("highest metadata.version", |view, subject| {
+    let node = view.node(subject)?;
+    let evidence = api_versions_evidence(node, "SupportedFeatures");
+    match highest_level(node) {
+        Some(level) => measured(Some(level) == newest_level(view), evidence),
+        None => unknown(ErrorKind::NotShown, "the node reports no metadata.version", evidence),
+    }
+});
+
+pub const NEWEST_LEVEL_FINALIZED: Signal<bool> = signal("finalized metadata.version", |view, _| {
+    let (Some(finalized), Some(newest)) = (metadata_version(view), newest_level(view)) else {
+        return unknown(ErrorKind::NotLoaded, "no node reports its metadata.version", None);
+    };
+    let name = |level| metadata_version::release(level).map_or_else(|| level.to_string(), ToOwned::to_owned);
+    let example = format!("{} instead of {}", name(finalized), name(newest));
+    Ok(Measurement::new(finalized >= newest, None).with_examples([example]))
+});
+
+pub const LEVEL_ALLOWS_UPGRADE: Signal<bool> = signal("metadata.version that Kafka 4 supports", |view, _| {
+    let Some(level) = metadata_version(view) else {
+        return unknown(ErrorKind::NotLoaded, "no node reports the metadata.version", None);
+    };
+    Ok(Measurement::new(level >= LEVEL_MIN, None).with_examples([level_name(level)]))
+});
+
+pub const LIMITING_CONTROLLERS: Signal<u64> = signal("number of registered controllers that are gone", |view, _| {
+    let limiting: Vec<Subject> = limiting_controllers(view)?.into_iter().map(Subject::Controller).collect();
+    Ok(Measurement::count(&limiting, view.log()?.evidence("RegisterControllerRecord")))
+});
+
+/// Registered controllers that don't support the newest `metadata.version`, and no longer run. Kafka refuses the upgrade
+/// because of them.
+pub(crate) fn limiting_controllers(view: &ClusterView<'_>) -> Known<Vec<NodeId>> {
+    let log = view.log()?;
+    let is_running = |id: NodeId| view.controller(id).is_ok();
+    let is_limiting = |highest: i16| newest_level(view).is_some_and(|newest| highest < newest);
+    let registered = log.records.controllers.iter().filter(|it| !is_running(it.id));
+    let limiting = registered.filter(|it| it.metadata_version.is_some_and(|(_, highest)| is_limiting(highest)));
+    Ok(limiting.map(|it| it.id).collect())
+}
+
+/// From `metadata.version` 4.4 on (KIP-1312).
+pub(crate) fn can_unregister_controllers(view: &ClusterView<'_>) -> bool {
+    metadata_version(view) >= metadata_version::level("4.4")
+}
+
+/// Settings with which the node can't start.
+pub const REFUSED_SETTINGS: Signal<u64> =
+    signal("number of settings that the new release refuses", |view, subject| count(view, subject, Effect::Refused));
+
+/// Settings that no longer have an effect.
+pub const IGNORED_SETTINGS: Signal<u64> =
+    signal("number of settings that the new release ignores", |view, subject| count(view, subject, Effect::Ignored));
+
+/// What no node reports, such as a Java property. Only a person can know whether it is right.
+pub const UNCONFIRMED_SETTINGS: Signal<u64> = signal("number of settings to confirm", |view, subject| {
+    if view.declared.accepts_defects {
+        return measured(0, None);
+    }
+    count(view, subject, Effect::Unreadable)
+});
+
+fn count(view: &ClusterView<'_>, subject: Subject, effect: Effect) -> SignalResult<u64> {
+    let (configs, evidence) = configs(view, subject)?;
+    let changes = changed_settings(view, subject);
+    let messages: Vec<String> = changes.into_iter().filter(|it| it.effect == effect).map(|it| it.message).collect();
+    if messages.is_empty() && !configs.is_whole {
+        return unknown(ErrorKind::NotAsked, "this recording doesn't have all settings", evidence);
+    }
+    Ok(Measurement::count(&messages, evidence))
+}
+
+/// Those that the new release treats in another way. Empty if the node doesn't report its settings.
+pub(crate) fn changed_settings(view: &ClusterView<'_>, subject: Subject) -> Vec<Change> {
+    let Some((configs, target)) = configs(view, subject).ok().map(|(configs, _)| configs).zip(target(view)) else {
+        return Vec::new();
+    };
+    changes(configs, running(view, subject), target)
+}
+
+/// Topics with which no broker can start. Kafka 4.0 still accepts them.
+pub const SMALL_SEGMENTS: Signal<u64> = signal("number of topics with small segments", |view, _| {
+    let (settings, evidence) = topic_settings(view)?;
+    let topics: Vec<String> = small_segments(view, settings).map(|it| format!("{}: {}", it.topic, it.value)).collect();
+    Ok(Measurement::count(&topics, evidence))
+});
+
+fn small_segments<'a>(view: &ClusterView<'_>, settings: &'a [TopicSetting]) -> impl Iterator<Item = &'a TopicSetting> {
+    let is_refused = target(view).is_some_and(|target| target >= (4, 1));
+    let is_small = |it: &TopicSetting| it.value.parse::<i64>().is_ok_and(|bytes| bytes < SEGMENT_BYTES_MIN);
+    settings.iter().filter(move |it| is_refused && it.name == SEGMENT_BYTES && is_small(it))
+}
+
+pub(crate) fn topics_with_small_segments<'a>(view: &ClusterView<'a>) -> Vec<&'a str> {
+    let settings = topic_settings(view).map_or(&[][..], |(settings, _)| settings);
+    small_segments(view, settings).map(|it| &*it.topic).collect()
+}
+
+/// Topics with records more than an hour in the future. Kafka 3 accepts them, Kafka 4 doesn't.
+pub const FUTURE_TOPICS: Signal<u64> = signal("number of topics with records from the future", |view, _| {
+    let topics = future_topics(view)?;
+    let (_, evidence) = topic_settings(view)?;
+    Ok(Measurement::count(&topics.into_iter().collect::<Vec<_>>(), evidence))
+});
+
+pub(crate) fn future_topics<'a>(view: &ClusterView<'a>) -> Known<BTreeSet<&'a str>> {
+    let (settings, _) = topic_settings(view)?;
+    let is_accepted = |topic: &str| {
+        let mut own = settings.iter().filter(|setting| &*setting.topic == topic);
+        own.any(|it| it.name == TIMESTAMP_AFTER_MAX || it.name == TIMESTAMP_TYPE && it.value == "LogAppendTime")
+    };
+    let mut topics = BTreeSet::new();
+    let runs_kafka_3 = |node: &Node| {
+        let releases = node.versions().and_then(ApiVersions::releases);
+        releases.is_some_and(|(oldest, _)| oldest.minor() < (4, 0))
+    };
+    // The broker's own configuration can set the limit.
+    let limit = format!("log.{TIMESTAMP_AFTER_MAX}");
+    let accepts_future = |node: &Node| node.configs.result.as_ref().is_ok_and(|configs| is_set(configs, &limit));
+    for node in view.brokers().filter(|node| runs_kafka_3(node) && !accepts_future(node)) {
+        let Some(responses) = &node.upgrade else { continue };
+        let response = &responses.future_timestamps;
+        let latest = i64::try_from(response.at.0).unwrap_or(i64::MAX).saturating_add(TIMESTAMP_AFTER_MAX_MS);
+        let is_refused = |it: &&HighestTimestamp| it.timestamp > latest && !is_accepted(&it.topic);
+        match &response.result {
+            Ok(timestamps) => topics.extend(timestamps.iter().filter(is_refused).map(|it| &*it.topic)),
+            Err(_) if response.was_skipped() => {}
+            Err(error) => {
+                return unavailable(error.clone(), evidence(node, response, "ListOffsets", "Timestamp"));
+            }
+        }
+    }
+    Ok(topics)
+}
+
+pub(crate) fn runs_only_kafka_4(view: &ClusterView<'_>) -> bool {
+    let mut nodes = view.nodes().peekable();
+    nodes.peek().is_some() && nodes.all(|(node, _)| node.is_some_and(|node| running(view, node) >= (4, 0)))
+}
+
+/// `message.timestamp.after.max.ms` exists from Kafka 3.6 on (KIP-937).
+pub(crate) fn runs_release_before_3_6(view: &ClusterView<'_>) -> bool {
+    let mut releases = view.brokers().filter_map(|node| node.versions().and_then(ApiVersions::releases));
+    releases.any(|(oldest, _)| oldest.minor() < (3, 6))
+}
+
+fn upgrade_responses<'a>(view: &ClusterView<'a>) -> Known<(&'a Node, &'a UpgradeResponses)> {
+    let mut brokers = view.brokers().filter_map(|node| Some((node, node.upgrade.as_deref()?)));
+    let asked = brokers.find(|(_, responses)| !responses.topic_settings.was_skipped());
+    let error = || Error::new(ErrorKind::NotAsked, "no broker has returned its topics");
+    asked.ok_or_else(|| Box::new(Unavailable { error: error(), evidence: None }))
+}
+
+fn topic_settings<'a>(view: &ClusterView<'a>) -> Known<(&'a Vec<TopicSetting>, Evidence)> {
+    let (node, responses) = upgrade_responses(view)?;
+    read_response(node, &responses.topic_settings, "DescribeConfigs", "Configs")
+}
+
+/// The value of `min.insync.replicas` now and after the upgrade, for topics without one of their own.
+///
+/// `kafka-features.sh` with `--release-version 4.1` or later writes the value of the leading controller for all brokers,
+/// unless there is one, and removes those of single brokers (`ReplicationControlManager.java`, KIP-966). Every controller
+/// can lead by then, so the lowest value counts. `None` if a controller doesn't report it (before Kafka 3.7).
+pub(crate) fn min_isr_change(view: &ClusterView<'_>) -> Known<(u32, Option<u32>)> {
+    let (node, responses) = upgrade_responses(view)?;
+    let (defaults, _) = read_response(node, &responses.cluster_defaults, "DescribeConfigs", "Configs")?;
+    let parse = |value: Option<&str>| value.and_then(|value| value.parse::<u32>().ok()).unwrap_or(1);
+    let mut now = 1;
+    for id in &view.known_brokers {
+        now = now.max(parse(configs(view, Subject::Broker(*id))?.0.value(MIN_ISR)));
+    }
+    if let Some((_, value)) = defaults.iter().find(|(name, _)| name == MIN_ISR) {
+        return Ok((now, Some(parse(Some(value)))));
+    }
+    let mut after = now;
+    for id in view.known_controllers.iter().filter(|_| now > 1) {
+        match configs(view, Subject::Controller(*id)) {
+            Ok((configs, _)) => after = after.min(parse(configs.value(MIN_ISR))),
+            Err(unavailable) if unavailable.error.kind == ErrorKind::NotListed => return Ok((now, None)),
+            Err(unavailable) => return Err(unavailable),
+        }
+    }
+    Ok((now, Some(after)))
+}
+
+pub const MIN_ISR_KEPT: Signal<bool> = signal("min.insync.replicas after the upgrade", |view, _| {
+    let (now, after) = min_isr_change(view)?;
+    let change = match after {
+        Some(after) => format!("from {now} to {after}"),
+        None => format!("from {now}, because the controllers don't report their value"),
+    };
+    Ok(Measurement::new(after.is_some_and(|after| after >= now), None).with_examples([change]))
+});
+
+/// From `jvm_info` or `jvm_runtime_info`, which every Prometheus JMX exporter has.
+pub const HAS_JAVA_17: Signal<bool> = signal("Java 17 or later", |view, subject| {
+    let pages = view.probe.pages.iter().filter(|page| view.page_owner(page) == Some(subject));
+    let samples = pages.flat_map(|page| &page.page.result).flat_map(|page| &page.samples);
+    let mut labels = samples.filter(|sample| sample.is_java_version()).flat_map(|sample| &sample.labels);
+    let version = labels.find(|(name, _)| name == "version").map(|(_, version)| version.as_str());
+    let Some(version) = version else {
+        return unknown(ErrorKind::NotAsked, "no metrics endpoint reports the version of Java", None);
+    };
+    // Java 8 calls itself 1.8.
+    let major = version.strip_prefix("1.").unwrap_or(version).split(['.', '+', '-', '_']).next();
+    let is_new_enough = major.and_then(|major| major.parse::<u32>().ok()).is_none_or(|major| major >= JAVA_MIN);
+    Ok(Measurement::new(is_new_enough, None).with_examples([format!("Java {version}")]))
+});

@@ -1,0 +1,114 @@
+//! What must be right before a node gets Kafka 3.9, the release from which clusters migrate to KRaft.
+//!
+//! The changes to the files are printed, but don't close the gate, because a changed file can't be read before the node
+//! loads it.
+
+use crate::checks::Subjects::{KnownBrokers, Nodes};
+use crate::checks::conditions::applies;
+use crate::checks::manual_steps::{BROKER_CONFIGURATION, KAFKA_VERSION};
+use crate::checks::shared::{MAY_RESTART, NO_BROKER_FORGOTTEN};
+use crate::checks::step::{BROKERS, CONTROLLERS, Gate, Turn};
+use crate::checks::{AppliesWhen, Assertion, Check, ConfigChange, Severity, check};
+use crate::kafka::releases::changed_settings::is_set;
+use crate::questions::health::releases::{METRICS_LOST, UPGRADES_LIMITED};
+use crate::questions::upgrade::changes::correct_settings;
+use crate::questions::upgrade::signals::RUNS_TARGET;
+use crate::questions::upgrade::to_kafka_4::TURN;
+use crate::signals::configuration::configs;
+use crate::signals::inter_broker_protocol::{
+    PROTOCOL_UNDERSTOOD, PROTOCOL_VERSION, SPEAKS_3_9, all_run_3_9, common_protocol, uses_zookeeper,
+};
+use crate::signals::measured;
+use crate::signals::phase::Phase;
+use crate::signals::subject::Subject;
+use crate::signals::view::ClusterView;
+
+/// The action that installs the new release.
+pub(crate) const INSTALL_3_9: &str = "install-3-9";
+
+pub static UPGRADE_TO_3_9: Gate = Gate {
+    id: "gate:upgrade",
+    step: "start the nodes with the new release",
+    done: &[RUNS_3_9, PROTOCOL_RAISED, NO_BROKER_FORGOTTEN],
+    checks: &[PROTOCOL_FITS],
+    notices: &[UPGRADES_LIMITED, METRICS_LOST],
+    health: &[BROKERS, CONTROLLERS],
+    turn: Some(Turn { done: RUNS_TARGET, next: &[MAY_RESTART, TURN] }),
+};
+
+/// Before the migration, the addresses in `-C` can belong to controllers that don't exist yet.
+const EXISTS: AppliesWhen = applies("to nodes that exist already", |view, node| {
+    measured(matches!(node, Subject::Broker(_)) || view.phase() != Phase::OnZookeeper, None)
+});
+
+const RUNS_3_9: Check = check("node-runs-3-9", Nodes, Assertion::Truth(RUNS_TARGET.is(true)))
+    .when(EXISTS)
+    .predicate("run Kafka 3.9")
+    .texts("{node} runs Kafka 3.9", "{node} runs a release before 3.9", "can't tell whether {node} runs Kafka 3.9")
+    .because("The upgrade replaces one node after the other.")
+    .source("ApiVersions")
+    .manual_steps(&[KAFKA_VERSION])
+    .remedy(
+        INSTALL_3_9,
+        "Stop {nodes}, apply the changes to the properties file that are printed here, if any, and start Kafka 3.9. Upgrade \
+         one node at a time, and wait until all replicas are in sync before the next one.",
+    )
+    .config(prepare)
+    .one_at_a_time();
+
+const PROTOCOL_RAISED: Check = check("protocol-raised", KnownBrokers, Assertion::Truth(SPEAKS_3_9.is(true)))
+    .when(ALL_UPGRADED)
+    .predicate("use the protocol of Kafka 3.9")
+    .texts(
+        "{node} uses the protocol of Kafka 3.9",
+        "{node} still uses the protocol of the old release",
+        "can't read inter.broker.protocol.version of {node}",
+    )
+    .because("The migration to KRaft needs the protocol of Kafka 3.9. Until then, you can go back to the old release.")
+    .source("KafkaConfig.scala")
+    .manual_steps(&[BROKER_CONFIGURATION])
+    .remedy(
+        "raise-protocol",
+        "When all brokers have run Kafka 3.9 for some days, set inter.broker.protocol.version as below, and restart one \
+         broker at a time. After this, you can't go back to the old release.",
+    )
+    .config(|_, _| set_protocol("3.9".to_owned()))
+    .one_at_a_time()
+    .irreversible();
+
+/// Also a problem for `status`.
+pub(crate) const PROTOCOL_FITS: Check =
+    check("protocol-understood", KnownBrokers, Assertion::Truth(PROTOCOL_UNDERSTOOD.is(true)))
+        .severity(Severity::Critical)
+        .blocks()
+        .predicate("use a protocol that all brokers understand")
+        .texts(
+            "all brokers understand the protocol of {node}",
+            "other brokers don't understand the protocol of {node}{examples}",
+            "can't tell whether all brokers understand the protocol of {node}",
+        )
+        .because("Without inter.broker.protocol.version, a new release uses its own protocol, and old ones disconnect.")
+        .source("observed with 3.9.2 next to 2.0.1, 2.8.2, 3.6.2 and 3.8.1")
+        .manual_steps(&[BROKER_CONFIGURATION])
+        .remedy(
+            "lower-protocol",
+            "Set inter.broker.protocol.version of {nodes} as below, and restart one broker at a time.",
+        )
+        .config(|view, _| common_protocol(view).map(set_protocol).unwrap_or_default())
+        .one_at_a_time();
+
+const ALL_UPGRADED: AppliesWhen = applies("once all brokers run Kafka 3.9", |view, _| all_run_3_9(view));
+
+fn set_protocol(version: String) -> ConfigChange {
+    ConfigChange { set: [(PROTOCOL_VERSION, Some(version))].into(), ..ConfigChange::default() }
+}
+
+/// What the new release needs in the file of a node. A broker must keep the protocol of the old release.
+fn prepare(view: &ClusterView<'_>, node: Subject) -> ConfigChange {
+    let mut change = correct_settings(view, node);
+    let has_protocol = configs(view, node).is_ok_and(|(configs, _)| is_set(configs, PROTOCOL_VERSION));
+    if uses_zookeeper(view, node) && !has_protocol {
+        change.set.insert(PROTOCOL_VERSION, common_protocol(view));
+    }
+    change
+}

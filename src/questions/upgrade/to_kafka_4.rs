@@ -1,0 +1,329 @@
+//! What must be right before the first node gets Kafka 4, and before `metadata.version` is raised.
+
+use crate::checks::Subjects::{Cluster, Nodes, Quorum};
+use crate::checks::conditions::applies;
+use crate::checks::manual_steps::{
+    CLUSTER_DEFAULTS, FEATURES, JAVA_VERSION, KAFKA_VERSION, NODE_SETTINGS, STATE, TIMESTAMPS, TOPIC_SETTINGS,
+};
+use crate::checks::shared::{MAY_RESTART, NO_BROKER_FORGOTTEN};
+use crate::checks::step::{BROKERS, CONTROLLERS, Gate, Turn, turn};
+use crate::checks::stop::{MAJORITY_REMAINS, REPLICAS_CAN_RETURN};
+use crate::checks::{AppliesWhen, Assertion, Check, Remedy, Severity, check};
+use crate::probe::snapshot::ErrorKind;
+use crate::questions::health::releases::{METRICS_LOST, UPGRADES_LIMITED};
+use crate::questions::membership::dynamic_quorum::ADDRESS_ADVERTISED;
+use crate::questions::upgrade::changes::{
+    accept_future_timestamps, correct_settings, enlarge_segments, keep_min_isr, raise_features, runs_kafka_3,
+    unregister_controllers,
+};
+use crate::questions::upgrade::signals::{
+    FUTURE_TOPICS, HAS_JAVA_17, IGNORED_SETTINGS, LEFT_ZOOKEEPER, LEVEL_ALLOWS_UPGRADE, LIMITING_CONTROLLERS,
+    MIN_ISR_KEPT, NEWEST_LEVEL_FINALIZED, REFUSED_SETTINGS, RUNS_TARGET, SMALL_SEGMENTS, SUPPORTS_NEWEST_LEVEL,
+    TARGET_IS_SOUND, UNCONFIRMED_SETTINGS, can_unregister_controllers, runs_only_kafka_4, runs_release_before_3_6,
+    target,
+};
+use crate::signals::turn::TURN_TO_UPGRADE;
+use crate::signals::{measured, unknown};
+
+/// The name for `gate`.
+pub const UPGRADE_ID: &str = "upgrade";
+/// The action that installs the new release.
+pub(crate) const UPGRADE_NODE: &str = "upgrade-node";
+
+const CURE_FIRST: &str =
+    "Don't start a node with the new release before that, because its repair can need the old one.";
+
+pub static UPGRADE: Gate = Gate {
+    id: "gate:upgrade",
+    step: "start the nodes with the new release",
+    done: &[NODE_UPGRADED, NO_BROKER_FORGOTTEN],
+    checks: &[
+        check("migration-over", Quorum, Assertion::Truth(LEFT_ZOOKEEPER.is(true)))
+            .severity(Severity::Critical)
+            .blocks()
+            .predicate("has left ZooKeeper")
+            .texts(
+                "the cluster doesn't use ZooKeeper",
+                "the cluster needs ZooKeeper, which Kafka 4 doesn't have",
+                "can't tell whether the migration from ZooKeeper is finished",
+            )
+            .because("Kafka 4 can't use ZooKeeper.")
+            .source("KIP-833")
+            .manual_steps(&[STATE])
+            .remedy("finish-migration", "Finish the migration first. kraft-check status shows the next step."),
+        check("metadata-version-supported", Quorum, Assertion::Truth(LEVEL_ALLOWS_UPGRADE.is(true)))
+            .severity(Severity::Critical)
+            .blocks()
+            .predicate("has a metadata.version that Kafka 4 supports")
+            .texts(
+                "Kafka 4 supports the metadata.version",
+                "Kafka 4 doesn't support the metadata.version{examples}",
+                "can't tell whether Kafka 4 supports the metadata.version",
+            )
+            .because("A node with Kafka 4 doesn't start if metadata.version is below 3.3.")
+            .source("MetadataVersion.java: MINIMUM_VERSION")
+            .manual_steps(&[FEATURES])
+            .cured_by(RAISE_METADATA_VERSION),
+        check("segments-large-enough", Cluster, Assertion::Count(SMALL_SEGMENTS.at_most(0)))
+            .severity(Severity::Critical)
+            .blocks()
+            .predicate("has no topic that prevents the start of brokers")
+            .texts(
+                "no topic prevents the start of brokers",
+                "no broker could start with the new release, because segment.bytes is below 1048576{examples}",
+                "can't read segment.bytes of the topics",
+            )
+            .because("From Kafka 4.1 on, one topic with segment.bytes below 1048576 prevents the start of every broker.")
+            .source("KIP-1030; observed on 4.1.2 and 4.4.0: Error starting LogManager")
+            .manual_steps(&[TOPIC_SETTINGS])
+            .remedy("enlarge-segments", "Raise segment.bytes of these topics with the commands below.")
+            .commands(enlarge_segments)
+            .never(CURE_FIRST),
+        min_isr_check(),
+        check("timestamps-accepted", Cluster, Assertion::Count(FUTURE_TOPICS.at_most(0)))
+            .severity(Severity::Error)
+            .blocks()
+            .predicate("has no records from the future")
+            .texts(
+                "no topic has records from the future",
+                "topics with records that are more than an hour in the future: {value}{examples}",
+                "can't read the timestamps of all topics",
+            )
+            .because(
+                "From Kafka 4.0 on, brokers refuse records that are more than an hour in the future, unless \
+                 message.timestamp.after.max.ms allows them.",
+            )
+            .source("KIP-1030; observed on 4.0.2: InvalidTimestampException")
+            .manual_steps(&[TIMESTAMPS])
+            .remedy(
+                "allow-timestamps",
+                "Correct the clock or the program that writes these records. If they are intended, or until they expire, \
+                 allow them with the commands below.",
+            )
+            .commands(accept_future_timestamps)
+            .or_cheaper(runs_release_before_3_6, UPGRADE_FOR_TIMESTAMPS),
+        check("settings-accepted", Nodes, Assertion::Count(REFUSED_SETTINGS.at_most(0)))
+            .severity(Severity::Critical)
+            .blocks()
+            .predicate("have no setting that the new release refuses")
+            .texts(
+                "the new release accepts all settings of {node}",
+                "{node} can't start with the new release{examples}",
+                "can't read the settings of {node}",
+            )
+            .because("A node doesn't start if a setting has a value that its release refuses.")
+            .source("KIP-1030; observed on 4.0.2, 4.1.2 and 4.4.0")
+            .manual_steps(&[NODE_SETTINGS])
+            .remedy("correct-settings", CORRECT_SETTINGS)
+            .config(correct_settings)
+            .one_at_a_time(),
+        check("settings-effective", Nodes, Assertion::Count(IGNORED_SETTINGS.at_most(0)))
+            .severity(Severity::Error)
+            .blocks()
+            .predicate("have no setting that the new release ignores")
+            .texts(
+                "the new release applies all settings of {node}",
+                "{node} has settings that the new release ignores{examples}",
+                "can't read the settings of {node}",
+            )
+            .because("Without the new names, delegation tokens are off, and limits for timestamps don't apply.")
+            .source("observed on 4.0.2, 4.1.2 and 4.4.0")
+            .manual_steps(&[NODE_SETTINGS])
+            .remedy("correct-settings", CORRECT_SETTINGS)
+            .config(correct_settings)
+            .one_at_a_time(),
+        check("settings-confirmed", Nodes, Assertion::Count(UNCONFIRMED_SETTINGS.at_most(0)))
+            .severity(Severity::Critical)
+            .blocks()
+            .predicate("have no setting that only a person can check")
+            .texts(
+                "{node} has no setting that only a person can check",
+                "{node} only starts with the new release if a person has checked its settings{examples}",
+                "can't read the settings of {node}",
+            )
+            .because("No request returns Java properties and hidden values. Kafka 4 exits if they are wrong.")
+            .source("observed on 4.0.2 and 4.4.0: ConfigException: ... is not allowed. Update system property")
+            .manual_steps(&[NODE_SETTINGS])
+            .remedy(
+                "confirm-settings",
+                "Make sure that {nodes} have what the message in parentheses names. Kafka 3.9.2 accepts the Java \
+                 property, too. Then add --accept-known-defects.",
+            ),
+        check("release-sound", Cluster, Assertion::Truth(TARGET_IS_SOUND.is(true)))
+            .severity(Severity::Critical)
+            .blocks()
+            .predicate("can be upgraded to this release without harm")
+            .texts(
+                "no serious defect of the new release is known",
+                "the new release has a serious defect{examples}",
+                "can't tell which release is the new one",
+            )
+            .because("Some patch releases harm a cluster while it is upgraded. The next ones don't.")
+            .source("KAFKA-20322, KAFKA-19444")
+            .manual_steps(&[KAFKA_VERSION])
+            .remedy(
+                "choose-later-release",
+                "Upgrade to a later patch release. If the defect doesn't matter to you, add --accept-known-defects.",
+            ),
+        check("java-supported", Nodes, Assertion::Truth(HAS_JAVA_17.is(true)))
+            .optional()
+            .severity(Severity::Critical)
+            .blocks()
+            .predicate("have Java 17 or later")
+            .texts(
+                "{node} has Java 17 or later",
+                "{node} has a version of Java that Kafka 4 doesn't support{examples}",
+                "can't tell which version of Java {node} has",
+            )
+            .because("Kafka 4 requires Java 17.")
+            .source("KIP-1013")
+            .manual_steps(&[JAVA_VERSION])
+            .remedy("install-java", "Install Java 17 or later on the hosts of {nodes}. Kafka 3.9 supports Java 17, too."),
+    ],
+    notices: &[UPGRADES_LIMITED, METRICS_LOST],
+    health: &[BROKERS, CONTROLLERS],
+    turn: Some(Turn { done: RUNS_TARGET, next: &[MAJORITY_REMAINS, REPLICAS_CAN_RETURN, MAY_RESTART, TURN] }),
+};
+
+pub(crate) const TURN: Check =
+    turn("turn-to-upgrade", Nodes, Assertion::Truth(TURN_TO_UPGRADE.is(true)), "{node} isn't next{examples}");
+
+const NODE_UPGRADED: Check = check("node-upgraded", Nodes, Assertion::Truth(RUNS_TARGET.is(true)))
+    .predicate("run the new release")
+    .texts("{node} runs the new release", "{node} runs the old release", "can't tell which release {node} runs")
+    .because("The upgrade replaces one node after the other.")
+    .source("SupportedFeatures in ApiVersions")
+    .manual_steps(&[KAFKA_VERSION])
+    .remedy(
+        UPGRADE_NODE,
+        "Install Java 17 or later on every host. Then restart {nodes} with the new release. Restart one node at a \
+         time, controllers first. Wait until all replicas are in sync before the next restart.",
+    )
+    .one_at_a_time()
+    .or_cheaper(runs_only_kafka_4, INSTALL);
+
+/// The action for nodes that already run Kafka 4, and so have Java 17.
+pub(crate) const INSTALL_RELEASE: &str = "install-release";
+const INSTALL: Remedy = Remedy::new(
+    INSTALL_RELEASE,
+    "Restart {nodes} with the new release, one node at a time, controllers first. Wait until all replicas are in sync \
+     before the next restart.",
+)
+.one_at_a_time();
+
+const METADATA_VERSION_NEWEST: Check = check(
+    "metadata-version-newest",
+    Quorum,
+    Assertion::Truth(NEWEST_LEVEL_FINALIZED.is(true)),
+)
+.predicate("has the newest metadata.version")
+.texts(
+    "metadata.version is the highest that any node supports",
+    "metadata.version is lower than the nodes support{examples}",
+    "can't tell whether metadata.version is the highest that the nodes support",
+)
+.because("Until somebody raises metadata.version, the cluster can't use what is new in the release.")
+.source("KIP-584, KIP-778")
+.manual_steps(&[FEATURES])
+.remedy(
+    "raise-features",
+    "Wait some days, because you can't go back to the former release afterwards. Then run the command below. From Kafka \
+     4.1 on, it also turns a static quorum into a dynamic one (KAFKA-21426), and switches on new protocols for \
+     transactions and consumer groups. To choose the features yourself, use --feature instead of --release-version.",
+)
+.commands(raise_features)
+.irreversible()
+.or_cheaper(runs_kafka_3, RAISE_METADATA_VERSION);
+
+/// Kafka 3 has no other features.
+const RAISE_METADATA_VERSION: Remedy =
+    Remedy::new("raise-metadata-version", "Raise metadata.version with the command below, which can't be undone.")
+        .irreversible()
+        .commands(raise_features);
+
+pub static FINALIZE_UPGRADE: Gate = Gate {
+    id: "gate:finalize-upgrade",
+    step: "finalize the upgrade, which can't be undone",
+    done: &[METADATA_VERSION_NEWEST, NO_BROKER_FORGOTTEN],
+    checks: &[
+        check("newest-release-everywhere", Nodes, Assertion::Truth(SUPPORTS_NEWEST_LEVEL.is(true)))
+            .severity(Severity::Error)
+            .predicate("run the newest release")
+            .texts(
+                "{node} runs the newest release in the cluster",
+                "{node} runs an older release than other nodes",
+                "can't tell which release {node} runs",
+            )
+            .because("Kafka refuses a metadata.version that one of the nodes doesn't support.")
+            .source("KIP-584: SupportedFeatures in ApiVersions")
+            .manual_steps(&[KAFKA_VERSION])
+            .remedy("finish-upgrade", "Upgrade {nodes} first (kraft-check gate upgrade --to RELEASE)."),
+        check("no-limiting-controller", Quorum, Assertion::Count(LIMITING_CONTROLLERS.at_most(0)))
+            .optional()
+            .severity(Severity::Error)
+            .blocks()
+            .predicate("has no former controller that limits metadata.version")
+            .texts(
+                "no former controller limits metadata.version",
+                "former controllers that are still registered, and don't support the new release: {value}{examples}",
+                "can't tell whether a former controller limits metadata.version",
+            )
+            .because("Kafka refuses a metadata.version that a registered controller doesn't support.")
+            .source("observed on 4.1.2: Controller 3003 only supports versions 1-21")
+            .manual_steps(&[FEATURES])
+            .remedy(
+                "register-again",
+                "Start a controller with this id and the new release on an empty directory. In a static quorum, its \
+                 controller.quorum.voters must contain all voters and itself. Stop it after the upgrade.",
+            )
+            .or_cheaper(can_unregister_controllers, UNREGISTER),
+        min_isr_check(),
+        ADDRESS_ADVERTISED,
+    ],
+    notices: &[],
+    health: &[BROKERS, CONTROLLERS],
+    turn: None,
+};
+
+const UNREGISTER: Remedy =
+    Remedy::new("unregister-controllers", "Remove these controllers with the commands below, unless they will return.")
+        .commands(unregister_controllers);
+
+const UPGRADE_FOR_TIMESTAMPS: Remedy = Remedy::new(
+    "upgrade-for-timestamps",
+    "Correct the clock or the program that writes these records. If they are intended, upgrade to Kafka 3.9 first, because \
+     older releases than 3.6 don't have message.timestamp.after.max.ms.",
+);
+
+const CORRECT_SETTINGS: &str = "Change the properties file of {nodes} as below. Restart one node at a time, still with the \
+                                old release. What was set with kafka-configs.sh must be changed there.";
+
+pub(crate) const KEEP_MIN_ISR: Remedy =
+    Remedy::new("keep-min-isr", "Set min.insync.replicas for all brokers with the command below. It applies at once.")
+        .commands(keep_min_isr);
+
+/// In the default configuration, `kafka-features.sh` sets `min.insync.replicas` for all brokers.
+const fn min_isr_check() -> Check {
+    check("min-isr-kept", Cluster, Assertion::Truth(MIN_ISR_KEPT.is(true)))
+        .when(REPLACES_MIN_ISR)
+        .severity(Severity::Critical)
+        .blocks()
+        .predicate("keeps its min.insync.replicas")
+        .texts(
+            "finalizing the upgrade doesn't change min.insync.replicas",
+            "finalizing the upgrade can lower min.insync.replicas{examples}",
+            "can't tell whether finalizing the upgrade lowers min.insync.replicas",
+        )
+        .because(
+            "From Kafka 4.1 on, the controllers decide about min.insync.replicas, and ignore the files of the brokers. \
+             Writes with acks=all then succeed with fewer replicas, and can be lost.",
+        )
+        .source("KIP-966; observed on 4.1.2: Generating cluster-level min.insync.replicas of 1")
+        .manual_steps(&[CLUSTER_DEFAULTS])
+        .cured_by(KEEP_MIN_ISR)
+}
+
+const REPLACES_MIN_ISR: AppliesWhen = applies("to upgrades to Kafka 4.1 or later", |view, _| match target(view) {
+    Some(target) => measured(target >= (4, 1), None),
+    None => unknown(ErrorKind::NotLoaded, "no node reports which metadata.version it supports", None),
+});

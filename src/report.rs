@@ -1,0 +1,387 @@
+//! The result of an evaluation: verdict, findings with their evidence, and next actions.
+//!
+//! Renderers read only this and add no judgement.
+
+pub mod diagnosis;
+pub mod exit;
+pub mod settings;
+pub mod summary;
+pub mod wait;
+pub mod warning;
+
+use serde::Serialize;
+use strum::IntoStaticStr;
+
+use crate::checks::{Cause, CauseStatus, ConfigChange, Severity};
+use crate::probe::snapshot::{Endpoint, Error, ErrorKind, NodeId, Timestamp};
+use crate::report::summary::{Clause, Summary};
+use crate::report::wait::WaitSummary;
+use crate::signals::brokers::BrokerMode;
+use crate::signals::evidence::Evidence;
+use crate::signals::quorum::UpgradeLimit;
+use crate::signals::rollback_step::Rollback;
+use crate::signals::subject::Subject;
+use crate::simulator::SIMULATED;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
+pub enum Verdict {
+    /// Only for gates: the steps have been taken.
+    Done,
+    /// Every required check passed.
+    Complete,
+    /// No check failed, but a required value is unknown.
+    Unknown,
+    /// A check failed. Waiting or the next step of the migration can change that.
+    NotYet,
+    /// Waiting can't help, or continuing is unsafe.
+    Blocked,
+}
+
+impl Verdict {
+    /// The words are a stable API.
+    pub fn word(self) -> &'static str {
+        self.into()
+    }
+}
+
+/// Ordered worst first, as findings are listed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
+pub enum FindingStatus {
+    /// A guard triggered.
+    Blocked,
+    NotYet,
+    Unknown,
+    /// Doesn't affect the verdict.
+    Skipped,
+    Pass,
+}
+
+impl FindingStatus {
+    pub fn word(self) -> &'static str {
+        self.into()
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize)]
+#[serde(untagged)]
+pub enum Value {
+    Bool(bool),
+    /// The finding's message names the unit.
+    Number(u64),
+    /// A duration. It differs in every probe, so a change isn't progress.
+    Millis(u64),
+    Name(&'static str),
+}
+
+/// The result of one check or guard for one subject.
+#[derive(Debug, Clone)]
+pub struct Finding {
+    pub id: &'static str,
+    pub status: FindingStatus,
+    pub subject: Subject,
+    /// `None` for guards.
+    pub expected: Option<Value>,
+    pub observed: Option<Value>,
+    /// Boxed to save memory: large clusters have thousands of findings, mostly of guards without evidence.
+    pub evidence: Option<Box<Evidence>>,
+    pub message: String,
+    /// Only the confirmed causes if there are any, otherwise every cause with its status.
+    pub causes: Vec<FindingCause>,
+}
+
+#[derive(Debug, Clone)]
+pub struct FindingCause {
+    pub cause: &'static Cause,
+    pub status: CauseStatus,
+}
+
+/// Something that could not be checked, or that deserves attention. It doesn't affect the verdict.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Note {
+    pub id: &'static str,
+    /// `None` for an endpoint whose node id is unknown.
+    pub subject: Option<Subject>,
+    pub message: String,
+}
+
+/// A root cause that a person must fix. What follows from it isn't listed.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Problem {
+    /// The id of a check, a safety check or an error.
+    pub id: &'static str,
+    /// The check that has found the problem, if any.
+    pub check: Option<&'static str>,
+    /// What the message reports as the reason, so that no warning repeats it.
+    pub error: Option<Error>,
+    pub severity: Severity,
+    pub nodes: Vec<Subject>,
+    /// The message as a clause, for use in a summary.
+    pub clause: String,
+    pub message: String,
+    pub fix: Fix,
+}
+
+impl Problem {
+    pub(crate) fn is_described_by(&self, clause: &Clause) -> bool {
+        clause.about.is_some_and(|id| id == self.id || Some(id) == self.check)
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Fix {
+    Text(String),
+    /// The renderer has a text for each kind of error.
+    Error(ErrorKind),
+}
+
+/// The name of every simulated cluster.
+const SIMULATED_NAME: &str = "simulated";
+
+/// The only action of a stage while an earlier stage isn't complete.
+pub const EARLIER_STAGE_FIRST: &str = "earlier-stage-first";
+
+/// Actions without a check, with their texts.
+pub const PROVISION_CONTROLLERS: (&str, &str) =
+    ("provision-controllers", "Set up the KRaft controllers (kraft-check gate quorum-provisioned).");
+pub const CONTINUE_FINALIZING: (&str, &str) =
+    ("continue-finalizing", "If you are finalizing the migration, continue with kraft-check gate finalized.");
+/// The command follows.
+pub const BEGIN_PAUSE: (&str, &str) = (
+    "begin-pause",
+    "Record the cluster with the command below. The pause before the migration is finalized begins then.",
+);
+pub const STOP_ZOOKEEPER: (&str, &str) = (
+    "stop-zookeeper",
+    "Check what else uses ZooKeeper, such as Cruise Control or scripts with --zookeeper. Then stop ZooKeeper.",
+);
+pub const REMOVE_CONTROLLERS: (&str, &str) = (
+    "remove-controllers",
+    "If you no longer need the KRaft controllers, stop them and delete their data. A new migration needs controllers with \
+     empty data directories.",
+);
+/// After `/controller` is deleted on the way back, a KRaft controller must not start again.
+pub const CHOOSE_DIRECTION: (&str, &str) = (
+    "choose-direction",
+    "If you are going back to ZooKeeper, leave the controllers stopped (kraft-check gate rollback). Otherwise start the \
+     controllers before you restart another node.",
+);
+
+/// Replaces the text of [`CHOOSE_DIRECTION`] if `/migration` doesn't exist, as after its deletion on the way back.
+pub const DIRECTION_WITHOUT_MIGRATION_ZNODE: &str = "Don't start the controllers if somebody is going back to ZooKeeper, \
+     because the cluster would have two (kraft-check gate rollback). Otherwise start them before you restart another node. \
+     ZooKeeper has no /migration, as on the way back.";
+
+/// Replaces a step towards KRaft if the cluster might be on the way back.
+pub const FORWARD_OR_BACK: (&str, &str) = (
+    "forward-or-back",
+    "If you are going back to ZooKeeper, continue with kraft-check gate rollback. Otherwise continue with kraft-check gate \
+     brokers-migrated.",
+);
+
+/// The action for nodes that are down. It has precedence, because no other node may stop at the same time.
+pub const START_NODE: &str = "start-node";
+
+/// The problem of a stage that takes longer than `--slow-after`.
+pub const SLOW_STAGE: &str = "stage-slow";
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Action {
+    pub id: &'static str,
+    /// In the order in which the nodes must be restarted.
+    pub nodes: Vec<Subject>,
+    pub text: String,
+    /// Set if `text` begins with a pause. Replaces it after the pause.
+    pub after_pause: Option<String>,
+    /// The topic for `kraft-check explain`.
+    pub explain: &'static str,
+    pub one_at_a_time: bool,
+    pub irreversible: bool,
+    pub deletes_data: bool,
+    pub config: Option<ConfigChange>,
+    /// To be run in this order.
+    pub commands: Vec<String>,
+    /// The command that must return 0 before each node.
+    pub only_if: Option<Vec<String>>,
+}
+
+/// The position of the cluster relative to a stage.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Position {
+    Past,
+    Current,
+    Future,
+}
+
+#[derive(Debug, Clone)]
+pub struct RehearsalReport {
+    pub what: String,
+    pub phases: Vec<PhaseReport>,
+}
+
+#[derive(Debug, Clone)]
+pub struct PhaseReport {
+    pub id: String,
+    pub title: String,
+    /// One report per stage, in the order of the migration.
+    pub stages: Vec<Report>,
+}
+
+/// Counts the nodes of the first check that applies to several nodes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Progress {
+    /// The number of nodes that passed.
+    pub passed: usize,
+    /// The number of nodes, without skipped ones.
+    pub of: usize,
+}
+
+/// A node as one line of a table.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct NodeStatus {
+    /// `None` if the id is unknown.
+    pub node: Option<Subject>,
+    /// `None` if the address is unknown.
+    pub endpoint: Option<Endpoint>,
+    pub reachable: bool,
+    /// False if the node doesn't respond, but could be running at an unknown address.
+    pub is_down: bool,
+    /// `None` for controllers, and if unknown.
+    pub mode: Option<BrokerMode>,
+    /// `None` for brokers without the controller role, and if unknown.
+    pub role: Option<ControllerRole>,
+    pub kafka_version: Option<String>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
+pub enum ControllerRole {
+    Leader,
+    Voter,
+    Observer,
+}
+
+/// The total latency of all requests to one node.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct NodeLatency {
+    /// The node with its address, or the URL of a metrics endpoint.
+    pub node: String,
+    /// In microseconds.
+    pub us: u64,
+}
+
+/// What a report answers.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Question {
+    /// Is this stage complete?
+    Stage,
+    /// Is the cluster healthy?
+    Health,
+    /// Which stage is the cluster in, and what is wrong?
+    Status,
+    /// May the steps towards this stage be taken now?
+    Gate,
+}
+
+/// The stage that a report is about.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct StageStatus {
+    pub id: &'static str,
+    /// From 1 to 4.
+    pub number: usize,
+    pub verdict: Verdict,
+    /// `None` if unknown.
+    pub position: Option<Position>,
+    pub next: Option<&'static str>,
+}
+
+#[derive(Debug, Clone)]
+pub struct Report {
+    /// Only if a gate that stops nodes is open.
+    pub interrupted: Option<InterruptedTopics>,
+    pub question: Question,
+    /// `None` for health, and if the stage is unknown.
+    pub stage: Option<StageStatus>,
+    /// Whether the cluster can go back to ZooKeeper. `None` if unknown, or before the migration.
+    pub rollback: Option<Rollback>,
+    /// `None` if unknown.
+    pub upgrade_limit: Option<UpgradeLimit>,
+    /// The verdict of every stage that was evaluated.
+    pub stages: Vec<(&'static str, Verdict)>,
+    /// Set if only one node was evaluated.
+    pub only: Option<Subject>,
+    /// For `status`, complete means that there is no problem. For a gate, it means open.
+    pub verdict: Verdict,
+    /// Whether the verdict is unknown because of missing permissions or rejected credentials.
+    pub access_denied: bool,
+    pub summary: Summary,
+    /// What blocks the next step first, then the most severe.
+    pub problems: Vec<Problem>,
+    pub nodes: Vec<NodeStatus>,
+    /// Worst first, then in the order of the checks.
+    pub findings: Vec<Finding>,
+    /// `None` if the nodes are unknown.
+    pub progress: Option<Progress>,
+    /// The highest lag of a voter in records, as reported by the live leader.
+    pub voters_lag_max: Option<u64>,
+    /// The end of the committed metadata log, as reported by the live leader.
+    pub high_watermark: Option<i64>,
+    /// Voters that don't keep up, with their lag in records.
+    pub lagging: Vec<(NodeId, u64)>,
+    /// Whether any node responded in the last probe.
+    pub any_response: bool,
+    /// Latencies in the last probe, slowest first.
+    pub latencies: Vec<NodeLatency>,
+    /// The number of metadata records that each KRaft broker has not applied yet.
+    pub metadata_lag: Vec<(NodeId, u64)>,
+    pub warnings: Vec<Note>,
+    pub actions: Vec<Action>,
+    /// The name of the cluster in the config file.
+    pub cluster_name: Option<String>,
+    /// `None` if unknown or if brokers report different ids.
+    pub cluster_id: Option<String>,
+    /// Derived from the supported API versions.
+    pub kafka_versions: Vec<String>,
+    pub began: Timestamp,
+    pub ended: Timestamp,
+    /// When the snapshot was recorded. `None` for a live cluster.
+    pub recorded: Option<Timestamp>,
+    /// Set by `kraft-check wait`.
+    pub wait: Option<WaitSummary>,
+}
+
+/// The topics that clients can't use while the nodes of an open gate are down.
+#[derive(Debug, Clone, PartialEq, Eq, serde::Serialize)]
+pub struct InterruptedTopics {
+    pub offline: Vec<String>,
+    /// Writes with `acks=all` fail.
+    pub read_only: Vec<String>,
+    /// False if a warning names something that wasn't read.
+    #[serde(rename = "complete")]
+    pub is_complete: bool,
+}
+
+impl Report {
+    /// Names the cluster in the first line, also in events and for hooks.
+    pub fn begin_with(&mut self, cluster: Option<&str>) {
+        let is_simulated = self.cluster_id.as_ref().is_some_and(|id| id.starts_with(SIMULATED));
+        self.summary.cluster = cluster.or(is_simulated.then_some(SIMULATED_NAME)).map(ToOwned::to_owned);
+    }
+
+    /// The words are a stable API.
+    pub fn verdict_word(&self) -> &'static str {
+        match (self.question, self.verdict) {
+            (Question::Gate, Verdict::Complete) => "open",
+            (Question::Status, Verdict::Complete) => "ok",
+            (Question::Status, Verdict::NotYet) => "problem",
+            (_, verdict) => verdict.word(),
+        }
+    }
+
+    /// The stage's id, or `health`.
+    pub fn subject_id(&self) -> &'static str {
+        self.stage.map_or("health", |stage| stage.id)
+    }
+}

@@ -1,0 +1,84 @@
+//! The result of `doctor`: the outcome of every hop to every node.
+
+use strum::IntoStaticStr;
+
+use crate::probe::snapshot::{ErrorKind, Timestamp};
+use crate::report::Note;
+use crate::signals::subject::Subject;
+
+#[derive(Debug, Clone)]
+pub struct Diagnosis {
+    /// The name of the cluster in the config file.
+    pub cluster_name: Option<String>,
+    /// The name with which the answer begins, if the config file has several clusters.
+    pub label: Option<String>,
+    /// Brokers come first.
+    pub nodes: Vec<NodeDiagnosis>,
+    pub warnings: Vec<Note>,
+    pub began: Timestamp,
+    pub ended: Timestamp,
+}
+
+#[derive(Debug, Clone)]
+pub struct NodeDiagnosis {
+    /// `None` if the node id is unknown.
+    pub subject: Option<Subject>,
+    /// `HOST:PORT`, or the URL of a metrics endpoint.
+    pub place: String,
+    pub hops: Vec<Hop>,
+}
+
+#[derive(Debug, Clone)]
+pub struct Hop {
+    /// `dns`, `tcp`, `tls`, `sasl`, `api-versions`, `metrics`, or a permission.
+    pub name: String,
+    pub outcome: HopStatus,
+    pub words: String,
+    pub error_kind: Option<ErrorKind>,
+    /// The `kafka-acls.sh` command that grants the missing permission.
+    pub grant: Option<String>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
+pub enum HopStatus {
+    Passed,
+    Failed,
+    /// An earlier hop failed, or there was nothing to query.
+    NotTried,
+    /// The hop failed, but nothing depends on it.
+    NotNeeded,
+}
+
+impl HopStatus {
+    pub fn word(self) -> &'static str {
+        self.into()
+    }
+}
+
+impl NodeDiagnosis {
+    pub fn fails(&self) -> bool {
+        self.hops.iter().any(|hop| hop.outcome == HopStatus::Failed)
+    }
+}
+
+impl Diagnosis {
+    pub fn hops(&self) -> impl Iterator<Item = &Hop> {
+        self.nodes.iter().flat_map(|node| &node.hops)
+    }
+
+    pub fn failed(&self) -> impl Iterator<Item = &Hop> {
+        self.hops().filter(|hop| hop.outcome == HopStatus::Failed)
+    }
+
+    /// Without duplicates.
+    pub fn grants(&self) -> Vec<&str> {
+        let mut grants: Vec<&str> = Vec::new();
+        for grant in self.failed().filter_map(|hop| hop.grant.as_deref()) {
+            if !grants.contains(&grant) {
+                grants.push(grant);
+            }
+        }
+        grants
+    }
+}

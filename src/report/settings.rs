@@ -1,0 +1,163 @@
+//! The effective settings and their origins. Secrets are redacted here, not in the renderers.
+
+#[cfg(test)]
+mod tests;
+
+use std::path::PathBuf;
+
+use serde::Serialize;
+
+use crate::kafka::security::secret::{MASK, SECRET_WORDS, redact_url};
+use crate::report::Note;
+
+/// The long name of `-X`. Its values are client properties (`KEY=VALUE`), which can be secrets.
+pub(crate) const PROPERTY: &str = "property";
+/// The prefix of settings that are commands. Their arguments can contain secrets.
+const HOOK: &str = "on-";
+/// Flags that select a cluster and connect to it: their keys, and their names on the command line.
+const CONNECTION: [(&str, &str); 15] = [
+    ("bootstrap-server", "-b"),
+    ("bootstrap-controller", "-C"),
+    ("cluster", "--cluster"),
+    ("config", "--config"),
+    ("command-config", "--command-config"),
+    ("controller-command-config", "--controller-command-config"),
+    (PROPERTY, "-X"),
+    ("expect-brokers", "--expect-brokers"),
+    ("expect-controllers", "--expect-controllers"),
+    ("expect-cluster-id", "--expect-cluster-id"),
+    ("zookeeper", "--zookeeper"),
+    ("metrics-config", "--metrics-config"),
+    ("metrics", "--metrics"),
+    ("broker-metrics", "--broker-metrics"),
+    ("metric", "--metric"),
+];
+
+#[derive(Debug, Default)]
+pub struct Settings {
+    /// The name of the cluster in the config file, if its addresses come from there.
+    pub cluster: Option<String>,
+    pub file: Option<PathBuf>,
+    /// Whether the config file has other clusters, so that each answer must name its own.
+    pub has_several_clusters: bool,
+    /// Set instead of `cluster` if the command checks several.
+    pub clusters: Vec<String>,
+    /// Whether the same command also checks other clusters, whose results would wait for this one.
+    pub is_one_of_several: bool,
+    /// Ignored keys and variables.
+    pub warnings: Vec<Note>,
+    /// `--config` and `--cluster`, which aren't keys of the config file.
+    pub selection: Vec<Setting>,
+    /// All keys of the config file, in the order of the flags.
+    pub all: Vec<Setting>,
+    /// All flags on the command line.
+    pub typed: Vec<Setting>,
+}
+
+impl Settings {
+    /// The name with which each answer begins, if the config file has several clusters.
+    pub fn label(&self) -> Option<&str> {
+        self.cluster.as_deref().filter(|_| self.has_several_clusters)
+    }
+
+    pub fn origin(&self, key: &str) -> &Origin {
+        self.all.iter().find(|setting| setting.key == key).map_or(&Origin::Default, |setting| &setting.origin)
+    }
+
+    /// The flags with which another kraft-check command queries the same cluster from the same directory and
+    /// environment. Flags with secrets are left out.
+    pub fn connection_args(&self) -> Vec<String> {
+        let typed = |key: &str| {
+            let mut settings = self.selection.iter().chain(&self.all);
+            let setting = settings.find(|setting| setting.key == key && setting.origin == Origin::Flag)?;
+            setting.value.as_ref().filter(|value| setting.redacted().as_ref() == Some(*value))
+        };
+        CONNECTION.into_iter().flat_map(|(key, flag)| to_args(flag, typed(key))).collect()
+    }
+
+    /// The flags as typed, without secrets.
+    pub fn typed_args(&self) -> Vec<String> {
+        let args = |setting: &Setting| to_args(&format!("--{}", setting.key), setting.redacted().as_ref());
+        self.typed.iter().flat_map(args).collect()
+    }
+}
+
+fn to_args(flag: &str, value: Option<&Value>) -> Vec<String> {
+    match value {
+        Some(Value::Text(text)) => vec![flag.to_owned(), text.clone()],
+        Some(Value::List(texts)) => texts.iter().flat_map(|text| [flag.to_owned(), text.clone()]).collect(),
+        Some(Value::Truth(true)) => vec![flag.to_owned()],
+        Some(Value::Truth(false)) | None => Vec::new(),
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Setting {
+    /// The long flag without `--`.
+    pub key: String,
+    pub value: Option<Value>,
+    pub origin: Origin,
+}
+
+impl Setting {
+    pub fn redacted(&self) -> Option<Value> {
+        let is_secret = |key: &str| SECRET_WORDS.iter().any(|word| key.contains(word));
+        let hide = |text: &String| match text.split_once('=') {
+            _ if is_secret(&self.key) => MASK.to_owned(),
+            _ if self.key.starts_with(HOOK) => match text.trim().split_once(char::is_whitespace) {
+                Some((program, _)) => format!("{program} {MASK}"),
+                None => text.clone(),
+            },
+            // `${...}` refers to a secret but doesn't contain it.
+            Some((key, value))
+                if self.key == PROPERTY && is_secret(&key.to_ascii_lowercase()) && !value.starts_with("${") =>
+            {
+                format!("{key}={MASK}")
+            }
+            _ => redact_url(text),
+        };
+        self.value.as_ref().map(|value| match value {
+            Value::Truth(truth) => Value::Truth(*truth),
+            Value::Text(text) => Value::Text(hide(text)),
+            Value::List(texts) => Value::List(texts.iter().map(hide).collect()),
+        })
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[serde(untagged)]
+pub enum Value {
+    Truth(bool),
+    Text(String),
+    /// For flags that can be repeated.
+    List(Vec<String>),
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Origin {
+    Flag,
+    /// The name of the variable.
+    Environment(String),
+    File(PathBuf),
+    Default,
+}
+
+impl Origin {
+    /// The name of the setting at its origin, for use in messages.
+    pub fn name(&self, key: &str) -> String {
+        match self {
+            Self::Flag | Self::Default => format!("--{key}"),
+            Self::Environment(variable) => variable.clone(),
+            Self::File(file) => format!("{}: {key}", file.display()),
+        }
+    }
+
+    pub fn words(&self) -> String {
+        match self {
+            Self::Flag => "flag".to_owned(),
+            Self::Environment(variable) => format!("environment {variable}"),
+            Self::File(file) => file.display().to_string(),
+            Self::Default => "default".to_owned(),
+        }
+    }
+}

@@ -1,0 +1,90 @@
+//! The protocol between ZooKeeper brokers, which `inter.broker.protocol.version` sets for each of them.
+
+use crate::kafka::releases::{self, Minor};
+use crate::probe::snapshot::{ApiVersions, ErrorKind, NodeId, Release, Role};
+use crate::signals::configuration::configs;
+use crate::signals::subject::{Subject, list};
+use crate::signals::truth::all;
+use crate::signals::view::ClusterView;
+use crate::signals::{Known, Measurement, Signal, SignalResult, measured, read_response, signal, unknown};
+
+pub(crate) const PROTOCOL_VERSION: &str = "inter.broker.protocol.version";
+
+/// The newest release with ZooKeeper.
+const LAST: Minor = (3, 9);
+
+/// A broker closes the connection if it doesn't understand the requests. So replicas on brokers with an older release leave
+/// the set of in-sync replicas, and never return.
+pub const PROTOCOL_UNDERSTOOD: Signal<bool> = signal("protocol that all brokers understand", |view, subject| {
+    if !uses_zookeeper(view, subject) {
+        return measured(true, None);
+    }
+    let own = protocol(view, subject)?;
+    let (mut older, mut failure) = (Vec::new(), None);
+    for other in view.known_brokers.iter().map(|id| Subject::Broker(*id)).filter(|other| *other != subject) {
+        match release(view, other) {
+            Ok(release) if release.minor() < own => older.push(other),
+            Ok(_) => {}
+            Err(error) => failure = Some(error),
+        }
+    }
+    match failure {
+        Some(failure) if older.is_empty() => Err(failure),
+        _ => {
+            let example = format!("{}.{}, unlike {}", own.0, own.1, list(&older));
+            Ok(Measurement::new(older.is_empty(), None).with_examples([example]))
+        }
+    }
+});
+
+/// Also false if that is unknown.
+pub(crate) fn has_misunderstood_protocol(view: &ClusterView<'_>) -> bool {
+    let is_understood = |id: &NodeId| PROTOCOL_UNDERSTOOD.read(view, Subject::Broker(*id));
+    view.known_brokers.iter().any(|id| is_understood(id).is_ok_and(|understood| !understood.value))
+}
+
+/// Whether a ZooKeeper broker uses the protocol of 3.9. KRaft brokers have none.
+pub const SPEAKS_3_9: Signal<bool> = signal("protocol of Kafka 3.9", |view, subject| {
+    if !uses_zookeeper(view, subject) {
+        return measured(true, None);
+    }
+    measured(protocol(view, subject)? >= LAST, None)
+});
+
+/// Whether all ZooKeeper brokers run 3.9, so that only the protocol is left to raise.
+pub(crate) fn all_run_3_9(view: &ClusterView<'_>) -> SignalResult<bool> {
+    all(view.known_brokers.iter().map(|id| measured(release(view, Subject::Broker(*id))?.minor() >= LAST, None)))
+}
+
+/// The protocol that all brokers understand, which is that of the oldest release.
+pub(crate) fn common_protocol(view: &ClusterView<'_>) -> Option<String> {
+    let release = |id: &NodeId| release(view, Subject::Broker(*id)).ok().map(Release::minor);
+    let (major, minor) = view.known_brokers.iter().map(release).min()??;
+    Some(format!("{major}.{minor}"))
+}
+
+/// The oldest release of the brokers, if it can't migrate to KRaft.
+pub(crate) fn release_to_replace(view: &ClusterView<'_>) -> Option<Release> {
+    view.brokers().filter_map(|node| node.versions()?.release_before_migration()).min()
+}
+
+pub(crate) fn uses_zookeeper(view: &ClusterView<'_>, subject: Subject) -> bool {
+    view.node(subject).is_ok_and(|node| node.role() == Some(Role::ZookeeperBroker))
+}
+
+fn release(view: &ClusterView<'_>, broker: Subject) -> Known<Release> {
+    let node = view.node(broker)?;
+    let (api_versions, evidence) = read_response(node, &node.api_versions, "ApiVersions", "ApiKeys")?;
+    match ApiVersions::releases(api_versions) {
+        Some((oldest, _)) => Ok(oldest),
+        None => unknown(ErrorKind::NotShown, "the broker doesn't report its release", evidence),
+    }
+}
+
+fn protocol(view: &ClusterView<'_>, broker: Subject) -> Known<Minor> {
+    let (configs, evidence) = configs(view, broker)?;
+    match configs.value(PROTOCOL_VERSION).and_then(releases::minor) {
+        Some(protocol) => Ok(protocol),
+        None => unknown(ErrorKind::NotShown, "the broker doesn't report inter.broker.protocol.version", evidence),
+    }
+}

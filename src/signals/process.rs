@@ -1,0 +1,81 @@
+//! A node is a process with one or two roles.
+
+use crate::probe::node::BROKER_RACK;
+use crate::probe::snapshot::{ErrorKind, Incarnation, NodeId, Role};
+use crate::probe::zookeeper::as_zookeeper_error;
+use crate::signals::brokers::uses_plain_zookeeper;
+use crate::signals::configuration::configs;
+use crate::signals::subject::Subject;
+use crate::signals::view::ClusterView;
+use crate::signals::{Known, Measurement, Signal, signal, unavailable, unknown};
+
+/// Whether one process has both roles, also while it is down or has left the quorum. Registrations outlive a change of
+/// `process.roles`, so the setting of a running node decides.
+pub(crate) fn has_both_roles(view: &ClusterView<'_>, id: NodeId) -> bool {
+    let nodes = [Subject::Broker(id), Subject::Controller(id)];
+    if let Some(roles) = nodes.into_iter().find_map(|node| configs(view, node).ok()?.0.value("process.roles")) {
+        return roles.contains("broker") && roles.contains("controller");
+    }
+    let log = view.log().ok();
+    let is_broker = view.has_broker_role(id) || log.as_ref().is_some_and(|log| log.broker(id).is_some());
+    let is_controller =
+        view.known_controllers.contains(&id) || log.as_ref().is_some_and(|log| log.controller(id).is_some());
+    is_broker && is_controller
+}
+
+/// Whether a KRaft broker is in its controlled shutdown. It still responds then, and its controller still votes. The
+/// mark stays in the registration of a stopped broker, so it only counts while the broker runs, or ran a moment ago.
+pub(crate) fn is_shutting_down(view: &ClusterView<'_>, id: NodeId) -> bool {
+    let Some(registration) = view.log().ok().and_then(|log| log.broker(id)) else { return false };
+    let responds = |view: &ClusterView<'_>| view.broker(id).is_ok();
+    registration.in_controlled_shutdown
+        && !uses_plain_zookeeper(view, id)
+        && (!registration.fenced || responds(view) || view.earlier.as_deref().is_some_and(responds))
+}
+
+/// What identifies the running process of a node. Unknown if neither ZooKeeper nor the metadata log shows it.
+pub(crate) fn incarnation(view: &ClusterView<'_>, id: NodeId) -> Known<Incarnation> {
+    let znodes = view.probe.zookeeper.result.as_ref();
+    let in_zookeeper = znodes.ok().and_then(|znodes| znodes.brokers.as_ref()?.get(&id).cloned());
+    // A broker without the migration flag doesn't renew the registration that it may still have.
+    let log = view.log().ok().filter(|_| !uses_plain_zookeeper(view, id));
+    let of_broker =
+        log.as_ref().filter(|_| view.has_broker_role(id)).and_then(|log| Some(log.broker(id)?.incarnation.clone()));
+    let in_log = of_broker.or_else(|| log?.controller(id)?.incarnation.clone());
+    let is_running = view.broker(id).is_ok() || view.controller(id).is_ok();
+    if in_zookeeper.is_some() || in_log.is_some() || !is_running {
+        return Ok(Incarnation { in_zookeeper, in_log });
+    }
+    if view.broker(id).is_ok_and(|(_, role)| role == Role::ZookeeperBroker) {
+        znodes.map_err(as_zookeeper_error).or_else(|error| unavailable(error, None))?;
+        return unknown(ErrorKind::NotShown, "its registration in ZooKeeper wasn't read", None);
+    }
+    view.log()?;
+    unknown(ErrorKind::NotShown, "it isn't registered, which controllers are only from metadata.version 3.7 on", None)
+}
+
+/// The nodes of `--restarted-since` that still run the same process.
+pub const NOT_RESTARTED: Signal<u64> = signal("number of nodes that haven't restarted", |view, _| {
+    let mut unchanged = Vec::new();
+    for (id, former) in &view.declared.former_processes {
+        let now = incarnation(view, *id)?;
+        let pairs = [(&former.in_zookeeper, &now.in_zookeeper), (&former.in_log, &now.in_log)];
+        let has_changed = pairs.iter().any(|(former, now)| former.is_some() && now.is_some() && former != now);
+        let has_started = *former == Incarnation::default() && now != *former;
+        if !has_changed && !has_started {
+            unchanged.push(format!("node {id}"));
+        }
+    }
+    Ok(Measurement::count(&unchanged, None))
+});
+
+/// The brokers with this `broker.rack`. A broker that is down closes the gate for the others anyway.
+pub(crate) fn brokers_in_rack(view: &ClusterView<'_>, rack: &str) -> Known<Vec<Subject>> {
+    let mut brokers = Vec::new();
+    for broker in view.known_brokers.iter().filter(|id| view.broker(**id).is_ok()).map(|id| Subject::Broker(*id)) {
+        if configs(view, broker)?.0.value(BROKER_RACK) == Some(rack) {
+            brokers.push(broker);
+        }
+    }
+    Ok(brokers)
+}

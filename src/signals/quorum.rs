@@ -1,0 +1,166 @@
+//! Signals of the controllers and their quorum.
+
+use strum::{Display, IntoStaticStr};
+
+use crate::probe::snapshot::{
+    ControllerRegistration, DiscoveredVia, ErrorKind, Generation, Node, NodeId, NodeKind, Replica,
+};
+use crate::signals::leader::{newest_claims, quorum_evidence};
+use crate::signals::subject::Subject;
+use crate::signals::view::ClusterView;
+use crate::signals::{
+    Known, Measurement, Signal, SignalResult, api_versions_evidence, generation, measured, signal, unknown,
+};
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Display, IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
+pub enum QuorumRole {
+    Absent,
+    Observer,
+    Voter,
+}
+
+pub(crate) fn two_leaders(view: &ClusterView<'_>) -> SignalResult<bool> {
+    match newest_claims(&view.index).as_slice() {
+        [] => unknown(ErrorKind::NotAsked, "no controller claims to be the leader", None),
+        [(_, node, _), others @ ..] => measured(!others.is_empty(), quorum_evidence(node, "LeaderId")),
+    }
+}
+
+pub const BOOTSTRAP_CONTROLLERS_IDENTIFIED: Signal<bool> = signal("node id of every -C address", |view, _| {
+    // Nodes keep the address of a replaced controller until they restart. The leader of a dynamic quorum lists all voters.
+    let is_outdated = |node: &Node| {
+        node.found == Some(DiscoveredVia::Configuration)
+            && node.api_versions.result.is_err()
+            && view.live_leader().is_ok_and(|leader| leader.quorum_info.is_dynamic())
+    };
+    let mut unidentified = view.index.unidentified.iter().filter(|(node, ids)| !(ids.is_empty() && is_outdated(node)));
+    let Some((node, ids)) = unidentified.find(|(node, _)| node.node_kind == NodeKind::Controller) else {
+        return measured(true, None);
+    };
+    let endpoint = &node.endpoint;
+    let message = match (ids.is_empty(), &node.api_versions.result) {
+        (true, Ok(_)) => format!("the node id of controller {endpoint} is unknown, so use -C ID@{endpoint}"),
+        (true, Err(error)) => {
+            format!("the node id of controller {endpoint} is unknown ({}), so use -C ID@{endpoint}", error.message)
+        }
+        (false, _) => {
+            let ids = ids.iter().map(ToString::to_string).collect::<Vec<_>>().join(" and ");
+            format!("controllers {ids} have the same address {endpoint}")
+        }
+    };
+    unknown(ErrorKind::NoAddress, message, None)
+});
+
+pub(crate) fn role(view: &ClusterView<'_>, id: NodeId) -> SignalResult<QuorumRole> {
+    let leader = view.live_leader()?;
+    let has_node = |replicas: &[Replica]| replicas.iter().any(|replica| replica.id == id);
+    let (role, field) = if has_node(&leader.quorum_info.voters) {
+        (QuorumRole::Voter, "CurrentVoters")
+    } else if has_node(&leader.quorum_info.observers) {
+        (QuorumRole::Observer, "Observers")
+    } else {
+        (QuorumRole::Absent, "CurrentVoters")
+    };
+    let evidence = leader.evidence(field);
+    match view.replaced_controllers().find(|(replaced_id, ..)| *replaced_id == id) {
+        Some((_, node, error)) => {
+            let message = format!(
+                "controller {id} doesn't vote and {} doesn't respond ({}), so it was probably replaced",
+                node.endpoint, error.message
+            );
+            unknown(error.kind, message, evidence)
+        }
+        None => measured(role, evidence),
+    }
+}
+
+/// A controller that neither responds nor fetches from the leader is down.
+pub(crate) fn answers(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
+    match (view.controller(id), view.live_leader()) {
+        (Ok(node), _) => measured(true, api_versions_evidence(node, "ApiKeys")),
+        (Err(failure), Ok(leader)) if leader.has_lost(id) => {
+            let evidence = leader.evidence("LastFetchTimestamp");
+            Ok(Measurement::new(false, evidence).with_examples([failure.error.message.into_owned()]))
+        }
+        (Err(failure), _) => Err(failure),
+    }
+}
+
+pub(crate) fn is_whole(view: &ClusterView<'_>) -> SignalResult<bool> {
+    let leader = view.live_leader()?;
+    let evidence = leader.evidence("CurrentVoters");
+    if leader.quorum_info.is_dynamic() && view.voters.len() == 1 && view.declared.controllers.is_none() {
+        let message = "the dynamic quorum has only its first voter, and --expect-controllers isn't set";
+        return unknown(ErrorKind::NoExpectation, message, evidence);
+    }
+    measured(true, evidence)
+}
+
+/// The migration flag at the controller's last start (Kafka 3.7 and later).
+pub(crate) fn registered_flag(view: &ClusterView<'_>, id: NodeId) -> Option<Measurement<bool>> {
+    let log = view.log().ok()?;
+    Some(Measurement::new(log.controller(id)?.zk_migration_ready, log.evidence("RegisterControllerRecord")))
+}
+
+pub(crate) fn runs_kafka_4(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
+    match (view.controller(id), registered_flag(view, id)) {
+        (Ok(node), _) => {
+            measured(generation(node) == Some(Generation::KraftOnly), api_versions_evidence(node, "ApiKeys"))
+        }
+        // Kafka 4 can't register with the migration flag, so such a registration proves an older release.
+        (Err(_), Some(flag)) if flag.value => measured(false, flag.evidence),
+        (Err(failure), _) => Err(failure),
+    }
+}
+
+pub const KAFKA_4_CONTROLLER: Signal<bool> = signal("any controller on Kafka 4", |view, _| {
+    let mut controllers = view.probe.nodes_of(NodeKind::Controller);
+    if let Some(node) = controllers.find(|node| generation(node) == Some(Generation::KraftOnly)) {
+        return measured(true, api_versions_evidence(node, "ApiKeys"));
+    }
+    let results = view.known_controllers.iter().map(|id| runs_kafka_4(view, *id));
+    let no_controller = unknown(ErrorKind::NoAddress, "no controller is known", None);
+    results.reduce(Result::and).unwrap_or(no_controller)
+});
+
+/// How far `metadata.version` can be upgraded, by the registrations of all nodes.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct UpgradeLimit {
+    pub current: i16,
+    pub highest: i16,
+    /// The nodes that support less than others. Empty if all support the same.
+    pub limited_by: Vec<Subject>,
+}
+
+/// `None` if unknown. Controllers register from `metadata.version` 3.7 on.
+pub(crate) fn upgrade_limit(view: &ClusterView<'_>) -> Option<UpgradeLimit> {
+    let log = view.log().ok()?;
+    if log.records.controllers.is_empty() {
+        return None;
+    }
+    let controllers = log.records.controllers.iter();
+    let controllers = controllers.map(|it| Some((Subject::Controller(it.id), it.metadata_version?.1)));
+    // A broker in migration mode registers the version that it was configured with.
+    let brokers = log.records.brokers.iter().filter(|broker| !broker.migrating);
+    let brokers = brokers.map(|it| Some((Subject::Broker(it.id), it.metadata_version?.1)));
+    let supported: Vec<(Subject, i16)> = controllers.chain(brokers).collect::<Option<_>>()?;
+    let (highest, newest) = (supported.iter().map(|it| it.1).min()?, supported.iter().map(|it| it.1).max()?);
+    let limits = supported.iter().filter(|it| it.1 == highest && highest < newest);
+    Some(UpgradeLimit { current: log.metadata_version()?, highest, limited_by: limits.map(|it| it.0).collect() })
+}
+
+/// Controllers that were replaced but are still registered. Needs metadata.version 3.7 or later, as registrations do.
+pub const REPLACED_CONTROLLERS: Signal<u64> =
+    signal("number of replaced controllers that are still registered", |view, _| {
+        let replaced: Vec<Subject> = replaced(view)?.into_iter().map(|it| Subject::Controller(it.id)).collect();
+        Ok(Measurement::count(&replaced, view.log()?.evidence("RegisterControllerRecord")))
+    });
+
+/// Controllers that are registered but neither vote nor fetch. A new controller of a dynamic quorum is a live observer
+/// before it votes.
+pub fn replaced<'a>(view: &ClusterView<'a>) -> Known<Vec<&'a ControllerRegistration>> {
+    let (leader, log) = (view.live_leader()?, view.log()?);
+    let is_replaced = |id: NodeId| !view.voters.contains(&id) && !leader.is_live_observer(id);
+    Ok(log.records.controllers.iter().filter(|controller| is_replaced(controller.id)).collect())
+}

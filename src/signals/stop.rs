@@ -1,0 +1,25 @@
+//! What happens if a set of processes stops now, and starts again. Every gate that stops a node, and all advice, reads
+//! the answer here. A combined node is one process, so the set has node ids without roles.
+
+pub mod harms;
+pub mod interruptions;
+pub mod last_copy;
+pub mod majority;
+
+use std::collections::BTreeSet;
+
+use crate::probe::snapshot::NodeId;
+use crate::signals::subject::Subject;
+use crate::signals::view::ClusterView;
+use crate::signals::{Measurement, SignalResult};
+
+/// The node, and the others that the question stops at the same time.
+pub(crate) fn stopping(view: &ClusterView<'_>, node: Subject) -> BTreeSet<NodeId> {
+    view.stopping_together.iter().copied().chain(node.id()).collect()
+}
+
+/// The result of a rule that finds a harm. The reason is its example.
+#[expect(clippy::unnecessary_wraps, reason = "one of several results")]
+fn harmful(reason: impl Into<String>) -> SignalResult<bool> {
+    Ok(Measurement::new(true, None).with_examples([reason.into()]))
+}

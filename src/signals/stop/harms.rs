@@ -1,0 +1,283 @@
+//! Whether a node may stop now, judged as if it had already stopped. So two failed nodes don't wait for each other.
+
+use crate::probe::snapshot::{BrokerList, ErrorKind, Generation, NodeId, Partition, Role};
+use crate::questions::membership::signals::VOTERS;
+use crate::signals::brokers::{BrokerMode, LAST_KNOWN_BROKER_MODE, ReportedController, uses_plain_zookeeper};
+use crate::signals::cluster::ClusterMatch;
+use crate::signals::configuration::{KNOWS_VOTERS, configs};
+use crate::signals::deltas::{LEADER_UNCHANGED, LOST_RECORDS, METADATA_EXISTS};
+use crate::signals::leader::Leader;
+use crate::signals::migration_state::{IN_DUAL_WRITE, POST_MIGRATION_OBSERVED, ZkMigrationState};
+use crate::signals::min_isr::MinIsrs;
+use crate::signals::process::is_shutting_down;
+use crate::signals::stop::harmful;
+use crate::signals::stop::majority::majority_is_lost;
+use crate::signals::subject::Subject;
+use crate::signals::topics::{
+    ALL_TOPICS_SHOWN, HAS_REPLICAS, TOPICS_ONLY_ON_BROKERS, on_removed_brokers, reported_topics,
+};
+use crate::signals::truth::{all, any, holds, not};
+use crate::signals::view::ClusterView;
+use crate::signals::zookeeper::{ZOOKEEPER_REFUSES, znodes};
+use crate::signals::{
+    BROKER_MODE, BROKER_ON_ZOOKEEPER, CLUSTER_MATCH, MIGRATION_STATE, Measurement, REGISTERED_MIGRATION_FLAG,
+    REPORTED_CONTROLLER, Signal, SignalResult, ZK_MIGRATION_READY, generation, is_hidden, measured, signal, unknown,
+};
+
+/// A harm that can't be ruled out leaves the answer unknown.
+pub const MAY_STOP: Signal<bool> = signal("no harm by a restart", |view, subject| {
+    let (id, is_broker, is_controller) = match subject {
+        Subject::Broker(id) => (id, true, view.is_combined(id)),
+        Subject::Controller(id) => (id, view.known_brokers.contains(&id), true),
+        Subject::Quorum | Subject::Cluster => return unknown(ErrorKind::NotAsked, "only a node can restart", None),
+    };
+    // A combined node stops in both roles.
+    let of_broker = BROKER_HARMS.iter().filter(|_| is_broker && !is_useless(view, id));
+    let of_controller = CONTROLLER_HARMS.iter().filter(|_| is_controller);
+    not(any(of_broker.chain(of_controller).map(|harm| harm(view, id))))
+});
+
+/// True with the reason as an example, if the restart of this node would do harm.
+type Harm = fn(&ClusterView<'_>, NodeId) -> SignalResult<bool>;
+
+const BROKER_HARMS: &[Harm] = &[
+    other_broker_is_down,
+    broker_needs_zookeeper,
+    broker_cant_register,
+    metadata_is_lost,
+    nobody_elects_leaders,
+    replicas_are_needed,
+];
+const CONTROLLER_HARMS: &[Harm] =
+    &[controller_needs_zookeeper, voters_are_missing, election_finalizes, majority_is_lost];
+
+/// If the fact is true, the restart does harm for this reason.
+fn harmful_if(fact: SignalResult<bool>, reason: &str) -> SignalResult<bool> {
+    if fact?.value { harmful(reason) } else { measured(false, None) }
+}
+
+/// No client can use a broker that neither responds nor is listed.
+fn is_useless(view: &ClusterView<'_>, id: NodeId) -> bool {
+    let is_listed = |list: &&BrokerList| list.iter().any(|(other, _)| *other == id);
+    view.broker(id).is_err() && !view.broker_lists.is_empty() && !view.broker_lists.iter().any(is_listed)
+}
+
+/// Brokers that hang don't wait for each other. The controllers remove a fenced broker from all in-sync replicas, so its
+/// restart can only help.
+fn other_broker_is_down(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
+    if is_fenced(view, id) {
+        return measured(false, None);
+    }
+    let hangs = |id: NodeId| view.broker(id).is_err_and(|failure| failure.error.kind == ErrorKind::TimedOut);
+    let others = view.known_brokers.iter().copied().filter(|other| *other != id && !(hangs(id) && hangs(*other)));
+    any(others.map(|other| match view.broker(other) {
+        Ok(_) if is_shutting_down(view, other) && !is_shutting_down(view, id) => {
+            harmful(format!("broker {other} is shutting down"))
+        }
+        Ok(_) => measured(false, None),
+        Err(failure) if failure.error.kind.is_access_denied() => Err(failure),
+        // It has been emptied to be removed.
+        Err(_) if HAS_REPLICAS.read(view, Subject::Broker(other)).is_ok_and(|it| !it.value) => measured(false, None),
+        Err(_) if hangs(other) => harmful(format!("broker {other} isn't responding")),
+        Err(_) => harmful(format!("broker {other} is down")),
+    }))
+}
+
+/// Only controllers that have the metadata decide about in-sync replicas.
+fn is_fenced(view: &ClusterView<'_>, id: NodeId) -> bool {
+    view.log().is_ok_and(|log| log.broker(id).is_some_and(|registration| registration.fenced))
+        && !uses_plain_zookeeper(view, id)
+        && holds(MIGRATION_STATE.at_least(ZkMigrationState::Migration), view, Subject::Quorum).is_ok_and(|it| it.value)
+}
+
+const WITHOUT_ZOOKEEPER: &str = "it couldn't start again, because ZooKeeper refuses connections";
+
+/// ZooKeeper gets no request if no node needs it, or if only the leader knows its address.
+fn zookeeper_refuses(view: &ClusterView<'_>) -> SignalResult<bool> {
+    match ZOOKEEPER_REFUSES.read(view, Subject::Cluster) {
+        Err(failure) if failure.error.kind == ErrorKind::NotAsked && !view.is_leader_hidden() => measured(false, None),
+        refuses => refuses,
+    }
+}
+
+fn broker_needs_zookeeper(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
+    let is_on_zookeeper = holds(BROKER_MODE.at_most(BrokerMode::Migration), view, Subject::Broker(id));
+    harmful_if(all([zookeeper_refuses(view), is_on_zookeeper]), WITHOUT_ZOOKEEPER)
+}
+
+fn controller_needs_zookeeper(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
+    let has_flag = REGISTERED_MIGRATION_FLAG.read(view, Subject::Controller(id));
+    harmful_if(all([zookeeper_refuses(view), has_flag]), WITHOUT_ZOOKEEPER)
+}
+
+/// A broker registers with the leader, which it finds through its list of voters. Only a dynamic quorum needs no list.
+fn broker_cant_register(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
+    let broker = Subject::Broker(id);
+    let uses_quorum = BROKER_MODE.read(view, broker).is_ok_and(|mode| mode.upper_bound() >= BrokerMode::Migration);
+    let (Ok(leader), true) = (view.live_leader(), uses_quorum) else { return measured(false, None) };
+    if holds(CLUSTER_MATCH.is(ClusterMatch::Other), view, Subject::Quorum).is_ok_and(|is_other| is_other.value) {
+        return harmful("it couldn't register again, because the controllers have another cluster id");
+    }
+    if leader.quorum_info.is_dynamic() {
+        return measured(false, None);
+    }
+    let (configs, evidence) = match configs(view, broker) {
+        Err(failure) if !is_hidden(failure.error.kind) => return measured(false, None),
+        configs => configs?,
+    };
+    let is_leader = |voter: &str| voter.split_once('@').is_some_and(|(id, _)| id.trim() == leader.id().to_string());
+    if configs.value(VOTERS).is_none_or(|voters| voters.split(',').any(is_leader)) {
+        return measured(false, evidence);
+    }
+    harmful(format!("its {VOTERS} lacks controller {}, which leads, so it couldn't register again", leader.id()))
+}
+
+/// A broker that starts drops the replicas of all topics that the controllers don't have.
+fn metadata_is_lost(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
+    let is_on_zookeeper = view.broker(id).is_ok_and(|(_, role)| role == Role::ZookeeperBroker);
+    if is_on_zookeeper || !view.live_leader().is_ok_and(|leader| !leader.is_followed_by(id)) {
+        return measured(false, None);
+    }
+    let reason = format!("the controllers have lost metadata, so it would {}", fate_of_stray_replicas(view, id));
+    if LOST_RECORDS.read(view, Subject::Broker(id)).is_ok_and(|lost| lost.value > 0) {
+        return harmful(reason);
+    }
+    let has_other_topics = holds(TOPICS_ONLY_ON_BROKERS.at_least(1), view, Subject::Quorum);
+    harmful_if(any([has_other_topics, not(METADATA_EXISTS.read(view, Subject::Quorum))]), &reason)
+}
+
+/// Up to Kafka 3.6, a broker deletes them after a minute. Later releases only rename them (KAFKA-14616).
+fn fate_of_stray_replicas(view: &ClusterView<'_>, id: NodeId) -> &'static str {
+    match view.broker(id).ok().and_then(|(node, _)| node.versions()?.releases()) {
+        Some((oldest, _)) if oldest.minor() >= (3, 7) => "rename its partition directories to *-stray",
+        Some((_, newest)) if newest.minor() < (3, 7) => "delete its replicas",
+        _ => "delete its replicas, or rename them to *-stray from Kafka 3.7 on",
+    }
+}
+
+/// The first controller that restarted without its list of voters shows what the others have in their files.
+fn voters_are_missing(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
+    let others = view.known_controllers.iter().filter(|other| **other != id && view.controller(**other).is_ok());
+    any(others.map(|other| match KNOWS_VOTERS.read(view, Subject::Controller(*other)) {
+        Ok(knows) if !knows.value => {
+            harmful(format!("controller {other} has lost {VOTERS}, so correct the files of all controllers first"))
+        }
+        Err(failure) if is_hidden(failure.error.kind) && view.live_leader().is_ok() => Err(failure),
+        _ => measured(false, None),
+    }))
+}
+
+const WITHOUT_LEADER: &str = "the controllers have no leader";
+
+/// New partition leaders come from a ZooKeeper broker, or from the KRaft controllers. The restart of a combined node can
+/// be what brings their leader back.
+fn nobody_elects_leaders(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
+    let (is_leaderless, reason) = match view.live_leader() {
+        Ok(_) if LEADER_UNCHANGED.read(view, Subject::Quorum).is_ok_and(|is_unchanged| !is_unchanged.value) => {
+            (measured(true, None), "the controllers have just elected another leader")
+        }
+        Ok(_) => return measured(false, None),
+        Err(_) if has_no_leader(view) => (measured(true, None), WITHOUT_LEADER),
+        Err(failure) => (Err(failure), WITHOUT_LEADER),
+    };
+    let broker = Subject::Broker(id);
+    let has_zookeeper_controller = || {
+        let reported = REPORTED_CONTROLLER.read(view, broker);
+        reported.is_ok_and(|it| it.value == ReportedController::OneBroker)
+            || znodes(view, "/controller").is_ok_and(|(it, _)| it.controller.is_some_and(|it| it.kraft_epoch < 0))
+    };
+    let needs_quorum = match LAST_KNOWN_BROKER_MODE.read(view, broker) {
+        Ok(mode) if mode.upper_bound() == BrokerMode::Zookeeper => measured(false, None),
+        Ok(mode) if mode.value == BrokerMode::Kraft => measured(!view.is_combined(id), None),
+        _ if has_zookeeper_controller() => measured(false, None),
+        Ok(_) => measured(true, None),
+        Err(unknown_mode) => Err(unknown_mode),
+    };
+    harmful_if(all([needs_quorum, is_leaderless]), reason)
+}
+
+/// A partition would lose its last in-sync replica, or fall below `min.insync.replicas`.
+fn replicas_are_needed(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
+    // A broker that has lost the controllers returns old metadata, so every response counts.
+    let (responses, failure) = reported_topics(view);
+    let harms = responses.into_iter().flat_map(|(_, topics)| {
+        let omitted = || unknown(ErrorKind::NotConfirmed, "only the first degraded partitions were recorded", None);
+        let partitions = topics.degraded.iter().map(move |partition| loses_replica(view, partition, id));
+        partitions.chain((topics.degraded_omitted > 0).then(omitted))
+    });
+    any(harms.chain(failure.map(Err)).chain([not(ALL_TOPICS_SHOWN.read(view, Subject::Cluster))]))
+}
+
+/// Topics that keep this broker from stopping for good, because a missing replica is on a broker that no longer exists.
+pub const NEEDED_FOR_GOOD: Signal<u64> = signal("topics that wait for a removed broker", |view, subject| {
+    let needs_broker = |partition: &Partition| {
+        subject.id().is_some_and(|id| loses_replica(view, partition, id).is_ok_and(|loses| loses.value))
+    };
+    // This only decides between waiting and acting. `MAY_STOP` keeps the gate closed if something is unknown.
+    on_removed_brokers(view, needs_broker).or_else(|_| measured(0, None))
+});
+
+/// A restart keeps the disk, so a partition without a leader has nothing to lose.
+fn loses_replica(view: &ClusterView<'_>, partition: &Partition, broker: NodeId) -> SignalResult<bool> {
+    let in_sync = partition.isr.len();
+    if partition.leader < 0 || !partition.isr.contains(&broker) {
+        return measured(false, None);
+    }
+    let reason = || harmful(format!("{partition} has too few other in-sync replicas"));
+    if in_sync == 1 {
+        return reason();
+    }
+    let others = partition.isr.iter().copied().filter(|id| *id != broker);
+    if MinIsrs::of(view).required(partition.replica_set(), others)? == in_sync {
+        reason()
+    } else {
+        measured(false, None)
+    }
+}
+
+/// If the leader stops, another controller is elected. Without a known leader, any restart can decide the election. Kafka 4
+/// has finished the migration.
+/// A migration flag that can't be read counts as missing.
+fn election_finalizes(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
+    let without_flag = controllers_without_flag(view);
+    // This restart can return the flag.
+    let is_cure = without_flag.contains(&id);
+    let is_decided = |leader: &Leader<'_>| leader.id() != id || generation(leader.node) == Some(Generation::KraftOnly);
+    if is_cure || view.live_leader().is_ok_and(is_decided) {
+        return measured(false, None);
+    }
+    let state = MIGRATION_STATE.read(view, Subject::Quorum);
+    let may_finalize = |state: &Measurement<ZkMigrationState>| {
+        state.value <= ZkMigrationState::Migration && state.upper_bound() >= ZkMigrationState::Migration
+    };
+    if let Some(other) = without_flag.first()
+        && state.as_ref().map_or(true, may_finalize)
+    {
+        return harmful(format!("the election of controller {other} would finalize the migration"));
+    }
+    let is_migrating = IN_DUAL_WRITE.read(view, Subject::Quorum);
+    let others = view.known_controllers.iter().copied().filter(|other| *other != id);
+    let lacks_flag = |other| not(REGISTERED_MIGRATION_FLAG.read(view, Subject::Controller(other)));
+    harmful_if(all([is_migrating, any(others.map(lacks_flag))]), "an election would finalize the migration")
+}
+
+/// Controllers that lack the migration flag, although others have it or a broker uses ZooKeeper. Until the migration is
+/// finalized, their election would do that.
+pub(crate) fn controllers_without_flag(view: &ClusterView<'_>) -> Vec<NodeId> {
+    let is_finalized = POST_MIGRATION_OBSERVED.read(view, Subject::Quorum).is_ok_and(|observed| observed.value);
+    let flag = |id: &NodeId| ZK_MIGRATION_READY.read(view, Subject::Controller(*id)).ok().map(|flag| flag.value);
+    let needs_flag = !is_finalized
+        && (BROKER_ON_ZOOKEEPER.read(view, Subject::Quorum).is_ok_and(|on_zookeeper| on_zookeeper.value)
+            || view.known_controllers.iter().any(|id| flag(id) == Some(true)));
+    view.known_controllers.iter().copied().filter(|id| needs_flag && flag(id) == Some(false)).collect()
+}
+
+/// Whether a majority of the controllers responds without a leader, or too many refuse connections for a majority.
+fn has_no_leader(view: &ClusterView<'_>) -> bool {
+    let refuses = |id: &&NodeId| {
+        let error = view.index.controllers.get(id).and_then(|node| node.api_versions.result.as_ref().err());
+        error.is_some_and(|error| error.kind == ErrorKind::Refused)
+    };
+    let refusing = view.known_controllers.iter().filter(refuses).count();
+    matches!(view.leader, Ok(None)) || view.leader.is_err() && refusing * 2 >= view.known_controllers.len().max(1)
+}

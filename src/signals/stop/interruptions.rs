@@ -1,0 +1,109 @@
+//! What clients notice while a set of nodes is down.
+
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+
+use crate::probe::snapshot::{Error, ErrorKind, NodeId, ReplicaSet, Topics};
+use crate::signals::min_isr::MinIsrs;
+use crate::signals::stop::stopping;
+use crate::signals::subject::Subject;
+use crate::signals::topics::{ALL_TOPICS_SHOWN, reported_topics};
+use crate::signals::view::ClusterView;
+use crate::signals::{Measurement, Signal, evidence, measured, signal, unavailable};
+
+const WITHOUT_PLACEMENT: Error =
+    Error { kind: ErrorKind::NotShown, message: Cow::Borrowed("the snapshot doesn't have the replicas of all topics") };
+
+/// Each set contains names of topics.
+#[derive(Debug, Default)]
+pub(crate) struct Interruptions<'a> {
+    /// A partition has no other in-sync replica.
+    pub(crate) offline: BTreeSet<&'a str>,
+    /// A partition falls below `min.insync.replicas`.
+    pub(crate) read_only: BTreeSet<&'a str>,
+    /// Why further topics might be interrupted.
+    pub(crate) unread: Option<Error>,
+}
+
+impl<'a> Interruptions<'a> {
+    pub(crate) fn of(view: &ClusterView<'a>, node: Subject) -> Self {
+        let stopping = &stopping(view, node);
+        if !stopping.iter().any(|id| view.has_broker_role(*id)) {
+            return Self::default();
+        }
+        let (responses, failure) = reported_topics(view);
+        let mut interruptions = Self { unread: failure.map(|failure| failure.error), ..Self::default() };
+        let min_isrs = MinIsrs::of(view);
+        if let Err(hidden) = ALL_TOPICS_SHOWN.read(view, Subject::Cluster) {
+            interruptions.unread.get_or_insert(hidden.error);
+        }
+        for (_, topics) in responses {
+            interruptions.unread = interruptions.unread.or_else(|| incomplete(topics, min_isrs));
+            for set in topics.replica_sets().filter(|set| set.in_sync.iter().any(|id| stopping.contains(id))) {
+                interruptions.add(set, stopping, min_isrs);
+            }
+        }
+        interruptions.read_only = &interruptions.read_only - &interruptions.offline;
+        interruptions
+    }
+
+    fn add(&mut self, set: ReplicaSet<'a>, stopping: &BTreeSet<NodeId>, min_isrs: &MinIsrs<'_>) {
+        let remaining = || set.in_sync.iter().copied().filter(|id| !stopping.contains(id));
+        if remaining().next().is_none() {
+            self.offline.insert(set.topic);
+            return;
+        }
+        match min_isrs.required(set, remaining()) {
+            Ok(required) if remaining().count() < required => _ = self.read_only.insert(set.topic),
+            Ok(_) => {}
+            Err(failure) => _ = self.unread.get_or_insert(failure.error),
+        }
+    }
+
+    pub(crate) fn topics(&self) -> Vec<&'a str> {
+        self.offline.iter().chain(&self.read_only).copied().collect()
+    }
+}
+
+/// Why the response doesn't have the replicas of every partition that matters.
+fn incomplete(topics: &Topics, min_isrs: &MinIsrs<'_>) -> Option<Error> {
+    // Up to format 7, a recording lists a topic with three replicas only if its `min.insync.replicas` was read.
+    let is_partial = topics.few_replicas.is_some() && min_isrs.topics() < topics.topics as usize;
+    if topics.degraded_omitted > 0 {
+        Some(Error::new(ErrorKind::TooLarge, "only the first degraded partitions were recorded"))
+    } else if topics.placement.is_none() || is_partial {
+        Some(WITHOUT_PLACEMENT)
+    } else {
+        None
+    }
+}
+
+/// A lower bound if something wasn't read.
+pub const INTERRUPTED_TOPICS: Signal<u64> = signal("topics that need these nodes", |view, subject| {
+    let interruptions = Interruptions::of(view, subject);
+    let evidence = view.topics().ok().map(|(node, _)| evidence(node, &node.topics, "Metadata", "ReplicaNodes"));
+    let known = Measurement::count(&interruptions.topics(), evidence);
+    Ok(Measurement { upper: interruptions.unread.map(|error| (u64::MAX, error)), ..known })
+});
+
+/// Topics with a partition that has several replicas on the nodes. Racks don't matter, because Kafka doesn't enforce them.
+pub const SHARED_TOPICS: Signal<u64> = signal("topics with several replicas on these nodes", |view, subject| {
+    let stopping = stopping(view, subject);
+    if stopping.iter().filter(|id| view.has_broker_role(**id)).count() < 2 {
+        return measured(0, None);
+    }
+    let (node, topics) = view.topics()?;
+    let sets = reported_topics(view).0.into_iter().flat_map(|(_, topics)| topics.replica_sets());
+    let shared = sets.filter(|set| set.replicas.iter().filter(|id| stopping.contains(id)).count() > 1);
+    let shared: BTreeSet<&str> = shared.map(|set| &**set.topic).collect();
+    let known = Measurement::count(&Vec::from_iter(shared), evidence(node, &node.topics, "Metadata", "ReplicaNodes"));
+    let is_partial = topics.few_replicas.is_some() || topics.placement.is_none() || topics.degraded_omitted > 0;
+    Ok(Measurement { upper: is_partial.then_some((u64::MAX, WITHOUT_PLACEMENT)), ..known })
+});
+
+/// Never false. Unknown if the request was lost, which a missing permission or a firewall doesn't explain.
+pub const MIN_ISR_ARRIVED: Signal<bool> =
+    signal("min.insync.replicas of the topics", |view, _| match MinIsrs::of(view).failure() {
+        Some(error) if error.kind.is_lost() => unavailable(error.clone(), None),
+        _ => measured(true, None),
+    });

@@ -1,0 +1,88 @@
+//! Partitions whose last in-sync replica is offline. If that replica returns with an empty disk, Kafka elects it, and
+//! the other replicas delete their records to match it.
+
+use std::collections::BTreeMap;
+
+use crate::probe::snapshot::{ErrorKind, NodeId, Partition};
+use crate::signals::subject::Subject;
+use crate::signals::topics::{ALL_TOPICS_SHOWN, holders, is_online, reported_topics};
+use crate::signals::view::ClusterView;
+use crate::signals::{Known, Measurement, Signal, controller_id, evidence, measured, signal, unknown};
+
+/// A partition of which other brokers still have older copies.
+pub(crate) struct LastCopy<'a> {
+    pub(crate) partition: &'a Partition,
+    /// The brokers that Kafka would elect when they return.
+    pub(crate) holders: Vec<NodeId>,
+    pub(crate) rescue: Rescue,
+}
+
+/// What keeps the other copies if the disk of the holder is lost.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Rescue {
+    /// This broker has the longest copy.
+    Elect(NodeId),
+    /// Another replica is offline, too, or Kafka hasn't noticed the outage yet.
+    Later,
+    /// The lengths of the copies weren't read.
+    ByHand,
+}
+
+/// Ordered by topic and index.
+pub(crate) fn last_copies<'a>(view: &ClusterView<'a>) -> Vec<LastCopy<'a>> {
+    let degraded = reported_topics(view).0.into_iter().flat_map(|(_, topics)| &topics.degraded);
+    let mut copies = BTreeMap::new();
+    for partition in degraded.filter(|partition| partition.replicas.len() > 1) {
+        let holders = holders(view, partition);
+        if !holders.iter().any(|id| is_online(view, partition, *id)) {
+            let rescue = rescue(view, partition, &holders);
+            copies.entry((&partition.topic, partition.index)).or_insert(LastCopy { partition, holders, rescue });
+        }
+    }
+    copies.into_values().collect()
+}
+
+/// The partitions that would lose the copies of other brokers if this broker started with an empty disk.
+pub(crate) fn held_by<'a>(view: &ClusterView<'a>, broker: NodeId) -> Known<Vec<&'a Partition>> {
+    let copies = last_copies(view).into_iter().filter(|copy| copy.holders.contains(&broker));
+    let partitions: Vec<&Partition> = copies.map(|copy| copy.partition).collect();
+    if partitions.is_empty() {
+        ALL_TOPICS_SHOWN.read(view, Subject::Cluster)?;
+        let (responses, failure) = reported_topics(view);
+        if responses.iter().any(|(_, topics)| topics.degraded_omitted > 0) {
+            return unknown(ErrorKind::TooLarge, "only the first degraded partitions were recorded", None);
+        }
+        failure.map_or(Ok(()), Err)?;
+    }
+    Ok(partitions)
+}
+
+/// For a controller that is also a broker.
+pub const LAST_COPIES: Signal<u64> = signal("number of partitions with their last in-sync replica", |view, subject| {
+    let id = controller_id(subject)?;
+    if !view.has_broker_role(id) {
+        return measured(0, None);
+    }
+    let (partitions, (node, _)) = (held_by(view, id)?, view.topics()?);
+    Ok(Measurement::count(&partitions, evidence(node, &node.topics, "Metadata", "IsrNodes")))
+});
+
+fn rescue(view: &ClusterView<'_>, partition: &Partition, holders: &[NodeId]) -> Rescue {
+    let others: Vec<NodeId> = partition.replicas.iter().copied().filter(|id| !holders.contains(id)).collect();
+    if partition.leader >= 0 || holders.len() > 1 || !others.iter().all(|id| is_online(view, partition, *id)) {
+        return Rescue::Later;
+    }
+    if let [only] = others.as_slice() {
+        return Rescue::Elect(*only);
+    }
+    let lengths: Option<Vec<(i64, NodeId)>> =
+        others.iter().map(|id| Some((log_end(view, partition, *id)?, *id))).collect();
+    // Of equal copies, the first one needs no reassignment.
+    let longest = lengths.and_then(|lengths| lengths.into_iter().rev().max_by_key(|(offset, _)| *offset));
+    longest.map_or(Rescue::ByHand, |(_, id)| Rescue::Elect(id))
+}
+
+fn log_end(view: &ClusterView<'_>, partition: &Partition, broker: NodeId) -> Option<i64> {
+    let ends = view.broker(broker).ok()?.0.log_ends.result.as_ref().ok()?;
+    ends.iter().find(|end| end.index == partition.index && end.topic == partition.topic).map(|end| end.offset)
+}

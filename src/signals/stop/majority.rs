@@ -1,0 +1,121 @@
+//! The controllers need a majority of the voters: to keep a leader, and to commit any change.
+
+use std::collections::BTreeSet;
+
+use crate::probe::snapshot::{ErrorKind, NodeId, Replica};
+use crate::signals::deltas::VOTER_FETCHES;
+use crate::signals::leader::Leader;
+use crate::signals::process::is_shutting_down;
+use crate::signals::stop::{harmful, stopping};
+use crate::signals::subject::Subject;
+use crate::signals::view::ClusterView;
+use crate::signals::{Measurement, Signal, SignalResult, measured, signal, unknown};
+
+const WITHOUT_MAJORITY: &str = "the quorum would lose its majority";
+
+fn is_majority(count: usize, voters: usize) -> bool {
+    count * 2 > voters
+}
+
+/// Whether the other voters are a majority if all of them run. If not, waiting doesn't help. A single voter can't be
+/// restarted in any other way, so it may stop alone.
+pub const ENOUGH_VOTERS_REMAIN: Signal<bool> = signal("majority of the other voters", |view, subject| {
+    let stopping = stopping(view, subject);
+    let (voters, down) = (view.voters.len(), view.voters.intersection(&stopping).count());
+    let is_only_voter_alone = voters == 1 && stopping.len() == 1;
+    let is_enough = down == 0 || is_only_voter_alone || is_majority(voters - down, voters);
+    Ok(Measurement::new(is_enough, None).with_examples([format!("{down} of {voters} voters would be down")]))
+});
+
+/// Whether the voters that work now lose their majority if this controller stops, together with the other nodes.
+pub(super) fn majority_is_lost(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
+    let stopping = stopping(view, Subject::Controller(id));
+    match view.live_leader() {
+        Ok(leader) => with_leader(view, leader, id, &stopping),
+        Err(_) if matches!(view.leader, Ok(None)) => without_leader(view, id, &stopping),
+        // A controller that responds and knows no leader belongs to no majority.
+        Err(_) if knows_no_leader(view, id) => measured(false, None),
+        Err(failure) => Err(failure),
+    }
+}
+
+/// Voters that fetch keep the leader in office. Only those that have caught up can commit a change.
+fn with_leader(
+    view: &ClusterView<'_>,
+    leader: &Leader<'_>,
+    id: NodeId,
+    stopping: &BTreeSet<NodeId>,
+) -> SignalResult<bool> {
+    let voters = &leader.quorum_info.voters;
+    let (mut running, mut maybe_running, mut failure) = (BTreeSet::new(), BTreeSet::new(), None);
+    for voter in voters {
+        match keeps_running(view, leader, voter, id) {
+            Ok(runs) => running.extend(runs.value.then_some(voter.id)),
+            Err(unknown) => {
+                maybe_running.insert(voter.id);
+                failure.get_or_insert(unknown);
+            }
+        }
+    }
+    if voters.len() == 1 {
+        measured(false, None)
+    } else if is_needed(leader, &(&running | &maybe_running), id, stopping) {
+        harmful(WITHOUT_MAJORITY)
+    } else if let Some(failure) = failure.filter(|_| is_needed(leader, &running, id, stopping)) {
+        Err(failure)
+    } else {
+        measured(false, None)
+    }
+}
+
+/// A controller that has failed belongs to neither majority, so its restart can only help.
+fn is_needed(leader: &Leader<'_>, running: &BTreeSet<NodeId>, id: NodeId, stopping: &BTreeSet<NodeId>) -> bool {
+    let caught_up = running.iter().copied().filter(|id| leader.is_caught_up(*id)).collect();
+    let voters = leader.quorum_info.voters.len();
+    [running, &caught_up].into_iter().any(|group| group.contains(&id) && !is_majority((group - stopping).len(), voters))
+}
+
+/// `asked` is the controller that the question is about.
+fn keeps_running(view: &ClusterView<'_>, leader: &Leader<'_>, voter: &Replica, asked: NodeId) -> SignalResult<bool> {
+    if !leader.fetched_recently(voter) || is_shutting_down(view, voter.id) {
+        return measured(false, None);
+    }
+    if voter.id == asked || voter.id == leader.id() {
+        return measured(true, None);
+    }
+    // For some seconds, a controller that has stopped still seems to fetch.
+    let has_vanished =
+        view.controller(voter.id).is_err() && view.earlier.as_ref().is_some_and(|it| it.controller(voter.id).is_ok());
+    if has_vanished { measured(false, None) } else { VOTER_FETCHES.read(view, Subject::Controller(voter.id)) }
+}
+
+/// The restart can be what the others need to elect a leader. But they need a majority for that, and must confirm that
+/// there is none.
+fn without_leader(view: &ClusterView<'_>, id: NodeId, stopping: &BTreeSet<NodeId>) -> SignalResult<bool> {
+    let all = &view.known_controllers;
+    let running: BTreeSet<NodeId> = all.iter().copied().filter(|id| view.controller(*id).is_ok()).collect();
+    let loses_majority = is_majority(running.len(), all.len()) && !is_majority((&running - stopping).len(), all.len());
+    if all.len() > 1 && running.contains(&id) && loses_majority {
+        return harmful(WITHOUT_MAJORITY);
+    }
+    // A controller that hangs is restarted to cure it.
+    let possible_leader = all.iter().find(|other| may_lead(view, **other) && (**other != id || running.contains(&id)));
+    match possible_leader {
+        Some(other) if !all.iter().any(|id| knows_no_leader(view, *id)) => {
+            unknown(ErrorKind::Unreachable, format!("controller {other} might lead"), None)
+        }
+        _ => measured(false, None),
+    }
+}
+
+/// Whether its response to `DescribeQuorum` is missing, although nothing shows that the controller has stopped.
+fn may_lead(view: &ClusterView<'_>, id: NodeId) -> bool {
+    let Some(node) = view.index.controllers.get(&id) else { return false };
+    let is_stopped = node.api_versions.result.as_ref().is_err_and(|error| error.kind == ErrorKind::Refused);
+    node.quorum.result.is_err() && !is_stopped
+}
+
+/// According to its response to `Fetch`.
+fn knows_no_leader(view: &ClusterView<'_>, id: NodeId) -> bool {
+    view.controller(id).is_ok_and(|node| node.cluster_check.result.as_ref().is_ok_and(|check| check.leader.is_none()))
+}

@@ -1,0 +1,157 @@
+//! Signals from the znodes of the migration.
+
+use crate::kafka::shell::quote;
+use crate::probe::snapshot::{Configs, Error, ErrorKind, Response, Znodes};
+use crate::probe::zookeeper::as_zookeeper_error;
+use crate::signals::cluster::cluster_ids;
+use crate::signals::deltas::{earlier, is_same};
+use crate::signals::evidence::{Evidence, Source};
+use crate::signals::migration_state::ZkMigrationState;
+use crate::signals::subject::Subject;
+use crate::signals::view::ClusterView;
+use crate::signals::{
+    Known, MIGRATION_STATE, Measurement, Signal, SignalResult, is_hidden, measured, signal, unavailable, unknown,
+};
+
+/// `/migration` with an offset means that the controllers of an earlier attempt have migrated the metadata.
+pub const MIGRATION_ZNODE_LEFT: Signal<bool> = signal("/migration of an earlier attempt", |view, _| {
+    let (znodes, evidence) = znodes(view, "/migration")?;
+    // An empty znode blocks the migration, too (KAFKA-19480).
+    let is_left = znodes.migration.is_some_and(|znode| znode.offset.is_none_or(|offset| offset > -1));
+    measured(is_left, evidence)
+});
+
+/// Every controller with the migration flag creates `/migration` when it starts, unless it can't write to ZooKeeper.
+pub const CONTROLLERS_USE_ZOOKEEPER: Signal<bool> = signal("/migration of the controllers", |view, _| {
+    let (znodes, evidence) = znodes(view, "/migration")?;
+    measured(znodes.migration.is_some(), evidence)
+});
+
+/// Unknown if ZooKeeper accepts the connection, and then hangs or closes it, as servers without a majority do. Any other
+/// error can have its cause between this host and ZooKeeper, and matters only if ZooKeeper must respond.
+pub const ZOOKEEPER_REFUSES: Signal<bool> =
+    signal("refused connection to ZooKeeper", |view, _| match &view.probe.zookeeper.result {
+        Err(error) if error.kind == ErrorKind::Refused => {
+            Ok(Measurement::new(true, None).with_examples([error.message.to_string()]))
+        }
+        Err(error) if error.kind == ErrorKind::NoAddress => unavailable(without_address(view, error), None),
+        Err(error) if matches!(error.kind, ErrorKind::TimedOut | ErrorKind::Closed) => {
+            let message = format!("ZooKeeper accepts connections, but doesn't respond ({})", error.message);
+            unknown(ErrorKind::ZookeeperFailed, message, None)
+        }
+        // No node needs ZooKeeper.
+        Err(error) if error.kind == ErrorKind::NotAsked || must_respond(view) => unavailable(error.clone(), None),
+        _ => measured(false, None),
+    });
+
+/// In records. An idle quorum writes two per second, and ZooKeeper follows at once.
+const LAG_MAX: u64 = 10;
+/// Growth of the metadata log, in records, that ZooKeeper can't miss. An idle quorum needs 2.5 seconds.
+const GROWTH_MIN: i64 = 5;
+
+/// Kafka's metrics don't show this: after a failure of ZooKeeper during an election, `ZkWriteBehindLag` stays 0.
+pub const DUAL_WRITE_ACTIVE: Signal<bool> = signal("changes that reach ZooKeeper", |view, _| {
+    let (current, evidence) = znodes(view, "/migration")?;
+    let leader = view.live_leader()?;
+    if MIGRATION_STATE.read(view, Subject::Quorum).is_ok_and(|state| state.upper_bound() < ZkMigrationState::Migration)
+    {
+        return unknown(ErrorKind::NotAsked, "the metadata has not been migrated", evidence);
+    }
+    let last_offset = leader.quorum_info.high_watermark.saturating_sub(1);
+    let offset = |znodes: &Znodes| znodes.migration.and_then(|znode| znode.offset).unwrap_or(-1);
+    let controller = current.controller.map(|znode| znode.id);
+    if controller == Some(leader.id()) && last_offset.abs_diff(offset(current)) <= LAG_MAX {
+        return measured(true, evidence);
+    }
+    let earlier = earlier(view)?;
+    let (previous, _) = znodes(earlier, "/migration")?;
+    if offset(previous) != offset(current) {
+        return measured(true, evidence);
+    }
+    let previous_leader = earlier.live_leader()?;
+    let growth = leader.quorum_info.high_watermark.saturating_sub(previous_leader.quorum_info.high_watermark);
+    if !is_same(previous_leader, leader) || growth <= GROWTH_MIN {
+        let message = "the controllers have not written enough changes between the two probes";
+        return unknown(ErrorKind::NotConfirmed, message, evidence);
+    }
+    if current.controller.is_some_and(|znode| znode.kraft_epoch < 0) {
+        let example = format!("broker {} is still the active controller", controller.unwrap_or_default());
+        return Ok(Measurement::new(false, evidence).with_examples([example]));
+    }
+    let example = format!("/migration stays at offset {}", offset(current));
+    Ok(Measurement::new(false, evidence).with_examples([example]))
+});
+
+/// ZooKeeper of another cluster counts as unknown.
+pub(crate) fn znodes<'a>(view: &ClusterView<'a>, path: &'static str) -> Known<(&'a Znodes, Evidence)> {
+    let Response { at, latency_us, result, .. } = &view.probe.zookeeper;
+    let source = Source::Api { api: "ZooKeeper", version: 0, field: path };
+    let endpoint = result.as_ref().ok().map(|znodes| znodes.server.clone());
+    let evidence = Evidence { source, endpoint, at: *at, latency_us: *latency_us };
+    let znodes = match result {
+        Ok(znodes) => znodes,
+        Err(error) if error.kind == ErrorKind::NoAddress => return unavailable(without_address(view, error), evidence),
+        Err(error) => return unavailable(as_zookeeper_error(error), evidence),
+    };
+    match &znodes.cluster_id {
+        Some(id) if cluster_ids(view).keys().any(|other| other != id) => {
+            let message = format!("{} is the ZooKeeper of another cluster ({id})", znodes.server);
+            unknown(ErrorKind::ZookeeperUnreachable, message, evidence)
+        }
+        _ => Ok((znodes, evidence)),
+    }
+}
+
+/// The address is in the settings of the nodes, so an error that hides them is the reason.
+fn without_address(view: &ClusterView<'_>, error: &Error) -> Error {
+    let mut errors = view.probe.nodes.iter().filter_map(|node| node.configs.result.as_ref().err());
+    let hidden = errors.find(|error| error.kind == ErrorKind::Denied || error.kind.is_lost());
+    hidden.map_or_else(
+        || error.clone(),
+        |hidden| Error::new(hidden.kind, format!("{}: {}", error.message, hidden.message)),
+    )
+}
+
+/// Commands that read the znodes, if only somebody with the settings of a broker can do that. The error says why.
+pub(crate) fn commands_by_hand(view: &ClusterView<'_>) -> Option<(Error, Vec<String>)> {
+    let error = CONTROLLERS_USE_ZOOKEEPER.read(view, Subject::Quorum).err()?.error;
+    let needs_settings = matches!(error.kind, ErrorKind::ZookeeperLogin | ErrorKind::ZookeeperTls);
+    let commands = || ["get /controller", "get /migration"].map(|command| shell(view, command)).to_vec();
+    needs_settings.then(|| (error, commands()))
+}
+
+/// Whether ZooKeeper must respond: it has an address in `--zookeeper`, or it responded earlier in the same wait.
+/// kraft-check can log in there only with Kerberos.
+pub(crate) fn must_respond(view: &ClusterView<'_>) -> bool {
+    let is_denied = view.probe.zookeeper.result.as_ref().is_err_and(|error| error.kind.is_access_denied());
+    view.declared.zookeeper && !is_denied
+}
+
+/// Whether checks can expect an answer from ZooKeeper. Most clusters close its port to other hosts, or require the login
+/// of a broker. Then a warning says what wasn't checked.
+pub(crate) fn is_readable(view: &ClusterView<'_>) -> SignalResult<bool> {
+    match znodes(view, "/migration") {
+        Ok((_, evidence)) => measured(true, evidence),
+        Err(_) if must_respond(view) => measured(true, None),
+        Err(failure) if is_hidden(failure.error.kind) || failure.error.kind == ErrorKind::Denied => Err(failure),
+        Err(_) => measured(false, None),
+    }
+}
+
+/// Whether the znodes have ACLs, so that only a user with the brokers' login can write to them.
+pub(crate) fn requires_login(view: &ClusterView<'_>) -> bool {
+    configs(view).any(|configs| configs.value("zookeeper.set.acl") == Some("true"))
+}
+
+/// People and agents run this command, so it contains no other text from the cluster than an address.
+pub(crate) fn shell(view: &ClusterView<'_>, command: &str) -> String {
+    let is_address = |text: &&str| text.bytes().all(|it| it.is_ascii_alphanumeric() || b".-_:,/[]".contains(&it));
+    let address = configs(view).find_map(|configs| configs.value("zookeeper.connect")).filter(is_address);
+    let uses_tls = configs(view).any(|configs| configs.value("zookeeper.ssl.client.enable") == Some("true"));
+    let tls = if uses_tls { " -zk-tls-config-file server.properties" } else { "" };
+    format!("zookeeper-shell.sh {}{tls} {command}", address.map_or_else(|| "$ZOOKEEPER".to_owned(), quote))
+}
+
+fn configs<'a>(view: &ClusterView<'a>) -> impl Iterator<Item = &'a Configs> {
+    view.probe.nodes.iter().flat_map(|node| &node.configs.result)
+}
