@@ -10,14 +10,13 @@ use std::time::Duration;
 
 use kraft_check::checks::health::HEALTH;
 use kraft_check::probe::snapshot::{Endpoint, Snapshot, recording};
-use kraft_check::questions::complete::evaluate_tables;
-use kraft_check::questions::membership::controllers::Member;
+use kraft_check::questions::migration::complete::evaluate_tables;
 use kraft_check::questions::migration::stages;
 use kraft_check::questions::migration::status::status;
 use kraft_check::questions::{Answer, GATES, Question};
 use kraft_check::render::{Format, Style, render};
 use kraft_check::report::{Report, exit};
-use kraft_check::signals::subject::Subject;
+use kraft_check::signals::subject::{Member, Subject};
 
 const NODES: [Subject; 4] =
     [Subject::Broker(1), Subject::Broker(2), Subject::Controller(3001), Subject::Controller(3003)];

@@ -24,13 +24,14 @@ use clap::error::ErrorKind;
 use clap::{ArgAction, Args, CommandFactory, FromArgMatches, Parser, Subcommand};
 use clap_complete::Shell;
 
-use crate::cli::args::{ClientsArgs, ConfigArgs, FileArgs, GateArgs, OutputArgs, ProbeArgs, StageArgs, StatusArgs};
+use crate::cli::args::{ClientsArgs, FileArgs, GateArgs, ProbeArgs, StageArgs, StatusArgs};
 use crate::cli::config::{CliError, error_at, usage_error};
 use crate::cli::errors::to_cli_error;
 use crate::cli::flags::Flag;
+use crate::cli::output_flag::OutputArgs;
 use crate::cli::rehearse::RehearseArgs;
 use crate::cli::values::{Selector, node};
-use crate::cli::waiting::WaitArgs;
+use crate::cli::waiting::{ConfigArgs, WaitArgs};
 use strum::IntoStaticStr;
 
 /// Default `--timeout` of `wait`, as text and as a value.

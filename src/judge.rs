@@ -1,15 +1,18 @@
 //! Compares rules with a probe, and plans what to do about the failed ones. Knows no stage and no gate.
 
+pub mod actions;
+pub mod answer;
 pub(crate) mod compare;
+pub mod dangers;
 pub(crate) mod evaluated;
 pub mod failed_requests;
 pub mod gate;
-pub(crate) mod guards;
 pub(crate) mod nodes;
 pub(crate) mod notices;
 pub(crate) mod outages;
 pub(crate) mod plan;
 pub(crate) mod problems;
+pub mod recovery;
 pub(crate) mod results;
 pub mod sentences;
 pub mod stage_order;

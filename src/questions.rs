@@ -1,6 +1,5 @@
 //! Whether a next step may be taken now. The command line, `wait`, MCP and `explain` read [`GATES`].
 
-pub mod complete;
 pub mod doctor;
 pub mod health;
 pub mod membership;
@@ -14,21 +13,21 @@ mod tests;
 pub mod upgrade;
 pub mod wait;
 
-use crate::checks::notices::NOTICES;
+use crate::checks::scope::Subjects;
+use crate::checks::shared::notices::NOTICES;
 use crate::checks::step::{Gate, Stage};
 use crate::checks::stop::{self, TOPICS_UNAVAILABLE};
-use crate::checks::{Check, Subjects};
+use crate::checks::{Check, unique};
 use crate::kafka::TargetRelease;
 use crate::probe::snapshot::{Depth, NodeId, Snapshot};
 use crate::questions::health::node::NODE;
 use crate::questions::health::restarted::RESTARTED;
-use crate::questions::membership::controllers::Member;
 use crate::questions::membership::remove_broker;
-use crate::questions::migration::stages::{self, STAGES, checks_of_gate, earlier, unique};
+use crate::questions::migration::stages::{self, STAGES, checks_of_gate, earlier};
 use crate::questions::migration::status_checks::STATUS;
 use crate::questions::upgrade::to_kafka_3_9::UPGRADE_TO_3_9;
 use crate::report::Report;
-use crate::signals::subject::Subject;
+use crate::signals::subject::{Member, Subject};
 
 #[derive(Debug)]
 pub struct Question {

@@ -6,21 +6,24 @@ pub mod diagnosis;
 pub mod exit;
 pub mod settings;
 pub mod summary;
+pub mod text;
 pub mod wait;
 pub mod warning;
 
 use serde::Serialize;
 use strum::IntoStaticStr;
 
-use crate::checks::{Cause, CauseStatus, ConfigChange, Severity};
+use crate::checks::Severity;
+use crate::checks::cause::{Cause, CauseStatus};
+use crate::checks::remedy::ConfigChange;
 use crate::probe::snapshot::{Endpoint, Error, ErrorKind, NodeId, Timestamp};
 use crate::report::summary::{Clause, Summary};
 use crate::report::wait::WaitSummary;
-use crate::signals::brokers::BrokerMode;
 use crate::signals::evidence::Evidence;
 use crate::signals::quorum::UpgradeLimit;
 use crate::signals::rollback_step::Rollback;
 use crate::signals::subject::Subject;
+use crate::signals::values::BrokerMode;
 use crate::simulator::SIMULATED;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, IntoStaticStr)]
@@ -182,9 +185,6 @@ pub const FORWARD_OR_BACK: (&str, &str) = (
 
 /// The action for nodes that are down. It has precedence, because no other node may stop at the same time.
 pub const START_NODE: &str = "start-node";
-
-/// The problem of a stage that takes longer than `--slow-after`.
-pub const SLOW_STAGE: &str = "stage-slow";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Action {

@@ -2,6 +2,7 @@
 //! The type of a signal limits what it can be compared with, so a meaningless check doesn't compile.
 //! A value that can't be read is [`Unavailable`] with the reason, never a guess.
 
+pub mod assertion;
 pub mod brokers;
 pub mod cluster;
 pub mod configuration;
@@ -18,6 +19,7 @@ pub mod min_isr;
 pub mod phase;
 pub mod process;
 pub mod quorum;
+pub mod releases;
 pub mod rollback_step;
 pub mod stop;
 pub mod subject;
@@ -26,22 +28,17 @@ mod tests;
 pub mod topics;
 pub(crate) mod truth;
 pub mod turn;
+pub mod values;
 pub mod view;
 pub mod zookeeper;
 
-use crate::kafka::error::Seconds;
 use crate::probe::snapshot::{ApiVersions, Error, ErrorKind, Generation, Node, NodeId, Response};
-use crate::signals::brokers::{BrokerMode, ReportedController};
-use crate::signals::cluster::ClusterMatch;
 use crate::signals::evidence::{Evidence, Source};
-use crate::signals::migration_state::ZkMigrationState;
-use crate::signals::quorum::QuorumRole;
 use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;
 
 use std::borrow::Cow;
 use std::fmt;
-use std::time::Duration;
 
 /// A value, or why it is unknown.
 pub type Known<T> = Result<T, Box<Unavailable>>;
@@ -189,123 +186,6 @@ impl<T: fmt::Display> fmt::Display for Test<T> {
     }
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Millis(pub u64);
-
-impl fmt::Display for Millis {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}", Seconds(Duration::from_millis(self.0)))
-    }
-}
-
-/// Whether `--expect-brokers` or `--expect-controllers` lists the node. False means that the list is incomplete.
-pub const DECLARED: Signal<bool> = signal("entry in --expect-brokers or --expect-controllers", |view, subject| {
-    let (declared, id, unset) = match subject {
-        Subject::Broker(id) if view.is_combined(id) => return measured(true, None),
-        Subject::Broker(id) => (&view.declared.brokers, id, "--expect-brokers isn't set"),
-        Subject::Controller(id) => (&view.declared.controllers, id, "--expect-controllers isn't set"),
-        Subject::Quorum | Subject::Cluster => return not_applicable(subject),
-    };
-    match declared {
-        Some(declared) => measured(declared.contains(&id), None),
-        None => unknown(ErrorKind::NoExpectation, unset, None),
-    }
-});
-
-pub const BROKER_MODE: Signal<BrokerMode> =
-    signal("broker mode", |view, subject| brokers::mode(view, broker_id(subject)?));
-
-pub const ANSWERS_AS_BROKER: Signal<bool> = signal("response as a broker", |view, subject| {
-    measured(true, api_versions_evidence(view.node(subject)?, "ApiKeys"))
-});
-
-pub const BROKER_LIST_READ: Signal<bool> =
-    signal("broker list", |view, subject| brokers::lists_brokers(view.node(subject)?));
-
-pub const REPORTED_CONTROLLER: Signal<ReportedController> =
-    signal("reported controller", |view, subject| brokers::named_controller(view.node(subject)?));
-
-pub const CLUSTER_ID_MATCHES: Signal<bool> =
-    signal("cluster id from --expect-cluster-id", |view, subject| cluster::is_declared(view, view.node(subject)?));
-
-pub const CLUSTER_MATCH: Signal<ClusterMatch> =
-    signal("cluster of brokers and controllers", |view, _| cluster::cluster_match(view));
-
-/// The node's own `zookeeper.metadata.migration.enable`, from `ApiVersions` (tagged field 3, Kafka 3.5 to 3.9). Kafka 4
-/// never sets it.
-pub const ZK_MIGRATION_READY: Signal<bool> =
-    signal("zkMigrationReady", |view, subject| brokers::flag(view.node(subject)?));
-
-/// Falls back to the controller's registration in the metadata log.
-pub const REGISTERED_MIGRATION_FLAG: Signal<bool> =
-    signal("zkMigrationReady", |view, subject| match (ZK_MIGRATION_READY.read(view, subject), subject) {
-        (Err(failure), Subject::Controller(id)) => quorum::registered_flag(view, id).ok_or(failure),
-        (result, _) => result,
-    });
-
-pub const RUNS_KAFKA_4: Signal<bool> =
-    signal("controller on Kafka 4", |view, subject| quorum::runs_kafka_4(view, controller_id(subject)?));
-
-pub const ANSWERS_AS_CONTROLLER: Signal<bool> =
-    signal("response as a controller", |view, subject| quorum::answers(view, controller_id(subject)?));
-
-/// A dynamic quorum starts with one voter, and the other controllers are added later.
-pub const QUORUM_IS_WHOLE: Signal<bool> = signal("complete list of voters", |view, _| quorum::is_whole(view));
-
-/// Raft allows only one leader per epoch, so two leaders belong to two quorums.
-pub const TWO_LEADERS: Signal<bool> = signal("two leaders in one epoch", |view, _| quorum::two_leaders(view));
-
-/// The live leader has the highest epoch and knows its high watermark. A majority of voters fetched from it within
-/// [`FETCH_MAX`]. False only if a majority of the controllers responds and none of them leads.
-pub const LIVE_LEADER: Signal<bool> = signal("live leader", |view, _| match &view.leader {
-    Ok(None) => measured(false, None),
-    // What the leader knows decides whether a stage is complete.
-    _ if view.is_leader_hidden() => {
-        unknown(ErrorKind::Unreachable, "this host can't reach the leading controller", None)
-    }
-    _ => measured(true, view.live_leader()?.evidence("LeaderId")),
-});
-
-/// Maximum time since a live voter last fetched and was last caught up, by the leader's clock. Offsets aren't compared:
-/// an idle quorum writes a record every 500 ms, so a healthy follower always lags slightly.
-pub const FETCH_MAX: Millis = Millis(10_000);
-
-/// Brokers that fetch the metadata log are observers.
-pub const QUORUM_ROLE: Signal<QuorumRole> = signal("quorum role", |view, subject| match subject {
-    Subject::Broker(id) | Subject::Controller(id) => quorum::role(view, id),
-    Subject::Quorum | Subject::Cluster => not_applicable(subject),
-});
-
-/// Time since the voter last fetched or was last caught up, whichever is longer, by the leader's clock.
-pub const VOTER_LAG: Signal<Millis> =
-    signal("lag behind the leader", |view, subject| view.live_leader()?.lag(controller_id(subject)?));
-
-pub(crate) fn is_caught_up(view: &ClusterView<'_>, voter: NodeId) -> bool {
-    VOTER_LAG.read(view, Subject::Controller(voter)).is_ok_and(|lag| lag.value <= FETCH_MAX)
-}
-
-/// Read from the metadata log, or else from the gauge of the live leader or a caught-up voter. Without either, the
-/// state is inferred from migration flags and brokers.
-pub const MIGRATION_STATE: Signal<ZkMigrationState> =
-    signal("ZkMigrationState", |view, _| migration_state::migration_state(view));
-
-pub const BROKER_ON_ZOOKEEPER: Signal<bool> = signal("broker on ZooKeeper", |view, _| brokers::any_on_zookeeper(view));
-
-/// Registered ZooKeeper brokers, including dead ones. The `MigratingZkBrokerCount` gauge exists since Kafka 3.6.
-pub const MIGRATING_BROKERS: Signal<u64> =
-    signal("MigratingZkBrokerCount", |view, _| migration_state::migrating_brokers(view));
-
-/// Broker and controller ids share one namespace.
-pub const ID_IS_FREE: Signal<bool> = signal("id that no broker has", |view, subject| {
-    measured(!view.known_brokers.contains(&controller_id(subject)?), None)
-});
-
-/// KRaft brokers list only unfenced brokers.
-pub const LISTED_BY_ALL_BROKERS: Signal<bool> =
-    signal("entry in the broker list of every responding broker", |view, subject| {
-        brokers::listed(view, broker_id(subject)?)
-    });
-
 pub(crate) fn broker_id(subject: Subject) -> Known<NodeId> {
     if let Subject::Broker(id) = subject { Ok(id) } else { not_applicable(subject) }
 }
@@ -315,7 +195,7 @@ pub(crate) fn controller_id(subject: Subject) -> Known<NodeId> {
 }
 
 pub(crate) fn api_versions_evidence(node: &Node, field: &'static str) -> Evidence {
-    evidence(node, &node.api_versions, "ApiVersions", field)
+    response_evidence(node, &node.api_versions, "ApiVersions", field)
 }
 
 /// For what applies to both roles of a node.
@@ -323,7 +203,12 @@ pub(crate) fn node_id(subject: Subject) -> Known<NodeId> {
     subject.id().map_or_else(|| unknown(ErrorKind::NotAsked, "only a node has an id", None), Ok)
 }
 
-pub(crate) fn evidence<T>(node: &Node, response: &Response<T>, api: &'static str, field: &'static str) -> Evidence {
+pub(crate) fn response_evidence<T>(
+    node: &Node,
+    response: &Response<T>,
+    api: &'static str,
+    field: &'static str,
+) -> Evidence {
     Evidence {
         source: Source::Api { api, version: response.version, field },
         endpoint: Some(node.endpoint.clone()),
@@ -342,7 +227,7 @@ fn generation(node: &Node) -> Option<Generation> {
 }
 
 /// Unreachable from the stage tables, which pair each signal with the right subjects.
-fn not_applicable<T>(subject: Subject) -> Known<T> {
+pub(crate) fn not_applicable<T>(subject: Subject) -> Known<T> {
     unknown(ErrorKind::Internal, format!("{subject} doesn't have this value"), None)
 }
 
@@ -366,7 +251,7 @@ pub(crate) fn read_response<'a, T>(
     api: &'static str,
     field: &'static str,
 ) -> Known<(&'a T, Evidence)> {
-    let evidence = evidence(node, response, api, field);
+    let evidence = response_evidence(node, response, api, field);
     match &response.result {
         Ok(content) => Ok((content, evidence)),
         Err(error) => unavailable(error.clone(), evidence),

@@ -1,21 +1,18 @@
 //! Conditions under which a check applies.
 
-use crate::checks::AppliesWhen;
-use crate::probe::snapshot::{ErrorKind, Node, NodeId, NodeKind};
-use crate::signals::brokers::BrokerMode;
-use crate::signals::cluster::ClusterMatch;
+use crate::probe::snapshot::{ErrorKind, Node, NodeKind};
+use crate::signals::brokers::{ANSWERS_AS_BROKER, BROKER_MODE, BROKER_ON_ZOOKEEPER};
+use crate::signals::cluster::CLUSTER_MATCH;
 use crate::signals::configuration::configs;
-use crate::signals::migration_state::ZkMigrationState;
-use crate::signals::phase::Phase;
+use crate::signals::migration_state::MIGRATION_STATE;
+use crate::signals::quorum::LIVE_LEADER;
 use crate::signals::subject::Subject;
 use crate::signals::topics::TOPIC_COUNT;
-use crate::signals::truth::{all, any, holds, not};
+use crate::signals::truth::{all, holds, not};
+use crate::signals::values::{BrokerMode, ClusterMatch, Phase, ZkMigrationState};
 use crate::signals::view::ClusterView;
 use crate::signals::zookeeper::is_readable;
-use crate::signals::{
-    ANSWERS_AS_BROKER, BROKER_MODE, BROKER_ON_ZOOKEEPER, CLUSTER_MATCH, LIVE_LEADER, MIGRATION_STATE, SignalResult,
-    ZK_MIGRATION_READY, measured,
-};
+use crate::signals::{SignalResult, measured};
 
 pub(crate) const fn applies(
     words: &'static str,
@@ -23,26 +20,6 @@ pub(crate) const fn applies(
 ) -> AppliesWhen {
     AppliesWhen { words, holds, allows_no_subjects: false, reported_by: &[] }
 }
-
-/// Controllers only need the migration flag while there is something to migrate.
-pub(crate) const MIGRATION_UNFINISHED: AppliesWhen =
-    applies("while a broker uses ZooKeeper and the migration isn't finalized", |view, subject| {
-        let is_finalized = holds(MIGRATION_STATE.at_least(ZkMigrationState::PostMigration), view, subject);
-        all([BROKER_ON_ZOOKEEPER.read(view, subject), not(is_finalized)])
-    });
-
-pub(crate) const NOT_FINALIZED: AppliesWhen = applies("until the migration is finalized", |view, subject| {
-    not(holds(MIGRATION_STATE.at_least(ZkMigrationState::PostMigration), view, subject))
-});
-
-/// A ZooKeeper broker needs the migration flag, and a combined node reports the flag of its controller.
-pub(crate) const RUNS_KRAFT_AND_NOT_COMBINED: AppliesWhen = AppliesWhen {
-    reported_by: &["broker-runs-kraft"],
-    ..applies("to brokers that run KRaft and aren't controllers", |view, subject| {
-        let is_combined = matches!(subject, Subject::Broker(id) if view.is_combined(id));
-        all([measured(!is_combined, None), holds(BROKER_MODE.is(BrokerMode::Kraft), view, subject)])
-    })
-};
 
 /// A registration is only left over once no broker runs on ZooKeeper.
 pub(crate) const NO_BROKER_ON_ZOOKEEPER: AppliesWhen =
@@ -80,11 +57,6 @@ pub(crate) const TOPICS_COMPARED: AppliesWhen =
         measured(is_asked || TOPIC_COUNT.read(view, subject).is_ok(), None)
     });
 
-pub(crate) const CONTROLLERS_CONFIGURED: AppliesWhen = AppliesWhen {
-    allows_no_subjects: true,
-    ..applies("with an address in -C", |view, _| measured(view.has_controllers(), None))
-};
-
 /// Also skips the check before a quorum exists, when there are no voters.
 pub(crate) const CONTROLLERS_DECLARED_IF_ANY: AppliesWhen =
     AppliesWhen { allows_no_subjects: true, ..CONTROLLERS_DECLARED };
@@ -99,23 +71,6 @@ pub(crate) const BROKER_LIST_INCOMPLETE: AppliesWhen =
 
 pub(crate) const CLUSTER_DECLARED: AppliesWhen =
     applies("with --expect-cluster-id", |view, _| measured(view.declared.cluster_id.is_some(), None));
-
-/// Before the metadata migration, brokers correctly follow the ZooKeeper controller.
-pub(crate) const MIGRATED_AND_ON_ZOOKEEPER: AppliesWhen =
-    applies("to brokers in migration mode, once the metadata has been migrated", |view, subject| {
-        all([
-            holds(BROKER_MODE.is(BrokerMode::Migration), view, subject),
-            holds(MIGRATION_STATE.at_least(ZkMigrationState::Migration), view, subject),
-        ])
-    });
-
-pub(crate) const MIGRATED: AppliesWhen = applies("once the metadata has been migrated", |view, subject| {
-    holds(MIGRATION_STATE.at_least(ZkMigrationState::Migration), view, subject)
-});
-
-pub(crate) const ON_ZOOKEEPER: AppliesWhen = applies("to brokers that use ZooKeeper", |view, subject| {
-    holds(BROKER_MODE.at_most(BrokerMode::Migration), view, subject)
-});
 
 /// Kafka before 3.7 doesn't report the configuration of a controller.
 pub(crate) const CONFIGURATION_REPORTED: AppliesWhen = AppliesWhen {
@@ -136,13 +91,6 @@ pub(crate) fn reports_configuration(view: &ClusterView<'_>, node: Subject) -> Si
         Err(failure) => Err(failure),
     }
 }
-
-/// Afterwards, the controllers can't be set up again without going back.
-pub(crate) const NO_BROKER_IN_MIGRATION: AppliesWhen =
-    applies("before the first broker is in migration mode", |view, _| {
-        let has_joined = |id: &NodeId| holds(BROKER_MODE.at_least(BrokerMode::Migration), view, Subject::Broker(*id));
-        not(any(view.known_brokers.iter().map(has_joined)))
-    });
 
 /// Otherwise, the last offset of the quorum belongs to another log.
 pub(crate) const USES_QUORUM: AppliesWhen = AppliesWhen {
@@ -168,19 +116,16 @@ pub(crate) const DUAL_WRITE_CHECKED: AppliesWhen = applies(
     },
 );
 
-pub(crate) const AWAITS_MIGRATION: AppliesWhen = applies("before the metadata has been migrated", |view, subject| {
-    holds(MIGRATION_STATE.at_most(ZkMigrationState::PreMigration), view, subject)
-});
-
 /// A broker can't start without ZooKeeper, and gets no new partition leaders from the controllers.
 pub(crate) const BROKER_NEEDS_ZOOKEEPER: AppliesWhen =
     applies("while a broker uses ZooKeeper", |view, subject| BROKER_ON_ZOOKEEPER.read(view, subject));
 
-/// `zookeeper-runs` is about the time before.
-pub(crate) const CONTROLLER_NEEDS_ZOOKEEPER: AppliesWhen = AppliesWhen {
-    allows_no_subjects: true,
-    ..applies("once all brokers run KRaft, while a controller has the migration flag", |view, subject| {
-        let has_flag = |id: &NodeId| ZK_MIGRATION_READY.read(view, Subject::Controller(*id));
-        all([not(BROKER_ON_ZOOKEEPER.read(view, subject)), any(view.known_controllers.iter().map(has_flag))])
-    })
-};
+#[derive(Debug, Clone, Copy)]
+pub struct AppliesWhen {
+    pub words: &'static str,
+    pub holds: fn(&ClusterView<'_>, Subject) -> SignalResult<bool>,
+    /// If the condition is false, a check without subjects is skipped instead of unknown.
+    pub allows_no_subjects: bool,
+    /// Checks that are unknown, or fail, whenever this condition is unknown. Then one report is enough.
+    pub reported_by: &'static [&'static str],
+}

@@ -1,22 +1,21 @@
 //! Guards: states in which waiting doesn't help or continuing is unsafe, whatever the stage.
 
-use crate::checks::Subjects::{Controllers, KnownBrokers, PossibleVoters, Quorum};
-use crate::checks::causes::{BROKER_LOST_FLAG, any_broker_uses_quorum};
 use crate::checks::manual_steps::{
     BROKER_APIS, BROKER_FLAG, CLUSTER_ID_OF_BROKERS, CLUSTER_ID_OF_CONTROLLERS, CLUSTER_ID_ON_DISK, CONTROLLER_FLAG,
     CONTROLLER_ZNODE, KAFKA_VERSION, MIGRATION_ZNODE, STATE, STATE_RECORDS, STATUS,
 };
-use crate::checks::remedies::{CHECK_ADDRESSES, FLAG_OR_FORMAT, FORMAT_CONTROLLERS, RESTART_WITH_FLAG};
+use crate::checks::scope::Subjects::{Controllers, KnownBrokers, PossibleVoters, Quorum};
 use crate::checks::shared::KEEP_CONTROLLER_DATA;
-use crate::checks::{Assertion, Check, guard};
+use crate::checks::shared::causes::{BROKER_LOST_FLAG, any_broker_uses_quorum};
+use crate::checks::shared::remedies::{CHECK_ADDRESSES, FLAG_OR_FORMAT, FORMAT_CONTROLLERS, RESTART_WITH_FLAG};
+use crate::checks::{Check, guard};
 use crate::questions::migration::stages::brokers_in_migration::BROKER_IN_MIGRATION;
-use crate::signals::brokers::{BrokerMode, LAST_KNOWN_BROKER_MODE};
-use crate::signals::cluster::ClusterMatch;
-use crate::signals::migration_state::{POST_MIGRATION_OBSERVED, UNFINISHED_MIGRATION_OBSERVED, ZkMigrationState};
-use crate::signals::quorum::KAFKA_4_CONTROLLER;
-use crate::signals::{
-    BROKER_ON_ZOOKEEPER, CLUSTER_MATCH, MIGRATION_STATE, REGISTERED_MIGRATION_FLAG, RUNS_KAFKA_4, TWO_LEADERS,
-};
+use crate::signals::assertion::Assertion;
+use crate::signals::brokers::{BROKER_ON_ZOOKEEPER, LAST_KNOWN_BROKER_MODE};
+use crate::signals::cluster::CLUSTER_MATCH;
+use crate::signals::migration_state::{MIGRATION_STATE, POST_MIGRATION_OBSERVED, UNFINISHED_MIGRATION_OBSERVED};
+use crate::signals::quorum::{KAFKA_4_CONTROLLER, REGISTERED_MIGRATION_FLAG, RUNS_KAFKA_4, TWO_LEADERS};
+use crate::signals::values::{BrokerMode, ClusterMatch, ZkMigrationState};
 
 pub static GUARDS: &[Check] = &[
     guard(

@@ -2,19 +2,19 @@
 //!
 //! They need a probe at health depth, and a second probe to detect changes.
 
-use std::collections::BTreeMap;
-
-use crate::checks::Subjects::{Cluster, Controllers, ExpectedBrokers, Quorum, Voters};
 use crate::checks::conditions::{
     BROKER_ANSWERS, CONFIGURATION_REPORTED, CONTROLLERS_DECLARED_IF_ANY, CONTROLLERS_EXPECTED, TOPICS_COMPARED,
     USES_QUORUM,
 };
-use crate::checks::controller_settings::{SETTINGS_DIFFER, TOPICS_WITH_ONE_REPLICA};
 use crate::checks::manual_steps::{
     BROKERS, CLUSTER_DEFAULTS, CONTROLLER_CONFIGURATION, GAUGES, LOG_DIRS, REASSIGNMENTS_LISTED, REPLICATION, STATUS,
     TOPICS, TOPICS_LISTED,
 };
-use crate::checks::remedies::{CHECK_BROKER, CHECK_VOTER, RESTORE_METADATA, START_NODE, WAIT_FOR_REASSIGNMENT};
+use crate::checks::remedy::Remedy;
+use crate::checks::scope::Subjects::{Cluster, Controllers, ExpectedBrokers, Quorum, Voters};
+use crate::checks::shared::remedies::{
+    CHECK_BROKER, CHECK_VOTER, KEEP_MIN_ISR, RESTORE_METADATA, START_NODE, WAIT_FOR_REASSIGNMENT,
+};
 use crate::checks::shared::{
     BROKER_IN_EXPECTED_CLUSTER, BROKER_LISTS_OTHERS, BROKERS_KNOWN, CONTROLLER_ANSWERS, CONTROLLER_VOTES,
     CONTROLLERS_KNOWN, DUAL_WRITE_WORKS, NO_UNEXPECTED_BROKER, NO_UNEXPECTED_VOTER, ONE_VOTER_AT_A_TIME,
@@ -23,24 +23,23 @@ use crate::checks::shared::{
 use crate::checks::step::Stage;
 use crate::checks::stop::REPLACE_REMOVED_REPLICA;
 use crate::checks::zookeeper::ZOOKEEPER_NOT_REACHED;
-use crate::checks::{Assertion, Check, Remedy, Severity, check, documentation, notice, remark};
+use crate::checks::{Severity, check};
+use crate::questions::health::quorum::{EVEN_VOTERS, QUORUM_STILL_STATIC, STATIC_LIST_LEFT};
 use crate::questions::health::releases::{MIXED_VERSIONS, RELEASE_WITH_DEFECTS, UPGRADE_UNFINISHED, UPGRADES_LIMITED};
-use crate::questions::membership::dynamic_quorum::{EVEN_VOTERS, QUORUM_STILL_STATIC, STATIC_LIST_LEFT};
-use crate::questions::upgrade::to_kafka_4::KEEP_MIN_ISR;
+use crate::questions::health::settings::{MIN_ISR_DIFFERS, SETTINGS_DIFFER, TOPICS_WITH_ONE_REPLICA};
+use crate::signals::assertion::Assertion;
+use crate::signals::brokers::{ANSWERS_AS_BROKER, LISTED_BY_ALL_BROKERS};
 use crate::signals::configuration::{KNOWS_VOTERS, MIN_ISR_OF_FILE_APPLIES};
 use crate::signals::deltas::{
     APPLIED_LATE_MAX, LEADER_UNCHANGED, LOST_RECORDS, METADATA_EXISTS, METADATA_LAG, VOTER_FETCHES,
     ZK_WRITE_BEHIND_GROWS,
 };
 use crate::signals::inter_broker_protocol::has_misunderstood_protocol;
-use crate::signals::min_isr::MinIsrs;
-use crate::signals::subject::{Subject, list};
 use crate::signals::topics::{
     ALL_TOPICS_SHOWN, FAILED_LOG_DIRS, FENCED_BROKERS, METADATA_ERRORS, OFFLINE_PARTITIONS, REASSIGNMENTS,
     REPLICAS_ON_REMOVED_BROKERS, TOPICS_ONLY_ON_BROKERS, TOPICS_SHOWN, TOPICS_TO_DELETE, UNDER_MIN_ISR,
     UNDER_REPLICATED, ZK_WRITE_BEHIND,
 };
-use crate::signals::{ANSWERS_AS_BROKER, LISTED_BY_ALL_BROKERS};
 
 /// In records. On an idle cluster, the dual write to ZooKeeper lags by fewer than ten records.
 /// Without ZooKeeper, the lag grows by two records per second.
@@ -59,23 +58,6 @@ const CHECK_ZOOKEEPER: &str = "Make sure that ZooKeeper is running, and that the
 const ZOOKEEPER_IS_BEHIND: &str = "Changes that are missing in ZooKeeper are lost if you go back to ZooKeeper. Brokers \
     that still use ZooKeeper don't get them either.";
 const KEEP_KRAFT: &str = "Don't go back to ZooKeeper before ZkWriteBehindLag is 0.";
-
-const MIN_ISR_DIFFERS: Check = notice("min-isr-differs", |view, _| {
-    let mut brokers_by_value: BTreeMap<u32, Vec<Subject>> = BTreeMap::new();
-    for (id, value) in MinIsrs::of(view).of_brokers() {
-        brokers_by_value.entry(value).or_default().push(Subject::Broker(id));
-    }
-    if brokers_by_value.len() < 2 {
-        return Vec::new();
-    }
-    let values: Vec<String> =
-        brokers_by_value.iter().map(|(value, brokers)| format!("{value} on {}", list(brokers))).collect();
-    remark(format!("min.insync.replicas differs between the brokers: {}", values.join(", ")))
-})
-.because("A topic without a value of its own gets the value of each partition's leader, so it changes with elections.")
-.manual_steps(&[CLUSTER_DEFAULTS])
-.advice("Set the same min.insync.replicas on all brokers.")
-.documentation(documentation::MIGRATION);
 
 pub static HEALTH: Stage = Stage {
     id: "health",

@@ -2,7 +2,7 @@
 //!
 //! Tools and options are those of Kafka 3.9. The `explain` command describes the variables.
 
-use crate::checks::ManualStep;
+use serde::Serialize;
 
 const fn manual_step(command: &'static str, shows: &'static str) -> ManualStep {
     ManualStep { command, shows }
@@ -219,3 +219,14 @@ pub(crate) const METRICS: &ManualStep = &manual_step(
     "curl -si $PAGE | head",
     "Shows the HTTP status, which must be 200, and the first metrics. Jolokia and Strimzi's agent return JSON.",
 );
+
+/// A command that verifies a value manually.
+#[derive(Debug, Serialize)]
+pub struct ManualStep {
+    /// Uses variables such as `$BROKER` for addresses and ids.
+    #[serde(rename = "run")]
+    pub command: &'static str,
+    /// How to interpret the output.
+    #[serde(rename = "tells")]
+    pub shows: &'static str,
+}

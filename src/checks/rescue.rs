@@ -2,9 +2,9 @@
 
 use serde_json::{Value, json};
 
-use crate::checks::Remedy;
+use crate::checks::commands::bootstrap_server;
+use crate::checks::remedy::Remedy;
 use crate::probe::snapshot::{NodeId, Partition};
-use crate::questions::upgrade::changes::bootstrap_server;
 use crate::signals::stop::last_copy::{LastCopy, Rescue, last_copies};
 use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;

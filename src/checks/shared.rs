@@ -1,36 +1,39 @@
 //! Checks that several stages share. A stage can override the condition of a check.
 
-use crate::checks::Subjects::{Cluster, ExpectedBrokers, ExpectedControllers, KnownBrokers, Quorum, Voters};
-use crate::checks::causes::{NO_VOTE, REGISTRATION_REMAINS, any_broker_uses_quorum};
+pub mod causes;
+pub mod notices;
+pub mod remedies;
+
 use crate::checks::conditions::{
     BROKER_ANSWERS, BROKER_LIST_INCOMPLETE, BROKER_NEEDS_ZOOKEEPER, BROKERS_AND_LEADER, BROKERS_DECLARED,
-    CLUSTER_DECLARED, CONTROLLERS_DECLARED, DUAL_WRITE_CHECKED, NO_BROKER_ON_ZOOKEEPER, RUNS_KRAFT_AND_NOT_COMBINED,
+    CLUSTER_DECLARED, CONTROLLERS_DECLARED, DUAL_WRITE_CHECKED, NO_BROKER_ON_ZOOKEEPER,
 };
-use crate::checks::config_changes::{leave_zookeeper, move_to_kraft};
 use crate::checks::manual_steps::{
-    BROKER_APIS, BROKER_FLAG, BROKERS, CLUSTER_ID_OF_BROKERS, CLUSTER_ID_OF_CONTROLLERS, CLUSTER_ID_ON_DISK,
-    CONTROLLER_ZNODE, DRIVER_LOG, DYNAMIC_PASSWORDS, MIGRATION_ZNODE, NEW_CONFIGURATION, REPLICATION, STATE, STATUS,
-    TOPICS, ZOOKEEPER_BROKERS,
+    BROKERS, CLUSTER_ID_OF_BROKERS, CLUSTER_ID_OF_CONTROLLERS, CLUSTER_ID_ON_DISK, CONTROLLER_ZNODE, MIGRATION_ZNODE,
+    REPLICATION, STATE, STATUS, TOPICS, ZOOKEEPER_BROKERS,
 };
-use crate::checks::remedies::{
+use crate::checks::remedy::Targets;
+use crate::checks::scope::Subjects::{Cluster, ExpectedBrokers, ExpectedControllers, KnownBrokers, Quorum, Voters};
+use crate::checks::shared::causes::{NO_VOTE, REGISTRATION_REMAINS, any_broker_uses_quorum};
+use crate::checks::shared::remedies::{
     CHECK_ADDRESSES, CHECK_BROKER, CHECK_QUORUM, CHECK_VOTER, FORMAT_CONTROLLERS, RESTART_LEADER, START_NODE,
     START_ZOOKEEPER,
 };
-use crate::checks::{Assertion, Check, Severity, Targets, check};
+use crate::checks::{Check, Severity, check};
 use crate::probe::snapshot::Znodes;
-use crate::questions::membership::signals::HAS_NEW_DISK;
-use crate::questions::migration::driver::METADATA_MIGRATION_BLOCKERS;
-use crate::signals::brokers::{BOOTSTRAP_BROKERS_IDENTIFIED, BrokerMode};
-use crate::signals::cluster::ClusterMatch;
-use crate::signals::migration_state::{ALL_BROKERS_KNOWN, EVERY_BROKER_FOUND, ZkMigrationState};
-use crate::signals::quorum::{BOOTSTRAP_CONTROLLERS_IDENTIFIED, QuorumRole};
+use crate::signals::assertion::Assertion;
+use crate::signals::brokers::{BOOTSTRAP_BROKERS_IDENTIFIED, BROKER_LIST_READ};
+use crate::signals::cluster::{CLUSTER_ID_MATCHES, CLUSTER_MATCH, DECLARED};
+use crate::signals::leader::FETCH_MAX;
+use crate::signals::migration_state::MIGRATING_BROKERS;
+use crate::signals::quorum::{
+    ANSWERS_AS_CONTROLLER, BOOTSTRAP_CONTROLLERS_IDENTIFIED, HAS_NEW_DISK, LIVE_LEADER, QUORUM_ROLE, VOTER_LAG,
+};
 use crate::signals::stop::harms::MAY_STOP;
+use crate::signals::topics::EVERY_BROKER_FOUND;
+use crate::signals::values::{ClusterMatch, QuorumRole};
 use crate::signals::view::ClusterView;
 use crate::signals::zookeeper::{DUAL_WRITE_ACTIVE, ZOOKEEPER_REFUSES};
-use crate::signals::{
-    ANSWERS_AS_CONTROLLER, BROKER_LIST_READ, BROKER_MODE, CLUSTER_ID_MATCHES, CLUSTER_MATCH, DECLARED, FETCH_MAX,
-    LIVE_LEADER, MIGRATING_BROKERS, MIGRATION_STATE, QUORUM_ROLE, VOTER_LAG, ZK_MIGRATION_READY,
-};
 
 pub(crate) const KEEP_CONTROLLER_DATA: &str = "Don't start the controllers with the migration flag on their old data, \
     because the elected controller then crashes. Don't delete their data if a KRaft broker uses this quorum.";
@@ -184,31 +187,6 @@ pub(crate) const BROKERS_KNOWN: Check =
             "List all brokers in --expect-brokers, and remove addresses of former brokers from -b.",
         );
 
-pub(crate) const NO_BROKER_LEFT_OUT: Check = check(
-    "broker-set-complete",
-    Quorum,
-    Assertion::Truth(ALL_BROKERS_KNOWN.is(true)),
-)
-.when(NO_BROKER_ON_ZOOKEEPER)
-.severity(Severity::Error)
-.predicate("has no unknown ZooKeeper broker")
-.texts(
-    "every ZooKeeper broker is known",
-    "a ZooKeeper broker is registered, but no broker lists it",
-    "can't tell whether every ZooKeeper broker is known",
-)
-.because("No broker lists a broker that is down, so it can be left on ZooKeeper when you finalize.")
-.source(
-    "RegisterBrokerRecord of the metadata log: IsMigratingZkBroker; ControllerMetadataMetrics.java: \
-     MigratingZkBrokerCount, Kafka 3.6 to 3.9; dead ones included",
-)
-.manual_steps(&[BROKERS, ZOOKEEPER_BROKERS, STATE])
-.remedy(
-    "declare-brokers",
-    "List all brokers in --expect-brokers. Then start the missing broker, or unregister it if you have removed it.",
-)
-.never("Don't finalize the migration before you know which broker is missing.");
-
 /// For steps that count as taken.
 pub(crate) const NO_BROKER_FORGOTTEN: Check =
     check("every-broker-found", Quorum, Assertion::Truth(EVERY_BROKER_FOUND.is(true)))
@@ -258,33 +236,6 @@ pub(crate) const QUORUM_HAS_LEADER: Check = check("quorum-has-leader", Quorum, A
     .cured_by(CHECK_QUORUM)
     .never("Don't format a controller to repair the quorum, because the metadata can be lost.");
 
-pub(crate) const METADATA_MIGRATED: Check =
-    check("metadata-copied", Quorum, Assertion::State(MIGRATION_STATE.at_least(ZkMigrationState::Migration)))
-        .causes(METADATA_MIGRATION_BLOCKERS)
-        .predicate("has migrated the metadata")
-        .texts(
-            "Kafka has migrated the metadata",
-            "Kafka has not migrated the metadata",
-            "can't tell whether Kafka has migrated the metadata",
-        )
-        .because(
-            "A broker that runs KRaft before the metadata has been migrated deletes all its replicas, or renames them \
-             to *-stray from Kafka 3.7 on.",
-        )
-        .source(
-            "KIP-866; QuorumController.java: ZkMigrationStateRecord of the metadata log; metric \
-             kafka.controller:ZkMigrationState, Kafka 3.5 to 3.9",
-        )
-        .manual_steps(&[STATE, DRIVER_LOG, REPLICATION, MIGRATION_ZNODE])
-        .remedy(
-            "wait-for-copy",
-            "Wait about a minute. If nothing changes, check the possible causes (kraft-check explain metadata-copied).",
-        )
-        .never(
-            "Don't set process.roles on a broker yet, because topics with a single replica can lose their data. Don't \
-             delete /migration in ZooKeeper unless an earlier attempt left it.",
-        );
-
 /// If a broker is still the active controller, the controllers are left over from an earlier attempt.
 fn are_in_charge(view: &ClusterView<'_>) -> bool {
     let is_broker = |znodes: &Znodes| znodes.controller.is_some_and(|controller| controller.kraft_epoch < 0);
@@ -333,50 +284,6 @@ pub(crate) const ZOOKEEPER_RUNS: Check =
         .source("KRaftMigrationDriver.java; observed on 3.9.1: the broker hangs for a minute, and then can't start")
         .manual_steps(&[ZOOKEEPER_BROKERS])
         .cured_by(START_ZOOKEEPER);
-
-pub(crate) const BROKER_RUNS_KRAFT: Check = check(
-    "broker-runs-kraft",
-    ExpectedBrokers,
-    Assertion::Broker(BROKER_MODE.at_least(BrokerMode::Kraft)),
-)
-.predicate("run KRaft")
-.texts("{node} runs KRaft", "{node} still uses ZooKeeper", "can't tell whether {node} runs KRaft")
-.because("A broker that still uses ZooKeeper gets no more metadata after the migration has been finalized.")
-.source("listeners of LeaderAndIsrRequest.json, StopReplicaRequest.json, UpdateMetadataRequest.json, 2.8 to 3.9")
-.manual_steps(&[BROKER_APIS, NEW_CONFIGURATION, DYNAMIC_PASSWORDS])
-.remedy(
-    "restart-in-kraft-mode",
-    "Restart {nodes} in KRaft mode with the configuration below. Restart one broker at a time, and wait until all \
-     replicas are in sync before the next restart.",
-)
-.config(move_to_kraft)
-.one_at_a_time()
-.never(
-    "Don't format or replace the broker's log directories, because going back to ZooKeeper then needs a manual repair.",
-);
-
-pub(crate) const BROKER_FLAG_OFF: Check = check(
-    "broker-flag-off",
-    ExpectedBrokers,
-    Assertion::Truth(ZK_MIGRATION_READY.is(false)),
-)
-.when(RUNS_KRAFT_AND_NOT_COMBINED)
-.predicate("run without the migration flag")
-.texts(
-    "{node} runs without the migration flag",
-    "{node} runs KRaft but still has the migration flag",
-    "can't tell whether {node} still has the migration flag",
-)
-.because("A KRaft broker doesn't need the migration flag. With it, the failure of a single disk stops the broker.")
-.source("ApiVersionsResponse tag 3 is the node's own configuration; ReplicaManager.scala, Kafka 3.5 to 3.9")
-.manual_steps(&[BROKER_FLAG, NEW_CONFIGURATION])
-.remedy(
-    "remove-flag",
-    "Restart {nodes} without the migration flag, with the configuration below. Restart one broker at a time, and wait \
-     until all replicas are in sync before the next restart.",
-)
-.config(leave_zookeeper)
-.one_at_a_time();
 
 pub(crate) const NO_UNEXPECTED_BROKER: Check =
     check("no-unexpected-broker", KnownBrokers, Assertion::Truth(DECLARED.is(true)))

@@ -5,11 +5,10 @@ use std::collections::BTreeSet;
 use crate::checks::config_changes::cluster_id_option;
 use crate::kafka::releases::metadata_version::{level_name, release};
 use crate::probe::snapshot::NodeId;
-use crate::questions::migration::driver::signals::metadata_version;
-use crate::questions::upgrade::signals::NEWEST_LEVEL_FINALIZED;
-use crate::signals::phase::Phase;
+use crate::signals::releases::{NEWEST_LEVEL_FINALIZED, metadata_version};
 use crate::signals::stop::last_copy::{Rescue, held_by, last_copies};
 use crate::signals::subject::{Subject, join, list};
+use crate::signals::values::Phase;
 use crate::signals::view::ClusterView;
 
 /// Sentences that follow the advice to start these nodes, each after a space.

@@ -1,10 +1,11 @@
 //! What a stage and a gate consist of, and the groups of health checks that steps need.
 
 use crate::checks::manual_steps::REPLICATION;
-use crate::checks::{Assertion, Check, Subjects, check};
+use crate::checks::scope::Subjects;
+use crate::checks::{Check, check};
 use crate::signals::Signal;
-use crate::signals::brokers::BrokerMode;
-use crate::signals::migration_state::ZkMigrationState;
+use crate::signals::assertion::Assertion;
+use crate::signals::values::{BrokerMode, ZkMigrationState};
 
 /// A stage of the migration. Health uses the same type.
 #[derive(Debug)]

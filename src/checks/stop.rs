@@ -1,13 +1,16 @@
 //! The checks and notices that every gate gets if it stops a node.
 
-use crate::checks::Subjects::Nodes;
 use crate::checks::manual_steps::{REPLICATION, TOPIC_REPLICAS, TOPICS};
-use crate::checks::{Assertion, Check, Remark, Remedy, Severity, check, documentation, notice};
-use crate::signals::min_isr::MinIsrs;
+use crate::checks::notice::{Remark, notice};
+use crate::checks::remedy::Remedy;
+use crate::checks::scope::Subjects::Nodes;
+use crate::checks::{Check, Severity, check, documentation};
+use crate::signals::assertion::Assertion;
 use crate::signals::stop::harms::NEEDED_FOR_GOOD;
 use crate::signals::stop::interruptions::{INTERRUPTED_TOPICS, Interruptions, MIN_ISR_ARRIVED, SHARED_TOPICS};
 use crate::signals::stop::majority::ENOUGH_VOTERS_REMAIN;
 use crate::signals::subject::list;
+use crate::signals::values::MinIsrs;
 
 /// More names make a warning unreadable. The JSON report has all of them.
 const NAMES_MAX: usize = 50;

@@ -1,17 +1,22 @@
 //! Notices about ZooKeeper, and about the changes that the controllers write to it.
 
 use crate::checks::manual_steps::{CONTROLLER_ZNODE, MIGRATION_ZNODE, ZOOKEEPER_BROKERS};
+use crate::checks::notice::{Occasion, Remark, notice, remark};
+use crate::checks::scope::Subjects::Quorum;
 use crate::checks::shared::ZOOKEEPER_RUNS;
-use crate::checks::{Check, Occasion, Remark, documentation, notice, remark};
+use crate::checks::shared::remedies::RESTART_LEADER;
+use crate::checks::{Check, Severity, check, documentation};
 use crate::probe::snapshot::{Error, ErrorKind};
-use crate::questions::migration::status_checks::ZOOKEEPER_GETS_CHANGES;
-use crate::signals::migration_state::{ZkMigrationState, is_migrated};
+use crate::signals::SignalResult;
+use crate::signals::assertion::Assertion;
+use crate::signals::brokers::BROKER_ON_ZOOKEEPER;
+use crate::signals::migration_state::{MIGRATION_STATE, is_migrated};
 use crate::signals::subject::Subject;
+use crate::signals::values::ZkMigrationState;
 use crate::signals::view::ClusterView;
 use crate::signals::zookeeper::{
     CONTROLLERS_USE_ZOOKEEPER, DUAL_WRITE_ACTIVE, ZOOKEEPER_REFUSES, commands_by_hand, must_respond,
 };
-use crate::signals::{BROKER_ON_ZOOKEEPER, MIGRATION_STATE, SignalResult};
 
 /// For a gate before the metadata migration.
 pub(crate) const MIGRATION_ZNODE_NOT_CHECKED: Check =
@@ -93,3 +98,21 @@ fn optional_dual_write(view: &ClusterView<'_>) -> Option<SignalResult<bool>> {
         MIGRATION_STATE.read(view, Subject::Quorum).is_ok_and(|state| state.value == ZkMigrationState::Migration);
     (is_dual_write && !must_respond(view)).then(|| DUAL_WRITE_ACTIVE.read(view, Subject::Quorum))
 }
+
+pub(crate) const ZOOKEEPER_GETS_CHANGES: Check =
+    check("zookeeper-gets-changes", Quorum, Assertion::Truth(DUAL_WRITE_ACTIVE.is(true)))
+        .severity(Severity::Error)
+        .predicate("still writes changes to ZooKeeper")
+        .texts(
+            "the controllers still write changes to ZooKeeper",
+            "the controllers no longer write changes to ZooKeeper, so these would be lost on the way back",
+            "can't tell whether the controllers still write changes to ZooKeeper",
+        )
+        .because("You can go back to ZooKeeper until you finalize the migration, but only with what ZooKeeper has.")
+        .source(
+            "KRaftMigrationDriver.java; observed on 3.9.1 after an election while ZooKeeper was unreachable for longer \
+             than its session timeout",
+        )
+        .manual_steps(&[CONTROLLER_ZNODE, MIGRATION_ZNODE])
+        .cured_by(RESTART_LEADER)
+        .never("Don't go back to ZooKeeper before that, because new topics would be lost.");

@@ -6,25 +6,22 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use clap::Args;
 use clap::builder::PossibleValuesParser;
-use clap::{ArgAction, Args, ValueEnum};
 
 use crate::checks::health::HEALTH;
 use crate::cli::config::metrics_endpoints::{MetricsUrls, broker_template, metrics_urls};
 use crate::cli::help::{ADVANCED, CLUSTER, METRICS, OUTPUT, SECURITY, TIMING};
-use crate::cli::output_flag::Output;
 use crate::cli::values::{
-    ListedAddress, Selector, cluster_id, duration, listed_address, member, metric_name, node, node_ids, one_of, pause,
+    ListedAddress, Selector, cluster_id, duration, listed_address, member, metric_name, node, node_ids, pause,
     property, zookeeper,
 };
-use crate::cli::waiting::WaitingArgs;
 use crate::kafka::TargetRelease;
 use crate::probe::snapshot::{MetricName, NodeId};
 use crate::probe::{ConnectString, PageTemplate};
 use crate::questions::GATES;
-use crate::questions::membership::controllers::Member;
 use crate::questions::migration::stages;
-use crate::render::{Format, Style};
+use crate::signals::subject::Member;
 
 #[derive(Debug, Args)]
 pub struct StatusArgs {
@@ -118,14 +115,6 @@ pub struct ClientsArgs {
     pub since: Option<PathBuf>,
     #[command(flatten)]
     pub probe: ProbeArgs,
-}
-
-#[derive(Debug, Args)]
-pub struct ConfigArgs {
-    #[command(flatten)]
-    pub probe: ProbeArgs,
-    #[command(flatten)]
-    pub waiting: WaitingArgs,
 }
 
 #[derive(Debug, Args)]
@@ -253,32 +242,6 @@ pub struct ProbeArgs {
 }
 
 #[derive(Debug, Args)]
-pub struct OutputArgs {
-    #[arg(
-        short, long, global = true, value_name = "FORMAT[=FILE]", help_heading = OUTPUT, value_parser = str::parse::<Output>,
-        help = output_help(), long_help = output_help() + "\n\n`wait` also supports jsonl, which prints each event when it \
-        happens. FORMAT=FILE writes to a file. Can be repeated."
-    )]
-    pub output: Vec<Output>,
-    /// List every check with its evidence
-    #[arg(long, global = true, help_heading = OUTPUT, hide_short_help = true)]
-    pub findings: bool,
-    /// Print only errors. The exit code is the result
-    #[arg(short, long, global = true, help_heading = OUTPUT, hide_short_help = true, conflicts_with = "verbose")]
-    pub quiet: bool,
-    /// List every check and the response time of each node. -vv also lists ignored client properties
-    #[arg(short, long, global = true, help_heading = OUTPUT, hide_short_help = true, action = ArgAction::Count)]
-    pub verbose: u8,
-}
-
-impl OutputArgs {
-    /// For files and pipes.
-    pub fn style(&self) -> Style {
-        Style { findings: self.findings || self.verbose > 0, times: self.verbose > 0, ..Style::default() }
-    }
-}
-
-#[derive(Debug, Args)]
 pub struct FileArgs {
     /// Cluster from the config file, or several, such as prod-1,prod-2 or 'prod-*'
     #[arg(long, global = true, value_name = "NAME", help_heading = CLUSTER)]
@@ -293,10 +256,4 @@ pub struct FileArgs {
     /// `KRAFT_CHECK_EXPECT_BROKERS`.
     #[arg(long, global = true, value_name = "FILE", help_heading = CLUSTER, hide_short_help = true)]
     pub config: Option<PathBuf>,
-}
-
-fn output_help() -> String {
-    let formats = Format::value_variants().iter().filter(|format| !format.has_events());
-    let names = formats.filter_map(ValueEnum::to_possible_value).map(|name| name.get_name().to_owned());
-    format!("Output format: {}", one_of(&names.collect::<Vec<_>>()))
 }

@@ -17,7 +17,6 @@ use crate::cli::args::ProbeArgs;
 use crate::cli::config::client::{Client, ConfigNotes, trust};
 use crate::cli::values::Argv;
 use crate::cli::waiting::WaitingArgs;
-use crate::judge::sentences::sentence;
 use crate::kafka::client_properties::notes::PropertyWarning;
 use crate::kafka::endpoint::is_local;
 use crate::kafka::text;
@@ -28,9 +27,9 @@ use crate::questions::migration::stages;
 use crate::questions::wait::event::Trigger;
 use crate::questions::wait::{INTERVAL, Rules};
 use crate::render::{Document, Row, Style, json, nagios, sanitize};
-use crate::report::exit;
-use crate::report::exit::Exit;
+use crate::report::exit::{self, Exit};
 use crate::report::settings::{Origin, Settings};
+use crate::report::text::sentence;
 use crate::report::warning::WarningKind;
 
 const NO_ADDRESS: &str =

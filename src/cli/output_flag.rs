@@ -1,14 +1,16 @@
 //! Parses `-o FORMAT[=FILE]`, even if clap rejects the rest of the command line.
 
+use clap::ArgAction;
+use clap::Args;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
 use clap::ValueEnum;
 
-use crate::cli::args::OutputArgs;
-use crate::cli::values::InvalidValue;
-use crate::render::Format;
+use crate::cli::help::OUTPUT;
+use crate::cli::values::{InvalidValue, one_of};
+use crate::render::{Format, Style};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Output {
@@ -99,4 +101,36 @@ fn switches(arg: &str) -> Option<(&str, &str)> {
     let letters = arg.strip_prefix('-').filter(|letters| !letters.starts_with('-'))?;
     let rest = letters.trim_start_matches(['q', 'v']);
     Some((letters.strip_suffix(rest).unwrap_or_default(), rest))
+}
+
+#[derive(Debug, Args)]
+pub struct OutputArgs {
+    #[arg(
+        short, long, global = true, value_name = "FORMAT[=FILE]", help_heading = OUTPUT, value_parser = str::parse::<Output>,
+        help = output_help(), long_help = output_help() + "\n\n`wait` also supports jsonl, which prints each event when it \
+        happens. FORMAT=FILE writes to a file. Can be repeated."
+    )]
+    pub output: Vec<Output>,
+    /// List every check with its evidence
+    #[arg(long, global = true, help_heading = OUTPUT, hide_short_help = true)]
+    pub findings: bool,
+    /// Print only errors. The exit code is the result
+    #[arg(short, long, global = true, help_heading = OUTPUT, hide_short_help = true, conflicts_with = "verbose")]
+    pub quiet: bool,
+    /// List every check and the response time of each node. -vv also lists ignored client properties
+    #[arg(short, long, global = true, help_heading = OUTPUT, hide_short_help = true, action = ArgAction::Count)]
+    pub verbose: u8,
+}
+
+impl OutputArgs {
+    /// For files and pipes.
+    pub fn style(&self) -> Style {
+        Style { findings: self.findings || self.verbose > 0, times: self.verbose > 0, ..Style::default() }
+    }
+}
+
+fn output_help() -> String {
+    let formats = Format::value_variants().iter().filter(|format| !format.has_events());
+    let names = formats.filter_map(ValueEnum::to_possible_value).map(|name| name.get_name().to_owned());
+    format!("Output format: {}", one_of(&names.collect::<Vec<_>>()))
 }

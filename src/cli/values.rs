@@ -8,8 +8,7 @@ use crate::kafka::client_properties::{config_providers, keys};
 use crate::kafka::security::secret::MASK;
 use crate::probe::snapshot::{Endpoint, Gauge, MetricName, NodeId};
 use crate::probe::{Address, ConnectString};
-use crate::questions::membership::controllers::Member;
-use crate::signals::subject::Subject;
+use crate::signals::subject::{Member, Subject};
 
 /// Program and arguments.
 pub type Argv = Vec<String>;

@@ -11,8 +11,8 @@ use crate::cli::help::{HOOKS, TIMING};
 use crate::cli::values::{Argv, Selector, duration, duration_or_zero, hook, member, node};
 use crate::kafka::TargetRelease;
 use crate::questions::GATES;
-use crate::questions::membership::controllers::Member;
 use crate::questions::migration::stages;
+use crate::signals::subject::Member;
 
 #[derive(Debug, Args)]
 pub struct WaitArgs {
@@ -100,4 +100,12 @@ pub struct WaitingArgs {
     /// Command to run when the wait ends as complete
     #[arg(long, value_name = "COMMAND", help_heading = HOOKS, hide_short_help = true, value_parser = hook)]
     pub on_complete: Option<Argv>,
+}
+
+#[derive(Debug, Args)]
+pub struct ConfigArgs {
+    #[command(flatten)]
+    pub probe: ProbeArgs,
+    #[command(flatten)]
+    pub waiting: WaitingArgs,
 }

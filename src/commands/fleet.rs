@@ -7,19 +7,17 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 
-use crate::cli::args::OutputArgs;
 use crate::cli::config::file::ConfigCache;
 use crate::cli::config::layers::load;
 use crate::cli::config::{CliError, config_error, usage_error};
-use crate::cli::output_flag::Output;
+use crate::cli::output_flag::{Output, OutputArgs};
 use crate::cli::{Cli, Command};
 use crate::commands::{CommandOutput, internal, interrupted_error, run};
 use crate::probe::snapshot::Timestamp;
 use crate::questions::wait::event::{Event, Listener};
 use crate::render::fleet::{Fleet, Member};
 use crate::render::{Document, Format, render};
-use crate::report::exit;
-use crate::report::exit::Exit;
+use crate::report::exit::{self, Exit};
 use crate::report::settings::{Origin, Settings};
 
 /// The number of clusters that are checked at the same time. Each takes a thread, memory and connections.

@@ -10,18 +10,16 @@ use crate::commands::pause::Pause;
 use crate::kafka::TargetRelease;
 use crate::probe::Plan;
 use crate::probe::snapshot::{Depth, Incarnation, NodeId, NodeKind, Snapshot};
-use crate::questions;
-use crate::questions::complete::evaluate_tables;
 use crate::questions::health::node::health_of;
 use crate::questions::health::restarted::{RESTARTED, former_processes};
-use crate::questions::membership::controllers::Member;
+use crate::questions::migration::complete::evaluate_tables;
 use crate::questions::migration::gates::needs_health;
 use crate::questions::migration::stages::STAGES;
-use crate::questions::{Answer, GATES};
+use crate::questions::{self, Answer, GATES};
 use crate::report::settings::Settings;
 use crate::report::{Report, Verdict, exit};
 use crate::signals::process::brokers_in_rack;
-use crate::signals::subject::Subject;
+use crate::signals::subject::{Member, Subject};
 use crate::signals::view::ClusterView;
 
 #[derive(Debug, Clone)]

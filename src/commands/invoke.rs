@@ -7,19 +7,17 @@ use std::ffi::OsString;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::PathBuf;
 
-use crate::cli::args::OutputArgs;
 use crate::cli::config::file::ConfigCache;
 use crate::cli::config::layers::{load, output_args_fallback};
 use crate::cli::config::{self, CliError};
-use crate::cli::output_flag::Output;
+use crate::cli::output_flag::{Output, OutputArgs};
 use crate::cli::streams::{LiveOutput, Terminal};
 use crate::cli::{Cli, Command, EarlyExit, help};
 use crate::commands::invoke::wait_reporter::WaitReporter;
 use crate::commands::{CommandOutput, RunResult, fleet};
 use crate::questions::wait::event::Listener;
 use crate::render::{Format, NO_VERDICT, ONE_DOCUMENT, Style, render};
-use crate::report::exit;
-use crate::report::exit::Exit;
+use crate::report::exit::{self, Exit};
 use crate::report::settings::Settings;
 
 #[derive(Debug)]

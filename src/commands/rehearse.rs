@@ -11,23 +11,23 @@ use tokio::process::Command;
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 use tokio::time::Instant;
 
+use crate::cli;
 use crate::cli::config::layers::{VARIABLE_PREFIX as PREFIX, variable};
 use crate::cli::config::{self, CliError, Input, Live};
 use crate::cli::rehearse::{FIRST, RehearseArgs};
-use crate::cli::streams::TemporaryFile;
+use crate::cli::streams::{self, TemporaryFile};
 use crate::cli::values::did_you_mean;
-use crate::cli::{self, streams};
 use crate::commands::{RunResult, block_on, internal, take_snapshot};
 use crate::probe::Plan;
 use crate::probe::network::TcpNetwork;
 use crate::probe::pool::ConnectionPool;
 use crate::probe::security::ClientSecurity;
 use crate::probe::snapshot::{Depth, Expected, NodeId};
-use crate::questions::complete::evaluate_stages;
+use crate::questions::migration::complete::evaluate_stages;
 use crate::render::{Document, Style};
-use crate::report::exit::{EXITS, Exit};
+use crate::report::exit::{self, EXITS, Exit};
 use crate::report::settings::Settings;
-use crate::report::{PhaseReport, RehearsalReport, exit};
+use crate::report::{PhaseReport, RehearsalReport};
 use crate::simulator::{Cluster, Fault, FaultTarget, NodeFault, Phase, Rehearsal, node_ids, phases};
 
 /// Lets kraft-check in other terminals connect to the simulated cluster.

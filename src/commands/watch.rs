@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use crate::cli::streams;
 use crate::commands::invoke::CommandResult;
-use crate::judge::sentences::time;
 use crate::probe::history::History;
 use crate::probe::snapshot::Timestamp;
 use crate::render::Format;
+use crate::report::text::time;
 
 /// As long as that of `wait` in a large cluster, because each report reads all topics.
 const PAUSE: Duration = Duration::from_secs(5);

@@ -2,17 +2,15 @@
 
 use std::fmt;
 
-use crate::checks::{Assertion, Occasion};
+use crate::checks::notice::Occasion;
 use crate::probe::snapshot::{Error, ErrorKind};
 use crate::report::Value;
-use crate::signals::brokers::{BrokerMode, ReportedController};
-use crate::signals::cluster::ClusterMatch;
+use crate::signals::assertion::Assertion;
 use crate::signals::evidence::Evidence;
-use crate::signals::migration_state::ZkMigrationState;
-use crate::signals::quorum::QuorumRole;
 use crate::signals::subject::Subject;
+use crate::signals::values::{BrokerMode, ClusterMatch, Millis, QuorumRole, ReportedController, ZkMigrationState};
 use crate::signals::view::ClusterView;
-use crate::signals::{Measurement, Millis, Signal, Test, is_hidden};
+use crate::signals::{Measurement, Signal, Test, is_hidden};
 
 #[derive(Default)]
 pub(crate) struct Comparison {

@@ -2,10 +2,13 @@
 
 use std::rc::Rc;
 
-use crate::checks::{AppliesWhen, Cause, CauseStatus, Check};
+use crate::checks::Check;
+use crate::checks::cause::{Cause, CauseStatus};
+use crate::checks::conditions::AppliesWhen;
 use crate::judge::compare::compare;
-use crate::judge::sentences::{fill, sentence};
+use crate::judge::sentences::fill;
 use crate::probe::snapshot::{Error, ErrorKind};
+use crate::report::text::sentence;
 use crate::report::{Finding, FindingCause, FindingStatus, Verdict};
 use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;

@@ -1,13 +1,13 @@
 //! What a report says about the probe itself: failed requests, latencies and the cluster id.
 
 use crate::judge::outages::outages;
-use crate::judge::sentences::sentence;
 use crate::probe::snapshot::{Error, ErrorKind, Gauge, MetricsPage, Node};
+use crate::report::text::sentence;
 use crate::report::{NodeLatency, Note, Problem};
 use crate::signals::cluster::cluster_ids;
 use crate::signals::migration_state::state_is_exact;
-use crate::signals::phase::Phase;
 use crate::signals::subject::{Subject, join, list};
+use crate::signals::values::Phase;
 use crate::signals::view::ClusterView;
 
 /// Requests that failed although the node responds, and metrics endpoints without a response.

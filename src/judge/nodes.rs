@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::probe::snapshot::{Node, NodeId, NodeKind};
 use crate::report::{ControllerRole, NodeStatus};
-use crate::signals::BROKER_MODE;
+use crate::signals::brokers::BROKER_MODE;
 use crate::signals::cluster::kafka_versions;
 use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;

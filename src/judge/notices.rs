@@ -1,10 +1,13 @@
 //! Evaluates notices: checks whose failure is a warning. An unknown value isn't one.
 
-use crate::checks::{Assertion, Check, Occasion, Remark};
+use crate::checks::Check;
+use crate::checks::notice::{Occasion, Remark};
 use crate::judge::compare::compare;
 use crate::judge::problems::nodes_of;
-use crate::judge::sentences::{fill, sentence};
+use crate::judge::sentences::fill;
 use crate::report::Note;
+use crate::report::text::sentence;
+use crate::signals::assertion::Assertion;
 use crate::signals::view::ClusterView;
 
 pub(crate) fn warnings(

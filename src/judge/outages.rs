@@ -1,11 +1,13 @@
 //! Nodes that can't be queried, and why.
 
-use crate::checks::{Check, Subjects};
+use crate::checks::Check;
+use crate::checks::scope::Subjects;
+use crate::kafka::error::is_connection_error;
 use crate::probe::snapshot::{Endpoint, Error, ErrorKind, NodeId, NodeKind};
 use crate::signals::identity::{node_error, wrong_id};
-use crate::signals::phase::Phase;
 use crate::signals::subject::Subject;
 use crate::signals::topics::brokers_without_replicas;
+use crate::signals::values::Phase;
 use crate::signals::view::ClusterView;
 
 /// What shows that the node is running.
@@ -56,17 +58,6 @@ pub(crate) fn explain(outages: &[Outage], check: &Check, view: &ClusterView<'_>)
     let is_down = |id: NodeId| outages.iter().any(|outage| outage.node == Some(Subject::Broker(id)));
     outages.iter().any(|outage| outage.explains(check))
         && (check.of != Subjects::Cluster || brokers_without_replicas(view).all(is_down))
-}
-
-pub(crate) fn is_connection_error(kind: ErrorKind) -> bool {
-    let kinds = [
-        ErrorKind::Refused,
-        ErrorKind::ConnectTimedOut,
-        ErrorKind::TimedOut,
-        ErrorKind::Closed,
-        ErrorKind::Unreachable,
-    ];
-    kinds.contains(&kind)
 }
 
 /// Expected nodes and configured addresses that can't be queried.

@@ -2,19 +2,22 @@
 
 use std::collections::BTreeSet;
 
+use crate::checks::cause::CauseStatus;
+use crate::checks::remedy::Remedy;
 use crate::checks::shared::SAME_CLUSTER;
-use crate::checks::{CauseStatus, Check, Remedy, Severity};
+use crate::checks::{Check, Severity};
 use crate::judge::evaluated::Evaluated;
-use crate::judge::outages::{Outage, explain, is_connection_error};
-use crate::judge::sentences::{advice, clause, sentence};
+use crate::judge::outages::{Outage, explain};
+use crate::judge::sentences::advice;
+use crate::kafka::error::is_connection_error;
 use crate::probe::snapshot::{ErrorKind, NodeId};
+use crate::report::text::{clause, sentence};
 use crate::report::{FindingStatus, Fix, Problem};
-use crate::signals::BROKER_MODE;
-use crate::signals::brokers::{BrokerMode, any_in_mode};
+use crate::signals::brokers::{BROKER_MODE, any_in_mode};
 use crate::signals::cluster::is_one_cluster;
 use crate::signals::evidence::Source;
-use crate::signals::phase::Phase;
 use crate::signals::subject::{Subject, count_nodes, join, list};
+use crate::signals::values::{BrokerMode, Phase};
 use crate::signals::view::ClusterView;
 
 /// The guard against nodes of two clusters.

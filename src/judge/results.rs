@@ -8,8 +8,8 @@ use crate::checks::Check;
 use crate::checks::guards::GUARDS;
 use crate::checks::health::HEALTH;
 use crate::checks::shared::{BROKERS_KNOWN, CONTROLLERS_KNOWN};
+use crate::judge::dangers;
 use crate::judge::evaluated::{Evaluated, of_node, of_subjects, unjudged, verdict, worst_first};
-use crate::judge::guards;
 use crate::kafka::TargetRelease;
 use crate::probe::snapshot::{Endpoint, NodeKind, Probe, Snapshot, Timestamp};
 use crate::report::{FindingStatus, Verdict};
@@ -77,7 +77,7 @@ impl<'a> Results<'a> {
     }
 
     fn of_guards(&self) -> &[Evaluated] {
-        self.of_guards.get_or_init(|| GUARDS.iter().flat_map(|guard| guards::findings(guard, &self.view)).collect())
+        self.of_guards.get_or_init(|| GUARDS.iter().flat_map(|guard| dangers::findings(guard, &self.view)).collect())
     }
 }
 

@@ -3,22 +3,23 @@
 //! A stage's advice is only safe once all earlier stages are complete: finalizing too early cuts off brokers.
 
 use crate::checks::health::HEALTH;
+use crate::checks::remedy::Remedy;
+use crate::checks::scope::Subjects;
+use crate::checks::shared::remedies::UPGRADE_BROKERS;
 use crate::checks::step::{BROKERS, Stage, Step};
-use crate::checks::{Remedy, Subjects};
+use crate::judge::actions::{gate_for, gate_restart, reworded, simple};
 use crate::judge::evaluated::{Evaluated, verdict};
 use crate::judge::outages::Outage;
-use crate::judge::plan::{due, gate_for, gate_restart, reworded, simple, urgent};
+use crate::judge::plan::{due, urgent};
 use crate::judge::results::Results;
 use crate::probe::snapshot::NodeKind;
 use crate::questions::migration::stages::earlier;
 use crate::questions::migration::stages::finalized::MIGRATION_FINALIZED;
-use crate::questions::migration::stages::quorum_provisioned::UPGRADE_BROKERS;
 use crate::report::{Action, EARLIER_STAGE_FIRST, PROVISION_CONTROLLERS, Verdict};
-use crate::signals::ZK_MIGRATION_READY;
-use crate::signals::brokers::BrokerMode;
+use crate::signals::brokers::ZK_MIGRATION_READY;
 use crate::signals::inter_broker_protocol::release_to_replace;
-use crate::signals::phase::Phase;
 use crate::signals::subject::join;
+use crate::signals::values::{BrokerMode, Phase};
 use crate::signals::view::ClusterView;
 
 pub(crate) fn actions(

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use crate::checks::Check;
 use crate::judge::evaluated::Evaluated;
-use crate::judge::sentences::clause;
 use crate::probe::snapshot::{NodeId, NodeKind};
 use crate::report::summary::{Clause, Label, Summary};
+use crate::report::text::clause;
 use crate::report::{Finding, FindingStatus, Problem, Progress, Verdict};
 use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;

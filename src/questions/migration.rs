@@ -1,8 +1,18 @@
 //! The migration from ZooKeeper to KRaft: its four stages, their gates, and `status`.
 
+pub mod changes;
+pub mod checks;
+pub mod complete;
+pub mod conditions;
+pub mod direction;
 pub mod driver;
 pub mod gates;
+pub mod next_step;
+pub mod notices;
 pub mod position;
+pub mod signals;
+pub mod slow_stage;
+pub mod soak;
 pub mod stages;
 pub mod status;
 pub mod status_checks;

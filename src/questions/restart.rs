@@ -1,24 +1,27 @@
 //! Whether a node may restart now, whatever the restart is for. A danger that the restart cures doesn't matter.
 
-use crate::checks::Subjects::{Controllers, KnownBrokers, Voters};
 use crate::checks::manual_steps::{CONTROLLER_ZNODE, REPLICATION, TOPIC_REPLICAS};
+use crate::checks::notice::{Remark, notice, remark};
+use crate::checks::scope::Subjects;
+use crate::checks::scope::Subjects::{Controllers, KnownBrokers, Voters};
 use crate::checks::shared::MAY_RESTART;
 use crate::checks::step::Gate;
 use crate::checks::stop::{MAJORITY_REMAINS, NO_SHARED_PARTITION, REPLICAS_CAN_RETURN};
 use crate::checks::zookeeper::ZOOKEEPER_NOT_REACHED;
-use crate::checks::{Check, Remark, Subjects, documentation, notice, remark};
+use crate::checks::{Check, documentation};
+use crate::judge::actions::merged;
 use crate::judge::evaluated::{of_subject, unknown_node, worst_first};
 use crate::judge::gate::Judged;
-use crate::judge::plan::{failed, merged};
+use crate::judge::plan::failed;
 use crate::judge::problems::dangers;
 use crate::judge::results::Results;
 use crate::probe::snapshot::Snapshot;
 use crate::questions::{Answer, Question};
 use crate::report::{FindingStatus, Report, Verdict};
-use crate::signals::REPORTED_CONTROLLER;
-use crate::signals::brokers::ReportedController;
+use crate::signals::brokers::REPORTED_CONTROLLER;
 use crate::signals::process::has_both_roles;
 use crate::signals::subject::{Subject, dedup_nodes, list};
+use crate::signals::values::ReportedController;
 
 pub static QUESTION: Question =
     Question { only: Some(Subjects::Nodes), ..Question::new(&RESTART, Answer::Nodes(restart)) };

@@ -4,18 +4,19 @@ use std::time::Duration;
 
 use crate::checks::guards::GUARDS;
 use crate::checks::health::HEALTH;
+use crate::judge::dangers;
 use crate::judge::evaluated::verdict;
-use crate::judge::guards;
 use crate::judge::results::{Results, evaluate_checks};
 use crate::probe::snapshot::{Depth, ErrorKind, Snapshot};
 use crate::questions::migration::stages;
+use crate::questions::rollback::signals::MIGRATION_ZNODE_UNCHANGED;
 use crate::report::Verdict;
-use crate::signals::migration_state::ZkMigrationState;
-use crate::signals::rollback_step::MIGRATION_ZNODE_UNCHANGED;
+use crate::signals::Signal;
+use crate::signals::migration_state::MIGRATION_STATE;
 use crate::signals::subject::Subject;
+use crate::signals::values::ZkMigrationState;
 use crate::signals::view::ClusterView;
 use crate::signals::zookeeper::DUAL_WRITE_ACTIVE;
-use crate::signals::{MIGRATION_STATE, Signal};
 
 /// Delay before the second probe, which confirms a guard.
 const CONFIRM_GUARD_AFTER: Duration = Duration::from_secs(2);
@@ -81,5 +82,5 @@ fn is_unconfirmed(signal: Signal<bool>, view: &ClusterView<'_>) -> bool {
 }
 
 fn has_danger(view: &ClusterView<'_>) -> bool {
-    GUARDS.iter().any(|guard| guards::triggers_for_any(guard, view))
+    GUARDS.iter().any(|guard| dangers::triggers_for_any(guard, view))
 }

@@ -4,6 +4,7 @@ pub mod changes;
 pub mod client_advice;
 pub mod clients;
 pub mod gates;
+pub mod notices;
 pub mod old_clients;
 pub mod signals;
 pub mod to_kafka_3_9;

@@ -6,14 +6,14 @@ use serde::Serialize;
 
 use crate::probe::snapshot::{GroupMember, Software, Timestamp};
 use crate::questions::upgrade::client_advice::summary;
-use crate::questions::upgrade::clients::{Answer, OldClients, OldRequests};
+use crate::questions::upgrade::clients::{Answer, OldClients, OldRequests, for_clients};
 use crate::render::human::{Text, advice, instructions};
 use crate::render::json::{self, line, minute, notes, object, time, times};
 use crate::render::nagios::{plain, plugin_output};
 use crate::render::prometheus::{Metrics, seconds};
 use crate::render::{Document, Row, Style, about_settings, sanitize};
 use crate::report::exit::Exit;
-use crate::report::{Action, Note, Verdict, exit};
+use crate::report::{Action, Note, Verdict};
 use crate::signals::subject::{Subject, join, list};
 
 /// More group members are only counted, unless all findings are requested.
@@ -35,7 +35,7 @@ pub struct ClientsReport {
 
 impl Document for ClientsReport {
     fn exit(&self) -> &'static Exit {
-        exit::for_clients(&self.clients)
+        for_clients(&self.clients)
     }
 
     fn human(&self, style: Style) -> String {

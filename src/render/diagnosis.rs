@@ -2,7 +2,6 @@
 
 use serde::Serialize;
 
-use crate::judge::sentences::lowercase_first;
 use crate::probe::snapshot::ErrorKind;
 use crate::questions::doctor::METRICS;
 use crate::render::human::Text;
@@ -10,8 +9,8 @@ use crate::render::human::nodes::NODES_MAX;
 use crate::render::json::{line, notes, object, times};
 use crate::render::{Document, Style, explain, sanitize};
 use crate::report::diagnosis::{Diagnosis, Hop, HopStatus, NodeDiagnosis};
-use crate::report::exit;
-use crate::report::exit::Exit;
+use crate::report::exit::{self, Exit};
+use crate::report::text::lowercase_first;
 
 impl Document for Diagnosis {
     fn exit(&self) -> &'static Exit {

@@ -9,32 +9,35 @@ pub mod warnings;
 use serde::Serialize;
 use strum::EnumIter;
 
+use crate::checks::cause::{Cause, Clause};
 use crate::checks::documentation::{MIGRATION, MONITORING};
 use crate::checks::guards::GUARDS;
 use crate::checks::health::HEALTH;
 use crate::checks::known_defects::driver_bug_lines;
 use crate::checks::manual_steps::{
-    BROKER_APIS, BROKER_FLAG, BROKERS, CONTROLLER_FLAG, CONTROLLER_ZNODE, DRIVER_LOG, MIGRATION_ZNODE,
+    BROKER_APIS, BROKER_FLAG, BROKERS, CONTROLLER_FLAG, CONTROLLER_ZNODE, DRIVER_LOG, MIGRATION_ZNODE, ManualStep,
     NEW_CONFIGURATION, REPLICATION, STATE, STATE_RECORDS, STATUS, ZOOKEEPER_BROKERS,
 };
+use crate::checks::remedy::{ConfigChange, Remedy};
+use crate::checks::scope::Subjects;
 use crate::checks::step::Stage;
-use crate::checks::{Assertion, Cause, Check, Clause, ConfigChange, ManualStep, Reason, Remedy, Subjects};
+use crate::checks::{Check, Reason};
 use crate::probe::snapshot::{Depth, ErrorKind, Expected, Probe, Snapshot};
 use crate::questions::membership::controllers::FORMAT_AGAIN;
 use crate::questions::migration::driver::DRIVER_STALLED;
-use crate::questions::migration::stages;
-use crate::questions::migration::stages::STAGES;
-use crate::questions::migration::status::SLOW_STAGE_FIX;
+use crate::questions::migration::slow_stage::{SLOW_STAGE, SLOW_STAGE_FIX};
+use crate::questions::migration::stages::{self, STAGES};
 use crate::questions::upgrade::client_advice::OLD_CLIENTS;
 use crate::questions::{Answer, GATES, Question, every_check, every_notice};
 use crate::render::explain::errors::{LAST_LINES, OPEN_PORTS, Texts, texts};
-use crate::report::exit::{EXITS, Exit};
+use crate::report::exit::{self, EXITS, Exit};
 use crate::report::warning::WarningKind;
 use crate::report::{
     BEGIN_PAUSE, CHOOSE_DIRECTION, CONTINUE_FINALIZING, EARLIER_STAGE_FIRST, Fix, PROVISION_CONTROLLERS, Problem,
-    REMOVE_CONTROLLERS, SLOW_STAGE, STOP_ZOOKEEPER, exit,
+    REMOVE_CONTROLLERS, STOP_ZOOKEEPER,
 };
 use crate::signals::Test;
+use crate::signals::assertion::Assertion;
 use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;
 

@@ -1,7 +1,7 @@
 //! The first line of a report: what is wrong, before the answer that follows from it.
 
-use crate::judge::sentences::{lowercase_first, sentence};
 use crate::report::summary::{Label, Summary};
+use crate::report::text::{lowercase_first, sentence};
 use crate::report::{Problem, Question, Report, Verdict};
 use crate::signals::subject::Subject;
 

@@ -3,8 +3,7 @@
 pub mod event;
 pub mod nodes;
 
-use crate::checks::ConfigChange;
-use crate::judge::sentences::{lowercase_first, sentence};
+use crate::checks::remedy::ConfigChange;
 use crate::kafka::releases::metadata_version::level_name;
 use crate::kafka::shell;
 use crate::questions::health::releases::{RELEASE_WITH_DEFECTS, UPGRADE_UNFINISHED};
@@ -12,13 +11,14 @@ use crate::questions::migration::stages::STAGES;
 use crate::render::headline::headline;
 use crate::render::json::minute;
 use crate::render::{Row, Style, about_settings, escape, explain, sanitize};
+use crate::report::text::{lowercase_first, sentence};
 use crate::report::{
     Action, Finding, FindingStatus, Fix, NodeLatency, NodeStatus, Note, Problem, Question, Report, Verdict,
 };
-use crate::signals::brokers::BrokerMode;
 use crate::signals::quorum::UpgradeLimit;
 use crate::signals::rollback_step::Rollback;
 use crate::signals::subject::{Subject, list as list_nodes};
+use crate::signals::values::BrokerMode;
 
 pub use crate::render::human::event::event;
 pub(crate) use crate::render::human::event::{format_duration, wait_failure};

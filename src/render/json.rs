@@ -19,8 +19,8 @@ use crate::report::wait::WaitSummary;
 use crate::report::{Action, Finding, FindingCause, NodeStatus, Note, Problem, Report, StageStatus};
 use crate::signals::evidence::Source;
 
-pub(crate) use crate::judge::sentences::time;
 pub use crate::render::json::event::event;
+pub(crate) use crate::report::text::time;
 
 pub(crate) const SCHEMA_VERSION: &str = "1.0";
 /// Nothing in a migration changes faster than a broker restarts.

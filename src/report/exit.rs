@@ -3,9 +3,8 @@
 //! Codes above 63 follow BSD's `sysexits.h` where it has an equivalent.
 
 use crate::checks::Severity;
-use crate::judge::outages::is_connection_error;
+use crate::kafka::error::is_connection_error;
 use crate::probe::snapshot::ErrorKind;
-use crate::questions::upgrade::clients::{Answer, OldClients};
 use crate::report::diagnosis::Diagnosis;
 use crate::report::wait::{WaitEnd, WaitSummary};
 use crate::report::{Fix, Problem, Question, Report, Verdict};
@@ -69,17 +68,6 @@ pub fn for_report(report: &Report) -> &'static Exit {
         Verdict::Blocked => &BLOCKED,
         Verdict::Unknown if report.access_denied => &DENIED,
         Verdict::Unknown => &UNKNOWN,
-    }
-}
-
-/// Rejected credentials replace unknown.
-pub fn for_clients(clients: &OldClients) -> &'static Exit {
-    let mut errors = clients.observed.values().filter_map(|time| time.as_ref().err());
-    match clients.answer() {
-        Answer::NoneFound => &COMPLETE,
-        Answer::Found => &NOT_YET,
-        Answer::Unknown if errors.any(|error| error.kind.is_access_denied()) => &DENIED,
-        Answer::Unknown => &UNKNOWN,
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::judge::sentences::sentence;
+use crate::report::text::sentence;
 
 /// What is right or wrong, as it reads after a colon.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

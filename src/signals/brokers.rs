@@ -1,59 +1,16 @@
 //! Broker signals: mode, reported controller, and completeness of the broker list.
 
-use strum::IntoStaticStr;
-
 use std::collections::BTreeSet;
-use std::fmt;
 use std::sync::Arc;
 
 use crate::kafka::releases::metadata_version::level;
 use crate::probe::snapshot::{BrokerList, Error, ErrorKind, Generation, Node, NodeId, Role};
+use crate::signals::values::{BrokerMode, ReportedController};
 use crate::signals::view::ClusterView;
 use crate::signals::{
-    Measurement, Signal, SignalResult, Unavailable, api_versions_evidence, broker_id, evidence, generation, measured,
-    read_response, signal, unavailable, unknown,
+    Measurement, Signal, SignalResult, Unavailable, api_versions_evidence, broker_id, brokers, generation, measured,
+    read_response, response_evidence, signal, unavailable, unknown,
 };
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, IntoStaticStr)]
-#[strum(serialize_all = "snake_case")]
-pub enum BrokerMode {
-    Zookeeper,
-    /// Still on ZooKeeper, with the migration flag on.
-    Migration,
-    Kraft,
-}
-
-impl fmt::Display for BrokerMode {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Zookeeper => "ZooKeeper",
-            Self::Migration => "migration mode",
-            Self::Kraft => "KRaft",
-        })
-    }
-}
-
-/// The active controller in repeated `Metadata` responses of a ZooKeeper broker.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, IntoStaticStr)]
-#[strum(serialize_all = "snake_case")]
-pub enum ReportedController {
-    /// No controller, or an empty broker list. No controller has updated the broker yet.
-    Nobody,
-    /// The same broker in every response, which is therefore the ZooKeeper controller.
-    OneBroker,
-    /// A random live broker in each response, because a KRaft controller is active.
-    AnyBroker,
-}
-
-impl fmt::Display for ReportedController {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Nobody => "no controller",
-            Self::OneBroker => "always the same broker",
-            Self::AnyBroker => "a random broker",
-        })
-    }
-}
 
 /// Fewer identical responses could be a coincidence, see [`ReportedController::AnyBroker`].
 const SAME_CONTROLLER_CALLS: usize = 12;
@@ -233,7 +190,7 @@ pub(crate) fn listed(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
     let has_list =
         |node: &&Node| node.metadata.result.as_ref().is_ok_and(|metadata| Arc::ptr_eq(&metadata.brokers, list));
     let mut nodes = view.probe.nodes.iter().filter(has_list).peekable();
-    let evidence = nodes.peek().map(|node| evidence(node, &node.metadata, "Metadata", "Brokers"));
+    let evidence = nodes.peek().map(|node| response_evidence(node, &node.metadata, "Metadata", "Brokers"));
     if is_listed {
         return measured(true, evidence);
     }
@@ -263,3 +220,29 @@ pub(crate) fn named_controller(node: &Node) -> SignalResult<ReportedController> 
     }
     measured(ReportedController::OneBroker, evidence)
 }
+
+pub const BROKER_MODE: Signal<BrokerMode> =
+    signal("broker mode", |view, subject| brokers::mode(view, broker_id(subject)?));
+
+pub const ANSWERS_AS_BROKER: Signal<bool> = signal("response as a broker", |view, subject| {
+    measured(true, api_versions_evidence(view.node(subject)?, "ApiKeys"))
+});
+
+pub const BROKER_LIST_READ: Signal<bool> =
+    signal("broker list", |view, subject| brokers::lists_brokers(view.node(subject)?));
+
+pub const REPORTED_CONTROLLER: Signal<ReportedController> =
+    signal("reported controller", |view, subject| brokers::named_controller(view.node(subject)?));
+
+/// The node's own `zookeeper.metadata.migration.enable`, from `ApiVersions` (tagged field 3, Kafka 3.5 to 3.9). Kafka 4
+/// never sets it.
+pub const ZK_MIGRATION_READY: Signal<bool> =
+    signal("zkMigrationReady", |view, subject| brokers::flag(view.node(subject)?));
+
+pub const BROKER_ON_ZOOKEEPER: Signal<bool> = signal("broker on ZooKeeper", |view, _| brokers::any_on_zookeeper(view));
+
+/// KRaft brokers list only unfenced brokers.
+pub const LISTED_BY_ALL_BROKERS: Signal<bool> =
+    signal("entry in the broker list of every responding broker", |view, subject| {
+        brokers::listed(view, broker_id(subject)?)
+    });

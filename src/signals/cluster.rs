@@ -1,39 +1,21 @@
 //! Checks that brokers and controllers belong to the same cluster, by cluster id and by quorum.
 
-use strum::IntoStaticStr;
-
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
 
 use crate::probe::snapshot::{Configs, Endpoint, Error, ErrorKind, Node, NodeId, QuorumInfo};
 use crate::signals::identity::is_one_host;
 use crate::signals::leader::Leader;
 use crate::signals::log::LeaderLog;
 use crate::signals::subject::Subject;
+use crate::signals::values::{ClusterIds, ClusterMatch};
 use crate::signals::view::ClusterView;
-use crate::signals::{Measurement, SignalResult, evidence, measured, unavailable, unknown};
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, IntoStaticStr)]
-#[strum(serialize_all = "snake_case")]
-pub enum ClusterMatch {
-    Other,
-    Same,
-}
-
-impl fmt::Display for ClusterMatch {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Other => "different clusters",
-            Self::Same => "the same cluster",
-        })
-    }
-}
+use crate::signals::{
+    Measurement, Signal, SignalResult, cluster, measured, not_applicable, response_evidence, signal, unavailable,
+    unknown,
+};
 
 /// Upper bound for records committed during one probe. Migrating 20,000 partitions writes 22,000 records.
 const RECORDS_PER_PROBE_MAX: u64 = 100_000;
-
-/// Cluster ids with the nodes that report them. `None` is an address whose node id is unknown.
-pub(crate) type ClusterIds<'a> = BTreeMap<&'a str, BTreeSet<Option<Subject>>>;
 
 pub fn cluster_ids<'v, 'a>(view: &'v ClusterView<'a>) -> &'v ClusterIds<'a> {
     view.once.cluster_ids.get_or_init(|| {
@@ -80,7 +62,7 @@ pub(crate) fn is_declared(view: &ClusterView<'_>, node: &Node) -> SignalResult<b
     let Some(declared) = &view.declared.cluster_id else {
         return unknown(ErrorKind::NoExpectation, "--expect-cluster-id isn't set", None);
     };
-    let evidence = evidence(node, &node.metadata, "Metadata", "ClusterId");
+    let evidence = response_evidence(node, &node.metadata, "Metadata", "ClusterId");
     match (cluster_id(node), &node.metadata.result) {
         (Some(id), _) => measured(id == declared, evidence),
         (None, Err(error)) => unavailable(error.clone(), evidence),
@@ -106,7 +88,7 @@ fn compare_clusters(view: &ClusterView<'_>) -> SignalResult<ClusterMatch> {
         let name = |(subject, node): (Option<Subject>, &Node)| {
             subject.map_or_else(|| node.endpoint.to_string(), |subject| subject.to_string())
         };
-        let evidence = evidence(node, &node.cluster_check, "Fetch", "ErrorCode");
+        let evidence = response_evidence(node, &node.cluster_check, "Fetch", "ErrorCode");
         return Ok(
             Measurement::new(ClusterMatch::Other, evidence).with_examples(nodes_in_other_cluster(view).map(name))
         );
@@ -125,7 +107,7 @@ fn compare_clusters(view: &ClusterView<'_>) -> SignalResult<ClusterMatch> {
     }
     let check = &leader.node.cluster_check;
     if check.result.as_ref().is_ok_and(|check| check.matches == Some(true)) {
-        return measured(ClusterMatch::Same, evidence(leader.node, check, "Fetch", "ErrorCode"));
+        return measured(ClusterMatch::Same, response_evidence(leader.node, check, "Fetch", "ErrorCode"));
     }
     let has_broker_cluster_id = view.brokers().any(|node| cluster_id(node).is_some());
     if broker_quorum.is_some() || has_broker_cluster_id && leader.node.cluster.result.is_ok() {
@@ -283,3 +265,23 @@ fn is_one(one: &QuorumInfo, other: &QuorumInfo) -> bool {
 fn broker_quorum<'a>(view: &ClusterView<'a>) -> Option<(NodeId, &'a QuorumInfo)> {
     view.known_brokers.iter().find_map(|id| Some((*id, view.broker(*id).ok()?.0.quorum_info()?)))
 }
+
+/// Whether `--expect-brokers` or `--expect-controllers` lists the node. False means that the list is incomplete.
+pub const DECLARED: Signal<bool> = signal("entry in --expect-brokers or --expect-controllers", |view, subject| {
+    let (declared, id, unset) = match subject {
+        Subject::Broker(id) if view.is_combined(id) => return measured(true, None),
+        Subject::Broker(id) => (&view.declared.brokers, id, "--expect-brokers isn't set"),
+        Subject::Controller(id) => (&view.declared.controllers, id, "--expect-controllers isn't set"),
+        Subject::Quorum | Subject::Cluster => return not_applicable(subject),
+    };
+    match declared {
+        Some(declared) => measured(declared.contains(&id), None),
+        None => unknown(ErrorKind::NoExpectation, unset, None),
+    }
+});
+
+pub const CLUSTER_ID_MATCHES: Signal<bool> =
+    signal("cluster id from --expect-cluster-id", |view, subject| cluster::is_declared(view, view.node(subject)?));
+
+pub const CLUSTER_MATCH: Signal<ClusterMatch> =
+    signal("cluster of brokers and controllers", |view, _| cluster::cluster_match(view));

@@ -1,85 +1,14 @@
 //! Signals from the configuration of the nodes, for steps that Kafka would refuse.
 
-use crate::kafka::releases::metadata_version::{level, level_name};
-use crate::probe::snapshot::{ApiVersions, Configs, Error, ErrorKind, Node, NodeId, NodeKind, Role};
+use crate::probe::snapshot::{Configs, Error, ErrorKind, Node, NodeId, NodeKind, Role, UpgradeResponses};
 use crate::probe::upgrade::MIN_ISR;
-use crate::questions::migration::driver::signals;
-use crate::signals::brokers::uses_plain_zookeeper;
+use crate::signals::brokers::{BROKER_MODE, uses_plain_zookeeper};
 use crate::signals::evidence::Evidence;
+use crate::signals::quorum::VOTERS;
 use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;
 use crate::signals::zookeeper::znodes;
-use crate::signals::{
-    BROKER_MODE, Known, Measurement, Signal, SignalResult, evidence, measured, read_response, signal, unavailable,
-    unknown,
-};
-
-/// Kafka 3.4 or later.
-pub const RELEASE_CAN_MIGRATE: Signal<bool> = signal("release that can migrate", |view, subject| {
-    let node = view.node(subject)?;
-    let release = node.versions().and_then(ApiVersions::release_before_migration);
-    let evidence = evidence(node, &node.api_versions, "ApiVersions", "ApiKeys");
-    Ok(Measurement::new(release.is_none(), evidence).with_examples(release.map(|release| format!("Kafka {release}"))))
-});
-
-/// Also true if someone has accepted the defects.
-pub const RELEASE_KEEPS_METADATA: Signal<bool> = signal("release that migrates all metadata", |view, subject| {
-    let node = view.node(subject)?;
-    let can_migrate = |api_versions: &&ApiVersions| api_versions.release_before_migration().is_none();
-    let releases = node.versions().filter(can_migrate).and_then(ApiVersions::releases);
-    let minor = releases.and_then(|(oldest, _)| oldest.minor_of_3()).filter(|minor| *minor < 7);
-    let defect = minor.map(|minor| match minor {
-        4 => "Kafka 3.4 doesn't migrate ACLs".to_owned(),
-        _ => format!("Kafka 3.{minor} migrates quotas under wrong names, KAFKA-16222"),
-    });
-    let evidence = evidence(node, &node.api_versions, "ApiVersions", "ApiKeys");
-    let is_safe = defect.is_none() || view.declared.accepts_defects;
-    Ok(Measurement::new(is_safe, evidence).with_examples(defect))
-});
-
-/// `inter.broker.protocol.version` is 3.4 or later. Kafka 3.8.1 and 3.9 need 3.6 (KAFKA-17457).
-pub const PROTOCOL_ALLOWS_MIGRATION: Signal<bool> =
-    signal("inter.broker.protocol.version that allows the migration", |view, subject| {
-        let (version, evidence) = protocol_version(view, subject)?;
-        let releases = view.node(subject)?.versions();
-        let newest = releases.and_then(ApiVersions::releases).and_then(|(_, newest)| newest.minor_of_3());
-        let required_level = if newest.is_some_and(|minor| minor >= 8) { LEVEL_3_6 } else { LEVEL_3_4 };
-        let is_new_enough = level(version).is_some_and(|level| level >= required_level);
-        Ok(Measurement::new(is_new_enough, evidence).with_examples([version.to_owned()]))
-    });
-
-/// Kafka 3.6 and older can't migrate a broker with several log directories.
-pub const LOG_DIRS_ALLOW_MIGRATION: Signal<bool> =
-    signal("log.dirs that the migration supports", log_dirs_allow_migration);
-
-pub const PROTOCOL_MATCHES_CONTROLLERS: Signal<bool> =
-    signal("inter.broker.protocol.version that matches metadata.version", |view, subject| {
-        let (version, evidence) = protocol_version(view, subject)?;
-        let Some(finalized) = signals::metadata_version(view) else {
-            return unknown(ErrorKind::NotLoaded, "the metadata.version of the controllers is unknown", evidence);
-        };
-        let is_equal = level(version) == Some(finalized);
-        let example = format!("{version}, but metadata.version is {}", level_name(finalized));
-        Ok(Measurement::new(is_equal, evidence).with_examples([example]))
-    });
-
-/// The controllers accept a broker only if it has a listener with this name.
-pub const INTER_BROKER_LISTENER_MATCHES: Signal<bool> =
-    signal("inter.broker.listener.name of the brokers", |view, subject| {
-        let (configs, evidence) = configs(view, subject)?;
-        let of_brokers = inter_broker_listener(broker_configs(view)?);
-        let own = inter_broker_listener(configs);
-        let example = format!("{own}, but {of_brokers} on the brokers");
-        Ok(Measurement::new(own.eq_ignore_ascii_case(of_brokers), evidence).with_examples([example]))
-    });
-
-/// Without an authorizer, the controllers reject every change of an ACL.
-pub const HAS_AUTHORIZER_OF_BROKERS: Signal<bool> =
-    signal("authorizer.class.name, if the brokers have one", |view, subject| {
-        let (configs, evidence) = configs(view, subject)?;
-        let has_authorizer = |configs: &Configs| configs.value(AUTHORIZER).is_some();
-        measured(has_authorizer(configs) || !has_authorizer(broker_configs(view)?), evidence)
-    });
+use crate::signals::{Known, Measurement, Signal, Unavailable, measured, read_response, signal, unavailable, unknown};
 
 /// Only a dynamic quorum can do without `controller.quorum.voters`.
 pub const KNOWS_VOTERS: Signal<bool> = signal("controller.quorum.voters in a static quorum", |view, subject| {
@@ -87,33 +16,6 @@ pub const KNOWS_VOTERS: Signal<bool> = signal("controller.quorum.voters in a sta
     let is_dynamic = view.live_leader()?.quorum_info.is_dynamic();
     measured(is_dynamic || configs.value("controller.quorum.voters").is_some(), evidence)
 });
-
-const AUTHORIZER: &str = "authorizer.class.name";
-/// Levels of `metadata.version`: 3.4-IV0, 3.6-IV1, and 3.7-IV2 with directory ids (KIP-858).
-const LEVEL_3_4: i16 = 8;
-const LEVEL_3_6: i16 = 13;
-const LEVEL_WITH_DIRECTORIES: i16 = 17;
-
-fn log_dirs_allow_migration(view: &ClusterView<'_>, subject: Subject) -> SignalResult<bool> {
-    let (configs, evidence) = configs(view, subject)?;
-    let count = configs.value("log.dirs").map_or(1, |dirs| dirs.split(',').count());
-    if count < 2 {
-        return measured(true, evidence);
-    }
-    let (version, _) = protocol_version(view, subject)?;
-    let releases = view.node(subject)?.versions().and_then(ApiVersions::releases);
-    let is_too_old = releases.is_some_and(|(_, newest)| newest.minor() < (3, 7));
-    let is_allowed = !is_too_old && level(version).is_some_and(|level| level >= LEVEL_WITH_DIRECTORIES);
-    Ok(Measurement::new(is_allowed, evidence).with_examples([format!("{count} directories")]))
-}
-
-fn protocol_version<'a>(view: &ClusterView<'a>, subject: Subject) -> Known<(&'a str, Evidence)> {
-    let (configs, evidence) = configs(view, subject)?;
-    if let Some(version) = configs.value("inter.broker.protocol.version") {
-        return Ok((version, evidence));
-    }
-    unknown(ErrorKind::NotShown, "the node doesn't report inter.broker.protocol.version", evidence)
-}
 
 /// The name of the listener, or else its security protocol.
 pub(crate) fn inter_broker_listener(configs: &Configs) -> &str {
@@ -181,3 +83,42 @@ pub const MIN_ISR_OF_FILE_APPLIES: Signal<bool> = signal("min.insync.replicas of
     let describe = |(in_file, id, applied)| format!("{applied} instead of {in_file} on broker {id}");
     Ok(Measurement::new(replaced.is_none(), None).with_examples(replaced.map(describe)))
 });
+
+pub const HAS_STATIC_LIST: Signal<bool> = signal(VOTERS, |view, subject| {
+    let (configs, evidence) = configs(view, subject)?;
+    measured(configs.value(VOTERS).is_some(), evidence)
+});
+
+/// The value of `min.insync.replicas` now and after the upgrade, for topics without one of their own.
+///
+/// `kafka-features.sh` with `--release-version 4.1` or later writes the value of the leading controller for all brokers,
+/// unless there is one, and removes those of single brokers (`ReplicationControlManager.java`, KIP-966). Every controller
+/// can lead by then, so the lowest value counts. `None` if a controller doesn't report it (before Kafka 3.7).
+pub(crate) fn min_isr_change(view: &ClusterView<'_>) -> Known<(u32, Option<u32>)> {
+    let (node, responses) = upgrade_responses(view)?;
+    let (defaults, _) = read_response(node, &responses.cluster_defaults, "DescribeConfigs", "Configs")?;
+    let parse = |value: Option<&str>| value.and_then(|value| value.parse::<u32>().ok()).unwrap_or(1);
+    let mut now = 1;
+    for id in &view.known_brokers {
+        now = now.max(parse(configs(view, Subject::Broker(*id))?.0.value(MIN_ISR)));
+    }
+    if let Some((_, value)) = defaults.iter().find(|(name, _)| name == MIN_ISR) {
+        return Ok((now, Some(parse(Some(value)))));
+    }
+    let mut after = now;
+    for id in view.known_controllers.iter().filter(|_| now > 1) {
+        match configs(view, Subject::Controller(*id)) {
+            Ok((configs, _)) => after = after.min(parse(configs.value(MIN_ISR))),
+            Err(unavailable) if unavailable.error.kind == ErrorKind::NotListed => return Ok((now, None)),
+            Err(unavailable) => return Err(unavailable),
+        }
+    }
+    Ok((now, Some(after)))
+}
+
+pub(crate) fn upgrade_responses<'a>(view: &ClusterView<'a>) -> Known<(&'a Node, &'a UpgradeResponses)> {
+    let mut brokers = view.brokers().filter_map(|node| Some((node, node.upgrade.as_deref()?)));
+    let asked = brokers.find(|(_, responses)| !responses.topic_settings.was_skipped());
+    let error = || Error::new(ErrorKind::NotAsked, "no broker has returned its topics");
+    asked.ok_or_else(|| Box::new(Unavailable { error: error(), evidence: None }))
+}

@@ -6,12 +6,10 @@ use crate::probe::controller_settings::{CONTROLLER_SETTINGS, ControllerSetting};
 use crate::probe::snapshot::{Configs, ErrorKind, NodeId};
 use crate::signals::configuration::configs;
 use crate::signals::evidence::Evidence;
-use crate::signals::subject::{Subject, list};
+use crate::signals::subject::Subject;
+use crate::signals::values::BrokerSetting;
 use crate::signals::view::ClusterView;
 use crate::signals::{Known, Measurement, Signal, SignalResult, signal, unknown};
-
-/// The placeholder for a value that Kafka hides.
-pub(crate) const AS_ON_BROKERS: &str = "<as on the brokers>";
 
 /// Settings that only the brokers have in their files, so that Kafka's default applies.
 pub const MISSING_SETTINGS: Signal<u64> =
@@ -22,38 +20,6 @@ pub const MISSING_CRITICAL_SETTINGS: Signal<u64> =
     signal("number of important settings that only the brokers have", |view, subject| {
         missing(view, subject, |setting| setting.is_critical)
     });
-
-/// A setting that brokers have in their files, or that was set for a single broker. KRaft controllers get what was set
-/// for all brokers with the metadata.
-#[derive(Debug)]
-pub(crate) struct BrokerSetting<'a> {
-    pub(crate) setting: &'static ControllerSetting,
-    /// The brokers with each value, also with Kafka's default. `None` if Kafka hides the value.
-    values: BTreeMap<Option<&'a str>, Vec<Subject>>,
-}
-
-impl BrokerSetting<'_> {
-    /// The value for a properties file, or a placeholder if a person must look it up or choose it.
-    pub(crate) fn value(&self) -> String {
-        match self.values.keys().collect::<Vec<_>>().as_slice() {
-            [Some(value)] => (*value).to_owned(),
-            [None] => AS_ON_BROKERS.to_owned(),
-            _ => {
-                let choices = self
-                    .values
-                    .iter()
-                    .map(|(value, brokers)| format!("{} as on {}", value.unwrap_or("the value"), list(brokers)));
-                format!("<{}>", choices.collect::<Vec<_>>().join(", or "))
-            }
-        }
-    }
-
-    /// `None` if a person must look it up or choose it.
-    pub(crate) fn known_value(&self) -> Option<String> {
-        let mut values = self.values.keys();
-        values.next().copied().flatten().filter(|_| values.next().is_none()).map(ToOwned::to_owned)
-    }
-}
 
 /// A setting whose value on a controller differs from that on every broker.
 #[derive(Debug)]

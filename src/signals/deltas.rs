@@ -2,14 +2,13 @@
 //! All quorum timestamps are from the leader's clock.
 
 use crate::probe::snapshot::{ErrorKind, Gauge, NodeKind};
-use crate::signals::leader::Leader;
+use crate::signals::leader::{Leader, is_same};
 use crate::signals::log::LeaderLog;
 use crate::signals::subject::Subject;
-use crate::signals::view::ClusterView;
+use crate::signals::values::Millis;
+use crate::signals::view::earlier;
 use crate::signals::zookeeper::MIGRATION_ZNODE_LEFT;
-use crate::signals::{
-    Known, Measurement, Millis, Signal, broker_id, brokers, controller_id, measured, signal, unknown,
-};
+use crate::signals::{Measurement, Signal, broker_id, brokers, controller_id, measured, signal, unknown};
 
 /// Records that a broker had applied in the first probe, but that the quorum doesn't have in the second. Committed
 /// records are never lost, unless controllers lost their data.
@@ -105,14 +104,3 @@ pub const METADATA_LAG: Signal<u64> =
         let previous = earlier(view)?.live_leader()?;
         measured(brokers::behind(previous.quorum_info.high_watermark, applied.value), applied.evidence)
     });
-
-pub(crate) fn is_same(previous: &Leader<'_>, current: &Leader<'_>) -> bool {
-    (previous.id(), previous.quorum_info.epoch) == (current.id(), current.quorum_info.epoch)
-}
-
-pub(crate) fn earlier<'v, 'a>(view: &'v ClusterView<'a>) -> Known<&'v ClusterView<'a>> {
-    match &view.earlier {
-        Some(earlier) => Ok(earlier),
-        None => unknown(ErrorKind::NotConfirmed, "the second probe didn't run", None),
-    }
-}

@@ -10,7 +10,8 @@ use crate::probe::snapshot::{
 use crate::signals::evidence::Evidence;
 use crate::signals::gauge::Gauges;
 use crate::signals::identity::NodeIndex;
-use crate::signals::{FETCH_MAX, Millis, SignalResult, evidence, generation, measured, unavailable};
+use crate::signals::values::Millis;
+use crate::signals::{SignalResult, generation, measured, response_evidence, unavailable};
 
 /// Observers fetch as often as voters, but their time isn't critical.
 const OBSERVER_FETCH_MAX: Millis = Millis(30_000);
@@ -242,5 +243,13 @@ fn clock_set_back() -> Error {
 }
 
 pub(crate) fn quorum_evidence(node: &Node, field: &'static str) -> Evidence {
-    evidence(node, &node.quorum, "DescribeQuorum", field)
+    response_evidence(node, &node.quorum, "DescribeQuorum", field)
+}
+
+/// Maximum time since a live voter last fetched and was last caught up, by the leader's clock. Offsets aren't compared:
+/// an idle quorum writes a record every 500 ms, so a healthy follower always lags slightly.
+pub const FETCH_MAX: Millis = Millis(10_000);
+
+pub(crate) fn is_same(previous: &Leader<'_>, current: &Leader<'_>) -> bool {
+    (previous.id(), previous.quorum_info.epoch) == (current.id(), current.quorum_info.epoch)
 }

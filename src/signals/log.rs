@@ -6,7 +6,7 @@ use crate::probe::snapshot::{ControllerRegistration, Error, ErrorKind, MetadataL
 use crate::signals::evidence::Evidence;
 use crate::signals::leader::Leader;
 use crate::signals::subject::Subject;
-use crate::signals::{Known, Measurement, SignalResult, evidence, measured, unavailable, unknown};
+use crate::signals::{Known, Measurement, SignalResult, measured, response_evidence, unavailable, unknown};
 
 /// A log without this feature has only just been created. Its record never comes after the first migration state.
 const METADATA_VERSION: &str = "metadata.version";
@@ -22,7 +22,7 @@ impl<'a> LeaderLog<'a> {
         let (node, quorum_info) = (leader.node, leader.quorum_info);
         let log = match &node.log.result {
             Ok(records) => Self { node, records },
-            Err(error) => return unavailable(error.clone(), evidence(node, &node.log, "Fetch", "Records")),
+            Err(error) => return unavailable(error.clone(), response_evidence(node, &node.log, "Fetch", "Records")),
         };
         let MetadataLog { leader, epoch, high_watermark, .. } = *log.records;
         let message = if (leader, epoch) != (quorum_info.leader, quorum_info.epoch) {
@@ -39,7 +39,7 @@ impl<'a> LeaderLog<'a> {
     }
 
     pub(crate) fn evidence(&self, field: &'static str) -> Evidence {
-        evidence(self.node, &self.node.log, "Fetch", field)
+        response_evidence(self.node, &self.node.log, "Fetch", field)
     }
 
     /// The last committed `ZkMigrationStateRecord`. A log without one is in state 0, NONE.

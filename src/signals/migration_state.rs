@@ -1,50 +1,15 @@
 //! Determines Kafka's `ZkMigrationState` from the metadata log, controller gauges, or migration flags and brokers.
 //! Gauges are read before the log, so a gauge can be behind the log. A gauge ahead of the log is a contradiction.
 
-use strum::IntoStaticStr;
-
-use std::fmt;
-
 use crate::probe::snapshot::log::{MIGRATION, NONE, POST_MIGRATION, PRE_MIGRATION};
 use crate::probe::snapshot::{ApiVersions, Error, ErrorKind, Gauge, Generation, Node, NodeId, Role};
 use crate::signals::leader::Leader;
-use crate::signals::topics::FENCED_BROKERS;
+use crate::signals::values::ZkMigrationState;
 use crate::signals::view::ClusterView;
 use crate::signals::{
     Measurement, Signal, SignalResult, Unavailable, api_versions_evidence, brokers, cluster, derived_evidence,
-    generation, measured, signal, unavailable, unknown,
+    generation, measured, migration_state, signal, unavailable, unknown,
 };
-
-/// Ordered by progress, so that a check can require a state or any later one.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, IntoStaticStr)]
-#[strum(serialize_all = "snake_case")]
-pub enum ZkMigrationState {
-    /// NONE with a broker on ZooKeeper. The quorum was first started without the migration flag and can never migrate.
-    None,
-    /// The controllers wait for every ZooKeeper broker to register.
-    PreMigration,
-    /// The metadata has been migrated, and changes are written to both KRaft and ZooKeeper.
-    Migration,
-    PostMigration,
-    /// NONE without any broker on ZooKeeper. The cluster never needed a migration.
-    BornInKraft,
-    /// Kafka 4 has no migration state, regardless of what the log contains.
-    #[strum(serialize = "kafka_4")]
-    Kafka4,
-}
-
-impl fmt::Display for ZkMigrationState {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::None => "NONE",
-            Self::PreMigration => "PRE_MIGRATION",
-            Self::Migration => "MIGRATION",
-            Self::PostMigration => "POST_MIGRATION",
-            Self::BornInKraft => "NONE (never on ZooKeeper)",
-            Self::Kafka4 => "none (Kafka 4)",
-        })
-    }
-}
 
 /// The quoted message is from `KRaftMigrationDriver.java`.
 const ONLY_IN_LOG_FILE: &str = "Kafka before 3.5 reports this only in the leader's log file (Completed migration of \
@@ -255,24 +220,6 @@ pub const ALL_BROKERS_KNOWN: Signal<bool> = signal("complete list of brokers", |
     }
 });
 
-/// Only the registrations list a broker that is down. A broker that uses ZooKeeper without the migration flag has none.
-pub const EVERY_BROKER_FOUND: Signal<bool> = signal("every registered broker", |view, subject| {
-    if view.declared.brokers.is_some() {
-        return measured(true, None);
-    }
-    let failure = match view.log() {
-        Ok(log) => {
-            let is_found = log.records.brokers.iter().all(|broker| view.known_brokers.contains(&broker.id));
-            return measured(is_found, log.evidence("RegisterBrokerRecord"));
-        }
-        Err(failure) => failure,
-    };
-    match FENCED_BROKERS.read(view, subject) {
-        Ok(fenced) if fenced.value == 0 => measured(true, fenced.evidence),
-        _ => Err(failure),
-    }
-});
-
 /// PRE_MIGRATION or MIGRATION on any 3.x controller, or in the metadata log of a 3.x leader.
 pub const UNFINISHED_MIGRATION_OBSERVED: Signal<bool> =
     signal("unfinished migration on a 3.x controller", |view, _| {
@@ -376,3 +323,12 @@ fn is_registered_in_kraft(view: &ClusterView<'_>) -> bool {
         && view.known_brokers.iter().all(is_registered)
         && view.unidentified_silent_brokers().next().is_none()
 }
+
+/// Read from the metadata log, or else from the gauge of the live leader or a caught-up voter. Without either, the
+/// state is inferred from migration flags and brokers.
+pub const MIGRATION_STATE: Signal<ZkMigrationState> =
+    signal("ZkMigrationState", |view, _| migration_state::migration_state(view));
+
+/// Registered ZooKeeper brokers, including dead ones. The `MigratingZkBrokerCount` gauge exists since Kafka 3.6.
+pub const MIGRATING_BROKERS: Signal<u64> =
+    signal("MigratingZkBrokerCount", |view, _| migration_state::migrating_brokers(view));

@@ -1,21 +1,11 @@
 //! The `min.insync.replicas` that applies to a partition: the topic's own value, or else that of the partition's leader
 //! (`Partition.effectiveMinIsr`).
 
-use std::collections::BTreeMap;
-
 use crate::probe::snapshot::{Error, ErrorKind, MinIsr, NodeId, ReplicaSet};
 use crate::probe::upgrade::MIN_ISR;
+use crate::signals::values::MinIsrs;
 use crate::signals::view::ClusterView;
 use crate::signals::{Known, unavailable, unknown};
-
-/// An index of the responses, because a cluster can have 200,000 partitions.
-pub(crate) struct MinIsrs<'a> {
-    of_topics: BTreeMap<&'a str, &'a MinIsr>,
-    /// Why the settings of the topics weren't read.
-    failure: Option<&'a Error>,
-    /// Only brokers that respond.
-    of_brokers: BTreeMap<NodeId, Result<Option<u32>, &'a Error>>,
-}
 
 impl<'a> MinIsrs<'a> {
     pub(crate) fn of<'v>(view: &'v ClusterView<'a>) -> &'v Self {

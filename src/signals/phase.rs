@@ -1,38 +1,13 @@
 //! Where the cluster is between ZooKeeper and KRaft.
 
-use crate::questions::upgrade::signals::NEWEST_LEVEL_FINALIZED;
-use crate::signals::brokers::{BrokerMode, any_in_mode};
+use crate::signals::brokers::any_in_mode;
 use crate::signals::configuration::has_not_started;
-use crate::signals::migration_state::{ZkMigrationState, may_be_migrating, migration_state};
+use crate::signals::migration_state::{may_be_migrating, migration_state};
+use crate::signals::releases::NEWEST_LEVEL_FINALIZED;
 use crate::signals::rollback_step::has_left_controllers;
 use crate::signals::subject::Subject;
+use crate::signals::values::{BrokerMode, Phase, ZkMigrationState};
 use crate::signals::view::ClusterView;
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Phase {
-    /// Every broker uses ZooKeeper, and no KRaft controller has been running.
-    OnZookeeper,
-    /// From the first KRaft controller until the migration is finalized.
-    Migrating,
-    /// A broker is the controller again, so the KRaft controllers must stay stopped.
-    GoingBack,
-    Finalized,
-    /// Created in KRaft mode, or nothing reports a migration.
-    OnKraft,
-    /// Without ZooKeeper, and a node runs a newer release than `metadata.version`. Until a migration is finalized,
-    /// `metadata.version` should not change.
-    Upgrading {
-        has_migrated: bool,
-    },
-    /// Somebody could be migrating the cluster.
-    Unknown,
-}
-
-impl Phase {
-    pub(crate) fn is_without_zookeeper(self) -> bool {
-        matches!(self, Self::Finalized | Self::OnKraft | Self::Upgrading { .. })
-    }
-}
 
 impl ClusterView<'_> {
     pub(crate) fn phase(&self) -> Phase {

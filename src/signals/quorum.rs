@@ -1,24 +1,18 @@
 //! Signals of the controllers and their quorum.
 
-use strum::{Display, IntoStaticStr};
-
 use crate::probe::snapshot::{
-    ControllerRegistration, DiscoveredVia, ErrorKind, Generation, Node, NodeId, NodeKind, Replica,
+    ApiVersions, ControllerRegistration, DiscoveredVia, ErrorKind, Generation, Node, NodeId, NodeKind, Replica,
 };
-use crate::signals::leader::{newest_claims, quorum_evidence};
+use crate::signals::brokers::ZK_MIGRATION_READY;
+use crate::signals::leader::{FETCH_MAX, newest_claims, quorum_evidence};
 use crate::signals::subject::Subject;
+use crate::signals::topics::EVERY_BROKER_FOUND;
+use crate::signals::values::{Millis, QuorumRole};
 use crate::signals::view::ClusterView;
 use crate::signals::{
-    Known, Measurement, Signal, SignalResult, api_versions_evidence, generation, measured, signal, unknown,
+    Known, Measurement, Signal, SignalResult, api_versions_evidence, controller_id, generation, measured,
+    not_applicable, signal, unknown,
 };
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Display, IntoStaticStr)]
-#[strum(serialize_all = "snake_case")]
-pub enum QuorumRole {
-    Absent,
-    Observer,
-    Voter,
-}
 
 pub(crate) fn two_leaders(view: &ClusterView<'_>) -> SignalResult<bool> {
     match newest_claims(&view.index).as_slice() {
@@ -164,3 +158,76 @@ pub fn replaced<'a>(view: &ClusterView<'a>) -> Known<Vec<&'a ControllerRegistrat
     let is_replaced = |id: NodeId| !view.voters.contains(&id) && !leader.is_live_observer(id);
     Ok(log.records.controllers.iter().filter(|controller| is_replaced(controller.id)).collect())
 }
+
+/// Falls back to the controller's registration in the metadata log.
+pub const REGISTERED_MIGRATION_FLAG: Signal<bool> =
+    signal("zkMigrationReady", |view, subject| match (ZK_MIGRATION_READY.read(view, subject), subject) {
+        (Err(failure), Subject::Controller(id)) => registered_flag(view, id).ok_or(failure),
+        (result, _) => result,
+    });
+
+pub const RUNS_KAFKA_4: Signal<bool> =
+    signal("controller on Kafka 4", |view, subject| runs_kafka_4(view, controller_id(subject)?));
+
+pub const ANSWERS_AS_CONTROLLER: Signal<bool> =
+    signal("response as a controller", |view, subject| answers(view, controller_id(subject)?));
+
+/// A dynamic quorum starts with one voter, and the other controllers are added later.
+pub const QUORUM_IS_WHOLE: Signal<bool> = signal("complete list of voters", |view, _| is_whole(view));
+
+/// Raft allows only one leader per epoch, so two leaders belong to two quorums.
+pub const TWO_LEADERS: Signal<bool> = signal("two leaders in one epoch", |view, _| two_leaders(view));
+
+/// The live leader has the highest epoch and knows its high watermark. A majority of voters fetched from it within
+/// [`FETCH_MAX`]. False only if a majority of the controllers responds and none of them leads.
+pub const LIVE_LEADER: Signal<bool> = signal("live leader", |view, _| match &view.leader {
+    Ok(None) => measured(false, None),
+    // What the leader knows decides whether a stage is complete.
+    _ if view.is_leader_hidden() => {
+        unknown(ErrorKind::Unreachable, "this host can't reach the leading controller", None)
+    }
+    _ => measured(true, view.live_leader()?.evidence("LeaderId")),
+});
+
+/// Brokers that fetch the metadata log are observers.
+pub const QUORUM_ROLE: Signal<QuorumRole> = signal("quorum role", |view, subject| match subject {
+    Subject::Broker(id) | Subject::Controller(id) => role(view, id),
+    Subject::Quorum | Subject::Cluster => not_applicable(subject),
+});
+
+/// Time since the voter last fetched or was last caught up, whichever is longer, by the leader's clock.
+pub const VOTER_LAG: Signal<Millis> =
+    signal("lag behind the leader", |view, subject| view.live_leader()?.lag(controller_id(subject)?));
+
+pub(crate) fn is_caught_up(view: &ClusterView<'_>, voter: NodeId) -> bool {
+    VOTER_LAG.read(view, Subject::Controller(voter)).is_ok_and(|lag| lag.value <= FETCH_MAX)
+}
+
+pub(crate) const VOTERS: &str = "controller.quorum.voters";
+
+/// Only voters of a dynamic quorum have directory ids. The finalized `kraft.version` proves nothing, because Kafka 3.9
+/// accepts 1 without an effect.
+pub const QUORUM_IS_DYNAMIC: Signal<bool> = signal("directory ids of all voters", |view, _| {
+    let leader = view.live_leader()?;
+    measured(leader.quorum_info.is_dynamic(), leader.evidence("CurrentVoters"))
+});
+
+pub(crate) fn is_dynamic(view: &ClusterView<'_>) -> bool {
+    QUORUM_IS_DYNAMIC.read(view, Subject::Quorum).is_ok_and(|is_dynamic| is_dynamic.value)
+}
+
+/// Kafka 4.1 and newer can turn a static quorum into a dynamic one.
+pub(crate) fn can_become_dynamic(view: &ClusterView<'_>) -> bool {
+    let is_new_enough = |node: &Node| {
+        let releases = node.api_versions.result.as_ref().ok().and_then(ApiVersions::releases);
+        releases.is_some_and(|(oldest, _)| oldest.minor() >= (4, 1))
+    };
+    let all_known = EVERY_BROKER_FOUND.read(view, Subject::Quorum).is_ok_and(|found| found.value);
+    view.live_leader().is_ok() && all_known && view.nodes().all(|(_, node)| is_new_enough(node))
+}
+
+/// Such a controller is an observer, and the quorum waits for its former directory.
+pub const HAS_NEW_DISK: Signal<bool> = signal("new disk of a voter", |view, subject| {
+    let (id, leader) = (controller_id(subject)?, view.live_leader()?);
+    measured(leader.has_new_disk(id), leader.evidence("Observers"))
+});

@@ -1,22 +1,17 @@
 //! How far the cluster is on the way back to ZooKeeper, and whether that way is open.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use strum::IntoStaticStr;
 
-use crate::probe::snapshot::log::MIGRATION;
 use crate::probe::snapshot::{Configs, Error, ErrorKind, Node, NodeId, NodeKind, Znodes};
-use crate::signals::brokers::{self, BrokerMode};
-use crate::signals::deltas::earlier;
-use crate::signals::log::LeaderLog;
-use crate::signals::migration_state::{POST_MIGRATION_OBSERVED, ZkMigrationState};
+use crate::signals::brokers::{self, BROKER_MODE};
+use crate::signals::migration_state::{MIGRATION_STATE, POST_MIGRATION_OBSERVED};
 use crate::signals::subject::Subject;
+use crate::signals::values::{BrokerMode, ZkMigrationState};
 use crate::signals::view::ClusterView;
-use crate::signals::zookeeper::{DUAL_WRITE_ACTIVE, shell, znodes};
-use crate::signals::{
-    BROKER_MODE, Known, MIGRATION_STATE, Measurement, Signal, SignalResult, Unavailable, measured, signal, unknown,
-};
+use crate::signals::zookeeper::{DUAL_WRITE_ACTIVE, znodes};
+use crate::signals::{Known, Measurement, SignalResult, Unavailable, measured, unknown};
 
 /// Whether the cluster can go back to ZooKeeper.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, IntoStaticStr)]
@@ -41,55 +36,6 @@ pub enum RollbackStep {
     /// Every broker uses ZooKeeper without the migration flag.
     Done,
 }
-
-pub const ROLLBACK_STEP_KNOWN: Signal<bool> = signal("next step on the way back", |view, _| {
-    rollback_step(view)?;
-    measured(true, None)
-});
-
-pub const WITHOUT_KRAFT_CONTROLLER: Signal<bool> = signal("no KRaft controller in ZooKeeper", |view, _| {
-    let (znodes, evidence) = znodes(view, "/controller")?;
-    measured(!belongs_to_controllers(znodes), evidence)
-});
-
-/// Records that were committed in the first probe, at least a second ago.
-pub const MISSING_IN_ZOOKEEPER: Signal<u64> =
-    signal("number of metadata changes that ZooKeeper doesn't have", |view, _| {
-        let (znodes, evidence) = znodes(view, "/migration")?;
-        let committed = earlier(view)?.live_leader()?.quorum_info.high_watermark.saturating_sub(1);
-        let written = znodes.migration.and_then(|znode| znode.offset).unwrap_or(-1);
-        measured(u64::try_from(committed.saturating_sub(written)).unwrap_or(0), evidence)
-    });
-
-/// Every controller that a broker knows refuses connections, or has no DNS record. A timeout proves nothing.
-pub const CONTROLLERS_STOPPED: Signal<bool> = signal("stopped controllers", |view, _| controllers_stopped(view));
-
-/// Nothing in the cluster tells controllers that were stopped on the way back from those that have failed.
-pub const STOPPED_ON_PURPOSE: Signal<bool> =
-    signal("--controllers-stopped", |view, _| measured(view.declared.controllers_stopped, None));
-
-/// Between two probes, at least five seconds apart. A leading controller writes twice a second.
-pub const MIGRATION_ZNODE_UNCHANGED: Signal<bool> = signal("unchanged /migration", |view, _| {
-    if rollback_step(view)? != RollbackStep::DeleteZnodes {
-        return unknown(ErrorKind::NotAsked, "the controllers are running", None);
-    }
-    let (current, evidence) = znodes(view, "/migration")?;
-    let earlier = earlier(view)?;
-    let (previous, _) = znodes(earlier, "/migration")?;
-    if view.probe.began.since(earlier.probe.began) < STANDSTILL {
-        return unknown(ErrorKind::NotConfirmed, "the two probes are less than 5 s apart", evidence);
-    }
-    measured(current.migration == previous.migration, evidence)
-});
-
-/// Slightly less than the delay of the second probe, because clocks are adjusted.
-const STANDSTILL: Duration = Duration::from_millis(4_900);
-
-/// Registrations don't matter, so a broker in migration mode isn't done.
-pub const ON_PLAIN_ZOOKEEPER: Signal<bool> = signal("ZooKeeper mode without the migration flag", |view, subject| {
-    let mode = BROKER_MODE.read(view, subject)?;
-    measured(mode.upper_bound() == BrokerMode::Zookeeper, mode.evidence)
-});
 
 pub fn rollback_step(view: &ClusterView<'_>) -> Known<RollbackStep> {
     let mode = |id: &NodeId| BROKER_MODE.read(view, Subject::Broker(*id)).ok();
@@ -119,60 +65,6 @@ pub fn rollback_step(view: &ClusterView<'_>) -> Known<RollbackStep> {
         })?;
     }
     Ok(RollbackStep::LeaveMigration)
-}
-
-/// Whether somebody might be going back to ZooKeeper, while both directions are safe. Brokers move to KRaft in the order
-/// of their ids, so it is a sign if a broker entered migration mode after one with a higher id had moved to KRaft, or if
-/// all brokers entered it after the metadata migration.
-pub fn may_have_begun(view: &ClusterView<'_>) -> bool {
-    let log = view.log().ok();
-    let registered = |id: NodeId| log.as_ref().and_then(|log| log.broker(id)).map(|registration| registration.epoch);
-    let in_mode = |wanted: BrokerMode| {
-        let brokers = view.known_brokers.iter().copied();
-        brokers.filter(move |id| brokers::has_mode(view, *id, wanted))
-    };
-    let on_kraft: Vec<NodeId> = in_mode(BrokerMode::Kraft).collect();
-    let is_back = |id: NodeId| on_kraft.iter().any(|other| *other > id && registered(id) >= registered(*other));
-    let migrated = log.as_ref().and_then(|log| log.records.states.last()).filter(|record| record.state == MIGRATION);
-    // The offset of a record in a snapshot is unknown, but lower than the end of the snapshot.
-    let snapshot_end = log.as_ref().and_then(|log| log.records.snapshot_end);
-    let migrated = migrated.and_then(|record| record.offset.or(snapshot_end));
-    let is_late = |id: &NodeId| migrated.is_some_and(|offset| registered(*id).is_some_and(|epoch| epoch > offset));
-    in_mode(BrokerMode::Migration).any(is_back)
-        || on_kraft.is_empty() && view.known_brokers.len() > 1 && view.known_brokers.iter().all(is_late)
-}
-
-/// Whether a snapshot of the metadata log hides if the brokers entered migration mode after the metadata migration.
-pub fn direction_is_hidden(view: &ClusterView<'_>) -> bool {
-    let is_hidden =
-        |log: LeaderLog<'_>| log.records.states.last().is_some_and(|it| it.state == MIGRATION && it.offset.is_none());
-    brokers::all_in_mode(view, BrokerMode::Migration) && view.log().is_ok_and(is_hidden)
-}
-
-/// The commands that make a broker the controller, once all KRaft controllers are stopped. Empty if a broker is the
-/// controller.
-pub fn commands_to_leave_controllers(view: &ClusterView<'_>) -> Vec<String> {
-    let Ok((znodes, _)) = znodes(view, "/controller") else { return Vec::new() };
-    if !belongs_to_controllers(znodes) {
-        return Vec::new();
-    }
-    let epoch = higher_epoch(znodes, view).map(|epoch| format!("set /controller_epoch {epoch}"));
-    let deletions = ["/controller", "/migration"].map(|path| format!("delete {path}"));
-    epoch.into_iter().chain(deletions).map(|command| shell(view, &command)).collect()
-}
-
-/// More elections than there can be while the controllers are stopped.
-const ELECTIONS_MAX: i32 = 20;
-
-/// The new value of `/controller_epoch`, if the present one is too low. The state of each partition has the epoch of the
-/// KRaft controller that changed it last, and a controller can't change the state of a later epoch (KAFKA-20488).
-fn higher_epoch(znodes: &Znodes, view: &ClusterView<'_>) -> Option<i32> {
-    let of_quorum = view.live_leader().ok().map(|leader| leader.quorum_info.epoch);
-    let of_controller = znodes.controller.map(|znode| znode.kraft_epoch);
-    let of_migration = znodes.migration.and_then(|znode| znode.controller_epoch);
-    let newest = [of_quorum, of_controller, of_migration].into_iter().flatten().max()?;
-    let required = newest.saturating_add(ELECTIONS_MAX);
-    (znodes.controller_epoch? < required).then(|| required.saturating_add(ELECTIONS_MAX))
 }
 
 /// Whether `/controller` and `/migration` have been deleted on the way back, so the controllers must stay stopped.
@@ -205,7 +97,7 @@ pub fn rollback(view: &ClusterView<'_>) -> Option<Rollback> {
 }
 
 /// Whether brokers can't elect a controller among themselves yet, or a new attempt would not migrate the metadata.
-fn belongs_to_controllers(znodes: &Znodes) -> bool {
+pub(crate) fn belongs_to_controllers(znodes: &Znodes) -> bool {
     let has_kraft_controller = znodes.controller.is_some_and(|controller| controller.kraft_epoch >= 0);
     has_kraft_controller || znodes.migration.is_some_and(|znode| znode.offset.is_none_or(|offset| offset > -1))
 }
@@ -214,7 +106,7 @@ fn responding_controllers<'a>(view: &ClusterView<'a>) -> impl Iterator<Item = &'
     view.probe.nodes_of(NodeKind::Controller).filter(|node| node.versions().is_some())
 }
 
-fn controllers_stopped(view: &ClusterView<'_>) -> SignalResult<bool> {
+pub(crate) fn controllers_stopped(view: &ClusterView<'_>) -> SignalResult<bool> {
     if let Some(node) = responding_controllers(view).next() {
         return Ok(Measurement::new(false, None).with_examples([node.endpoint.to_string()]));
     }

@@ -2,24 +2,22 @@
 //! Two brokers are queried and the worse response counts, because one can be stale.
 //! Kafka silently omits topics that the user can't describe, so the controllers' topic count is needed too.
 
+use std::collections::BTreeMap;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::probe::snapshot::{Error, ErrorKind, Gauge, Node, NodeId, Partition, Role, Topics};
-use crate::questions::migration::driver::signals::assigned;
 use crate::signals::brokers::{all_without_flag, any_on_zookeeper, uses_plain_zookeeper};
-use crate::signals::deltas::earlier;
 use crate::signals::evidence::Evidence;
-use crate::signals::migration_state::{ZkMigrationState, migration_state};
-use crate::signals::min_isr::MinIsrs;
-use crate::signals::phase::Phase;
+use crate::signals::migration_state::migration_state;
 use crate::signals::subject::{Subject, list};
 use crate::signals::truth::{all, not};
-use crate::signals::view::ClusterView;
+use crate::signals::values::{MinIsrs, Phase, ZkMigrationState};
+use crate::signals::view::{ClusterView, earlier};
 use crate::signals::zookeeper::znodes;
 use crate::signals::{
-    EXAMPLES_MAX, Known, Measurement, Signal, SignalResult, Unavailable, broker_id, evidence, is_hidden, measured,
-    read_response, signal, unavailable, unknown,
+    EXAMPLES_MAX, Known, Measurement, Signal, SignalResult, Unavailable, broker_id, is_hidden, measured, read_response,
+    response_evidence, signal, unavailable, unknown,
 };
 
 pub const REASSIGNMENTS: Signal<u64> = signal("number of partitions being reassigned", |view, _| reassignments(view));
@@ -418,10 +416,40 @@ fn worse(one: Measurement<u64>, other: Measurement<u64>) -> Measurement<u64> {
 }
 
 fn topics_evidence(node: &Node) -> Evidence {
-    evidence(node, &node.topics, "Metadata", "Topics")
+    response_evidence(node, &node.topics, "Metadata", "Topics")
 }
 
 fn no_broker_queried() -> Box<Unavailable> {
     let error = Error::new(ErrorKind::NotAsked, "no broker responded");
     Box::new(Unavailable { error, evidence: None })
 }
+
+/// Brokers that have replicas, with their topics. `None` if unknown, as in older recordings.
+pub(crate) fn assigned<'a>(view: &ClusterView<'a>) -> Option<BTreeMap<NodeId, Vec<&'a Arc<str>>>> {
+    let topic_lists: Vec<&Topics> = view.brokers().flat_map(|node| &node.topics.result).collect();
+    let lists = topic_lists.iter().map(|topics| topics.assigned.as_ref()).collect::<Option<Vec<_>>>()?;
+    let mut assigned: BTreeMap<NodeId, BTreeSet<&Arc<str>>> = BTreeMap::new();
+    for (id, topics) in lists.into_iter().flatten() {
+        assigned.entry(*id).or_default().extend(topics);
+    }
+    let collect_topics = || assigned.into_iter().map(|(id, topics)| (id, topics.into_iter().collect())).collect();
+    (!topic_lists.is_empty()).then(collect_topics)
+}
+
+/// Only the registrations list a broker that is down. A broker that uses ZooKeeper without the migration flag has none.
+pub const EVERY_BROKER_FOUND: Signal<bool> = signal("every registered broker", |view, subject| {
+    if view.declared.brokers.is_some() {
+        return measured(true, None);
+    }
+    let failure = match view.log() {
+        Ok(log) => {
+            let is_found = log.records.brokers.iter().all(|broker| view.known_brokers.contains(&broker.id));
+            return measured(is_found, log.evidence("RegisterBrokerRecord"));
+        }
+        Err(failure) => failure,
+    };
+    match FENCED_BROKERS.read(view, subject) {
+        Ok(fenced) if fenced.value == 0 => measured(true, fenced.evidence),
+        _ => Err(failure),
+    }
+});

@@ -8,16 +8,12 @@ use crate::probe::snapshot::{
     ApiVersions, BrokerList, Endpoint, Error, ErrorKind, Expected, Gauge, MetricsPage, Node, NodeId, NodeKind, Probe,
     Role, Snapshot, Topics,
 };
-use crate::signals::cluster::{ClusterIds, ClusterMatch};
-use crate::signals::controller_settings::BrokerSetting;
 use crate::signals::gauge::Gauges;
 use crate::signals::identity::NodeIndex;
 use crate::signals::leader::{Leader, LeaderResult, LeaderSearch};
 use crate::signals::log::LeaderLog;
-use crate::signals::migration_state::ZkMigrationState;
-use crate::signals::min_isr::MinIsrs;
-use crate::signals::phase::Phase;
 use crate::signals::subject::Subject;
+use crate::signals::values::{BrokerSetting, ClusterIds, ClusterMatch, MinIsrs, Phase, ZkMigrationState};
 use crate::signals::{Known, SignalResult, api_versions_evidence, not_applicable, unavailable, unknown};
 
 pub struct ClusterView<'a> {
@@ -293,4 +289,11 @@ fn wrong_role<T>(node: &Node, role: Role) -> Known<T> {
     let message = format!("{} is the address of {role}, not of {expected}", node.endpoint);
     let error = Error::new(ErrorKind::WrongTarget, message);
     unavailable(error, api_versions_evidence(node, "ApiKeys"))
+}
+
+pub(crate) fn earlier<'v, 'a>(view: &'v ClusterView<'a>) -> Known<&'v ClusterView<'a>> {
+    match &view.earlier {
+        Some(earlier) => Ok(earlier),
+        None => unknown(ErrorKind::NotConfirmed, "the second probe didn't run", None),
+    }
 }

@@ -4,14 +4,13 @@ use crate::kafka::shell::quote;
 use crate::probe::snapshot::{Configs, Error, ErrorKind, Response, Znodes};
 use crate::probe::zookeeper::as_zookeeper_error;
 use crate::signals::cluster::cluster_ids;
-use crate::signals::deltas::{earlier, is_same};
 use crate::signals::evidence::{Evidence, Source};
-use crate::signals::migration_state::ZkMigrationState;
+use crate::signals::leader::is_same;
+use crate::signals::migration_state::MIGRATION_STATE;
 use crate::signals::subject::Subject;
-use crate::signals::view::ClusterView;
-use crate::signals::{
-    Known, MIGRATION_STATE, Measurement, Signal, SignalResult, is_hidden, measured, signal, unavailable, unknown,
-};
+use crate::signals::values::ZkMigrationState;
+use crate::signals::view::{ClusterView, earlier};
+use crate::signals::{Known, Measurement, Signal, SignalResult, is_hidden, measured, signal, unavailable, unknown};
 
 /// `/migration` with an offset means that the controllers of an earlier attempt have migrated the metadata.
 pub const MIGRATION_ZNODE_LEFT: Signal<bool> = signal("/migration of an earlier attempt", |view, _| {

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use kraft_check::probe::snapshot::Snapshot;
-use kraft_check::questions::complete::{evaluate_stages, evaluate_tables};
+use kraft_check::questions::migration::complete::{evaluate_stages, evaluate_tables};
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::status::status;
 use kraft_check::questions::second_probe::confirmation_delay;

@@ -3,13 +3,11 @@
 use crate::answers::{
     ON_KRAFT, ON_ZOOKEEPER, broker, leader, leadership, place, probe, probe_response, snapshot, standby,
 };
-use crate::checks::ConfigChange;
-use crate::checks::config_changes::{
-    add_settings, enter_migration_mode, format_command, leave_zookeeper, move_to_kraft, new_controller,
-    restore_migration_flag,
-};
+use crate::checks::config_changes::{add_settings, enter_migration_mode, restore_migration_flag};
+use crate::checks::remedy::ConfigChange;
 use crate::kafka::model::{DEFAULT_CONFIG, DYNAMIC_BROKER_CONFIG, STATIC_BROKER_CONFIG};
 use crate::probe::snapshot::{Configs, Node};
+use crate::questions::migration::changes::{format_command, leave_zookeeper, move_to_kraft, new_controller};
 use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;
 

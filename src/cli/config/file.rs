@@ -17,12 +17,12 @@ use crate::cli::earlier_names::{self, KEY};
 use crate::cli::every_flag;
 use crate::cli::flags::Flag;
 use crate::cli::values::{did_you_mean, is_bare_number};
-use crate::judge::sentences::sentence;
 use crate::kafka::client_properties::config_providers::{Scope, is_outside};
 use crate::kafka::{shell, text};
 use crate::render::settings::quoted;
 use crate::report::Note;
 use crate::report::settings::{Origin, Setting, Settings, Value};
+use crate::report::text::sentence;
 use crate::report::warning::WarningKind;
 
 /// In bytes.

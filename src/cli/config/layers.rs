@@ -7,19 +7,19 @@ use std::path::PathBuf;
 
 use clap::ArgAction;
 
-use crate::cli::args::{FileArgs, OutputArgs};
+use crate::cli::args::FileArgs;
 use crate::cli::config::file::{
     self, ADDRESS, CONTROLLER_ADDRESS, ConfigCache, FOR_ONE_RUN, FOR_REHEARSE, PAUSES, PROOF, Selection, Values,
 };
 use crate::cli::config::{CliError, config_error, error_at, usage_error};
 use crate::cli::earlier_names::{self, KEY};
 use crate::cli::flags::{self, Flag};
-use crate::cli::output_flag::parse_output_args_leniently;
+use crate::cli::output_flag::{OutputArgs, parse_output_args_leniently};
 use crate::cli::values::is_bare_number;
 use crate::cli::{self, Cli, EarlyExit, default_command};
-use crate::judge::sentences::sentence;
 use crate::report::Note;
 use crate::report::settings::{Origin, PROPERTY, Setting, Settings, Value};
+use crate::report::text::sentence;
 use crate::report::warning::WarningKind;
 
 /// Flags that select a cluster of the config file. They aren't keys of that file.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::cli::args::OutputArgs;
+use crate::cli::output_flag::OutputArgs;
 use crate::cli::streams::LiveOutput;
 use crate::questions::wait::Next;
 use crate::questions::wait::event::{Event, EventKind, HookResult, Listener, WaitProgress};

@@ -2,9 +2,11 @@
 
 use crate::checks::health::HEALTH;
 use crate::checks::manual_steps::{BROKERS, STATUS};
-use crate::checks::remedies::{CHECK_ADDRESSES, CHECK_BROKER, CHECK_QUORUM};
+use crate::checks::scope::Subjects;
+use crate::checks::shared::remedies::{CHECK_ADDRESSES, CHECK_BROKER, CHECK_QUORUM};
 use crate::checks::step::Stage;
-use crate::checks::{Assertion, Severity, Subjects, check};
+use crate::checks::{Severity, check};
+use crate::judge::answer::{Answer, report};
 use crate::judge::evaluated::{of_subject, verdict, worst_first};
 use crate::judge::outages::outages;
 use crate::judge::plan;
@@ -12,15 +14,16 @@ use crate::judge::problems::problems;
 use crate::judge::results::Results;
 use crate::judge::summary::{first_clause, labelled};
 use crate::probe::snapshot::{ClusterCheck, ErrorKind, Node, NodeKind, Snapshot};
-use crate::questions::complete::{Answer, report};
 use crate::report::summary::Clause;
 use crate::report::{FindingStatus, Question, Report, Verdict};
+use crate::signals::assertion::Assertion;
+use crate::signals::brokers::LISTED_BY_ALL_BROKERS;
 use crate::signals::configuration::configs;
+use crate::signals::leader::FETCH_MAX;
+use crate::signals::quorum::RUNS_KAFKA_4;
 use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;
-use crate::signals::{
-    FETCH_MAX, LISTED_BY_ALL_BROKERS, RUNS_KAFKA_4, Signal, controller_id, measured, signal, unknown,
-};
+use crate::signals::{Signal, controller_id, measured, signal, unknown};
 
 pub(crate) static NODE: Stage = Stage {
     id: "node",

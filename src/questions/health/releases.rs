@@ -1,21 +1,17 @@
 //! Notices about the releases that the nodes run, and about the next one.
 
-use std::collections::BTreeMap;
-
 use crate::checks::known_defects::release_advice;
 use crate::checks::manual_steps::{FEATURES, KAFKA_VERSION, REPLICATION, STATUS};
-use crate::checks::{Check, Remark, Subjects, documentation, notice, remark};
-use crate::kafka::releases;
-use crate::kafka::releases::changed_settings::{METRIC_REPORTERS, reporters_with_jmx};
+use crate::checks::notice::{Remark, notice, remark};
+use crate::checks::scope::Subjects;
+use crate::checks::{Check, documentation};
 use crate::kafka::releases::metadata_version::level_name;
 use crate::probe::snapshot::Release;
-use crate::questions::migration::driver::signals::metadata_version;
-use crate::questions::upgrade::signals::{SUPPORTS_NEWEST_LEVEL, newest_level, running, target};
 use crate::signals::cluster::kafka_versions;
-use crate::signals::configuration::configs;
-use crate::signals::phase::Phase;
 use crate::signals::quorum::replaced;
+use crate::signals::releases::{SUPPORTS_NEWEST_LEVEL, metadata_version, newest_level};
 use crate::signals::subject::{Subject, list};
+use crate::signals::values::Phase;
 
 /// No step of a migration should start during a rolling upgrade.
 pub(crate) const MIXED_VERSIONS: Check = notice("mixed-versions", |view, _| {
@@ -83,39 +79,4 @@ pub(crate) const UPGRADE_UNFINISHED: Check = notice("upgrade-unfinished", |view,
 .because("All nodes run a new release, but the cluster still uses the features of the old one.")
 .manual_steps(&[FEATURES])
 .advice("Run kraft-check gate finalize-upgrade. It shows whether you can finalize the upgrade, and how.")
-.documentation(documentation::UPGRADE);
-
-pub(crate) const METRICS_LOST: Check = notice("metrics-lost", |view, _| {
-    let Some(target) = target(view) else { return Vec::new() };
-    let mut lines: BTreeMap<String, Vec<Subject>> = BTreeMap::new();
-    for node in Subjects::Nodes.resolve(view) {
-        let line = configs(view, node).ok().and_then(|(it, _)| reporters_with_jmx(it, running(view, node), target));
-        if let Some(line) = line {
-            lines.entry(line).or_default().push(node);
-        }
-    }
-    let describe = |(line, nodes): (String, Vec<Subject>)| {
-        let nodes = list(&nodes);
-        format!("most metrics of {nodes} disappear with Kafka 4. To keep them, set {METRIC_REPORTERS}={line}")
-    };
-    lines.into_iter().map(describe).flat_map(remark).collect()
-})
-.because(
-    "Kafka 4 no longer adds JmxReporter to metric.reporters. Without it, JMX and its exporters lose all beans of \
-     kafka.server whose type ends with -metrics.",
-)
-.advice("Add org.apache.kafka.common.metrics.JmxReporter to metric.reporters. Kafka 3 accepts it, too.")
-.documentation(documentation::UPGRADE);
-
-pub(crate) const RELEASE_UNKNOWN: Check = notice("release-unknown", |view, _| {
-    let Some(to) = view.upgrade_to.filter(|to| to.is_unknown()) else { return Vec::new() };
-    let (major, minor) = releases::newest();
-    remark(format!(
-        "this version of kraft-check knows Kafka up to {major}.{minor}, so what {to} changes wasn't checked. Upgrade \
-         kraft-check, or read the upgrade notes of {to}"
-    ))
-})
-.because("The new release is newer than this version of kraft-check, so only older requirements were checked.")
-.manual_steps(&[KAFKA_VERSION])
-.advice("Upgrade kraft-check, or read \"Notable changes\" in Kafka's upgrade notes.")
 .documentation(documentation::UPGRADE);

@@ -4,10 +4,12 @@
 use std::collections::BTreeMap;
 
 use crate::checks::manual_steps::REPLICATION;
+use crate::checks::scope::Subjects;
 use crate::checks::step::Stage;
-use crate::checks::{Assertion, Severity, Subjects, check};
+use crate::checks::{Severity, check};
 use crate::judge::results::Results;
 use crate::probe::snapshot::{Incarnation, NodeId, Snapshot};
+use crate::signals::assertion::Assertion;
 use crate::signals::process::{NOT_RESTARTED, incarnation};
 use crate::signals::subject::Subject;
 

@@ -2,17 +2,19 @@
 
 use std::collections::BTreeMap;
 
+use crate::checks::commands::{bootstrap_server, other_bootstrap_server};
 use crate::checks::config_changes::{
     BOOTSTRAP_SERVERS, CONTROLLER_LISTENER, cluster_id_option, controller_listener, quorum_member,
 };
-use crate::checks::{ConfigChange, Subjects};
+use crate::checks::remedy::ConfigChange;
+use crate::checks::scope::Subjects;
 use crate::kafka::shell;
 use crate::probe::node::ADVERTISED_LISTENERS;
 use crate::probe::snapshot::{Endpoint, Listener, NodeId};
-use crate::questions::membership::signals::{HAS_STATIC_LIST, VOTERS, is_dynamic, listed_address};
-use crate::questions::upgrade::changes::{bootstrap_server, other_bootstrap_server};
-use crate::signals::configuration::configs;
+use crate::questions::membership::signals::listed_address;
+use crate::signals::configuration::{HAS_STATIC_LIST, configs};
 use crate::signals::controller_id;
+use crate::signals::quorum::{VOTERS, is_dynamic};
 use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;
 

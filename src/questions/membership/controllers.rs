@@ -1,32 +1,35 @@
 //! Whether a controller may be added, removed or replaced now (KIP-853).
 
-use std::fmt;
-
-use crate::checks::Subjects::Controllers;
 use crate::checks::manual_steps::{REPLICATION, STATUS, TOPICS};
-use crate::checks::remedies::KEEP_DISK;
+use crate::checks::remedy::Remedy;
+use crate::checks::scope::Subjects::Controllers;
+use crate::checks::shared::remedies::KEEP_DISK;
 use crate::checks::shared::{MAY_RESTART, QUORUM_HAS_LEADER, VOTER_HAS_DISK};
 use crate::checks::step::Gate;
 use crate::checks::stop::MAJORITY_REMAINS;
-use crate::checks::{Assertion, Check, Remedy, Severity, check};
+use crate::checks::{Check, Severity, check};
+use crate::judge::actions::{self, gate_command, gate_restart};
 use crate::judge::gate::Judged;
-use crate::judge::plan::{self, gate_command, gate_restart};
+use crate::judge::plan;
 use crate::judge::results::Results;
-use crate::judge::sentences::lowercase_first;
-use crate::probe::snapshot::{Endpoint, NodeId, Snapshot};
+use crate::probe::snapshot::Snapshot;
 use crate::questions::membership::changes::{add_voter, format_again, format_observer, new_member};
 use crate::questions::membership::removal::{
     CAN_CHANGE, LEFT_QUORUM, NO_ONLY_REPLICA, NOT_THE_ONLY_VOTER, REMOVE_VOTER, STOPS_FIRST,
 };
 use crate::questions::membership::remove_broker::remove_broker;
-use crate::questions::membership::signals::{FETCHES, IS_KNOWN, IS_NO_BROKER, OBSERVES, VOTES, is_dynamic};
+use crate::questions::membership::signals::{FETCHES, IS_KNOWN, IS_NO_BROKER, OBSERVES, VOTES};
 use crate::questions::{Answer, Question};
+use crate::report::text::lowercase_first;
 use crate::report::{Action, Report, Verdict};
+use crate::signals::Signal;
+use crate::signals::assertion::Assertion;
+use crate::signals::leader::FETCH_MAX;
 use crate::signals::process::has_both_roles;
+use crate::signals::quorum::{VOTER_LAG, is_dynamic};
 use crate::signals::stop::last_copy::LAST_COPIES;
-use crate::signals::subject::Subject;
+use crate::signals::subject::{Member, Subject};
 use crate::signals::view::ClusterView;
-use crate::signals::{FETCH_MAX, Signal, VOTER_LAG};
 
 pub static ADD: Question = Question::new(
     &ADD_CONTROLLER,
@@ -46,23 +49,6 @@ pub static REPLACE: Question = Question::new(
 
 /// The topic that explains all steps.
 const GUIDE: &str = "controllers";
-
-/// The controller that joins, leaves or is replaced.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Member {
-    pub id: NodeId,
-    /// `None` if the controller keeps its address, or leaves.
-    pub endpoint: Option<Endpoint>,
-}
-
-impl fmt::Display for Member {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match &self.endpoint {
-            Some(endpoint) => write!(f, "{}@{endpoint}", self.id),
-            None => write!(f, "{}", self.id),
-        }
-    }
-}
 
 pub fn membership(gate: &'static Gate, member: &Member, snapshot: &Snapshot) -> Report {
     let view = &Results::of(snapshot).for_address(member.endpoint.clone());
@@ -94,7 +80,7 @@ fn steps(gate: &'static Gate, member: &Member, view: &ClusterView<'_>) -> Vec<Ac
     let is_sequence = gate.id == REPLACE_CONTROLLER.id;
     let needed: Vec<&Remedy> = remedies.into_iter().filter_map(|(is_needed, it)| is_needed.then_some(it)).collect();
     let action = |(index, remedy): (usize, &&Remedy)| {
-        let mut action = plan::action(remedy, GUIDE, node, view);
+        let mut action = actions::action(remedy, GUIDE, node, view);
         if remedy.id == STOP_CONTROLLER.id && gate.id == REPLACE_CONTROLLER.id && holds(VOTES) {
             let text = lowercase_first(&action.text);
             action.text =

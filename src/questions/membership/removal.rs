@@ -1,12 +1,15 @@
 //! What the gates share that take a node out of the cluster.
 
-use crate::checks::Subjects::{Controllers, Quorum};
-use crate::checks::conditions::applies;
+use crate::checks::conditions::{AppliesWhen, applies};
 use crate::checks::manual_steps::{STATUS, TOPICS};
-use crate::checks::{AppliesWhen, Assertion, Check, Remedy, Severity, check};
+use crate::checks::remedy::Remedy;
+use crate::checks::scope::Subjects::{Controllers, Quorum};
+use crate::checks::{Check, Severity, check};
 use crate::questions::membership::changes::remove_voter;
-use crate::questions::membership::signals::{ONLY_REPLICAS, OTHER_VOTERS, QUORUM_IS_DYNAMIC, VOTES};
+use crate::questions::membership::signals::{ONLY_REPLICAS, OTHER_VOTERS, VOTES};
+use crate::signals::assertion::Assertion;
 use crate::signals::measured;
+use crate::signals::quorum::QUORUM_IS_DYNAMIC;
 use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;
 

@@ -1,11 +1,15 @@
 //! Whether a broker may be removed for good. A combined node leaves the quorum in the same list of steps.
 
-use crate::checks::conditions::applies;
+use crate::checks::commands::{bootstrap_server, other_bootstrap_server};
+use crate::checks::conditions::{AppliesWhen, applies};
 use crate::checks::manual_steps::{REPLICATION, STATUS, TOPICS};
-use crate::checks::remedies::{START_NODE, WAIT_FOR_REASSIGNMENT};
+use crate::checks::remedy::Remedy;
+use crate::checks::scope::Subjects;
+use crate::checks::shared::remedies::{START_NODE, WAIT_FOR_REASSIGNMENT};
 use crate::checks::shared::{MAY_RESTART, QUORUM_HAS_LEADER};
 use crate::checks::step::Gate;
-use crate::checks::{AppliesWhen, Assertion, Check, Remedy, Severity, Subjects, check};
+use crate::checks::{Check, Severity, check};
+use crate::judge::actions::{self, action};
 use crate::judge::gate::Judged;
 use crate::judge::plan;
 use crate::judge::results::Results;
@@ -14,15 +18,15 @@ use crate::probe::snapshot::{ErrorKind, NodeId, Snapshot};
 use crate::questions::membership::removal::{
     CAN_CHANGE, LEFT_QUORUM, NO_ONLY_REPLICA, NOT_THE_ONLY_VOTER, REMOVE_VOTER, STOPS_FIRST, is_one_of_two_voters,
 };
-use crate::questions::migration::driver::signals::metadata_version;
-use crate::questions::upgrade::changes::{bootstrap_server, other_bootstrap_server};
 use crate::questions::{Answer, Question};
 use crate::report::{Action, Report, Verdict};
-use crate::signals::phase::Phase;
+use crate::signals::assertion::Assertion;
 use crate::signals::process::has_both_roles;
+use crate::signals::releases::metadata_version;
 use crate::signals::subject::Subject;
 use crate::signals::topics::{HAS_REPLICAS, IS_REGISTERED, REASSIGNMENTS, reported_topics};
 use crate::signals::truth::{all, holds, not};
+use crate::signals::values::Phase;
 use crate::signals::view::ClusterView;
 use crate::signals::{Measurement, Signal, broker_id, measured, signal, unknown};
 
@@ -186,14 +190,14 @@ pub(crate) fn remove_broker(id: NodeId, snapshot: &Snapshot) -> Report {
                 ),
             ];
             let steps = steps.into_iter().filter(|(_, is_needed)| *is_needed);
-            steps.map(|(remedy, _)| plan::action(remedy, "broker-removed", node, view)).collect()
+            steps.map(|(remedy, _)| action(remedy, "broker-removed", node, view)).collect()
         }
         _ => {
             let actions = plan::next(&judged.evaluated, &judged.outages, view);
             let has_too_few = actions.iter().any(|action| action.id == ADD_BROKER);
             let is_moving = holds(REASSIGNMENTS.at_least(1), view, node).is_ok_and(|is_moving| is_moving.value);
             let possible = |action: Action| match action.id == MOVE_REPLICAS.id {
-                true if is_moving => Some(plan::action(&WAIT_FOR_REASSIGNMENT, "no-reassignment", node, view)),
+                true if is_moving => Some(actions::action(&WAIT_FOR_REASSIGNMENT, "no-reassignment", node, view)),
                 true if has_too_few => None,
                 _ => Some(action),
             };

@@ -2,42 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use crate::probe::snapshot::{ApiVersions, Configs, Endpoint, ErrorKind, Node, NodeId};
-use crate::signals::configuration::configs;
+use crate::probe::snapshot::{Configs, Endpoint, ErrorKind, NodeId};
 use crate::signals::identity::is_one_name;
-use crate::signals::migration_state::EVERY_BROKER_FOUND;
 use crate::signals::process::has_both_roles;
+use crate::signals::quorum::VOTERS;
 use crate::signals::subject::{Subject, list};
 use crate::signals::view::ClusterView;
-use crate::signals::{Measurement, Signal, controller_id, evidence, measured, node_id, signal, unknown};
-
-pub(crate) const VOTERS: &str = "controller.quorum.voters";
-
-/// Only voters of a dynamic quorum have directory ids. The finalized `kraft.version` proves nothing, because Kafka 3.9
-/// accepts 1 without an effect.
-pub const QUORUM_IS_DYNAMIC: Signal<bool> = signal("directory ids of all voters", |view, _| {
-    let leader = view.live_leader()?;
-    measured(leader.quorum_info.is_dynamic(), leader.evidence("CurrentVoters"))
-});
-
-pub(crate) fn is_dynamic(view: &ClusterView<'_>) -> bool {
-    QUORUM_IS_DYNAMIC.read(view, Subject::Quorum).is_ok_and(|is_dynamic| is_dynamic.value)
-}
-
-/// Kafka 4.1 and newer can turn a static quorum into a dynamic one.
-pub(crate) fn can_become_dynamic(view: &ClusterView<'_>) -> bool {
-    let is_new_enough = |node: &Node| {
-        let releases = node.api_versions.result.as_ref().ok().and_then(ApiVersions::releases);
-        releases.is_some_and(|(oldest, _)| oldest.minor() >= (4, 1))
-    };
-    let all_known = EVERY_BROKER_FOUND.read(view, Subject::Quorum).is_ok_and(|found| found.value);
-    view.live_leader().is_ok() && all_known && view.nodes().all(|(_, node)| is_new_enough(node))
-}
-
-pub const HAS_STATIC_LIST: Signal<bool> = signal(VOTERS, |view, subject| {
-    let (configs, evidence) = configs(view, subject)?;
-    measured(configs.value(VOTERS).is_some(), evidence)
-});
+use crate::signals::{Measurement, Signal, controller_id, measured, node_id, response_evidence, signal, unknown};
 
 /// Hosts often have the id of their broker.
 pub const IS_NO_BROKER: Signal<bool> = signal("id that no broker has", |view, subject| {
@@ -71,12 +42,6 @@ pub const FETCHES: Signal<bool> = signal("fetches from the leader", |view, subje
 pub const OBSERVES: Signal<bool> = signal("fetches as an observer", |view, subject| {
     let (id, leader) = (controller_id(subject)?, view.live_leader()?);
     measured(leader.is_live_observer(id), leader.evidence("Observers"))
-});
-
-/// Such a controller is an observer, and the quorum waits for its former directory.
-pub const HAS_NEW_DISK: Signal<bool> = signal("new disk of a voter", |view, subject| {
-    let (id, leader) = (controller_id(subject)?, view.live_leader()?);
-    measured(leader.has_new_disk(id), leader.evidence("Observers"))
 });
 
 pub const OTHER_VOTERS: Signal<u64> = signal("number of other voters", |view, subject| {
@@ -119,5 +84,5 @@ pub const ONLY_REPLICAS: Signal<u64> = signal("number of topics with their only 
     }
     let alone: BTreeSet<&str> =
         topics.replica_sets().filter(|set| set.replicas == [id]).map(|set| &**set.topic).collect();
-    Ok(Measurement::count(&Vec::from_iter(alone), evidence(node, &node.topics, "Metadata", "ReplicaNodes")))
+    Ok(Measurement::count(&Vec::from_iter(alone), response_evidence(node, &node.topics, "Metadata", "ReplicaNodes")))
 });

@@ -2,17 +2,19 @@
 //!
 //! From `KRaftMigrationDriver.java` and `QuorumFeatures.java`, Kafka 3.4 to 3.9.
 
-pub mod conditions;
+pub mod assessment;
 pub mod signals;
 
-use crate::checks::{Cause, CauseStatus, Clause, Severity};
-use crate::questions::migration::driver::conditions::{
+use crate::checks::Severity;
+use crate::checks::cause::{Cause, CauseStatus, Clause};
+use crate::questions::migration::driver::assessment::{
     a_broker_registered, assigned_registered, brokers_fetch, brokers_flagged, brokers_registered, confirmed,
     controllers_ready, copy_ends, driver_polls, driver_stalled, metadata_version, protocol_versions, zookeeper_login,
 };
-use crate::signals::migration_state::ZkMigrationState;
+use crate::signals::brokers::BROKER_ON_ZOOKEEPER;
+use crate::signals::migration_state::MIGRATION_STATE;
 use crate::signals::subject::Subject;
-use crate::signals::{BROKER_ON_ZOOKEEPER, MIGRATION_STATE};
+use crate::signals::values::ZkMigrationState;
 
 /// Id of the condition that known Kafka defects explain.
 pub const DRIVER_STALLED: &str = "driver-stalled";

@@ -1,22 +1,22 @@
 //! The steps towards a stage of the migration.
 
-use crate::checks::Subjects;
 use crate::checks::health::HEALTH;
+use crate::checks::scope::Subjects;
 use crate::checks::step::{Stage, Step};
 use crate::judge::gate::{Judged, done_by, done_by_all, remaining, turn};
 use crate::judge::results::Results;
 use crate::judge::stage_order;
 use crate::probe::snapshot::Snapshot;
-use crate::questions::complete::evaluate_tables;
+use crate::questions::migration::complete::evaluate_tables;
+use crate::questions::migration::direction::{may_have_begun, mention_way_back};
+use crate::questions::migration::next_step::{next_actions, provision};
 use crate::questions::migration::stages::{
     brokers_in_migration, brokers_migrated, checks_of, checks_of_gate, earlier, finalized, quorum_provisioned,
 };
-use crate::questions::migration::status::{mention_way_back, next_actions, provision};
 use crate::questions::{Answer, Question};
 use crate::report::{Action, FindingStatus, Report, Verdict};
-use crate::signals::phase::Phase;
-use crate::signals::rollback_step::may_have_begun;
 use crate::signals::subject::Subject;
+use crate::signals::values::Phase;
 use crate::signals::view::ClusterView;
 
 pub static QUORUM_PROVISIONED: Question = Question::new(

@@ -1,14 +1,18 @@
 //! Position of the cluster relative to a stage. Depends on broker modes and the migration state, never on a verdict.
 
-use crate::checks::Subjects;
+use crate::checks::scope::Subjects;
 use crate::checks::step::{Stage, Step};
-use crate::questions::migration::stages::{STAGES, next};
-use crate::report::Position;
-use crate::signals::brokers::BrokerMode;
-use crate::signals::migration_state::ZkMigrationState;
+use crate::judge::evaluated::{Evaluated, verdict};
+use crate::judge::results::{Results, evaluate_checks};
+use crate::questions::migration::position;
+use crate::questions::migration::stages::{self, STAGES, checks_of, earlier, next};
+use crate::report::{Position, StageStatus, Verdict};
+use crate::signals::brokers::BROKER_MODE;
+use crate::signals::migration_state::MIGRATION_STATE;
+use crate::signals::quorum::ANSWERS_AS_CONTROLLER;
 use crate::signals::subject::Subject;
+use crate::signals::values::{BrokerMode, ZkMigrationState};
 use crate::signals::view::ClusterView;
-use crate::signals::{ANSWERS_AS_CONTROLLER, BROKER_MODE, MIGRATION_STATE};
 
 /// - `Past`: a subject is ahead of the stage's targets, and none is behind.
 /// - `Current`: the stage has started, and the next one hasn't.
@@ -91,4 +95,31 @@ fn any(values: impl Iterator<Item = Option<bool>>) -> Option<bool> {
     } else {
         Some(false)
     }
+}
+
+/// `None` for health. The verdict leaves health checks out.
+pub(crate) fn stage_status(
+    stage: &'static Stage,
+    evaluated: &[Evaluated],
+    view: &ClusterView<'_>,
+) -> Option<StageStatus> {
+    stage.step.as_ref()?;
+    let is_relevant = |it: &&Evaluated| it.check.is_guard() || stage.checks.iter().any(|other| other.id == it.check.id);
+    let certain = evaluated.iter().filter(|evaluated| !evaluated.is_doubt).filter(is_relevant);
+    let verdict = match verdict(certain.map(|evaluated| evaluated.finding.status)) {
+        // A failed health check has skipped these doubts, but it doesn't count here.
+        Verdict::Complete if evaluated.iter().any(|evaluated| evaluated.is_doubt) => Verdict::Unknown,
+        verdict => verdict,
+    };
+    Some(StageStatus {
+        id: stage.id,
+        number: earlier(stage).len() + 1,
+        verdict,
+        position: position::position(stage, view),
+        next: stages::next(stage).map(|next| next.id),
+    })
+}
+
+pub(crate) fn status_of(stage: &'static Stage, view: &Results<'_>) -> Option<StageStatus> {
+    stage_status(stage, &evaluate_checks(&checks_of([stage]), false, view, None), view)
 }

@@ -7,9 +7,9 @@ pub mod brokers_migrated;
 pub mod finalized;
 pub mod quorum_provisioned;
 
-use crate::checks::Check;
 use crate::checks::health::HEALTH;
 use crate::checks::step::{Gate, Stage};
+use crate::checks::{Check, unique};
 use crate::questions::membership::dynamic_quorum::QUORUM_DYNAMIC;
 use crate::questions::migration::stages::brokers_in_migration::BROKERS_IN_MIGRATION;
 use crate::questions::migration::stages::brokers_migrated::BROKERS_MIGRATED;
@@ -46,14 +46,4 @@ pub fn checks_of_gate(previous: Option<&'static Stage>, gate: &'static Gate) -> 
     let is_needed = |check: &&Check| gate.health.iter().any(|ids| ids.contains(&check.id));
     let health = HEALTH.checks.iter().filter(is_needed);
     unique(previous.into_iter().flat_map(|stage| stage.checks).chain(gate.checks).chain(health))
-}
-
-pub(crate) fn unique(checks: impl Iterator<Item = &'static Check>) -> Vec<&'static Check> {
-    let mut unique: Vec<&'static Check> = Vec::new();
-    for check in checks {
-        if unique.iter().all(|other| other.id != check.id) {
-            unique.push(check);
-        }
-    }
-    unique
 }

@@ -2,41 +2,36 @@
 
 use std::time::Duration;
 
-use crate::checks::Severity;
-use crate::checks::config_changes::{format_command, new_controller};
 use crate::checks::health::HEALTH;
-use crate::checks::shared::BROKER_RUNS_KRAFT;
 use crate::checks::step::Stage;
+use crate::judge::actions::simple;
+use crate::judge::answer::{Answer, report};
 use crate::judge::evaluated::Evaluated;
 use crate::judge::outages::{Outage, outages};
-use crate::judge::plan::simple;
-use crate::judge::results::{Results, evaluate_checks};
-use crate::judge::sentences::{format_age, sentence};
+use crate::judge::results::Results;
 use crate::judge::summary::{count, first_clause, labelled, nothing_reached, stage_clause};
 use crate::judge::{problems, stage_order};
-use crate::probe::snapshot::{Depth, Endpoint, NodeId, NodeKind, Snapshot};
-use crate::questions::complete::{Answer, report, stage_status};
-use crate::questions::migration::position::last_started;
+use crate::probe::snapshot::{Depth, Snapshot};
+use crate::questions::migration::direction::forward_or_back;
+use crate::questions::migration::next_step::{evaluate_stage, next_actions, tables};
+use crate::questions::migration::position::{last_started, stage_status, status_of};
+use crate::questions::migration::slow_stage::slow_stage;
 use crate::questions::migration::stages::finalized::FINALIZED;
 use crate::questions::migration::stages::quorum_provisioned::QUORUM_PROVISIONED;
-use crate::questions::migration::stages::{self, STAGES, checks_of, earlier};
+use crate::questions::migration::stages::{self, STAGES};
 use crate::questions::migration::status_checks::{CONTROLLER_KEEPS_FLAG, STATUS};
 use crate::report::summary::{Clause, Label, Summary};
 use crate::report::{
-    Action, CONTINUE_FINALIZING, EARLIER_STAGE_FIRST, FORWARD_OR_BACK, FindingStatus, Fix, PROVISION_CONTROLLERS,
-    Position, Problem, Question, Report, SLOW_STAGE, STOP_ZOOKEEPER, StageStatus, Verdict,
+    Action, CONTINUE_FINALIZING, FindingStatus, Position, Problem, Question, Report, STOP_ZOOKEEPER, StageStatus,
+    Verdict,
 };
-use crate::signals::brokers::{BrokerMode, all_in_mode};
+use crate::signals::brokers::{BROKER_MODE, all_in_mode};
 use crate::signals::inter_broker_protocol::release_to_replace;
-use crate::signals::migration_state::ZkMigrationState;
-use crate::signals::phase::Phase;
-use crate::signals::rollback_step::{direction_is_hidden, may_have_begun};
+use crate::signals::migration_state::MIGRATION_STATE;
+use crate::signals::quorum::RUNS_KAFKA_4;
 use crate::signals::subject::{Subject, list};
+use crate::signals::values::{BrokerMode, Phase, ZkMigrationState};
 use crate::signals::view::ClusterView;
-use crate::signals::{BROKER_MODE, MIGRATION_STATE, RUNS_KAFKA_4};
-
-pub(crate) const SLOW_STAGE_FIX: &str =
-    "Take the next step that kraft-check status shows. If the pause is intended, increase --slow-after.";
 
 /// Includes the health checks if the snapshot is deep enough.
 #[must_use]
@@ -124,30 +119,6 @@ fn current_stage(place: MigrationPlace, stages: &[StageStatus]) -> &'static Stag
     }
 }
 
-/// Only a person knows the direction.
-fn forward_or_back(actions: Vec<Action>, view: &ClusterView<'_>) -> Vec<Action> {
-    if !actions.iter().any(is_towards_kraft) {
-        return actions;
-    }
-    if may_have_begun(view) {
-        let (id, text) = FORWARD_OR_BACK;
-        return vec![simple(id, id, text.to_owned())];
-    }
-    if direction_is_hidden(view) { actions.into_iter().map(mention_way_back).collect() } else { actions }
-}
-
-fn is_towards_kraft(action: &Action) -> bool {
-    action.id == BROKER_RUNS_KRAFT.reason.remedy.id
-}
-
-pub(crate) fn mention_way_back(action: Action) -> Action {
-    if !is_towards_kraft(&action) {
-        return action;
-    }
-    let warning = "If you are going back to ZooKeeper, run kraft-check gate rollback instead.";
-    Action { text: format!("{warning} {}", action.text), ..action }
-}
-
 /// A controller without the migration flag is a mistake, or the first step to finalize the migration. Only a person knows.
 fn finalize_or_return(problem: &Problem) -> Action {
     let (id, text) = CONTINUE_FINALIZING;
@@ -164,10 +135,6 @@ fn next_gate_blockers(stage: &Stage, view: &Results<'_>) -> Vec<Evaluated> {
     let checks = next_step.map_or(&[][..], |step| step.gate.checks);
     let fails = |it: &Evaluated| matches!(it.finding.status, FindingStatus::Blocked | FindingStatus::NotYet);
     checks.iter().flat_map(|check| view.of_check(check)).filter(fails).collect()
-}
-
-pub(crate) fn status_of(stage: &'static Stage, view: &Results<'_>) -> Option<StageStatus> {
-    stage_status(stage, &evaluate_checks(&checks_of([stage]), false, view, None), view)
 }
 
 /// The position of the cluster in the migration.
@@ -188,64 +155,6 @@ fn place(stages: &[StageStatus], view: &ClusterView<'_>) -> MigrationPlace {
         _ if all_at(Position::Future) => MigrationPlace::NotStarted,
         // A node that is down can hide that the cluster has moved on.
         _ => last_started(view).map_or(MigrationPlace::Unknown, MigrationPlace::In),
-    }
-}
-
-/// Each restart registers a broker, so the newest registration shows when the stage last made progress.
-fn slow_stage(stage: StageStatus, slow_after: Duration, view: &ClusterView<'_>) -> Option<Problem> {
-    let uses_zookeeper = |id: &NodeId| {
-        BROKER_MODE.read(view, Subject::Broker(*id)).is_ok_and(|mode| mode.upper_bound() < BrokerMode::Kraft)
-    };
-    // Once all brokers run KRaft, a pause of some days is intended.
-    if stage.verdict != Verdict::NotYet || !view.known_brokers.iter().any(uses_zookeeper) {
-        return None;
-    }
-    let log = view.log().ok()?.records;
-    let age = u64::try_from(log.last_append.checked_sub(log.newest_registration_at()?)?).ok()?;
-    let age = Duration::from_millis(age);
-    let StageStatus { id, number, .. } = stage;
-    let clause = format!("stage {number} of {}, {id}, has made no progress for {}", STAGES.len(), format_age(age));
-    (age > slow_after).then(|| Problem {
-        id: SLOW_STAGE,
-        check: None,
-        error: None,
-        severity: Severity::Error,
-        nodes: Vec::new(),
-        message: sentence(&clause),
-        clause,
-        fix: Fix::Text(SLOW_STAGE_FIX.to_owned()),
-    })
-}
-
-/// The stage, and the earlier ones, which must stay complete.
-fn tables(stage: &'static Stage, besides: &[&'static Stage]) -> Vec<&'static Stage> {
-    [stage].into_iter().chain(earlier(stage).iter().rev()).chain(besides.iter().copied()).collect()
-}
-
-fn evaluate_stage(stage: &'static Stage, besides: &[&'static Stage], view: &Results<'_>) -> Vec<Evaluated> {
-    evaluate_checks(&checks_of(tables(stage, besides)), has_health(besides), view, None)
-}
-
-fn has_health(besides: &[&'static Stage]) -> bool {
-    besides.iter().any(|table| table.id == HEALTH.id)
-}
-
-/// The actions for this stage, or for an earlier one that is incomplete again, such as after a node was replaced.
-pub(crate) fn next_actions(
-    stage: &'static Stage,
-    besides: &[&'static Stage],
-    outages: &[Outage],
-    view: &Results<'_>,
-) -> Vec<Action> {
-    let evaluated = evaluate_stage(stage, besides, view);
-    let actions = stage_order::actions(Some(stage), has_health(besides), &evaluated, outages, view);
-    match (actions.as_slice(), earlier(stage).last()) {
-        ([Action { id: EARLIER_STAGE_FIRST, .. }], Some(previous)) => {
-            let earlier_actions = next_actions(previous, besides, outages, view);
-            // Without an action, a required value is unknown, and this action says so.
-            if earlier_actions.is_empty() { actions } else { earlier_actions }
-        }
-        _ => actions,
     }
 }
 
@@ -319,28 +228,6 @@ fn finished_summary(view: &ClusterView<'_>) -> &'static str {
     } else {
         "This cluster runs KRaft and doesn't use ZooKeeper"
     }
-}
-
-/// One action for each controller in `-C`, or one with placeholders.
-pub(crate) fn provision(view: &ClusterView<'_>) -> Vec<Action> {
-    let configured = view.probe.nodes_of(NodeKind::Controller);
-    let mut controllers: Vec<(NodeId, &Endpoint)> =
-        configured.filter_map(|node| Some((node.configured_id?, &node.endpoint))).collect();
-    controllers.sort_by(Ord::cmp);
-    let action = |own: Option<(NodeId, &Endpoint)>| {
-        let controller = own.map_or_else(|| "each controller".to_owned(), |(id, _)| format!("controller {id}"));
-        let config = new_controller(view, own, &controllers);
-        let note = config.note.iter().fold(String::new(), |text, note| format!("{text} {note}"));
-        let format = format_command(view);
-        let text =
-            format!("Create this properties file for {controller}.{note} Then run {format}, and start the controller.");
-        let nodes = own.map(|(id, _)| Subject::Controller(id)).into_iter().collect();
-        Action { nodes, config: Some(config), ..simple(PROVISION_CONTROLLERS.0, PROVISION_CONTROLLERS.0, text) }
-    };
-    if controllers.is_empty() {
-        return vec![action(None)];
-    }
-    controllers.iter().map(|own| action(Some(*own))).collect()
 }
 
 fn stop_zookeeper() -> Action {

@@ -2,18 +2,23 @@
 //!
 //! Health doesn't include it, because a rolling restart must be able to continue.
 
-use crate::checks::Subjects::{Controllers, Quorum};
-use crate::checks::conditions::{CONTROLLER_NEEDS_ZOOKEEPER, applies};
+use crate::checks::conditions::{AppliesWhen, applies};
 use crate::checks::controller_settings::CONTROLLER_HAS_CRITICAL_SETTINGS;
-use crate::checks::manual_steps::{CONTROLLER_FLAG, CONTROLLER_ZNODE, MIGRATION_ZNODE};
-use crate::checks::remedies::{RESTART_LEADER, RESTART_WITH_FLAG, START_ZOOKEEPER};
+use crate::checks::manual_steps::{CONTROLLER_FLAG, CONTROLLER_ZNODE};
+use crate::checks::scope::Subjects::{Controllers, Quorum};
+use crate::checks::shared::remedies::{RESTART_WITH_FLAG, START_ZOOKEEPER};
 use crate::checks::step::Stage;
-use crate::checks::{AppliesWhen, Assertion, Check, Severity, check};
+use crate::checks::zookeeper::ZOOKEEPER_GETS_CHANGES;
+use crate::checks::{Check, Severity, check};
+use crate::questions::migration::conditions::CONTROLLER_NEEDS_ZOOKEEPER;
 use crate::questions::upgrade::to_kafka_3_9::PROTOCOL_FITS;
-use crate::signals::migration_state::ZkMigrationState;
+use crate::signals::assertion::Assertion;
+use crate::signals::brokers::{BROKER_ON_ZOOKEEPER, ZK_MIGRATION_READY};
+use crate::signals::measured;
+use crate::signals::migration_state::MIGRATION_STATE;
 use crate::signals::truth::{all, holds};
-use crate::signals::zookeeper::{DUAL_WRITE_ACTIVE, ZOOKEEPER_REFUSES, is_readable};
-use crate::signals::{BROKER_ON_ZOOKEEPER, MIGRATION_STATE, ZK_MIGRATION_READY, measured};
+use crate::signals::values::ZkMigrationState;
+use crate::signals::zookeeper::{ZOOKEEPER_REFUSES, is_readable};
 
 pub static STATUS: Stage = Stage {
     id: "status",
@@ -58,24 +63,6 @@ pub(crate) const CONTROLLER_KEEPS_FLAG: Check =
         .source("ActivationRecordsGenerator.java; observed on 3.9.1")
         .manual_steps(&[CONTROLLER_FLAG])
         .cured_by(RESTART_WITH_FLAG);
-
-pub(crate) const ZOOKEEPER_GETS_CHANGES: Check =
-    check("zookeeper-gets-changes", Quorum, Assertion::Truth(DUAL_WRITE_ACTIVE.is(true)))
-        .severity(Severity::Error)
-        .predicate("still writes changes to ZooKeeper")
-        .texts(
-            "the controllers still write changes to ZooKeeper",
-            "the controllers no longer write changes to ZooKeeper, so these would be lost on the way back",
-            "can't tell whether the controllers still write changes to ZooKeeper",
-        )
-        .because("You can go back to ZooKeeper until you finalize the migration, but only with what ZooKeeper has.")
-        .source(
-            "KRaftMigrationDriver.java; observed on 3.9.1 after an election while ZooKeeper was unreachable for longer \
-             than its session timeout",
-        )
-        .manual_steps(&[CONTROLLER_ZNODE, MIGRATION_ZNODE])
-        .cured_by(RESTART_LEADER)
-        .never("Don't go back to ZooKeeper before that, because new topics would be lost.");
 
 const WAY_BACK_CHECKED: AppliesWhen = AppliesWhen {
     allows_no_subjects: true,

@@ -1,34 +1,42 @@
 //! The way back to ZooKeeper.
 
-use crate::checks::Subjects::{ExpectedBrokers, Quorum};
-use crate::checks::conditions::{MIGRATED, NOT_FINALIZED};
-use crate::checks::config_changes::{return_to_migration_mode, return_to_zookeeper};
+use crate::checks::conditions::{AppliesWhen, applies};
 use crate::checks::manual_steps::{
     BROKER_APIS, BROKER_FLAG, CONTROLLER_ZNODE, DIRECTORY_VERSION, MIGRATION_ZNODE, STATE, STATUS,
 };
+use crate::checks::notice::{notice, remark};
+use crate::checks::remedy::Targets;
+use crate::checks::scope::Subjects::{ExpectedBrokers, Quorum};
 use crate::checks::step::{BROKERS, CONTROLLERS, Gate, Turn, turn};
-use crate::checks::{Assertion, Check, Severity, Targets, check, documentation, notice, remark};
+use crate::checks::zookeeper::ZOOKEEPER_GETS_CHANGES;
+use crate::checks::{Check, Severity, check, documentation};
+use crate::judge::actions::{gate_for, simple};
 use crate::judge::gate::{Judged, done_by, done_by_all, remaining};
 use crate::judge::outages::Outage;
-use crate::judge::plan::{self, gate_for, simple};
+use crate::judge::plan;
 use crate::judge::results::Results;
-use crate::judge::sentences::sentence;
 use crate::probe::snapshot::{Depth, ErrorKind, NodeKind, Snapshot};
 use crate::questions::migration::stages::checks_of_gate;
-use crate::questions::migration::status_checks::{CONTROLLER_KEEPS_FLAG, ZOOKEEPER_GETS_CHANGES};
-use crate::questions::{Answer, Question};
-use crate::report::{Action, REMOVE_CONTROLLERS, Report, Verdict};
-use crate::signals::brokers::BrokerMode;
-use crate::signals::migration_state::ZkMigrationState;
-use crate::signals::rollback_step::{
-    CONTROLLERS_STOPPED, MIGRATION_ZNODE_UNCHANGED, MISSING_IN_ZOOKEEPER, ON_PLAIN_ZOOKEEPER, ROLLBACK_STEP_KNOWN,
-    RollbackStep, STOPPED_ON_PURPOSE, WITHOUT_KRAFT_CONTROLLER, commands_to_leave_controllers, rollback_step,
+use crate::questions::migration::status_checks::CONTROLLER_KEEPS_FLAG;
+use crate::questions::rollback::changes::{
+    commands_to_leave_controllers, return_to_migration_mode, return_to_zookeeper,
 };
+use crate::questions::rollback::signals::{
+    CONTROLLERS_STOPPED, MIGRATION_ZNODE_UNCHANGED, MISSING_IN_ZOOKEEPER, ON_PLAIN_ZOOKEEPER, ROLLBACK_STEP_KNOWN,
+    STOPPED_ON_PURPOSE, TURN_TO_GO_BACK, WITHOUT_KRAFT_CONTROLLER,
+};
+use crate::questions::{Answer, Question};
+use crate::report::text::sentence;
+use crate::report::{Action, REMOVE_CONTROLLERS, Report, Verdict};
+use crate::signals::assertion::Assertion;
+use crate::signals::brokers::BROKER_MODE;
+use crate::signals::migration_state::MIGRATION_STATE;
+use crate::signals::rollback_step::{RollbackStep, rollback_step};
 use crate::signals::subject::Subject;
-use crate::signals::turn::TURN_TO_GO_BACK;
+use crate::signals::truth::{holds, not};
+use crate::signals::values::{BrokerMode, ZkMigrationState};
 use crate::signals::view::ClusterView;
 use crate::signals::zookeeper::{commands_by_hand, requires_login};
-use crate::signals::{BROKER_MODE, MIGRATION_STATE};
 
 pub static QUESTION: Question = Question {
     steps: &ROLLBACK,
@@ -366,3 +374,11 @@ const FORMATTED_DIRECTORIES: Check = notice("formatted-directories", |_, occasio
 .advice("Before the last restart of such a broker, change version=1 to version=0 and node.id to broker.id in \
      meta.properties (kraft-check explain rollback).")
 .documentation(documentation::MIGRATION);
+
+pub(crate) const NOT_FINALIZED: AppliesWhen = applies("until the migration is finalized", |view, subject| {
+    not(holds(MIGRATION_STATE.at_least(ZkMigrationState::PostMigration), view, subject))
+});
+
+pub(crate) const MIGRATED: AppliesWhen = applies("once the metadata has been migrated", |view, subject| {
+    holds(MIGRATION_STATE.at_least(ZkMigrationState::Migration), view, subject)
+});

@@ -2,7 +2,7 @@
 
 use crate::answers::{ON_KRAFT, ON_ZOOKEEPER, broker, leader, leadership, page, probe, silent, snapshot};
 use crate::probe::snapshot::Probe;
-use crate::questions::complete::evaluate;
+use crate::questions::migration::complete::evaluate;
 use crate::questions::migration::stages::STAGES;
 use crate::questions::second_probe::confirmation_delay;
 use crate::report::{FindingStatus, Verdict};

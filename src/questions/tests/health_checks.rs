@@ -7,13 +7,13 @@ use std::sync::Arc;
 use crate::answers::{
     NOW, ON_KRAFT, broker, broker_at, leader, leadership, lists, page, probe, probe_response, silent, snapshot, standby,
 };
-use crate::checks::Subjects;
 use crate::checks::health::HEALTH;
+use crate::checks::scope::Subjects;
 use crate::probe::snapshot::{
     Configs, Depth, Expected, LogDirs, MetricsPage, MinIsr, Node, PageOwner, Partition, Probe, Quorum, QuorumInfo,
     Reassignment, Replica, Response, Sample, Snapshot, Topics,
 };
-use crate::questions::complete::evaluate_tables;
+use crate::questions::migration::complete::evaluate_tables;
 use crate::report::{FindingStatus, Report, Verdict};
 
 const LEADER: usize = 0;

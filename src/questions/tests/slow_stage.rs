@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use crate::answers::{NOW, ON_KRAFT, ON_ZOOKEEPER, broker, leader, log, probe, registered, snapshot};
 use crate::probe::snapshot::{MetadataLog, Registration};
+use crate::questions::migration::slow_stage::SLOW_STAGE;
 use crate::questions::migration::status::status;
-use crate::report::{SLOW_STAGE, Verdict};
+use crate::report::Verdict;
 
 const ZOOKEEPER: (&[i16], bool) = (ON_ZOOKEEPER, false);
 const MIGRATION: (&[i16], bool) = (ON_ZOOKEEPER, true);

@@ -5,10 +5,10 @@ use crate::answers::{
     ON_KRAFT, ON_ZOOKEEPER, broker, broker_at, cluster_check, leader, leadership, page, probe, probe_response, silent,
     snapshot, standby,
 };
-use crate::checks::Subjects;
+use crate::checks::scope::Subjects;
 use crate::kafka::ErrorKind;
 use crate::probe::snapshot::{Error, Node, Probe, Sample};
-use crate::questions::complete::evaluate;
+use crate::questions::migration::complete::evaluate;
 use crate::questions::migration::stages::STAGES;
 use crate::report::{FindingStatus, Report, Verdict};
 use crate::signals::subject::Subject;

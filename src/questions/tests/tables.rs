@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use crate::checks::cause::Cause;
 use crate::checks::guards::GUARDS;
 use crate::checks::health::HEALTH;
-use crate::checks::{Cause, Check, Reason, Severity, Texts};
+use crate::checks::{Check, Reason, Severity, Texts};
 use crate::questions::migration::stages::{STAGES, all};
 use crate::questions::{every_check, every_notice};
 use crate::report::exit::EXITS;

@@ -6,15 +6,15 @@ use std::sync::Arc;
 
 use crate::answers::{ON_KRAFT, ON_ZOOKEEPER, broker, leader, page, probe, snapshot, standby};
 use crate::probe::snapshot::{Generation, Node, Probe};
-use crate::questions::complete::evaluate;
+use crate::questions::migration::complete::evaluate;
 use crate::questions::migration::stages::STAGES;
 use crate::recordings::{accidents, snapshots};
 use crate::report::{Finding, FindingStatus, Report, Verdict};
-use crate::signals::brokers::BrokerMode;
-use crate::signals::migration_state::ZkMigrationState;
+use crate::signals::brokers::BROKER_MODE;
+use crate::signals::migration_state::MIGRATION_STATE;
 use crate::signals::subject::Subject;
+use crate::signals::values::{BrokerMode, ZkMigrationState};
 use crate::signals::view::ClusterView;
-use crate::signals::{BROKER_MODE, MIGRATION_STATE};
 
 /// The releases that a list of APIs can distinguish, in order.
 const RELEASES: [&str; 12] =

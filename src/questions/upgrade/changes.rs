@@ -1,41 +1,22 @@
 //! Commands and configuration changes for an upgrade.
 
-use crate::checks::ConfigChange;
+use crate::checks::commands::{bootstrap_server, configure};
+use crate::checks::remedy::ConfigChange;
 use crate::kafka::model::STATIC_BROKER_CONFIG;
 use crate::kafka::releases::changed_settings::{Change, known_name};
 use crate::kafka::releases::metadata_version;
-use crate::probe::snapshot::{Node, NodeId, Release};
-use crate::probe::upgrade::{MIN_ISR, SEGMENT_BYTES, TIMESTAMP_AFTER_MAX};
+use crate::probe::snapshot::Release;
+use crate::probe::upgrade::{SEGMENT_BYTES, TIMESTAMP_AFTER_MAX};
 use crate::questions::upgrade::signals::{
-    SEGMENT_BYTES_MIN, changed_settings, future_topics, limiting_controllers, min_isr_change, newest_level,
-    topics_with_small_segments,
+    SEGMENT_BYTES_MIN, changed_settings, future_topics, limiting_controllers, topics_with_small_segments,
 };
-use crate::signals::configuration::{configs, replaced_min_isr};
+use crate::signals::configuration::configs;
+use crate::signals::releases::newest_level;
 use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;
 
 /// Accepts every timestamp, like Kafka 3.
 const NO_LIMIT: i64 = i64::MAX;
-
-/// The address of the first broker that responds, in the order of their ids. Quoted for a shell.
-pub(crate) fn bootstrap_server(view: &ClusterView<'_>) -> String {
-    first_address(view.index.brokers.values().flatten().copied())
-}
-
-/// For a command that runs after this node has stopped.
-pub(crate) fn other_bootstrap_server(view: &ClusterView<'_>, leaving: NodeId) -> String {
-    first_address(view.index.brokers.iter().filter(|(id, _)| **id != leaving).flat_map(|(_, nodes)| nodes).copied())
-}
-
-fn first_address<'a>(mut brokers: impl Iterator<Item = &'a Node>) -> String {
-    let broker = brokers.find(|node| node.metadata.result.is_ok());
-    broker.map_or_else(|| "$BROKER".to_owned(), |node| node.endpoint.quoted())
-}
-
-fn configure(view: &ClusterView<'_>, entity: &str, setting: &str, value: i64) -> String {
-    let server = bootstrap_server(view);
-    format!("kafka-configs.sh --bootstrap-server {server} --alter {entity} --add-config {setting}={value}")
-}
 
 /// One command for each topic. Names that could contain shell syntax are left out.
 fn configure_topics<'a>(
@@ -57,15 +38,6 @@ pub(crate) fn enlarge_segments(view: &ClusterView<'_>, _: Subject) -> Vec<String
 
 pub(crate) fn accept_future_timestamps(view: &ClusterView<'_>, _: Subject) -> Vec<String> {
     configure_topics(view, future_topics(view).unwrap_or_default(), TIMESTAMP_AFTER_MAX, NO_LIMIT)
-}
-
-pub(crate) fn keep_min_isr(view: &ClusterView<'_>, _: Subject) -> Vec<String> {
-    let replaced = replaced_min_isr(view).map(|(in_file, ..)| in_file);
-    let value = replaced.or_else(|| min_isr_change(view).ok().map(|(now, _)| now));
-    value
-        .map(|value| configure(view, "--entity-type brokers --entity-default", MIN_ISR, i64::from(value)))
-        .into_iter()
-        .collect()
 }
 
 pub(crate) fn unregister_controllers(view: &ClusterView<'_>, _: Subject) -> Vec<String> {

@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use crate::judge::plan::simple;
-use crate::judge::sentences::format_age;
+use crate::judge::actions::simple;
 use crate::probe::snapshot::{ErrorKind, NodeId};
 use crate::questions::upgrade::clients::{Answer, OldClients, OldRequests, Sender};
 use crate::report::Action;
+use crate::report::text::format_age;
 use crate::signals::subject::{Subject, join, list};
 
 /// The topic for `kraft-check explain`, and the id of the action.

@@ -11,6 +11,7 @@ use crate::probe::snapshot::{
     Endpoint, Error, ErrorKind, Generation, GroupMember, MetricsPage, Node, NodeId, NodeKind, PageOwner, Probe,
     RequestMetrics, Snapshot, Software, Timestamp,
 };
+use crate::report::exit::{COMPLETE, DENIED, Exit, NOT_YET, UNKNOWN};
 use crate::signals::is_hidden;
 
 /// The default of `--observed`.
@@ -331,4 +332,15 @@ fn log_via(responses: &Responses<'_>, requests: &[OldRequests]) -> Option<String
     };
     let first = brokers.clone().next()??;
     brokers.all(can_log).then(|| first.endpoint.quoted())
+}
+
+/// Rejected credentials replace unknown.
+pub fn for_clients(clients: &OldClients) -> &'static Exit {
+    let mut errors = clients.observed.values().filter_map(|time| time.as_ref().err());
+    match clients.answer() {
+        Answer::NoneFound => &COMPLETE,
+        Answer::Found => &NOT_YET,
+        Answer::Unknown if errors.any(|error| error.kind.is_access_denied()) => &DENIED,
+        Answer::Unknown => &UNKNOWN,
+    }
 }

@@ -2,24 +2,26 @@
 
 use std::collections::BTreeSet;
 
-use crate::kafka::TargetRelease;
 use crate::kafka::releases::changed_settings::{Change, Defect, Effect, changes, defect, is_set};
-use crate::kafka::releases::metadata_version::level_name;
-use crate::kafka::releases::{Minor, metadata_version};
-use crate::probe::snapshot::{
-    ApiVersions, Error, ErrorKind, HighestTimestamp, Node, NodeId, Release, TopicSetting, UpgradeResponses,
-};
-use crate::probe::upgrade::{MIN_ISR, SEGMENT_BYTES, TIMESTAMP_AFTER_MAX, TIMESTAMP_TYPE};
-use crate::questions::migration::driver::signals::metadata_version;
-use crate::signals::configuration::configs;
+use crate::kafka::releases::metadata_version::{level, level_name};
+use crate::probe::snapshot::{ApiVersions, ErrorKind, HighestTimestamp, Node, NodeId, TopicSetting};
+use crate::probe::upgrade::{SEGMENT_BYTES, TIMESTAMP_AFTER_MAX, TIMESTAMP_TYPE};
+use crate::signals::brokers::BROKER_ON_ZOOKEEPER;
+use crate::signals::configuration::{configs, min_isr_change, upgrade_responses};
 use crate::signals::evidence::Evidence;
-use crate::signals::migration_state::ZkMigrationState;
+use crate::signals::leader::Leader;
+use crate::signals::log::LeaderLog;
+use crate::signals::migration_state::MIGRATION_STATE;
+use crate::signals::quorum::is_caught_up;
+use crate::signals::releases::{metadata_version, newest_level, running, target};
 use crate::signals::subject::Subject;
 use crate::signals::truth::{all, holds, not};
+use crate::signals::turn::{Progress, turn};
+use crate::signals::values::{Phase, ZkMigrationState};
 use crate::signals::view::ClusterView;
 use crate::signals::{
-    BROKER_ON_ZOOKEEPER, Known, MIGRATION_STATE, Measurement, Signal, SignalResult, Unavailable, api_versions_evidence,
-    evidence, measured, read_response, signal, unavailable, unknown,
+    Known, Measurement, Signal, SignalResult, api_versions_evidence, measured, read_response, response_evidence,
+    signal, unavailable, unknown,
 };
 
 /// The lowest value of `segment.bytes` with which Kafka 4.1 starts (KIP-1030).
@@ -29,27 +31,6 @@ const TIMESTAMP_AFTER_MAX_MS: i64 = 3_600_000;
 const JAVA_MIN: u32 = 17;
 /// `metadata.version` 3.3-IV3, the lowest that Kafka 4 supports (`MetadataVersion.java`: `MINIMUM_VERSION`).
 const LEVEL_MIN: i16 = 7;
-
-/// The release from `--to`, or else the newest that any node runs.
-pub(crate) fn target(view: &ClusterView<'_>) -> Option<Minor> {
-    let newest = || newest_level(view).map(|level| Release::of_level(level).minor());
-    view.upgrade_to.map(TargetRelease::minor).or_else(newest)
-}
-
-/// The oldest release that the node can have. Zero if unknown, so that every change since then counts.
-pub(crate) fn running(view: &ClusterView<'_>, subject: Subject) -> Minor {
-    let versions = view.node(subject).ok().and_then(Node::versions);
-    versions.and_then(ApiVersions::releases).map(|(oldest, _)| oldest.minor()).unwrap_or_default()
-}
-
-/// The highest `metadata.version` that any node supports.
-pub(crate) fn newest_level(view: &ClusterView<'_>) -> Option<i16> {
-    view.nodes().filter_map(|(_, node)| highest_level(node)).max()
-}
-
-fn highest_level(node: &Node) -> Option<i16> {
-    node.versions()?.features.supported.map(|(_, highest)| highest)
-}
 
 /// Brokers that use ZooKeeper decide, even if no controller is known.
 pub const LEFT_ZOOKEEPER: Signal<bool> = signal("end of the migration from ZooKeeper", |view, _| {
@@ -73,25 +54,6 @@ pub const RUNS_TARGET: Signal<bool> = signal("release of the upgrade", |view, su
     };
     let is_new = target(view).is_some_and(|target| oldest.minor() >= target);
     measured(is_new, api_versions_evidence(node, "SupportedFeatures"))
-});
-
-/// Whether the node supports as much as the newest one.
-pub const SUPPORTS_NEWEST_LEVEL: Signal<bool> = signal("highest metadata.version", |view, subject| {
-    let node = view.node(subject)?;
-    let evidence = api_versions_evidence(node, "SupportedFeatures");
-    match highest_level(node) {
-        Some(level) => measured(Some(level) == newest_level(view), evidence),
-        None => unknown(ErrorKind::NotShown, "the node reports no metadata.version", evidence),
-    }
-});
-
-pub const NEWEST_LEVEL_FINALIZED: Signal<bool> = signal("finalized metadata.version", |view, _| {
-    let (Some(finalized), Some(newest)) = (metadata_version(view), newest_level(view)) else {
-        return unknown(ErrorKind::NotLoaded, "no node reports its metadata.version", None);
-    };
-    let name = |level| metadata_version::release(level).map_or_else(|| level.to_string(), ToOwned::to_owned);
-    let example = format!("{} instead of {}", name(finalized), name(newest));
-    Ok(Measurement::new(finalized >= newest, None).with_examples([example]))
 });
 
 pub const LEVEL_ALLOWS_UPGRADE: Signal<bool> = signal("metadata.version that Kafka 4 supports", |view, _| {
@@ -119,7 +81,7 @@ pub(crate) fn limiting_controllers(view: &ClusterView<'_>) -> Known<Vec<NodeId>>
 
 /// From `metadata.version` 4.4 on (KIP-1312).
 pub(crate) fn can_unregister_controllers(view: &ClusterView<'_>) -> bool {
-    metadata_version(view) >= metadata_version::level("4.4")
+    metadata_version(view) >= level("4.4")
 }
 
 /// Settings with which the node can't start.
@@ -204,7 +166,7 @@ pub(crate) fn future_topics<'a>(view: &ClusterView<'a>) -> Known<BTreeSet<&'a st
             Ok(timestamps) => topics.extend(timestamps.iter().filter(is_refused).map(|it| &*it.topic)),
             Err(_) if response.was_skipped() => {}
             Err(error) => {
-                return unavailable(error.clone(), evidence(node, response, "ListOffsets", "Timestamp"));
+                return unavailable(error.clone(), response_evidence(node, response, "ListOffsets", "Timestamp"));
             }
         }
     }
@@ -222,43 +184,9 @@ pub(crate) fn runs_release_before_3_6(view: &ClusterView<'_>) -> bool {
     releases.any(|(oldest, _)| oldest.minor() < (3, 6))
 }
 
-fn upgrade_responses<'a>(view: &ClusterView<'a>) -> Known<(&'a Node, &'a UpgradeResponses)> {
-    let mut brokers = view.brokers().filter_map(|node| Some((node, node.upgrade.as_deref()?)));
-    let asked = brokers.find(|(_, responses)| !responses.topic_settings.was_skipped());
-    let error = || Error::new(ErrorKind::NotAsked, "no broker has returned its topics");
-    asked.ok_or_else(|| Box::new(Unavailable { error: error(), evidence: None }))
-}
-
 fn topic_settings<'a>(view: &ClusterView<'a>) -> Known<(&'a Vec<TopicSetting>, Evidence)> {
     let (node, responses) = upgrade_responses(view)?;
     read_response(node, &responses.topic_settings, "DescribeConfigs", "Configs")
-}
-
-/// The value of `min.insync.replicas` now and after the upgrade, for topics without one of their own.
-///
-/// `kafka-features.sh` with `--release-version 4.1` or later writes the value of the leading controller for all brokers,
-/// unless there is one, and removes those of single brokers (`ReplicationControlManager.java`, KIP-966). Every controller
-/// can lead by then, so the lowest value counts. `None` if a controller doesn't report it (before Kafka 3.7).
-pub(crate) fn min_isr_change(view: &ClusterView<'_>) -> Known<(u32, Option<u32>)> {
-    let (node, responses) = upgrade_responses(view)?;
-    let (defaults, _) = read_response(node, &responses.cluster_defaults, "DescribeConfigs", "Configs")?;
-    let parse = |value: Option<&str>| value.and_then(|value| value.parse::<u32>().ok()).unwrap_or(1);
-    let mut now = 1;
-    for id in &view.known_brokers {
-        now = now.max(parse(configs(view, Subject::Broker(*id))?.0.value(MIN_ISR)));
-    }
-    if let Some((_, value)) = defaults.iter().find(|(name, _)| name == MIN_ISR) {
-        return Ok((now, Some(parse(Some(value)))));
-    }
-    let mut after = now;
-    for id in view.known_controllers.iter().filter(|_| now > 1) {
-        match configs(view, Subject::Controller(*id)) {
-            Ok((configs, _)) => after = after.min(parse(configs.value(MIN_ISR))),
-            Err(unavailable) if unavailable.error.kind == ErrorKind::NotListed => return Ok((now, None)),
-            Err(unavailable) => return Err(unavailable),
-        }
-    }
-    Ok((now, Some(after)))
 }
 
 pub const MIN_ISR_KEPT: Signal<bool> = signal("min.insync.replicas after the upgrade", |view, _| {
@@ -284,3 +212,39 @@ pub const HAS_JAVA_17: Signal<bool> = signal("Java 17 or later", |view, subject|
     let is_new_enough = major.and_then(|major| major.parse::<u32>().ok()).is_none_or(|major| major >= JAVA_MIN);
     Ok(Measurement::new(is_new_enough, None).with_examples([format!("Java {version}")]))
 });
+
+/// In the order of the printed steps: controllers before brokers. The leader is the last of the controllers, so that there is
+/// a single election.
+pub const TURN_TO_UPGRADE: Signal<bool> = signal("turn to get the new release", |view, subject| {
+    let leader = view.live_leader().ok().map(Leader::id);
+    // Before the migration, the addresses in `-C` can belong to controllers that don't exist yet.
+    let mut controllers: Vec<NodeId> =
+        view.known_controllers.iter().copied().filter(|_| view.phase() != Phase::OnZookeeper).collect();
+    controllers.sort_by_key(|id| (Some(*id) == leader, *id));
+    let brokers = view.known_brokers.iter().copied().filter(|id| !controllers.contains(id)).map(Subject::Broker);
+    let nodes: Vec<Subject> = controllers.iter().copied().map(Subject::Controller).chain(brokers).collect();
+    let own = match subject {
+        Subject::Broker(id) if controllers.contains(&id) => Subject::Controller(id),
+        subject => subject,
+    };
+    turn(own, nodes, |node| upgrade_progress(view, node))
+});
+
+/// A node that responds with the new release must also have caught up.
+fn upgrade_progress(view: &ClusterView<'_>, node: Subject) -> Known<Progress> {
+    if view.node(node).is_err() {
+        return Ok(Progress::Restarting);
+    }
+    if !RUNS_TARGET.read(view, node)?.value {
+        return Ok(Progress::NotTaken);
+    }
+    let is_ready = match node {
+        Subject::Controller(id) if view.voters.contains(&id) => is_caught_up(view, id),
+        Subject::Broker(id) => {
+            let registration = |log: LeaderLog<'_>| log.broker(id).map(|it| it.fenced || it.in_controlled_shutdown);
+            view.log().ok().and_then(registration) != Some(true)
+        }
+        _ => true,
+    };
+    Ok(if is_ready { Progress::Taken } else { Progress::Restarting })
+}

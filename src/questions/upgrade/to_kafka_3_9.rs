@@ -3,24 +3,27 @@
 //! The changes to the files are printed, but don't close the gate, because a changed file can't be read before the node
 //! loads it.
 
-use crate::checks::Subjects::{KnownBrokers, Nodes};
-use crate::checks::conditions::applies;
+use crate::checks::conditions::{AppliesWhen, applies};
 use crate::checks::manual_steps::{BROKER_CONFIGURATION, KAFKA_VERSION};
+use crate::checks::remedy::ConfigChange;
+use crate::checks::scope::Subjects::{KnownBrokers, Nodes};
 use crate::checks::shared::{MAY_RESTART, NO_BROKER_FORGOTTEN};
 use crate::checks::step::{BROKERS, CONTROLLERS, Gate, Turn};
-use crate::checks::{AppliesWhen, Assertion, Check, ConfigChange, Severity, check};
+use crate::checks::{Check, Severity, check};
 use crate::kafka::releases::changed_settings::is_set;
-use crate::questions::health::releases::{METRICS_LOST, UPGRADES_LIMITED};
+use crate::questions::health::releases::UPGRADES_LIMITED;
 use crate::questions::upgrade::changes::correct_settings;
+use crate::questions::upgrade::notices::METRICS_LOST;
 use crate::questions::upgrade::signals::RUNS_TARGET;
 use crate::questions::upgrade::to_kafka_4::TURN;
+use crate::signals::assertion::Assertion;
 use crate::signals::configuration::configs;
 use crate::signals::inter_broker_protocol::{
     PROTOCOL_UNDERSTOOD, PROTOCOL_VERSION, SPEAKS_3_9, all_run_3_9, common_protocol, uses_zookeeper,
 };
 use crate::signals::measured;
-use crate::signals::phase::Phase;
 use crate::signals::subject::Subject;
+use crate::signals::values::Phase;
 use crate::signals::view::ClusterView;
 
 /// The action that installs the new release.

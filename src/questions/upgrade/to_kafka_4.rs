@@ -1,28 +1,30 @@
 //! What must be right before the first node gets Kafka 4, and before `metadata.version` is raised.
 
-use crate::checks::Subjects::{Cluster, Nodes, Quorum};
-use crate::checks::conditions::applies;
+use crate::checks::conditions::{AppliesWhen, applies};
 use crate::checks::manual_steps::{
     CLUSTER_DEFAULTS, FEATURES, JAVA_VERSION, KAFKA_VERSION, NODE_SETTINGS, STATE, TIMESTAMPS, TOPIC_SETTINGS,
 };
+use crate::checks::remedy::Remedy;
+use crate::checks::scope::Subjects::{Cluster, Nodes, Quorum};
+use crate::checks::shared::remedies::KEEP_MIN_ISR;
 use crate::checks::shared::{MAY_RESTART, NO_BROKER_FORGOTTEN};
 use crate::checks::step::{BROKERS, CONTROLLERS, Gate, Turn, turn};
 use crate::checks::stop::{MAJORITY_REMAINS, REPLICAS_CAN_RETURN};
-use crate::checks::{AppliesWhen, Assertion, Check, Remedy, Severity, check};
+use crate::checks::{Check, Severity, check};
 use crate::probe::snapshot::ErrorKind;
-use crate::questions::health::releases::{METRICS_LOST, UPGRADES_LIMITED};
+use crate::questions::health::releases::UPGRADES_LIMITED;
 use crate::questions::membership::dynamic_quorum::ADDRESS_ADVERTISED;
 use crate::questions::upgrade::changes::{
-    accept_future_timestamps, correct_settings, enlarge_segments, keep_min_isr, raise_features, runs_kafka_3,
-    unregister_controllers,
+    accept_future_timestamps, correct_settings, enlarge_segments, raise_features, runs_kafka_3, unregister_controllers,
 };
+use crate::questions::upgrade::notices::METRICS_LOST;
 use crate::questions::upgrade::signals::{
     FUTURE_TOPICS, HAS_JAVA_17, IGNORED_SETTINGS, LEFT_ZOOKEEPER, LEVEL_ALLOWS_UPGRADE, LIMITING_CONTROLLERS,
-    MIN_ISR_KEPT, NEWEST_LEVEL_FINALIZED, REFUSED_SETTINGS, RUNS_TARGET, SMALL_SEGMENTS, SUPPORTS_NEWEST_LEVEL,
-    TARGET_IS_SOUND, UNCONFIRMED_SETTINGS, can_unregister_controllers, runs_only_kafka_4, runs_release_before_3_6,
-    target,
+    MIN_ISR_KEPT, REFUSED_SETTINGS, RUNS_TARGET, SMALL_SEGMENTS, TARGET_IS_SOUND, TURN_TO_UPGRADE,
+    UNCONFIRMED_SETTINGS, can_unregister_controllers, runs_only_kafka_4, runs_release_before_3_6,
 };
-use crate::signals::turn::TURN_TO_UPGRADE;
+use crate::signals::assertion::Assertion;
+use crate::signals::releases::{NEWEST_LEVEL_FINALIZED, SUPPORTS_NEWEST_LEVEL, target};
 use crate::signals::{measured, unknown};
 
 /// The name for `gate`.
@@ -297,10 +299,6 @@ const UPGRADE_FOR_TIMESTAMPS: Remedy = Remedy::new(
 
 const CORRECT_SETTINGS: &str = "Change the properties file of {nodes} as below. Restart one node at a time, still with the \
                                 old release. What was set with kafka-configs.sh must be changed there.";
-
-pub(crate) const KEEP_MIN_ISR: Remedy =
-    Remedy::new("keep-min-isr", "Set min.insync.replicas for all brokers with the command below. It applies at once.")
-        .commands(keep_min_isr);
 
 /// In the default configuration, `kafka-features.sh` sets `min.insync.replicas` for all brokers.
 const fn min_isr_check() -> Check {

@@ -3,7 +3,7 @@ use std::time::Duration;
 use crate::answers::{ON_KRAFT, RULES, broker, probe, probe_response, silent, snapshot};
 use crate::kafka::ErrorKind;
 use crate::probe::snapshot::{Error, Node, Timestamp};
-use crate::questions::complete::evaluate;
+use crate::questions::migration::complete::evaluate;
 use crate::questions::migration::stages::STAGES;
 use crate::questions::wait::addresses::AddressCheck;
 use crate::questions::wait::event::{EventKind, ProgressChange};

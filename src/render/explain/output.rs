@@ -5,9 +5,9 @@ use std::fmt::Write as _;
 use serde::Serialize;
 use strum::IntoEnumIterator;
 
-use crate::checks::ConfigChange;
 use crate::checks::guards::GUARDS;
 use crate::checks::health::HEALTH;
+use crate::checks::remedy::ConfigChange;
 use crate::checks::step::Stage;
 use crate::questions::migration::stages::{self, STAGES};
 use crate::render::explain::{Kind, Topic, failure, requirement};

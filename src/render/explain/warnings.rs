@@ -1,7 +1,7 @@
 //! The explanations of the warnings about settings.
 
-use crate::checks::ManualStep;
 use crate::checks::documentation::{SASL, TLS};
+use crate::checks::manual_steps::ManualStep;
 use crate::kafka::client_properties::notes::PropertyWarning;
 use crate::render::explain::errors::{CERTIFICATE_NAMES, Texts, texts};
 use crate::report::warning::WarningKind;

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use crate::kafka::NodeId;
 use crate::render::sanitize;
 use crate::report::{ControllerRole, NodeStatus};
-use crate::signals::brokers::BrokerMode;
 use crate::signals::subject::{Subject, ranges};
+use crate::signals::values::BrokerMode;
 
 /// In the order of the lines.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]

@@ -4,7 +4,7 @@ use crate::answers::{RULES, snapshot};
 use crate::checks::health::HEALTH;
 use crate::checks::step::Stage;
 use crate::probe::snapshot::{NodeId, Timestamp};
-use crate::questions::complete::evaluate;
+use crate::questions::migration::complete::evaluate;
 use crate::questions::migration::stages::STAGES;
 use crate::questions::wait::event::{FailingCheck, ProbeSummary, WaitProgress};
 use crate::questions::wait::{Next, ProbeTaken, Rules, Wait};

@@ -1,15 +1,17 @@
 //! Whether a node may stop now, judged as if it had already stopped. So two failed nodes don't wait for each other.
 
 use crate::probe::snapshot::{BrokerList, ErrorKind, Generation, NodeId, Partition, Role};
-use crate::questions::membership::signals::VOTERS;
-use crate::signals::brokers::{BrokerMode, LAST_KNOWN_BROKER_MODE, ReportedController, uses_plain_zookeeper};
-use crate::signals::cluster::ClusterMatch;
+use crate::signals::brokers::{
+    BROKER_MODE, BROKER_ON_ZOOKEEPER, LAST_KNOWN_BROKER_MODE, REPORTED_CONTROLLER, ZK_MIGRATION_READY,
+    uses_plain_zookeeper,
+};
+use crate::signals::cluster::CLUSTER_MATCH;
 use crate::signals::configuration::{KNOWS_VOTERS, configs};
 use crate::signals::deltas::{LEADER_UNCHANGED, LOST_RECORDS, METADATA_EXISTS};
 use crate::signals::leader::Leader;
-use crate::signals::migration_state::{IN_DUAL_WRITE, POST_MIGRATION_OBSERVED, ZkMigrationState};
-use crate::signals::min_isr::MinIsrs;
+use crate::signals::migration_state::{IN_DUAL_WRITE, MIGRATION_STATE, POST_MIGRATION_OBSERVED};
 use crate::signals::process::is_shutting_down;
+use crate::signals::quorum::{REGISTERED_MIGRATION_FLAG, VOTERS};
 use crate::signals::stop::harmful;
 use crate::signals::stop::majority::majority_is_lost;
 use crate::signals::subject::Subject;
@@ -17,12 +19,10 @@ use crate::signals::topics::{
     ALL_TOPICS_SHOWN, HAS_REPLICAS, TOPICS_ONLY_ON_BROKERS, on_removed_brokers, reported_topics,
 };
 use crate::signals::truth::{all, any, holds, not};
+use crate::signals::values::{BrokerMode, ClusterMatch, MinIsrs, ReportedController, ZkMigrationState};
 use crate::signals::view::ClusterView;
 use crate::signals::zookeeper::{ZOOKEEPER_REFUSES, znodes};
-use crate::signals::{
-    BROKER_MODE, BROKER_ON_ZOOKEEPER, CLUSTER_MATCH, MIGRATION_STATE, Measurement, REGISTERED_MIGRATION_FLAG,
-    REPORTED_CONTROLLER, Signal, SignalResult, ZK_MIGRATION_READY, generation, is_hidden, measured, signal, unknown,
-};
+use crate::signals::{Measurement, Signal, SignalResult, generation, is_hidden, measured, signal, unknown};
 
 /// A harm that can't be ruled out leaves the answer unknown.
 pub const MAY_STOP: Signal<bool> = signal("no harm by a restart", |view, subject| {

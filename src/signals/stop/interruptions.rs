@@ -4,12 +4,12 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use crate::probe::snapshot::{Error, ErrorKind, NodeId, ReplicaSet, Topics};
-use crate::signals::min_isr::MinIsrs;
 use crate::signals::stop::stopping;
 use crate::signals::subject::Subject;
 use crate::signals::topics::{ALL_TOPICS_SHOWN, reported_topics};
+use crate::signals::values::MinIsrs;
 use crate::signals::view::ClusterView;
-use crate::signals::{Measurement, Signal, evidence, measured, signal, unavailable};
+use crate::signals::{Measurement, Signal, measured, response_evidence, signal, unavailable};
 
 const WITHOUT_PLACEMENT: Error =
     Error { kind: ErrorKind::NotShown, message: Cow::Borrowed("the snapshot doesn't have the replicas of all topics") };
@@ -81,7 +81,8 @@ fn incomplete(topics: &Topics, min_isrs: &MinIsrs<'_>) -> Option<Error> {
 /// A lower bound if something wasn't read.
 pub const INTERRUPTED_TOPICS: Signal<u64> = signal("topics that need these nodes", |view, subject| {
     let interruptions = Interruptions::of(view, subject);
-    let evidence = view.topics().ok().map(|(node, _)| evidence(node, &node.topics, "Metadata", "ReplicaNodes"));
+    let evidence =
+        view.topics().ok().map(|(node, _)| response_evidence(node, &node.topics, "Metadata", "ReplicaNodes"));
     let known = Measurement::count(&interruptions.topics(), evidence);
     Ok(Measurement { upper: interruptions.unread.map(|error| (u64::MAX, error)), ..known })
 });
@@ -96,7 +97,8 @@ pub const SHARED_TOPICS: Signal<u64> = signal("topics with several replicas on t
     let sets = reported_topics(view).0.into_iter().flat_map(|(_, topics)| topics.replica_sets());
     let shared = sets.filter(|set| set.replicas.iter().filter(|id| stopping.contains(id)).count() > 1);
     let shared: BTreeSet<&str> = shared.map(|set| &**set.topic).collect();
-    let known = Measurement::count(&Vec::from_iter(shared), evidence(node, &node.topics, "Metadata", "ReplicaNodes"));
+    let known =
+        Measurement::count(&Vec::from_iter(shared), response_evidence(node, &node.topics, "Metadata", "ReplicaNodes"));
     let is_partial = topics.few_replicas.is_some() || topics.placement.is_none() || topics.degraded_omitted > 0;
     Ok(Measurement { upper: is_partial.then_some((u64::MAX, WITHOUT_PLACEMENT)), ..known })
 });

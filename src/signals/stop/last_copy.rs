@@ -7,7 +7,7 @@ use crate::probe::snapshot::{ErrorKind, NodeId, Partition};
 use crate::signals::subject::Subject;
 use crate::signals::topics::{ALL_TOPICS_SHOWN, holders, is_online, reported_topics};
 use crate::signals::view::ClusterView;
-use crate::signals::{Known, Measurement, Signal, controller_id, evidence, measured, signal, unknown};
+use crate::signals::{Known, Measurement, Signal, controller_id, measured, response_evidence, signal, unknown};
 
 /// A partition of which other brokers still have older copies.
 pub(crate) struct LastCopy<'a> {
@@ -64,7 +64,7 @@ pub const LAST_COPIES: Signal<u64> = signal("number of partitions with their las
         return measured(0, None);
     }
     let (partitions, (node, _)) = (held_by(view, id)?, view.topics()?);
-    Ok(Measurement::count(&partitions, evidence(node, &node.topics, "Metadata", "IsrNodes")))
+    Ok(Measurement::count(&partitions, response_evidence(node, &node.topics, "Metadata", "IsrNodes")))
 });
 
 fn rescue(view: &ClusterView<'_>, partition: &Partition, holders: &[NodeId]) -> Rescue {

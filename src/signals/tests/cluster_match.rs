@@ -4,14 +4,14 @@ use crate::answers::{
     ON_KRAFT, ON_ZOOKEEPER, broker, cluster_check, leadership, page, place, probe, probe_response, snapshot, standby,
 };
 use crate::probe::snapshot::{Cluster, Configs, ErrorKind, Node, NodeId, Probe, Response};
-use crate::questions::complete::evaluate;
+use crate::questions::migration::complete::evaluate;
 use crate::questions::migration::stages::STAGES;
 use crate::report::{Report, Verdict};
-use crate::signals::brokers::ReportedController;
-use crate::signals::cluster::ClusterMatch;
+use crate::signals::brokers::REPORTED_CONTROLLER;
+use crate::signals::cluster::CLUSTER_MATCH;
 use crate::signals::subject::Subject;
+use crate::signals::values::{ClusterMatch, ReportedController};
 use crate::signals::view::ClusterView;
-use crate::signals::{CLUSTER_MATCH, REPORTED_CONTROLLER};
 
 /// The active controller without a response to `Fetch`, which would prove its cluster.
 fn leader(id: NodeId, others: &[(NodeId, Option<i64>)]) -> Node {

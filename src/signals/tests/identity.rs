@@ -2,10 +2,11 @@
 
 use crate::answers::{ON_KRAFT, broker, broker_at, leader, leadership, lists, place, probe, snapshot, standby};
 use crate::probe::snapshot::{ErrorKind, Node, Peer};
-use crate::signals::brokers::BrokerMode;
+use crate::signals::brokers::BROKER_MODE;
+use crate::signals::quorum::LIVE_LEADER;
 use crate::signals::subject::Subject;
+use crate::signals::values::BrokerMode;
 use crate::signals::view::ClusterView;
-use crate::signals::{BROKER_MODE, LIVE_LEADER};
 
 fn mode(id: i32, nodes: impl Into<Vec<Node>>) -> Result<BrokerMode, (ErrorKind, String)> {
     let snapshot = snapshot(&[id], &[], [probe(nodes, [])]);
@@ -55,7 +56,7 @@ fn addresses_of_brokers_and_controllers_are_not_interchangeable() {
     broker_as_controller.api_versions = broker(1, ON_KRAFT, false).api_versions;
     let snapshot = snapshot(&[], &[3001], [probe([broker_as_controller], [])]);
     let view = ClusterView::new(&snapshot, &snapshot.probes[0]);
-    let result = crate::signals::ANSWERS_AS_CONTROLLER.read(&view, Subject::Controller(3001));
+    let result = crate::signals::quorum::ANSWERS_AS_CONTROLLER.read(&view, Subject::Controller(3001));
     assert_eq!(result.expect_err("a broker").error.kind, ErrorKind::WrongTarget);
 }
 

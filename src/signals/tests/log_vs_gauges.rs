@@ -12,18 +12,18 @@ use crate::probe::snapshot::{
     ApiVersions, Configs, ControllerRegistration, Depth, Error, ErrorKind, Listener, MetadataLog, MetricsPage, Node,
     NodeId, Probe, Response, Sample,
 };
-use crate::questions::complete::{evaluate, evaluate_tables};
+use crate::questions::migration::complete::{evaluate, evaluate_tables};
 use crate::questions::migration::stages::STAGES;
 use crate::report::{FindingStatus, Report, Verdict, exit};
-use crate::signals::cluster::ClusterMatch;
+use crate::signals::cluster::CLUSTER_MATCH;
 use crate::signals::evidence::Source;
 use crate::signals::migration_state::{
-    ALL_BROKERS_KNOWN, POST_MIGRATION_OBSERVED, UNFINISHED_MIGRATION_OBSERVED, ZkMigrationState,
+    ALL_BROKERS_KNOWN, MIGRATING_BROKERS, MIGRATION_STATE, POST_MIGRATION_OBSERVED, UNFINISHED_MIGRATION_OBSERVED,
 };
 use crate::signals::subject::Subject;
 use crate::signals::topics::FENCED_BROKERS;
+use crate::signals::values::{ClusterMatch, ZkMigrationState};
 use crate::signals::view::ClusterView;
-use crate::signals::{CLUSTER_MATCH, MIGRATING_BROKERS, MIGRATION_STATE};
 
 const MIGRATED: usize = 2;
 const FINALIZED: usize = 3;

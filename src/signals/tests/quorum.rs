@@ -4,13 +4,14 @@ use crate::answers::{
     ON_KRAFT, ON_ZOOKEEPER, broker, leader, leadership, page, probe, probe_response, silent, snapshot, standby,
 };
 use crate::probe::snapshot::{Error, ErrorKind, MetricsPage, Node};
-use crate::questions::complete::evaluate;
+use crate::questions::migration::complete::evaluate;
 use crate::questions::migration::stages::STAGES;
 use crate::report::{FindingStatus, Verdict};
-use crate::signals::migration_state::ZkMigrationState;
+use crate::signals::migration_state::MIGRATION_STATE;
+use crate::signals::quorum::LIVE_LEADER;
 use crate::signals::subject::Subject;
+use crate::signals::values::ZkMigrationState;
 use crate::signals::view::ClusterView;
-use crate::signals::{LIVE_LEADER, MIGRATION_STATE};
 
 const CONTROLLERS: &[i32] = &[3001, 3002, 3003];
 const FRESH: Option<i64> = Some(500);

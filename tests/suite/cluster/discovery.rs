@@ -1,7 +1,7 @@
 //! Reports list the discovered nodes, including unreachable ones.
 
 use kraft_check::probe::snapshot::{DiscoveredVia, Node};
-use kraft_check::questions::complete::evaluate;
+use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::render::{Format, Style, render};
 use kraft_check::report::Report;

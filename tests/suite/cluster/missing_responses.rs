@@ -6,7 +6,7 @@ use kraft_check::checks::guards::GUARDS;
 use kraft_check::checks::health::HEALTH;
 use kraft_check::kafka::ErrorKind;
 use kraft_check::probe::snapshot::{Error, Response, Snapshot, recording};
-use kraft_check::questions::complete::{evaluate, evaluate_tables};
+use kraft_check::questions::migration::complete::{evaluate, evaluate_tables};
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::render::{Format, Style, render};
 use kraft_check::report::{CHOOSE_DIRECTION, FindingStatus, PROVISION_CONTROLLERS, Report, START_NODE, Verdict};

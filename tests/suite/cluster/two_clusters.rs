@@ -10,7 +10,7 @@ use kraft_check::probe::network::{HttpRequest, HttpResponse, Network};
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Endpoint, Error, Expected, NodeId, NodeKind, PageOwner, Snapshot};
 use kraft_check::probe::{Address, Plan, probe};
-use kraft_check::questions::complete::evaluate_tables;
+use kraft_check::questions::migration::complete::evaluate_tables;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::second_probe::confirmation_delay;
 use kraft_check::report::{Report, Verdict};

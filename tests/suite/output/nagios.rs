@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use kraft_check::cli::config::CliError;
 use kraft_check::cli::output_flag::Output;
 use kraft_check::probe::snapshot::{Error, ErrorKind, Node, NodeId, Response, Snapshot};
-use kraft_check::questions::complete::evaluate;
+use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::status::status;
 use kraft_check::render::{Format, Style, render};

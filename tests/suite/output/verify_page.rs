@@ -1,7 +1,7 @@
 //! `docs/verify.md` agrees with the checks of all stages, for migrations of every release.
 
 use kraft_check::probe::snapshot::{Gauge, Node, NodeKind, Snapshot};
-use kraft_check::questions::complete::evaluate;
+use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::report::Verdict;
 

@@ -8,7 +8,7 @@ use std::time::Duration;
 use kraft_check::cli::streams::{CapturedOutput, Terminal};
 use kraft_check::commands::invoke::{CommandResult, invoke_with};
 use kraft_check::probe::snapshot::Timestamp;
-use kraft_check::questions::complete::evaluate;
+use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::wait::Next;
 use kraft_check::questions::wait::event::{Event, EventKind, HookResult, ProbeSummary, Trigger};

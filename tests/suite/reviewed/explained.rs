@@ -7,17 +7,15 @@ use std::fs;
 use kraft_check::checks::guards::GUARDS;
 use kraft_check::probe::snapshot::{Depth, ErrorKind};
 use kraft_check::questions::doctor::permissions::{PERMISSIONS, Permission};
-use kraft_check::questions::migration::stages;
-use kraft_check::questions::migration::stages::STAGES;
+use kraft_check::questions::migration::slow_stage::SLOW_STAGE;
+use kraft_check::questions::migration::stages::{self, STAGES};
 use kraft_check::questions::{every_check, every_notice};
 use kraft_check::render::explain::output::{Stages, Topics};
 use kraft_check::render::explain::{Kind, find, topics};
 use kraft_check::render::{Document, Format, Style, render};
-use kraft_check::report::exit::EXITS;
+use kraft_check::report::exit::{self, EXITS};
 use kraft_check::report::warning::WarningKind;
-use kraft_check::report::{
-    CHOOSE_DIRECTION, EARLIER_STAGE_FIRST, PROVISION_CONTROLLERS, SLOW_STAGE, STOP_ZOOKEEPER, exit,
-};
+use kraft_check::report::{CHOOSE_DIRECTION, EARLIER_STAGE_FIRST, PROVISION_CONTROLLERS, STOP_ZOOKEEPER};
 
 use crate::binary::run;
 use crate::reviewed::hold;

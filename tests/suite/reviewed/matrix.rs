@@ -7,7 +7,7 @@ use std::sync::OnceLock;
 use kraft_check::checks::guards::GUARDS;
 use kraft_check::checks::health::HEALTH;
 use kraft_check::probe::snapshot::Depth;
-use kraft_check::questions::complete::evaluate;
+use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::gates::gate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::report::{Finding, FindingStatus, Position, Report, Verdict};

@@ -3,7 +3,7 @@
 use std::sync::OnceLock;
 
 use kraft_check::probe::snapshot::Snapshot;
-use kraft_check::questions::complete::evaluate;
+use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::report::Report;
 

@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 
 use kraft_check::probe::snapshot::{ErrorKind, Node};
-use kraft_check::questions::complete::evaluate;
+use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::status::status;
 use kraft_check::report::{Note, Report};

@@ -9,7 +9,7 @@ use std::thread;
 
 use kraft_check::checks::guards::GUARDS;
 use kraft_check::probe::snapshot::{Endpoint, NodeId};
-use kraft_check::questions::complete::evaluate;
+use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::report::FindingStatus;
 use kraft_check::simulator::{

@@ -13,7 +13,7 @@ use crate::binary::run;
 use crate::cli::signals;
 use crate::host::Host;
 use crate::recordings::snapshots;
-use kraft_check::questions::complete::evaluate_stages;
+use kraft_check::questions::migration::complete::evaluate_stages;
 use kraft_check::simulator::{Fault, Version};
 
 /// A running `rehearse --hold` with a separate working directory.

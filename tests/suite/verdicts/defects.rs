@@ -3,7 +3,7 @@
 use kraft_check::checks::health::HEALTH;
 use kraft_check::kafka::releases::metadata_version::level_name;
 use kraft_check::probe::snapshot::{Depth, Probe, Snapshot};
-use kraft_check::questions::complete::{evaluate, evaluate_tables};
+use kraft_check::questions::migration::complete::{evaluate, evaluate_tables};
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::status::status;
 use kraft_check::render::explain::find;

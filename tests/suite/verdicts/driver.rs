@@ -4,12 +4,12 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use kraft_check::checks::CauseStatus;
+use kraft_check::checks::cause::CauseStatus;
 use kraft_check::probe::snapshot::{
     Configs, ControllerRegistration, Endpoint, MetadataLog, MigrationZnode, Node, NodeId, Probe, Registration, Replica,
     Response, Snapshot, StateRecord, Topics, Znodes,
 };
-use kraft_check::questions::complete::evaluate;
+use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::report::{Finding, FindingCause, FindingStatus};
 use kraft_check::signals::subject::Subject;

@@ -11,7 +11,7 @@ use kraft_check::checks::health::HEALTH;
 use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Depth, Expected, NodeId, Probe, Snapshot};
-use kraft_check::questions::complete::evaluate_tables;
+use kraft_check::questions::migration::complete::evaluate_tables;
 use kraft_check::questions::second_probe::confirmation_delay;
 use kraft_check::report::{FindingStatus, Report, Verdict};
 use kraft_check::simulator::{Cluster, Fault, FaultTarget, Faults, NodeFault, STEP_MS, SharedCluster, Version};

@@ -9,7 +9,7 @@ use kraft_check::checks::health::HEALTH;
 use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Expected, NodeId, Snapshot};
-use kraft_check::questions::complete::evaluate_tables;
+use kraft_check::questions::migration::complete::evaluate_tables;
 use kraft_check::questions::second_probe::second_probe_delay;
 use kraft_check::report::exit::{COMPLETE, DENIED, NOT_YET, UNKNOWN, for_report};
 use kraft_check::report::{FindingStatus, Report, Verdict};

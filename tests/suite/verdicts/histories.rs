@@ -10,7 +10,7 @@ use std::time::Duration;
 use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Depth, Expected, NodeId, Probe, Snapshot};
-use kraft_check::questions::complete::evaluate_stages;
+use kraft_check::questions::migration::complete::evaluate_stages;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::second_probe::confirmation_delay;
 use kraft_check::report::{Report, Verdict};

@@ -1,14 +1,14 @@
 //! Changes of the controllers: the next step in each state of the quorum, and each wrong order.
 
 use kraft_check::probe::snapshot::{Endpoint, Node, NodeId, Placement, Snapshot};
-use kraft_check::questions::complete::evaluate;
-use kraft_check::questions::membership::controllers::{ADD, Member, REMOVE, REPLACE};
+use kraft_check::questions::membership::controllers::{ADD, REMOVE, REPLACE};
 use kraft_check::questions::membership::dynamic_quorum::QUORUM_DYNAMIC;
+use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::status::status;
 use kraft_check::questions::restart::restart;
 use kraft_check::questions::{Answer, Question};
 use kraft_check::report::{Report, Verdict};
-use kraft_check::signals::subject::Subject;
+use kraft_check::signals::subject::{Member, Subject};
 use kraft_check::simulator::Fault;
 
 use crate::verdicts::gates::matches_schema;

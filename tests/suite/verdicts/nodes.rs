@@ -1,7 +1,7 @@
 //! Tests for `--only` with a single node, as used in a rolling restart, and for `status`.
 
 use kraft_check::checks::guards::GUARDS;
-use kraft_check::questions::complete::{evaluate, evaluate_tables};
+use kraft_check::questions::migration::complete::{evaluate, evaluate_tables};
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::report::exit::for_report;
 use kraft_check::report::{Finding, FindingStatus, Report, Verdict};

@@ -4,7 +4,7 @@
 use kraft_check::checks::guards::GUARDS;
 use kraft_check::kafka::ErrorKind;
 use kraft_check::probe::snapshot::{Error, NodeKind, Response, Snapshot, recording};
-use kraft_check::questions::complete::evaluate;
+use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::status::status;
 use kraft_check::render::{Format, Style, render};

@@ -5,9 +5,10 @@ use std::time::Duration;
 use kraft_check::probe::snapshot::log::MetadataLog;
 use kraft_check::probe::snapshot::{Node, Quorum, Snapshot, Timestamp};
 use kraft_check::questions::migration::gates::gate;
+use kraft_check::questions::migration::soak::Pause;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::status::status;
-use kraft_check::questions::since::{Pause, compared};
+use kraft_check::questions::since::compared;
 use kraft_check::report::Report;
 
 use crate::verdicts::gates::snapshot;

@@ -6,8 +6,8 @@ use std::time::Duration;
 use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Expected, MetadataLog, Snapshot};
+use kraft_check::questions::migration::slow_stage::SLOW_STAGE;
 use kraft_check::questions::migration::status::status;
-use kraft_check::report::SLOW_STAGE;
 use kraft_check::simulator::{Cluster, Mode, SharedCluster};
 
 use crate::simulated::{Fate, Simulated, content_plan, two_probes};

@@ -6,7 +6,7 @@ use kraft_check::checks::health::HEALTH;
 use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Expected, Node, NodeId, Snapshot, recording};
-use kraft_check::questions::complete::evaluate;
+use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::gates::gate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::restart::restart;

@@ -12,7 +12,7 @@ use kraft_check::probe::snapshot::{
 };
 use kraft_check::probe::{PageTemplate, Plan};
 use kraft_check::questions::migration::status::status;
-use kraft_check::questions::upgrade::old_clients::upgrade;
+use kraft_check::questions::upgrade::gates::upgrade;
 use kraft_check::questions::upgrade::to_kafka_4::{FINALIZE_UPGRADE, UPGRADE};
 use kraft_check::render::explain;
 use kraft_check::report::{Report, Verdict};

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use kraft_check::kafka::security::Secret;
 use kraft_check::probe::security::{ClientSecurity, Hosts, PageSecurity};
 use kraft_check::probe::snapshot::{ErrorKind, recording};
-use kraft_check::questions::complete::evaluate;
+use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::render::{Format, Style, render};
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};

@@ -8,7 +8,7 @@ use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::security::ClientSecurity;
 use kraft_check::probe::snapshot::{Endpoint, Error, ErrorKind, Expected, NodeId, NodeKind, Probe, Snapshot};
 use kraft_check::probe::{Plan, probe};
-use kraft_check::questions::complete::evaluate;
+use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::report::Verdict;
 use kraft_check::report::exit::for_report;

@@ -7,10 +7,10 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Depth, Error, ErrorKind, PageOwner, Snapshot};
 use kraft_check::probe::{Plan, probe};
-use kraft_check::signals::migration_state::ZkMigrationState;
+use kraft_check::signals::migration_state::{MIGRATING_BROKERS, MIGRATION_STATE};
 use kraft_check::signals::subject::Subject;
+use kraft_check::signals::values::ZkMigrationState;
 use kraft_check::signals::view::ClusterView;
-use kraft_check::signals::{MIGRATING_BROKERS, MIGRATION_STATE};
 use tokio::time::Instant;
 
 use crate::answers::{self, leader};

@@ -7,7 +7,6 @@ use std::path::Path;
 use crate::cli::config::client::{ConfigNotes, find};
 use crate::cli::config::file::{LOCAL_FILE, ignored_keys, scope};
 use crate::cli::config::{CliError, config_error, metrics_endpoints};
-use crate::judge::sentences::sentence;
 use crate::kafka::client_properties::config_providers::Scope;
 use crate::kafka::client_properties::notes::{PropertiesError, PropertiesResult, PropertyNotes};
 use crate::kafka::client_properties::{self, ClientProperties, Overrides};
@@ -15,6 +14,7 @@ use crate::kafka::security::Security;
 use crate::probe::Plan;
 use crate::probe::security::PageSecurity;
 use crate::report::settings::{PROPERTY, Settings};
+use crate::report::text::sentence;
 use crate::report::warning::WarningKind;
 
 const PROTOCOL: &str = "security.protocol";

@@ -1,38 +1,41 @@
 //! The brokers run in migration mode, and Kafka migrates the metadata.
 
-use crate::checks::Subjects::{Controllers, ExpectedBrokers, Quorum};
-use crate::checks::causes::{BROKER_NOT_FOLLOWING, any_broker_uses_quorum};
-use crate::checks::conditions::{
-    AWAITS_MIGRATION, CONFIGURATION_REPORTED, MIGRATED_AND_ON_ZOOKEEPER, NO_BROKER_IN_MIGRATION, ON_ZOOKEEPER,
-};
+use crate::checks::conditions::CONFIGURATION_REPORTED;
 use crate::checks::config_changes::enter_migration_mode;
-use crate::checks::controller_settings::{CONTROLLER_HAS_SETTINGS, CONTROLLERS_NOT_CHECKED, SECRET_NOT_COMPARED};
+use crate::checks::controller_settings::CONTROLLER_HAS_SETTINGS;
 use crate::checks::manual_steps::{
     BROKER_CONFIGURATION, BROKER_FLAG, CONTROLLER_CONFIGURATION, CONTROLLER_ZNODE, MIGRATION_ZNODE, NEW_CONFIGURATION,
     REPLICATION, STATUS, TO_BROKERS_LOG, ZOOKEEPER_LOG,
 };
-use crate::checks::remedies::{CHECK_BROKER, FORMAT_CONTROLLERS, FORMAT_FOR_RELEASE};
+use crate::checks::scope::Subjects::{Controllers, ExpectedBrokers, Quorum};
+use crate::checks::shared::causes::{BROKER_NOT_FOLLOWING, any_broker_uses_quorum};
+use crate::checks::shared::remedies::{CHECK_BROKER, FORMAT_CONTROLLERS, FORMAT_FOR_RELEASE};
 use crate::checks::shared::{
-    BROKER_IN_EXPECTED_CLUSTER, BROKER_LISTS_OTHERS, BROKERS_KNOWN, DUAL_WRITE_WORKS, METADATA_MIGRATED,
-    NO_BROKER_FORGOTTEN, NO_UNEXPECTED_BROKER, QUORUM_HAS_LEADER, SAME_CLUSTER,
+    BROKER_IN_EXPECTED_CLUSTER, BROKER_LISTS_OTHERS, BROKERS_KNOWN, DUAL_WRITE_WORKS, NO_BROKER_FORGOTTEN,
+    NO_UNEXPECTED_BROKER, QUORUM_HAS_LEADER, SAME_CLUSTER,
 };
 use crate::checks::step::{BROKERS, CONTROLLERS, Gate, Stage, Step, Turn, turn};
 use crate::checks::zookeeper::MIGRATION_ZNODE_NOT_CHECKED;
-use crate::checks::{Assertion, Check, Severity, check};
+use crate::checks::{Check, Severity, check};
 use crate::probe::snapshot::NodeId;
-use crate::questions::migration::driver::CONNECT_TO_ZOOKEEPER;
-use crate::signals::brokers::{BrokerMode, ReportedController};
-use crate::signals::cluster::is_one_cluster;
-use crate::signals::configuration::{
-    HAS_AUTHORIZER_OF_BROKERS, INTER_BROKER_LISTENER_MATCHES, PROTOCOL_MATCHES_CONTROLLERS,
+use crate::questions::migration::checks::METADATA_MIGRATED;
+use crate::questions::migration::conditions::{
+    AWAITS_MIGRATION, MIGRATED_AND_ON_ZOOKEEPER, NO_BROKER_IN_MIGRATION, ON_ZOOKEEPER,
 };
-use crate::signals::migration_state::ZkMigrationState;
+use crate::questions::migration::driver::CONNECT_TO_ZOOKEEPER;
+use crate::questions::migration::notices::{CONTROLLERS_NOT_CHECKED, SECRET_NOT_COMPARED};
+use crate::questions::migration::signals::{
+    HAS_AUTHORIZER_OF_BROKERS, IN_MIGRATION_MODE, INTER_BROKER_LISTENER_MATCHES, PROTOCOL_MATCHES_CONTROLLERS,
+    TURN_TO_ENTER_MIGRATION,
+};
+use crate::signals::assertion::Assertion;
+use crate::signals::brokers::{BROKER_MODE, REPORTED_CONTROLLER};
+use crate::signals::cluster::is_one_cluster;
 use crate::signals::quorum::REPLACED_CONTROLLERS;
 use crate::signals::subject::Subject;
-use crate::signals::turn::{IN_MIGRATION_MODE, TURN_TO_ENTER_MIGRATION};
+use crate::signals::values::{BrokerMode, ReportedController, ZkMigrationState};
 use crate::signals::view::ClusterView;
 use crate::signals::zookeeper::CONTROLLERS_USE_ZOOKEEPER;
-use crate::signals::{BROKER_MODE, REPORTED_CONTROLLER};
 
 pub(crate) const BROKER_IN_MIGRATION: Check =
     check("broker-in-migration", ExpectedBrokers, Assertion::Broker(BROKER_MODE.at_least(BrokerMode::Migration)))

@@ -1,17 +1,16 @@
 //! The brokers run KRaft.
 
-use crate::checks::Assertion;
-use crate::checks::Subjects::ExpectedBrokers;
+use crate::checks::scope::Subjects::ExpectedBrokers;
 use crate::checks::shared::{
-    BROKER_FLAG_OFF, BROKER_IN_EXPECTED_CLUSTER, BROKER_LISTS_OTHERS, BROKER_RUNS_KRAFT, BROKERS_KNOWN,
-    METADATA_MIGRATED, NO_BROKER_FORGOTTEN, NO_BROKER_LEFT_OUT, NO_REGISTRATION_LEFT, NO_UNEXPECTED_BROKER,
-    QUORUM_HAS_LEADER, SAME_CLUSTER,
+    BROKER_IN_EXPECTED_CLUSTER, BROKER_LISTS_OTHERS, BROKERS_KNOWN, NO_BROKER_FORGOTTEN, NO_REGISTRATION_LEFT,
+    NO_UNEXPECTED_BROKER, QUORUM_HAS_LEADER, SAME_CLUSTER,
 };
 use crate::checks::step::{BROKERS, CONTROLLERS, Gate, Stage, Step, Turn, ZOOKEEPER, turn};
 use crate::checks::zookeeper::MIGRATION_ZNODE_NOT_CHECKED;
-use crate::signals::brokers::BrokerMode;
-use crate::signals::migration_state::ZkMigrationState;
-use crate::signals::turn::{IN_KRAFT_MODE, TURN_TO_RUN_KRAFT};
+use crate::questions::migration::checks::{BROKER_FLAG_OFF, BROKER_RUNS_KRAFT, METADATA_MIGRATED, NO_BROKER_LEFT_OUT};
+use crate::questions::migration::signals::{IN_KRAFT_MODE, TURN_TO_RUN_KRAFT};
+use crate::signals::assertion::Assertion;
+use crate::signals::values::{BrokerMode, ZkMigrationState};
 
 pub const BROKERS_MIGRATED: Stage = Stage {
     id: "brokers-migrated",

@@ -1,20 +1,22 @@
 //! The migration is finalized, which can't be undone.
 
-use crate::checks::Subjects::{Controllers, Quorum, Voters};
-use crate::checks::config_changes::leave_zookeeper;
 use crate::checks::manual_steps::{CONTROLLER_FLAG, NEW_CONFIGURATION, STATE, STATE_RECORDS};
+use crate::checks::remedy::Targets;
+use crate::checks::scope::Subjects::{Controllers, Quorum, Voters};
 use crate::checks::shared::{
-    BROKER_FLAG_OFF, BROKER_IN_EXPECTED_CLUSTER, BROKER_LISTS_OTHERS, BROKER_RUNS_KRAFT, BROKERS_KNOWN,
-    CONTROLLERS_KNOWN, NO_BROKER_FORGOTTEN, NO_BROKER_LEFT_OUT, NO_REGISTRATION_LEFT, NO_UNEXPECTED_BROKER,
-    QUORUM_HAS_LEADER, SAME_CLUSTER,
+    BROKER_IN_EXPECTED_CLUSTER, BROKER_LISTS_OTHERS, BROKERS_KNOWN, CONTROLLERS_KNOWN, NO_BROKER_FORGOTTEN,
+    NO_REGISTRATION_LEFT, NO_UNEXPECTED_BROKER, QUORUM_HAS_LEADER, SAME_CLUSTER,
 };
 use crate::checks::step::{BROKERS, CONTROLLERS, Gate, Stage, Step, Turn, turn};
 use crate::checks::zookeeper::MIGRATION_ZNODE_NOT_CHECKED;
-use crate::checks::{Assertion, Check, Targets, check};
-use crate::signals::brokers::BrokerMode;
-use crate::signals::migration_state::ZkMigrationState;
-use crate::signals::turn::{TURN_TO_FINALIZE, WITHOUT_MIGRATION_FLAG};
-use crate::signals::{MIGRATION_STATE, ZK_MIGRATION_READY};
+use crate::checks::{Check, check};
+use crate::questions::migration::changes::leave_zookeeper;
+use crate::questions::migration::checks::{BROKER_FLAG_OFF, BROKER_RUNS_KRAFT, NO_BROKER_LEFT_OUT};
+use crate::questions::migration::signals::{TURN_TO_FINALIZE, WITHOUT_MIGRATION_FLAG};
+use crate::signals::assertion::Assertion;
+use crate::signals::brokers::ZK_MIGRATION_READY;
+use crate::signals::migration_state::MIGRATION_STATE;
+use crate::signals::values::{BrokerMode, ZkMigrationState};
 
 /// A macro, because `concat!` accepts no constants.
 macro_rules! finalize {

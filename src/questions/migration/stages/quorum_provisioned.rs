@@ -1,28 +1,31 @@
 //! The controllers are set up.
 
-use crate::checks::Subjects::{Cluster, Controllers, ExpectedBrokers, KnownBrokers, Quorum};
-use crate::checks::conditions::{CONTROLLERS_CONFIGURED, MIGRATION_UNFINISHED, applies};
+use crate::checks::conditions::{AppliesWhen, applies};
 use crate::checks::manual_steps::{
-    BROKER_CONFIGURATION, CLUSTER_ID_ON_DISK, CONTROLLER_FLAG, KAFKA_VERSION, MIGRATION_ZNODE, REPLICATION, STATE,
-    STATE_RECORDS, TOPICS, ZOOKEEPER_BROKERS,
+    BROKER_CONFIGURATION, CONTROLLER_FLAG, KAFKA_VERSION, MIGRATION_ZNODE, REPLICATION, STATE, STATE_RECORDS, TOPICS,
+    ZOOKEEPER_BROKERS,
 };
-use crate::checks::remedies::{FORMAT_CONTROLLERS, RESTART_WITH_FLAG};
+use crate::checks::scope::Subjects::{Cluster, Controllers, ExpectedBrokers, Quorum};
+use crate::checks::shared::remedies::{FORMAT_CONTROLLERS, RESTART_WITH_FLAG, UPGRADE_BROKERS};
 use crate::checks::shared::{
     CONTROLLER_ANSWERS, CONTROLLER_VOTES, CONTROLLERS_KNOWN, KEEP_CONTROLLER_DATA, NO_UNEXPECTED_VOTER,
     QUORUM_HAS_LEADER, SAME_CLUSTER, VOTER_CAUGHT_UP, VOTER_HAS_DISK,
 };
 use crate::checks::step::{BROKERS, Gate, Stage, Step};
 use crate::checks::zookeeper::MIGRATION_ZNODE_NOT_CHECKED;
-use crate::checks::{AppliesWhen, Assertion, Check, Remedy, Severity, check, documentation, notice, remark};
-use crate::signals::brokers::BrokerMode;
-use crate::signals::configuration::{
-    LOG_DIRS_ALLOW_MIGRATION, PROTOCOL_ALLOWS_MIGRATION, RELEASE_CAN_MIGRATE, RELEASE_KEEPS_METADATA, configs,
+use crate::checks::{Severity, check};
+use crate::questions::migration::conditions::{CONTROLLERS_CONFIGURED, MIGRATION_UNFINISHED};
+use crate::questions::migration::notices::BROKER_ID_GENERATED;
+use crate::questions::migration::signals::{
+    ID_IS_FREE, LOG_DIRS_ALLOW_MIGRATION, PROTOCOL_ALLOWS_MIGRATION, RELEASE_CAN_MIGRATE, RELEASE_KEEPS_METADATA,
 };
-use crate::signals::migration_state::ZkMigrationState;
-use crate::signals::subject::list;
+use crate::signals::assertion::Assertion;
+use crate::signals::brokers::ZK_MIGRATION_READY;
+use crate::signals::migration_state::MIGRATION_STATE;
+use crate::signals::quorum::QUORUM_IS_WHOLE;
 use crate::signals::topics::ABSENT_BROKERS_WITH_REPLICAS;
+use crate::signals::values::{BrokerMode, ZkMigrationState};
 use crate::signals::zookeeper::MIGRATION_ZNODE_LEFT;
-use crate::signals::{ID_IS_FREE, MIGRATION_STATE, QUORUM_IS_WHOLE, ZK_MIGRATION_READY};
 
 pub const QUORUM_PROVISIONED: Stage = Stage {
     id: "quorum-provisioned",
@@ -90,9 +93,6 @@ const CAN_MIGRATE: AppliesWhen = AppliesWhen {
     reported_by: &["release-can-migrate"],
     ..applies("to releases that can migrate", |view, node| RELEASE_CAN_MIGRATE.read(view, node))
 };
-
-pub(crate) const UPGRADE_BROKERS: Remedy =
-    Remedy::new("upgrade-brokers", "Upgrade the brokers to Kafka 3.9 first (kraft-check gate upgrade --to 3.9).");
 
 pub static PROVISION_QUORUM: Gate = Gate {
     id: "gate:quorum-provisioned",
@@ -224,20 +224,3 @@ pub static PROVISION_QUORUM: Gate = Gate {
     health: &[BROKERS],
     turn: None,
 };
-
-/// Closes no gate, because the restart in migration mode sets the id.
-const BROKER_ID_GENERATED: Check = notice("broker-id-generated", |view, _| {
-    let mut brokers = KnownBrokers.resolve(view);
-    brokers.retain(|broker| configs(view, *broker).is_ok_and(|(it, _)| it.value("node.id") == Some("-1")));
-    if brokers.is_empty() {
-        return Vec::new();
-    }
-    remark(format!("no broker.id is set on {}, which the migration doesn't support", list(&brokers)))
-})
-.because("A broker has no broker.id in its properties file. Kafka refuses to start such a broker in migration mode.")
-.manual_steps(&[CLUSTER_ID_ON_DISK])
-.advice(
-    "Set broker.id to the current id, and broker.id.generation.enable=false. kraft-check adds both to the \
-     configuration of the restart in migration mode.",
-)
-.documentation(documentation::MIGRATION);

@@ -1,7 +1,8 @@
 //! Remedies that several checks and guards share. One id has one text.
 
+use crate::checks::commands::keep_min_isr;
 use crate::checks::config_changes::restore_migration_flag;
-use crate::checks::{Remedy, Targets};
+use crate::checks::remedy::{Remedy, Targets};
 
 pub(crate) const CHECK_ADDRESSES: Remedy =
     Remedy::new("check-addresses", "Make sure that -b, -C and --expect-cluster-id belong to the same cluster.");
@@ -105,3 +106,10 @@ pub(crate) const FLAG_OR_FORMAT: Remedy = Remedy {
          delete the controllers' data, and format them again. Metadata that exists only there is lost.",
     )
 };
+
+pub(crate) const KEEP_MIN_ISR: Remedy =
+    Remedy::new("keep-min-isr", "Set min.insync.replicas for all brokers with the command below. It applies at once.")
+        .commands(keep_min_isr);
+
+pub(crate) const UPGRADE_BROKERS: Remedy =
+    Remedy::new("upgrade-brokers", "Upgrade the brokers to Kafka 3.9 first (kraft-check gate upgrade --to 3.9).");

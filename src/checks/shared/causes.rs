@@ -2,12 +2,13 @@
 //!
 //! Each cause was reproduced in a real migration with Kafka 3.9 (`tests/real_kafka`).
 
-use crate::checks::{Cause, CauseStatus, Subjects};
-use crate::signals::brokers::{BrokerMode, ReportedController, any_in_mode};
-use crate::signals::quorum::QuorumRole;
+use crate::checks::cause::{Cause, CauseStatus};
+use crate::checks::scope::Subjects;
+use crate::signals::brokers::{BROKER_MODE, REPORTED_CONTROLLER, any_in_mode};
+use crate::signals::quorum::QUORUM_ROLE;
 use crate::signals::subject::{Subject, list};
+use crate::signals::values::{BrokerMode, QuorumRole, ReportedController};
 use crate::signals::view::ClusterView;
-use crate::signals::{BROKER_MODE, QUORUM_ROLE, REPORTED_CONTROLLER};
 
 pub(crate) static BROKER_NOT_FOLLOWING: &[Cause] = &[
     Cause {

@@ -1,17 +1,18 @@
 //! Assesses each condition of Kafka's migration driver.
 
-use crate::checks::CauseStatus;
-use crate::checks::causes::{all_modes_known, brokers, brokers_that, role};
+use crate::checks::cause::CauseStatus;
+use crate::checks::shared::causes::{all_modes_known, brokers, brokers_that, role};
 use crate::kafka::releases::metadata_version::level_name;
 use crate::probe::snapshot::NodeId;
 use crate::questions::migration::driver::{DRIVER_STALLED, METADATA_MIGRATION_BLOCKERS, ZOOKEEPER_LOGIN, signals};
-use crate::signals::brokers::{BrokerMode, uses_plain_zookeeper};
-use crate::signals::migration_state::ZkMigrationState;
-use crate::signals::quorum::QuorumRole;
+use crate::signals::brokers::{BROKER_MODE, ZK_MIGRATION_READY, uses_plain_zookeeper};
+use crate::signals::migration_state::{MIGRATING_BROKERS, MIGRATION_STATE};
+use crate::signals::quorum::is_caught_up;
 use crate::signals::subject::Subject;
+use crate::signals::values::{BrokerMode, QuorumRole, ZkMigrationState};
 use crate::signals::view::ClusterView;
 use crate::signals::zookeeper::{CONTROLLERS_USE_ZOOKEEPER, requires_login};
-use crate::signals::{BROKER_MODE, MIGRATING_BROKERS, MIGRATION_STATE, ZK_MIGRATION_READY, is_caught_up};
+use crate::signals::{releases, topics};
 
 /// The driver polls again after 100 ms, then doubles the delay up to a minute
 /// (`KRaftMigrationDriver.java`: `PollTimeSupplier`).
@@ -46,7 +47,7 @@ pub(crate) fn controllers_ready(view: &ClusterView<'_>, _: Subject) -> CauseStat
         return CauseStatus::RuledOut("Kafka 3.4 doesn't check the controllers");
     }
     let checks_registrations = minor.is_some_and(|minor| minor >= 7);
-    let level = signals::metadata_version(view);
+    let level = releases::metadata_version(view);
     let has_configured_voters = signals::voters_are_configured(view);
     if checks_registrations
         && (has_configured_voters == Some(false) || level.is_some_and(|level| level < CONTROLLERS_REGISTER))
@@ -81,7 +82,7 @@ pub(crate) fn controllers_ready(view: &ClusterView<'_>, _: Subject) -> CauseStat
 
 /// Kafka 3.8.1 and later need 3.6-IV1 only for an empty log (KAFKA-17457), which has no leader.
 pub(crate) fn metadata_version(view: &ClusterView<'_>, _: Subject) -> CauseStatus {
-    match signals::metadata_version(view) {
+    match releases::metadata_version(view) {
         None => CauseStatus::Possible,
         Some(level) if level < STATE_IN_LOG => {
             let proof = format!(
@@ -184,7 +185,7 @@ pub(crate) fn brokers_fetch(view: &ClusterView<'_>, _: Subject) -> CauseStatus {
 
 pub(crate) fn protocol_versions(view: &ClusterView<'_>, _: Subject) -> CauseStatus {
     let unregistered_brokers = unregistered(view);
-    let level = signals::metadata_version(view);
+    let level = releases::metadata_version(view);
     let find_mismatch = |id: &NodeId| {
         let (version, broker_level) = signals::protocol_version(view, *id)?;
         let level = level.filter(|level| *level != broker_level)?;
@@ -236,7 +237,7 @@ pub(crate) fn assigned_registered(view: &ClusterView<'_>, _: Subject) -> CauseSt
     let unknown_brokers = brokers(view, |mode| mode.is_none());
     let is_responding = |id: &NodeId| BROKER_MODE.read(view, Subject::Broker(*id)).is_ok();
     // Without permission, or in KRaft mode before the metadata migration, a broker shows no topics.
-    let assigned = signals::assigned(view).filter(|assigned| !assigned.is_empty());
+    let assigned = topics::assigned(view).filter(|assigned| !assigned.is_empty());
     let Some(assignments) = assigned else {
         let missing: Vec<NodeId> = unknown_brokers.into_iter().filter(|id| !is_registered(view, *id)).collect();
         return match (missing.is_empty(), &view.declared.brokers) {
@@ -295,7 +296,7 @@ pub(crate) fn copy_ends(view: &ClusterView<'_>, _: Subject) -> CauseStatus {
         let count = log.records.high_watermark.saturating_sub(begin);
         return confirmed(format!("the metadata migration is still running ({count} records so far)"), Vec::new());
     }
-    if signals::metadata_version(view).is_some_and(|level| level >= TRANSACTIONS) {
+    if releases::metadata_version(view).is_some_and(|level| level >= TRANSACTIONS) {
         return CauseStatus::RuledOut("no transaction is open in the metadata log");
     }
     if signals::unchanged_for(view).is_some_and(|elapsed_ms| elapsed_ms > BACK_OFF_MAX_MS) {

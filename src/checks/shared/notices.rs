@@ -3,22 +3,27 @@
 use std::collections::BTreeSet;
 
 use crate::checks::conditions::applies;
-use crate::checks::manual_steps::{ADVERTISED, BROKERS, CLUSTER_ID_ON_DISK, METRICS, STATE, STATUS, TOPICS};
+use crate::checks::manual_steps::{
+    ADVERTISED, BROKERS, CLUSTER_ID_ON_DISK, KAFKA_VERSION, METRICS, STATE, STATUS, TOPICS,
+};
+use crate::checks::notice::{Occasion, Remark, notice, remark};
+use crate::checks::scope::Subjects;
 use crate::checks::shared::NO_REGISTRATION_LEFT;
 use crate::checks::zookeeper::{DUAL_WRITE_NOT_CHECKED, DUAL_WRITE_STOPPED};
-use crate::checks::{Assertion, Check, Occasion, Remark, Subjects, check, documentation, notice, remark};
+use crate::checks::{Check, check, documentation};
+use crate::kafka::releases;
 use crate::probe::snapshot::{Endpoint, ErrorKind, Gauge, NodeId, NodeKind};
-use crate::questions::health::releases::RELEASE_UNKNOWN;
-use crate::signals::cluster::{cluster_ids, cluster_ids_differ, nodes_in_other_cluster};
+use crate::signals::assertion::Assertion;
+use crate::signals::brokers::BROKER_MODE;
+use crate::signals::cluster::{CLUSTER_MATCH, cluster_ids, cluster_ids_differ, nodes_in_other_cluster};
 use crate::signals::evidence::{Evidence, Source};
 use crate::signals::identity::unusable;
-use crate::signals::migration_state::differing_gauges;
-use crate::signals::phase::Phase;
+use crate::signals::migration_state::{MIGRATING_BROKERS, MIGRATION_STATE, differing_gauges};
+use crate::signals::quorum::LIVE_LEADER;
 use crate::signals::subject::{Subject, list};
+use crate::signals::values::Phase;
 use crate::signals::view::ClusterView;
-use crate::signals::{
-    BROKER_MODE, CLUSTER_MATCH, LIVE_LEADER, MIGRATING_BROKERS, MIGRATION_STATE, Signal, broker_id, measured, signal,
-};
+use crate::signals::{Signal, broker_id, measured, signal};
 
 pub static NOTICES: &[Check] = &[
     ADDRESS_WITHOUT_ID,
@@ -219,3 +224,16 @@ const CLUSTER_NOT_PROVED: Check = notice("cluster-not-proved", |view, _| {
 .manual_steps(&[CLUSTER_ID_ON_DISK])
 .advice("Compare cluster.id on a broker and on a controller. To automate this, grant Alter on the cluster.")
 .documentation(documentation::AUTHORIZATION);
+
+pub(crate) const RELEASE_UNKNOWN: Check = notice("release-unknown", |view, _| {
+    let Some(to) = view.upgrade_to.filter(|to| to.is_unknown()) else { return Vec::new() };
+    let (major, minor) = releases::newest();
+    remark(format!(
+        "this version of kraft-check knows Kafka up to {major}.{minor}, so what {to} changes wasn't checked. Upgrade \
+         kraft-check, or read the upgrade notes of {to}"
+    ))
+})
+.because("The new release is newer than this version of kraft-check, so only older requirements were checked.")
+.manual_steps(&[KAFKA_VERSION])
+.advice("Upgrade kraft-check, or read \"Notable changes\" in Kafka's upgrade notes.")
+.documentation(documentation::UPGRADE);

@@ -1,0 +1,93 @@
+//! What to do about a failed check.
+
+use serde::Serialize;
+use std::collections::BTreeMap;
+
+use crate::signals::subject::Subject;
+use crate::signals::view::ClusterView;
+
+/// What to do about a failed check or a danger. One id has one meaning, whatever needs the remedy.
+#[derive(Debug, Clone, Copy)]
+pub struct Remedy {
+    pub id: &'static str,
+    /// `{nodes}` is replaced by the affected nodes, `{leader}` by the leading controller, and `{controllers}` by all
+    /// controllers, in the order of a restart.
+    pub advice: &'static str,
+    /// Set if `advice` begins with a pause. Replaces it after the pause.
+    pub after_pause: Option<&'static str>,
+    pub on: Targets,
+    /// Only advised if brokers and controllers are proved to be one cluster.
+    pub deletes_data: bool,
+    /// Whether the action stops the nodes, so that they must follow each other.
+    pub one_at_a_time: bool,
+    pub irreversible: bool,
+    /// What the action changes in the properties file of this node.
+    pub config: Option<fn(&ClusterView<'_>, Subject) -> ConfigChange>,
+    /// To be run in this order.
+    pub commands: Option<fn(&ClusterView<'_>, Subject) -> Vec<String>>,
+}
+
+impl Remedy {
+    pub(crate) const fn new(id: &'static str, advice: &'static str) -> Self {
+        Self { id, advice, ..EMPTY_REMEDY }
+    }
+
+    pub(crate) const fn one_at_a_time(self) -> Self {
+        Self { one_at_a_time: true, ..self }
+    }
+
+    pub(crate) const fn irreversible(self) -> Self {
+        Self { irreversible: true, ..self }
+    }
+
+    pub(crate) const fn commands(self, commands: fn(&ClusterView<'_>, Subject) -> Vec<String>) -> Self {
+        Self { commands: Some(commands), ..self }
+    }
+}
+
+/// A remedy that is right only in some clusters. Facts are never made true on purpose.
+#[derive(Debug, Clone, Copy)]
+pub struct Alternative {
+    pub only_where: fn(&ClusterView<'_>) -> bool,
+    pub remedy: Remedy,
+}
+
+/// The nodes that a remedy touches.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Targets {
+    /// The node of the finding. None if the finding is about the quorum or the cluster.
+    Failing,
+    Leader,
+    /// With a new configuration, only the controllers that still have the migration flag.
+    Controllers,
+    /// The advice names nodes, but doesn't touch them yet.
+    Nobody,
+}
+
+/// Changes to the properties file of a node.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+pub struct ConfigChange {
+    /// `None` if the value can't be read from a node.
+    pub set: BTreeMap<&'static str, Option<String>>,
+    /// From the old name to the new name. The value stays.
+    pub rename: BTreeMap<&'static str, &'static str>,
+    pub remove: Vec<&'static str>,
+    /// Whether `set` is a complete new file instead of changes to an existing one.
+    #[serde(skip)]
+    pub is_new_file: bool,
+    /// A sentence about what no value can express, such as a third-party authorizer.
+    #[serde(skip)]
+    pub note: Option<String>,
+}
+
+pub(crate) const EMPTY_REMEDY: Remedy = Remedy {
+    id: "",
+    advice: "",
+    after_pause: None,
+    on: Targets::Failing,
+    deletes_data: false,
+    one_at_a_time: false,
+    irreversible: false,
+    config: None,
+    commands: None,
+};

@@ -1,0 +1,124 @@
+//! The nodes that a check applies to.
+
+use crate::signals::subject::Subject;
+use crate::signals::view::ClusterView;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Subjects {
+    /// Includes the migration, which the quorum drives.
+    Quorum,
+    Cluster,
+    /// Declared brokers. Without a declaration, all brokers that any broker lists.
+    ExpectedBrokers,
+    /// Brokers that are expected, given by address, or listed by another broker.
+    KnownBrokers,
+    /// Declared controllers. Without a declaration, all voters and all controllers given by address.
+    ExpectedControllers,
+    /// Controllers that are expected, given by address, or voters.
+    Controllers,
+    /// Voters that the live leader reports.
+    Voters,
+    /// While the voters are unknown, every known controller.
+    PossibleVoters,
+    /// Known controllers, then expected brokers.
+    Nodes,
+}
+
+impl Subjects {
+    #[must_use]
+    pub fn resolve(self, view: &ClusterView<'_>) -> Vec<Subject> {
+        let brokers = |ids: &mut dyn Iterator<Item = i32>| ids.map(Subject::Broker).collect();
+        let controllers = |ids: &mut dyn Iterator<Item = i32>| ids.map(Subject::Controller).collect();
+        match self {
+            Self::Quorum => vec![Subject::Quorum],
+            Self::Cluster => vec![Subject::Cluster],
+            Self::ExpectedBrokers => brokers(&mut view.expected_brokers.iter().copied()),
+            Self::KnownBrokers => brokers(&mut view.known_brokers.iter().copied()),
+            Self::ExpectedControllers => controllers(&mut view.expected_controllers.iter().copied()),
+            Self::Controllers => controllers(&mut view.known_controllers.iter().copied()),
+            Self::PossibleVoters if view.voters.is_empty() => Self::Controllers.resolve(view),
+            Self::Voters | Self::PossibleVoters => controllers(&mut view.voters.iter().copied()),
+            Self::Nodes => [Self::Controllers, Self::ExpectedBrokers].map(|nodes| nodes.resolve(view)).concat(),
+        }
+    }
+
+    /// Compares only the type of the node, not its id.
+    #[must_use]
+    pub fn includes(self, node: Subject) -> bool {
+        match self {
+            Self::Quorum => node == Subject::Quorum,
+            Self::Cluster => node == Subject::Cluster,
+            Self::ExpectedBrokers | Self::KnownBrokers => matches!(node, Subject::Broker(_)),
+            Self::ExpectedControllers | Self::Controllers | Self::Voters | Self::PossibleVoters => {
+                matches!(node, Subject::Controller(_))
+            }
+            Self::Nodes => matches!(node, Subject::Broker(_) | Subject::Controller(_)),
+        }
+    }
+
+    #[must_use]
+    pub fn noun(self) -> &'static str {
+        match self {
+            Self::Quorum => "controller quorum",
+            Self::Cluster => "cluster",
+            Self::ExpectedBrokers | Self::KnownBrokers => "brokers",
+            Self::ExpectedControllers | Self::Controllers => "controllers",
+            Self::Voters | Self::PossibleVoters => "voters",
+            Self::Nodes => "nodes",
+        }
+    }
+
+    #[must_use]
+    pub fn words(self) -> &'static str {
+        match self {
+            Self::Quorum => "the controller quorum",
+            Self::Cluster => "the cluster",
+            Self::ExpectedBrokers => "expected brokers",
+            Self::KnownBrokers => "known brokers",
+            Self::ExpectedControllers => "expected controllers",
+            Self::Controllers => "known controllers",
+            Self::Voters | Self::PossibleVoters => "voters",
+            Self::Nodes => "nodes",
+        }
+    }
+
+    #[must_use]
+    pub fn one(self) -> &'static str {
+        match self {
+            Self::Quorum => "the controller quorum",
+            Self::Cluster => "the cluster",
+            Self::ExpectedBrokers | Self::KnownBrokers => "a broker",
+            Self::ExpectedControllers | Self::Controllers => "a controller",
+            Self::Voters | Self::PossibleVoters => "a voter",
+            Self::Nodes => "a node",
+        }
+    }
+
+    #[must_use]
+    pub fn is_singleton(self) -> bool {
+        matches!(self, Self::Quorum | Self::Cluster)
+    }
+
+    #[must_use]
+    pub fn is_about_controllers(self) -> bool {
+        matches!(
+            self,
+            Self::Quorum | Self::Voters | Self::PossibleVoters | Self::Controllers | Self::ExpectedControllers
+        )
+    }
+
+    /// The reason why there is nothing to check.
+    #[must_use]
+    pub fn no_subjects_message(self) -> &'static str {
+        match self {
+            Self::Quorum | Self::Cluster | Self::Voters | Self::PossibleVoters => {
+                "no controller has reported the voters"
+            }
+            Self::ExpectedBrokers | Self::KnownBrokers | Self::Nodes => "no broker is known: add one with -b HOST:PORT",
+            Self::ExpectedControllers | Self::Controllers => {
+                "no controller is known: add a running one with -C HOST:PORT, or one that isn't running yet with -C \
+                 ID@HOST:PORT"
+            }
+        }
+    }
+}

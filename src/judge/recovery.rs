@@ -1,0 +1,84 @@
+//! The advice for nodes that are down.
+
+use crate::checks::start_obstacles::obstacles;
+use crate::judge::actions::simple;
+use crate::judge::outages::Outage;
+use crate::kafka::error::is_connection_error;
+use crate::probe::snapshot::{ErrorKind, NodeKind};
+use crate::report::{Action, CHOOSE_DIRECTION, DIRECTION_WITHOUT_MIGRATION_ZNODE, START_NODE};
+use crate::signals::brokers::any_in_mode;
+use crate::signals::deltas::METADATA_EXISTS;
+use crate::signals::migration_state::MIGRATION_STATE;
+use crate::signals::subject::{Subject, dedup_nodes, list};
+use crate::signals::topics::HAS_REPLICAS;
+use crate::signals::values::{BrokerMode, Phase, ZkMigrationState};
+use crate::signals::view::ClusterView;
+
+pub(crate) fn start_nodes(outages: &[Outage], view: &ClusterView<'_>) -> Vec<Action> {
+    let may_go_back = may_go_back(view) && view.phase() != Phase::OnZookeeper;
+    let lacks_metadata = METADATA_EXISTS.read(view, Subject::Quorum).is_ok_and(|exists| !exists.value);
+    let must_start = |outage: &&Outage| match outage.node {
+        // On the way back, a broker that is restarting is down too, and the controllers must stay stopped.
+        Some(Subject::Controller(_)) => !may_go_back,
+        // Brokers that register with formatted controllers drop their replicas.
+        _ => outage.kind != NodeKind::Broker || !lacks_metadata,
+    };
+    let down: Vec<&Outage> = outages.iter().filter(|outage| outage.is_down()).filter(must_start).collect();
+    let roles: Vec<Subject> = down.iter().filter_map(|outage| outage.node).collect();
+    let (names, mut nodes) = (list(&roles), roles.clone());
+    dedup_nodes(&mut nodes);
+    let have_hung = down.iter().all(|outage| outage.has_hung());
+    let is_empty = |node: &Subject| HAS_REPLICAS.read(view, *node).is_ok_and(|has_replicas| !has_replicas.value);
+    let text = match (have_hung, nodes.as_slice()) {
+        (_, [node @ Subject::Broker(id)]) if is_empty(node) => {
+            format!(
+                "Start {names}, or finish its removal with kraft-check gate remove-broker {id}. It has no replicas."
+            )
+        }
+        (false, _) => format!("Start {}{} before you restart another node.", names, start_mode(&nodes, view)),
+        (true, [_]) => format!("Check or restart {names} before you restart another node."),
+        (true, _) => format!("Check {names}. If a restart is necessary, restart one node at a time."),
+    };
+    // The queue of a frozen process fills up, and then its port looks like that of a dead host.
+    let may_hang = down.iter().any(|outage| outage.error.kind == ErrorKind::ConnectTimedOut);
+    let if_running = if may_hang { " If the process is still running, it hangs, so restart it." } else { "" };
+    let text = if have_hung { text } else { text + if_running + &obstacles(&roles, view) };
+    let explain = down.first().map_or(START_NODE, |outage| outage.error.kind.id());
+    let start = (!nodes.is_empty()).then(|| Action {
+        one_at_a_time: nodes.len() == 1 || down.iter().any(|outage| outage.has_hung()),
+        nodes,
+        ..simple(START_NODE, explain, text)
+    });
+    let choose_direction = || {
+        let (id, text) = CHOOSE_DIRECTION;
+        let text = if view.phase() == Phase::GoingBack { DIRECTION_WITHOUT_MIGRATION_ZNODE } else { text };
+        simple(id, id, text.to_owned())
+    };
+    start.into_iter().chain(may_go_back.then(choose_direction)).collect()
+}
+
+/// Set while only one mode is right: a broker that starts in KRaft mode too early drops its replicas.
+fn start_mode(nodes: &[Subject], view: &ClusterView<'_>) -> &'static str {
+    let is_waiting = MIGRATION_STATE
+        .read(view, Subject::Quorum)
+        .is_ok_and(|state| state.value == ZkMigrationState::PreMigration && state.upper.is_none());
+    let is_underway = any_in_mode(view, BrokerMode::Migration);
+    let are_brokers = nodes.iter().all(|node| matches!(node, Subject::Broker(_)));
+    if is_waiting && is_underway && are_brokers {
+        " in migration mode, not in KRaft mode, because Kafka has not migrated the metadata. Don't delete directories \
+         that end in -stray or -delete. Wait until all replicas are in sync"
+    } else {
+        ""
+    }
+}
+
+/// Whether the controllers may have been stopped on the way back to ZooKeeper: all are down, and no broker is known to
+/// run KRaft.
+fn may_go_back(view: &ClusterView<'_>) -> bool {
+    let controllers: Vec<_> = view.probe.nodes_of(NodeKind::Controller).collect();
+    !controllers.is_empty()
+        && controllers
+            .iter()
+            .all(|node| node.api_versions.result.as_ref().is_err_and(|error| is_connection_error(error.kind)))
+        && !any_in_mode(view, BrokerMode::Kraft)
+}

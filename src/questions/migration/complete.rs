@@ -1,0 +1,93 @@
+//! Evaluates a snapshot against stages, health checks and guards.
+//!
+//! The worst status decides the verdict: blocked, not yet, unknown, complete. Unknown never counts as complete.
+
+use crate::checks::health::HEALTH;
+use crate::checks::step::Stage;
+use crate::judge::answer::{Answer, report};
+use crate::judge::evaluated::{Evaluated, verdict};
+use crate::judge::results::{Results, evaluate_checks};
+use crate::judge::summary::{failing_clause, first_clause, labelled, nothing_reached, of_node, stage_clause};
+use crate::judge::{outages, problems, stage_order};
+use crate::probe::snapshot::Snapshot;
+use crate::questions::health::cluster::healthy;
+use crate::questions::migration::position::stage_status;
+use crate::questions::migration::stages::{self, STAGES};
+use crate::report::summary::{Clause, Summary};
+use crate::report::{Problem, Question, Report, Verdict};
+use crate::signals::migration_state::MIGRATION_STATE;
+use crate::signals::subject::Subject;
+use crate::signals::values::ZkMigrationState;
+use crate::signals::view::ClusterView;
+
+/// Evaluates one stage and all guards against the last probe. An earlier probe confirms guards and shows changes.
+#[must_use]
+pub fn evaluate(stage: &'static Stage, snapshot: &Snapshot) -> Report {
+    evaluate_tables(&[stage], None, snapshot)
+}
+
+/// `only` limits the stage checks to one node. Health checks and guards always cover the whole cluster.
+#[must_use]
+pub fn evaluate_tables(tables: &[&'static Stage], only: Option<Subject>, snapshot: &Snapshot) -> Report {
+    judge_tables(tables, &Results::of(snapshot), only)
+}
+
+/// One report per stage, in the order of the migration.
+#[must_use]
+pub fn evaluate_stages(snapshot: &Snapshot) -> Vec<Report> {
+    let results = Results::of(snapshot);
+    STAGES.iter().map(|stage| judge_tables(&[stage], &results, None)).collect()
+}
+
+fn judge_tables(tables: &[&'static Stage], view: &Results<'_>, only: Option<Subject>) -> Report {
+    let first_table = tables.first().copied().unwrap_or(&HEALTH);
+    let checks = stages::checks_of(tables.iter().copied());
+    let with_health = tables.iter().any(|table| table.id == HEALTH.id);
+    let evaluated = evaluate_checks(&checks, with_health, view, only);
+    let verdict = verdict(evaluated.iter().map(|evaluated| evaluated.finding.status));
+    let outages = outages::outages(view);
+    let problems = problems::problems(verdict == Verdict::Unknown, &evaluated, &outages, view);
+    let stage = stage_status(first_table, &evaluated, view);
+    let answer = Answer {
+        question: if first_table.id == HEALTH.id { Question::Health } else { Question::Stage },
+        verdict,
+        summary: match only {
+            None => summary(first_table, verdict, &evaluated, &problems, view),
+            Some(node) => of_node(node, verdict, &evaluated, &problems),
+        },
+        stage,
+        stages: stage.iter().map(|stage| (stage.id, stage.verdict)).collect(),
+        problems,
+        actions: stage_order::actions(stage.and(Some(first_table)), with_health, &evaluated, &outages, view),
+        notices: Vec::new(),
+    };
+    report(answer, tables, only.as_slice(), evaluated, view)
+}
+
+fn summary(
+    stage: &Stage,
+    verdict: Verdict,
+    evaluated: &[Evaluated],
+    problems: &[Problem],
+    view: &ClusterView<'_>,
+) -> Summary {
+    if let Some(summary) = nothing_reached(view) {
+        return summary;
+    }
+    let is_health = stage.id == HEALTH.id;
+    let first_problem = || first_clause(problems);
+    let clause = match verdict {
+        Verdict::Complete if is_health => Some(Clause::new(healthy(view))),
+        // Its brokers can belong to another cluster than the one that is being migrated.
+        Verdict::Complete if never_used_zookeeper(view) => Some(Clause::new("this cluster has never used ZooKeeper")),
+        Verdict::Complete | Verdict::Done => stage_clause(stage.checks, verdict, evaluated),
+        Verdict::NotYet if !is_health => failing_clause(stage.checks, evaluated).or_else(first_problem),
+        Verdict::NotYet | Verdict::Blocked | Verdict::Unknown => first_problem(),
+    };
+    labelled(is_health, verdict, clause.unwrap_or_default())
+}
+
+fn never_used_zookeeper(view: &ClusterView<'_>) -> bool {
+    let state = MIGRATION_STATE.read(view, Subject::Quorum);
+    state.is_ok_and(|state| state.upper.is_none() && state.value == ZkMigrationState::BornInKraft)
+}

@@ -1,0 +1,63 @@
+//! Signs that somebody is rolling the migration back, while both directions are still safe.
+
+use crate::judge::actions::simple;
+use crate::probe::snapshot::NodeId;
+use crate::probe::snapshot::log::MIGRATION;
+use crate::questions::migration::checks::BROKER_RUNS_KRAFT;
+use crate::report::{Action, FORWARD_OR_BACK};
+use crate::signals::brokers;
+use crate::signals::log::LeaderLog;
+use crate::signals::values::BrokerMode;
+use crate::signals::view::ClusterView;
+
+/// Whether somebody might be going back to ZooKeeper, while both directions are safe. Brokers move to KRaft in the order
+/// of their ids, so it is a sign if a broker entered migration mode after one with a higher id had moved to KRaft, or if
+/// all brokers entered it after the metadata migration.
+pub fn may_have_begun(view: &ClusterView<'_>) -> bool {
+    let log = view.log().ok();
+    let registered = |id: NodeId| log.as_ref().and_then(|log| log.broker(id)).map(|registration| registration.epoch);
+    let in_mode = |wanted: BrokerMode| {
+        let brokers = view.known_brokers.iter().copied();
+        brokers.filter(move |id| brokers::has_mode(view, *id, wanted))
+    };
+    let on_kraft: Vec<NodeId> = in_mode(BrokerMode::Kraft).collect();
+    let is_back = |id: NodeId| on_kraft.iter().any(|other| *other > id && registered(id) >= registered(*other));
+    let migrated = log.as_ref().and_then(|log| log.records.states.last()).filter(|record| record.state == MIGRATION);
+    // The offset of a record in a snapshot is unknown, but lower than the end of the snapshot.
+    let snapshot_end = log.as_ref().and_then(|log| log.records.snapshot_end);
+    let migrated = migrated.and_then(|record| record.offset.or(snapshot_end));
+    let is_late = |id: &NodeId| migrated.is_some_and(|offset| registered(*id).is_some_and(|epoch| epoch > offset));
+    in_mode(BrokerMode::Migration).any(is_back)
+        || on_kraft.is_empty() && view.known_brokers.len() > 1 && view.known_brokers.iter().all(is_late)
+}
+
+/// Whether a snapshot of the metadata log hides if the brokers entered migration mode after the metadata migration.
+pub fn direction_is_hidden(view: &ClusterView<'_>) -> bool {
+    let is_hidden =
+        |log: LeaderLog<'_>| log.records.states.last().is_some_and(|it| it.state == MIGRATION && it.offset.is_none());
+    brokers::all_in_mode(view, BrokerMode::Migration) && view.log().is_ok_and(is_hidden)
+}
+
+/// Only a person knows the direction.
+pub(crate) fn forward_or_back(actions: Vec<Action>, view: &ClusterView<'_>) -> Vec<Action> {
+    if !actions.iter().any(is_towards_kraft) {
+        return actions;
+    }
+    if may_have_begun(view) {
+        let (id, text) = FORWARD_OR_BACK;
+        return vec![simple(id, id, text.to_owned())];
+    }
+    if direction_is_hidden(view) { actions.into_iter().map(mention_way_back).collect() } else { actions }
+}
+
+fn is_towards_kraft(action: &Action) -> bool {
+    action.id == BROKER_RUNS_KRAFT.reason.remedy.id
+}
+
+pub(crate) fn mention_way_back(action: Action) -> Action {
+    if !is_towards_kraft(&action) {
+        return action;
+    }
+    let warning = "If you are going back to ZooKeeper, run kraft-check gate rollback instead.";
+    Action { text: format!("{warning} {}", action.text), ..action }
+}

@@ -1,0 +1,171 @@
+//! Signals for the steps of the migration: settings that Kafka would refuse, and whose turn it is.
+
+use crate::kafka::releases::metadata_version::{level, level_name};
+use crate::probe::snapshot::{ApiVersions, Configs, ErrorKind, NodeId};
+use crate::signals::brokers::ZK_MIGRATION_READY;
+use crate::signals::configuration::{broker_configs, configs, inter_broker_listener};
+use crate::signals::evidence::Evidence;
+use crate::signals::quorum::is_caught_up;
+use crate::signals::releases::metadata_version;
+use crate::signals::subject::Subject;
+use crate::signals::turn::{HasTaken, Progress, broker_progress, declared_brokers, registered_brokers, turn};
+use crate::signals::values::BrokerMode;
+use crate::signals::view::ClusterView;
+use crate::signals::{
+    Known, Measurement, Signal, SignalResult, broker_id, controller_id, measured, response_evidence, signal, unknown,
+};
+
+/// Kafka 3.4 or later.
+pub const RELEASE_CAN_MIGRATE: Signal<bool> = signal("release that can migrate", |view, subject| {
+    let node = view.node(subject)?;
+    let release = node.versions().and_then(ApiVersions::release_before_migration);
+    let evidence = response_evidence(node, &node.api_versions, "ApiVersions", "ApiKeys");
+    Ok(Measurement::new(release.is_none(), evidence).with_examples(release.map(|release| format!("Kafka {release}"))))
+});
+
+/// Also true if someone has accepted the defects.
+pub const RELEASE_KEEPS_METADATA: Signal<bool> = signal("release that migrates all metadata", |view, subject| {
+    let node = view.node(subject)?;
+    let can_migrate = |api_versions: &&ApiVersions| api_versions.release_before_migration().is_none();
+    let releases = node.versions().filter(can_migrate).and_then(ApiVersions::releases);
+    let minor = releases.and_then(|(oldest, _)| oldest.minor_of_3()).filter(|minor| *minor < 7);
+    let defect = minor.map(|minor| match minor {
+        4 => "Kafka 3.4 doesn't migrate ACLs".to_owned(),
+        _ => format!("Kafka 3.{minor} migrates quotas under wrong names, KAFKA-16222"),
+    });
+    let evidence = response_evidence(node, &node.api_versions, "ApiVersions", "ApiKeys");
+    let is_safe = defect.is_none() || view.declared.accepts_defects;
+    Ok(Measurement::new(is_safe, evidence).with_examples(defect))
+});
+
+/// `inter.broker.protocol.version` is 3.4 or later. Kafka 3.8.1 and 3.9 need 3.6 (KAFKA-17457).
+pub const PROTOCOL_ALLOWS_MIGRATION: Signal<bool> =
+    signal("inter.broker.protocol.version that allows the migration", |view, subject| {
+        let (version, evidence) = protocol_version(view, subject)?;
+        let releases = view.node(subject)?.versions();
+        let newest = releases.and_then(ApiVersions::releases).and_then(|(_, newest)| newest.minor_of_3());
+        let required_level = if newest.is_some_and(|minor| minor >= 8) { LEVEL_3_6 } else { LEVEL_3_4 };
+        let is_new_enough = level(version).is_some_and(|level| level >= required_level);
+        Ok(Measurement::new(is_new_enough, evidence).with_examples([version.to_owned()]))
+    });
+
+/// Kafka 3.6 and older can't migrate a broker with several log directories.
+pub const LOG_DIRS_ALLOW_MIGRATION: Signal<bool> =
+    signal("log.dirs that the migration supports", log_dirs_allow_migration);
+
+pub const PROTOCOL_MATCHES_CONTROLLERS: Signal<bool> =
+    signal("inter.broker.protocol.version that matches metadata.version", |view, subject| {
+        let (version, evidence) = protocol_version(view, subject)?;
+        let Some(finalized) = metadata_version(view) else {
+            return unknown(ErrorKind::NotLoaded, "the metadata.version of the controllers is unknown", evidence);
+        };
+        let is_equal = level(version) == Some(finalized);
+        let example = format!("{version}, but metadata.version is {}", level_name(finalized));
+        Ok(Measurement::new(is_equal, evidence).with_examples([example]))
+    });
+
+/// The controllers accept a broker only if it has a listener with this name.
+pub const INTER_BROKER_LISTENER_MATCHES: Signal<bool> =
+    signal("inter.broker.listener.name of the brokers", |view, subject| {
+        let (configs, evidence) = configs(view, subject)?;
+        let of_brokers = inter_broker_listener(broker_configs(view)?);
+        let own = inter_broker_listener(configs);
+        let example = format!("{own}, but {of_brokers} on the brokers");
+        Ok(Measurement::new(own.eq_ignore_ascii_case(of_brokers), evidence).with_examples([example]))
+    });
+
+/// Without an authorizer, the controllers reject every change of an ACL.
+pub const HAS_AUTHORIZER_OF_BROKERS: Signal<bool> =
+    signal("authorizer.class.name, if the brokers have one", |view, subject| {
+        let (configs, evidence) = configs(view, subject)?;
+        let has_authorizer = |configs: &Configs| configs.value(AUTHORIZER).is_some();
+        measured(has_authorizer(configs) || !has_authorizer(broker_configs(view)?), evidence)
+    });
+
+const AUTHORIZER: &str = "authorizer.class.name";
+
+/// Levels of `metadata.version`: 3.4-IV0, 3.6-IV1, and 3.7-IV2 with directory ids (KIP-858).
+const LEVEL_3_4: i16 = 8;
+
+const LEVEL_3_6: i16 = 13;
+
+const LEVEL_WITH_DIRECTORIES: i16 = 17;
+
+fn log_dirs_allow_migration(view: &ClusterView<'_>, subject: Subject) -> SignalResult<bool> {
+    let (configs, evidence) = configs(view, subject)?;
+    let count = configs.value("log.dirs").map_or(1, |dirs| dirs.split(',').count());
+    if count < 2 {
+        return measured(true, evidence);
+    }
+    let (version, _) = protocol_version(view, subject)?;
+    let releases = view.node(subject)?.versions().and_then(ApiVersions::releases);
+    let is_too_old = releases.is_some_and(|(_, newest)| newest.minor() < (3, 7));
+    let is_allowed = !is_too_old && level(version).is_some_and(|level| level >= LEVEL_WITH_DIRECTORIES);
+    Ok(Measurement::new(is_allowed, evidence).with_examples([format!("{count} directories")]))
+}
+
+fn protocol_version<'a>(view: &ClusterView<'a>, subject: Subject) -> Known<(&'a str, Evidence)> {
+    let (configs, evidence) = configs(view, subject)?;
+    if let Some(version) = configs.value("inter.broker.protocol.version") {
+        return Ok((version, evidence));
+    }
+    unknown(ErrorKind::NotShown, "the node doesn't report inter.broker.protocol.version", evidence)
+}
+
+pub const IN_MIGRATION_MODE: Signal<bool> = signal("registration in migration mode", |view, subject| {
+    has_taken(broker_progress(view, broker_id(subject)?, HAS_LEFT_ZOOKEEPER)?)
+});
+
+pub const IN_KRAFT_MODE: Signal<bool> = signal("registration in KRaft mode", |view, subject| {
+    has_taken(broker_progress(view, broker_id(subject)?, RUNS_KRAFT)?)
+});
+
+pub const WITHOUT_MIGRATION_FLAG: Signal<bool> = signal("no migration flag, and caught up", |view, subject| {
+    has_taken(controller_progress(view, controller_id(subject)?)?)
+});
+
+pub const TURN_TO_ENTER_MIGRATION: Signal<bool> = signal("turn to restart in migration mode", |view, subject| {
+    turn(subject, declared_brokers(view)?, |node| broker_progress(view, broker_id(node)?, HAS_LEFT_ZOOKEEPER))
+});
+
+pub const TURN_TO_RUN_KRAFT: Signal<bool> = signal("turn to restart in KRaft mode", |view, subject| {
+    turn(subject, registered_brokers(view)?, |node| broker_progress(view, broker_id(node)?, RUNS_KRAFT))
+});
+
+/// The leader comes last: its restart causes an election, which finalizes the migration.
+pub const TURN_TO_FINALIZE: Signal<bool> = signal("turn to restart without the migration flag", |view, subject| {
+    let leader = view.live_leader()?.id();
+    let mut controllers: Vec<NodeId> = view.voters.union(&view.expected_controllers).copied().collect();
+    controllers.sort_by_key(|id| (*id == leader, *id));
+    turn(subject, controllers.into_iter().map(Subject::Controller), |node| {
+        controller_progress(view, controller_id(node)?)
+    })
+});
+
+const HAS_LEFT_ZOOKEEPER: HasTaken = |mode| mode >= BrokerMode::Migration;
+
+const RUNS_KRAFT: HasTaken = |mode| mode == BrokerMode::Kraft;
+
+fn has_taken(progress: Progress) -> SignalResult<bool> {
+    measured(progress == Progress::Taken, None)
+}
+
+fn controller_progress(view: &ClusterView<'_>, id: NodeId) -> Known<Progress> {
+    let subject = Subject::Controller(id);
+    view.live_leader()?;
+    Ok(match ZK_MIGRATION_READY.read(view, subject) {
+        Ok(flag) if is_caught_up(view, id) => {
+            if flag.value {
+                Progress::NotTaken
+            } else {
+                Progress::Taken
+            }
+        }
+        _ => Progress::Restarting,
+    })
+}
+
+/// Broker and controller ids share one namespace.
+pub const ID_IS_FREE: Signal<bool> = signal("id that no broker has", |view, subject| {
+    measured(!view.known_brokers.contains(&controller_id(subject)?), None)
+});

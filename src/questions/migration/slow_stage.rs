@@ -1,0 +1,45 @@
+//! Detects a rolling restart that has stalled.
+
+use std::time::Duration;
+
+use crate::checks::Severity;
+use crate::probe::snapshot::NodeId;
+use crate::questions::migration::stages::STAGES;
+use crate::report::text::{format_age, sentence};
+use crate::report::{Fix, Problem, StageStatus, Verdict};
+use crate::signals::brokers::BROKER_MODE;
+use crate::signals::subject::Subject;
+use crate::signals::values::BrokerMode;
+use crate::signals::view::ClusterView;
+
+pub(crate) const SLOW_STAGE_FIX: &str =
+    "Take the next step that kraft-check status shows. If the pause is intended, increase --slow-after.";
+
+/// Each restart registers a broker, so the newest registration shows when the stage last made progress.
+pub(crate) fn slow_stage(stage: StageStatus, slow_after: Duration, view: &ClusterView<'_>) -> Option<Problem> {
+    let uses_zookeeper = |id: &NodeId| {
+        BROKER_MODE.read(view, Subject::Broker(*id)).is_ok_and(|mode| mode.upper_bound() < BrokerMode::Kraft)
+    };
+    // Once all brokers run KRaft, a pause of some days is intended.
+    if stage.verdict != Verdict::NotYet || !view.known_brokers.iter().any(uses_zookeeper) {
+        return None;
+    }
+    let log = view.log().ok()?.records;
+    let age = u64::try_from(log.last_append.checked_sub(log.newest_registration_at()?)?).ok()?;
+    let age = Duration::from_millis(age);
+    let StageStatus { id, number, .. } = stage;
+    let clause = format!("stage {number} of {}, {id}, has made no progress for {}", STAGES.len(), format_age(age));
+    (age > slow_after).then(|| Problem {
+        id: SLOW_STAGE,
+        check: None,
+        error: None,
+        severity: Severity::Error,
+        nodes: Vec::new(),
+        message: sentence(&clause),
+        clause,
+        fix: Fix::Text(SLOW_STAGE_FIX.to_owned()),
+    })
+}
+
+/// The problem of a stage that takes longer than `--slow-after`.
+pub const SLOW_STAGE: &str = "stage-slow";

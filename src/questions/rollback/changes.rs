@@ -1,0 +1,94 @@
+//! What a rollback changes in the properties files and in ZooKeeper.
+
+use std::collections::BTreeMap;
+
+use crate::checks::config_changes::{
+    ACL_AUTHORIZER, AUTHORIZER, BOOTSTRAP_SERVERS, CONTROLLER_LISTENERS, MIGRATION_FLAG, PROTOCOL_MAP,
+    STANDARD_AUTHORIZER, ZOOKEEPER, configurations, own_value, replace_unknown_authorizer, restore_zookeeper_login,
+    with_entry,
+};
+use crate::checks::remedy::ConfigChange;
+use crate::kafka::releases::metadata_version::level_name;
+use crate::probe::snapshot::Znodes;
+use crate::signals::quorum::VOTERS;
+use crate::signals::releases::metadata_version;
+use crate::signals::rollback_step::belongs_to_controllers;
+use crate::signals::subject::Subject;
+use crate::signals::view::ClusterView;
+use crate::signals::zookeeper::{shell, znodes};
+
+/// For a KRaft broker on the way back to ZooKeeper.
+pub(crate) fn return_to_migration_mode(view: &ClusterView<'_>, broker: Subject) -> ConfigChange {
+    let zookeeper = configurations(view).find_map(|configs| configs.value(ZOOKEEPER)).map(ToOwned::to_owned);
+    // The controllers reject a broker with another version.
+    let version = metadata_version(view).map(|level| level_name(level).split(' ').take(1).collect());
+    let mut change = ConfigChange {
+        set: BTreeMap::from([
+            (MIGRATION_FLAG, Some("true".to_owned())),
+            (ZOOKEEPER, zookeeper),
+            ("inter.broker.protocol.version", version),
+        ]),
+        rename: BTreeMap::from([("node.id", "broker.id")]),
+        remove: vec!["process.roles"],
+        ..ConfigChange::default()
+    };
+    restore_zookeeper_login(&mut change, view, broker);
+    // A probe for stages doesn't read the configuration of KRaft brokers, but all nodes have the same authorizer.
+    let authorizer = own_value(view, broker, AUTHORIZER);
+    match authorizer.or_else(|| configurations(view).find_map(|configs| configs.reported(AUTHORIZER))) {
+        Some("") => {}
+        Some(ACL_AUTHORIZER | STANDARD_AUTHORIZER) => {
+            change.set.insert(AUTHORIZER, Some(ACL_AUTHORIZER.to_owned()));
+        }
+        Some(other) => change.note = Some(format!("Replace {other} by its version for ZooKeeper.")),
+        None => replace_unknown_authorizer(&mut change, "StandardAuthorizer", "AclAuthorizer"),
+    }
+    change
+}
+
+/// For a broker in migration mode that leaves the migration.
+pub(crate) fn return_to_zookeeper(view: &ClusterView<'_>, broker: Subject) -> ConfigChange {
+    let mut change =
+        ConfigChange { remove: vec![MIGRATION_FLAG, VOTERS, CONTROLLER_LISTENERS], ..ConfigChange::default() };
+    if own_value(view, broker, BOOTSTRAP_SERVERS).is_some_and(|servers| !servers.is_empty()) {
+        change.remove.push(BOOTSTRAP_SERVERS);
+    }
+    let (Some(map), Some(listeners)) =
+        (own_value(view, broker, PROTOCOL_MAP), own_value(view, broker, CONTROLLER_LISTENERS))
+    else {
+        change.set.insert(PROTOCOL_MAP, None);
+        return change;
+    };
+    let without = |map: String, listener: &str| with_entry(&map, listener.trim(), "").trim_end_matches(',').to_owned();
+    match listeners.split(',').fold(map.to_owned(), without) {
+        remaining if remaining.is_empty() => change.remove.push(PROTOCOL_MAP),
+        remaining => _ = change.set.insert(PROTOCOL_MAP, Some(remaining)),
+    }
+    change
+}
+
+/// The commands that make a broker the controller, once all KRaft controllers are stopped. Empty if a broker is the
+/// controller.
+pub fn commands_to_leave_controllers(view: &ClusterView<'_>) -> Vec<String> {
+    let Ok((znodes, _)) = znodes(view, "/controller") else { return Vec::new() };
+    if !belongs_to_controllers(znodes) {
+        return Vec::new();
+    }
+    let epoch = higher_epoch(znodes, view).map(|epoch| format!("set /controller_epoch {epoch}"));
+    let deletions = ["/controller", "/migration"].map(|path| format!("delete {path}"));
+    epoch.into_iter().chain(deletions).map(|command| shell(view, &command)).collect()
+}
+
+/// More elections than there can be while the controllers are stopped.
+const ELECTIONS_MAX: i32 = 20;
+
+/// The new value of `/controller_epoch`, if the present one is too low. The state of each partition has the epoch of the
+/// KRaft controller that changed it last, and a controller can't change the state of a later epoch (KAFKA-20488).
+fn higher_epoch(znodes: &Znodes, view: &ClusterView<'_>) -> Option<i32> {
+    let of_quorum = view.live_leader().ok().map(|leader| leader.quorum_info.epoch);
+    let of_controller = znodes.controller.map(|znode| znode.kraft_epoch);
+    let of_migration = znodes.migration.and_then(|znode| znode.controller_epoch);
+    let newest = [of_quorum, of_controller, of_migration].into_iter().flatten().max()?;
+    let required = newest.saturating_add(ELECTIONS_MAX);
+    (znodes.controller_epoch? < required).then(|| required.saturating_add(ELECTIONS_MAX))
+}

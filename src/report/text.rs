@@ -1,0 +1,60 @@
+//! Turns clauses into sentences and back, and formats times.
+
+use std::time::Duration;
+use std::time::UNIX_EPOCH;
+
+use crate::probe::snapshot::Timestamp;
+
+/// Names that keep their first letter within a sentence.
+const PROPER: [&str; 6] = ["Kafka", "KRaft", "ZooKeeper", "Metadata", "DescribeQuorum", "ApiVersions"];
+
+/// Capitalizes the first letter unless the text starts with an address, and adds a period.
+pub(crate) fn sentence(clause: impl Into<String>) -> String {
+    let mut text: String = clause.into();
+    let word = text.split(' ').next().unwrap_or_default();
+    let is_address = word.trim_end_matches([':', ',', '.']).contains([':', '.']);
+    if let Some(first) = text.get_mut(..1).filter(|_| !is_address) {
+        first.make_ascii_uppercase();
+    }
+    if !text.ends_with(['.', '!', '?']) {
+        text.push('.');
+    }
+    text
+}
+
+/// The sentence as it reads after a colon, without its period.
+pub(crate) fn clause(sentence: &str) -> String {
+    lowercase_first(sentence.strip_suffix('.').unwrap_or(sentence))
+}
+
+/// Names such as `Kafka` keep their first letter.
+pub(crate) fn lowercase_first(text: &str) -> String {
+    let word = text.split([' ', ':', ',']).next().unwrap_or_default();
+    let is_name = PROPER.contains(&word) || word.chars().skip(1).any(char::is_uppercase);
+    let mut chars = text.chars();
+    match chars.next() {
+        Some(first) if !is_name => first.to_lowercase().chain(chars).collect(),
+        _ => text.to_owned(),
+    }
+}
+
+/// Rounds down to a unit of which there are at least two, such as `36 hours`.
+pub(crate) fn format_age(age: Duration) -> String {
+    let seconds = age.as_secs();
+    let units = [(86_400, "days"), (3_600, "hours"), (60, "minutes")];
+    let (size, unit) = units.into_iter().find(|(size, _)| seconds >= 2 * size).unwrap_or((1, "s"));
+    format!("{} {unit}", seconds / size)
+}
+
+/// RFC 3339, in UTC.
+pub(crate) fn time(timestamp: Timestamp) -> String {
+    // The format ends with the year 9999. Only a manipulated recording exceeds it.
+    let milliseconds = timestamp.0.min(253_402_300_799_999);
+    humantime::format_rfc3339_millis(UNIX_EPOCH + Duration::from_millis(milliseconds)).to_string()
+}
+
+/// For example `2026-12-24 at 22:25 UTC`.
+pub(crate) fn minute(timestamp: Timestamp) -> String {
+    let text = time(timestamp);
+    format!("{} at {} UTC", text.get(..10).unwrap_or_default(), text.get(11..16).unwrap_or_default())
+}
