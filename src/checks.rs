@@ -1,4 +1,4 @@
-//! Types and builders for stages and checks.
+//! What a check consists of. The submodules have its parts, the guards, and the checks that several subjects share.
 
 pub mod cause;
 pub mod commands;
@@ -20,239 +20,184 @@ pub mod step;
 pub mod stop;
 pub mod zookeeper;
 
+use std::collections::BTreeSet;
+
 use strum::IntoStaticStr;
 
 use crate::checks::cause::Cause;
-use crate::checks::conditions::AppliesWhen;
+use crate::checks::conditions::Condition;
 use crate::checks::manual_steps::ManualStep;
-use crate::checks::remedy::{Alternative, ConfigChange, EMPTY_REMEDY, Remedy, Targets};
-use crate::checks::scope::Subjects;
+use crate::checks::remedy::{Alternative, Remedy};
+use crate::checks::scope::Scope;
 use crate::signals::assertion::Assertion;
-use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;
 
+/// What every check must state. [`check`] turns it into a [`Check`], whose methods add the optional parts.
+///
+/// `passed`, `failed` and `unknown` are sentences without the final period. `{node}` becomes a name such as `broker 2`,
+/// `{value}` the observed value, and `{examples}` the first few items behind that value.
+pub(crate) struct Definition {
+    /// Scripts use the id, so it never changes and is never reused.
+    pub(crate) id: &'static str,
+    pub(crate) scope: Scope,
+    pub(crate) assertion: Assertion,
+    pub(crate) failure: Failure,
+    /// Follows a count in summaries, such as `run KRaft` in `2 of 3 brokers run KRaft`.
+    pub(crate) predicate: &'static str,
+    pub(crate) passed: &'static str,
+    pub(crate) failed: &'static str,
+    /// The error that hides the value follows after a colon.
+    pub(crate) unknown: &'static str,
+    /// Why the check matters.
+    pub(crate) because: &'static str,
+    /// A KIP, JIRA number, Kafka source file or protocol field.
+    pub(crate) source: &'static str,
+    pub(crate) manual_steps: &'static [&'static ManualStep],
+    pub(crate) remedy: Remedy,
+}
+
+/// What every guard must state. A guard finds a state in which waiting doesn't help, and blocks every stage.
+pub(crate) struct Danger {
+    pub(crate) id: &'static str,
+    pub(crate) scope: Scope,
+    /// The danger exists if all of these hold for one subject, in two probes.
+    pub(crate) conditions: &'static [Assertion],
+    pub(crate) danger: &'static str,
+    pub(crate) because: &'static str,
+    pub(crate) source: &'static str,
+    pub(crate) manual_steps: &'static [&'static ManualStep],
+    pub(crate) remedy: Remedy,
+}
+
+/// A requirement of a stage, a gate or health. `Definition` describes the fields that no method sets.
 #[derive(Debug)]
 pub struct Check {
     pub id: &'static str,
-    pub of: Subjects,
-    pub demand: Assertion,
-    /// If false, an unknown value doesn't prevent completion, unless a response was lost.
-    pub required: bool,
-    pub when: Option<AppliesWhen>,
-    /// Predicate for summaries, such as `run KRaft` in `2 of 3 brokers run KRaft`.
-    pub claim: &'static str,
-    pub texts: Texts,
-    /// `None` if a failure only means that the next step of the migration is due.
-    pub severity: Option<Severity>,
-    /// Whether a person must fix a failure before anything else, because waiting doesn't help.
-    pub blocks: bool,
-    /// Whether a node that is down explains a failure.
-    pub follows_outage: bool,
-    pub reason: Reason,
-    pub causes: &'static [Cause],
-}
-
-/// One sentence for each result, without the final period. `{node}` is replaced by a name such as `broker 2`,
-/// `{value}` by the observed value, and `{examples}` by the first few items behind it. The reason follows `unknown`
-/// after a colon.
-#[derive(Debug, Clone, Copy)]
-pub struct Texts {
+    pub scope: Scope,
+    pub assertion: Assertion,
+    pub failure: Failure,
+    pub predicate: &'static str,
     pub passed: &'static str,
     pub failed: &'static str,
     pub unknown: &'static str,
+    pub because: &'static str,
+    pub source: &'static str,
+    pub manual_steps: &'static [&'static ManualStep],
+    pub remedy: Remedy,
+    pub is_optional: bool,
+    pub when: Option<&'static Condition>,
+    pub causes: &'static [Cause],
+    pub cheaper: Option<Alternative>,
+    pub never: Option<&'static str>,
+}
+
+/// What it means if a check fails.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Failure {
+    /// Not yet, but nothing is wrong. The remedy is the next step.
+    StepDue,
+    /// Not yet, and reported as a problem.
+    Problem(Severity),
+    /// Like `Problem`, but not reported separately if a node that is down explains it.
+    Symptom(Severity),
+    /// Blocked, because waiting doesn't help. A person must apply the remedy first.
+    Blocker(Severity),
 }
 
 /// How urgent a problem is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, IntoStaticStr)]
 #[strum(serialize_all = "snake_case")]
 pub enum Severity {
-    /// Deserves attention, but affects no verdict. Reports list it as a warning.
-    Notice,
     /// A node is down, or the cluster isn't healthy.
     Error,
     /// Clients or data are affected: offline partitions, a lost quorum, or a dangerous situation.
     Critical,
 }
 
-#[derive(Debug, Clone, Copy)]
-pub struct Reason {
-    pub because: &'static str,
-    /// KIP, JIRA number, Kafka source file or protocol field.
-    pub source: &'static str,
-    /// The URL of a page in Kafka's documentation.
-    pub documentation: Option<&'static str>,
-    pub manual_steps: &'static [&'static ManualStep],
-    /// Cheaper than `remedy`, and applied instead where its facts are proven.
-    pub cheaper: Option<Alternative>,
-    pub remedy: Remedy,
-    pub never: Option<&'static str>,
-}
-
-const EMPTY_REASON: Reason = Reason {
-    because: "",
-    source: "",
-    documentation: None,
-    manual_steps: &[],
-    cheaper: None,
-    remedy: EMPTY_REMEDY,
-    never: None,
-};
-
-const EMPTY_TEXTS: Texts = Texts { passed: "", failed: "", unknown: "" };
-
-pub(crate) const fn check(id: &'static str, of: Subjects, demand: Assertion) -> Check {
+pub(crate) const fn check(definition: Definition) -> Check {
     Check {
-        id,
-        of,
-        demand,
-        required: true,
+        id: definition.id,
+        scope: definition.scope,
+        assertion: definition.assertion,
+        failure: definition.failure,
+        predicate: definition.predicate,
+        passed: definition.passed,
+        failed: definition.failed,
+        unknown: definition.unknown,
+        because: definition.because,
+        source: definition.source,
+        manual_steps: definition.manual_steps,
+        remedy: definition.remedy,
+        is_optional: false,
         when: None,
-        claim: "",
-        texts: EMPTY_TEXTS,
-        severity: None,
-        blocks: false,
-        follows_outage: false,
-        reason: EMPTY_REASON,
         causes: &[],
+        cheaper: None,
+        never: None,
     }
 }
 
-/// A dangerous state in which waiting doesn't help. Blocks every stage.
-pub(crate) const fn guard(
-    id: &'static str,
-    of: Subjects,
-    conditions: &'static [Assertion],
-    danger: &'static str,
-) -> Check {
-    check(id, of, Assertion::NotAll(conditions)).severity(Severity::Critical).blocks().texts(
-        "no node is affected",
-        danger,
-        "can't complete the safety check for {node}",
-    )
+pub(crate) const fn guard(danger: Danger) -> Check {
+    check(Definition {
+        id: danger.id,
+        scope: danger.scope,
+        assertion: Assertion::NotAll(danger.conditions),
+        failure: Failure::Blocker(Severity::Critical),
+        predicate: "aren't affected",
+        passed: "no node is affected",
+        failed: danger.danger,
+        unknown: "can't complete the safety check for {node}",
+        because: danger.because,
+        source: danger.source,
+        manual_steps: danger.manual_steps,
+        remedy: danger.remedy,
+    })
 }
 
 impl Check {
-    pub(crate) const fn warns(self, failed: &'static str) -> Self {
-        self.severity(Severity::Notice).texts("", failed, "")
-    }
-
-    /// For a notice, which leads to no action.
-    pub(crate) const fn advice(self, advice: &'static str) -> Self {
-        self.remedy("", advice)
-    }
-
-    pub(crate) const fn documentation(self, documentation: Option<&'static str>) -> Self {
-        Self { reason: Reason { documentation, ..self.reason }, ..self }
-    }
-
+    /// Skips the check if its value can't exist in this setup. A lost response still makes the verdict unknown.
     pub(crate) const fn optional(self) -> Self {
-        Self { required: false, ..self }
+        Self { is_optional: true, ..self }
     }
 
-    pub(crate) const fn when(self, when: AppliesWhen) -> Self {
-        Self { when: Some(when), ..self }
+    /// Skips the check where the condition is false.
+    pub(crate) const fn when(self, condition: &'static Condition) -> Self {
+        Self { when: Some(condition), ..self }
     }
 
-    pub(crate) const fn predicate(self, claim: &'static str) -> Self {
-        Self { claim, ..self }
-    }
-
-    pub(crate) const fn texts(self, passed: &'static str, failed: &'static str, unknown: &'static str) -> Self {
-        Self { texts: Texts { passed, failed, unknown }, ..self }
-    }
-
-    pub(crate) const fn severity(self, severity: Severity) -> Self {
-        Self { severity: Some(severity), ..self }
-    }
-
-    pub(crate) const fn blocks(self) -> Self {
-        Self { blocks: true, ..self }
-    }
-
-    pub(crate) const fn follows_outage(self) -> Self {
-        Self { follows_outage: true, ..self }
-    }
-
-    /// Whether a failure is a danger that a second probe must confirm.
-    pub fn is_guard(&self) -> bool {
-        matches!(self.demand, Assertion::NotAll(_))
-    }
-
-    pub(crate) const fn because(self, because: &'static str) -> Self {
-        Self { reason: Reason { because, ..self.reason }, ..self }
-    }
-
-    pub(crate) const fn source(self, source: &'static str) -> Self {
-        Self { reason: Reason { source, ..self.reason }, ..self }
-    }
-
-    pub(crate) const fn manual_steps(self, manual_steps: &'static [&'static ManualStep]) -> Self {
-        Self { reason: Reason { manual_steps, ..self.reason }, ..self }
-    }
-
+    /// Lists the possible causes of a failure, if there are several.
     pub(crate) const fn causes(self, causes: &'static [Cause]) -> Self {
         Self { causes, ..self }
     }
 
-    /// The methods below describe this remedy further.
-    pub(crate) const fn remedy(self, id: &'static str, advice: &'static str) -> Self {
-        self.cured_by(Remedy::new(id, advice))
-    }
-
-    pub(crate) const fn cured_by(self, remedy: Remedy) -> Self {
-        Self { reason: Reason { remedy, ..self.reason }, ..self }
-    }
-
-    /// Applied instead of the remedy where the fact is proven.
+    /// Advises another remedy where a fact is proven.
     pub(crate) const fn or_cheaper(self, only_where: fn(&ClusterView<'_>) -> bool, remedy: Remedy) -> Self {
-        let cheaper = Some(Alternative { only_where, remedy });
-        Self { reason: Reason { cheaper, ..self.reason }, ..self }
+        Self { cheaper: Some(Alternative { only_where, remedy }), ..self }
     }
 
+    /// Names a tempting action that does harm.
     pub(crate) const fn never(self, never: &'static str) -> Self {
-        Self { reason: Reason { never: Some(never), ..self.reason }, ..self }
+        Self { never: Some(never), ..self }
     }
 
-    pub(crate) const fn one_at_a_time(self) -> Self {
-        let remedy = self.reason.remedy.one_at_a_time();
-        self.cured_by(remedy)
-    }
-}
-
-/// Describe the remedy further.
-impl Check {
-    pub(crate) const fn on(self, on: Targets) -> Self {
-        let remedy = Remedy { on, ..self.reason.remedy };
-        self.cured_by(remedy)
-    }
-
-    pub(crate) const fn after_pause(self, advice: &'static str) -> Self {
-        let remedy = Remedy { after_pause: Some(advice), ..self.reason.remedy };
-        self.cured_by(remedy)
-    }
-
-    pub(crate) const fn config(self, config: fn(&ClusterView<'_>, Subject) -> ConfigChange) -> Self {
-        let remedy = Remedy { config: Some(config), ..self.reason.remedy };
-        self.cured_by(remedy)
-    }
-
-    pub(crate) const fn commands(self, commands: fn(&ClusterView<'_>, Subject) -> Vec<String>) -> Self {
-        let remedy = Remedy { commands: Some(commands), ..self.reason.remedy };
-        self.cured_by(remedy)
-    }
-
-    pub(crate) const fn irreversible(self) -> Self {
-        let remedy = Remedy { irreversible: true, ..self.reason.remedy };
-        self.cured_by(remedy)
-    }
-}
-
-pub(crate) fn unique(checks: impl Iterator<Item = &'static Check>) -> Vec<&'static Check> {
-    let mut unique: Vec<&'static Check> = Vec::new();
-    for check in checks {
-        if unique.iter().all(|other| other.id != check.id) {
-            unique.push(check);
+    /// `None` if a failure only means that the next step is due.
+    pub fn severity(&self) -> Option<Severity> {
+        match self.failure {
+            Failure::StepDue => None,
+            Failure::Problem(severity) | Failure::Symptom(severity) | Failure::Blocker(severity) => Some(severity),
         }
     }
-    unique
+
+    pub fn blocks(&self) -> bool {
+        matches!(self.failure, Failure::Blocker(_))
+    }
+
+    pub fn is_guard(&self) -> bool {
+        matches!(self.assertion, Assertion::NotAll(_))
+    }
+}
+
+/// Keeps the first check with each id, so a condition in a later list doesn't narrow it.
+pub(crate) fn unique(checks: impl IntoIterator<Item = &'static Check>) -> Vec<&'static Check> {
+    let mut ids = BTreeSet::new();
+    checks.into_iter().filter(|check| ids.insert(check.id)).collect()
 }

@@ -37,9 +37,9 @@ use crate::questions::wait::event::Listener;
 use crate::render::explain::output::{Stages, Topics};
 use crate::render::{Document, Literal, SCHEMA, explain};
 use crate::report::diagnosis::Diagnosis;
-use crate::report::exit::Exit;
+use crate::report::exit::{self, Exit};
 use crate::report::settings::Settings;
-use crate::report::{Note, Report, exit};
+use crate::report::{Report, Warning};
 
 pub use crate::commands::goal::Goal;
 pub use crate::commands::wait::Waiter;
@@ -190,7 +190,7 @@ fn explain_topic(name: Option<&str>) -> RunResult {
 struct Observation {
     snapshot: Snapshot,
     recording: Option<(PathBuf, String)>,
-    warnings: Vec<Note>,
+    warnings: Vec<Warning>,
     /// None for a recording.
     access: Option<ClientSecurity>,
 }

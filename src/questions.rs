@@ -13,7 +13,8 @@ mod tests;
 pub mod upgrade;
 pub mod wait;
 
-use crate::checks::scope::Subjects;
+use crate::checks::notice::{self, Notice};
+use crate::checks::scope::Scope;
 use crate::checks::shared::notices::NOTICES;
 use crate::checks::step::{Gate, Stage};
 use crate::checks::stop::{self, TOPICS_UNAVAILABLE};
@@ -36,7 +37,7 @@ pub struct Question {
     /// Follows `you can` if there are several steps.
     pub summary: Option<&'static str>,
     /// The nodes that `--only` accepts.
-    pub only: Option<Subjects>,
+    pub only: Option<Scope>,
     pub depth: Depth,
     pub answer: Answer,
 }
@@ -118,9 +119,9 @@ pub fn every_check() -> Vec<&'static Check> {
 
 /// Every check whose failure is a warning, once.
 #[must_use]
-pub fn every_notice() -> Vec<&'static Check> {
+pub fn every_notice() -> Vec<&'static Notice> {
     let of_tables = stages::all().flat_map(|stage| stage.notices).chain(every_gate().flat_map(|gate| gate.notices));
-    unique(NOTICES.iter().chain(of_tables).chain([&TOPICS_UNAVAILABLE]).chain(since::NOTICES))
+    notice::unique(NOTICES.iter().chain(of_tables).chain([&TOPICS_UNAVAILABLE]).chain(since::NOTICES))
 }
 
 fn every_gate() -> impl Iterator<Item = &'static Gate> {

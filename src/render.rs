@@ -19,9 +19,9 @@ pub mod status_line;
 use clap::ValueEnum;
 
 use crate::kafka::shell::is_invisible;
-use crate::report::exit::Exit;
+use crate::report::exit::{self, Exit};
 use crate::report::warning::WarningKind;
-use crate::report::{Note, Report, exit};
+use crate::report::{Report, Warning};
 
 pub use crate::render::status_line::status_line;
 
@@ -78,11 +78,11 @@ pub struct Row {
     pub has_timed_out: bool,
     pub cluster_id: Option<String>,
     /// Those about settings, which a person must see although the line has no room for warnings.
-    pub warnings: Vec<Note>,
+    pub warnings: Vec<Warning>,
 }
 
 /// The warnings about settings that have no effect.
-pub(crate) fn about_settings(warnings: &[Note]) -> Vec<Note> {
+pub(crate) fn about_settings(warnings: &[Warning]) -> Vec<Warning> {
     let ids = [WarningKind::KeyIgnored.id(), WarningKind::VariableIgnored.id(), WarningKind::PauseWithoutUnit.id()];
     warnings.iter().filter(|warning| ids.contains(&warning.id)).cloned().collect()
 }

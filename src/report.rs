@@ -102,7 +102,7 @@ pub struct FindingCause {
 
 /// Something that could not be checked, or that deserves attention. It doesn't affect the verdict.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Note {
+pub struct Warning {
     pub id: &'static str,
     /// `None` for an endpoint whose node id is unknown.
     pub subject: Option<Subject>,
@@ -336,7 +336,7 @@ pub struct Report {
     pub latencies: Vec<NodeLatency>,
     /// The number of metadata records that each KRaft broker has not applied yet.
     pub metadata_lag: Vec<(NodeId, u64)>,
-    pub warnings: Vec<Note>,
+    pub warnings: Vec<Warning>,
     pub actions: Vec<Action>,
     /// The name of the cluster in the config file.
     pub cluster_name: Option<String>,

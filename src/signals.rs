@@ -149,23 +149,6 @@ impl<T> Signal<T> {
     pub fn read(&self, view: &ClusterView<'_>, subject: Subject) -> SignalResult<T> {
         (self.read)(view, subject)
     }
-
-    pub const fn is(self, value: T) -> (Self, Test<T>) {
-        (self, Test::Is(value))
-    }
-
-    pub const fn at_least(self, value: T) -> (Self, Test<T>) {
-        (self, Test::AtLeast(value))
-    }
-
-    pub const fn at_most(self, value: T) -> (Self, Test<T>) {
-        (self, Test::AtMost(value))
-    }
-
-    /// Compares only the lower bound. Guards use this, so they also fire if the upper bound is unknown.
-    pub const fn lower_bound_is(self, value: T) -> (Self, Test<T>) {
-        (self, Test::LowerBoundIs(value))
-    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

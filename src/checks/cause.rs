@@ -7,17 +7,17 @@ use crate::signals::view::ClusterView;
 #[derive(Debug)]
 pub struct Cause {
     /// A clause without names of nodes. The proof of a confirmed cause names them.
-    pub words: &'static str,
+    pub text: &'static str,
     /// How to distinguish this cause from the others.
     pub identified_by: &'static str,
     pub assess: fn(&ClusterView<'_>, Subject) -> CauseStatus,
     /// Set if the cause is an unmet condition of Kafka's `KRaftMigrationDriver`.
-    pub clause: Option<Clause>,
+    pub driver_condition: Option<DriverCondition>,
 }
 
 /// A condition that Kafka's `KRaftMigrationDriver` checks before it migrates the metadata.
 #[derive(Debug, Clone, Copy)]
-pub struct Clause {
+pub struct DriverCondition {
     pub id: &'static str,
     /// `{nodes}` is replaced by the nodes that the confirmed cause names.
     pub advice: &'static str,

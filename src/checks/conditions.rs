@@ -8,42 +8,54 @@ use crate::signals::migration_state::MIGRATION_STATE;
 use crate::signals::quorum::LIVE_LEADER;
 use crate::signals::subject::Subject;
 use crate::signals::topics::TOPIC_COUNT;
-use crate::signals::truth::{all, holds, not};
+use crate::signals::truth::{all, not};
 use crate::signals::values::{BrokerMode, ClusterMatch, Phase, ZkMigrationState};
 use crate::signals::view::ClusterView;
 use crate::signals::zookeeper::is_readable;
 use crate::signals::{SignalResult, measured};
 
+#[derive(Debug, Clone, Copy)]
+pub struct Condition {
+    /// Follows `applies only`.
+    pub text: &'static str,
+    pub holds: fn(&ClusterView<'_>, Subject) -> SignalResult<bool>,
+    /// If the condition is false, a check without subjects is skipped instead of unknown.
+    pub allows_no_subjects: bool,
+    /// Whether another check fails or is unknown whenever this condition is unknown. Then this check is skipped.
+    pub is_reported_elsewhere: bool,
+}
+
 pub(crate) const fn applies(
-    words: &'static str,
+    text: &'static str,
     holds: fn(&ClusterView<'_>, Subject) -> SignalResult<bool>,
-) -> AppliesWhen {
-    AppliesWhen { words, holds, allows_no_subjects: false, reported_by: &[] }
+) -> Condition {
+    Condition { text, holds, allows_no_subjects: false, is_reported_elsewhere: false }
 }
 
 /// A registration is only left over once no broker runs on ZooKeeper.
-pub(crate) const NO_BROKER_ON_ZOOKEEPER: AppliesWhen =
+pub(crate) static NO_BROKER_ON_ZOOKEEPER: Condition =
     applies("once no broker uses ZooKeeper", |view, subject| not(BROKER_ON_ZOOKEEPER.read(view, subject)));
 
 /// Every table has a check that fails, or is unknown, for a broker that doesn't respond.
-pub(crate) const BROKER_ANSWERS: AppliesWhen =
+pub(crate) static BROKER_ANSWERS: Condition =
     applies("to brokers that respond", |view, subject| measured(ANSWERS_AS_BROKER.read(view, subject).is_ok(), None));
 
-pub(crate) const BROKERS_DECLARED: AppliesWhen =
+pub(crate) static BROKERS_DECLARED: Condition =
     applies("with --expect-brokers", |view, _| measured(view.declared.brokers.is_some(), None));
 
-pub(crate) const BROKERS_AND_LEADER: AppliesWhen = AppliesWhen {
-    reported_by: &["quorum-has-leader"],
+pub(crate) static BROKERS_AND_LEADER: Condition = Condition {
+    // `quorum-has-leader` reports why the condition is unknown.
+    is_reported_elsewhere: true,
     ..applies("if a broker is known and the controller quorum has a leader", |view, subject| {
         all([measured(!view.known_brokers.is_empty(), None), LIVE_LEADER.read(view, subject)])
     })
 };
 
-pub(crate) const CONTROLLERS_DECLARED: AppliesWhen =
+pub(crate) static CONTROLLERS_DECLARED: Condition =
     applies("with --expect-controllers", |view, _| measured(view.declared.controllers.is_some(), None));
 
 /// A cluster that hasn't started the migration has no controllers.
-pub(crate) const CONTROLLERS_EXPECTED: AppliesWhen = AppliesWhen {
+pub(crate) static CONTROLLERS_EXPECTED: Condition = Condition {
     allows_no_subjects: true,
     ..applies("once a controller is running or a broker has joined the migration", |view, _| {
         measured(view.declared.controllers.is_some() || view.phase() != Phase::OnZookeeper, None)
@@ -51,31 +63,32 @@ pub(crate) const CONTROLLERS_EXPECTED: AppliesWhen = AppliesWhen {
 };
 
 /// A recording can be older than the request for log directories. Then only `GlobalTopicCount` reveals hidden topics.
-pub(crate) const TOPICS_COMPARED: AppliesWhen =
+pub(crate) static TOPICS_COMPARED: Condition =
     applies("if the brokers or controllers report how many topics exist", |view, subject| {
         let is_asked = view.brokers().any(|node| !node.log_dirs.was_skipped());
         measured(is_asked || TOPIC_COUNT.read(view, subject).is_ok(), None)
     });
 
 /// Also skips the check before a quorum exists, when there are no voters.
-pub(crate) const CONTROLLERS_DECLARED_IF_ANY: AppliesWhen =
-    AppliesWhen { allows_no_subjects: true, ..CONTROLLERS_DECLARED };
+pub(crate) static CONTROLLERS_DECLARED_IF_ANY: Condition =
+    Condition { allows_no_subjects: true, ..CONTROLLERS_DECLARED };
 
 /// Brokers in `--expect-brokers` are checked individually, but an unidentified address might be another broker.
-pub(crate) const BROKER_LIST_INCOMPLETE: AppliesWhen =
+pub(crate) static BROKER_LIST_INCOMPLETE: Condition =
     applies("without --expect-brokers, or if an address in -b belongs to an unknown broker", |view, _| {
         let is_responding_broker = |node: &Node| node.node_kind == NodeKind::Broker && node.api_versions.result.is_ok();
         let has_unknown = || view.index.unidentified.iter().any(|(node, _)| is_responding_broker(node));
         measured(view.declared.brokers.is_none() || has_unknown(), None)
     });
 
-pub(crate) const CLUSTER_DECLARED: AppliesWhen =
+pub(crate) static CLUSTER_DECLARED: Condition =
     applies("with --expect-cluster-id", |view, _| measured(view.declared.cluster_id.is_some(), None));
 
 /// Kafka before 3.7 doesn't report the configuration of a controller.
-pub(crate) const CONFIGURATION_REPORTED: AppliesWhen = AppliesWhen {
+pub(crate) static CONFIGURATION_REPORTED: Condition = Condition {
     allows_no_subjects: true,
-    reported_by: &["quorum-has-leader"],
+    // `quorum-has-leader` reports why the condition is unknown.
+    is_reported_elsewhere: true,
     ..applies("to controllers that report their configuration, if the quorum has a leader", |view, subject| {
         all([LIVE_LEADER.read(view, subject), reports_configuration(view, subject)])
     })
@@ -93,39 +106,30 @@ pub(crate) fn reports_configuration(view: &ClusterView<'_>, node: Subject) -> Si
 }
 
 /// Otherwise, the last offset of the quorum belongs to another log.
-pub(crate) const USES_QUORUM: AppliesWhen = AppliesWhen {
-    reported_by: &["broker-answers", "same-cluster"],
+pub(crate) static USES_QUORUM: Condition = Condition {
+    // `broker-answers` and `same-cluster` report why the condition is unknown.
+    is_reported_elsewhere: true,
     ..applies("to KRaft brokers, if brokers and controllers belong to the same cluster", |view, subject| {
         all([
-            holds(BROKER_MODE.is(BrokerMode::Kraft), view, subject),
-            holds(CLUSTER_MATCH.is(ClusterMatch::Same), view, subject),
+            BROKER_MODE.is(BrokerMode::Kraft).holds(view, subject),
+            CLUSTER_MATCH.is(ClusterMatch::Same).holds(view, subject),
         ])
     })
 };
 
-pub(crate) const DUAL_WRITE_CHECKED: AppliesWhen = applies(
+pub(crate) static DUAL_WRITE_CHECKED: Condition = applies(
     "while a broker uses ZooKeeper and the metadata has been migrated, if ZooKeeper can be reached",
     |view, subject| {
         all([
             // `quorum-has-leader` reports a missing leader.
             measured(view.phase() != Phase::OnZookeeper && view.live_leader().is_ok(), None),
             BROKER_ON_ZOOKEEPER.read(view, subject),
-            holds(MIGRATION_STATE.is(ZkMigrationState::Migration), view, subject),
+            MIGRATION_STATE.is(ZkMigrationState::Migration).holds(view, subject),
             is_readable(view),
         ])
     },
 );
 
 /// A broker can't start without ZooKeeper, and gets no new partition leaders from the controllers.
-pub(crate) const BROKER_NEEDS_ZOOKEEPER: AppliesWhen =
+pub(crate) static BROKER_NEEDS_ZOOKEEPER: Condition =
     applies("while a broker uses ZooKeeper", |view, subject| BROKER_ON_ZOOKEEPER.read(view, subject));
-
-#[derive(Debug, Clone, Copy)]
-pub struct AppliesWhen {
-    pub words: &'static str,
-    pub holds: fn(&ClusterView<'_>, Subject) -> SignalResult<bool>,
-    /// If the condition is false, a check without subjects is skipped instead of unknown.
-    pub allows_no_subjects: bool,
-    /// Checks that are unknown, or fail, whenever this condition is unknown. Then one report is enough.
-    pub reported_by: &'static [&'static str],
-}

@@ -1,10 +1,11 @@
 //! Whether the controllers have the settings that they take over from the brokers.
 
-use crate::checks::conditions::{AppliesWhen, applies, reports_configuration};
+use crate::checks::conditions::{Condition, applies, reports_configuration};
 use crate::checks::config_changes::add_settings;
 use crate::checks::manual_steps::CONTROLLER_SETTINGS;
-use crate::checks::scope::Subjects::Controllers;
-use crate::checks::{Check, Severity, check};
+use crate::checks::remedy::Remedy;
+use crate::checks::scope::Scope::Controllers;
+use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::probe::snapshot::ErrorKind;
 use crate::signals::assertion::Assertion;
 use crate::signals::controller_settings::{MISSING_CRITICAL_SETTINGS, MISSING_SETTINGS, configs_with_sources};
@@ -12,37 +13,38 @@ use crate::signals::measured;
 
 /// Closes the gate, because no topic suffers before the metadata migration.
 pub(crate) const CONTROLLER_HAS_SETTINGS: Check =
-    settings_check(Assertion::Count(MISSING_SETTINGS.at_most(0))).blocks();
+    settings_check(MISSING_SETTINGS.at_most(0), Failure::Blocker(Severity::Error));
 
 pub(crate) const CONTROLLER_HAS_CRITICAL_SETTINGS: Check =
-    settings_check(Assertion::Count(MISSING_CRITICAL_SETTINGS.at_most(0)));
+    settings_check(MISSING_CRITICAL_SETTINGS.at_most(0), Failure::Problem(Severity::Error));
 
-const fn settings_check(demand: Assertion) -> Check {
-    check("controller-has-settings", Controllers, demand)
-        .when(SETTINGS_REPORTED)
-        .severity(Severity::Error)
-        .predicate("have the settings of the brokers")
-        .texts(
-            "{node} has the settings of the brokers",
-            "{node} lacks settings that the brokers have{examples}",
-            "can't compare the settings of {node} with those of the brokers",
-        )
-        .because(
-            "Once the metadata has been migrated, the controllers' files decide, although the brokers still report the old \
-             values. New topics can have a single replica, for example.",
-        )
-        .source("KAFKA-18886, KAFKA-19655; ControllerServer.scala; observed on 3.9.1")
-        .manual_steps(&[CONTROLLER_SETTINGS])
-        .remedy(
+const fn settings_check(assertion: Assertion, failure: Failure) -> Check {
+    check(Definition {
+        id: "controller-has-settings",
+        scope: Controllers,
+        assertion,
+        failure,
+        predicate: "have the settings of the brokers",
+        passed: "{node} has the settings of the brokers",
+        failed: "{node} lacks settings that the brokers have{examples}",
+        unknown: "can't compare the settings of {node} with those of the brokers",
+        because: "Once the metadata has been migrated, the controllers' files decide, although the brokers still \
+            report the old values. New topics can have a single replica, for example.",
+        source: "KAFKA-18886, KAFKA-19655; ControllerServer.scala; observed on 3.9.1",
+        manual_steps: &[CONTROLLER_SETTINGS],
+        remedy: Remedy::new(
             "add-settings",
-            "Add the settings below to the properties file of {nodes}. Restart one controller at a time, the leader last.",
+            "Add the settings below to the properties file of {nodes}. Restart one controller at a time, the leader \
+             last.",
         )
         .config(add_settings)
-        .one_at_a_time()
+        .one_at_a_time(),
+    })
+    .when(&SETTINGS_REPORTED)
 }
 
 /// Controllers before Kafka 3.7 don't report their configuration, and recordings can be older than this check.
-const SETTINGS_REPORTED: AppliesWhen = AppliesWhen {
+static SETTINGS_REPORTED: Condition = Condition {
     allows_no_subjects: true,
     ..applies("to controllers that report their configuration", |view, controller| {
         match configs_with_sources(view, controller) {

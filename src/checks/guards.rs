@@ -4,13 +4,14 @@ use crate::checks::manual_steps::{
     BROKER_APIS, BROKER_FLAG, CLUSTER_ID_OF_BROKERS, CLUSTER_ID_OF_CONTROLLERS, CLUSTER_ID_ON_DISK, CONTROLLER_FLAG,
     CONTROLLER_ZNODE, KAFKA_VERSION, MIGRATION_ZNODE, STATE, STATE_RECORDS, STATUS,
 };
-use crate::checks::scope::Subjects::{Controllers, KnownBrokers, PossibleVoters, Quorum};
+use crate::checks::remedy::Remedy;
+use crate::checks::scope::Scope::{Controllers, KnownBrokers, PossibleVoters, Quorum};
 use crate::checks::shared::KEEP_CONTROLLER_DATA;
 use crate::checks::shared::causes::{BROKER_LOST_FLAG, any_broker_uses_quorum};
-use crate::checks::shared::remedies::{CHECK_ADDRESSES, FLAG_OR_FORMAT, FORMAT_CONTROLLERS, RESTART_WITH_FLAG};
-use crate::checks::{Check, guard};
-use crate::questions::migration::stages::brokers_in_migration::BROKER_IN_MIGRATION;
-use crate::signals::assertion::Assertion;
+use crate::checks::shared::remedies::{
+    CHECK_ADDRESSES, FLAG_OR_FORMAT, FORMAT_CONTROLLERS, RESTART_IN_MIGRATION_MODE, RESTART_WITH_FLAG,
+};
+use crate::checks::{Check, Danger, guard};
 use crate::signals::brokers::{BROKER_ON_ZOOKEEPER, LAST_KNOWN_BROKER_MODE};
 use crate::signals::cluster::CLUSTER_MATCH;
 use crate::signals::migration_state::{MIGRATION_STATE, POST_MIGRATION_OBSERVED, UNFINISHED_MIGRATION_OBSERVED};
@@ -18,134 +19,129 @@ use crate::signals::quorum::{KAFKA_4_CONTROLLER, REGISTERED_MIGRATION_FLAG, RUNS
 use crate::signals::values::{BrokerMode, ClusterMatch, ZkMigrationState};
 
 pub static GUARDS: &[Check] = &[
-    guard(
-        "finalized-over-zookeeper",
-        KnownBrokers,
-        &[
-            Assertion::Broker(LAST_KNOWN_BROKER_MODE.at_most(BrokerMode::Migration)),
-            Assertion::Truth(POST_MIGRATION_OBSERVED.is(true)),
-        ],
-        "{node} still uses ZooKeeper, but the migration is finalized, so it gets no more metadata",
-    )
-    .because("Kafka finalizes the migration without checking the brokers. The cluster is now split in two.")
-    .source("ActivationRecordsGenerator.java; observed on 3.9.1: no broker serves topics that are created afterwards")
-    .manual_steps(&[STATE, BROKER_APIS])
-    .remedy(
-        "stop-automation",
-        "Stop all automation, and don't change the cluster: the migration can't be reversed. Compare the topics on \
-         {nodes} with the metadata of the controllers before you restart a broker.",
-    )
+    guard(Danger {
+        id: "finalized-over-zookeeper",
+        scope: KnownBrokers,
+        conditions: &[LAST_KNOWN_BROKER_MODE.at_most(BrokerMode::Migration), POST_MIGRATION_OBSERVED.is(true)],
+        danger: "{node} still uses ZooKeeper, but the migration is finalized, so it gets no more metadata",
+        because: "Kafka finalizes the migration without checking the brokers. The cluster is now split in two.",
+        source: "ActivationRecordsGenerator.java; observed on 3.9.1: no broker serves topics that are created \
+            afterwards",
+        manual_steps: &[STATE, BROKER_APIS],
+        remedy: Remedy::new(
+            "stop-automation",
+            "Stop all automation, and don't change the cluster: the migration can't be reversed. Compare the topics on \
+             {nodes} with the metadata of the controllers before you restart a broker.",
+        ),
+    })
     .never(
         "Don't restart brokers, create topics or set the migration flag again. None of this reconnects the two parts \
          of the cluster.",
     ),
-    guard(
-        "broker-lost-migration-flag",
-        KnownBrokers,
-        &[
-            Assertion::Broker(LAST_KNOWN_BROKER_MODE.is(BrokerMode::Zookeeper)),
-            Assertion::State(MIGRATION_STATE.lower_bound_is(ZkMigrationState::Migration)),
+    guard(Danger {
+        id: "broker-lost-migration-flag",
+        scope: KnownBrokers,
+        conditions: &[
+            LAST_KNOWN_BROKER_MODE.is(BrokerMode::Zookeeper),
+            MIGRATION_STATE.lower_bound_is(ZkMigrationState::Migration),
         ],
-        "{node} doesn't have the migration flag, although Kafka has migrated the metadata",
-    )
-    .because(
-        "The broker lost the migration flag, or the controllers are left over from an earlier attempt and have \
-         outdated metadata.",
-    )
-    .source("KIP-866; observed on 3.9.1: such controllers never migrate the metadata again, and newer topics are lost")
+        danger: "{node} doesn't have the migration flag, although Kafka has migrated the metadata",
+        because: "The broker lost the migration flag, or the controllers are left over from an earlier attempt and \
+            have outdated metadata.",
+        source: "KIP-866; observed on 3.9.1: such controllers never migrate the metadata again, and newer topics are \
+            lost",
+        manual_steps: &[BROKER_FLAG, CONTROLLER_ZNODE, MIGRATION_ZNODE],
+        remedy: FLAG_OR_FORMAT,
+    })
     .causes(BROKER_LOST_FLAG)
-    .manual_steps(&[BROKER_FLAG, CONTROLLER_ZNODE, MIGRATION_ZNODE])
-    .cured_by(FLAG_OR_FORMAT)
-    .or_cheaper(any_broker_uses_quorum, BROKER_IN_MIGRATION.reason.remedy)
+    .or_cheaper(any_broker_uses_quorum, RESTART_IN_MIGRATION_MODE)
     .never(
         "Don't set the migration flag before you know the cause. With controllers of an earlier attempt, every check \
          would pass on outdated metadata. Don't delete data of controllers that a KRaft broker uses.",
     ),
-    guard(
-        "voter-without-flag",
-        PossibleVoters,
-        &[
-            Assertion::Truth(REGISTERED_MIGRATION_FLAG.is(false)),
-            Assertion::State(MIGRATION_STATE.lower_bound_is(ZkMigrationState::Migration)),
-            Assertion::Truth(BROKER_ON_ZOOKEEPER.is(true)),
+    guard(Danger {
+        id: "voter-without-flag",
+        scope: PossibleVoters,
+        conditions: &[
+            REGISTERED_MIGRATION_FLAG.is(false),
+            MIGRATION_STATE.lower_bound_is(ZkMigrationState::Migration),
+            BROKER_ON_ZOOKEEPER.is(true),
         ],
-        "{node} doesn't have the migration flag, so its election would finalize the migration while a broker uses \
-         ZooKeeper",
-    )
-    .because("The first elected controller without the migration flag finalizes the migration. Brokers aren't checked.")
-    .source("ActivationRecordsGenerator.java; observed on 3.9.1 within a second of the election")
-    .manual_steps(&[CONTROLLER_FLAG, STATUS])
-    .cured_by(RESTART_WITH_FLAG)
+        danger: "{node} doesn't have the migration flag, so its election would finalize the migration while a broker \
+            uses ZooKeeper",
+        because: "The first elected controller without the migration flag finalizes the migration. Brokers aren't \
+            checked.",
+        source: "ActivationRecordsGenerator.java; observed on 3.9.1 within a second of the election",
+        manual_steps: &[CONTROLLER_FLAG, STATUS],
+        remedy: RESTART_WITH_FLAG,
+    })
     .never("Don't stop or restart the leading controller before that, because this causes an election."),
-    guard(
-        "quorum-without-migration",
-        KnownBrokers,
-        &[
-            Assertion::Broker(LAST_KNOWN_BROKER_MODE.at_most(BrokerMode::Migration)),
-            Assertion::State(MIGRATION_STATE.lower_bound_is(ZkMigrationState::None)),
+    guard(Danger {
+        id: "quorum-without-migration",
+        scope: KnownBrokers,
+        conditions: &[
+            LAST_KNOWN_BROKER_MODE.at_most(BrokerMode::Migration),
+            MIGRATION_STATE.lower_bound_is(ZkMigrationState::None),
         ],
-        "{node} uses ZooKeeper, but the controller quorum was first started without the migration flag",
-    )
-    .because("These controllers reject ZooKeeper brokers, and can never migrate the metadata.")
-    .source("ActivationRecordsGenerator.java; observed on 3.9.1: BROKER_ID_NOT_REGISTERED, then a fatal fault")
-    .manual_steps(&[STATE, STATE_RECORDS])
-    .cured_by(FORMAT_CONTROLLERS)
+        danger: "{node} uses ZooKeeper, but the controller quorum was first started without the migration flag",
+        because: "These controllers reject ZooKeeper brokers, and can never migrate the metadata.",
+        source: "ActivationRecordsGenerator.java; observed on 3.9.1: BROKER_ID_NOT_REGISTERED, then a fatal fault",
+        manual_steps: &[STATE, STATE_RECORDS],
+        remedy: FORMAT_CONTROLLERS,
+    })
     .never(KEEP_CONTROLLER_DATA),
-    guard(
-        "two-leaders",
-        Quorum,
-        &[Assertion::Truth(TWO_LEADERS.is(true))],
-        "two controllers lead in the same epoch, so the addresses in -C belong to different quorums",
-    )
-    .because("A quorum has only one leader in an epoch, because a majority elects it.")
-    .source("KIP-595")
-    .manual_steps(&[STATUS, CLUSTER_ID_OF_CONTROLLERS])
-    .cured_by(CHECK_ADDRESSES),
-    guard(
-        "other-cluster",
-        Quorum,
-        &[Assertion::ClusterMatch(CLUSTER_MATCH.is(ClusterMatch::Other))],
-        "not all nodes belong to the expected cluster{examples}",
-    )
-    .because("The state of one cluster must not decide about another cluster.")
-    .source("Metadata: ClusterId; KIP-919: DescribeCluster of controllers; KIP-595: one leader in an epoch")
-    .manual_steps(&[CLUSTER_ID_OF_BROKERS, CLUSTER_ID_OF_CONTROLLERS, CLUSTER_ID_ON_DISK])
-    .cured_by(CHECK_ADDRESSES)
+    guard(Danger {
+        id: "two-leaders",
+        scope: Quorum,
+        conditions: &[TWO_LEADERS.is(true)],
+        danger: "two controllers lead in the same epoch, so the addresses in -C belong to different quorums",
+        because: "A quorum has only one leader in an epoch, because a majority elects it.",
+        source: "KIP-595",
+        manual_steps: &[STATUS, CLUSTER_ID_OF_CONTROLLERS],
+        remedy: CHECK_ADDRESSES,
+    }),
+    guard(Danger {
+        id: "other-cluster",
+        scope: Quorum,
+        conditions: &[CLUSTER_MATCH.is(ClusterMatch::Other)],
+        danger: "not all nodes belong to the expected cluster{examples}",
+        because: "The state of one cluster must not decide about another cluster.",
+        source: "Metadata: ClusterId; KIP-919: DescribeCluster of controllers; KIP-595: one leader in an epoch",
+        manual_steps: &[CLUSTER_ID_OF_BROKERS, CLUSTER_ID_OF_CONTROLLERS, CLUSTER_ID_ON_DISK],
+        remedy: CHECK_ADDRESSES,
+    })
     .never("Don't use any result for these addresses."),
-    guard(
-        "zookeeper-beside-kafka-4",
-        KnownBrokers,
-        &[
-            Assertion::Broker(LAST_KNOWN_BROKER_MODE.at_most(BrokerMode::Migration)),
-            Assertion::Truth(KAFKA_4_CONTROLLER.is(true)),
-        ],
-        "{node} still uses ZooKeeper and gets no more metadata, because a controller runs Kafka 4",
-    )
-    .because("Kafka 4 doesn't support ZooKeeper brokers. Its controllers start without a warning, and ignore them.")
-    .source("KIP-896, Kafka 4.0 upgrade notes; observed on 4.0.2: no broker serves topics that are created afterwards")
-    .manual_steps(&[KAFKA_VERSION, BROKER_APIS])
-    .remedy(
-        "reinstall-kafka-3",
-        "Stop all automation, and don't change any topic. Then install Kafka 3.9 on the controllers again, so that \
-         {nodes} can get metadata.",
-    )
+    guard(Danger {
+        id: "zookeeper-beside-kafka-4",
+        scope: KnownBrokers,
+        conditions: &[LAST_KNOWN_BROKER_MODE.at_most(BrokerMode::Migration), KAFKA_4_CONTROLLER.is(true)],
+        danger: "{node} still uses ZooKeeper and gets no more metadata, because a controller runs Kafka 4",
+        because: "Kafka 4 doesn't support ZooKeeper brokers. Its controllers start without a warning, and ignore them.",
+        source: "KIP-896, Kafka 4.0 upgrade notes; observed on 4.0.2: no broker serves topics that are created \
+            afterwards",
+        manual_steps: &[KAFKA_VERSION, BROKER_APIS],
+        remedy: Remedy::new(
+            "reinstall-kafka-3",
+            "Stop all automation, and don't change any topic. Then install Kafka 3.9 on the controllers again, so that \
+             {nodes} can get metadata.",
+        ),
+    })
     .never("Don't create, change or delete topics before that, because only a part of the cluster would know."),
-    guard(
-        "kafka-4-before-the-end",
-        Controllers,
-        &[Assertion::Truth(RUNS_KAFKA_4.is(true)), Assertion::Truth(UNFINISHED_MIGRATION_OBSERVED.is(true))],
-        "{node} runs Kafka 4, but the migration isn't finalized",
-    )
-    .because(
-        "If a controller with Kafka 4 is elected, the migration ends at once, even if brokers still use ZooKeeper.",
-    )
-    .source("ActivationRecordsGenerator.java of 4.0; observed on 4.0.2")
-    .manual_steps(&[KAFKA_VERSION, STATE])
-    .remedy(
-        "downgrade-controllers",
-        "Install the previous release of Kafka 3 on {nodes} again, one controller at a time. Finalize the migration \
-         before you upgrade to Kafka 4.",
-    )
-    .one_at_a_time()
+    guard(Danger {
+        id: "kafka-4-before-the-end",
+        scope: Controllers,
+        conditions: &[RUNS_KAFKA_4.is(true), UNFINISHED_MIGRATION_OBSERVED.is(true)],
+        danger: "{node} runs Kafka 4, but the migration isn't finalized",
+        because: "If a controller with Kafka 4 is elected, the migration ends at once, even if brokers still use \
+            ZooKeeper.",
+        source: "ActivationRecordsGenerator.java of 4.0; observed on 4.0.2",
+        manual_steps: &[KAFKA_VERSION, STATE],
+        remedy: Remedy::new(
+            "downgrade-controllers",
+            "Install the previous release of Kafka 3 on {nodes} again, one controller at a time. Finalize the \
+             migration before you upgrade to Kafka 4.",
+        )
+        .one_at_a_time(),
+    })
     .never("Don't upgrade another controller or restart the leading controller before that."),
 ];

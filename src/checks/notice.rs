@@ -1,17 +1,31 @@
 //! Notices: what deserves a warning, but affects no verdict.
 
-use crate::checks::scope::Subjects;
-use crate::checks::{Check, Severity, check};
-use crate::signals::assertion::Assertion;
+use std::collections::BTreeSet;
+
+use crate::checks::Check;
+use crate::checks::manual_steps::ManualStep;
 use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;
+
+#[derive(Debug)]
+pub struct Notice {
+    pub id: &'static str,
+    /// Returns nothing if a value is unknown, unless the notice is about exactly that.
+    pub find: fn(&ClusterView<'_>, Occasion<'_>) -> Vec<WarningText>,
+    /// The first sentence of `explain`.
+    pub meaning: &'static str,
+    pub manual_steps: &'static [&'static ManualStep],
+    pub advice: &'static str,
+    /// The URL of a page in Kafka's documentation.
+    pub documentation: Option<&'static str>,
+}
 
 /// The answer that a notice is added to.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Occasion<'a> {
     /// The nodes that the question is about. Empty for the whole cluster.
     pub nodes: &'a [Subject],
-    /// Those of the stages that the answer is about.
+    /// The checks of the stages that the answer is about.
     pub checks: &'a [&'static Check],
     /// The ids of the problems, which a warning doesn't repeat.
     pub problems: &'a [&'static str],
@@ -19,22 +33,23 @@ pub struct Occasion<'a> {
 
 /// What a notice has found.
 #[derive(Debug)]
-pub struct Remark {
+pub struct WarningText {
     pub node: Option<Subject>,
     pub clause: String,
 }
 
-impl Remark {
+impl WarningText {
     pub(crate) fn new(node: Option<Subject>, clause: impl Into<String>) -> Self {
         Self { node, clause: clause.into() }
     }
 }
 
-pub(crate) fn remark(clause: impl Into<String>) -> Vec<Remark> {
-    vec![Remark::new(None, clause)]
+pub(crate) fn warn(clause: impl Into<String>) -> Vec<WarningText> {
+    vec![WarningText::new(None, clause)]
 }
 
-/// A check whose failure is only a warning. If a fixed text is enough, [`Check::warns`] makes any check a notice.
-pub(crate) const fn notice(id: &'static str, find: fn(&ClusterView<'_>, Occasion<'_>) -> Vec<Remark>) -> Check {
-    check(id, Subjects::Cluster, Assertion::Nothing(find)).severity(Severity::Notice)
+/// Keeps the first notice with each id.
+pub(crate) fn unique(notices: impl IntoIterator<Item = &'static Notice>) -> Vec<&'static Notice> {
+    let mut ids = BTreeSet::new();
+    notices.into_iter().filter(|notice| ids.insert(notice.id)).collect()
 }

@@ -13,23 +13,40 @@ pub struct Remedy {
     /// `{nodes}` is replaced by the affected nodes, `{leader}` by the leading controller, and `{controllers}` by all
     /// controllers, in the order of a restart.
     pub advice: &'static str,
-    /// Set if `advice` begins with a pause. Replaces it after the pause.
-    pub after_pause: Option<&'static str>,
+    pub soak: Option<Soak>,
     pub on: Targets,
-    /// Only advised if brokers and controllers are proved to be one cluster.
+    /// Such a remedy is only advised if brokers and controllers are proved to be one cluster.
     pub deletes_data: bool,
     /// Whether the action stops the nodes, so that they must follow each other.
     pub one_at_a_time: bool,
     pub irreversible: bool,
     /// What the action changes in the properties file of this node.
     pub config: Option<fn(&ClusterView<'_>, Subject) -> ConfigChange>,
-    /// To be run in this order.
+    /// Commands for Kafka's own tools, in the order in which they must run.
     pub commands: Option<fn(&ClusterView<'_>, Subject) -> Vec<String>>,
 }
 
 impl Remedy {
     pub(crate) const fn new(id: &'static str, advice: &'static str) -> Self {
-        Self { id, advice, ..EMPTY_REMEDY }
+        Self {
+            id,
+            advice,
+            soak: None,
+            on: Targets::Failing,
+            deletes_data: false,
+            one_at_a_time: false,
+            irreversible: false,
+            config: None,
+            commands: None,
+        }
+    }
+
+    pub(crate) const fn on(self, on: Targets) -> Self {
+        Self { on, ..self }
+    }
+
+    pub(crate) const fn after_soak(self, soak: Soak) -> Self {
+        Self { soak: Some(soak), ..self }
     }
 
     pub(crate) const fn one_at_a_time(self) -> Self {
@@ -40,12 +57,30 @@ impl Remedy {
         Self { irreversible: true, ..self }
     }
 
+    pub(crate) const fn deletes_data(self) -> Self {
+        Self { deletes_data: true, ..self.irreversible() }
+    }
+
+    pub(crate) const fn config(self, config: fn(&ClusterView<'_>, Subject) -> ConfigChange) -> Self {
+        Self { config: Some(config), ..self }
+    }
+
     pub(crate) const fn commands(self, commands: fn(&ClusterView<'_>, Subject) -> Vec<String>) -> Self {
         Self { commands: Some(commands), ..self }
     }
 }
 
-/// A remedy that is right only in some clusters. Facts are never made true on purpose.
+/// The other texts of a remedy whose advice begins with a soak period.
+#[derive(Debug, Clone, Copy)]
+pub struct Soak {
+    /// The advice once the period is over.
+    pub afterwards: &'static str,
+    /// Whether a node has already taken the step. Then it is too late to wait.
+    pub has_begun: fn(&ClusterView<'_>) -> bool,
+    pub once_begun: &'static str,
+}
+
+/// A remedy that is right only in some clusters. kraft-check never advises a change just to make it apply.
 #[derive(Debug, Clone, Copy)]
 pub struct Alternative {
     pub only_where: fn(&ClusterView<'_>) -> bool,
@@ -79,15 +114,3 @@ pub struct ConfigChange {
     #[serde(skip)]
     pub note: Option<String>,
 }
-
-pub(crate) const EMPTY_REMEDY: Remedy = Remedy {
-    id: "",
-    advice: "",
-    after_pause: None,
-    on: Targets::Failing,
-    deletes_data: false,
-    one_at_a_time: false,
-    irreversible: false,
-    config: None,
-    commands: None,
-};

@@ -12,17 +12,15 @@ use crate::signals::view::ClusterView;
 /// Keeps a command short enough to paste. The next answer has the next partitions.
 const PARTITIONS_MAX: usize = 50;
 
-pub(crate) const SAVE_COPIES: Remedy = Remedy {
-    deletes_data: true,
-    ..Remedy::new(
-        "save-copies",
-        "Only if the disk of {nodes} is lost: elect the longest remaining copies with the commands below, before you \
-         start the broker. Records that only this disk had are lost, and this can't be undone. Then run kraft-check \
-         status again.",
-    )
-    .irreversible()
-    .commands(elect)
-};
+pub(crate) const SAVE_COPIES: Remedy = Remedy::new(
+    "save-copies",
+    "Only if the disk of {nodes} is lost: elect the longest remaining copies with the commands below, before you \
+     start the broker. Records that only this disk had are lost, and this can't be undone. Then run kraft-check \
+     status again.",
+)
+.irreversible()
+.commands(elect)
+.deletes_data();
 
 pub(crate) const RESTORE_REPLICAS: Remedy = Remedy::new(
     "restore-replicas",

@@ -4,7 +4,7 @@ use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Subjects {
+pub enum Scope {
     /// Includes the migration, which the quorum drives.
     Quorum,
     Cluster,
@@ -24,7 +24,7 @@ pub enum Subjects {
     Nodes,
 }
 
-impl Subjects {
+impl Scope {
     #[must_use]
     pub fn resolve(self, view: &ClusterView<'_>) -> Vec<Subject> {
         let brokers = |ids: &mut dyn Iterator<Item = i32>| ids.map(Subject::Broker).collect();

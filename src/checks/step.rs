@@ -1,8 +1,10 @@
 //! What a stage and a gate consist of, and the groups of health checks that steps need.
 
 use crate::checks::manual_steps::REPLICATION;
-use crate::checks::scope::Subjects;
-use crate::checks::{Check, check};
+use crate::checks::notice::Notice;
+use crate::checks::remedy::Remedy;
+use crate::checks::scope::Scope;
+use crate::checks::{Check, Definition, Failure, check};
 use crate::signals::Signal;
 use crate::signals::assertion::Assertion;
 use crate::signals::values::{BrokerMode, ZkMigrationState};
@@ -17,8 +19,7 @@ pub struct Stage {
     pub complete_when: &'static str,
     /// The first check with several subjects determines the progress in reports.
     pub checks: &'static [Check],
-    /// Checks with [`Severity::Notice`](crate::checks::Severity::Notice).
-    pub notices: &'static [Check],
+    pub notices: &'static [Notice],
     /// `None` for tables that no migration passes, such as health.
     pub step: Option<Step>,
 }
@@ -44,7 +45,7 @@ pub struct Gate {
     /// In addition to the checks of the previous stage.
     pub checks: &'static [Check],
     /// What an open gate warns about.
-    pub notices: &'static [Check],
+    pub notices: &'static [Notice],
     /// Ids of the health checks that the steps need.
     pub health: &'static [&'static [&'static str]],
     /// `None` if no node is restarted.
@@ -96,12 +97,19 @@ pub(crate) const CONTROLLERS: &[&str] = &[
 ];
 pub(crate) const ZOOKEEPER: &[&str] = &["dual-write-active", "zookeeper-keeps-up", "zookeeper-lag-steady"];
 
-pub(crate) const fn turn(id: &'static str, of: Subjects, demand: Assertion, failed: &'static str) -> Check {
-    check(id, of, demand)
-        .predicate("are next")
-        .texts("it is the turn of {node}", failed, "can't tell whether it is the turn of {node}")
-        .because("Two nodes that are down at the same time can make partitions or the quorum unavailable.")
-        .source("registrations in the metadata log")
-        .manual_steps(&[REPLICATION])
-        .remedy("wait-for-turn", "Wait until it is the turn of this node, and ask again.")
+pub(crate) const fn turn(id: &'static str, scope: Scope, assertion: Assertion, failed: &'static str) -> Check {
+    check(Definition {
+        id,
+        scope,
+        assertion,
+        failure: Failure::StepDue,
+        predicate: "are next",
+        passed: "it is the turn of {node}",
+        failed,
+        unknown: "can't tell whether it is the turn of {node}",
+        because: "Two nodes that are down at the same time can make partitions or the quorum unavailable.",
+        source: "registrations in the metadata log",
+        manual_steps: &[REPLICATION],
+        remedy: Remedy::new("wait-for-turn", "Wait until it is the turn of this node, and ask again."),
+    })
 }

@@ -1,11 +1,10 @@
 //! The checks and notices that every gate gets if it stops a node.
 
 use crate::checks::manual_steps::{REPLICATION, TOPIC_REPLICAS, TOPICS};
-use crate::checks::notice::{Remark, notice};
+use crate::checks::notice::{Notice, WarningText};
 use crate::checks::remedy::Remedy;
-use crate::checks::scope::Subjects::Nodes;
-use crate::checks::{Check, Severity, check, documentation};
-use crate::signals::assertion::Assertion;
+use crate::checks::scope::Scope::Nodes;
+use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
 use crate::signals::stop::harms::NEEDED_FOR_GOOD;
 use crate::signals::stop::interruptions::{INTERRUPTED_TOPICS, Interruptions, MIN_ISR_ARRIVED, SHARED_TOPICS};
 use crate::signals::stop::majority::ENOUGH_VOTERS_REMAIN;
@@ -15,42 +14,42 @@ use crate::signals::values::MinIsrs;
 /// More names make a warning unreadable. The JSON report has all of them.
 const NAMES_MAX: usize = 50;
 
-pub(crate) const NO_SHARED_PARTITION: Check =
-    check("no-shared-partition", Nodes, Assertion::Count(SHARED_TOPICS.at_most(0)))
-        .severity(Severity::Error)
-        .blocks()
-        .predicate("share no partition")
-        .texts(
-            "no partition has two replicas on these nodes",
-            "topics with two replicas of a partition on these nodes: {value}{examples}",
-            "can't tell whether these nodes share a partition",
-        )
-        .because("A partition that loses two replicas at once refuses writes, or survives no further failure.")
-        .source("Metadata: ReplicaNodes")
-        .manual_steps(&[TOPICS])
-        .remedy(
-            "restart-separately",
-            "Restart these nodes one at a time, and ask for each of them before its restart.",
-        );
+pub(crate) const NO_SHARED_PARTITION: Check = check(Definition {
+    id: "no-shared-partition",
+    scope: Nodes,
+    assertion: SHARED_TOPICS.at_most(0),
+    failure: Failure::Blocker(Severity::Error),
+    predicate: "share no partition",
+    passed: "no partition has two replicas on these nodes",
+    failed: "topics with two replicas of a partition on these nodes: {value}{examples}",
+    unknown: "can't tell whether these nodes share a partition",
+    because: "A partition that loses two replicas at once refuses writes, or survives no further failure.",
+    source: "Metadata: ReplicaNodes",
+    manual_steps: &[TOPICS],
+    remedy: Remedy::new(
+        "restart-separately",
+        "Restart these nodes one at a time, and ask for each of them before its restart.",
+    ),
+});
 
-pub(crate) const MAJORITY_REMAINS: Check =
-    check("majority-remains", Nodes, Assertion::Truth(ENOUGH_VOTERS_REMAIN.is(true)))
-        .severity(Severity::Error)
-        .blocks()
-        .predicate("leave a majority of the voters")
-        .texts(
-            "the other voters are a majority",
-            "the controller quorum would lose its majority{examples}",
-            "can't tell whether the other voters are a majority",
-        )
-        .because("Without a majority, no partition gets a new leader, and no broker can register.")
-        .source("KIP-595: DescribeQuorum CurrentVoters")
-        .manual_steps(&[REPLICATION])
-        .remedy(
-            "keep-majority",
-            "Stop fewer than half of the voters at a time. If the quorum has two voters, add a third one first \
+pub(crate) const MAJORITY_REMAINS: Check = check(Definition {
+    id: "majority-remains",
+    scope: Nodes,
+    assertion: ENOUGH_VOTERS_REMAIN.is(true),
+    failure: Failure::Blocker(Severity::Error),
+    predicate: "leave a majority of the voters",
+    passed: "the other voters are a majority",
+    failed: "the controller quorum would lose its majority{examples}",
+    unknown: "can't tell whether the other voters are a majority",
+    because: "Without a majority, no partition gets a new leader, and no broker can register.",
+    source: "KIP-595: DescribeQuorum CurrentVoters",
+    manual_steps: &[REPLICATION],
+    remedy: Remedy::new(
+        "keep-majority",
+        "Stop fewer than half of the voters at a time. If the quorum has two voters, add a third one first \
          (kraft-check explain controllers).",
-        );
+    ),
+});
 
 pub(crate) const REPLACE_REMOVED_REPLICA: Remedy = Remedy::new(
     "replace-removed-replica",
@@ -58,88 +57,94 @@ pub(crate) const REPLACE_REMOVED_REPLICA: Remedy = Remedy::new(
      don't matter, add --ignore-topic NAME.",
 );
 
-pub(crate) const REPLICAS_CAN_RETURN: Check =
-    check("replicas-can-return", Nodes, Assertion::Count(NEEDED_FOR_GOOD.at_most(0)))
-        .severity(Severity::Error)
-        .blocks()
-        .predicate("aren't needed in place of a removed broker")
-        .texts(
-            "no topic needs {node} in place of a removed broker",
-            "topics that need {node}, because another replica is on a broker that no longer exists: {value}{examples}",
-            "can't tell whether a topic needs {node} in place of a removed broker",
-        )
-        .because("A replica on an unregistered broker never returns, so waiting doesn't help.")
-        .source("Metadata: ReplicaNodes; UnregisterBrokerRecord")
-        .manual_steps(&[TOPICS, REPLICATION])
-        .cured_by(REPLACE_REMOVED_REPLICA);
+pub(crate) const REPLICAS_CAN_RETURN: Check = check(Definition {
+    id: "replicas-can-return",
+    scope: Nodes,
+    assertion: NEEDED_FOR_GOOD.at_most(0),
+    failure: Failure::Blocker(Severity::Error),
+    predicate: "aren't needed in place of a removed broker",
+    passed: "no topic needs {node} in place of a removed broker",
+    failed: "topics that need {node}, because another replica is on a broker that no longer exists: {value}{examples}",
+    unknown: "can't tell whether a topic needs {node} in place of a removed broker",
+    because: "A replica on an unregistered broker never returns, so waiting doesn't help.",
+    source: "Metadata: ReplicaNodes; UnregisterBrokerRecord",
+    manual_steps: &[TOPICS, REPLICATION],
+    remedy: REPLACE_REMOVED_REPLICA,
+});
 
 /// Only with `--without-interruption`.
-pub(crate) const NO_TOPIC_INTERRUPTED: Check =
-    check("no-topic-interrupted", Nodes, Assertion::Count(INTERRUPTED_TOPICS.at_most(0)))
-        .severity(Severity::Error)
-        .blocks()
-        .predicate("have no topic that needs them")
-        .texts(
-            "every topic can be used without {node}",
-            "topics that can't be used while {node} is down: {value}{examples}",
-            "can't tell whether a topic needs {node}",
-        )
-        .because("Waiting doesn't help a topic that has a single replica, or as many as min.insync.replicas.")
-        .source("Metadata: ReplicaNodes; min.insync.replicas")
-        .manual_steps(&[TOPICS])
-        .remedy("add-replicas", "Add a replica to these topics first (kafka-reassign-partitions.sh).");
+pub(crate) const NO_TOPIC_INTERRUPTED: Check = check(Definition {
+    id: "no-topic-interrupted",
+    scope: Nodes,
+    assertion: INTERRUPTED_TOPICS.at_most(0),
+    failure: Failure::Blocker(Severity::Error),
+    predicate: "have no topic that needs them",
+    passed: "every topic can be used without {node}",
+    failed: "topics that can't be used while {node} is down: {value}{examples}",
+    unknown: "can't tell whether a topic needs {node}",
+    because: "Waiting doesn't help a topic that has a single replica, or as many as min.insync.replicas.",
+    source: "Metadata: ReplicaNodes; min.insync.replicas",
+    manual_steps: &[TOPICS],
+    remedy: Remedy::new("add-replicas", "Add a replica to these topics first (kafka-reassign-partitions.sh)."),
+});
 
-pub(crate) const INTERRUPTIONS_CHECKED: Check =
-    check("interruptions-checked", Nodes, Assertion::Truth(MIN_ISR_ARRIVED.is(true)))
-        .severity(Severity::Error)
-        .predicate("have known interruptions")
-        .texts(
-            "a broker has reported min.insync.replicas of the topics",
-            "no broker has reported min.insync.replicas of the topics",
-            "can't tell which topics will be interrupted",
-        )
-        .because("A broker that doesn't answer this request is overloaded, or has lost its connection to ZooKeeper.")
-        .source("DescribeConfigs: min.insync.replicas; ZkConfigRepository.scala")
-        .manual_steps(&[TOPICS])
-        .remedy("check-slow-broker", "Check the logs of the brokers, and of ZooKeeper if they use it. Then ask again.");
+pub(crate) const INTERRUPTIONS_CHECKED: Check = check(Definition {
+    id: "interruptions-checked",
+    scope: Nodes,
+    assertion: MIN_ISR_ARRIVED.is(true),
+    failure: Failure::Problem(Severity::Error),
+    predicate: "have known interruptions",
+    passed: "a broker has reported min.insync.replicas of the topics",
+    failed: "no broker has reported min.insync.replicas of the topics",
+    unknown: "can't tell which topics will be interrupted",
+    because: "A broker that doesn't answer this request is overloaded, or has lost its connection to ZooKeeper.",
+    source: "DescribeConfigs: min.insync.replicas; ZkConfigRepository.scala",
+    manual_steps: &[TOPICS],
+    remedy: Remedy::new(
+        "check-slow-broker",
+        "Check the logs of the brokers, and of ZooKeeper if they use it. Then ask again.",
+    ),
+});
 
 pub(crate) static CHECKS: [Check; 5] =
     [NO_SHARED_PARTITION, MAJORITY_REMAINS, REPLICAS_CAN_RETURN, NO_TOPIC_INTERRUPTED, INTERRUPTIONS_CHECKED];
 
-pub(crate) static TOPICS_UNAVAILABLE: Check = notice("topics-unavailable", |view, occasion| {
-    let Some(first) = occasion.nodes.first() else { return Vec::new() };
-    let Interruptions { offline, read_only, unread } = Interruptions::of(view, *first);
-    let (nodes, are_several) = (list(occasion.nodes), occasion.nodes.len() > 1);
-    let while_down = format!("while {nodes} {} down", if are_several { "are" } else { "is" });
-    let mut clauses = Vec::new();
-    if !offline.is_empty() {
-        let (topics, holder) = (names(offline.iter().copied()), if are_several { "they have" } else { "it has" });
-        clauses.push(format!("{while_down}, clients can't read or write {topics}, because {holder} an only replica"));
-    }
-    if !read_only.is_empty() {
-        let topics = names(read_only.iter().copied());
-        clauses.push(format!(
-            "{while_down}, clients can't write to {topics} with acks=all, because min.insync.replicas requires all replicas"
-        ));
-    }
-    for (topic, users) in [("__consumer_offsets", "consumer groups"), ("__transaction_state", "transactions")] {
-        if offline.contains(topic) || read_only.contains(topic) {
-            clauses.push(format!("{while_down}, some {users} stop, because they need {topic}"));
+pub(crate) static TOPICS_UNAVAILABLE: Notice = Notice {
+    id: "topics-unavailable",
+    find: |view, occasion| {
+        let Some(first) = occasion.nodes.first() else { return Vec::new() };
+        let Interruptions { offline, read_only, unread } = Interruptions::of(view, *first);
+        let (nodes, are_several) = (list(occasion.nodes), occasion.nodes.len() > 1);
+        let while_down = format!("while {nodes} {} down", if are_several { "are" } else { "is" });
+        let mut clauses = Vec::new();
+        if !offline.is_empty() {
+            let (topics, holder) = (names(offline.iter().copied()), if are_several { "they have" } else { "it has" });
+            clauses
+                .push(format!("{while_down}, clients can't read or write {topics}, because {holder} an only replica"));
         }
-    }
-    // A failed request has a separate warning.
-    if let Some(error) = unread.filter(|error| MinIsrs::of(view).failure() != Some(error)) {
-        clauses.push(format!("can't check all topics of {nodes}: {}", error.message));
-    }
-    clauses.into_iter().map(|clause| Remark::new((!are_several).then_some(*first), clause)).collect()
-})
-.because(
-    "A topic with a single replica is offline while its broker is down. A topic with too few in-sync replicas refuses \
-     writes with acks=all. From Kafka 3.7 on, its consumers get no new records either.",
-)
-.manual_steps(&[TOPIC_REPLICAS])
-.advice("Add replicas with kafka-reassign-partitions.sh before the restart, or tell the users of these topics.")
-.documentation(documentation::MIGRATION);
+        if !read_only.is_empty() {
+            let topics = names(read_only.iter().copied());
+            clauses.push(format!(
+                "{while_down}, clients can't write to {topics} with acks=all, because min.insync.replicas requires all replicas"
+            ));
+        }
+        for (topic, users) in [("__consumer_offsets", "consumer groups"), ("__transaction_state", "transactions")] {
+            if offline.contains(topic) || read_only.contains(topic) {
+                clauses.push(format!("{while_down}, some {users} stop, because they need {topic}"));
+            }
+        }
+        // A failed request has a separate warning.
+        if let Some(error) = unread.filter(|error| MinIsrs::of(view).failure() != Some(error)) {
+            clauses.push(format!("can't check all topics of {nodes}: {}", error.message));
+        }
+        clauses.into_iter().map(|clause| WarningText::new((!are_several).then_some(*first), clause)).collect()
+    },
+    meaning: "A topic with a single replica is offline while its broker is down. A topic with too few in-sync replicas \
+        refuses writes with acks=all. From Kafka 3.7 on, its consumers get no new records either.",
+    manual_steps: &[TOPIC_REPLICAS],
+    advice: "Add replicas with kafka-reassign-partitions.sh before the restart, or tell the users of these topics.",
+    documentation: documentation::MIGRATION,
+};
 
 fn names<'a>(topics: impl Iterator<Item = &'a str>) -> String {
     let topics: Vec<&str> = topics.collect();

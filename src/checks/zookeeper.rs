@@ -1,14 +1,13 @@
 //! Notices about ZooKeeper, and about the changes that the controllers write to it.
 
 use crate::checks::manual_steps::{CONTROLLER_ZNODE, MIGRATION_ZNODE, ZOOKEEPER_BROKERS};
-use crate::checks::notice::{Occasion, Remark, notice, remark};
-use crate::checks::scope::Subjects::Quorum;
+use crate::checks::notice::{Notice, Occasion, WarningText, warn};
+use crate::checks::scope::Scope::Quorum;
 use crate::checks::shared::ZOOKEEPER_RUNS;
 use crate::checks::shared::remedies::RESTART_LEADER;
-use crate::checks::{Check, Severity, check, documentation};
+use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
 use crate::probe::snapshot::{Error, ErrorKind};
 use crate::signals::SignalResult;
-use crate::signals::assertion::Assertion;
 use crate::signals::brokers::BROKER_ON_ZOOKEEPER;
 use crate::signals::migration_state::{MIGRATION_STATE, is_migrated};
 use crate::signals::subject::Subject;
@@ -19,7 +18,7 @@ use crate::signals::zookeeper::{
 };
 
 /// For a gate before the metadata migration.
-pub(crate) const MIGRATION_ZNODE_NOT_CHECKED: Check =
+pub(crate) const MIGRATION_ZNODE_NOT_CHECKED: Notice =
     not_checked(|view, _| match CONTROLLERS_USE_ZOOKEEPER.read(view, Subject::Quorum) {
         Err(it) if !is_migrated(view) && it.error.kind != ErrorKind::NotAsked => {
             unread("can't check /migration in ZooKeeper", &it.error, view)
@@ -28,28 +27,34 @@ pub(crate) const MIGRATION_ZNODE_NOT_CHECKED: Check =
     });
 
 /// A firewall and a server that has stopped accepting connections look the same from here.
-pub(crate) const ZOOKEEPER_NOT_REACHED: Check = notice("zookeeper-not-reached", |view, _| {
-    let is_needed = BROKER_ON_ZOOKEEPER.read(view, Subject::Quorum).is_ok_and(|it| it.value);
-    let seems_fine = ZOOKEEPER_REFUSES.read(view, Subject::Cluster).is_ok_and(|refuses| !refuses.value);
-    match &view.probe.zookeeper.result {
-        // A server that requires a login has a majority.
-        Err(error)
-            if is_needed && seems_fine && error.kind != ErrorKind::Denied && optional_dual_write(view).is_none() =>
-        {
-            remark(format!("can't check whether ZooKeeper is running: {}", error.message))
+pub(crate) const ZOOKEEPER_NOT_REACHED: Notice = Notice {
+    id: "zookeeper-not-reached",
+    find: |view, _| {
+        let is_needed = BROKER_ON_ZOOKEEPER.read(view, Subject::Quorum).is_ok_and(|it| it.value);
+        let seems_fine = ZOOKEEPER_REFUSES.read(view, Subject::Cluster).is_ok_and(|refuses| !refuses.value);
+        match &view.probe.zookeeper.result {
+            // A server that requires a login has a majority.
+            Err(error)
+                if is_needed
+                    && seems_fine
+                    && error.kind != ErrorKind::Denied
+                    && optional_dual_write(view).is_none() =>
+            {
+                warn(format!("can't check whether ZooKeeper is running: {}", error.message))
+            }
+            _ => Vec::new(),
         }
-        _ => Vec::new(),
-    }
-})
-.because("Brokers keep serving their clients without ZooKeeper, but a broker that stops can't start again.")
-.manual_steps(&[ZOOKEEPER_BROKERS])
-.advice(OPEN_PORT)
-.documentation(documentation::MIGRATION);
+    },
+    meaning: "Brokers keep serving their clients without ZooKeeper, but a broker that stops can't start again.",
+    manual_steps: &[ZOOKEEPER_BROKERS],
+    advice: OPEN_PORT,
+    documentation: documentation::MIGRATION,
+};
 
 const OPEN_PORT: &str = "Open the port of ZooKeeper for this host, or set another address with --zookeeper. For TLS, copy \
     the zookeeper.ssl.* properties of a broker to the file for --command-config.";
 
-pub(crate) const DUAL_WRITE_NOT_CHECKED: Check = not_checked(|view, occasion| {
+pub(crate) const DUAL_WRITE_NOT_CHECKED: Notice = not_checked(|view, occasion| {
     let Some(Err(it)) = optional_dual_write(view) else { return Vec::new() };
     let is_problem = [it.error.kind.id(), ZOOKEEPER_RUNS.id].iter().any(|id| occasion.problems.contains(id));
     if is_problem || matches!(it.error.kind, ErrorKind::NotAsked | ErrorKind::NotConfirmed) {
@@ -58,39 +63,41 @@ pub(crate) const DUAL_WRITE_NOT_CHECKED: Check = not_checked(|view, occasion| {
     unread("can't check whether ZooKeeper gets all changes", &it.error, view)
 });
 
-const fn not_checked(find: fn(&ClusterView<'_>, Occasion<'_>) -> Vec<Remark>) -> Check {
-    notice("zookeeper-not-checked", find)
-        .because(
-            "kraft-check can't read /controller and /migration in ZooKeeper, so it doesn't know whether the \
-             controllers still write changes to ZooKeeper.",
-        )
-        .manual_steps(&[CONTROLLER_ZNODE, MIGRATION_ZNODE])
-        .advice(OPEN_PORT)
-        .documentation(documentation::MIGRATION)
+const fn not_checked(find: fn(&ClusterView<'_>, Occasion<'_>) -> Vec<WarningText>) -> Notice {
+    Notice {
+        id: "zookeeper-not-checked",
+        find,
+        meaning: "kraft-check can't read /controller and /migration in ZooKeeper, so it doesn't know whether the \
+            controllers still write changes to ZooKeeper.",
+        manual_steps: &[CONTROLLER_ZNODE, MIGRATION_ZNODE],
+        advice: OPEN_PORT,
+        documentation: documentation::MIGRATION,
+    }
 }
 
-fn unread(effect: &str, error: &Error, view: &ClusterView<'_>) -> Vec<Remark> {
+fn unread(effect: &str, error: &Error, view: &ClusterView<'_>) -> Vec<WarningText> {
     let by_hand = commands_by_hand(view).and_then(|(_, commands)| commands.into_iter().last());
     let by_hand = by_hand.map(|command| format!(". To check by hand, run {command} with the settings of a broker"));
-    remark(format!("{effect}: {}{}", error.message, by_hand.unwrap_or_default()))
+    warn(format!("{effect}: {}{}", error.message, by_hand.unwrap_or_default()))
 }
 
 /// Only a way back would need these changes.
-pub(crate) const DUAL_WRITE_STOPPED: Check = notice("dual-write-stopped", |view, occasion| {
-    let has_stopped = matches!(optional_dual_write(view), Some(Ok(active)) if !active.value);
-    let is_needed = || BROKER_ON_ZOOKEEPER.read(view, Subject::Quorum).is_ok_and(|it| it.value);
-    if !has_stopped || is_needed() || occasion.problems.contains(&ZOOKEEPER_GETS_CHANGES.id) {
-        return Vec::new();
-    }
-    remark("the controllers no longer write changes to ZooKeeper, so you would lose them on the way back")
-})
-.because(
-    "The controllers no longer write changes to ZooKeeper. The brokers don't need them, but going back to \
-     ZooKeeper would lose the missing changes.",
-)
-.manual_steps(&[CONTROLLER_ZNODE, MIGRATION_ZNODE])
-.advice("Restart the leading controller without changing its configuration, if you might go back to ZooKeeper.")
-.documentation(documentation::MIGRATION);
+pub(crate) const DUAL_WRITE_STOPPED: Notice = Notice {
+    id: "dual-write-stopped",
+    find: |view, occasion| {
+        let has_stopped = matches!(optional_dual_write(view), Some(Ok(active)) if !active.value);
+        let is_needed = || BROKER_ON_ZOOKEEPER.read(view, Subject::Quorum).is_ok_and(|it| it.value);
+        if !has_stopped || is_needed() || occasion.problems.contains(&ZOOKEEPER_GETS_CHANGES.id) {
+            return Vec::new();
+        }
+        warn("the controllers no longer write changes to ZooKeeper, so you would lose them on the way back")
+    },
+    meaning: "The controllers no longer write changes to ZooKeeper. The brokers don't need them, but going back to \
+        ZooKeeper would lose the missing changes.",
+    manual_steps: &[CONTROLLER_ZNODE, MIGRATION_ZNODE],
+    advice: "Restart the leading controller without changing its configuration, if you might go back to ZooKeeper.",
+    documentation: documentation::MIGRATION,
+};
 
 /// `None` outside of dual write, and if ZooKeeper must respond, because checks report it then.
 fn optional_dual_write(view: &ClusterView<'_>) -> Option<SignalResult<bool>> {
@@ -99,20 +106,19 @@ fn optional_dual_write(view: &ClusterView<'_>) -> Option<SignalResult<bool>> {
     (is_dual_write && !must_respond(view)).then(|| DUAL_WRITE_ACTIVE.read(view, Subject::Quorum))
 }
 
-pub(crate) const ZOOKEEPER_GETS_CHANGES: Check =
-    check("zookeeper-gets-changes", Quorum, Assertion::Truth(DUAL_WRITE_ACTIVE.is(true)))
-        .severity(Severity::Error)
-        .predicate("still writes changes to ZooKeeper")
-        .texts(
-            "the controllers still write changes to ZooKeeper",
-            "the controllers no longer write changes to ZooKeeper, so these would be lost on the way back",
-            "can't tell whether the controllers still write changes to ZooKeeper",
-        )
-        .because("You can go back to ZooKeeper until you finalize the migration, but only with what ZooKeeper has.")
-        .source(
-            "KRaftMigrationDriver.java; observed on 3.9.1 after an election while ZooKeeper was unreachable for longer \
-             than its session timeout",
-        )
-        .manual_steps(&[CONTROLLER_ZNODE, MIGRATION_ZNODE])
-        .cured_by(RESTART_LEADER)
-        .never("Don't go back to ZooKeeper before that, because new topics would be lost.");
+pub(crate) const ZOOKEEPER_GETS_CHANGES: Check = check(Definition {
+    id: "zookeeper-gets-changes",
+    scope: Quorum,
+    assertion: DUAL_WRITE_ACTIVE.is(true),
+    failure: Failure::Problem(Severity::Error),
+    predicate: "still writes changes to ZooKeeper",
+    passed: "the controllers still write changes to ZooKeeper",
+    failed: "the controllers no longer write changes to ZooKeeper, so these would be lost on the way back",
+    unknown: "can't tell whether the controllers still write changes to ZooKeeper",
+    because: "You can go back to ZooKeeper until you finalize the migration, but only with what ZooKeeper has.",
+    source: "KRaftMigrationDriver.java; observed on 3.9.1 after an election while ZooKeeper was unreachable for longer \
+        than its session timeout",
+    manual_steps: &[CONTROLLER_ZNODE, MIGRATION_ZNODE],
+    remedy: RESTART_LEADER,
+})
+.never("Don't go back to ZooKeeper before that, because new topics would be lost.");

@@ -272,7 +272,7 @@ impl Goal {
     fn has_checks(&self, node: Subject) -> bool {
         match &self.question {
             Question::Complete(stages) => {
-                stages.first().is_some_and(|stage| stage.checks.iter().any(|check| check.of.includes(node)))
+                stages.first().is_some_and(|stage| stage.checks.iter().any(|check| check.scope.includes(node)))
             }
             Question::Gate(question, ..) => question.only.is_some_and(|nodes| nodes.includes(node)),
         }

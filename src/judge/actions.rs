@@ -1,7 +1,7 @@
 //! Turns remedies into actions, with their nodes, texts and preconditions.
 
 use crate::checks::remedy::{Remedy, Targets};
-use crate::checks::scope::Subjects;
+use crate::checks::scope::Scope;
 use crate::judge::evaluated::Evaluated;
 use crate::judge::problems::{add_new, nodes_of, safe_advice};
 use crate::judge::sentences::advice;
@@ -84,7 +84,7 @@ fn targets(subject: Subject, remedy: &Remedy, view: &ClusterView<'_>) -> Vec<Sub
         Targets::Failing => nodes_of(subject),
         Targets::Leader => view.live_leader().map(|leader| Subject::Controller(leader.id())).into_iter().collect(),
         Targets::Controllers => {
-            let controllers = Subjects::Controllers.resolve(view).into_iter();
+            let controllers = Scope::Controllers.resolve(view).into_iter();
             controllers.filter(|node| remedy.config.is_none() || has_flag(node)).collect()
         }
         Targets::Nobody => Vec::new(),
@@ -96,7 +96,7 @@ pub(crate) fn finished(mut action: Action, remedy: &Remedy, view: &ClusterView<'
     // Restarting the leader last needs one election instead of several.
     let leader = view.live_leader().ok().map(|leader| Subject::Controller(leader.id()));
     action.nodes.sort_by_key(|node| (matches!(node, Subject::Broker(_)), Some(*node) == leader, *node));
-    let after_pause = remedy.after_pause.map(|text| reworded(action.clone(), text, view).text);
+    let after_pause = remedy.soak.map(|soak| reworded(action.clone(), soak.afterwards, view).text);
     let mut action = Action { after_pause, ..reworded(action, remedy.advice, view) };
     dedup_nodes(&mut action.nodes);
     action

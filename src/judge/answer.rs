@@ -3,10 +3,9 @@
 use std::rc::Rc;
 
 use crate::checks::health::HEALTH;
-use crate::checks::notice::Occasion;
+use crate::checks::notice::{self, Notice, Occasion};
 use crate::checks::shared::notices::NOTICES;
 use crate::checks::step::Stage;
-use crate::checks::{Check, unique};
 use crate::judge::evaluated::Evaluated;
 use crate::judge::results::Results;
 use crate::judge::summary::progress;
@@ -32,7 +31,7 @@ pub(crate) struct Answer {
     pub(crate) problems: Vec<Problem>,
     pub(crate) actions: Vec<Action>,
     /// In addition to those of the tables.
-    pub(crate) notices: Vec<&'static Check>,
+    pub(crate) notices: Vec<&'static Notice>,
 }
 
 pub(crate) fn report(
@@ -51,7 +50,7 @@ pub(crate) fn report(
     if tables.iter().any(|table| table.id == HEALTH.id) {
         warnings.extend(failed_requests::missing_metrics(view));
     }
-    let notices = unique(tables.iter().flat_map(|table| table.notices).chain(notices));
+    let notices = notice::unique(tables.iter().flat_map(|table| table.notices).chain(notices));
     warnings.extend(notices::warnings(notices, occasion, view));
     let leader = view.live_leader().ok();
     Report {

@@ -2,7 +2,6 @@
 
 use std::fmt;
 
-use crate::checks::notice::Occasion;
 use crate::probe::snapshot::{Error, ErrorKind};
 use crate::report::Value;
 use crate::signals::assertion::Assertion;
@@ -39,20 +38,17 @@ impl Comparison {
     }
 }
 
-pub(crate) fn compare(demand: &Assertion, view: &ClusterView<'_>, subject: Subject) -> Comparison {
-    match demand {
+pub(crate) fn compare(assertion: &Assertion, view: &ClusterView<'_>, subject: Subject) -> Comparison {
+    match assertion {
         Assertion::NotAll(conditions) => compare_all(conditions, view, subject),
-        Assertion::Nothing(find) => {
-            Comparison { holds: Some(find(view, Occasion::default()).is_empty()), ..Comparison::default() }
-        }
-        Assertion::Truth((signal, test)) => compare_signal(signal, test, view, subject),
-        Assertion::Broker((signal, test)) => compare_signal(signal, test, view, subject),
-        Assertion::State((signal, test)) => compare_signal(signal, test, view, subject),
-        Assertion::QuorumRole((signal, test)) => compare_signal(signal, test, view, subject),
-        Assertion::ClusterMatch((signal, test)) => compare_signal(signal, test, view, subject),
-        Assertion::Controller((signal, test)) => compare_signal(signal, test, view, subject),
-        Assertion::Count((signal, test)) => compare_signal(signal, test, view, subject),
-        Assertion::Lag((signal, test)) => compare_signal(signal, test, view, subject),
+        Assertion::Truth(signal, test) => compare_signal(signal, test, view, subject),
+        Assertion::Broker(signal, test) => compare_signal(signal, test, view, subject),
+        Assertion::State(signal, test) => compare_signal(signal, test, view, subject),
+        Assertion::QuorumRole(signal, test) => compare_signal(signal, test, view, subject),
+        Assertion::ClusterMatch(signal, test) => compare_signal(signal, test, view, subject),
+        Assertion::Controller(signal, test) => compare_signal(signal, test, view, subject),
+        Assertion::Count(signal, test) => compare_signal(signal, test, view, subject),
+        Assertion::Lag(signal, test) => compare_signal(signal, test, view, subject),
     }
 }
 
@@ -62,7 +58,7 @@ fn compare_all(conditions: &[Assertion], view: &ClusterView<'_>, subject: Subjec
     for condition in conditions {
         let one = compare(condition, view, subject);
         // Brokers list only live brokers, so a broker without an address is down.
-        let is_down = one.error_kind() == Some(ErrorKind::NoAddress) && matches!(condition, Assertion::Broker(_));
+        let is_down = one.error_kind() == Some(ErrorKind::NoAddress) && matches!(condition, Assertion::Broker(..));
         match one.holds {
             Some(false) => return Comparison { holds: Some(true), ..all },
             Some(true) => {

@@ -18,18 +18,18 @@ const ONE_PROBE: Error =
 
 /// A single finding if the guard rules out every subject. Includes subjects that only the earlier probe found.
 pub(crate) fn findings(guard: &'static Check, last: &ClusterView<'_>) -> Vec<Evaluated> {
-    let mut subjects: BTreeSet<Subject> = guard.of.resolve(last).into_iter().collect();
-    subjects.extend(last.earlier.iter().flat_map(|view| guard.of.resolve(view)));
+    let mut subjects: BTreeSet<Subject> = guard.scope.resolve(last).into_iter().collect();
+    subjects.extend(last.earlier.iter().flat_map(|view| guard.scope.resolve(view)));
     let findings: Vec<Evaluated> = subjects.iter().filter_map(|subject| of_subject(guard, last, *subject)).collect();
     if findings.is_empty() && !subjects.is_empty() {
-        let passed = unjudged(guard, FindingStatus::Pass, Subject::Cluster, guard.texts.passed);
+        let passed = unjudged(guard, FindingStatus::Pass, Subject::Cluster, guard.passed);
         return vec![Evaluated { error: None, ..passed }];
     }
     findings
 }
 
 pub(crate) fn triggers_for_any(guard: &Check, view: &ClusterView<'_>) -> bool {
-    guard.of.resolve(view).into_iter().any(|subject| has_triggered(&compare(&guard.demand, view, subject)))
+    guard.scope.resolve(view).into_iter().any(|subject| has_triggered(&compare(&guard.assertion, view, subject)))
 }
 
 fn has_triggered(comparison: &Comparison) -> bool {
@@ -38,9 +38,9 @@ fn has_triggered(comparison: &Comparison) -> bool {
 
 /// `None` if the guard rules this subject out.
 fn of_subject(guard: &'static Check, last: &ClusterView<'_>, subject: Subject) -> Option<Evaluated> {
-    let now = compare(&guard.demand, last, subject);
-    let before = last.earlier.as_ref().map(|view| compare(&guard.demand, view, subject)).filter(has_triggered);
-    let danger = |comparison: &Comparison| fill(guard.texts.failed, subject, comparison);
+    let now = compare(&guard.assertion, last, subject);
+    let before = last.earlier.as_ref().map(|view| compare(&guard.assertion, view, subject)).filter(has_triggered);
+    let danger = |comparison: &Comparison| fill(guard.failed, subject, comparison);
     let unconfirmed = |comparison: &Comparison| format!("{} ({})", danger(comparison), ONE_PROBE.message);
     let is_doubt = now.holds.is_none() && before.is_none() && now.is_hidden && !is_declared_gone(subject, last);
     let (status, message, evidence) = match (before, now.holds) {
@@ -49,7 +49,7 @@ fn of_subject(guard: &'static Check, last: &ClusterView<'_>, subject: Subject) -
         (Some(before), None) => (FindingStatus::Unknown, unconfirmed(&before), before.evidence),
         (_, Some(true)) => return None,
         (None, None) if is_doubt => {
-            (FindingStatus::Unknown, format!("{}: {}", fill(guard.texts.unknown, subject, &now), now.reason()), None)
+            (FindingStatus::Unknown, format!("{}: {}", fill(guard.unknown, subject, &now), now.reason()), None)
         }
         _ => (FindingStatus::Skipped, format!("not checked for {subject}: a required value is unknown"), None),
     };

@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use crate::checks::Check;
 use crate::checks::cause::{Cause, CauseStatus};
-use crate::checks::conditions::AppliesWhen;
+use crate::checks::conditions::Condition;
 use crate::judge::compare::compare;
 use crate::judge::sentences::fill;
 use crate::probe::snapshot::{Error, ErrorKind};
@@ -43,9 +43,9 @@ impl Evaluated {
 }
 
 pub(crate) fn of_subjects(check: &'static Check, view: &ClusterView<'_>) -> Vec<Evaluated> {
-    let subjects = check.of.resolve(view);
+    let subjects = check.scope.resolve(view);
     if subjects.is_empty() {
-        let is_excused = |when: AppliesWhen| {
+        let is_excused = |when: &Condition| {
             when.allows_no_subjects && (when.holds)(view, Subject::Quorum).is_ok_and(|applies| !applies.value)
         };
         let applies = !check.when.is_some_and(is_excused);
@@ -56,8 +56,8 @@ pub(crate) fn of_subjects(check: &'static Check, view: &ClusterView<'_>) -> Vec<
 
 /// An unknown node yields a single finding.
 pub(crate) fn of_node(checks: &[&'static Check], view: &ClusterView<'_>, node: Subject) -> Vec<Evaluated> {
-    let node_checks = || checks.iter().copied().filter(|check| check.of.includes(node));
-    let matching = node_checks().filter(|check| check.of.resolve(view).contains(&node));
+    let node_checks = || checks.iter().copied().filter(|check| check.scope.includes(node));
+    let matching = node_checks().filter(|check| check.scope.resolve(view).contains(&node));
     let evaluated: Vec<Evaluated> = matching.map(|check| of_subject(check, view, node)).collect();
     if !evaluated.is_empty() {
         return evaluated;
@@ -66,18 +66,18 @@ pub(crate) fn of_node(checks: &[&'static Check], view: &ClusterView<'_>, node: S
 }
 
 pub(crate) fn of_subject(check: &'static Check, view: &ClusterView<'_>, subject: Subject) -> Evaluated {
-    let comparison = compare(&check.demand, view, subject);
+    let comparison = compare(&check.assertion, view, subject);
     let applies = check.when.map_or_else(|| measured(true, None), |when| (when.holds)(view, subject));
     let applies = applies.map(|applies| applies.value);
-    let condition = check.when.map_or("", |when| when.words);
-    let is_reported = applies.is_err() && check.when.is_some_and(|when| !when.reported_by.is_empty());
-    let unknown = |reason: &str| format!("{}: {reason}", fill(check.texts.unknown, subject, &comparison));
+    let condition = check.when.map_or("", |when| when.text);
+    let is_reported = applies.is_err() && check.when.is_some_and(|when| when.is_reported_elsewhere);
+    let unknown = |reason: &str| format!("{}: {reason}", fill(check.unknown, subject, &comparison));
     let (status, message) = match (&applies, comparison.holds) {
         (Ok(false), _) => (FindingStatus::Skipped, format!("not checked for {subject}: applies only {condition}")),
-        (_, Some(true)) => (FindingStatus::Pass, fill(check.texts.passed, subject, &comparison)),
+        (_, Some(true)) => (FindingStatus::Pass, fill(check.passed, subject, &comparison)),
         (Ok(true), Some(false)) => {
-            let status = if check.blocks { FindingStatus::Blocked } else { FindingStatus::NotYet };
-            (status, fill(check.texts.failed, subject, &comparison))
+            let status = if check.blocks() { FindingStatus::Blocked } else { FindingStatus::NotYet };
+            (status, fill(check.failed, subject, &comparison))
         }
         (Err(failure), _) if is_reported => (FindingStatus::Skipped, unknown(&failure.error.message)),
         (Err(failure), Some(false)) => {
@@ -87,7 +87,7 @@ pub(crate) fn of_subject(check: &'static Check, view: &ClusterView<'_>, subject:
         (Ok(true), None) if comparison.error_kind().is_some_and(|kind| is_needed(view, kind)) => {
             (FindingStatus::Unknown, unknown(comparison.reason()))
         }
-        (_, None) if check.required => (FindingStatus::Unknown, unknown(comparison.reason())),
+        (_, None) if !check.is_optional => (FindingStatus::Unknown, unknown(comparison.reason())),
         (_, None) => (FindingStatus::Skipped, unknown(comparison.reason())),
     };
     let applies_or_unknown = !matches!(applies, Ok(false));
@@ -138,8 +138,8 @@ pub(crate) fn causes(table: &'static [Cause], view: &ClusterView<'_>, subject: S
 }
 
 fn no_subjects(check: &'static Check, applies: bool) -> Evaluated {
-    let status = if check.required && applies { FindingStatus::Unknown } else { FindingStatus::Skipped };
-    unjudged(check, status, Subject::Quorum, check.of.no_subjects_message())
+    let status = if !check.is_optional && applies { FindingStatus::Unknown } else { FindingStatus::Skipped };
+    unjudged(check, status, Subject::Quorum, check.scope.no_subjects_message())
 }
 
 pub(crate) fn unknown_node(check: &'static Check, node: Subject) -> Evaluated {

@@ -3,7 +3,7 @@
 use crate::judge::outages::outages;
 use crate::probe::snapshot::{Error, ErrorKind, Gauge, MetricsPage, Node};
 use crate::report::text::sentence;
-use crate::report::{NodeLatency, Note, Problem};
+use crate::report::{NodeLatency, Problem, Warning};
 use crate::signals::cluster::cluster_ids;
 use crate::signals::migration_state::state_is_exact;
 use crate::signals::subject::{Subject, join, list};
@@ -11,7 +11,7 @@ use crate::signals::values::Phase;
 use crate::signals::view::ClusterView;
 
 /// Requests that failed although the node responds, and metrics endpoints without a response.
-pub(crate) fn errors(problems: &[Problem], view: &ClusterView<'_>) -> Vec<Note> {
+pub(crate) fn errors(problems: &[Problem], view: &ClusterView<'_>) -> Vec<Warning> {
     let mut notes = Vec::new();
     // Denied access to the metadata log doesn't matter if the metrics report the exact migration state.
     let needs_log = !state_is_exact(view);
@@ -52,7 +52,7 @@ pub(crate) fn errors(problems: &[Problem], view: &ClusterView<'_>) -> Vec<Note> 
 }
 
 /// Controllers whose exporter drops the metrics of `KafkaController`, so nothing proves that they apply all metadata.
-pub(crate) fn missing_metrics(view: &ClusterView<'_>) -> Vec<Note> {
+pub(crate) fn missing_metrics(view: &ClusterView<'_>) -> Vec<Warning> {
     let mut failures = Vec::new();
     for page in &view.probe.pages {
         let Ok(metrics) = &page.page.result else { continue };
@@ -75,7 +75,7 @@ type Place = (Option<Subject>, String);
 fn grouped<'a>(
     failures: Vec<(Option<Subject>, String, &'a Error)>,
     prefix: &'a str,
-) -> impl Iterator<Item = Note> + 'a {
+) -> impl Iterator<Item = Warning> + 'a {
     let mut groups: Vec<(&Error, Vec<Place>)> = Vec::new();
     for (node, address, error) in failures {
         match groups.iter_mut().find(|(other, _)| *other == error) {
@@ -93,7 +93,7 @@ fn grouped<'a>(
             _ if nodes.len() == group.len() => format!("{prefix}{}", list(&nodes)),
             _ => join(&group.into_iter().map(|(_, address)| address).collect::<Vec<_>>()),
         };
-        Note { id: error.kind.id(), subject, message: sentence(format!("{names}: {}", error.message)) }
+        Warning { id: error.kind.id(), subject, message: sentence(format!("{names}: {}", error.message)) }
     };
     groups.into_iter().map(to_note)
 }

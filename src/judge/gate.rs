@@ -52,7 +52,7 @@ impl<'a> Judged<'a> {
     ) -> Self {
         let turn = only.and_then(|node| turn(gate, node, view));
         // A reason against any restart is a problem, and has nothing to do with the other nodes' turns.
-        let is_next = |turn: &Evaluated| turn.finding.status == FindingStatus::Pass || turn.check.severity.is_some();
+        let is_next = |turn: &Evaluated| turn.finding.status == FindingStatus::Pass || turn.check.severity().is_some();
         let is_next = turn.as_ref().is_none_or(is_next);
         let mut evaluated = evaluate_checks(if is_next { checks } else { &[] }, false, view, None);
         if only.is_none() && done.is_none() {
@@ -69,7 +69,7 @@ impl<'a> Judged<'a> {
     pub(crate) fn about(gate: &'static Gate, node: Subject, view: &'a Results<'a>) -> Self {
         let (own, common): (Vec<_>, Vec<_>) = checks_of_gate(None, gate)
             .into_iter()
-            .partition(|check| !check.of.is_singleton() && gate.checks.iter().any(|own| own.id == check.id));
+            .partition(|check| !check.scope.is_singleton() && gate.checks.iter().any(|own| own.id == check.id));
         let mut judged = Self::of(gate, Some(node), &common, None, view);
         // Both roles of a combined node.
         let is_combined = node.id().is_some_and(|id| has_both_roles(view, id));
@@ -213,7 +213,7 @@ pub(crate) fn done_by(gate: &'static Gate, node: Subject, view: &ClusterView<'_>
 pub(crate) fn remaining(gate: &'static Gate, only: Option<Subject>, view: &Results<'_>) -> Vec<Action> {
     let evaluated: Vec<Evaluated> = match only {
         Some(node) => {
-            let checks = gate.done.iter().filter(|check| check.of.includes(node));
+            let checks = gate.done.iter().filter(|check| check.scope.includes(node));
             checks.map(|check| of_subject(check, view, node)).collect()
         }
         None => gate.done.iter().flat_map(|check| view.of_check(check)).collect(),

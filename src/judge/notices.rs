@@ -1,38 +1,20 @@
-//! Evaluates notices: checks whose failure is a warning. An unknown value isn't one.
+//! Evaluates notices.
 
-use crate::checks::Check;
-use crate::checks::notice::{Occasion, Remark};
-use crate::judge::compare::compare;
-use crate::judge::problems::nodes_of;
-use crate::judge::sentences::fill;
-use crate::report::Note;
+use crate::checks::notice::{Notice, Occasion, WarningText};
+use crate::report::Warning;
 use crate::report::text::sentence;
-use crate::signals::assertion::Assertion;
 use crate::signals::view::ClusterView;
 
 pub(crate) fn warnings(
-    notices: impl IntoIterator<Item = &'static Check>,
+    notices: impl IntoIterator<Item = &'static Notice>,
     occasion: Occasion<'_>,
     view: &ClusterView<'_>,
-) -> Vec<Note> {
+) -> Vec<Warning> {
     let mut warnings = Vec::new();
     for notice in notices {
-        for Remark { node, clause } in remarks(notice, occasion, view) {
-            warnings.push(Note { id: notice.id, subject: node, message: sentence(clause) });
+        for WarningText { node, clause } in (notice.find)(view, occasion) {
+            warnings.push(Warning { id: notice.id, subject: node, message: sentence(clause) });
         }
     }
     warnings
-}
-
-fn remarks(notice: &Check, occasion: Occasion<'_>, view: &ClusterView<'_>) -> Vec<Remark> {
-    if let Assertion::Nothing(find) = notice.demand {
-        return find(view, occasion);
-    }
-    let remarks = notice.of.resolve(view).into_iter().filter_map(|subject| {
-        let applies = notice.when.is_none_or(|when| (when.holds)(view, subject).is_ok_and(|applies| applies.value));
-        let comparison = applies.then(|| compare(&notice.demand, view, subject))?;
-        let clause = (comparison.holds == Some(false)).then(|| fill(notice.texts.failed, subject, &comparison))?;
-        Some(Remark::new(nodes_of(subject).pop(), clause))
-    });
-    remarks.collect()
 }

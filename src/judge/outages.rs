@@ -1,7 +1,7 @@
 //! Nodes that can't be queried, and why.
 
-use crate::checks::Check;
-use crate::checks::scope::Subjects;
+use crate::checks::scope::Scope;
+use crate::checks::{Check, Failure};
 use crate::kafka::error::is_connection_error;
 use crate::probe::snapshot::{Endpoint, Error, ErrorKind, NodeId, NodeKind};
 use crate::signals::identity::{node_error, wrong_id};
@@ -49,7 +49,8 @@ impl Outage {
     /// A broker that is down doesn't explain why the controllers have a problem, and a controller doesn't explain why
     /// replicas are missing.
     fn explains(&self, check: &Check) -> bool {
-        check.follows_outage && (self.kind == NodeKind::Controller) == check.of.is_about_controllers()
+        matches!(check.failure, Failure::Symptom(_))
+            && (self.kind == NodeKind::Controller) == check.scope.is_about_controllers()
     }
 }
 
@@ -57,7 +58,7 @@ impl Outage {
 pub(crate) fn explain(outages: &[Outage], check: &Check, view: &ClusterView<'_>) -> bool {
     let is_down = |id: NodeId| outages.iter().any(|outage| outage.node == Some(Subject::Broker(id)));
     outages.iter().any(|outage| outage.explains(check))
-        && (check.of != Subjects::Cluster || brokers_without_replicas(view).all(is_down))
+        && (check.scope != Scope::Cluster || brokers_without_replicas(view).all(is_down))
 }
 
 /// Expected nodes and configured addresses that can't be queried.

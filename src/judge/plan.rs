@@ -27,7 +27,7 @@ pub(crate) fn next(evaluated: &[Evaluated], outages: &[Outage], view: &ClusterVi
 pub(crate) fn urgent(evaluated: &[Evaluated], outages: &[Outage], view: &ClusterView<'_>) -> Option<Vec<Action>> {
     let mut actions = repairs(evaluated, outages, view)?;
     // While a danger has other remedies, the metadata that the brokers report might be wrong.
-    if dangers(evaluated).all(|danger| danger.check.reason.remedy.id == KEEP_DISK.id) {
+    if dangers(evaluated).all(|danger| danger.check.remedy.id == KEEP_DISK.id) {
         actions.extend(rescue::steps(view).into_iter().map(|(broker, remedy)| action(remedy, LOST_DISK, broker, view)));
     }
     Some(actions)
@@ -51,8 +51,8 @@ fn repairs(evaluated: &[Evaluated], outages: &[Outage], view: &ClusterView<'_>) 
     }
     // What the failed nodes don't explain, and an election that can end the migration, don't wait for them.
     let is_urgent = |it: &&Evaluated| {
-        let is_critical = it.check.severity == Some(Severity::Critical) && !explain(outages, it.check, view);
-        is_critical || [RESTART_WITH_FLAG.id, ZOOKEEPER_RUNS.reason.remedy.id].contains(&it.check.reason.remedy.id)
+        let is_critical = it.check.severity() == Some(Severity::Critical) && !explain(outages, it.check, view);
+        is_critical || [RESTART_WITH_FLAG.id, ZOOKEEPER_RUNS.remedy.id].contains(&it.check.remedy.id)
     };
     let urgent = restarts_first(merged(failed(evaluated).filter(is_urgent), view), view);
     Some(restored.into_iter().chain(urgent).chain(recover_nodes(evaluated, outages, view)).collect())
@@ -71,7 +71,7 @@ fn restored_flags(view: &ClusterView<'_>) -> Vec<Action> {
 
 /// The steps that the failed checks stand for.
 pub(crate) fn due(evaluated: &[Evaluated], view: &ClusterView<'_>) -> Vec<Action> {
-    let has_condition = |it: &&Evaluated| it.finding.causes.iter().any(|cause| cause.cause.clause.is_some());
+    let has_condition = |it: &&Evaluated| it.finding.causes.iter().any(|cause| cause.cause.driver_condition.is_some());
     let mut steps = merged(failed(evaluated).filter(|it| !has_condition(it)), view);
     if steps.is_empty() {
         steps = failed(evaluated).filter(has_condition).map(|it| of_conditions(it, view)).collect();
@@ -127,7 +127,7 @@ fn needed_for_restart(evaluated: &[Evaluated], outages: &[Outage], view: &Cluste
 
 /// Restarts that do no harm come first, because the other failures can be their consequences.
 fn cure_failures(evaluated: &[Evaluated], view: &ClusterView<'_>) -> Vec<Action> {
-    let is_failure = |it: &&Evaluated| it.finding.status == FindingStatus::NotYet && it.check.severity.is_some();
+    let is_failure = |it: &&Evaluated| it.finding.status == FindingStatus::NotYet && it.check.severity().is_some();
     restarts_first(merged(evaluated.iter().filter(is_failure), view), view)
 }
 
@@ -149,15 +149,13 @@ fn recover_nodes(evaluated: &[Evaluated], outages: &[Outage], view: &ClusterView
 /// For the first unmet condition of Kafka's metadata migration.
 fn of_conditions(evaluated: &Evaluated, view: &ClusterView<'_>) -> Action {
     let confirmed = evaluated.finding.causes.iter().filter_map(|cause| match &cause.status {
-        CauseStatus::Confirmed(_, nodes) => Some((cause.cause.clause?, nodes)),
+        CauseStatus::Confirmed(_, nodes) => Some((cause.cause.driver_condition?, nodes)),
         _ => None,
     });
     let mut actions = confirmed.map(|(condition, nodes)| {
         let text = advice(condition.advice, nodes, view);
         Action { nodes: nodes.clone(), ..simple(condition.id, condition.id, text) }
     });
-    let reason = &evaluated.check.reason;
-    actions
-        .next()
-        .unwrap_or_else(|| simple(reason.remedy.id, evaluated.finding.id, advice(reason.remedy.advice, &[], view)))
+    let remedy = &evaluated.check.remedy;
+    actions.next().unwrap_or_else(|| simple(remedy.id, evaluated.finding.id, advice(remedy.advice, &[], view)))
 }

@@ -38,7 +38,7 @@ pub(crate) fn problems(
     let explains = |check: &Check| is_explained && explain(outages, check, view);
     let is_consequence = |it: &&Evaluated| {
         it.finding.status == FindingStatus::NotYet
-            && it.check.severity == Some(Severity::Critical)
+            && it.check.severity() == Some(Severity::Critical)
             && explains(it.check)
     };
     let consequences: Vec<&Evaluated> = evaluated.iter().filter(|it| is_down && is_consequence(it)).collect();
@@ -57,7 +57,7 @@ pub(crate) fn problems(
     }
     let is_unreachable = |node: Subject| outages.iter().any(|outage| outage.node == Some(node));
     for danger in dangers(evaluated) {
-        add(&mut problems, of_finding(danger, danger.check.severity.unwrap_or(Severity::Critical), view));
+        add(&mut problems, of_finding(danger, danger.check.severity().unwrap_or(Severity::Critical), view));
     }
     for evaluated in evaluated.iter().filter(|it| !is_unreachable(it.finding.subject)) {
         match evaluated.finding.status {
@@ -195,12 +195,12 @@ fn of_failure(
     explains: impl Fn(&Check) -> bool,
     view: &ClusterView<'_>,
 ) -> Option<Problem> {
-    let severity = evaluated.check.severity.filter(|_| !explains(evaluated.check));
+    let severity = evaluated.check.severity().filter(|_| !explains(evaluated.check));
     if let Some(severity) = severity {
         return Some(of_finding(evaluated, severity, view));
     }
     let mut causes = evaluated.finding.causes.iter().filter_map(|cause| match &cause.status {
-        CauseStatus::Confirmed(_, nodes) => Some((cause.cause.clause?, nodes)),
+        CauseStatus::Confirmed(_, nodes) => Some((cause.cause.driver_condition?, nodes)),
         _ => None,
     });
     let (condition, nodes) = causes.next().filter(|_| !is_explained)?;
@@ -266,13 +266,13 @@ pub(crate) fn add_new(nodes: &mut Vec<Subject>, others: Vec<Subject>) {
 /// The remedy that applies, its topic for `explain`, and the subject. With a mistyped `-C`, some advice would delete
 /// another cluster's data.
 pub(crate) fn safe_advice(evaluated: &Evaluated, view: &ClusterView<'_>) -> (&'static Remedy, &'static str, Subject) {
-    let Evaluated { finding, check: Check { reason, .. }, .. } = evaluated;
-    let cheaper = reason.cheaper.as_ref().filter(|cheaper| (cheaper.only_where)(view));
-    let remedy = cheaper.map_or(&reason.remedy, |cheaper| &cheaper.remedy);
+    let Evaluated { finding, check, .. } = evaluated;
+    let cheaper = check.cheaper.as_ref().filter(|cheaper| (cheaper.only_where)(view));
+    let remedy = cheaper.map_or(&check.remedy, |cheaper| &cheaper.remedy);
     if !remedy.deletes_data || !has_kraft_broker(view) && is_one_cluster(view) {
         (remedy, finding.id, finding.subject)
     } else {
-        (&SAME_CLUSTER.reason.remedy, SAME_CLUSTER.id, Subject::Quorum)
+        (&SAME_CLUSTER.remedy, SAME_CLUSTER.id, Subject::Quorum)
     }
 }
 

@@ -81,9 +81,9 @@ impl<'a> Results<'a> {
     }
 }
 
-/// Several tables contain some checks, and some under another condition.
+/// Several lists contain a copy of the same check, and some of them with another condition or failure.
 pub(crate) fn is_same(one: &Check, other: &Check) -> bool {
-    let variant = |check: &Check| (check.id, check.when.map(|when| when.words), check.required, check.blocks);
+    let variant = |check: &Check| (check.id, check.when.map(std::ptr::from_ref), check.is_optional, check.failure);
     variant(one) == variant(other)
 }
 
@@ -143,7 +143,7 @@ fn wrong_ids(view: &ClusterView<'_>) -> impl Iterator<Item = Evaluated> {
     view.index.unidentified.iter().filter_map(|(node, ids)| {
         let error = wrong_id(node, ids)?;
         let check = if node.node_kind == NodeKind::Broker { &BROKERS_KNOWN } else { &CONTROLLERS_KNOWN };
-        let message = format!("{}: {}: {}", check.texts.unknown, node.endpoint, error.message);
+        let message = format!("{}: {}: {}", check.unknown, node.endpoint, error.message);
         Some(Evaluated { is_doubt: true, ..unjudged(check, FindingStatus::Unknown, Subject::Cluster, &message) })
     })
 }

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use crate::checks::scope::Subjects;
+use crate::checks::scope::Scope;
 use crate::judge::compare::Comparison;
 use crate::report::text::sentence;
 use crate::signals::subject::{Subject, list};
@@ -39,7 +39,7 @@ pub(crate) fn advice(text: &str, nodes: &[Subject], view: &ClusterView<'_>) -> S
     let controllers = if nodes.iter().all(|node| matches!(node, Subject::Controller(_))) && !nodes.is_empty() {
         nodes.to_vec()
     } else {
-        Subjects::Controllers.resolve(view)
+        Scope::Controllers.resolve(view)
     };
     let leader = view.live_leader().map(|leader| Subject::Controller(leader.id()).to_string());
     let leader = leader.unwrap_or_else(|_| "the leading controller".to_owned());

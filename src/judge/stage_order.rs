@@ -4,7 +4,6 @@
 
 use crate::checks::health::HEALTH;
 use crate::checks::remedy::Remedy;
-use crate::checks::scope::Subjects;
 use crate::checks::shared::remedies::UPGRADE_BROKERS;
 use crate::checks::step::{BROKERS, Stage, Step};
 use crate::judge::actions::{gate_for, gate_restart, reworded, simple};
@@ -14,9 +13,7 @@ use crate::judge::plan::{due, urgent};
 use crate::judge::results::Results;
 use crate::probe::snapshot::NodeKind;
 use crate::questions::migration::stages::earlier;
-use crate::questions::migration::stages::finalized::MIGRATION_FINALIZED;
 use crate::report::{Action, EARLIER_STAGE_FIRST, PROVISION_CONTROLLERS, Verdict};
-use crate::signals::brokers::ZK_MIGRATION_READY;
 use crate::signals::inter_broker_protocol::release_to_replace;
 use crate::signals::subject::join;
 use crate::signals::values::{BrokerMode, Phase};
@@ -58,7 +55,7 @@ pub(crate) fn actions(
         };
         return vec![simple(EARLIER_STAGE_FIRST, id, text)];
     }
-    steps.into_iter().map(|action| with_precondition(finalizing(action, view), stage, view)).collect()
+    steps.into_iter().map(|action| with_precondition(without_late_soak(action, evaluated, view), stage, view)).collect()
 }
 
 /// For a cluster without KRaft controllers.
@@ -78,16 +75,13 @@ pub(crate) fn provision_hint(view: &ClusterView<'_>) -> Action {
     simple(id, id, format!("{text} {hint}"))
 }
 
-/// Replaces the advice to finalize once a controller runs without the migration flag.
-const FINALIZING: &str = "Restart {controllers} with the configuration below, one at a time, the leader last. Any \
-                          election can finalize the migration now, and that can't be undone.";
-
-fn finalizing(action: Action, view: &ClusterView<'_>) -> Action {
-    let controllers = Subjects::Controllers.resolve(view);
-    let mut flags = controllers.into_iter().map(|node| ZK_MIGRATION_READY.read(view, node));
-    let is_finalizing = action.id == MIGRATION_FINALIZED.reason.remedy.id;
-    let has_begun = is_finalizing && flags.any(|flag| flag.is_ok_and(|flag| !flag.value));
-    if has_begun { reworded(action, FINALIZING, view) } else { action }
+/// Leaves the soak period out of the advice once a node has taken the step.
+fn without_late_soak(action: Action, evaluated: &[Evaluated], view: &ClusterView<'_>) -> Action {
+    let remedy = evaluated.iter().map(|it| &it.check.remedy).find(|remedy| remedy.id == action.id);
+    match remedy.and_then(|remedy| remedy.soak) {
+        Some(soak) if (soak.has_begun)(view) => reworded(action, soak.once_begun, view),
+        _ => action,
+    }
 }
 
 /// Each restart requires an open gate. What can't be undone requires a healthy cluster.
@@ -98,7 +92,7 @@ fn with_precondition(action: Action, stage: Option<&Stage>, view: &ClusterView<'
     if !action.one_at_a_time || stage.is_some_and(|stage| earlier(stage).is_empty()) {
         return action;
     }
-    let is_step = |step: &&Step| step.gate.done.iter().any(|check| check.reason.remedy.id == action.id);
+    let is_step = |step: &&Step| step.gate.done.iter().any(|check| check.remedy.id == action.id);
     let Some((stage, step)) = stage.and_then(|stage| Some((stage, stage.step.as_ref().filter(is_step)?))) else {
         return Action { only_if: Some(gate_restart(&action.nodes)), ..action };
     };

@@ -17,7 +17,7 @@ pub(crate) fn of_node(node: Subject, verdict: Verdict, evaluated: &[Evaluated], 
     let is_check = |evaluated: &&Evaluated| !evaluated.check.is_guard();
     let findings = || evaluated.iter().filter(|it| it.finding.status == status);
     // Health checks cover the whole cluster, and come first.
-    let is_headline = |it: &&Evaluated| it.finding.subject == node && it.check.severity.is_none();
+    let is_headline = |it: &&Evaluated| it.finding.subject == node && it.check.severity().is_none();
     let finding = match verdict {
         Verdict::Blocked => findings().next(),
         _ => findings().find(is_headline).or(findings().find(is_check)),
@@ -67,7 +67,8 @@ fn decisive(verdict: Verdict) -> FindingStatus {
 /// Describes how far the stage is: the first step that is due, or else the number of nodes that have taken it.
 pub(crate) fn stage_clause(checks: &[Check], verdict: Verdict, evaluated: &[Evaluated]) -> Option<Clause> {
     let due = failing_clause(checks, evaluated).filter(|_| verdict == Verdict::NotYet);
-    let headline = || checks.iter().find(|check| !check.of.is_singleton()).and_then(|check| describe(check, evaluated));
+    let headline =
+        || checks.iter().find(|check| !check.scope.is_singleton()).and_then(|check| describe(check, evaluated));
     due.or_else(headline)
 }
 
@@ -75,17 +76,17 @@ pub(crate) fn stage_clause(checks: &[Check], verdict: Verdict, evaluated: &[Eval
 pub(crate) fn failing_clause(checks: &[Check], evaluated: &[Evaluated]) -> Option<Clause> {
     let has_failed = |check: &&Check| {
         let mut findings = evaluated.iter().map(|evaluated| &evaluated.finding);
-        check.severity.is_none()
+        check.severity().is_none()
             && findings.any(|finding| finding.id == check.id && finding.status == FindingStatus::NotYet)
     };
-    let is_partly_done = |check: &&Check| !check.of.is_singleton() && of_subjects(check, evaluated).passed > 0;
+    let is_partly_done = |check: &&Check| !check.scope.is_singleton() && of_subjects(check, evaluated).passed > 0;
     let failed = || checks.iter().filter(has_failed);
     failed().find(is_partly_done).or(failed().next()).and_then(|check| describe(check, evaluated))
 }
 
 /// Counts the nodes that pass the first check with several subjects.
 pub(crate) fn progress(checks: &[&Check], evaluated: &[Evaluated]) -> Option<Progress> {
-    let check = checks.iter().find(|check| !check.of.is_singleton())?;
+    let check = checks.iter().find(|check| !check.scope.is_singleton())?;
     let has_no_subjects =
         |evaluated: &Evaluated| evaluated.finding.id == check.id && evaluated.finding.subject == Subject::Quorum;
     let progress = of_subjects(check, evaluated);
@@ -108,10 +109,10 @@ fn describe(check: &Check, evaluated: &[Evaluated]) -> Option<Clause> {
     let worst = evaluated.iter().map(|evaluated| &evaluated.finding).find(|finding| finding.id == check.id)?;
     let Progress { passed, of: total } = of_subjects(check, evaluated);
     let is_unknown = passed == 0 && worst.status == FindingStatus::Unknown;
-    if is_unknown || check.of.is_singleton() || worst.subject == Subject::Quorum || total == 1 {
+    if is_unknown || check.scope.is_singleton() || worst.subject == Subject::Quorum || total == 1 {
         return Some(of_finding(worst));
     }
-    Some(Clause::new(format!("{} {} {}", count(passed, total), check.of.noun(), check.claim)))
+    Some(Clause::new(format!("{} {} {}", count(passed, total), check.scope.noun(), check.predicate)))
 }
 
 /// Such as `2 of 3` or `all 3`.

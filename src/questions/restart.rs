@@ -1,14 +1,14 @@
 //! Whether a node may restart now, whatever the restart is for. A danger that the restart cures doesn't matter.
 
+use crate::checks::documentation;
 use crate::checks::manual_steps::{CONTROLLER_ZNODE, REPLICATION, TOPIC_REPLICAS};
-use crate::checks::notice::{Remark, notice, remark};
-use crate::checks::scope::Subjects;
-use crate::checks::scope::Subjects::{Controllers, KnownBrokers, Voters};
+use crate::checks::notice::{Notice, WarningText, warn};
+use crate::checks::scope::Scope;
+use crate::checks::scope::Scope::{Controllers, KnownBrokers, Voters};
 use crate::checks::shared::MAY_RESTART;
 use crate::checks::step::Gate;
 use crate::checks::stop::{MAJORITY_REMAINS, NO_SHARED_PARTITION, REPLICAS_CAN_RETURN};
 use crate::checks::zookeeper::ZOOKEEPER_NOT_REACHED;
-use crate::checks::{Check, documentation};
 use crate::judge::actions::merged;
 use crate::judge::evaluated::{of_subject, unknown_node, worst_first};
 use crate::judge::gate::Judged;
@@ -24,7 +24,7 @@ use crate::signals::subject::{Subject, dedup_nodes, list};
 use crate::signals::values::ReportedController;
 
 pub static QUESTION: Question =
-    Question { only: Some(Subjects::Nodes), ..Question::new(&RESTART, Answer::Nodes(restart)) };
+    Question { only: Some(Scope::Nodes), ..Question::new(&RESTART, Answer::Nodes(restart)) };
 
 static RESTART: Gate = Gate {
     id: "gate:restart",
@@ -75,53 +75,57 @@ pub fn restart(nodes: &[Subject], snapshot: &Snapshot) -> Report {
     })
 }
 
-const ONLY_METADATA_COPY: Check =
-    notice("only-metadata-copy", |view, occasion| match Voters.resolve(view).as_slice() {
+const ONLY_METADATA_COPY: Notice = Notice {
+    id: "only-metadata-copy",
+    find: |view, occasion| match Voters.resolve(view).as_slice() {
         [voter] if occasion.nodes.iter().any(|node| node.id() == voter.id()) => {
-            vec![Remark::new(Some(*voter), format!("{voter} has the only copy of the metadata, so keep its disk"))]
+            vec![WarningText::new(Some(*voter), format!("{voter} has the only copy of the metadata, so keep its disk"))]
         }
         _ => Vec::new(),
-    })
-    .because(
-        "A single controller has the only copy of the metadata. Without its disk, the brokers delete all their \
-         replicas, or rename them to *-stray from Kafka 3.7 on.",
-    )
-    .manual_steps(&[REPLICATION])
-    .advice("Keep the disk of this controller. Add two controllers, so that one of them can fail.")
-    .documentation(documentation::MIGRATION);
+    },
+    meaning: "A single controller has the only copy of the metadata. Without its disk, the brokers delete all their \
+        replicas, or rename them to *-stray from Kafka 3.7 on.",
+    manual_steps: &[REPLICATION],
+    advice: "Keep the disk of this controller. Add two controllers, so that one of them can fail.",
+    documentation: documentation::MIGRATION,
+};
 
 /// The last restart isn't quite over.
-const LEADERS_NOT_BACK: Check = notice("leaders-not-back", |view, _| {
-    let led_by_others = view.topics().into_iter().flat_map(|(_, topics)| &topics.led_by_others);
-    let (brokers, counts): (Vec<Subject>, Vec<u32>) =
-        led_by_others.map(|(id, count)| (Subject::Broker(*id), *count)).unzip();
-    if brokers.is_empty() {
-        return Vec::new();
-    }
-    let count: u32 = counts.iter().sum();
-    remark(format!("other brokers still lead {count} partitions of {} since the last restart", list(&brokers)))
-})
-.because("After a restart, other brokers still lead the partitions of this broker, and have its load.")
-.manual_steps(&[TOPIC_REPLICAS])
-.advice(
-    "Wait 5 minutes, after which Kafka moves the leaders back unless auto.leader.rebalance.enable is false. Or run \
-     kafka-leader-election.sh --election-type preferred --all-topic-partitions.",
-)
-.documentation(documentation::MIGRATION);
+const LEADERS_NOT_BACK: Notice = Notice {
+    id: "leaders-not-back",
+    find: |view, _| {
+        let led_by_others = view.topics().into_iter().flat_map(|(_, topics)| &topics.led_by_others);
+        let (brokers, counts): (Vec<Subject>, Vec<u32>) =
+            led_by_others.map(|(id, count)| (Subject::Broker(*id), *count)).unzip();
+        if brokers.is_empty() {
+            return Vec::new();
+        }
+        let count: u32 = counts.iter().sum();
+        warn(format!("other brokers still lead {count} partitions of {} since the last restart", list(&brokers)))
+    },
+    meaning: "After a restart, other brokers still lead the partitions of this broker, and have its load.",
+    manual_steps: &[TOPIC_REPLICAS],
+    advice: "Wait 5 minutes, after which Kafka moves the leaders back unless auto.leader.rebalance.enable is false. Or \
+        run kafka-leader-election.sh --election-type preferred --all-topic-partitions.",
+    documentation: documentation::MIGRATION,
+};
 
-const ACTIVE_CONTROLLER: Check = notice("active-controller", |view, occasion| {
-    let is_active = |node: &&Subject| {
-        let is_broker =
-            REPORTED_CONTROLLER.read(view, **node).is_ok_and(|it| it.value == ReportedController::OneBroker);
-        let metadata = view.node(**node).ok().and_then(|node| node.metadata.result.as_ref().ok());
-        is_broker && metadata.is_some_and(|metadata| metadata.controller_ids.first().copied() == node.id())
-    };
-    let active = occasion.nodes.iter().filter(|_| view.known_brokers.len() > 1).filter(is_active);
-    active
-        .map(|node| Remark::new(Some(*node), format!("{node} is the active controller, so restart it last")))
-        .collect()
-})
-.because("With ZooKeeper, each restart of the active controller moves it to a broker that might restart next.")
-.manual_steps(&[CONTROLLER_ZNODE])
-.advice("In a rolling restart, restart this broker last. Then the controller moves only once.")
-.documentation(documentation::MIGRATION);
+const ACTIVE_CONTROLLER: Notice = Notice {
+    id: "active-controller",
+    find: |view, occasion| {
+        let is_active = |node: &&Subject| {
+            let is_broker =
+                REPORTED_CONTROLLER.read(view, **node).is_ok_and(|it| it.value == ReportedController::OneBroker);
+            let metadata = view.node(**node).ok().and_then(|node| node.metadata.result.as_ref().ok());
+            is_broker && metadata.is_some_and(|metadata| metadata.controller_ids.first().copied() == node.id())
+        };
+        let active = occasion.nodes.iter().filter(|_| view.known_brokers.len() > 1).filter(is_active);
+        active
+            .map(|node| WarningText::new(Some(*node), format!("{node} is the active controller, so restart it last")))
+            .collect()
+    },
+    meaning: "With ZooKeeper, each restart of the active controller moves it to a broker that might restart next.",
+    manual_steps: &[CONTROLLER_ZNODE],
+    advice: "In a rolling restart, restart this broker last. Then the controller moves only once.",
+    documentation: documentation::MIGRATION,
+};

@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::checks::manual_steps::{REPLICATION, TOPICS_LISTED};
-use crate::checks::notice::{Occasion, notice, remark};
-use crate::checks::scope::Subjects;
+use crate::checks::notice::{Notice, Occasion, warn};
+use crate::checks::scope::Scope;
 use crate::checks::shared::remedies::RESTORE_METADATA;
-use crate::checks::{Check, Severity, check, documentation};
+use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
 use crate::judge::actions::merged;
 use crate::judge::failed_requests::cluster_id;
 use crate::judge::notices::warnings;
@@ -17,14 +17,13 @@ use crate::probe::snapshot::Snapshot;
 use crate::report::summary::Summary;
 use crate::report::text::format_age;
 use crate::report::{Report, Verdict};
-use crate::signals::assertion::Assertion;
 use crate::signals::brokers::any_in_mode;
 use crate::signals::subject::{Subject, list};
 use crate::signals::values::BrokerMode;
 use crate::signals::view::{ClusterView, earlier};
 use crate::signals::{Signal, Unavailable, measured, signal};
 
-pub(crate) static NOTICES: &[Check] = &[METADATA_LOST, NODES_NOT_COMPARED, NODES_CHANGED];
+pub(crate) static NOTICES: &[Notice] = &[METADATA_LOST, NODES_NOT_COMPARED, NODES_CHANGED];
 
 /// Adds what has changed since the recording. Lost topics outweigh every other answer.
 #[must_use]
@@ -50,24 +49,22 @@ const TOPICS_LOST: Signal<u64> = signal("topics of the recording that are lost",
     measured(if has_lost_metadata(recorded, view) { missing.into() } else { 0 }, None)
 });
 
-pub(crate) static RECORDED_TOPICS_KEPT: Check = check(
-    "recorded-topics-kept",
-    Subjects::Quorum,
-    Assertion::Count(TOPICS_LOST.at_most(0)),
-)
+pub(crate) static RECORDED_TOPICS_KEPT: Check = check(Definition {
+    id: "recorded-topics-kept",
+    scope: Scope::Quorum,
+    assertion: TOPICS_LOST.at_most(0),
+    failure: Failure::Blocker(Severity::Critical),
+    predicate: "has the topics of the recording in --since",
+    passed: "the controllers have the topics of the recording",
+    failed: "the controllers have lost their metadata. Topics of the recording that are missing: {value}",
+    unknown: "can't compare the topics with the recording",
+    because: "The metadata log is shorter than in the recording, so the controllers have started with empty or old \
+        disks.",
+    source: "KAFKA-14205; observed on 3.9.2: all partitions end in -stray",
+    manual_steps: &[REPLICATION, TOPICS_LISTED],
+    remedy: RESTORE_METADATA,
+})
 .optional()
-.severity(Severity::Critical)
-.blocks()
-.predicate("has the topics of the recording in --since")
-.texts(
-    "the controllers have the topics of the recording",
-    "the controllers have lost their metadata. Topics of the recording that are missing: {value}",
-    "can't compare the topics with the recording",
-)
-.because("The metadata log is shorter than in the recording, so the controllers have started with empty or old disks.")
-.source("KAFKA-14205; observed on 3.9.2: all partitions end in -stray")
-.manual_steps(&[REPLICATION, TOPICS_LISTED])
-.cured_by(RESTORE_METADATA)
 .never("Don't create the missing topics again, and don't delete any data.");
 
 /// The recording, and its age.
@@ -76,59 +73,60 @@ fn recording<'v, 'a>(current: &'v ClusterView<'a>) -> Option<(&'v ClusterView<'a
     Some((recorded, format_age(current.probe.ended.since(recorded.probe.ended))))
 }
 
-const METADATA_LOST: Check = notice("metadata-lost", |view, _| match recording(view) {
-    Some((recorded, age)) if has_lost_metadata(recorded, view) => remark(format!(
-        "the controllers have lost metadata since the recording {age} ago, so topics can be missing. Don't delete \
-         directories that end in -stray or -delete, and restore the controllers (kraft-check explain controllers)"
-    )),
-    _ => Vec::new(),
-})
-.because(
-    "The metadata log of the controllers is shorter than in the recording in --since. The controllers have started \
-     with empty or old disks.",
-)
-.manual_steps(&[REPLICATION])
-.advice("Stop all automation, and restore the controllers (kraft-check explain controllers).")
-.documentation(documentation::KRAFT_TOOLS);
+const METADATA_LOST: Notice = Notice {
+    id: "metadata-lost",
+    find: |view, _| match recording(view) {
+        Some((recorded, age)) if has_lost_metadata(recorded, view) => warn(format!(
+            "the controllers have lost metadata since the recording {age} ago, so topics can be missing. Don't delete \
+             directories that end in -stray or -delete, and restore the controllers (kraft-check explain controllers)"
+        )),
+        _ => Vec::new(),
+    },
+    meaning: "The metadata log of the controllers is shorter than in the recording in --since. The controllers have \
+        started with empty or old disks.",
+    manual_steps: &[REPLICATION],
+    advice: "Stop all automation, and restore the controllers (kraft-check explain controllers).",
+    documentation: documentation::KRAFT_TOOLS,
+};
 
-const NODES_NOT_COMPARED: Check = notice("nodes-not-compared", |view, _| {
-    let Some((recorded, age)) = recording(view) else { return Vec::new() };
-    let Err(failure) = processes(recorded).and(processes(view)) else { return Vec::new() };
-    remark(format!("can't compare the nodes with the recording {age} ago: {}", failure.error.message))
-})
-.because(
-    "kraft-check can't tell whether nodes were added, removed, replaced or restarted since the recording in \
-     --since, because it needs the metadata log of both times.",
-)
-.manual_steps(&[REPLICATION])
-.advice(
-    "Make sure that a controller responds, and that the user of kraft-check may read the metadata log \
-     (kraft-check doctor).",
-)
-.documentation(documentation::MIGRATION);
+const NODES_NOT_COMPARED: Notice = Notice {
+    id: "nodes-not-compared",
+    find: |view, _| {
+        let Some((recorded, age)) = recording(view) else { return Vec::new() };
+        let Err(failure) = processes(recorded).and(processes(view)) else { return Vec::new() };
+        warn(format!("can't compare the nodes with the recording {age} ago: {}", failure.error.message))
+    },
+    meaning: "kraft-check can't tell whether nodes were added, removed, replaced or restarted since the recording in \
+        --since, because it needs the metadata log of both times.",
+    manual_steps: &[REPLICATION],
+    advice: "Make sure that a controller responds, and that the user of kraft-check may read the metadata log \
+        (kraft-check doctor).",
+    documentation: documentation::MIGRATION,
+};
 
-const NODES_CHANGED: Check = notice("nodes-changed", |view, _| {
-    let Some((recorded, age)) = recording(view) else { return Vec::new() };
-    let (Ok(before), Ok(now)) = (processes(recorded), processes(view)) else { return Vec::new() };
-    let mut groups: BTreeMap<&str, Vec<Subject>> = BTreeMap::new();
-    for node in before.keys().chain(now.keys()).collect::<BTreeSet<_>>() {
-        if let Some(change) = change(before.get(node), now.get(node)) {
-            groups.entry(change).or_default().push(*node);
+const NODES_CHANGED: Notice = Notice {
+    id: "nodes-changed",
+    find: |view, _| {
+        let Some((recorded, age)) = recording(view) else { return Vec::new() };
+        let (Ok(before), Ok(now)) = (processes(recorded), processes(view)) else { return Vec::new() };
+        let mut groups: BTreeMap<&str, Vec<Subject>> = BTreeMap::new();
+        for node in before.keys().chain(now.keys()).collect::<BTreeSet<_>>() {
+            if let Some(change) = change(before.get(node), now.get(node)) {
+                groups.entry(change).or_default().push(*node);
+            }
         }
-    }
-    let changes: Vec<String> = groups.iter().map(|(change, nodes)| format!("{} {change}", list(nodes))).collect();
-    if changes.is_empty() {
-        return Vec::new();
-    }
-    remark(format!("changes since the recording {age} ago: {}", changes.join(", ")))
-})
-.because("Nodes were added, removed, replaced or restarted since the recording in --since.")
-.manual_steps(&[REPLICATION])
-.advice(
-    "Make sure that each change was intended. A replaced broker needs a manual change before it can return to \
-     ZooKeeper (kraft-check explain rollback).",
-)
-.documentation(documentation::MIGRATION);
+        let changes: Vec<String> = groups.iter().map(|(change, nodes)| format!("{} {change}", list(nodes))).collect();
+        if changes.is_empty() {
+            return Vec::new();
+        }
+        warn(format!("changes since the recording {age} ago: {}", changes.join(", ")))
+    },
+    meaning: "Nodes were added, removed, replaced or restarted since the recording in --since.",
+    manual_steps: &[REPLICATION],
+    advice: "Make sure that each change was intended. A replaced broker needs a manual change before it can return to \
+        ZooKeeper (kraft-check explain rollback).",
+    documentation: documentation::MIGRATION,
+};
 
 /// The id of the recorded cluster if it differs from that of the current one. Unknown ids don't differ.
 #[must_use]

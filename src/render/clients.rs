@@ -13,7 +13,7 @@ use crate::render::nagios::{plain, plugin_output};
 use crate::render::prometheus::{Metrics, seconds};
 use crate::render::{Document, Row, Style, about_settings, sanitize};
 use crate::report::exit::Exit;
-use crate::report::{Action, Note, Verdict};
+use crate::report::{Action, Verdict, Warning};
 use crate::signals::subject::{Subject, join, list};
 
 /// More group members are only counted, unless all findings are requested.
@@ -27,7 +27,7 @@ pub struct ClientsReport {
     pub cluster_name: Option<String>,
     /// The name with which the answer begins, if the config file has several clusters.
     pub label: Option<String>,
-    pub warnings: Vec<Note>,
+    pub warnings: Vec<Warning>,
     pub began: Timestamp,
     pub ended: Timestamp,
     pub is_recorded: bool,

@@ -9,7 +9,8 @@ pub mod warnings;
 use serde::Serialize;
 use strum::EnumIter;
 
-use crate::checks::cause::{Cause, Clause};
+use crate::checks::Check;
+use crate::checks::cause::{Cause, DriverCondition};
 use crate::checks::documentation::{MIGRATION, MONITORING};
 use crate::checks::guards::GUARDS;
 use crate::checks::health::HEALTH;
@@ -18,10 +19,10 @@ use crate::checks::manual_steps::{
     BROKER_APIS, BROKER_FLAG, BROKERS, CONTROLLER_FLAG, CONTROLLER_ZNODE, DRIVER_LOG, MIGRATION_ZNODE, ManualStep,
     NEW_CONFIGURATION, REPLICATION, STATE, STATE_RECORDS, STATUS, ZOOKEEPER_BROKERS,
 };
+use crate::checks::notice::Notice;
 use crate::checks::remedy::{ConfigChange, Remedy};
-use crate::checks::scope::Subjects;
+use crate::checks::scope::Scope;
 use crate::checks::step::Stage;
-use crate::checks::{Check, Reason};
 use crate::probe::snapshot::{Depth, ErrorKind, Expected, Probe, Snapshot};
 use crate::questions::membership::controllers::FORMAT_AGAIN;
 use crate::questions::migration::driver::DRIVER_STALLED;
@@ -212,7 +213,7 @@ fn plain(word: &str) -> String {
 }
 
 /// Makes a sentence from a text of the tables. Placeholders get a wording that fits every cluster.
-fn sentence(text: &str, of: Subjects, value: &str) -> String {
+fn sentence(text: &str, of: Scope, value: &str) -> String {
     let one = if text.starts_with("{node}") { of.one().to_owned() } else { of.one().replacen("a ", "this ", 1) };
     let nodes = if of.is_singleton() { of.one().to_owned() } else { format!("the affected {}", of.noun()) };
     let text = text
@@ -270,10 +271,10 @@ fn guides() -> impl Iterator<Item = Topic> {
 fn exit_codes() -> Topic {
     let see_also = |exit: &Exit| SeeAlso {
         id: exit.name,
-        brief: format!("{}: {}", exit.code, sentence(exit.when, Subjects::Cluster, "")),
+        brief: format!("{}: {}", exit.code, sentence(exit.when, Scope::Cluster, "")),
     };
     Topic {
-        meaning: Some(sentence(exit::RULE, Subjects::Cluster, "")),
+        meaning: Some(sentence(exit::RULE, Scope::Cluster, "")),
         see: EXITS.into_iter().map(see_also).collect(),
         ..new("exit-codes", Kind::Guide, "All exit codes.".to_owned())
     }
@@ -289,7 +290,7 @@ fn of_stage(stage: &'static Stage) -> Topic {
         meaning: Some(meaning),
         documentation: MIGRATION,
         see: requirements(stage.checks),
-        ..new(stage.id, kind, sentence(stage.title, Subjects::Cluster, ""))
+        ..new(stage.id, kind, sentence(stage.title, Scope::Cluster, ""))
     }
 }
 
@@ -310,56 +311,55 @@ fn requirements(checks: impl IntoIterator<Item = &'static Check>) -> Vec<SeeAlso
 
 /// What must be true for the check to pass.
 pub(crate) fn requirement(check: &Check) -> String {
-    if check.of.is_singleton() && !check.texts.passed.contains("{value}") {
-        return sentence(check.texts.passed, check.of, "");
+    if check.scope.is_singleton() && !check.passed.contains("{value}") {
+        return sentence(check.passed, check.scope, "");
     }
-    sentence(&format!("{} {}", check.of.words(), check.claim), check.of, "")
+    sentence(&format!("{} {}", check.scope.words(), check.predicate), check.scope, "")
 }
 
 /// What is wrong if the check fails.
 pub(crate) fn failure(check: &Check) -> String {
-    let value = match check.demand {
-        Assertion::Lag((_, Test::AtMost(limit))) => format!("more than {limit}"),
+    let value = match check.assertion {
+        Assertion::Lag(_, Test::AtMost(limit)) => format!("more than {limit}"),
         _ => "several".to_owned(),
     };
-    sentence(check.texts.failed, check.of, &value)
+    sentence(check.failed, check.scope, &value)
 }
 
 fn of_check(check: &'static Check) -> Topic {
-    let mut meaning = sentence(check.reason.because, check.of, "");
+    let mut meaning = sentence(check.because, check.scope, "");
     if let Some(when) = check.when {
-        meaning.extend([" This check applies only ", when.words, "."]);
+        meaning.extend([" This check applies only ", when.text, "."]);
     }
-    if !check.required {
+    if check.is_optional {
         meaning.push_str(" If the value is unknown, the check is skipped.");
     }
     let containing = stages::all().filter(|stage| stage.checks.iter().any(|other| other.id == check.id));
     let see: Vec<SeeAlso> = containing.map(|stage| SeeAlso { id: stage.id, brief: stage.title.to_owned() }).collect();
-    let Check { id, of, ref reason, .. } = *check;
+    let (id, of) = (check.id, check.scope);
     let causes = check.causes.iter().map(|cause| TopicCause {
-        id: cause.clause.map(|condition| condition.id),
-        text: sentence(cause.words, of, ""),
+        id: cause.driver_condition.map(|condition| condition.id),
+        text: sentence(cause.text, of, ""),
         identified_by: sentence(cause.identified_by, of, ""),
     });
     // Reports refer to this explanation.
     let reference = format!(" (kraft-check explain {id})");
     Topic {
         meaning: Some(meaning),
-        manual_steps: steps_of(id).unwrap_or(reason.manual_steps).to_vec(),
-        fix: vec![sentence(&reason.remedy.advice.replace(&reference, ""), of, "")],
-        config: configuration(&reason.remedy),
-        never: reason.never.iter().map(|never| sentence(never, of, "")).collect(),
+        manual_steps: steps_of(id).unwrap_or(check.manual_steps).to_vec(),
+        fix: vec![sentence(&check.remedy.advice.replace(&reference, ""), of, "")],
+        config: configuration(&check.remedy),
+        never: check.never.iter().map(|never| sentence(never, of, "")).collect(),
         causes: causes.collect(),
-        source: Some(reason.source),
+        source: Some(check.source),
         documentation: if see.iter().map(|stage| stage.id).eq([HEALTH.id]) { MONITORING } else { MIGRATION },
         see,
         ..new(id, if check.is_guard() { Kind::SafetyCheck } else { Kind::Check }, failure(check))
     }
 }
 
-fn of_notice(notice: &'static Check) -> Topic {
-    let Reason { because, manual_steps, remedy, documentation, .. } = notice.reason;
-    of_texts(notice.id, Kind::Warning, texts(because, manual_steps, remedy.advice, documentation))
+fn of_notice(notice: &Notice) -> Topic {
+    of_texts(notice.id, Kind::Warning, texts(notice.meaning, notice.manual_steps, notice.advice, notice.documentation))
 }
 
 fn slow_stage() -> Topic {
@@ -377,19 +377,19 @@ fn slow_stage() -> Topic {
 }
 
 fn of_condition(check: &'static Check, cause: &'static Cause) -> Option<Topic> {
-    let Clause { id, advice, .. } = cause.clause?;
+    let DriverCondition { id, advice, .. } = cause.driver_condition?;
     let bugs = driver_bug_lines().filter(|_| id == DRIVER_STALLED);
     // The condition can concern other nodes than the check.
     let advice = advice.replace("{nodes}", "the affected nodes");
     Some(Topic {
-        meaning: Some(format!("Sign: {}", sentence(cause.identified_by, check.of, ""))),
-        manual_steps: steps_of(id).unwrap_or(check.reason.manual_steps).to_vec(),
-        fix: std::iter::once(advice).chain(bugs).map(|advice| sentence(&advice, check.of, "")).collect(),
-        never: check.reason.never.iter().map(|never| sentence(never, check.of, "")).collect(),
+        meaning: Some(format!("Sign: {}", sentence(cause.identified_by, check.scope, ""))),
+        manual_steps: steps_of(id).unwrap_or(check.manual_steps).to_vec(),
+        fix: std::iter::once(advice).chain(bugs).map(|advice| sentence(&advice, check.scope, "")).collect(),
+        never: check.never.iter().map(|never| sentence(never, check.scope, "")).collect(),
         source: Some("KRaftMigrationDriver.java and QuorumFeatures.java, Kafka 3.4 to 3.9"),
         documentation: MIGRATION,
         see: vec![SeeAlso { id: check.id, brief: failure(check) }],
-        ..new(id, Kind::Condition, format!("Kafka has not migrated the metadata yet: {}.", cause.words))
+        ..new(id, Kind::Condition, format!("Kafka has not migrated the metadata yet: {}.", cause.text))
     })
 }
 
@@ -414,17 +414,17 @@ const SIMPLE_ACTIONS: [((&str, &str), &[&ManualStep]); 7] = [
 fn actions() -> Vec<Topic> {
     let mut actions = vec![earlier_stage_first()];
     actions.extend(SIMPLE_ACTIONS.map(|((id, text), steps)| {
-        let text = sentence(text, Subjects::Controllers, "");
+        let text = sentence(text, Scope::Controllers, "");
         let topic = new(id, Kind::Action, text.clone());
         Topic { manual_steps: steps.to_vec(), fix: vec![text], documentation: MIGRATION, ..topic }
     }));
     let remedies = |check: &'static Check| {
-        let cheaper = check.reason.cheaper.as_ref().map(|cheaper| &cheaper.remedy);
-        [&check.reason.remedy].into_iter().chain(cheaper).map(move |remedy| (check, remedy))
+        let cheaper = check.cheaper.as_ref().map(|cheaper| &cheaper.remedy);
+        [&check.remedy].into_iter().chain(cheaper).map(move |remedy| (check, remedy))
     };
     for (check, remedy) in every_check().into_iter().chain(GUARDS).flat_map(remedies) {
-        let Check { id, of, ref reason, .. } = *check;
-        let is_other = |check: &&Check| check.reason.remedy.id == remedy.id && check.of.noun() != of.noun();
+        let (id, of) = (check.id, check.scope);
+        let is_other = |check: &&Check| check.remedy.id == remedy.id && check.scope.noun() != of.noun();
         let nodes = if every_check().iter().any(is_other) { "the affected nodes" } else { "{nodes}" };
         let advice = sentence(&remedy.advice.replace("{nodes}", nodes), of, "");
         let index = actions.iter().position(|action| action.id == remedy.id).unwrap_or_else(|| {
@@ -434,8 +434,8 @@ fn actions() -> Vec<Topic> {
         let Some(action) = actions.get_mut(index) else { continue };
         add(&mut action.fix, [advice]);
         action.config = action.config.take().or_else(|| configuration(remedy));
-        add(&mut action.never, reason.never.map(|never| sentence(never, of, "")));
-        let steps = steps_of(remedy.id).unwrap_or(reason.manual_steps);
+        add(&mut action.never, check.never.map(|never| sentence(never, of, "")));
+        let steps = steps_of(remedy.id).unwrap_or(check.manual_steps);
         let has_step = |step: &&ManualStep| action.manual_steps.iter().any(|other| other.command == step.command);
         let new_steps: Vec<&'static ManualStep> = steps.iter().copied().filter(|step| !has_step(step)).collect();
         action.manual_steps.extend(new_steps);
@@ -501,7 +501,7 @@ fn of_exit(exit: &'static Exit) -> Topic {
         ..new(
             exit.name,
             Kind::ExitCode,
-            format!("Exit code {}. {}", exit.code, sentence(exit.when, Subjects::Cluster, "")),
+            format!("Exit code {}. {}", exit.code, sentence(exit.when, Scope::Cluster, "")),
         )
     }
 }

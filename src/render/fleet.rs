@@ -11,9 +11,9 @@ use crate::render::json::{line, notes, object, times};
 use crate::render::nagios::{plain, plugin_output};
 use crate::render::prometheus::Metrics;
 use crate::render::{Document, Row, Style, sanitize};
-use crate::report::exit::Exit;
+use crate::report::Warning;
+use crate::report::exit::{self, Exit};
 use crate::report::warning::WarningKind;
-use crate::report::{Note, exit};
 use crate::signals::subject::join;
 
 /// Worst first. Any other exit code counts as unknown.
@@ -86,22 +86,22 @@ impl Fleet {
     }
 
     /// What concerns the config file, once for all clusters.
-    fn warnings(&self) -> Vec<Note> {
-        let mut warnings: Vec<Note> = Vec::new();
+    fn warnings(&self) -> Vec<Warning> {
+        let mut warnings: Vec<Warning> = Vec::new();
         let mut names: BTreeMap<String, Vec<String>> = BTreeMap::new();
         for member in &self.members {
             let row = member.document.row();
             if let Some(id) = row.cluster_id {
                 names.entry(id).or_default().push(sanitize(&member.name));
             }
-            let is_new = |warning: &Note| warnings.iter().all(|other| other.message != warning.message);
-            let new: Vec<Note> = row.warnings.into_iter().filter(is_new).collect();
+            let is_new = |warning: &Warning| warnings.iter().all(|other| other.message != warning.message);
+            let new: Vec<Warning> = row.warnings.into_iter().filter(is_new).collect();
             warnings.extend(new);
         }
         warnings.extend(names.into_iter().filter(|(_, names)| names.len() > 1).map(|(id, mut names)| {
             names.sort_by(Ord::cmp);
             let message = format!("{} are the same cluster ({id}). Correct the wrong address.", join(&names));
-            Note { id: WarningKind::ClusterRepeated.id(), subject: None, message }
+            Warning { id: WarningKind::ClusterRepeated.id(), subject: None, message }
         }));
         warnings
     }

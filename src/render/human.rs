@@ -13,7 +13,7 @@ use crate::render::json::minute;
 use crate::render::{Row, Style, about_settings, escape, explain, sanitize};
 use crate::report::text::{lowercase_first, sentence};
 use crate::report::{
-    Action, Finding, FindingStatus, Fix, NodeLatency, NodeStatus, Note, Problem, Question, Report, Verdict,
+    Action, Finding, FindingStatus, Fix, NodeLatency, NodeStatus, Problem, Question, Report, Verdict, Warning,
 };
 use crate::signals::quorum::UpgradeLimit;
 use crate::signals::rollback_step::Rollback;
@@ -50,13 +50,13 @@ pub(crate) fn report(report: &Report, style: Style) -> String {
     let recorded = if cluster.is_none() { recording_suffix(report) } else { String::new() };
     text.line("", &format!("{name}{}{recorded}{id}", headline.text));
     // A step that damages metadata must not hide its warning behind the configuration.
-    let (important, warnings): (Vec<&Note>, Vec<&Note>) = report.warnings.iter().partition(|warning| {
+    let (important, warnings): (Vec<&Warning>, Vec<&Warning>) = report.warnings.iter().partition(|warning| {
         report.question == Question::Gate
             && report.verdict == Verdict::Complete
             && warning.id == RELEASE_WITH_DEFECTS.id
     });
     let messages =
-        |warnings: Vec<&Note>| warnings.into_iter().map(|warning| warning.message.clone()).collect::<Vec<_>>();
+        |warnings: Vec<&Warning>| warnings.into_iter().map(|warning| warning.message.clone()).collect::<Vec<_>>();
     text.list("Warning: ", &messages(important), LINES_MAX);
     let has_problem = !report.problems.is_empty();
     if has_problem {
@@ -328,7 +328,7 @@ fn details(text: &mut Text, report: &Report, style: Style) {
             text.line(&format!("  {word:<8} "), &format!("{message} [{ids}]"));
             for cause in causes {
                 let proof = cause.status.proof().map_or_else(String::new, |proof| format!(" ({proof})"));
-                text.line("           ", &format!("{}: {}{proof}", cause.status.word(), cause.cause.words));
+                text.line("           ", &format!("{}: {}{proof}", cause.status.word(), cause.cause.text));
             }
         }
     }

@@ -16,7 +16,7 @@ use crate::questions::migration::stages::STAGES;
 use crate::render::{explain, sanitize};
 use crate::report::exit::Exit;
 use crate::report::wait::WaitSummary;
-use crate::report::{Action, Finding, FindingCause, NodeStatus, Note, Problem, Report, StageStatus};
+use crate::report::{Action, Finding, FindingCause, NodeStatus, Problem, Report, StageStatus, Warning};
 use crate::signals::evidence::Source;
 
 pub use crate::render::json::event::event;
@@ -166,9 +166,9 @@ fn finding(finding: &Finding) -> impl Serialize {
     let endpoint = evidence.and_then(|evidence| evidence.endpoint.as_ref());
     let causes = finding.causes.iter().map(|FindingCause { cause, status }| {
         object! {
-            id: cause.clause.map(|condition| condition.id),
+            id: cause.driver_condition.map(|condition| condition.id),
             nodes: status.subjects(),
-            text: cause.words,
+            text: cause.text,
             status: status.word(),
             proof: status.proof().map(sanitize),
         }
@@ -209,8 +209,8 @@ fn source(source: &Source) -> JsonSource {
     }
 }
 
-pub(crate) fn notes(notes: &[Note]) -> impl Serialize {
-    let to_json = |note: &Note| object! { id: note.id, node: note.subject, message: sanitize(&note.message) };
+pub(crate) fn notes(notes: &[Warning]) -> impl Serialize {
+    let to_json = |note: &Warning| object! { id: note.id, node: note.subject, message: sanitize(&note.message) };
     notes.iter().map(to_json).collect::<Vec<_>>()
 }
 

@@ -3,7 +3,7 @@
 use strum::IntoStaticStr;
 
 use crate::probe::snapshot::{ErrorKind, Timestamp};
-use crate::report::Note;
+use crate::report::Warning;
 use crate::signals::subject::Subject;
 
 #[derive(Debug, Clone)]
@@ -14,7 +14,7 @@ pub struct Diagnosis {
     pub label: Option<String>,
     /// Brokers come first.
     pub nodes: Vec<NodeDiagnosis>,
-    pub warnings: Vec<Note>,
+    pub warnings: Vec<Warning>,
     pub began: Timestamp,
     pub ended: Timestamp,
 }

@@ -107,7 +107,7 @@ fn for_status(report: &Report) -> &'static Exit {
         _ if report.verdict == Verdict::Unknown => for_report(report),
         Some(Severity::Critical) => &BLOCKED,
         Some(Severity::Error) => &NOT_YET,
-        Some(Severity::Notice) | None => &COMPLETE,
+        None => &COMPLETE,
     }
 }
 

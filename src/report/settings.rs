@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use serde::Serialize;
 
 use crate::kafka::security::secret::{MASK, SECRET_WORDS, redact_url};
-use crate::report::Note;
+use crate::report::Warning;
 
 /// The long name of `-X`. Its values are client properties (`KEY=VALUE`), which can be secrets.
 pub(crate) const PROPERTY: &str = "property";
@@ -45,7 +45,7 @@ pub struct Settings {
     /// Whether the same command also checks other clusters, whose results would wait for this one.
     pub is_one_of_several: bool,
     /// Ignored keys and variables.
-    pub warnings: Vec<Note>,
+    pub warnings: Vec<Warning>,
     /// `--config` and `--cluster`, which aren't keys of the config file.
     pub selection: Vec<Setting>,
     /// All keys of the config file, in the order of the flags.

@@ -1,4 +1,4 @@
-//! The kinds of warnings about the settings of kraft-check. Warnings about the cluster are checks with `Severity::Notice`.
+//! The kinds of warnings about the settings of kraft-check. Warnings about the cluster come from notices.
 
 use strum::{EnumIter, IntoEnumIterator, IntoStaticStr};
 

@@ -1,53 +1,74 @@
-//! A signal with the test that its value must pass.
+//! A signal with the test that its value must pass. The methods of [`Signal`] build it, such as `HAS_REPLICAS.is(false)`.
 
 use std::fmt;
 
-use crate::checks::notice::{Occasion, Remark};
+use crate::signals::subject::Subject;
 use crate::signals::values::{BrokerMode, ClusterMatch, Millis, QuorumRole, ReportedController, ZkMigrationState};
 use crate::signals::view::ClusterView;
-use crate::signals::{Signal, Test};
+use crate::signals::{Signal, SignalResult, Test, truth};
 
-/// A signal and the test that it must pass, with one variant per signal type.
-#[derive(Debug, Clone, Copy)]
-pub enum Assertion {
-    /// For guards: a danger exists if all of these hold for one subject.
-    NotAll(&'static [Assertion]),
-    /// For notices whose text depends on the cluster: the function finds nothing to remark.
-    Nothing(fn(&ClusterView<'_>, Occasion<'_>) -> Vec<Remark>),
-    Truth((Signal<bool>, Test<bool>)),
-    Broker((Signal<BrokerMode>, Test<BrokerMode>)),
-    State((Signal<ZkMigrationState>, Test<ZkMigrationState>)),
-    QuorumRole((Signal<QuorumRole>, Test<QuorumRole>)),
-    ClusterMatch((Signal<ClusterMatch>, Test<ClusterMatch>)),
-    Controller((Signal<ReportedController>, Test<ReportedController>)),
-    Count((Signal<u64>, Test<u64>)),
-    Lag((Signal<Millis>, Test<Millis>)),
+/// Defines a variant and the methods for each type of signal. A `const fn` can't be generic over these types.
+macro_rules! assertions {
+    ($($variant:ident($value:ty)),+) => {
+        #[derive(Debug, Clone, Copy)]
+        pub enum Assertion {
+            /// For guards: a danger exists if all of these hold for one subject.
+            NotAll(&'static [Assertion]),
+            $($variant(Signal<$value>, Test<$value>)),+
+        }
+
+        $(impl Signal<$value> {
+            pub const fn is(self, value: $value) -> Assertion {
+                Assertion::$variant(self, Test::Is(value))
+            }
+
+            pub const fn at_least(self, value: $value) -> Assertion {
+                Assertion::$variant(self, Test::AtLeast(value))
+            }
+
+            pub const fn at_most(self, value: $value) -> Assertion {
+                Assertion::$variant(self, Test::AtMost(value))
+            }
+
+            /// Compares only the lower bound. Guards use this, so they also trigger if the upper bound is unknown.
+            pub const fn lower_bound_is(self, value: $value) -> Assertion {
+                Assertion::$variant(self, Test::LowerBoundIs(value))
+            }
+        })+
+
+        impl Assertion {
+            /// Unknown if only a part of the signal's possible values passes the test.
+            pub(crate) fn holds(self, view: &ClusterView<'_>, subject: Subject) -> SignalResult<bool> {
+                match self {
+                    Self::NotAll(conditions) => truth::not(truth::all(conditions.iter().map(|it| it.holds(view, subject)))),
+                    $(Self::$variant(signal, test) => truth::passes(signal.read(view, subject)?, test)),+
+                }
+            }
+        }
+
+        impl fmt::Display for Assertion {
+            fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                match self {
+                    Self::NotAll(conditions) => {
+                        let conditions: Vec<String> = conditions.iter().map(ToString::to_string).collect();
+                        write!(f, "not {}", conditions.join(" and "))
+                    }
+                    Self::Truth(signal, Test::Is(true)) => f.write_str(signal.label),
+                    $(Self::$variant(signal, test) => write!(f, "{} is {test}", signal.label)),+
+                }
+            }
+        }
+    };
+}
+
+assertions! {
+    Truth(bool), Count(u64), Lag(Millis), Broker(BrokerMode), State(ZkMigrationState), QuorumRole(QuorumRole),
+    ClusterMatch(ClusterMatch), Controller(ReportedController)
 }
 
 impl Assertion {
     /// The parts of the assertion, or the assertion itself.
     pub fn conditions(&self) -> &[Self] {
         if let Self::NotAll(conditions) = self { conditions } else { std::slice::from_ref(self) }
-    }
-}
-
-impl fmt::Display for Assertion {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::NotAll(conditions) => {
-                let conditions: Vec<String> = conditions.iter().map(ToString::to_string).collect();
-                write!(f, "not {}", conditions.join(" and "))
-            }
-            Self::Nothing(_) => f.write_str("nothing to remark"),
-            Self::Truth((signal, Test::Is(true))) => f.write_str(signal.label),
-            Self::Truth((signal, test)) => write!(f, "{} is {test}", signal.label),
-            Self::Broker((signal, test)) => write!(f, "{} is {test}", signal.label),
-            Self::State((signal, test)) => write!(f, "{} is {test}", signal.label),
-            Self::QuorumRole((signal, test)) => write!(f, "{} is {test}", signal.label),
-            Self::ClusterMatch((signal, test)) => write!(f, "{} is {test}", signal.label),
-            Self::Controller((signal, test)) => write!(f, "{} is {test}", signal.label),
-            Self::Count((signal, test)) => write!(f, "{} is {test}", signal.label),
-            Self::Lag((signal, test)) => write!(f, "{} is {test}", signal.label),
-        }
     }
 }

@@ -1,9 +1,7 @@
 //! Three-valued logic. An unknown fact leaves the result unknown, unless the other facts decide.
 
 use crate::probe::snapshot::ErrorKind;
-use crate::signals::subject::Subject;
-use crate::signals::view::ClusterView;
-use crate::signals::{Measurement, Signal, SignalResult, Test, Unavailable, measured, unknown};
+use crate::signals::{Measurement, SignalResult, Test, Unavailable, measured, unknown};
 
 /// One true fact decides. Returns it with its evidence and examples.
 pub(crate) fn any(facts: impl IntoIterator<Item = SignalResult<bool>>) -> SignalResult<bool> {
@@ -38,13 +36,8 @@ fn is_denied(unavailable: &Unavailable) -> bool {
     unavailable.error.kind.is_access_denied()
 }
 
-/// Whether the signal passes the test. Unknown if only a part of its possible values does.
-pub(crate) fn holds<T: Copy + PartialOrd>(
-    (signal, test): (Signal<T>, Test<T>),
-    view: &ClusterView<'_>,
-    subject: Subject,
-) -> SignalResult<bool> {
-    let measurement = signal.read(view, subject)?;
+/// Unknown if only a part of the possible values passes the test.
+pub(super) fn passes<T: Copy + PartialOrd>(measurement: Measurement<T>, test: Test<T>) -> SignalResult<bool> {
     match measurement.passes(test) {
         Some(passes) => Ok(Measurement::new(passes, measurement.evidence).with_examples(measurement.examples)),
         None => match measurement.upper {

@@ -3,7 +3,7 @@
 //! Each cause was reproduced in a real migration with Kafka 3.9 (`tests/real_kafka`).
 
 use crate::checks::cause::{Cause, CauseStatus};
-use crate::checks::scope::Subjects;
+use crate::checks::scope::Scope;
 use crate::signals::brokers::{BROKER_MODE, REPORTED_CONTROLLER, any_in_mode};
 use crate::signals::quorum::QUORUM_ROLE;
 use crate::signals::subject::{Subject, list};
@@ -12,17 +12,17 @@ use crate::signals::view::ClusterView;
 
 pub(crate) static BROKER_NOT_FOLLOWING: &[Cause] = &[
     Cause {
-        words: "the controllers can't connect to the broker, or can't log in",
+        text: "the controllers can't connect to the broker, or can't log in",
         identified_by: "the broker reports no active controller, or the log of the leading controller has failed \
             logins",
         assess: |view, subject| match controller_of(view, subject) {
             Some(ReportedController::Nobody) => confirmed(format!("no controller has sent metadata to {subject}")),
             _ => CauseStatus::Possible,
         },
-        clause: None,
+        driver_condition: None,
     },
     Cause {
-        words: "a ZooKeeper controller is still active, and the KRaft controllers are left over from an earlier \
+        text: "a ZooKeeper controller is still active, and the KRaft controllers are left over from an earlier \
             attempt",
         identified_by: "every broker reports the same controller, and /controller has kraftControllerEpoch -1",
         assess: |view, subject| match controller_of(view, subject) {
@@ -30,7 +30,7 @@ pub(crate) static BROKER_NOT_FOLLOWING: &[Cause] = &[
             _ if any_broker_uses_quorum(view) => CauseStatus::RuledOut(OTHERS_FOLLOW_QUORUM),
             _ => CauseStatus::Possible,
         },
-        clause: None,
+        driver_condition: None,
     },
 ];
 
@@ -39,7 +39,7 @@ const OTHERS_FOLLOW_QUORUM: &str = "another broker follows the KRaft controllers
 /// Why a ZooKeeper broker has no migration flag although the metadata has been migrated.
 pub(crate) static BROKER_LOST_FLAG: &[Cause] = &[
     Cause {
-        words: "the broker was restarted without the migration flag",
+        text: "the broker was restarted without the migration flag",
         identified_by: "other ZooKeeper brokers report a random controller each time, because a KRaft controller is \
             active",
         assess: |view, subject| {
@@ -49,10 +49,10 @@ pub(crate) static BROKER_LOST_FLAG: &[Cause] = &[
                 CauseStatus::Possible
             }
         },
-        clause: None,
+        driver_condition: None,
     },
     Cause {
-        words: "the controllers are left over from an earlier attempt, and their metadata is outdated",
+        text: "the controllers are left over from an earlier attempt, and their metadata is outdated",
         identified_by: "no broker follows the KRaft controllers, and /controller has kraftControllerEpoch -1",
         assess: |view, _| {
             if any_broker_uses_quorum(view) {
@@ -61,13 +61,13 @@ pub(crate) static BROKER_LOST_FLAG: &[Cause] = &[
                 CauseStatus::Possible
             }
         },
-        clause: None,
+        driver_condition: None,
     },
 ];
 
 pub(crate) static REGISTRATION_REMAINS: &[Cause] = &[
     Cause {
-        words: "an expected broker is down that used ZooKeeper before",
+        text: "an expected broker is down that used ZooKeeper before",
         identified_by: "an expected broker doesn't respond",
         assess: |view, _| {
             let unknown_brokers = brokers(view, |mode| mode.is_none());
@@ -77,10 +77,10 @@ pub(crate) static REGISTRATION_REMAINS: &[Cause] = &[
                 confirmed(brokers_that(&unknown_brokers, "is not responding", "are not responding"))
             }
         },
-        clause: None,
+        driver_condition: None,
     },
     Cause {
-        words: "a broker that is no longer in the cluster was never moved to KRaft",
+        text: "a broker that is no longer in the cluster was never moved to KRaft",
         identified_by: "every expected broker runs KRaft, but a ZooKeeper broker is still registered",
         assess: |view, _| {
             if all_modes_known(view) {
@@ -89,30 +89,30 @@ pub(crate) static REGISTRATION_REMAINS: &[Cause] = &[
                 CauseStatus::Possible
             }
         },
-        clause: None,
+        driver_condition: None,
     },
 ];
 
 pub(crate) static NO_VOTE: &[Cause] = &[
     Cause {
-        words: "the controller was never added to the quorum",
+        text: "the controller was never added to the quorum",
         identified_by: "the leader lists the controller as an observer",
         assess: |view, subject| match role(view, subject) {
             Some(QuorumRole::Observer) => confirmed(format!("{subject} was never added to the quorum")),
             Some(_) => CauseStatus::RuledOut("the controller isn't an observer"),
             None => CauseStatus::Possible,
         },
-        clause: None,
+        driver_condition: None,
     },
     Cause {
-        words: "the controller can't reach the leader, or isn't in controller.quorum.voters",
+        text: "the controller can't reach the leader, or isn't in controller.quorum.voters",
         identified_by: "the leader lists the controller neither as a voter nor as an observer",
         assess: |view, subject| match role(view, subject) {
             Some(QuorumRole::Absent) => confirmed(format!("{subject} doesn't fetch the metadata log")),
             Some(_) => CauseStatus::RuledOut("the controller fetches the metadata log"),
             None => CauseStatus::Possible,
         },
-        clause: None,
+        driver_condition: None,
     },
 ];
 
@@ -127,7 +127,7 @@ pub(crate) fn all_modes_known(view: &ClusterView<'_>) -> bool {
 
 /// Includes undeclared brokers, because they also delay the metadata migration.
 pub(crate) fn brokers(view: &ClusterView<'_>, is_match: impl Fn(Option<BrokerMode>) -> bool) -> Vec<i32> {
-    let subjects = Subjects::KnownBrokers.resolve(view).into_iter();
+    let subjects = Scope::KnownBrokers.resolve(view).into_iter();
     let matching = subjects.filter(|subject| is_match(BROKER_MODE.read(view, *subject).ok().map(|mode| mode.value)));
     matching.filter_map(|subject| if let Subject::Broker(id) = subject { Some(id) } else { None }).collect()
 }
@@ -136,7 +136,7 @@ pub(crate) fn brokers(view: &ClusterView<'_>, is_match: impl Fn(Option<BrokerMod
 /// Then the controllers aren't left over from an earlier attempt.
 pub(crate) fn any_broker_uses_quorum(view: &ClusterView<'_>) -> bool {
     let follows = |subject| controller_of(view, subject) == Some(ReportedController::AnyBroker);
-    any_in_mode(view, BrokerMode::Kraft) || Subjects::KnownBrokers.resolve(view).into_iter().any(follows)
+    any_in_mode(view, BrokerMode::Kraft) || Scope::KnownBrokers.resolve(view).into_iter().any(follows)
 }
 
 fn controller_of(view: &ClusterView<'_>, subject: Subject) -> Option<ReportedController> {

@@ -2,18 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use crate::checks::conditions::applies;
+use crate::checks::documentation;
 use crate::checks::manual_steps::{
     ADVERTISED, BROKERS, CLUSTER_ID_ON_DISK, KAFKA_VERSION, METRICS, STATE, STATUS, TOPICS,
 };
-use crate::checks::notice::{Occasion, Remark, notice, remark};
-use crate::checks::scope::Subjects;
+use crate::checks::notice::{Notice, Occasion, WarningText, warn};
+use crate::checks::scope::Scope;
 use crate::checks::shared::NO_REGISTRATION_LEFT;
 use crate::checks::zookeeper::{DUAL_WRITE_NOT_CHECKED, DUAL_WRITE_STOPPED};
-use crate::checks::{Check, check, documentation};
 use crate::kafka::releases;
 use crate::probe::snapshot::{Endpoint, ErrorKind, Gauge, NodeId, NodeKind};
-use crate::signals::assertion::Assertion;
 use crate::signals::brokers::BROKER_MODE;
 use crate::signals::cluster::{CLUSTER_MATCH, cluster_ids, cluster_ids_differ, nodes_in_other_cluster};
 use crate::signals::evidence::{Evidence, Source};
@@ -23,9 +21,8 @@ use crate::signals::quorum::LIVE_LEADER;
 use crate::signals::subject::{Subject, list};
 use crate::signals::values::Phase;
 use crate::signals::view::ClusterView;
-use crate::signals::{Signal, broker_id, measured, signal};
 
-pub static NOTICES: &[Check] = &[
+pub static NOTICES: &[Notice] = &[
     ADDRESS_WITHOUT_ID,
     ADDRESS_WITH_TWO_IDS,
     CONTROLLER_STATE_DIFFERS,
@@ -42,40 +39,49 @@ pub static NOTICES: &[Check] = &[
     TOPICS_IGNORED,
 ];
 
-const TOPICS_IGNORED: Check = notice("topics-ignored", |view, _| {
-    let topics: Vec<&str> = view.declared.ignored_topics.iter().map(String::as_str).collect();
-    if topics.is_empty() {
-        Vec::new()
-    } else {
-        remark(format!("not checked because of --ignore-topic: {}", topics.join(", ")))
-    }
-})
-.because("The answer says nothing about these topics. The next step can take them offline, or lose their records.")
-.manual_steps(&[TOPICS])
-.advice("Repair or delete these topics, and then remove --ignore-topic.")
-.documentation(documentation::MIGRATION);
+const TOPICS_IGNORED: Notice = Notice {
+    id: "topics-ignored",
+    find: |view, _| {
+        let topics: Vec<&str> = view.declared.ignored_topics.iter().map(String::as_str).collect();
+        if topics.is_empty() {
+            Vec::new()
+        } else {
+            warn(format!("not checked because of --ignore-topic: {}", topics.join(", ")))
+        }
+    },
+    meaning: "The answer says nothing about these topics. The next step can take them offline, or lose their records.",
+    manual_steps: &[TOPICS],
+    advice: "Repair or delete these topics, and then remove --ignore-topic.",
+    documentation: documentation::MIGRATION,
+};
 
-const ADDRESS_WITHOUT_ID: Check = notice("address-without-id", |view, occasion| {
-    let explanation = "no broker advertises this address, so its id is unknown. Add the id: ID@HOST:PORT";
-    let addresses = unidentified_brokers(view, occasion).filter(|(_, ids)| ids.is_empty());
-    addresses.map(|(address, _)| Remark::new(None, format!("{address}: {explanation}"))).collect()
-})
-.because("A broker responds at this address but doesn't advertise it, so kraft-check ignores the broker.")
-.manual_steps(&[BROKERS, ADVERTISED])
-.advice("Use the address that the broker advertises. For a proxy or a tunnel, use ID@HOST:PORT.")
-.documentation(documentation::LISTENERS);
+const ADDRESS_WITHOUT_ID: Notice = Notice {
+    id: "address-without-id",
+    find: |view, occasion| {
+        let explanation = "no broker advertises this address, so its id is unknown. Add the id: ID@HOST:PORT";
+        let addresses = unidentified_brokers(view, occasion).filter(|(_, ids)| ids.is_empty());
+        addresses.map(|(address, _)| WarningText::new(None, format!("{address}: {explanation}"))).collect()
+    },
+    meaning: "A broker responds at this address but doesn't advertise it, so kraft-check ignores the broker.",
+    manual_steps: &[BROKERS, ADVERTISED],
+    advice: "Use the address that the broker advertises. For a proxy or a tunnel, use ID@HOST:PORT.",
+    documentation: documentation::LISTENERS,
+};
 
-const ADDRESS_WITH_TWO_IDS: Check = notice("address-with-two-ids", |view, occasion| {
-    let describe = |(address, ids): (&Endpoint, &BTreeSet<NodeId>)| {
-        let ids = ids.iter().map(ToString::to_string).collect::<Vec<_>>().join(" and ");
-        Remark::new(None, format!("{address} is the address of two brokers, {ids}, so it is ignored"))
-    };
-    unidentified_brokers(view, occasion).filter(|(_, ids)| ids.len() > 1).map(describe).collect()
-})
-.because("Two broker ids have the same address, so kraft-check ignores responses from this address.")
-.manual_steps(&[BROKERS, ADVERTISED])
-.advice("Correct the ids in -b, or advertised.listeners of the wrong broker.")
-.documentation(documentation::LISTENERS);
+const ADDRESS_WITH_TWO_IDS: Notice = Notice {
+    id: "address-with-two-ids",
+    find: |view, occasion| {
+        let describe = |(address, ids): (&Endpoint, &BTreeSet<NodeId>)| {
+            let ids = ids.iter().map(ToString::to_string).collect::<Vec<_>>().join(" and ");
+            WarningText::new(None, format!("{address} is the address of two brokers, {ids}, so it is ignored"))
+        };
+        unidentified_brokers(view, occasion).filter(|(_, ids)| ids.len() > 1).map(describe).collect()
+    },
+    meaning: "Two broker ids have the same address, so kraft-check ignores responses from this address.",
+    manual_steps: &[BROKERS, ADVERTISED],
+    advice: "Correct the ids in -b, or advertised.listeners of the wrong broker.",
+    documentation: documentation::LISTENERS,
+};
 
 /// Addresses that respond but have no unique id. They might belong to a load balancer, which only matters while a broker
 /// is missing.
@@ -84,8 +90,7 @@ fn unidentified_brokers<'a>(
     occasion: Occasion<'a>,
 ) -> impl Iterator<Item = (&'a Endpoint, &'a BTreeSet<NodeId>)> {
     let is_missing = |subject| BROKER_MODE.read(view, subject).is_err();
-    let matters =
-        view.declared.brokers.is_none() || Subjects::ExpectedBrokers.resolve(view).into_iter().any(is_missing);
+    let matters = view.declared.brokers.is_none() || Scope::ExpectedBrokers.resolve(view).into_iter().any(is_missing);
     view.index.unidentified.iter().filter_map(move |(node, ids)| {
         let is_problem = unusable(node, ids).is_some_and(|error| occasion.problems.contains(&error.kind.id()));
         let responds = node.node_kind == NodeKind::Broker && node.api_versions.result.is_ok();
@@ -93,98 +98,116 @@ fn unidentified_brokers<'a>(
     })
 }
 
-const CONTROLLER_STATE_DIFFERS: Check = notice("controller-state-differs", |view, _| {
-    let describe =
-        |(id, difference)| Remark::new(Some(Subject::Controller(id)), format!("controller {id}'s {difference}"));
-    differing_gauges(view).into_iter().map(describe).collect()
-})
-.because("A controller reports another migration state than the leader.")
-.manual_steps(&[STATE, STATUS])
-.advice(
-    "Retry in a minute. If the states still differ, check whether the controller follows the leader, and \
-     whether the metrics URL belongs to this controller.",
-)
-.documentation(documentation::KRAFT_TOOLS);
+const CONTROLLER_STATE_DIFFERS: Notice = Notice {
+    id: "controller-state-differs",
+    find: |view, _| {
+        let describe = |(id, difference)| {
+            WarningText::new(Some(Subject::Controller(id)), format!("controller {id}'s {difference}"))
+        };
+        differing_gauges(view).into_iter().map(describe).collect()
+    },
+    meaning: "A controller reports another migration state than the leader.",
+    manual_steps: &[STATE, STATUS],
+    advice: "Retry in a minute. If the states still differ, check whether the controller follows the leader, and \
+        whether the metrics URL belongs to this controller.",
+    documentation: documentation::KRAFT_TOOLS,
+};
 
-const IS_COMBINED: Signal<bool> =
-    signal("role as a controller", |view, broker| measured(view.is_combined(broker_id(broker)?), None));
+const COMBINED_NODE: Notice = Notice {
+    id: "combined-node",
+    find: |view, _| {
+        // Before the controllers are running, a common id is a mistake in -C.
+        let is_migrating = matches!(view.phase(), Phase::Migrating | Phase::GoingBack | Phase::Unknown);
+        let combined = view.known_brokers.iter().filter(|id| is_migrating && view.is_combined(**id));
+        let text = "is also a controller, so its migration flag isn't checked";
+        combined.map(|id| WarningText::new(Some(Subject::Broker(*id)), format!("broker {id} {text}"))).collect()
+    },
+    meaning: "The node is both broker and controller, a combination that the migration doesn't support.",
+    manual_steps: &[ADVERTISED],
+    advice: "Migrate with separate controllers. After the migration, there is nothing to fix.",
+    documentation: documentation::MIGRATION,
+};
 
-const COMBINED_NODE: Check = check("combined-node", Subjects::KnownBrokers, Assertion::Truth(IS_COMBINED.is(false)))
-    // Before the controllers are running, a common id is a mistake in -C.
-    .when(applies("during a migration", |view, _| {
-        measured(matches!(view.phase(), Phase::Migrating | Phase::GoingBack | Phase::Unknown), None)
-    }))
-    .warns("{node} is also a controller, so its migration flag isn't checked")
-    .because("The node is both broker and controller, a combination that the migration doesn't support.")
-    .manual_steps(&[ADVERTISED])
-    .advice("Migrate with separate controllers. After the migration, there is nothing to fix.")
-    .documentation(documentation::MIGRATION);
-
-const BROKERS_NOT_ASKED: Check = notice("brokers-not-asked", |view, occasion| {
-    let is_required = occasion.checks.iter().any(|check| check.of == Subjects::ExpectedBrokers);
-    if is_required || !view.known_brokers.is_empty() {
-        return Vec::new();
-    }
-    remark("no broker was checked: add one with -b HOST:PORT")
-})
-.because("kraft-check knows no broker, so it checked only the controllers.")
-.advice("Add the address of a broker with -b.");
-
-const CONTROLLER_REPLACED: Check = notice("controller-replaced", |view, _| {
-    let remarks = view.replaced_controllers().map(|(id, node, error)| {
-        let clause = format!(
-            "controller {id} ({}) isn't a voter and can't be reached: {}. Remove its address if it was replaced",
-            node.endpoint, error.message
-        );
-        Remark::new(Some(Subject::Controller(id)), clause)
-    });
-    remarks.collect()
-})
-.because("A controller address in -C doesn't respond, and the quorum has no such voter.")
-.manual_steps(&[STATUS])
-.advice("If the controller was replaced, remove its address. Otherwise start the controller.")
-.documentation(documentation::KRAFT_TOOLS);
-
-const METRICS_NOT_PROVED: Check = notice("metrics-not-proved", |view, _| {
-    let evidence = MIGRATION_STATE.read(view, Subject::Quorum).ok().and_then(|state| state.evidence);
-    let Some(Evidence { source: Source::Page { url, .. }, .. }) = evidence else { return Vec::new() };
-    let page = view.probe.pages.iter().find(|page| page.url == url);
-    if page.is_none_or(|page| view.gauges.error(page, Gauge::LastAppliedRecordOffset).is_none()) {
-        return Vec::new();
-    }
-    remark(format!("only {url} reports ZkMigrationState, and nothing proves that it belongs to this cluster"))
-})
-.because("kraft-check can't verify that the metrics endpoint belongs to this cluster.")
-.manual_steps(&[METRICS])
-.advice(
-    "Make sure that the URL belongs to this controller. Or grant ClusterAction on the cluster, so that \
-     kraft-check can read the migration state from the metadata log.",
-)
-.documentation(documentation::AUTHORIZATION);
-
-const REGISTRATIONS_DENIED: Check = notice("registrations-denied", |view, occasion| {
-    if view.declared.brokers.is_none() || occasion.checks.iter().all(|check| check.id != NO_REGISTRATION_LEFT.id) {
-        return Vec::new();
-    }
-    match MIGRATING_BROKERS.read(view, Subject::Quorum) {
-        Err(it) if it.error.kind == ErrorKind::Denied => {
-            remark(format!("can't find ZooKeeper brokers that are missing in --expect-brokers: {}", it.error.message))
+const BROKERS_NOT_ASKED: Notice = Notice {
+    id: "brokers-not-asked",
+    find: |view, occasion| {
+        let is_required = occasion.checks.iter().any(|check| check.scope == Scope::ExpectedBrokers);
+        if is_required || !view.known_brokers.is_empty() {
+            return Vec::new();
         }
-        _ => Vec::new(),
-    }
-})
-.because("This user isn't allowed to list registered brokers, so kraft-check checks only --expect-brokers.")
-.manual_steps(&[BROKERS])
-.advice("Grant ClusterAction on the cluster, or make sure that --expect-brokers contains every broker.")
-.documentation(documentation::AUTHORIZATION);
+        warn("no broker was checked: add one with -b HOST:PORT")
+    },
+    meaning: "kraft-check knows no broker, so it checked only the controllers.",
+    manual_steps: &[],
+    advice: "Add the address of a broker with -b.",
+    documentation: None,
+};
 
-const CLUSTER_IDS_DIFFER: Check = notice("cluster-ids-differ", |view, _| different_clusters(view))
-    .because("The addresses belong to different clusters.")
-    .manual_steps(&[CLUSTER_ID_ON_DISK])
-    .advice("Correct -b, -C or --expect-cluster-id.")
-    .documentation(documentation::MIGRATION);
+const CONTROLLER_REPLACED: Notice = Notice {
+    id: "controller-replaced",
+    find: |view, _| {
+        let remarks = view.replaced_controllers().map(|(id, node, error)| {
+            let clause = format!(
+                "controller {id} ({}) isn't a voter and can't be reached: {}. Remove its address if it was replaced",
+                node.endpoint, error.message
+            );
+            WarningText::new(Some(Subject::Controller(id)), clause)
+        });
+        remarks.collect()
+    },
+    meaning: "A controller address in -C doesn't respond, and the quorum has no such voter.",
+    manual_steps: &[STATUS],
+    advice: "If the controller was replaced, remove its address. Otherwise start the controller.",
+    documentation: documentation::KRAFT_TOOLS,
+};
 
-fn different_clusters(view: &ClusterView<'_>) -> Vec<Remark> {
+const METRICS_NOT_PROVED: Notice = Notice {
+    id: "metrics-not-proved",
+    find: |view, _| {
+        let evidence = MIGRATION_STATE.read(view, Subject::Quorum).ok().and_then(|state| state.evidence);
+        let Some(Evidence { source: Source::Page { url, .. }, .. }) = evidence else { return Vec::new() };
+        let page = view.probe.pages.iter().find(|page| page.url == url);
+        if page.is_none_or(|page| view.gauges.error(page, Gauge::LastAppliedRecordOffset).is_none()) {
+            return Vec::new();
+        }
+        warn(format!("only {url} reports ZkMigrationState, and nothing proves that it belongs to this cluster"))
+    },
+    meaning: "kraft-check can't verify that the metrics endpoint belongs to this cluster.",
+    manual_steps: &[METRICS],
+    advice: "Make sure that the URL belongs to this controller. Or grant ClusterAction on the cluster, so that \
+        kraft-check can read the migration state from the metadata log.",
+    documentation: documentation::AUTHORIZATION,
+};
+
+const REGISTRATIONS_DENIED: Notice = Notice {
+    id: "registrations-denied",
+    find: |view, occasion| {
+        if view.declared.brokers.is_none() || occasion.checks.iter().all(|check| check.id != NO_REGISTRATION_LEFT.id) {
+            return Vec::new();
+        }
+        match MIGRATING_BROKERS.read(view, Subject::Quorum) {
+            Err(it) if it.error.kind == ErrorKind::Denied => {
+                warn(format!("can't find ZooKeeper brokers that are missing in --expect-brokers: {}", it.error.message))
+            }
+            _ => Vec::new(),
+        }
+    },
+    meaning: "This user isn't allowed to list registered brokers, so kraft-check checks only --expect-brokers.",
+    manual_steps: &[BROKERS],
+    advice: "Grant ClusterAction on the cluster, or make sure that --expect-brokers contains every broker.",
+    documentation: documentation::AUTHORIZATION,
+};
+
+const CLUSTER_IDS_DIFFER: Notice = Notice {
+    id: "cluster-ids-differ",
+    find: |view, _| different_clusters(view),
+    meaning: "The addresses belong to different clusters.",
+    manual_steps: &[CLUSTER_ID_ON_DISK],
+    advice: "Correct -b, -C or --expect-cluster-id.",
+    documentation: documentation::MIGRATION,
+};
+
+fn different_clusters(view: &ClusterView<'_>) -> Vec<WarningText> {
     if cluster_ids_differ(view) {
         let describe =
             |subjects: &BTreeSet<Option<Subject>>| match subjects.iter().flatten().copied().collect::<Vec<_>>() {
@@ -195,7 +218,7 @@ fn different_clusters(view: &ClusterView<'_>) -> Vec<Remark> {
             cluster_ids(view).iter().map(|(id, subjects)| format!("{id} ({})", describe(subjects))).collect();
         descriptions
             .extend(view.declared.cluster_id.iter().map(|declared| format!("{declared} (--expect-cluster-id)")));
-        return remark(format!("the nodes belong to different clusters: {}", descriptions.join(", ")));
+        return warn(format!("the nodes belong to different clusters: {}", descriptions.join(", ")));
     }
     let foreign_nodes: Vec<String> = nodes_in_other_cluster(view)
         .map(|(subject, node)| {
@@ -205,35 +228,41 @@ fn different_clusters(view: &ClusterView<'_>) -> Vec<Remark> {
     if foreign_nodes.is_empty() {
         return Vec::new();
     }
-    remark(format!("a controller belongs to a different cluster than the brokers: {}", foreign_nodes.join(", ")))
+    warn(format!("a controller belongs to a different cluster than the brokers: {}", foreign_nodes.join(", ")))
 }
 
-const CLUSTER_NOT_PROVED: Check = notice("cluster-not-proved", |view, _| {
-    // Without brokers there is nothing to compare. Without a leader, the findings explain the problem.
-    let is_comparable = view.brokers().any(|node| node.versions().is_some())
-        && LIVE_LEADER.read(view, Subject::Quorum).is_ok_and(|leader| leader.value);
-    match CLUSTER_MATCH.read(view, Subject::Quorum) {
-        Err(it) if is_comparable && different_clusters(view).is_empty() => remark(format!(
-            "can't verify that brokers and controllers belong to the same cluster: {}",
-            it.error.message
-        )),
-        _ => Vec::new(),
-    }
-})
-.because("kraft-check can't verify that brokers and controllers belong to the same cluster.")
-.manual_steps(&[CLUSTER_ID_ON_DISK])
-.advice("Compare cluster.id on a broker and on a controller. To automate this, grant Alter on the cluster.")
-.documentation(documentation::AUTHORIZATION);
+const CLUSTER_NOT_PROVED: Notice = Notice {
+    id: "cluster-not-proved",
+    find: |view, _| {
+        // Without brokers there is nothing to compare. Without a leader, the findings explain the problem.
+        let is_comparable = view.brokers().any(|node| node.versions().is_some())
+            && LIVE_LEADER.read(view, Subject::Quorum).is_ok_and(|leader| leader.value);
+        match CLUSTER_MATCH.read(view, Subject::Quorum) {
+            Err(it) if is_comparable && different_clusters(view).is_empty() => warn(format!(
+                "can't verify that brokers and controllers belong to the same cluster: {}",
+                it.error.message
+            )),
+            _ => Vec::new(),
+        }
+    },
+    meaning: "kraft-check can't verify that brokers and controllers belong to the same cluster.",
+    manual_steps: &[CLUSTER_ID_ON_DISK],
+    advice: "Compare cluster.id on a broker and on a controller. To automate this, grant Alter on the cluster.",
+    documentation: documentation::AUTHORIZATION,
+};
 
-pub(crate) const RELEASE_UNKNOWN: Check = notice("release-unknown", |view, _| {
-    let Some(to) = view.upgrade_to.filter(|to| to.is_unknown()) else { return Vec::new() };
-    let (major, minor) = releases::newest();
-    remark(format!(
-        "this version of kraft-check knows Kafka up to {major}.{minor}, so what {to} changes wasn't checked. Upgrade \
-         kraft-check, or read the upgrade notes of {to}"
-    ))
-})
-.because("The new release is newer than this version of kraft-check, so only older requirements were checked.")
-.manual_steps(&[KAFKA_VERSION])
-.advice("Upgrade kraft-check, or read \"Notable changes\" in Kafka's upgrade notes.")
-.documentation(documentation::UPGRADE);
+pub(crate) const RELEASE_UNKNOWN: Notice = Notice {
+    id: "release-unknown",
+    find: |view, _| {
+        let Some(to) = view.upgrade_to.filter(|to| to.is_unknown()) else { return Vec::new() };
+        let (major, minor) = releases::newest();
+        warn(format!(
+            "this version of kraft-check knows Kafka up to {major}.{minor}, so what {to} changes wasn't checked. Upgrade \
+             kraft-check, or read the upgrade notes of {to}"
+        ))
+    },
+    meaning: "The new release is newer than this version of kraft-check, so only older requirements were checked.",
+    manual_steps: &[KAFKA_VERSION],
+    advice: "Upgrade kraft-check, or read \"Notable changes\" in Kafka's upgrade notes.",
+    documentation: documentation::UPGRADE,
+};

@@ -1,7 +1,7 @@
 //! Remedies that several checks and guards share. One id has one text.
 
 use crate::checks::commands::keep_min_isr;
-use crate::checks::config_changes::restore_migration_flag;
+use crate::checks::config_changes::{enter_migration_mode, restore_migration_flag};
 use crate::checks::remedy::{Remedy, Targets};
 
 pub(crate) const CHECK_ADDRESSES: Remedy =
@@ -51,61 +51,48 @@ pub(crate) const RESTORE_METADATA: Remedy = Remedy::new(
      (kraft-check explain controllers). Don't delete directories that end in -stray or -delete.",
 );
 
-pub(crate) const RESTART_LEADER: Remedy = Remedy {
-    on: Targets::Leader,
-    ..Remedy::new(
-        "restart-leader",
-        "Restart {leader} without changing its configuration. The next leading controller writes the missing changes to \
-         ZooKeeper.",
-    )
-    .one_at_a_time()
-};
+pub(crate) const RESTART_LEADER: Remedy = Remedy::new(
+    "restart-leader",
+    "Restart {leader} without changing its configuration. The next leading controller writes the missing changes to \
+     ZooKeeper.",
+)
+.one_at_a_time()
+.on(Targets::Leader);
 
-pub(crate) const RESTART_WITH_FLAG: Remedy = Remedy {
-    config: Some(restore_migration_flag),
-    ..Remedy::new(
-        "restart-with-flag",
-        "Restart {nodes} with the migration flag and the configuration below, one controller at a time, the leader \
-         last. Do this now, because an election can end the migration.",
-    )
-    .one_at_a_time()
-};
+pub(crate) const RESTART_WITH_FLAG: Remedy = Remedy::new(
+    "restart-with-flag",
+    "Restart {nodes} with the migration flag and the configuration below, one controller at a time, the leader \
+     last. Do this now, because an election can end the migration.",
+)
+.one_at_a_time()
+.config(restore_migration_flag);
 
-pub(crate) const FORMAT_CONTROLLERS: Remedy = Remedy {
-    on: Targets::Controllers,
-    deletes_data: true,
-    irreversible: true,
-    ..Remedy::new(
-        "format-controllers",
-        "Stop {controllers}, and delete the controllers' data. Metadata that exists only there is lost. Then format the \
-         controllers, and start them with the migration flag.",
-    )
-};
+pub(crate) const FORMAT_CONTROLLERS: Remedy = Remedy::new(
+    "format-controllers",
+    "Stop {controllers}, and delete the controllers' data. Metadata that exists only there is lost. Then format the \
+     controllers, and start them with the migration flag.",
+)
+.on(Targets::Controllers)
+.deletes_data();
 
 /// Cheaper than a restart of every broker, as long as no broker has joined the controllers.
-pub(crate) const FORMAT_FOR_RELEASE: Remedy = Remedy {
-    on: Targets::Controllers,
-    deletes_data: true,
-    irreversible: true,
-    ..Remedy::new(
-        "format-for-release",
-        "Upgrade all brokers to the same release, and set inter.broker.protocol.version to this release. Then stop \
-         {controllers}, delete the controllers' data, and format them with kafka-storage.sh format -t CLUSTER_ID -c FILE \
-         --release-version RELEASE. No broker uses them yet.",
-    )
-};
+pub(crate) const FORMAT_FOR_RELEASE: Remedy = Remedy::new(
+    "format-for-release",
+    "Upgrade all brokers to the same release, and set inter.broker.protocol.version to this release. Then stop \
+     {controllers}, delete the controllers' data, and format them with kafka-storage.sh format -t CLUSTER_ID -c FILE \
+     --release-version RELEASE. No broker uses them yet.",
+)
+.on(Targets::Controllers)
+.deletes_data();
 
 /// For a broker that lost its flag, unless the controllers are left over from an earlier attempt.
-pub(crate) const FLAG_OR_FORMAT: Remedy = Remedy {
-    deletes_data: true,
-    irreversible: true,
-    ..Remedy::new(
-        "flag-or-format",
-        "Find out whether the controllers are left over from an earlier attempt (kraft-check explain \
-         broker-lost-migration-flag). If not, restart {nodes} with the migration flag. Otherwise stop {controllers}, \
-         delete the controllers' data, and format them again. Metadata that exists only there is lost.",
-    )
-};
+pub(crate) const FLAG_OR_FORMAT: Remedy = Remedy::new(
+    "flag-or-format",
+    "Find out whether the controllers are left over from an earlier attempt (kraft-check explain \
+     broker-lost-migration-flag). If not, restart {nodes} with the migration flag. Otherwise stop {controllers}, \
+     delete the controllers' data, and format them again. Metadata that exists only there is lost.",
+)
+.deletes_data();
 
 pub(crate) const KEEP_MIN_ISR: Remedy =
     Remedy::new("keep-min-isr", "Set min.insync.replicas for all brokers with the command below. It applies at once.")
@@ -113,3 +100,12 @@ pub(crate) const KEEP_MIN_ISR: Remedy =
 
 pub(crate) const UPGRADE_BROKERS: Remedy =
     Remedy::new("upgrade-brokers", "Upgrade the brokers to Kafka 3.9 first (kraft-check gate upgrade --to 3.9).");
+
+pub(crate) const RESTART_IN_MIGRATION_MODE: Remedy = Remedy::new(
+    "restart-in-migration-mode",
+    "Restart {nodes} in migration mode with the configuration below. Restart one broker at a time, and wait until \
+     all replicas are in sync before the next restart. Create or change topics before or after this rolling \
+     restart, not during it.",
+)
+.config(enter_migration_mode)
+.one_at_a_time();

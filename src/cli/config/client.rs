@@ -21,7 +21,7 @@ use crate::kafka::client_properties::{ClientProperties, Overrides, read_as_utf8,
 use crate::kafka::security::observed::{Observation, Observations};
 use crate::probe::Address;
 use crate::probe::security::ClientSecurity;
-use crate::report::Note;
+use crate::report::Warning;
 use crate::report::settings::{Origin, PROPERTY, Settings};
 use crate::report::warning::WarningKind;
 
@@ -32,7 +32,7 @@ const FIRST_RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
 
 #[derive(Debug, Clone, Default)]
 pub struct ConfigNotes {
-    pub warnings: Vec<Note>,
+    pub warnings: Vec<Warning>,
     /// Messages for standard error, each with the number of `-v` that it requires.
     pub remarks: Vec<(u8, String)>,
     /// Environment variables that contain secrets. Hooks don't inherit them.
@@ -43,7 +43,7 @@ pub struct ConfigNotes {
 
 impl ConfigNotes {
     /// Includes what the connections have revealed so far.
-    pub fn all_warnings(&self) -> Vec<Note> {
+    pub fn all_warnings(&self) -> Vec<Warning> {
         let mut all = self.clone();
         let mut hosts = Vec::new();
         for observation in self.observations.all() {
@@ -63,7 +63,7 @@ impl ConfigNotes {
     }
 
     pub(crate) fn warn(&mut self, kind: WarningKind, message: String) {
-        self.warnings.push(Note { id: kind.id(), subject: None, message });
+        self.warnings.push(Warning { id: kind.id(), subject: None, message });
     }
 }
 

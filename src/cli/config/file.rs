@@ -20,7 +20,7 @@ use crate::cli::values::{did_you_mean, is_bare_number};
 use crate::kafka::client_properties::config_providers::{Scope, is_outside};
 use crate::kafka::{shell, text};
 use crate::render::settings::quoted;
-use crate::report::Note;
+use crate::report::Warning;
 use crate::report::settings::{Origin, Setting, Settings, Value};
 use crate::report::text::sentence;
 use crate::report::warning::WarningKind;
@@ -194,7 +194,7 @@ impl ConfigFile {
         let mut settings = Settings { cluster, clusters: selected, file, has_several_clusters, ..Settings::default() };
         if !ignored.is_empty() {
             let message = sentence(ignored_keys(&ignored));
-            settings.warnings.push(Note { id: WarningKind::KeyIgnored.id(), subject: None, message });
+            settings.warnings.push(Warning { id: WarningKind::KeyIgnored.id(), subject: None, message });
         }
         Ok((settings, values))
     }

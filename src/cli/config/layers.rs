@@ -17,7 +17,7 @@ use crate::cli::flags::{self, Flag};
 use crate::cli::output_flag::{OutputArgs, parse_output_args_leniently};
 use crate::cli::values::is_bare_number;
 use crate::cli::{self, Cli, EarlyExit, default_command};
-use crate::report::Note;
+use crate::report::Warning;
 use crate::report::settings::{Origin, PROPERTY, Setting, Settings, Value};
 use crate::report::text::sentence;
 use crate::report::warning::WarningKind;
@@ -200,11 +200,11 @@ fn read_variable(Flag { setting, action, .. }: &mut Flag) -> Result<(), CliError
 }
 
 /// Warns of a pause such as `--soak 72`, which was accepted before the config file had this key.
-fn short_pauses(flags: &[Flag]) -> impl Iterator<Item = Note> {
+fn short_pauses(flags: &[Flag]) -> impl Iterator<Item = Warning> {
     flags.iter().filter(|flag| PAUSES.contains(&flag.setting.key.as_str())).filter_map(|flag| {
         let Setting { key, value: Some(Value::Text(text)), origin } = &flag.setting else { return None };
         let message = format!("{}: {text} means {text} seconds. Add a unit, such as {text}h", origin.name(key));
-        is_bare_number(text).then(|| Note {
+        is_bare_number(text).then(|| Warning {
             id: WarningKind::PauseWithoutUnit.id(),
             subject: None,
             message: sentence(message),
@@ -214,7 +214,7 @@ fn short_pauses(flags: &[Flag]) -> impl Iterator<Item = Note> {
 
 /// Warns of variables with our prefix that match no flag, or only one of `rehearse`.
 /// Kubernetes creates some from the name of a Service.
-fn ignored_variables(flags: &[Flag]) -> impl Iterator<Item = Note> {
+fn ignored_variables(flags: &[Flag]) -> impl Iterator<Item = Warning> {
     let variables =
         env::vars_os().filter(|(_, value)| !value.is_empty()).filter_map(|(name, _)| name.into_string().ok());
     let mut names: Vec<String> = variables.filter(|name| name.starts_with(VARIABLE_PREFIX)).collect();
@@ -233,7 +233,7 @@ fn ignored_variables(flags: &[Flag]) -> impl Iterator<Item = Note> {
             .then(|| format!("ignored variables of kraft-check rehearse: {}", of_rehearse.join(", "))),
     ];
     let id = WarningKind::VariableIgnored.id();
-    messages.into_iter().flatten().map(move |message| Note { id, subject: None, message: sentence(message) })
+    messages.into_iter().flatten().map(move |message| Warning { id, subject: None, message: sentence(message) })
 }
 
 /// Returns `None` for flags that only the command line sets.

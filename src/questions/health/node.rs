@@ -2,10 +2,10 @@
 
 use crate::checks::health::HEALTH;
 use crate::checks::manual_steps::{BROKERS, STATUS};
-use crate::checks::scope::Subjects;
+use crate::checks::scope::Scope;
 use crate::checks::shared::remedies::{CHECK_ADDRESSES, CHECK_BROKER, CHECK_QUORUM};
 use crate::checks::step::Stage;
-use crate::checks::{Severity, check};
+use crate::checks::{Definition, Failure, Severity, check};
 use crate::judge::answer::{Answer, report};
 use crate::judge::evaluated::{of_subject, verdict, worst_first};
 use crate::judge::outages::outages;
@@ -16,7 +16,6 @@ use crate::judge::summary::{first_clause, labelled};
 use crate::probe::snapshot::{ClusterCheck, ErrorKind, Node, NodeKind, Snapshot};
 use crate::report::summary::Clause;
 use crate::report::{FindingStatus, Question, Report, Verdict};
-use crate::signals::assertion::Assertion;
 use crate::signals::brokers::LISTED_BY_ALL_BROKERS;
 use crate::signals::configuration::configs;
 use crate::signals::leader::FETCH_MAX;
@@ -32,34 +31,48 @@ pub(crate) static NODE: Stage = Stage {
     notices: &[],
     step: None,
     checks: &[
-        check("node-has-id", Subjects::Nodes, Assertion::Truth(HAS_ID.is(true)))
-            .severity(Severity::Error)
-            .predicate("have the expected id")
-            .texts(
-                "{node} has this address",
-                "the address belongs to another node, not to {node}",
-                "can't identify {node}",
-            )
-            .because("Another node says nothing about this one.")
-            .source("DescribeConfigs: a node rejects every other id")
-            .manual_steps(&[BROKERS])
-            .cured_by(CHECK_ADDRESSES),
-        check("broker-not-fenced", Subjects::ExpectedBrokers, Assertion::Truth(LISTED_BY_ALL_BROKERS.is(true)))
-            .severity(Severity::Error)
-            .predicate("aren't fenced")
-            .texts("{node} isn't fenced", "{node} is fenced or not registered", "can't tell whether {node} is fenced")
-            .because("Clients don't get the address of a fenced broker.")
-            .source("Metadata: Brokers; KRaftMetadataCache.scala lists brokers that are not fenced")
-            .manual_steps(&[BROKERS])
-            .cured_by(CHECK_BROKER),
-        check("controller-knows-leader", Subjects::Controllers, Assertion::Truth(KNOWS_LEADER.is(true)))
-            .severity(Severity::Error)
-            .predicate("know the leader")
-            .texts("{node} knows the leader", "{node} knows no leader", "can't tell whether {node} knows the leader")
-            .because("A controller without a leader belongs to no majority, although its port is open.")
-            .source("Fetch: CurrentLeader; DescribeQuorum; observed on 3.9.1 and 4.4.0")
-            .manual_steps(&[STATUS])
-            .cured_by(CHECK_QUORUM),
+        check(Definition {
+            id: "node-has-id",
+            scope: Scope::Nodes,
+            assertion: HAS_ID.is(true),
+            failure: Failure::Problem(Severity::Error),
+            predicate: "have the expected id",
+            passed: "{node} has this address",
+            failed: "the address belongs to another node, not to {node}",
+            unknown: "can't identify {node}",
+            because: "Another node says nothing about this one.",
+            source: "DescribeConfigs: a node rejects every other id",
+            manual_steps: &[BROKERS],
+            remedy: CHECK_ADDRESSES,
+        }),
+        check(Definition {
+            id: "broker-not-fenced",
+            scope: Scope::ExpectedBrokers,
+            assertion: LISTED_BY_ALL_BROKERS.is(true),
+            failure: Failure::Problem(Severity::Error),
+            predicate: "aren't fenced",
+            passed: "{node} isn't fenced",
+            failed: "{node} is fenced or not registered",
+            unknown: "can't tell whether {node} is fenced",
+            because: "Clients don't get the address of a fenced broker.",
+            source: "Metadata: Brokers; KRaftMetadataCache.scala lists brokers that are not fenced",
+            manual_steps: &[BROKERS],
+            remedy: CHECK_BROKER,
+        }),
+        check(Definition {
+            id: "controller-knows-leader",
+            scope: Scope::Controllers,
+            assertion: KNOWS_LEADER.is(true),
+            failure: Failure::Problem(Severity::Error),
+            predicate: "know the leader",
+            passed: "{node} knows the leader",
+            failed: "{node} knows no leader",
+            unknown: "can't tell whether {node} knows the leader",
+            because: "A controller without a leader belongs to no majority, although its port is open.",
+            source: "Fetch: CurrentLeader; DescribeQuorum; observed on 3.9.1 and 4.4.0",
+            manual_steps: &[STATUS],
+            remedy: CHECK_QUORUM,
+        }),
     ],
 };
 
@@ -112,7 +125,7 @@ const KNOWS_LEADER: Signal<bool> = signal("leader that the controller knows", |v
 pub(crate) fn health_of(node: Subject, snapshot: &Snapshot) -> Report {
     let view = &Results::of(snapshot);
     let checks = HEALTH.checks.iter().filter(|check| ["broker-answers", "controller-answers"].contains(&check.id));
-    let checks = checks.chain(NODE.checks).filter(|check| check.of.includes(node));
+    let checks = checks.chain(NODE.checks).filter(|check| check.scope.includes(node));
     let mut evaluated: Vec<_> = checks.map(|check| of_subject(check, view, node)).collect();
     // Another node says nothing about this one.
     if let Some(unidentified) = evaluated.iter().position(|it| it.finding.status == FindingStatus::Unknown) {

@@ -1,64 +1,67 @@
 //! Notices about the voters of a healthy quorum.
 
-use crate::checks::conditions::applies;
+use crate::checks::documentation;
 use crate::checks::manual_steps::{CONTROLLER_CONFIGURATION, STATUS};
-use crate::checks::notice::{notice, remark};
-use crate::checks::scope::Subjects::{Nodes, Quorum};
-use crate::checks::{Check, check, documentation};
-use crate::signals::assertion::Assertion;
+use crate::checks::notice::{Notice, warn};
+use crate::checks::scope::Scope::Nodes;
 use crate::signals::configuration::HAS_STATIC_LIST;
 use crate::signals::quorum::{QUORUM_IS_DYNAMIC, VOTERS, is_dynamic};
 use crate::signals::subject::{Subject, dedup_nodes};
-use crate::signals::truth::not;
-use crate::signals::{Signal, measured, signal};
 
 /// The upgrade of `metadata.version` makes a quorum dynamic, but doesn't change the files.
-pub(crate) const STATIC_LIST_LEFT: Check = notice("static-list-left", |view, _| {
-    let mut nodes = if is_dynamic(view) { Nodes.resolve(view) } else { Vec::new() };
-    nodes.retain(|node| HAS_STATIC_LIST.read(view, *node).is_ok_and(|has_list| has_list.value));
-    dedup_nodes(&mut nodes);
-    let nodes = match nodes.as_slice() {
-        [] => return Vec::new(),
-        [node] => format!("{node} still has"),
-        nodes => format!("{} nodes still have", nodes.len()),
-    };
-    remark(format!("the quorum is dynamic, but {nodes} {VOTERS} (kraft-check stage quorum-dynamic)"))
-})
-.because("The quorum is dynamic, so the nodes ignore controller.quorum.voters, which gets out of date.")
-.manual_steps(&[CONTROLLER_CONFIGURATION])
-.advice(
-    "Replace it by controller.quorum.bootstrap.servers at the next restart of each node. kraft-check stage \
-     quorum-dynamic prints the value.",
-)
-.documentation(documentation::KRAFT_TOOLS);
+pub(crate) const STATIC_LIST_LEFT: Notice = Notice {
+    id: "static-list-left",
+    find: |view, _| {
+        let mut nodes = if is_dynamic(view) { Nodes.resolve(view) } else { Vec::new() };
+        nodes.retain(|node| HAS_STATIC_LIST.read(view, *node).is_ok_and(|has_list| has_list.value));
+        dedup_nodes(&mut nodes);
+        let nodes = match nodes.as_slice() {
+            [] => return Vec::new(),
+            [node] => format!("{node} still has"),
+            nodes => format!("{} nodes still have", nodes.len()),
+        };
+        warn(format!("the quorum is dynamic, but {nodes} {VOTERS} (kraft-check stage quorum-dynamic)"))
+    },
+    meaning: "The quorum is dynamic, so the nodes ignore controller.quorum.voters, which gets out of date.",
+    manual_steps: &[CONTROLLER_CONFIGURATION],
+    advice: "Replace it by controller.quorum.bootstrap.servers at the next restart of each node. kraft-check stage \
+        quorum-dynamic prints the value.",
+    documentation: documentation::KRAFT_TOOLS,
+};
 
-pub(crate) const EVEN_VOTERS: Check = notice("even-voters", |view, _| {
-    let count = view.voters.len();
-    if count == 0 || !count.is_multiple_of(2) || !is_dynamic(view) {
-        return Vec::new();
-    }
-    // A quorum with two voters can't lose one.
-    let change = if count == 2 { "Add a third one" } else { "Add or remove one" };
-    remark(format!(
-        "the quorum has {count} voters, but tolerates only as many failures as with {}. {change} (kraft-check gate \
-         add-controller)",
-        count - 1
-    ))
-})
-.because("With an even number of voters, the quorum tolerates no more failures than with one voter less.")
-.manual_steps(&[STATUS])
-.advice("Add or remove a controller (kraft-check gate add-controller, kraft-check gate remove-controller).")
-.documentation(documentation::KRAFT_TOOLS);
+pub(crate) const EVEN_VOTERS: Notice = Notice {
+    id: "even-voters",
+    find: |view, _| {
+        let count = view.voters.len();
+        if count == 0 || !count.is_multiple_of(2) || !is_dynamic(view) {
+            return Vec::new();
+        }
+        // A quorum with two voters can't lose one.
+        let change = if count == 2 { "Add a third one" } else { "Add or remove one" };
+        warn(format!(
+            "the quorum has {count} voters, but tolerates only as many failures as with {}. {change} (kraft-check gate \
+             add-controller)",
+            count - 1
+        ))
+    },
+    meaning: "With an even number of voters, the quorum tolerates no more failures than with one voter less.",
+    manual_steps: &[STATUS],
+    advice: "Add or remove a controller (kraft-check gate add-controller, kraft-check gate remove-controller).",
+    documentation: documentation::KRAFT_TOOLS,
+};
 
-const HAS_KRAFT_VERSION: Signal<bool> = signal("kraft.version 1", |view, _| {
-    measured(view.log()?.records.features.iter().any(|(name, level)| name == "kraft.version" && *level > 0), None)
-});
-
-pub(crate) const QUORUM_STILL_STATIC: Check =
-    check("quorum-still-static", Quorum, Assertion::Truth(HAS_KRAFT_VERSION.is(false)))
-        .when(applies("while the quorum is static", |view, _| not(QUORUM_IS_DYNAMIC.read(view, Subject::Quorum))))
-        .warns("kraft.version is 1, but the quorum is still static, because Kafka 3.9 can't change it")
-        .because("Kafka 3.9 accepts kraft.version 1, but only Kafka 4.1 and later make the quorum dynamic.")
-        .manual_steps(&[STATUS])
-        .advice("Upgrade all nodes to Kafka 4.1 or later. Then run kraft-check stage quorum-dynamic.")
-        .documentation(documentation::KRAFT_TOOLS);
+pub(crate) const QUORUM_STILL_STATIC: Notice = Notice {
+    id: "quorum-still-static",
+    find: |view, _| {
+        let mut features = view.log().into_iter().flat_map(|log| &log.records.features);
+        let is_raised = features.any(|(name, level)| name == "kraft.version" && *level > 0);
+        if !is_raised || !QUORUM_IS_DYNAMIC.read(view, Subject::Quorum).is_ok_and(|is_dynamic| !is_dynamic.value) {
+            return Vec::new();
+        }
+        warn("kraft.version is 1, but the quorum is still static, because Kafka 3.9 can't change it")
+    },
+    meaning: "Kafka 3.9 accepts kraft.version 1, but only Kafka 4.1 and later make the quorum dynamic.",
+    manual_steps: &[STATUS],
+    advice: "Upgrade all nodes to Kafka 4.1 or later. Then run kraft-check stage quorum-dynamic.",
+    documentation: documentation::KRAFT_TOOLS,
+};

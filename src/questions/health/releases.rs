@@ -1,10 +1,10 @@
 //! Notices about the releases that the nodes run, and about the next one.
 
+use crate::checks::documentation;
 use crate::checks::known_defects::release_advice;
 use crate::checks::manual_steps::{FEATURES, KAFKA_VERSION, REPLICATION, STATUS};
-use crate::checks::notice::{Remark, notice, remark};
-use crate::checks::scope::Subjects;
-use crate::checks::{Check, documentation};
+use crate::checks::notice::{Notice, WarningText, warn};
+use crate::checks::scope::Scope;
 use crate::kafka::releases::metadata_version::level_name;
 use crate::probe::snapshot::Release;
 use crate::signals::cluster::kafka_versions;
@@ -14,69 +14,80 @@ use crate::signals::subject::{Subject, list};
 use crate::signals::values::Phase;
 
 /// No step of a migration should start during a rolling upgrade.
-pub(crate) const MIXED_VERSIONS: Check = notice("mixed-versions", |view, _| {
-    let versions = kafka_versions(view);
-    if versions.len() < 2 {
-        return Vec::new();
-    }
-    let descriptions = versions.iter().map(|(version, subjects)| format!("{version} on {}", list(subjects)));
-    remark(format!("the nodes run different versions of Kafka: {}", descriptions.collect::<Vec<_>>().join(", ")))
-})
-.because("The nodes run different Kafka versions.")
-.manual_steps(&[KAFKA_VERSION])
-.advice("Finish the upgrade before the next step of the migration.")
-.documentation(documentation::UPGRADE);
+pub(crate) const MIXED_VERSIONS: Notice = Notice {
+    id: "mixed-versions",
+    find: |view, _| {
+        let versions = kafka_versions(view);
+        if versions.len() < 2 {
+            return Vec::new();
+        }
+        let descriptions = versions.iter().map(|(version, subjects)| format!("{version} on {}", list(subjects)));
+        warn(format!("the nodes run different versions of Kafka: {}", descriptions.collect::<Vec<_>>().join(", ")))
+    },
+    meaning: "The nodes run different Kafka versions.",
+    manual_steps: &[KAFKA_VERSION],
+    advice: "Finish the upgrade before the next step of the migration.",
+    documentation: documentation::UPGRADE,
+};
 
-pub(crate) const RELEASE_WITH_DEFECTS: Check = notice("release-with-defects", |view, _| {
-    let releases = view.nodes().filter_map(|(_, node)| node.versions()?.releases());
-    let oldest = releases.filter_map(|(oldest, _)| oldest.minor_of_3()).min();
-    match oldest.zip(oldest.and_then(release_advice)) {
-        Some((oldest, advice)) if !view.phase().is_without_zookeeper() => remark(format!("Kafka 3.{oldest}: {advice}")),
-        _ => Vec::new(),
-    }
-})
-.because("This Kafka version has known bugs that affect the migration.")
-.manual_steps(&[KAFKA_VERSION])
-.advice("Upgrade to the latest 3.9 release before you start the migration. The minimum is 3.7.1.")
-.documentation(documentation::UPGRADE);
+pub(crate) const RELEASE_WITH_DEFECTS: Notice = Notice {
+    id: "release-with-defects",
+    find: |view, _| {
+        let releases = view.nodes().filter_map(|(_, node)| node.versions()?.releases());
+        let oldest = releases.filter_map(|(oldest, _)| oldest.minor_of_3()).min();
+        match oldest.zip(oldest.and_then(release_advice)) {
+            Some((oldest, advice)) if !view.phase().is_without_zookeeper() => {
+                warn(format!("Kafka 3.{oldest}: {advice}"))
+            }
+            _ => Vec::new(),
+        }
+    },
+    meaning: "This Kafka version has known bugs that affect the migration.",
+    manual_steps: &[KAFKA_VERSION],
+    advice: "Upgrade to the latest 3.9 release before you start the migration. The minimum is 3.7.1.",
+    documentation: documentation::UPGRADE,
+};
 
-pub(crate) const UPGRADES_LIMITED: Check = notice("upgrades-limited", |view, _| {
-    let limits = replaced(view).into_iter().flatten().filter_map(|it| Some((it.metadata_version?.1, it.id)));
-    let Some((highest, id)) = limits.min() else { return Vec::new() };
-    let clause = format!(
-        "controller {id} was replaced but is still registered, so metadata.version can't be upgraded beyond {}",
-        level_name(highest)
-    );
-    vec![Remark::new(Some(Subject::Controller(id)), clause)]
-})
-.because(
-    "A replaced controller is still registered. Kafka refuses any metadata.version that this controller doesn't \
-     support.",
-)
-.manual_steps(&[REPLICATION, STATUS])
-.advice(
-    "Before the upgrade, start a controller with this id and the new release once. Its \
-     controller.quorum.voters must contain all voters and itself. Stop it after the upgrade.",
-)
-.documentation(documentation::MIGRATION);
+pub(crate) const UPGRADES_LIMITED: Notice = Notice {
+    id: "upgrades-limited",
+    find: |view, _| {
+        let limits = replaced(view).into_iter().flatten().filter_map(|it| Some((it.metadata_version?.1, it.id)));
+        let Some((highest, id)) = limits.min() else { return Vec::new() };
+        let clause = format!(
+            "controller {id} was replaced but is still registered, so metadata.version can't be upgraded beyond {}",
+            level_name(highest)
+        );
+        vec![WarningText::new(Some(Subject::Controller(id)), clause)]
+    },
+    meaning: "A replaced controller is still registered. Kafka refuses any metadata.version that this controller \
+        doesn't support.",
+    manual_steps: &[REPLICATION, STATUS],
+    advice: "Before the upgrade, start a controller with this id and the new release once. Its \
+        controller.quorum.voters must contain all voters and itself. Stop it after the upgrade.",
+    documentation: documentation::MIGRATION,
+};
 
 /// Kafka has no reminder that `metadata.version` must be raised.
-pub(crate) const UPGRADE_UNFINISHED: Check = notice("upgrade-unfinished", |view, _| {
-    let (Phase::Upgrading { .. }, Some(finalized), Some(newest)) = (view.phase(), metadata_version(view), newest_level(view))
-    else {
-        return Vec::new();
-    };
-    let mut nodes = [Subjects::KnownBrokers, Subjects::Controllers].into_iter().flat_map(|it| it.resolve(view));
-    if !nodes.all(|node| SUPPORTS_NEWEST_LEVEL.read(view, node).is_ok_and(|newest| newest.value)) {
-        return Vec::new();
-    }
-    remark(format!(
-        "all nodes run Kafka {}, but metadata.version is still {}. Finish the upgrade with kraft-check gate finalize-upgrade",
-        Release::of_level(newest),
-        level_name(finalized)
-    ))
-})
-.because("All nodes run a new release, but the cluster still uses the features of the old one.")
-.manual_steps(&[FEATURES])
-.advice("Run kraft-check gate finalize-upgrade. It shows whether you can finalize the upgrade, and how.")
-.documentation(documentation::UPGRADE);
+pub(crate) const UPGRADE_UNFINISHED: Notice = Notice {
+    id: "upgrade-unfinished",
+    find: |view, _| {
+        let (Phase::Upgrading { .. }, Some(finalized), Some(newest)) =
+            (view.phase(), metadata_version(view), newest_level(view))
+        else {
+            return Vec::new();
+        };
+        let mut nodes = [Scope::KnownBrokers, Scope::Controllers].into_iter().flat_map(|it| it.resolve(view));
+        if !nodes.all(|node| SUPPORTS_NEWEST_LEVEL.read(view, node).is_ok_and(|newest| newest.value)) {
+            return Vec::new();
+        }
+        warn(format!(
+            "all nodes run Kafka {}, but metadata.version is still {}. Finish the upgrade with kraft-check gate finalize-upgrade",
+            Release::of_level(newest),
+            level_name(finalized)
+        ))
+    },
+    meaning: "All nodes run a new release, but the cluster still uses the features of the old one.",
+    manual_steps: &[FEATURES],
+    advice: "Run kraft-check gate finalize-upgrade. It shows whether you can finalize the upgrade, and how.",
+    documentation: documentation::UPGRADE,
+};

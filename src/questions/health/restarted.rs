@@ -4,12 +4,12 @@
 use std::collections::BTreeMap;
 
 use crate::checks::manual_steps::REPLICATION;
-use crate::checks::scope::Subjects;
+use crate::checks::remedy::Remedy;
+use crate::checks::scope::Scope;
 use crate::checks::step::Stage;
-use crate::checks::{Severity, check};
+use crate::checks::{Definition, Failure, Severity, check};
 use crate::judge::results::Results;
 use crate::probe::snapshot::{Incarnation, NodeId, Snapshot};
-use crate::signals::assertion::Assertion;
 use crate::signals::process::{NOT_RESTARTED, incarnation};
 use crate::signals::subject::Subject;
 
@@ -19,22 +19,23 @@ pub(crate) static RESTARTED: Stage = Stage {
     complete_when: "each node runs another process than in the snapshot",
     notices: &[],
     step: None,
-    checks: &[check("nodes-restarted", Subjects::Cluster, Assertion::Count(NOT_RESTARTED.at_most(0)))
-        .severity(Severity::Error)
-        .follows_outage()
-        .predicate("has restarted the nodes")
-        .texts(
-            "the nodes have restarted",
-            "nodes that haven't restarted yet: {value}{examples}",
-            "can't tell whether the nodes have restarted",
-        )
-        .because("If the next node stops before this one has even begun its restart, both are down together.")
-        .source("RegisterBrokerRecord, RegisterControllerRecord: IncarnationId; /brokers/ids in ZooKeeper")
-        .manual_steps(&[REPLICATION])
-        .remedy(
+    checks: &[check(Definition {
+        id: "nodes-restarted",
+        scope: Scope::Cluster,
+        assertion: NOT_RESTARTED.at_most(0),
+        failure: Failure::Symptom(Severity::Error),
+        predicate: "has restarted the nodes",
+        passed: "the nodes have restarted",
+        failed: "nodes that haven't restarted yet: {value}{examples}",
+        unknown: "can't tell whether the nodes have restarted",
+        because: "If the next node stops before this one has even begun its restart, both are down together.",
+        source: "RegisterBrokerRecord, RegisterControllerRecord: IncarnationId; /brokers/ids in ZooKeeper",
+        manual_steps: &[REPLICATION],
+        remedy: Remedy::new(
             "wait-for-restart",
             "Wait. If nothing changes, make sure that the restart command has reached the node.",
-        )],
+        ),
+    })],
 };
 
 /// The error says why the snapshot can't prove a later restart.

@@ -7,7 +7,7 @@ use crate::checks::config_changes::{
     BOOTSTRAP_SERVERS, CONTROLLER_LISTENER, cluster_id_option, controller_listener, quorum_member,
 };
 use crate::checks::remedy::ConfigChange;
-use crate::checks::scope::Subjects;
+use crate::checks::scope::Scope;
 use crate::kafka::shell;
 use crate::probe::node::ADVERTISED_LISTENERS;
 use crate::probe::snapshot::{Endpoint, Listener, NodeId};
@@ -103,7 +103,7 @@ fn bootstrap_option(view: &ClusterView<'_>, changing: NodeId) -> String {
 /// What distinguishes a new controller from the others, whose files can still have the static list.
 pub(crate) fn new_member(view: &ClusterView<'_>, controller: Subject) -> ConfigChange {
     let has_static_list = |node: &Subject| HAS_STATIC_LIST.read(view, *node).is_ok_and(|has_list| has_list.value);
-    let template = Subjects::Controllers.resolve(view).into_iter().find(has_static_list);
+    let template = Scope::Controllers.resolve(view).into_iter().find(has_static_list);
     let mut change = template.map(|template| replace_static_list(view, template)).unwrap_or_default();
     let Ok(id) = controller_id(controller) else { return change };
     let listeners = view.new_address.as_ref().and_then(|endpoint| {

@@ -2,12 +2,12 @@
 
 use crate::checks::manual_steps::{REPLICATION, STATUS, TOPICS};
 use crate::checks::remedy::Remedy;
-use crate::checks::scope::Subjects::Controllers;
+use crate::checks::scope::Scope::Controllers;
 use crate::checks::shared::remedies::KEEP_DISK;
 use crate::checks::shared::{MAY_RESTART, QUORUM_HAS_LEADER, VOTER_HAS_DISK};
 use crate::checks::step::Gate;
 use crate::checks::stop::MAJORITY_REMAINS;
-use crate::checks::{Check, Severity, check};
+use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::judge::actions::{self, gate_command, gate_restart};
 use crate::judge::gate::Judged;
 use crate::judge::plan;
@@ -23,7 +23,6 @@ use crate::questions::{Answer, Question};
 use crate::report::text::lowercase_first;
 use crate::report::{Action, Report, Verdict};
 use crate::signals::Signal;
-use crate::signals::assertion::Assertion;
 use crate::signals::leader::FETCH_MAX;
 use crate::signals::process::has_both_roles;
 use crate::signals::quorum::{VOTER_LAG, is_dynamic};
@@ -111,15 +110,13 @@ fn precondition(remedy: &Remedy, member: &Member, view: &ClusterView<'_>) -> Opt
 
 pub(crate) const STOP_CONTROLLER: Remedy = Remedy::new("stop-controller", "Stop {nodes}.").one_at_a_time();
 
-pub(crate) const START_OBSERVER: Remedy = Remedy {
-    config: Some(new_member),
-    commands: Some(format_observer),
-    ..Remedy::new(
-        "start-observer",
-        "Copy the properties file of another controller for {nodes}, and change it as below. Then format an empty \
-         directory with the command below, and start the controller. It fetches the metadata, but doesn't vote yet.",
-    )
-};
+pub(crate) const START_OBSERVER: Remedy = Remedy::new(
+    "start-observer",
+    "Copy the properties file of another controller for {nodes}, and change it as below. Then format an empty \
+     directory with the command below, and start the controller. It fetches the metadata, but doesn't vote yet.",
+)
+.config(new_member)
+.commands(format_observer);
 
 pub(crate) const ADD_VOTER: Remedy = Remedy::new(
     "add-voter",
@@ -148,30 +145,35 @@ pub static ADD_CONTROLLER: Gate = Gate {
         QUORUM_HAS_LEADER,
         VOTER_HAS_DISK,
         NO_LAST_REPLICA,
-        check("controller-fetches", Controllers, Assertion::Truth(OBSERVES.is(true)))
-            .severity(Severity::Error)
-            .predicate("fetch the metadata")
-            .texts(
-                "{node} fetches the metadata",
-                "{node} isn't running yet",
-                "can't tell whether {node} fetches the metadata",
-            )
-            .because("Kafka refuses a voter that isn't running.")
-            .source("KIP-853; observed on 3.9.1: BROKER_NOT_AVAILABLE")
-            .manual_steps(&[REPLICATION])
-            .cured_by(START_OBSERVER)
-            .never("Don't format the controller with --standalone, because this creates a separate quorum."),
-        check("controller-has-metadata", Controllers, Assertion::Lag(VOTER_LAG.at_most(FETCH_MAX)))
-            .predicate("have all metadata")
-            .texts(
-                "{node} has all metadata",
-                "{node} is {value} behind the leader",
-                "can't tell whether {node} has all metadata",
-            )
-            .because("A voter without the metadata can't replace a failed one.")
-            .source("KIP-836: LastCaughtUpTimestamp")
-            .manual_steps(&[REPLICATION])
-            .remedy("wait-for-metadata", "Wait until {nodes} has fetched all metadata, and ask again."),
+        check(Definition {
+            id: "controller-fetches",
+            scope: Controllers,
+            assertion: OBSERVES.is(true),
+            failure: Failure::Problem(Severity::Error),
+            predicate: "fetch the metadata",
+            passed: "{node} fetches the metadata",
+            failed: "{node} isn't running yet",
+            unknown: "can't tell whether {node} fetches the metadata",
+            because: "Kafka refuses a voter that isn't running.",
+            source: "KIP-853; observed on 3.9.1: BROKER_NOT_AVAILABLE",
+            manual_steps: &[REPLICATION],
+            remedy: START_OBSERVER,
+        })
+        .never("Don't format the controller with --standalone, because this creates a separate quorum."),
+        check(Definition {
+            id: "controller-has-metadata",
+            scope: Controllers,
+            assertion: VOTER_LAG.at_most(FETCH_MAX),
+            failure: Failure::StepDue,
+            predicate: "have all metadata",
+            passed: "{node} has all metadata",
+            failed: "{node} is {value} behind the leader",
+            unknown: "can't tell whether {node} has all metadata",
+            because: "A voter without the metadata can't replace a failed one.",
+            source: "KIP-836: LastCaughtUpTimestamp",
+            manual_steps: &[REPLICATION],
+            remedy: Remedy::new("wait-for-metadata", "Wait until {nodes} has fetched all metadata, and ask again."),
+        }),
     ],
     notices: &[],
     health: OTHERS_HEALTHY,
@@ -187,8 +189,8 @@ pub static REMOVE_CONTROLLER: Gate = Gate {
         CAN_CHANGE,
         QUORUM_HAS_LEADER,
         NOT_THE_ONLY_VOTER,
-        MAY_RESTART.when(STOPS_FIRST),
-        STOPPED.when(STOPS_FIRST),
+        MAY_RESTART.when(&STOPS_FIRST),
+        STOPPED.when(&STOPS_FIRST),
     ],
     notices: &[],
     health: &[],
@@ -202,15 +204,20 @@ pub static REPLACE_CONTROLLER: Gate = Gate {
     done: &[],
     checks: &[
         NOT_A_BROKER,
-        check("controller-exists", Controllers, Assertion::Truth(IS_KNOWN.is(true)))
-            .severity(Severity::Error)
-            .blocks()
-            .predicate("are known")
-            .texts("{node} is known", "there is no {node}{examples}", "can't tell whether there is a {node}")
-            .because("Only a controller that exists can be replaced.")
-            .source("KIP-853: CurrentVoters in DescribeQuorum; RegisterControllerRecord")
-            .manual_steps(&[STATUS])
-            .cured_by(CORRECT_ID),
+        check(Definition {
+            id: "controller-exists",
+            scope: Controllers,
+            assertion: IS_KNOWN.is(true),
+            failure: Failure::Blocker(Severity::Error),
+            predicate: "are known",
+            passed: "{node} is known",
+            failed: "there is no {node}{examples}",
+            unknown: "can't tell whether there is a {node}",
+            because: "Only a controller that exists can be replaced.",
+            source: "KIP-853: CurrentVoters in DescribeQuorum; RegisterControllerRecord",
+            manual_steps: &[STATUS],
+            remedy: CORRECT_ID,
+        }),
         QUORUM_HAS_LEADER,
         NOT_THE_ONLY_VOTER,
         NO_ONLY_REPLICA,
@@ -224,58 +231,69 @@ pub static REPLACE_CONTROLLER: Gate = Gate {
 };
 
 /// For every gate that prints a format command for a node that might be a broker, too.
-const NO_LAST_REPLICA: Check = check("no-last-replica", Controllers, Assertion::Count(LAST_COPIES.at_most(0)))
-    .severity(Severity::Critical)
-    .blocks()
-    .predicate("have no partition's last in-sync replica")
-    .texts(
-        "no partition has its last in-sync replica on {node}",
-        "partitions whose last in-sync replica is on {node}: {value}{examples}",
-        "can't tell whether a partition has its last in-sync replica on {node}",
-    )
-    .because("If this replica returns empty, Kafka elects it, and the other brokers delete their copies.")
-    .source("Metadata: IsrNodes; KIP-966: EligibleLeaderReplicas, LastKnownElr; observed on 3.9.2 and 4.4.0")
-    .manual_steps(&[TOPICS])
-    .cured_by(KEEP_DISK)
-    .never("Don't format a disk of this node before every partition has a leader.");
+const NO_LAST_REPLICA: Check = check(Definition {
+    id: "no-last-replica",
+    scope: Controllers,
+    assertion: LAST_COPIES.at_most(0),
+    failure: Failure::Blocker(Severity::Critical),
+    predicate: "have no partition's last in-sync replica",
+    passed: "no partition has its last in-sync replica on {node}",
+    failed: "partitions whose last in-sync replica is on {node}: {value}{examples}",
+    unknown: "can't tell whether a partition has its last in-sync replica on {node}",
+    because: "If this replica returns empty, Kafka elects it, and the other brokers delete their copies.",
+    source: "Metadata: IsrNodes; KIP-966: EligibleLeaderReplicas, LastKnownElr; observed on 3.9.2 and 4.4.0",
+    manual_steps: &[TOPICS],
+    remedy: KEEP_DISK,
+})
+.never("Don't format a disk of this node before every partition has a leader.");
 
 const CORRECT_ID: Remedy = Remedy::new("correct-id", "Correct the id of the controller in the command.");
 
-const NOT_A_BROKER: Check = check("controller-not-a-broker", Controllers, Assertion::Truth(IS_NO_BROKER.is(true)))
-    .severity(Severity::Error)
-    .blocks()
-    .predicate("aren't brokers")
-    .texts(
-        "{node} isn't a broker",
-        "there is no {node}, because a broker has this id",
-        "can't tell whether {node} is a broker",
-    )
-    .because("Brokers and controllers share one range of ids.")
-    .source("observed on 4.0.2: process.roles did not contain 'controller'")
-    .manual_steps(&[STATUS])
-    .cured_by(CORRECT_ID)
-    .never("Don't stop or format the broker.");
+const NOT_A_BROKER: Check = check(Definition {
+    id: "controller-not-a-broker",
+    scope: Controllers,
+    assertion: IS_NO_BROKER.is(true),
+    failure: Failure::Blocker(Severity::Error),
+    predicate: "aren't brokers",
+    passed: "{node} isn't a broker",
+    failed: "there is no {node}, because a broker has this id",
+    unknown: "can't tell whether {node} is a broker",
+    because: "Brokers and controllers share one range of ids.",
+    source: "observed on 4.0.2: process.roles did not contain 'controller'",
+    manual_steps: &[STATUS],
+    remedy: CORRECT_ID,
+})
+.never("Don't stop or format the broker.");
 
 /// Ids of health checks.
 const OTHERS_HEALTHY: &[&[&str]] = &[&["voter-caught-up", "voter-fetches", "leader-unchanged", "no-metadata-error"]];
 
-const VOTES_NOW: Check = check("controller-added", Controllers, Assertion::Truth(VOTES.is(true)))
-    .predicate("already vote")
-    .texts("{node} already votes", "{node} doesn't vote yet", "can't tell whether {node} votes")
-    .because("Only voters keep the quorum alive when a controller fails.")
-    .source("KIP-853: CurrentVoters in DescribeQuorum")
-    .manual_steps(&[STATUS])
-    .cured_by(ADD_VOTER);
+const VOTES_NOW: Check = check(Definition {
+    id: "controller-added",
+    scope: Controllers,
+    assertion: VOTES.is(true),
+    failure: Failure::StepDue,
+    predicate: "already vote",
+    passed: "{node} already votes",
+    failed: "{node} doesn't vote yet",
+    unknown: "can't tell whether {node} votes",
+    because: "Only voters keep the quorum alive when a controller fails.",
+    source: "KIP-853: CurrentVoters in DescribeQuorum",
+    manual_steps: &[STATUS],
+    remedy: ADD_VOTER,
+});
 
-const STOPPED: Check = check("controller-stopped", Controllers, Assertion::Truth(FETCHES.is(false)))
-    .severity(Severity::Error)
-    .predicate("are stopped")
-    .texts(
-        "{node} no longer fetches the metadata",
-        "{node} still fetches the metadata",
-        "can't tell whether {node} still fetches the metadata",
-    )
-    .because("With controller.quorum.auto.join.enable=true, a running controller joins again at once.")
-    .source("KIP-853; KafkaRaftClient.java: shouldSendAddOrRemoveVoterRequest")
-    .manual_steps(&[REPLICATION])
-    .cured_by(STOP_CONTROLLER);
+const STOPPED: Check = check(Definition {
+    id: "controller-stopped",
+    scope: Controllers,
+    assertion: FETCHES.is(false),
+    failure: Failure::Problem(Severity::Error),
+    predicate: "are stopped",
+    passed: "{node} no longer fetches the metadata",
+    failed: "{node} still fetches the metadata",
+    unknown: "can't tell whether {node} still fetches the metadata",
+    because: "With controller.quorum.auto.join.enable=true, a running controller joins again at once.",
+    source: "KIP-853; KafkaRaftClient.java: shouldSendAddOrRemoveVoterRequest",
+    manual_steps: &[REPLICATION],
+    remedy: STOP_CONTROLLER,
+});

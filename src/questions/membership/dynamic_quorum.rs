@@ -1,15 +1,14 @@
 //! Commands can add and remove controllers (KIP-853).
 
-use crate::checks::conditions::{AppliesWhen, applies};
+use crate::checks::conditions::{Condition, applies};
 use crate::checks::manual_steps::{CONTROLLER_CONFIGURATION, STATUS};
 use crate::checks::remedy::Remedy;
-use crate::checks::scope::Subjects::{Controllers, Nodes, Quorum};
+use crate::checks::scope::Scope::{Controllers, Nodes, Quorum};
 use crate::checks::shared::{CONTROLLER_VOTES, QUORUM_HAS_LEADER};
 use crate::checks::step::Stage;
-use crate::checks::{Check, Severity, check};
+use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::questions::membership::changes::{advertise_listed_address, make_dynamic, replace_static_list};
 use crate::questions::membership::signals::ADVERTISES_LISTED_ADDRESS;
-use crate::signals::assertion::Assertion;
 use crate::signals::configuration::HAS_STATIC_LIST;
 use crate::signals::measured;
 use crate::signals::quorum::{QUORUM_IS_DYNAMIC, can_become_dynamic, is_dynamic};
@@ -21,71 +20,76 @@ pub static QUORUM_DYNAMIC: Stage = Stage {
     complete_when: "every voter has a directory id, every controller votes, and no node has controller.quorum.voters",
     checks: &[
         ADDRESS_ADVERTISED,
-        check("quorum-is-dynamic", Quorum, Assertion::Truth(QUORUM_IS_DYNAMIC.is(true)))
-            .predicate("is dynamic")
-            .texts("the quorum is dynamic", "the quorum is static", "can't tell whether the quorum is dynamic")
-            .because("Commands can add and remove the controllers of a dynamic quorum only.")
-            .source("KIP-853: ReplicaDirectoryId in DescribeQuorum; observed on 3.9.1 and 4.1.2")
-            .manual_steps(&[STATUS])
-            .cured_by(UPGRADE_FIRST)
-            .or_cheaper(can_become_dynamic, MAKE_DYNAMIC),
+        check(Definition {
+            id: "quorum-is-dynamic",
+            scope: Quorum,
+            assertion: QUORUM_IS_DYNAMIC.is(true),
+            failure: Failure::StepDue,
+            predicate: "is dynamic",
+            passed: "the quorum is dynamic",
+            failed: "the quorum is static",
+            unknown: "can't tell whether the quorum is dynamic",
+            because: "Commands can add and remove the controllers of a dynamic quorum only.",
+            source: "KIP-853: ReplicaDirectoryId in DescribeQuorum; observed on 3.9.1 and 4.1.2",
+            manual_steps: &[STATUS],
+            remedy: UPGRADE_FIRST,
+        })
+        .or_cheaper(can_become_dynamic, MAKE_DYNAMIC),
         QUORUM_HAS_LEADER,
         CONTROLLER_VOTES,
-        check("no-static-list", Nodes, Assertion::Truth(HAS_STATIC_LIST.is(false)))
-            .when(ONCE_DYNAMIC)
-            .predicate("use controller.quorum.bootstrap.servers")
-            .texts(
-                "{node} uses controller.quorum.bootstrap.servers",
-                "{node} still has controller.quorum.voters",
-                "can't read controller.quorum.voters of {node}",
-            )
-            .because("A dynamic quorum ignores this list, so it gets out of date without a warning.")
-            .source("KIP-853")
-            .manual_steps(&[CONTROLLER_CONFIGURATION])
-            .remedy(
+        check(Definition {
+            id: "no-static-list",
+            scope: Nodes,
+            assertion: HAS_STATIC_LIST.is(false),
+            failure: Failure::StepDue,
+            predicate: "use controller.quorum.bootstrap.servers",
+            passed: "{node} uses controller.quorum.bootstrap.servers",
+            failed: "{node} still has controller.quorum.voters",
+            unknown: "can't read controller.quorum.voters of {node}",
+            because: "A dynamic quorum ignores this list, so it gets out of date without a warning.",
+            source: "KIP-853",
+            manual_steps: &[CONTROLLER_CONFIGURATION],
+            remedy: Remedy::new(
                 "replace-static-list",
                 "Restart {nodes} with the configuration below. Restart one node at a time, controllers first.",
             )
             .config(replace_static_list)
-            .one_at_a_time()
-            .never(
-                "Don't replace this list before the quorum is dynamic, because the controllers could no longer elect a \
-                 leader.",
-            ),
+            .one_at_a_time(),
+        })
+        .when(&ONCE_DYNAMIC)
+        .never(
+            "Don't replace this list before the quorum is dynamic, because the controllers could no longer elect a \
+             leader.",
+        ),
     ],
     notices: &[],
     step: None,
 };
 
 /// Also for the last step of an upgrade, which makes the quorum dynamic.
-pub(crate) const ADDRESS_ADVERTISED: Check = check(
-    "address-advertised",
-    Controllers,
-    Assertion::Truth(ADVERTISES_LISTED_ADDRESS.is(true)),
-)
+pub(crate) const ADDRESS_ADVERTISED: Check = check(Definition {
+    id: "address-advertised",
+    scope: Controllers,
+    assertion: ADVERTISES_LISTED_ADDRESS.is(true),
+    failure: Failure::Blocker(Severity::Critical),
+    predicate: "advertise the address that the other nodes know",
+    passed: "{node} advertises its address in controller.quorum.voters",
+    failed: "once the quorum is dynamic, {node} might not be found, because it advertises another address{examples}",
+    unknown: "the address that {node} advertises is unknown",
+    because: "In a dynamic quorum, nodes use the advertised address instead of controller.quorum.voters. If they can't \
+        reach it, the controllers lose each other at their next restart.",
+    source: "KAFKA-20380; observed on 4.1.2: UnknownHostException",
+    manual_steps: &[CONTROLLER_CONFIGURATION, STATUS],
+    remedy: Remedy::new(
+        "advertise-address",
+        "Set advertised.listeners of {nodes} as below. Restart one controller at a time, the leader last. If all nodes \
+         can reach the advertised address, add --accept-known-defects instead.",
+    )
+    .config(advertise_listed_address)
+    .one_at_a_time(),
+})
 .optional()
-.when(BECOMES_DYNAMIC)
-.severity(Severity::Critical)
-.blocks()
-.predicate("advertise the address that the other nodes know")
-.texts(
-    "{node} advertises its address in controller.quorum.voters",
-    "once the quorum is dynamic, {node} might not be found, because it advertises another address{examples}",
-    "the address that {node} advertises is unknown",
-)
-.because(
-    "In a dynamic quorum, nodes use the advertised address instead of controller.quorum.voters. If they can't reach \
-     it, the controllers lose each other at their next restart.",
-)
-.source("KAFKA-20380; observed on 4.1.2: UnknownHostException")
-.manual_steps(&[CONTROLLER_CONFIGURATION, STATUS])
-.remedy(
-    "advertise-address",
-    "Set advertised.listeners of {nodes} as below. Restart one controller at a time, the leader last. If all nodes \
-     can reach the advertised address, add --accept-known-defects instead.",
-)
-.config(advertise_listed_address)
-.one_at_a_time();
+.when(&BECOMES_DYNAMIC);
 
 const UPGRADE_FIRST: Remedy = Remedy::new(
     "upgrade-for-dynamic-quorum",
@@ -95,11 +99,11 @@ const UPGRADE_FIRST: Remedy = Remedy::new(
 const MAKE_DYNAMIC: Remedy =
     Remedy::new("make-dynamic", "Run the command below, which can't be undone.").commands(make_dynamic).irreversible();
 
-const BECOMES_DYNAMIC: AppliesWhen = applies("while the quorum is static and can become dynamic", |view, _| {
+static BECOMES_DYNAMIC: Condition = applies("while the quorum is static and can become dynamic", |view, _| {
     let is_accepted = view.declared.accepts_defects;
     measured(!is_accepted && !is_dynamic(view) && can_become_dynamic(view), None)
 });
 
 /// Before that, `controller-knows-voters` requires the list.
-const ONCE_DYNAMIC: AppliesWhen =
+static ONCE_DYNAMIC: Condition =
     applies("once the quorum is dynamic", |view, _| QUORUM_IS_DYNAMIC.read(view, Subject::Quorum));

@@ -1,14 +1,14 @@
 //! Whether a broker may be removed for good. A combined node leaves the quorum in the same list of steps.
 
 use crate::checks::commands::{bootstrap_server, other_bootstrap_server};
-use crate::checks::conditions::{AppliesWhen, applies};
+use crate::checks::conditions::{Condition, applies};
 use crate::checks::manual_steps::{REPLICATION, STATUS, TOPICS};
 use crate::checks::remedy::Remedy;
-use crate::checks::scope::Subjects;
+use crate::checks::scope::Scope;
 use crate::checks::shared::remedies::{START_NODE, WAIT_FOR_REASSIGNMENT};
 use crate::checks::shared::{MAY_RESTART, QUORUM_HAS_LEADER};
 use crate::checks::step::Gate;
-use crate::checks::{Check, Severity, check};
+use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::judge::actions::{self, action};
 use crate::judge::gate::Judged;
 use crate::judge::plan;
@@ -20,12 +20,11 @@ use crate::questions::membership::removal::{
 };
 use crate::questions::{Answer, Question};
 use crate::report::{Action, Report, Verdict};
-use crate::signals::assertion::Assertion;
 use crate::signals::process::has_both_roles;
 use crate::signals::releases::metadata_version;
 use crate::signals::subject::Subject;
 use crate::signals::topics::{HAS_REPLICAS, IS_REGISTERED, REASSIGNMENTS, reported_topics};
-use crate::signals::truth::{all, holds, not};
+use crate::signals::truth::{all, not};
 use crate::signals::values::Phase;
 use crate::signals::view::ClusterView;
 use crate::signals::{Measurement, Signal, broker_id, measured, signal, unknown};
@@ -36,7 +35,7 @@ static REMOVE_BROKER: Gate = Gate {
     id: "gate:remove-broker",
     step: "remove {node}",
     done: &[UNREGISTERED, EMPTY, NOT_A_CONTROLLER],
-    checks: &[NOT_A_CONTROLLER, EXISTS, NO_ONLY_REPLICA.when(IS_DOWN), REPLACEABLE, EMPTY, MAY_RESTART],
+    checks: &[NOT_A_CONTROLLER, EXISTS, NO_ONLY_REPLICA.when(&IS_DOWN), REPLACEABLE, EMPTY, MAY_RESTART],
     notices: &[],
     health: &[],
     turn: None,
@@ -51,10 +50,10 @@ static REMOVE_NODE: Gate = Gate {
         CAN_CHANGE,
         QUORUM_HAS_LEADER,
         NOT_THE_ONLY_VOTER,
-        NO_ONLY_REPLICA.when(IS_DOWN),
+        NO_ONLY_REPLICA.when(&IS_DOWN),
         REPLACEABLE,
         EMPTY,
-        MAY_RESTART.when(STOPS_FIRST),
+        MAY_RESTART.when(&STOPS_FIRST),
     ],
     notices: &[],
     health: &[],
@@ -62,7 +61,7 @@ static REMOVE_NODE: Gate = Gate {
 };
 
 /// A reassignment away from a stopped broker with the only replica never ends.
-const IS_DOWN: AppliesWhen =
+static IS_DOWN: Condition =
     applies("while the broker is down", |view, node| measured(view.broker(broker_id(node)?).is_err(), None));
 
 /// Operators often pass the id of a controller by mistake.
@@ -72,38 +71,51 @@ const IS_NO_CONTROLLER: Signal<bool> = signal("id that no controller has", |view
     measured(!view.known_controllers.contains(&id) || view.has_broker_role(id) || is_registered, None)
 });
 
-const NOT_A_CONTROLLER: Check =
-    check("broker-not-a-controller", Subjects::KnownBrokers, Assertion::Truth(IS_NO_CONTROLLER.is(true)))
-        .severity(Severity::Error)
-        .blocks()
-        .predicate("aren't controllers")
-        .texts(
-            "{node} isn't a controller",
-            "there is no {node}, because a controller has this id",
-            "can't tell whether {node} is a controller",
-        )
-        .because("Brokers and controllers share one range of ids.")
-        .source("KIP-631: node.id")
-        .manual_steps(&[STATUS])
-        .remedy("correct-broker-id", "Correct the id of the broker in the command.")
-        .never("Don't stop the controller.");
+const NOT_A_CONTROLLER: Check = check(Definition {
+    id: "broker-not-a-controller",
+    scope: Scope::KnownBrokers,
+    assertion: IS_NO_CONTROLLER.is(true),
+    failure: Failure::Blocker(Severity::Error),
+    predicate: "aren't controllers",
+    passed: "{node} isn't a controller",
+    failed: "there is no {node}, because a controller has this id",
+    unknown: "can't tell whether {node} is a controller",
+    because: "Brokers and controllers share one range of ids.",
+    source: "KIP-631: node.id",
+    manual_steps: &[STATUS],
+    remedy: Remedy::new("correct-broker-id", "Correct the id of the broker in the command."),
+})
+.never("Don't stop the controller.");
 
-const UNREGISTERED: Check = check("broker-removed", Subjects::KnownBrokers, Assertion::Truth(IS_REGISTERED.is(false)))
-    .predicate("are removed")
-    .texts("{node} isn't registered", "{node} is registered", "can't tell whether {node} is registered")
-    .because("The registration of a removed broker prevents later upgrades of metadata.version.")
-    .source("UnregisterBrokerRecord; KAFKA-20395")
-    .manual_steps(&[REPLICATION])
-    .cured_by(UNREGISTER);
+const UNREGISTERED: Check = check(Definition {
+    id: "broker-removed",
+    scope: Scope::KnownBrokers,
+    assertion: IS_REGISTERED.is(false),
+    failure: Failure::StepDue,
+    predicate: "are removed",
+    passed: "{node} isn't registered",
+    failed: "{node} is registered",
+    unknown: "can't tell whether {node} is registered",
+    because: "The registration of a removed broker prevents later upgrades of metadata.version.",
+    source: "UnregisterBrokerRecord; KAFKA-20395",
+    manual_steps: &[REPLICATION],
+    remedy: UNREGISTER,
+});
 
-const EMPTY: Check = check("broker-empty", Subjects::KnownBrokers, Assertion::Truth(HAS_REPLICAS.is(false)))
-    .severity(Severity::Error)
-    .predicate("have no replicas")
-    .texts("{node} has no replicas", "{node} still has replicas{examples}", "can't tell whether {node} has replicas")
-    .because("The replicas of a removed broker are lost.")
-    .source("Metadata: ReplicaNodes")
-    .manual_steps(&[TOPICS])
-    .cured_by(MOVE_REPLICAS);
+const EMPTY: Check = check(Definition {
+    id: "broker-empty",
+    scope: Scope::KnownBrokers,
+    assertion: HAS_REPLICAS.is(false),
+    failure: Failure::Problem(Severity::Error),
+    predicate: "have no replicas",
+    passed: "{node} has no replicas",
+    failed: "{node} still has replicas{examples}",
+    unknown: "can't tell whether {node} has replicas",
+    because: "The replicas of a removed broker are lost.",
+    source: "Metadata: ReplicaNodes",
+    manual_steps: &[TOPICS],
+    remedy: MOVE_REPLICAS,
+});
 
 /// The replicas of a partition are on different brokers.
 const OTHERS_SUFFICE: Signal<bool> = signal("enough other brokers for the replicas", |view, subject| {
@@ -128,38 +140,46 @@ const OTHERS_SUFFICE: Signal<bool> = signal("enough other brokers for the replic
 });
 
 /// Until a reassignment ends, its partitions have additional replicas.
-const REPLACEABLE: Check =
-    check("broker-replaceable", Subjects::KnownBrokers, Assertion::Truth(OTHERS_SUFFICE.is(true)))
-        .optional()
-        .when(applies("while no partition is being reassigned", |view, _| {
-            not(holds(REASSIGNMENTS.at_least(1), view, Subject::Cluster))
-        }))
-        .severity(Severity::Error)
-        .predicate("can be replaced by the other brokers")
-        .texts(
-            "the other brokers can take the replicas of {node}",
-            "the other brokers can't take the replicas of {node}{examples}",
-            "can't tell whether the other brokers can take the replicas of {node}",
-        )
-        .because("Kafka keeps the replicas of a partition on different brokers.")
-        .source("kafka-reassign-partitions.sh: Replication factor larger than available brokers")
-        .manual_steps(&[TOPICS])
-        .remedy(
-            ADD_BROKER,
-            "Add a broker first. Or reassign these topics to fewer brokers, which makes them less safe \
-             (kafka-reassign-partitions.sh).",
-        );
+const REPLACEABLE: Check = check(Definition {
+    id: "broker-replaceable",
+    scope: Scope::KnownBrokers,
+    assertion: OTHERS_SUFFICE.is(true),
+    failure: Failure::Problem(Severity::Error),
+    predicate: "can be replaced by the other brokers",
+    passed: "the other brokers can take the replicas of {node}",
+    failed: "the other brokers can't take the replicas of {node}{examples}",
+    unknown: "can't tell whether the other brokers can take the replicas of {node}",
+    because: "Kafka keeps the replicas of a partition on different brokers.",
+    source: "kafka-reassign-partitions.sh: Replication factor larger than available brokers",
+    manual_steps: &[TOPICS],
+    remedy: Remedy::new(
+        ADD_BROKER,
+        "Add a broker first. Or reassign these topics to fewer brokers, which makes them less safe \
+         (kafka-reassign-partitions.sh).",
+    ),
+})
+.optional()
+.when(&applies("while no partition is being reassigned", |view, _| {
+    not(REASSIGNMENTS.at_least(1).holds(view, Subject::Cluster))
+}));
 
 const ADD_BROKER: &str = "add-broker";
 
 /// Without its registration, the broker is removed or down.
-const EXISTS: Check = check("broker-exists", Subjects::KnownBrokers, Assertion::Truth(IS_REGISTERED.is(true)))
-    .predicate("exist")
-    .texts("{node} exists", "{node} isn't registered, but has replicas", "can't tell whether {node} exists")
-    .because("Only a broker that exists can be removed.")
-    .source("RegisterBrokerRecord; Metadata: Brokers")
-    .manual_steps(&[REPLICATION])
-    .cured_by(START_NODE);
+const EXISTS: Check = check(Definition {
+    id: "broker-exists",
+    scope: Scope::KnownBrokers,
+    assertion: IS_REGISTERED.is(true),
+    failure: Failure::StepDue,
+    predicate: "exist",
+    passed: "{node} exists",
+    failed: "{node} isn't registered, but has replicas",
+    unknown: "can't tell whether {node} exists",
+    because: "Only a broker that exists can be removed.",
+    source: "RegisterBrokerRecord; Metadata: Brokers",
+    manual_steps: &[REPLICATION],
+    remedy: START_NODE,
+});
 
 const MOVE_REPLICAS: Remedy = Remedy::new(
     "move-replicas",
@@ -195,7 +215,7 @@ pub(crate) fn remove_broker(id: NodeId, snapshot: &Snapshot) -> Report {
         _ => {
             let actions = plan::next(&judged.evaluated, &judged.outages, view);
             let has_too_few = actions.iter().any(|action| action.id == ADD_BROKER);
-            let is_moving = holds(REASSIGNMENTS.at_least(1), view, node).is_ok_and(|is_moving| is_moving.value);
+            let is_moving = REASSIGNMENTS.at_least(1).holds(view, node).is_ok_and(|is_moving| is_moving.value);
             let possible = |action: Action| match action.id == MOVE_REPLICAS.id {
                 true if is_moving => Some(actions::action(&WAIT_FOR_REASSIGNMENT, "no-reassignment", node, view)),
                 true if has_too_few => None,

@@ -51,7 +51,7 @@ pub(crate) fn forward_or_back(actions: Vec<Action>, view: &ClusterView<'_>) -> V
 }
 
 fn is_towards_kraft(action: &Action) -> bool {
-    action.id == BROKER_RUNS_KRAFT.reason.remedy.id
+    action.id == BROKER_RUNS_KRAFT.remedy.id
 }
 
 pub(crate) fn mention_way_back(action: Action) -> Action {

@@ -6,7 +6,7 @@ pub mod assessment;
 pub mod signals;
 
 use crate::checks::Severity;
-use crate::checks::cause::{Cause, CauseStatus, Clause};
+use crate::checks::cause::{Cause, CauseStatus, DriverCondition};
 use crate::questions::migration::driver::assessment::{
     a_broker_registered, assigned_registered, brokers_fetch, brokers_flagged, brokers_registered, confirmed,
     controllers_ready, copy_ends, driver_polls, driver_stalled, metadata_version, protocol_versions, zookeeper_login,
@@ -23,18 +23,18 @@ pub(crate) const ZOOKEEPER_LOGIN: &str = "controllers-log-in-to-zookeeper";
 pub(crate) const CONNECT_TO_ZOOKEEPER: &str = "Give {controllers} every zookeeper.* property of the brokers, and their \
     login (-Djava.security.auth.login.config). Restart one controller at a time, the leader last.";
 
-const fn clause(id: &'static str, advice: &'static str) -> Clause {
-    Clause { id, advice, severity: Some(Severity::Error) }
+const fn clause(id: &'static str, advice: &'static str) -> DriverCondition {
+    DriverCondition { id, advice, severity: Some(Severity::Error) }
 }
 
-const fn expected_clause(id: &'static str, advice: &'static str) -> Clause {
-    Clause { id, advice, severity: None }
+const fn expected_clause(id: &'static str, advice: &'static str) -> DriverCondition {
+    DriverCondition { id, advice, severity: None }
 }
 
 /// In the order in which the driver checks them.
 pub(crate) static METADATA_MIGRATION_BLOCKERS: &[Cause] = &[
     Cause {
-        words: "the controller quorum was first started without the migration flag",
+        text: "the controller quorum was first started without the migration flag",
         identified_by: "ZkMigrationState is NONE",
         assess: |view, _| match MIGRATION_STATE.read(view, Subject::Quorum) {
             Ok(state) if state.upper_bound() == ZkMigrationState::None => {
@@ -45,68 +45,68 @@ pub(crate) static METADATA_MIGRATION_BLOCKERS: &[Cause] = &[
             }
             _ => CauseStatus::Possible,
         },
-        clause: Some(clause(
+        driver_condition: Some(clause(
             "quorum-began-with-flag",
             "Set up the controllers again, with the migration flag (kraft-check explain quorum-can-migrate).",
         )),
     },
     Cause {
-        words: "a controller isn't ready for the migration",
+        text: "a controller isn't ready for the migration",
         identified_by: "a controller has no migration flag or isn't registered, or doesn't fetch (before Kafka 3.7)",
         assess: controllers_ready,
-        clause: Some(clause(
+        driver_condition: Some(clause(
             "controllers-ready",
             "Restart {nodes} with zookeeper.metadata.migration.enable=true and zookeeper.connect. If both are set \
              already, check the connection to the other controllers.",
         )),
     },
     Cause {
-        words: "the metadata.version of the controllers is too low",
+        text: "the metadata.version of the controllers is too low",
         identified_by: "metadata.version is below 3.4-IV0 (8)",
         assess: metadata_version,
-        clause: Some(clause(
+        driver_condition: Some(clause(
             "metadata-version-high-enough",
             "Set up the controllers again, with the metadata.version of the brokers' release (kafka-storage.sh format \
              --release-version).",
         )),
     },
     Cause {
-        words: "no broker is registered with the controllers",
+        text: "no broker is registered with the controllers",
         identified_by: "no broker is in migration mode",
         assess: a_broker_registered,
-        clause: Some(expected_clause(
+        driver_condition: Some(expected_clause(
             "a-broker-registered",
             "Restart the brokers in migration mode, one at a time (kraft-check explain broker-in-migration).",
         )),
     },
     Cause {
-        words: "no broker uses ZooKeeper",
+        text: "no broker uses ZooKeeper",
         identified_by: "no known broker lists LeaderAndIsr, and /brokers/ids in ZooKeeper is empty",
         assess: |view, _| match BROKER_ON_ZOOKEEPER.read(view, Subject::Quorum) {
             Ok(on_zookeeper) if on_zookeeper.value => CauseStatus::RuledOut("a broker uses ZooKeeper"),
             Ok(_) => confirmed("no known broker uses ZooKeeper", Vec::new()),
             Err(_) => CauseStatus::Possible,
         },
-        clause: Some(clause(
+        driver_condition: Some(clause(
             "a-broker-on-zookeeper",
             "Make sure that -b and -C belong to the same cluster. Without a ZooKeeper broker, there is no metadata to \
              migrate.",
         )),
     },
     Cause {
-        words: "a broker isn't in migration mode yet",
+        text: "a broker isn't in migration mode yet",
         identified_by: "a broker lists LeaderAndIsr and has no migration flag",
         assess: brokers_flagged,
-        clause: Some(expected_clause(
+        driver_condition: Some(expected_clause(
             "brokers-flagged",
             "Restart {nodes} in migration mode, one broker at a time (kraft-check explain broker-in-migration).",
         )),
     },
     Cause {
-        words: "a broker in migration mode can't reach the controllers, or can't log in",
+        text: "a broker in migration mode can't reach the controllers, or can't log in",
         identified_by: "the leading controller doesn't list the broker as an observer",
         assess: brokers_fetch,
-        clause: Some(clause(
+        driver_condition: Some(clause(
             "brokers-reach-controllers",
             "Check the log of {nodes} for failed requests to the controllers. Check the controllers' addresses and the \
              login. Before the metadata migration, the brokers' user must be in super.users of the controllers. Restart \
@@ -114,56 +114,59 @@ pub(crate) static METADATA_MIGRATION_BLOCKERS: &[Cause] = &[
         )),
     },
     Cause {
-        words: "inter.broker.protocol.version of a broker differs from metadata.version of the controllers",
+        text: "inter.broker.protocol.version of a broker differs from metadata.version of the controllers",
         identified_by: "the configuration of a broker, or a broker that fetches the metadata log but isn't registered",
         assess: protocol_versions,
-        clause: Some(clause(
+        driver_condition: Some(clause(
             "brokers-protocol-version",
             "Set inter.broker.protocol.version of the brokers to the release of metadata.version, and restart one \
              broker at a time. Or set up the controllers again, with the release of the brokers.",
         )),
     },
     Cause {
-        words: "the controllers don't register a broker that is in migration mode",
+        text: "the controllers don't register a broker that is in migration mode",
         identified_by: "the broker is an observer, but isn't registered as a ZooKeeper broker in the metadata log",
         assess: brokers_registered,
-        clause: Some(clause(
+        driver_condition: Some(clause(
             "brokers-registered",
             "Search the log of the leading controller for registerBroker, to find out why it rejects {nodes}.",
         )),
     },
     Cause {
-        words: "a broker that has replicas is down",
+        text: "a broker that has replicas is down",
         identified_by: "a broker with replicas isn't registered, or an expected broker doesn't respond",
         assess: assigned_registered,
-        clause: Some(clause(
+        driver_condition: Some(clause(
             "assigned-brokers-registered",
             "Check or restart {nodes}. If you have removed a broker, move its replicas to the other brokers.",
         )),
     },
     Cause {
-        words: "the metadata migration is still running",
+        text: "the metadata migration is still running",
         identified_by: "a transaction is open in the metadata log",
         assess: copy_ends,
-        clause: Some(expected_clause("copy-ends", "Wait. Kafka migrates 20,000 partitions in about ten seconds.")),
+        driver_condition: Some(expected_clause(
+            "copy-ends",
+            "Wait. Kafka migrates 20,000 partitions in about ten seconds.",
+        )),
     },
     Cause {
-        words: "the controllers can't write to ZooKeeper, because they have no login",
+        text: "the controllers can't write to ZooKeeper, because they have no login",
         identified_by: "the brokers have zookeeper.set.acl=true, and the log of the leading controller contains NoAuth",
         assess: zookeeper_login,
-        clause: Some(clause(ZOOKEEPER_LOGIN, CONNECT_TO_ZOOKEEPER)),
+        driver_condition: Some(clause(ZOOKEEPER_LOGIN, CONNECT_TO_ZOOKEEPER)),
     },
     Cause {
-        words: "all conditions are met, and Kafka checks them again within a minute",
+        text: "all conditions are met, and Kafka checks them again within a minute",
         identified_by: "a broker has registered or a controller was elected less than a minute ago",
         assess: driver_polls,
-        clause: Some(expected_clause("driver-polls", "Wait about a minute.")),
+        driver_condition: Some(expected_clause("driver-polls", "Wait about a minute.")),
     },
     Cause {
-        words: "all conditions are met, but Kafka's migration driver is stuck",
+        text: "all conditions are met, but Kafka's migration driver is stuck",
         identified_by: "every broker is registered, and the metadata log has not changed for a minute",
         assess: driver_stalled,
-        clause: Some(clause(
+        driver_condition: Some(clause(
             DRIVER_STALLED,
             "Check whether /migration in ZooKeeper is left over from an earlier attempt. If not, restart the leading \
              controller. Before Kafka 3.7.1, stop all controllers and start them together.",

@@ -1,7 +1,7 @@
 //! The steps towards a stage of the migration.
 
 use crate::checks::health::HEALTH;
-use crate::checks::scope::Subjects;
+use crate::checks::scope::Scope;
 use crate::checks::step::{Stage, Step};
 use crate::judge::gate::{Judged, done_by, done_by_all, remaining, turn};
 use crate::judge::results::Results;
@@ -24,21 +24,21 @@ pub static QUORUM_PROVISIONED: Question = Question::new(
     Answer::Cluster(|only, snapshot| gate(&quorum_provisioned::QUORUM_PROVISIONED, only, snapshot)),
 );
 pub static BROKERS_IN_MIGRATION: Question = Question {
-    only: Some(Subjects::ExpectedBrokers),
+    only: Some(Scope::ExpectedBrokers),
     ..Question::new(
         &brokers_in_migration::ENTER_MIGRATION,
         Answer::Cluster(|only, snapshot| gate(&brokers_in_migration::BROKERS_IN_MIGRATION, only, snapshot)),
     )
 };
 pub static BROKERS_MIGRATED: Question = Question {
-    only: Some(Subjects::ExpectedBrokers),
+    only: Some(Scope::ExpectedBrokers),
     ..Question::new(
         &brokers_migrated::RUN_KRAFT,
         Answer::Cluster(|only, snapshot| gate(&brokers_migrated::BROKERS_MIGRATED, only, snapshot)),
     )
 };
 pub static FINALIZED: Question = Question {
-    only: Some(Subjects::Voters),
+    only: Some(Scope::Voters),
     ..Question::new(&finalized::FINALIZE, Answer::Cluster(|only, snapshot| gate(&finalized::FINALIZED, only, snapshot)))
 };
 

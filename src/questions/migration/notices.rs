@@ -1,69 +1,78 @@
 //! What the open gates of the migration warn about.
 
 use crate::checks::config_changes::{ENCODER_SECRET, EXIT_WITH_OTHER_SECRET};
+use crate::checks::documentation;
 use crate::checks::manual_steps::{BROKER_CONFIGURATION, CLUSTER_ID_ON_DISK};
-use crate::checks::notice::{notice, remark};
-use crate::checks::scope::Subjects::{Controllers, KnownBrokers};
-use crate::checks::{Check, documentation};
+use crate::checks::notice::{Notice, warn};
+use crate::checks::scope::Scope::{Controllers, KnownBrokers};
 use crate::kafka::model::STATIC_BROKER_CONFIG;
 use crate::signals::configuration::{broker_configs, configs};
 use crate::signals::controller_settings::broker_settings;
 use crate::signals::subject::{join, list};
 
-pub(crate) const CONTROLLERS_NOT_CHECKED: Check = notice("controllers-not-checked", |view, _| {
-    let mut controllers = Controllers.resolve(view);
-    controllers.retain(|controller| view.node(*controller).is_ok_and(|node| node.configs.result.is_err()));
-    if controllers.is_empty() {
-        return Vec::new();
-    }
-    let settings: Vec<String> = broker_settings(view)
-        .iter()
-        .map(|it| it.known_value().map_or(it.setting.name.to_owned(), |value| format!("{}={value}", it.setting.name)))
-        .collect();
-    let to_compare = if settings.is_empty() { "those of the brokers".to_owned() } else { join(&settings) };
-    remark(format!(
-        "can't check the configuration of {}. Compare their files with {to_compare}, because the controllers' settings \
-         apply once the metadata has been migrated",
-        list(&controllers)
-    ))
-})
-.because(
-    "kraft-check can't compare the controllers' configuration with that of the brokers. Controllers before \
-     Kafka 3.7 don't report it.",
-)
-.advice("Compare zookeeper.connect, inter.broker.listener.name and authorizer.class.name in the properties files.")
-.documentation(documentation::MIGRATION);
+pub(crate) const CONTROLLERS_NOT_CHECKED: Notice = Notice {
+    id: "controllers-not-checked",
+    find: |view, _| {
+        let mut controllers = Controllers.resolve(view);
+        controllers.retain(|controller| view.node(*controller).is_ok_and(|node| node.configs.result.is_err()));
+        if controllers.is_empty() {
+            return Vec::new();
+        }
+        let settings: Vec<String> = broker_settings(view)
+            .iter()
+            .map(|it| {
+                it.known_value().map_or(it.setting.name.to_owned(), |value| format!("{}={value}", it.setting.name))
+            })
+            .collect();
+        let to_compare = if settings.is_empty() { "those of the brokers".to_owned() } else { join(&settings) };
+        warn(format!(
+            "can't check the configuration of {}. Compare their files with {to_compare}, because the controllers' settings \
+             apply once the metadata has been migrated",
+            list(&controllers)
+        ))
+    },
+    meaning: "kraft-check can't compare the controllers' configuration with that of the brokers. Controllers before \
+        Kafka 3.7 don't report it.",
+    manual_steps: &[],
+    advice: "Compare zookeeper.connect, inter.broker.listener.name and authorizer.class.name in the properties files.",
+    documentation: documentation::MIGRATION,
+};
 
-pub(crate) const SECRET_NOT_COMPARED: Check = notice("secret-not-compared", |view, occasion| {
-    let has_secret =
-        broker_configs(view).is_ok_and(|configs| configs.source(ENCODER_SECRET) == Some(STATIC_BROKER_CONFIG));
-    if !has_secret || !occasion.nodes.is_empty() {
-        return Vec::new();
-    }
-    remark(format!(
-        "compare {ENCODER_SECRET} of the controllers with the brokers' files, because Kafka hides it. With another value, \
-         {EXIT_WITH_OTHER_SECRET}"
-    ))
-})
-.because("The brokers' passwords in ZooKeeper are encrypted with password.encoder.secret. A controller that can't decode \
-     them exits when the metadata migration starts.")
-.manual_steps(&[BROKER_CONFIGURATION])
-.advice("Compare password.encoder.secret in the properties files of the controllers and brokers.")
-.documentation(documentation::MIGRATION);
+pub(crate) const SECRET_NOT_COMPARED: Notice = Notice {
+    id: "secret-not-compared",
+    find: |view, occasion| {
+        let has_secret =
+            broker_configs(view).is_ok_and(|configs| configs.source(ENCODER_SECRET) == Some(STATIC_BROKER_CONFIG));
+        if !has_secret || !occasion.nodes.is_empty() {
+            return Vec::new();
+        }
+        warn(format!(
+            "compare {ENCODER_SECRET} of the controllers with the brokers' files, because Kafka hides it. With another value, \
+             {EXIT_WITH_OTHER_SECRET}"
+        ))
+    },
+    meaning: "The brokers' passwords in ZooKeeper are encrypted with password.encoder.secret. A controller that can't \
+        decode them exits when the metadata migration starts.",
+    manual_steps: &[BROKER_CONFIGURATION],
+    advice: "Compare password.encoder.secret in the properties files of the controllers and brokers.",
+    documentation: documentation::MIGRATION,
+};
 
 /// Closes no gate, because the restart in migration mode sets the id.
-pub(crate) const BROKER_ID_GENERATED: Check = notice("broker-id-generated", |view, _| {
-    let mut brokers = KnownBrokers.resolve(view);
-    brokers.retain(|broker| configs(view, *broker).is_ok_and(|(it, _)| it.value("node.id") == Some("-1")));
-    if brokers.is_empty() {
-        return Vec::new();
-    }
-    remark(format!("no broker.id is set on {}, which the migration doesn't support", list(&brokers)))
-})
-.because("A broker has no broker.id in its properties file. Kafka refuses to start such a broker in migration mode.")
-.manual_steps(&[CLUSTER_ID_ON_DISK])
-.advice(
-    "Set broker.id to the current id, and broker.id.generation.enable=false. kraft-check adds both to the \
-     configuration of the restart in migration mode.",
-)
-.documentation(documentation::MIGRATION);
+pub(crate) const BROKER_ID_GENERATED: Notice = Notice {
+    id: "broker-id-generated",
+    find: |view, _| {
+        let mut brokers = KnownBrokers.resolve(view);
+        brokers.retain(|broker| configs(view, *broker).is_ok_and(|(it, _)| it.value("node.id") == Some("-1")));
+        if brokers.is_empty() {
+            return Vec::new();
+        }
+        warn(format!("no broker.id is set on {}, which the migration doesn't support", list(&brokers)))
+    },
+    meaning: "A broker has no broker.id in its properties file. Kafka refuses to start such a broker in migration \
+        mode.",
+    manual_steps: &[CLUSTER_ID_ON_DISK],
+    advice: "Set broker.id to the current id, and broker.id.generation.enable=false. kraft-check adds both to the \
+        configuration of the restart in migration mode.",
+    documentation: documentation::MIGRATION,
+};

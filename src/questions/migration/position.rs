@@ -1,6 +1,6 @@
 //! Position of the cluster relative to a stage. Depends on broker modes and the migration state, never on a verdict.
 
-use crate::checks::scope::Subjects;
+use crate::checks::scope::Scope;
 use crate::checks::step::{Stage, Step};
 use crate::judge::evaluated::{Evaluated, verdict};
 use crate::judge::results::{Results, evaluate_checks};
@@ -53,9 +53,9 @@ impl ObservedProgress {
         let mode = |subject| BROKER_MODE.read(view, subject).ok().map(|mode| (mode.value, mode.upper_bound()));
         let responds = |subject| ANSWERS_AS_CONTROLLER.read(view, subject).ok().map(|response| response.value);
         Self {
-            brokers: Subjects::ExpectedBrokers.resolve(view).into_iter().map(mode).collect(),
+            brokers: Scope::ExpectedBrokers.resolve(view).into_iter().map(mode).collect(),
             state: MIGRATION_STATE.read(view, Subject::Quorum).ok().map(|state| (state.value, state.upper_bound())),
-            controllers: Subjects::Controllers.resolve(view).into_iter().map(responds).collect(),
+            controllers: Scope::Controllers.resolve(view).into_iter().map(responds).collect(),
         }
     }
 

@@ -57,7 +57,7 @@ pub fn status(snapshot: &Snapshot, slow_after: Option<Duration>) -> Report {
         let results = besides.iter().flat_map(|table| table.checks).flat_map(|check| view.of_check(check));
         // Before the migration, there are no controllers.
         let is_relevant =
-            |it: &Evaluated| !matches!(place, MigrationPlace::NotStarted) || !it.check.of.is_about_controllers();
+            |it: &Evaluated| !matches!(place, MigrationPlace::NotStarted) || !it.check.scope.is_about_controllers();
         results.filter(|it| it.finding.status == FindingStatus::Unknown && is_relevant(it)).collect()
     } else {
         Vec::new()

@@ -2,21 +2,20 @@
 //!
 //! Health doesn't include it, because a rolling restart must be able to continue.
 
-use crate::checks::conditions::{AppliesWhen, applies};
+use crate::checks::conditions::{Condition, applies};
 use crate::checks::controller_settings::CONTROLLER_HAS_CRITICAL_SETTINGS;
 use crate::checks::manual_steps::{CONTROLLER_FLAG, CONTROLLER_ZNODE};
-use crate::checks::scope::Subjects::{Controllers, Quorum};
+use crate::checks::scope::Scope::{Controllers, Quorum};
 use crate::checks::shared::remedies::{RESTART_WITH_FLAG, START_ZOOKEEPER};
 use crate::checks::step::Stage;
 use crate::checks::zookeeper::ZOOKEEPER_GETS_CHANGES;
-use crate::checks::{Check, Severity, check};
+use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::questions::migration::conditions::CONTROLLER_NEEDS_ZOOKEEPER;
 use crate::questions::upgrade::to_kafka_3_9::PROTOCOL_FITS;
-use crate::signals::assertion::Assertion;
 use crate::signals::brokers::{BROKER_ON_ZOOKEEPER, ZK_MIGRATION_READY};
 use crate::signals::measured;
 use crate::signals::migration_state::MIGRATION_STATE;
-use crate::signals::truth::{all, holds};
+use crate::signals::truth::all;
 use crate::signals::values::ZkMigrationState;
 use crate::signals::zookeeper::{ZOOKEEPER_REFUSES, is_readable};
 
@@ -28,43 +27,47 @@ pub static STATUS: Stage = Stage {
     notices: &[],
     step: None,
     checks: &[
-        CONTROLLER_KEEPS_FLAG.when(WAY_BACK_OPEN),
-        ZOOKEEPER_GETS_CHANGES.when(WAY_BACK_CHECKED),
+        CONTROLLER_KEEPS_FLAG.when(&WAY_BACK_OPEN),
+        ZOOKEEPER_GETS_CHANGES.when(&WAY_BACK_CHECKED),
         CONTROLLER_HAS_CRITICAL_SETTINGS,
         PROTOCOL_FITS.optional(),
-        check("controllers-have-zookeeper", Quorum, Assertion::Truth(ZOOKEEPER_REFUSES.is(false)))
-            .optional()
-            .when(CONTROLLER_NEEDS_ZOOKEEPER)
-            .severity(Severity::Error)
-            .predicate("has a running ZooKeeper")
-            .texts(
-                "ZooKeeper doesn't refuse connections",
-                "ZooKeeper is down, so a controller that stops can't start again, and the way back is closed{examples}",
-                "can't tell whether ZooKeeper is down",
-            )
-            .because("Until the migration is finalized, a controller exits 30 s after its start if ZooKeeper is down.")
-            .source("observed on 3.9.1: Encountered fatal fault; after two restarts, the quorum has no majority")
-            .manual_steps(&[CONTROLLER_ZNODE])
-            .cured_by(START_ZOOKEEPER)
-            .never("Don't restart a controller before that, except to finalize the migration."),
+        check(Definition {
+            id: "controllers-have-zookeeper",
+            scope: Quorum,
+            assertion: ZOOKEEPER_REFUSES.is(false),
+            failure: Failure::Problem(Severity::Error),
+            predicate: "has a running ZooKeeper",
+            passed: "ZooKeeper doesn't refuse connections",
+            failed: "ZooKeeper is down, so a controller that stops can't start again, and the way back is \
+                closed{examples}",
+            unknown: "can't tell whether ZooKeeper is down",
+            because: "Until the migration is finalized, a controller exits 30 s after its start if ZooKeeper is down.",
+            source: "observed on 3.9.1: Encountered fatal fault; after two restarts, the quorum has no majority",
+            manual_steps: &[CONTROLLER_ZNODE],
+            remedy: START_ZOOKEEPER,
+        })
+        .optional()
+        .when(&CONTROLLER_NEEDS_ZOOKEEPER)
+        .never("Don't restart a controller before that, except to finalize the migration."),
     ],
 };
 
-pub(crate) const CONTROLLER_KEEPS_FLAG: Check =
-    check("controller-keeps-flag", Controllers, Assertion::Truth(ZK_MIGRATION_READY.is(true)))
-        .severity(Severity::Error)
-        .predicate("still have the migration flag")
-        .texts(
-            "{node} still has the migration flag",
-            "{node} doesn't have the migration flag, so its election would finalize the migration",
-            "can't tell whether {node} still has the migration flag",
-        )
-        .because("The first elected controller without the migration flag finalizes the migration.")
-        .source("ActivationRecordsGenerator.java; observed on 3.9.1")
-        .manual_steps(&[CONTROLLER_FLAG])
-        .cured_by(RESTART_WITH_FLAG);
+pub(crate) const CONTROLLER_KEEPS_FLAG: Check = check(Definition {
+    id: "controller-keeps-flag",
+    scope: Controllers,
+    assertion: ZK_MIGRATION_READY.is(true),
+    failure: Failure::Problem(Severity::Error),
+    predicate: "still have the migration flag",
+    passed: "{node} still has the migration flag",
+    failed: "{node} doesn't have the migration flag, so its election would finalize the migration",
+    unknown: "can't tell whether {node} still has the migration flag",
+    because: "The first elected controller without the migration flag finalizes the migration.",
+    source: "ActivationRecordsGenerator.java; observed on 3.9.1",
+    manual_steps: &[CONTROLLER_FLAG],
+    remedy: RESTART_WITH_FLAG,
+});
 
-const WAY_BACK_CHECKED: AppliesWhen = AppliesWhen {
+static WAY_BACK_CHECKED: Condition = Condition {
     allows_no_subjects: true,
     ..applies(
         "once all brokers run KRaft, until the migration is finalized, if ZooKeeper can be reached",
@@ -73,10 +76,10 @@ const WAY_BACK_CHECKED: AppliesWhen = AppliesWhen {
 };
 
 /// While a broker uses ZooKeeper, a missing flag is a danger that blocks every stage. It also matters if that is unknown.
-const WAY_BACK_OPEN: AppliesWhen = AppliesWhen {
+static WAY_BACK_OPEN: Condition = Condition {
     allows_no_subjects: true,
     ..applies("once all brokers run KRaft, until the migration is finalized", |view, subject| {
         let is_danger = BROKER_ON_ZOOKEEPER.read(view, subject).is_ok_and(|on_zookeeper| on_zookeeper.value);
-        all([holds(MIGRATION_STATE.is(ZkMigrationState::Migration), view, subject), measured(!is_danger, None)])
+        all([MIGRATION_STATE.is(ZkMigrationState::Migration).holds(view, subject), measured(!is_danger, None)])
     })
 };

@@ -1,15 +1,15 @@
 //! The way back to ZooKeeper.
 
-use crate::checks::conditions::{AppliesWhen, applies};
+use crate::checks::conditions::{Condition, applies};
 use crate::checks::manual_steps::{
     BROKER_APIS, BROKER_FLAG, CONTROLLER_ZNODE, DIRECTORY_VERSION, MIGRATION_ZNODE, STATE, STATUS,
 };
-use crate::checks::notice::{notice, remark};
-use crate::checks::remedy::Targets;
-use crate::checks::scope::Subjects::{ExpectedBrokers, Quorum};
+use crate::checks::notice::{Notice, warn};
+use crate::checks::remedy::{Remedy, Targets};
+use crate::checks::scope::Scope::{ExpectedBrokers, Quorum};
 use crate::checks::step::{BROKERS, CONTROLLERS, Gate, Turn, turn};
 use crate::checks::zookeeper::ZOOKEEPER_GETS_CHANGES;
-use crate::checks::{Check, Severity, check, documentation};
+use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
 use crate::judge::actions::{gate_for, simple};
 use crate::judge::gate::{Judged, done_by, done_by_all, remaining};
 use crate::judge::outages::Outage;
@@ -28,12 +28,11 @@ use crate::questions::rollback::signals::{
 use crate::questions::{Answer, Question};
 use crate::report::text::sentence;
 use crate::report::{Action, REMOVE_CONTROLLERS, Report, Verdict};
-use crate::signals::assertion::Assertion;
 use crate::signals::brokers::BROKER_MODE;
 use crate::signals::migration_state::MIGRATION_STATE;
 use crate::signals::rollback_step::{RollbackStep, rollback_step};
 use crate::signals::subject::Subject;
-use crate::signals::truth::{holds, not};
+use crate::signals::truth::not;
 use crate::signals::values::{BrokerMode, ZkMigrationState};
 use crate::signals::view::ClusterView;
 use crate::signals::zookeeper::{commands_by_hand, requires_login};
@@ -152,22 +151,27 @@ const LEAVE_KRAFT: Gate = Gate {
     step: "take step 1 of 4 back to ZooKeeper: restart the KRaft brokers in migration mode",
     done: &[BROKER_LEFT_KRAFT],
     checks: &[
-        check("rollback-allowed", Quorum, Assertion::State(MIGRATION_STATE.is(ZkMigrationState::Migration)))
-            .severity(Severity::Error)
-            .blocks()
-            .predicate("can go back to ZooKeeper")
-            .texts(
-                "the migration isn't finalized",
-                "the migration is finalized or never took place, so the cluster can't go back to ZooKeeper: {value}",
-                "can't tell whether the cluster can go back to ZooKeeper",
-            )
-            .because("After the migration has been finalized, the controllers don't accept ZooKeeper brokers.")
-            .source("ClusterControlManager.java; observed on 3.9.1: Controller does not support registering ZK brokers")
-            .manual_steps(&[STATE])
-            .remedy("stay-on-kraft", "Stay on KRaft. If a broker runs in migration mode, restart it in KRaft mode.")
-            .never("Don't restart a broker in migration mode, because it would know no topic."),
-        CONTROLLER_KEEPS_FLAG.when(NOT_FINALIZED),
-        ZOOKEEPER_GETS_CHANGES.when(MIGRATED).optional().blocks(),
+        check(Definition {
+            id: "rollback-allowed",
+            scope: Quorum,
+            assertion: MIGRATION_STATE.is(ZkMigrationState::Migration),
+            failure: Failure::Blocker(Severity::Error),
+            predicate: "can go back to ZooKeeper",
+            passed: "the migration isn't finalized",
+            failed: "the migration is finalized or never took place, so the cluster can't go back to ZooKeeper: \
+                {value}",
+            unknown: "can't tell whether the cluster can go back to ZooKeeper",
+            because: "After the migration has been finalized, the controllers don't accept ZooKeeper brokers.",
+            source: "ClusterControlManager.java; observed on 3.9.1: Controller does not support registering ZK brokers",
+            manual_steps: &[STATE],
+            remedy: Remedy::new(
+                "stay-on-kraft",
+                "Stay on KRaft. If a broker runs in migration mode, restart it in KRaft mode.",
+            ),
+        })
+        .never("Don't restart a broker in migration mode, because it would know no topic."),
+        CONTROLLER_KEEPS_FLAG.when(&NOT_FINALIZED),
+        DUAL_WRITE_CONTINUES,
         ZOOKEEPER_HAS_CHANGES,
     ],
     notices: &[FORMATTED_DIRECTORIES],
@@ -179,7 +183,7 @@ const STOP_CONTROLLERS: Gate = Gate {
     id: ID,
     step: "take step 2 of 4 back to ZooKeeper: stop all controllers",
     done: &[ALL_CONTROLLERS_STOPPED],
-    checks: &[ZOOKEEPER_GETS_CHANGES.when(MIGRATED).optional().blocks(), ZOOKEEPER_HAS_CHANGES],
+    checks: &[DUAL_WRITE_CONTINUES, ZOOKEEPER_HAS_CHANGES],
     notices: &[FORMATTED_DIRECTORIES],
     health: &[BROKERS],
     turn: Some(TURN),
@@ -188,58 +192,62 @@ const STOP_CONTROLLERS: Gate = Gate {
 const DELETE_ZNODES: Gate = Gate {
     id: ID,
     step: "take step 3 of 4 back to ZooKeeper: delete /controller and /migration",
-    done: &[check("znodes-deleted", Quorum, Assertion::Truth(WITHOUT_KRAFT_CONTROLLER.is(true)))
-        .predicate("has left ZooKeeper")
-        .texts(
-            "a broker can be the controller",
-            "/controller and /migration in ZooKeeper still belong to the KRaft controllers",
-            "can't tell whether /controller in ZooKeeper belongs to a KRaft controller",
-        )
-        .because("Brokers elect a controller among themselves after /controller has been deleted.")
-        .source("KafkaController.scala; observed on 3.9.1: a broker is the controller 7 s later")
-        .manual_steps(&[CONTROLLER_ZNODE, MIGRATION_ZNODE])
-        .remedy(
+    done: &[check(Definition {
+        id: "znodes-deleted",
+        scope: Quorum,
+        assertion: WITHOUT_KRAFT_CONTROLLER.is(true),
+        failure: Failure::StepDue,
+        predicate: "has left ZooKeeper",
+        passed: "a broker can be the controller",
+        failed: "/controller and /migration in ZooKeeper still belong to the KRaft controllers",
+        unknown: "can't tell whether /controller in ZooKeeper belongs to a KRaft controller",
+        because: "Brokers elect a controller among themselves after /controller has been deleted.",
+        source: "KafkaController.scala; observed on 3.9.1: a broker is the controller 7 s later",
+        manual_steps: &[CONTROLLER_ZNODE, MIGRATION_ZNODE],
+        remedy: Remedy::new(
             DELETE_ZNODES_ID,
             "Delete /controller and /migration in ZooKeeper with the commands of kraft-check gate rollback.",
         )
-        .irreversible()
-        .never("Don't start the controllers again, because the cluster would then have two controllers.")],
+        .irreversible(),
+    })
+    .never("Don't start the controllers again, because the cluster would then have two controllers.")],
     checks: &[
         ALL_CONTROLLERS_STOPPED,
-        check("controllers-stopped-on-purpose", Quorum, Assertion::Truth(STOPPED_ON_PURPOSE.is(true)))
-            .severity(Severity::Critical)
-            .blocks()
-            .predicate("was stopped on purpose")
-            .texts(
-                "somebody stopped the controllers on purpose",
-                "all controllers are down, and only a person knows whether they were stopped on purpose",
-                "can't tell whether the controllers were stopped on purpose",
-            )
-            .because(
-                "After a failure of the controllers, ZooKeeper can lack the latest changes. Without the controllers, these \
-                 are lost, such as new topics.",
-            )
-            .source("observed on 3.9.1: a topic was lost after a crash of all controllers")
-            .manual_steps(&[MIGRATION_ZNODE])
-            .remedy(
+        check(Definition {
+            id: "controllers-stopped-on-purpose",
+            scope: Quorum,
+            assertion: STOPPED_ON_PURPOSE.is(true),
+            failure: Failure::Blocker(Severity::Critical),
+            predicate: "was stopped on purpose",
+            passed: "somebody stopped the controllers on purpose",
+            failed: "all controllers are down, and only a person knows whether they were stopped on purpose",
+            unknown: "can't tell whether the controllers were stopped on purpose",
+            because: "After a failure of the controllers, ZooKeeper can lack the latest changes. Without the \
+                controllers, these are lost, such as new topics.",
+            source: "observed on 3.9.1: a topic was lost after a crash of all controllers",
+            manual_steps: &[MIGRATION_ZNODE],
+            remedy: Remedy::new(
                 "confirm-stop",
-                "If the controllers have failed, start them. If you stopped them after step 2 was open, run kraft-check gate \
-                 rollback --controllers-stopped, which prints the commands.",
+                "If the controllers have failed, start them. If you stopped them after step 2 was open, run \
+                 kraft-check gate rollback --controllers-stopped, which prints the commands.",
             )
-            .on(Targets::Nobody)
-            .never("Don't delete /controller or /migration after a failure of the controllers."),
-        check("zookeeper-is-quiet", Quorum, Assertion::Truth(MIGRATION_ZNODE_UNCHANGED.is(true)))
-            .severity(Severity::Error)
-            .predicate("doesn't write to ZooKeeper")
-            .texts(
-                "no controller writes to ZooKeeper",
-                "a controller still writes to ZooKeeper",
-                "can't tell whether a controller still writes to ZooKeeper",
-            )
-            .because("If /controller is deleted while a controller is running, the cluster has two controllers.")
-            .source("observed on 3.9.1: the controller went on writing /migration")
-            .manual_steps(&[CONTROLLER_ZNODE, MIGRATION_ZNODE])
-            .remedy("find-controller", "Stop the controller whose id is in /controller in ZooKeeper."),
+            .on(Targets::Nobody),
+        })
+        .never("Don't delete /controller or /migration after a failure of the controllers."),
+        check(Definition {
+            id: "zookeeper-is-quiet",
+            scope: Quorum,
+            assertion: MIGRATION_ZNODE_UNCHANGED.is(true),
+            failure: Failure::Problem(Severity::Error),
+            predicate: "doesn't write to ZooKeeper",
+            passed: "no controller writes to ZooKeeper",
+            failed: "a controller still writes to ZooKeeper",
+            unknown: "can't tell whether a controller still writes to ZooKeeper",
+            because: "If /controller is deleted while a controller is running, the cluster has two controllers.",
+            source: "observed on 3.9.1: the controller went on writing /migration",
+            manual_steps: &[CONTROLLER_ZNODE, MIGRATION_ZNODE],
+            remedy: Remedy::new("find-controller", "Stop the controller whose id is in /controller in ZooKeeper."),
+        }),
     ],
     notices: &[FORMATTED_DIRECTORIES],
     health: &[],
@@ -249,24 +257,27 @@ const DELETE_ZNODES: Gate = Gate {
 const LEAVE_MIGRATION: Gate = Gate {
     id: ID,
     step: "take the last step back to ZooKeeper: restart the brokers without the migration flag",
-    done: &[check("broker-left-migration", ExpectedBrokers, Assertion::Broker(BROKER_MODE.is(BrokerMode::Zookeeper)))
-        .predicate("use ZooKeeper without the migration flag")
-        .texts(
-            "{node} uses ZooKeeper without the migration flag",
-            "{node} still has the migration flag",
-            "can't tell whether {node} still has the migration flag",
-        )
-        .because("A broker with the migration flag looks for KRaft controllers.")
-        .source("KIP-866")
-        .manual_steps(&[BROKER_FLAG])
-        .remedy(
+    done: &[check(Definition {
+        id: "broker-left-migration",
+        scope: ExpectedBrokers,
+        assertion: BROKER_MODE.is(BrokerMode::Zookeeper),
+        failure: Failure::StepDue,
+        predicate: "use ZooKeeper without the migration flag",
+        passed: "{node} uses ZooKeeper without the migration flag",
+        failed: "{node} still has the migration flag",
+        unknown: "can't tell whether {node} still has the migration flag",
+        because: "A broker with the migration flag looks for KRaft controllers.",
+        source: "KIP-866",
+        manual_steps: &[BROKER_FLAG],
+        remedy: Remedy::new(
             "leave-migration-mode",
             "Stop all automation of the migration. Then restart {nodes} with the configuration below. Restart one \
              broker at a time, and wait until all replicas are in sync before the next restart (kraft-check wait \
              gate:rollback). Without the controllers, kraft-check wait health can't succeed.",
         )
         .config(return_to_zookeeper)
-        .one_at_a_time()],
+        .one_at_a_time(),
+    })],
     checks: &[],
     // Without KRaft controllers, brokers in migration mode don't answer requests for the controller.
     notices: &[FORMATTED_DIRECTORIES],
@@ -289,96 +300,113 @@ const TURN: Turn = Turn {
     next: &[turn(
         "turn-to-go-back",
         ExpectedBrokers,
-        Assertion::Truth(TURN_TO_GO_BACK.is(true)),
+        TURN_TO_GO_BACK.is(true),
         "{node} must not be restarted yet{examples}",
     )],
 };
 
 /// For a cluster whose next step is unknown.
-pub static STEP_KNOWN: Check = check("rollback-step-known", Quorum, Assertion::Truth(ROLLBACK_STEP_KNOWN.is(true)))
-    .severity(Severity::Error)
-    .predicate("has a known position on the way back")
-    .texts(
-        "the next step on the way back is known",
-        "the next step on the way back is unknown",
-        "can't tell how far the cluster is on the way back to ZooKeeper",
-    )
-    .because("The next step depends on the mode of the brokers and on /controller in ZooKeeper.")
-    .source("KIP-866")
-    .manual_steps(&[BROKER_APIS, CONTROLLER_ZNODE])
-    .remedy("make-zookeeper-readable", "Open the port of ZooKeeper for this host, or set --zookeeper.");
-
-const BROKER_LEFT_KRAFT: Check =
-    check("broker-left-kraft", ExpectedBrokers, Assertion::Broker(BROKER_MODE.at_most(BrokerMode::Migration)))
-        .predicate("have left KRaft")
-        .texts("{node} uses ZooKeeper", "{node} runs KRaft", "can't tell whether {node} runs KRaft")
-        .because("Only a broker in migration mode can return to ZooKeeper.")
-        .source("KIP-866; observed on 3.7.2 and 3.9.1")
-        .manual_steps(&[BROKER_APIS])
-        .remedy(
-            "return-to-migration-mode",
-            "Stop all automation of the migration. Then restart {nodes} in migration mode with the configuration \
-             below. Restart one broker at a time, and wait until all replicas are in sync before the next restart.",
-        )
-        .config(return_to_migration_mode)
-        .one_at_a_time()
-        .never("Don't delete or format the broker's log directories, because they contain the topics.");
-
-const ALL_CONTROLLERS_STOPPED: Check =
-    check("controllers-stopped", Quorum, Assertion::Truth(CONTROLLERS_STOPPED.is(true)))
-        .predicate("is stopped")
-        .texts(
-            "all controllers are stopped",
-            "a controller is still running{examples}",
-            "can't tell whether all controllers are stopped",
-        )
-        .because("A running controller would go on writing to ZooKeeper.")
-        .source("observed on 3.9.1: two controllers at the same time")
-        .manual_steps(&[STATUS])
-        .remedy(
-            STOP_CONTROLLERS_ID,
-            "Stop all automation of the migration. Then stop {controllers}, and leave them stopped.",
-        )
-        .on(Targets::Controllers)
-        .never("Don't delete /controller while a controller is running, because the cluster would have two.");
-
-const ZOOKEEPER_HAS_CHANGES: Check =
-    check("zookeeper-has-changes", Quorum, Assertion::Count(MISSING_IN_ZOOKEEPER.at_most(0)))
-        .when(MIGRATED)
-        .severity(Severity::Error)
-        .predicate("has written all changes to ZooKeeper")
-        .texts(
-            "ZooKeeper has all metadata changes",
-            "ZooKeeper doesn't have the latest metadata changes yet: {value}",
-            "can't tell whether ZooKeeper has all metadata changes",
-        )
-        .because("Changes that ZooKeeper doesn't have are lost on the way back, such as new topics.")
-        .source("KRaftMigrationDriver.java; observed on 3.9.1")
-        .manual_steps(&[CONTROLLER_ZNODE, MIGRATION_ZNODE, STATUS])
-        .remedy(
-            "wait-for-zookeeper",
-            "Wait until ZooKeeper has all changes. If the number grows, check ZooKeeper, and then restart {leader} \
-             without changing its configuration.",
-        )
-        .on(Targets::Nobody)
-        .never("Don't stop the controllers before that, because new topics would be lost.");
-
-const FORMATTED_DIRECTORIES: Check = notice("formatted-directories", |_, occasion| {
-    let clause = "brokers whose log directories were formatted during the migration need a manual change before the last \
-                  restart (kraft-check explain rollback)";
-    if occasion.nodes.is_empty() { remark(clause) } else { Vec::new() }
-})
-.because("A broker can't return to ZooKeeper if its log directories were formatted during the migration. Only the \
-     disk shows this.")
-.manual_steps(&[DIRECTORY_VERSION])
-.advice("Before the last restart of such a broker, change version=1 to version=0 and node.id to broker.id in \
-     meta.properties (kraft-check explain rollback).")
-.documentation(documentation::MIGRATION);
-
-pub(crate) const NOT_FINALIZED: AppliesWhen = applies("until the migration is finalized", |view, subject| {
-    not(holds(MIGRATION_STATE.at_least(ZkMigrationState::PostMigration), view, subject))
+pub static STEP_KNOWN: Check = check(Definition {
+    id: "rollback-step-known",
+    scope: Quorum,
+    assertion: ROLLBACK_STEP_KNOWN.is(true),
+    failure: Failure::Problem(Severity::Error),
+    predicate: "has a known position on the way back",
+    passed: "the next step on the way back is known",
+    failed: "the next step on the way back is unknown",
+    unknown: "can't tell how far the cluster is on the way back to ZooKeeper",
+    because: "The next step depends on the mode of the brokers and on /controller in ZooKeeper.",
+    source: "KIP-866",
+    manual_steps: &[BROKER_APIS, CONTROLLER_ZNODE],
+    remedy: Remedy::new("make-zookeeper-readable", "Open the port of ZooKeeper for this host, or set --zookeeper."),
 });
 
-pub(crate) const MIGRATED: AppliesWhen = applies("once the metadata has been migrated", |view, subject| {
-    holds(MIGRATION_STATE.at_least(ZkMigrationState::Migration), view, subject)
+const BROKER_LEFT_KRAFT: Check = check(Definition {
+    id: "broker-left-kraft",
+    scope: ExpectedBrokers,
+    assertion: BROKER_MODE.at_most(BrokerMode::Migration),
+    failure: Failure::StepDue,
+    predicate: "have left KRaft",
+    passed: "{node} uses ZooKeeper",
+    failed: "{node} runs KRaft",
+    unknown: "can't tell whether {node} runs KRaft",
+    because: "Only a broker in migration mode can return to ZooKeeper.",
+    source: "KIP-866; observed on 3.7.2 and 3.9.1",
+    manual_steps: &[BROKER_APIS],
+    remedy: Remedy::new(
+        "return-to-migration-mode",
+        "Stop all automation of the migration. Then restart {nodes} in migration mode with the configuration below. \
+         Restart one broker at a time, and wait until all replicas are in sync before the next restart.",
+    )
+    .config(return_to_migration_mode)
+    .one_at_a_time(),
+})
+.never("Don't delete or format the broker's log directories, because they contain the topics.");
+
+const ALL_CONTROLLERS_STOPPED: Check = check(Definition {
+    id: "controllers-stopped",
+    scope: Quorum,
+    assertion: CONTROLLERS_STOPPED.is(true),
+    failure: Failure::StepDue,
+    predicate: "is stopped",
+    passed: "all controllers are stopped",
+    failed: "a controller is still running{examples}",
+    unknown: "can't tell whether all controllers are stopped",
+    because: "A running controller would go on writing to ZooKeeper.",
+    source: "observed on 3.9.1: two controllers at the same time",
+    manual_steps: &[STATUS],
+    remedy: Remedy::new(
+        STOP_CONTROLLERS_ID,
+        "Stop all automation of the migration. Then stop {controllers}, and leave them stopped.",
+    )
+    .on(Targets::Controllers),
+})
+.never("Don't delete /controller while a controller is running, because the cluster would have two.");
+
+const DUAL_WRITE_CONTINUES: Check =
+    Check { failure: Failure::Blocker(Severity::Error), ..ZOOKEEPER_GETS_CHANGES.when(&MIGRATED).optional() };
+
+const ZOOKEEPER_HAS_CHANGES: Check = check(Definition {
+    id: "zookeeper-has-changes",
+    scope: Quorum,
+    assertion: MISSING_IN_ZOOKEEPER.at_most(0),
+    failure: Failure::Problem(Severity::Error),
+    predicate: "has written all changes to ZooKeeper",
+    passed: "ZooKeeper has all metadata changes",
+    failed: "ZooKeeper doesn't have the latest metadata changes yet: {value}",
+    unknown: "can't tell whether ZooKeeper has all metadata changes",
+    because: "Changes that ZooKeeper doesn't have are lost on the way back, such as new topics.",
+    source: "KRaftMigrationDriver.java; observed on 3.9.1",
+    manual_steps: &[CONTROLLER_ZNODE, MIGRATION_ZNODE, STATUS],
+    remedy: Remedy::new(
+        "wait-for-zookeeper",
+        "Wait until ZooKeeper has all changes. If the number grows, check ZooKeeper, and then restart {leader} without \
+         changing its configuration.",
+    )
+    .on(Targets::Nobody),
+})
+.when(&MIGRATED)
+.never("Don't stop the controllers before that, because new topics would be lost.");
+
+const FORMATTED_DIRECTORIES: Notice = Notice {
+    id: "formatted-directories",
+    find: |_, occasion| {
+        let clause = "brokers whose log directories were formatted during the migration need a manual change before the last \
+                      restart (kraft-check explain rollback)";
+        if occasion.nodes.is_empty() { warn(clause) } else { Vec::new() }
+    },
+    meaning: "A broker can't return to ZooKeeper if its log directories were formatted during the migration. Only the \
+        disk shows this.",
+    manual_steps: &[DIRECTORY_VERSION],
+    advice: "Before the last restart of such a broker, change version=1 to version=0 and node.id to broker.id in \
+        meta.properties (kraft-check explain rollback).",
+    documentation: documentation::MIGRATION,
+};
+
+pub(crate) static NOT_FINALIZED: Condition = applies("until the migration is finalized", |view, subject| {
+    not(MIGRATION_STATE.at_least(ZkMigrationState::PostMigration).holds(view, subject))
+});
+
+pub(crate) static MIGRATED: Condition = applies("once the metadata has been migrated", |view, subject| {
+    MIGRATION_STATE.at_least(ZkMigrationState::Migration).holds(view, subject)
 });

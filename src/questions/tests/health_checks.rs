@@ -8,7 +8,7 @@ use crate::answers::{
     NOW, ON_KRAFT, broker, broker_at, leader, leadership, lists, page, probe, probe_response, silent, snapshot, standby,
 };
 use crate::checks::health::HEALTH;
-use crate::checks::scope::Subjects;
+use crate::checks::scope::Scope;
 use crate::probe::snapshot::{
     Configs, Depth, Expected, LogDirs, MetricsPage, MinIsr, Node, PageOwner, Partition, Probe, Quorum, QuorumInfo,
     Reassignment, Replica, Response, Sample, Snapshot, Topics,
@@ -257,7 +257,7 @@ fn checks_without_data_are_unknown_or_skipped() {
         assert_eq!(report.verdict != Verdict::Complete, expected == FindingStatus::Unknown, "{id}: {}", report.summary);
         let check = HEALTH.checks.iter().find(|check| check.id == id).expect("the row");
         assert!(
-            check.required || expected == FindingStatus::Skipped,
+            !check.is_optional || expected == FindingStatus::Skipped,
             "{id}: an optional check without data must be skipped"
         );
     }
@@ -290,7 +290,7 @@ fn silent_cluster_has_unknown_health() {
             | "broker-of-cluster"
             | "all-topics-shown"
             | "same-cluster" => FindingStatus::Skipped,
-            _ if check.required => FindingStatus::Unknown,
+            _ if !check.is_optional => FindingStatus::Unknown,
             _ => FindingStatus::Skipped,
         };
         assert_eq!(finding_status(&report, check.id), expected, "{}", check.id);
@@ -397,6 +397,6 @@ fn omitted_partitions_leave_checks_unknown() {
 fn health_does_not_require_expected_nodes() {
     let undeclared = after(|it| it.expected = Expected::default());
     assert_eq!(undeclared.verdict, Verdict::Complete, "{}", undeclared.summary);
-    let whole = HEALTH.checks.iter().filter(|check| check.of == Subjects::Cluster).count();
+    let whole = HEALTH.checks.iter().filter(|check| check.scope == Scope::Cluster).count();
     assert_eq!(whole, 12, "checks for the entire cluster");
 }

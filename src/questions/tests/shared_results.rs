@@ -13,8 +13,8 @@ fn checks_that_share_results_ask_the_same() {
     let gates = GATES.iter().flat_map(|question| question.steps).flat_map(|gate| gate.checks.iter().chain(gate.done));
     let checks: Vec<&Check> = stages.chain(gates).collect();
     let content = |it: &Check| {
-        let Check { of, severity, blocks, follows_outage, texts, .. } = it;
-        format!("{of:?} {} {severity:?} {blocks} {follows_outage} {texts:?} {}", it.demand, it.reason.remedy.id)
+        let Check { scope, assertion, failure, passed, failed, unknown, remedy, .. } = it;
+        format!("{scope:?} {assertion} {failure:?} {passed} {failed} {unknown} {}", remedy.id)
     };
     for (one, other) in checks.iter().flat_map(|one| checks.iter().map(move |other| (one, other))) {
         assert!(!is_same(one, other) || content(one) == content(other), "{} has two meanings", one.id);

@@ -5,7 +5,7 @@ use crate::answers::{
     ON_KRAFT, ON_ZOOKEEPER, broker, broker_at, cluster_check, leader, leadership, page, probe, probe_response, silent,
     snapshot, standby,
 };
-use crate::checks::scope::Subjects;
+use crate::checks::scope::Scope;
 use crate::kafka::ErrorKind;
 use crate::probe::snapshot::{Error, Node, Probe, Sample};
 use crate::questions::migration::complete::evaluate;
@@ -254,7 +254,7 @@ fn broker_checks_are_unknown_without_brokers() {
         assert_eq!(report.verdict, Verdict::Unknown);
         let unknown = report.findings.iter().filter(|finding| finding.status == FindingStatus::Unknown);
         let unknown: std::collections::BTreeSet<&str> = unknown.map(|finding| finding.id).collect();
-        let required = STAGES[stage].checks.iter().filter(|check| check.required && check.of != Subjects::Quorum);
+        let required = STAGES[stage].checks.iter().filter(|check| !check.is_optional && check.scope != Scope::Quorum);
         let of_brokers = required.map(|check| check.id).filter(|id| id.contains("broker"));
         assert!(unknown.is_superset(&of_brokers.collect()), "{}: {unknown:?}", STAGES[stage].id);
     }

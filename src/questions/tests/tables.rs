@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use crate::checks::Check;
 use crate::checks::cause::Cause;
 use crate::checks::guards::GUARDS;
 use crate::checks::health::HEALTH;
-use crate::checks::{Check, Reason, Severity, Texts};
 use crate::questions::migration::stages::{STAGES, all};
 use crate::questions::{every_check, every_notice};
 use crate::report::exit::EXITS;
@@ -83,23 +83,11 @@ fn finding_ids_are_pinned() {
     assert_eq!(guards, pinned);
 }
 
-#[test]
-fn unknown_conditions_are_reported_by_existing_checks() {
-    let ids: BTreeSet<&str> = checks().map(|check| check.id).collect();
-    let reported_by: BTreeSet<&str> =
-        checks().filter_map(|check| check.when).flat_map(|when| when.reported_by).copied().collect();
-    assert!(!reported_by.is_empty() && reported_by.is_subset(&ids), "{reported_by:?}");
-}
-
 /// A text of the tables, with the id that it belongs to.
 type Text = (&'static str, &'static str);
 
 fn checks() -> impl Iterator<Item = &'static Check> {
     every_check().into_iter().chain(GUARDS)
-}
-
-fn reasons() -> impl Iterator<Item = (&'static str, &'static Reason)> {
-    checks().map(|check| (check.id, &check.reason))
 }
 
 fn causes() -> impl Iterator<Item = (&'static str, &'static Cause)> {
@@ -109,28 +97,31 @@ fn causes() -> impl Iterator<Item = (&'static str, &'static Cause)> {
 /// Texts that the program completes, so they have no final period.
 fn clauses() -> Vec<Text> {
     let of_check = |check: &'static Check| {
-        let Texts { passed, failed, unknown } = check.texts;
-        let claim = (!check.is_guard()).then_some(check.claim);
-        let condition = check.when.map(|when| when.words);
-        [passed, failed, unknown].into_iter().chain(claim).chain(condition).map(|text| (check.id, text))
+        let condition = check.when.map(|when| when.text);
+        [check.passed, check.failed, check.unknown, check.predicate]
+            .into_iter()
+            .chain(condition)
+            .map(|text| (check.id, text))
     };
     let mut clauses: Vec<Text> = checks().flat_map(of_check).collect();
-    clauses.extend(causes().flat_map(|(id, cause)| [(id, cause.words), (id, cause.identified_by)]));
+    clauses.extend(causes().flat_map(|(id, cause)| [(id, cause.text), (id, cause.identified_by)]));
     clauses.extend(all().map(|stage| (stage.id, stage.complete_when)));
     clauses
 }
 
 fn sentences() -> Vec<Text> {
-    let of_reason = |(id, reason): (&'static str, &'static Reason)| {
-        let manual_steps = reason.manual_steps.iter().map(|step| step.shows);
-        [reason.because, reason.remedy.advice]
+    let of_check = |check: &'static Check| {
+        let manual_steps = check.manual_steps.iter().map(|step| step.shows);
+        [check.because, check.remedy.advice]
             .into_iter()
-            .chain(reason.never)
+            .chain(check.never)
             .chain(manual_steps)
-            .map(move |text| (id, text))
+            .map(|text| (check.id, text))
     };
-    let mut sentences: Vec<Text> = reasons().flat_map(of_reason).collect();
-    sentences.extend(causes().filter_map(|(_, cause)| cause.clause.map(|clause| (clause.id, clause.advice))));
+    let mut sentences: Vec<Text> = checks().flat_map(of_check).collect();
+    sentences
+        .extend(every_notice().iter().flat_map(|notice| [(notice.id, notice.meaning), (notice.id, notice.advice)]));
+    sentences.extend(causes().filter_map(|(_, cause)| cause.driver_condition.map(|clause| (clause.id, clause.advice))));
     sentences
 }
 
@@ -142,9 +133,9 @@ fn every_check_and_guard_is_documented() {
     for (id, text) in sentences() {
         assert!(text.ends_with('.') && text.starts_with(char::is_uppercase), "{id}: {text:?}");
     }
-    for (id, reason) in reasons() {
-        assert!(!reason.source.is_empty() && !reason.remedy.id.is_empty() && !reason.manual_steps.is_empty(), "{id}");
-        assert!(reason.never.is_none_or(|never| never.starts_with("Don't ")), "{id}");
+    for check in checks() {
+        assert!(!check.manual_steps.is_empty(), "{}", check.id);
+        assert!(check.never.is_none_or(|never| never.starts_with("Don't ")), "{}", check.id);
     }
 }
 
@@ -174,26 +165,21 @@ fn placeholders_are_known() {
     for (id, text) in sentences() {
         assert!(!without(text, &["{nodes}", "{controllers}", "{leader}", "{id}"]).contains('{'), "{id}: {text}");
     }
-    for check in checks().filter(|check| check.of.is_singleton()) {
-        let Texts { passed, failed, unknown } = check.texts;
+    for check in checks().filter(|check| check.scope.is_singleton()) {
+        let Check { passed, failed, unknown, .. } = check;
         let texts = if check.is_guard() { vec![failed] } else { vec![passed, failed, unknown] };
         assert!(texts.iter().all(|text| !text.contains("{node}")), "{}", check.id);
-        assert!(!check.reason.remedy.advice.contains("{nodes}"), "{}", check.id);
+        assert!(!check.remedy.advice.contains("{nodes}"), "{}", check.id);
     }
 }
 
 #[test]
 fn advice_names_its_risk() {
-    for (id, reason) in reasons() {
-        assert!(
-            !reason.remedy.deletes_data
-                || reason.remedy.advice.contains("{controllers}") && reason.remedy.advice.contains("lost"),
-            "{id}"
-        );
-        assert!(!reason.remedy.deletes_data || reason.remedy.irreversible, "{id}");
+    for Check { id, remedy, .. } in checks().filter(|check| check.remedy.deletes_data) {
+        assert!(remedy.advice.contains("{controllers}") && remedy.advice.contains("lost"), "{id}");
     }
     for check in HEALTH.checks {
-        assert!(check.severity.is_some(), "{}", check.id);
+        assert!(check.severity().is_some(), "{}", check.id);
     }
 }
 
@@ -205,17 +191,5 @@ fn check_and_guard_ids_are_unique() {
             assert!(seen.insert(id), "{id} twice in {}", stage.id);
             assert!(id.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-'), "{id}");
         }
-    }
-}
-
-/// In the wrong list, a notice would close a gate, and a requirement wouldn't.
-#[test]
-fn only_notices_have_their_severity() {
-    for check in checks() {
-        assert_ne!(check.severity, Some(Severity::Notice), "{}", check.id);
-    }
-    for Check { id, severity, reason, .. } in every_notice() {
-        assert_eq!(*severity, Some(Severity::Notice), "{id}");
-        assert!(reason.because.ends_with('.') && reason.remedy.advice.ends_with('.'), "{id}");
     }
 }

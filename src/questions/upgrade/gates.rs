@@ -1,6 +1,6 @@
 //! The way to a newer release of Kafka.
 
-use crate::checks::scope::Subjects;
+use crate::checks::scope::Scope;
 use crate::checks::step::Gate;
 use crate::judge::actions::gate_command;
 use crate::judge::gate::{Judged, done_by, done_by_all, remaining};
@@ -20,7 +20,7 @@ use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;
 
 pub static UPGRADE: Question = Question {
-    only: Some(Subjects::Nodes),
+    only: Some(Scope::Nodes),
     depth: Depth::Upgrade,
     ..Question::new(
         &crate::questions::upgrade::to_kafka_4::UPGRADE,

@@ -8,7 +8,7 @@ use crate::probe::snapshot::Snapshot;
 use crate::questions::upgrade::client_advice::{self, OLD_CLIENTS};
 use crate::questions::upgrade::clients::{Answer, OBSERVED, find_old_clients};
 use crate::report::text::clause;
-use crate::report::{Action, FindingStatus, Fix, Note, Problem, Report, Verdict};
+use crate::report::{Action, FindingStatus, Fix, Problem, Report, Verdict, Warning};
 use crate::signals::subject::Subject;
 
 /// One node only gets a warning, because the gate without `--only` decides about old clients.
@@ -33,7 +33,7 @@ pub(crate) fn with_old_clients(mut report: Report, to: TargetRelease, snapshot: 
         Answer::Unknown => client_advice::not_checked(&clients).filter(|_| report.only.is_none()),
     };
     let warning = warning.filter(|_| report.verdict == Verdict::Complete);
-    report.warnings.extend(warning.map(|message| Note { id: OLD_CLIENTS, subject: None, message }));
+    report.warnings.extend(warning.map(|message| Warning { id: OLD_CLIENTS, subject: None, message }));
     report
 }
 

@@ -15,7 +15,7 @@ use crate::signals::migration_state::MIGRATION_STATE;
 use crate::signals::quorum::is_caught_up;
 use crate::signals::releases::{metadata_version, newest_level, running, target};
 use crate::signals::subject::Subject;
-use crate::signals::truth::{all, holds, not};
+use crate::signals::truth::{all, not};
 use crate::signals::turn::{Progress, turn};
 use crate::signals::values::{Phase, ZkMigrationState};
 use crate::signals::view::ClusterView;
@@ -34,7 +34,7 @@ const LEVEL_MIN: i16 = 7;
 
 /// Brokers that use ZooKeeper decide, even if no controller is known.
 pub const LEFT_ZOOKEEPER: Signal<bool> = signal("end of the migration from ZooKeeper", |view, _| {
-    let is_over = holds(MIGRATION_STATE.at_least(ZkMigrationState::PostMigration), view, Subject::Quorum);
+    let is_over = MIGRATION_STATE.at_least(ZkMigrationState::PostMigration).holds(view, Subject::Quorum);
     all([not(BROKER_ON_ZOOKEEPER.read(view, Subject::Cluster)), is_over])
 });
 

@@ -3,20 +3,19 @@
 //! The changes to the files are printed, but don't close the gate, because a changed file can't be read before the node
 //! loads it.
 
-use crate::checks::conditions::{AppliesWhen, applies};
+use crate::checks::conditions::{Condition, applies};
 use crate::checks::manual_steps::{BROKER_CONFIGURATION, KAFKA_VERSION};
-use crate::checks::remedy::ConfigChange;
-use crate::checks::scope::Subjects::{KnownBrokers, Nodes};
+use crate::checks::remedy::{ConfigChange, Remedy};
+use crate::checks::scope::Scope::{KnownBrokers, Nodes};
 use crate::checks::shared::{MAY_RESTART, NO_BROKER_FORGOTTEN};
 use crate::checks::step::{BROKERS, CONTROLLERS, Gate, Turn};
-use crate::checks::{Check, Severity, check};
+use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::kafka::releases::changed_settings::is_set;
 use crate::questions::health::releases::UPGRADES_LIMITED;
 use crate::questions::upgrade::changes::correct_settings;
 use crate::questions::upgrade::notices::METRICS_LOST;
 use crate::questions::upgrade::signals::RUNS_TARGET;
 use crate::questions::upgrade::to_kafka_4::TURN;
-use crate::signals::assertion::Assertion;
 use crate::signals::configuration::configs;
 use crate::signals::inter_broker_protocol::{
     PROTOCOL_UNDERSTOOD, PROTOCOL_VERSION, SPEAKS_3_9, all_run_3_9, common_protocol, uses_zookeeper,
@@ -40,67 +39,77 @@ pub static UPGRADE_TO_3_9: Gate = Gate {
 };
 
 /// Before the migration, the addresses in `-C` can belong to controllers that don't exist yet.
-const EXISTS: AppliesWhen = applies("to nodes that exist already", |view, node| {
+static EXISTS: Condition = applies("to nodes that exist already", |view, node| {
     measured(matches!(node, Subject::Broker(_)) || view.phase() != Phase::OnZookeeper, None)
 });
 
-const RUNS_3_9: Check = check("node-runs-3-9", Nodes, Assertion::Truth(RUNS_TARGET.is(true)))
-    .when(EXISTS)
-    .predicate("run Kafka 3.9")
-    .texts("{node} runs Kafka 3.9", "{node} runs a release before 3.9", "can't tell whether {node} runs Kafka 3.9")
-    .because("The upgrade replaces one node after the other.")
-    .source("ApiVersions")
-    .manual_steps(&[KAFKA_VERSION])
-    .remedy(
+const RUNS_3_9: Check = check(Definition {
+    id: "node-runs-3-9",
+    scope: Nodes,
+    assertion: RUNS_TARGET.is(true),
+    failure: Failure::StepDue,
+    predicate: "run Kafka 3.9",
+    passed: "{node} runs Kafka 3.9",
+    failed: "{node} runs a release before 3.9",
+    unknown: "can't tell whether {node} runs Kafka 3.9",
+    because: "The upgrade replaces one node after the other.",
+    source: "ApiVersions",
+    manual_steps: &[KAFKA_VERSION],
+    remedy: Remedy::new(
         INSTALL_3_9,
-        "Stop {nodes}, apply the changes to the properties file that are printed here, if any, and start Kafka 3.9. Upgrade \
-         one node at a time, and wait until all replicas are in sync before the next one.",
+        "Stop {nodes}, apply the changes to the properties file that are printed here, if any, and start Kafka 3.9. \
+         Upgrade one node at a time, and wait until all replicas are in sync before the next one.",
     )
     .config(prepare)
-    .one_at_a_time();
+    .one_at_a_time(),
+})
+.when(&EXISTS);
 
-const PROTOCOL_RAISED: Check = check("protocol-raised", KnownBrokers, Assertion::Truth(SPEAKS_3_9.is(true)))
-    .when(ALL_UPGRADED)
-    .predicate("use the protocol of Kafka 3.9")
-    .texts(
-        "{node} uses the protocol of Kafka 3.9",
-        "{node} still uses the protocol of the old release",
-        "can't read inter.broker.protocol.version of {node}",
-    )
-    .because("The migration to KRaft needs the protocol of Kafka 3.9. Until then, you can go back to the old release.")
-    .source("KafkaConfig.scala")
-    .manual_steps(&[BROKER_CONFIGURATION])
-    .remedy(
+const PROTOCOL_RAISED: Check = check(Definition {
+    id: "protocol-raised",
+    scope: KnownBrokers,
+    assertion: SPEAKS_3_9.is(true),
+    failure: Failure::StepDue,
+    predicate: "use the protocol of Kafka 3.9",
+    passed: "{node} uses the protocol of Kafka 3.9",
+    failed: "{node} still uses the protocol of the old release",
+    unknown: "can't read inter.broker.protocol.version of {node}",
+    because: "The migration to KRaft needs the protocol of Kafka 3.9. Until then, you can go back to the old release.",
+    source: "KafkaConfig.scala",
+    manual_steps: &[BROKER_CONFIGURATION],
+    remedy: Remedy::new(
         "raise-protocol",
-        "When all brokers have run Kafka 3.9 for some days, set inter.broker.protocol.version as below, and restart one \
-         broker at a time. After this, you can't go back to the old release.",
+        "When all brokers have run Kafka 3.9 for some days, set inter.broker.protocol.version as below, and restart \
+         one broker at a time. After this, you can't go back to the old release.",
     )
     .config(|_, _| set_protocol("3.9".to_owned()))
     .one_at_a_time()
-    .irreversible();
+    .irreversible(),
+})
+.when(&ALL_UPGRADED);
 
 /// Also a problem for `status`.
-pub(crate) const PROTOCOL_FITS: Check =
-    check("protocol-understood", KnownBrokers, Assertion::Truth(PROTOCOL_UNDERSTOOD.is(true)))
-        .severity(Severity::Critical)
-        .blocks()
-        .predicate("use a protocol that all brokers understand")
-        .texts(
-            "all brokers understand the protocol of {node}",
-            "other brokers don't understand the protocol of {node}{examples}",
-            "can't tell whether all brokers understand the protocol of {node}",
-        )
-        .because("Without inter.broker.protocol.version, a new release uses its own protocol, and old ones disconnect.")
-        .source("observed with 3.9.2 next to 2.0.1, 2.8.2, 3.6.2 and 3.8.1")
-        .manual_steps(&[BROKER_CONFIGURATION])
-        .remedy(
-            "lower-protocol",
-            "Set inter.broker.protocol.version of {nodes} as below, and restart one broker at a time.",
-        )
-        .config(|view, _| common_protocol(view).map(set_protocol).unwrap_or_default())
-        .one_at_a_time();
+pub(crate) const PROTOCOL_FITS: Check = check(Definition {
+    id: "protocol-understood",
+    scope: KnownBrokers,
+    assertion: PROTOCOL_UNDERSTOOD.is(true),
+    failure: Failure::Blocker(Severity::Critical),
+    predicate: "use a protocol that all brokers understand",
+    passed: "all brokers understand the protocol of {node}",
+    failed: "other brokers don't understand the protocol of {node}{examples}",
+    unknown: "can't tell whether all brokers understand the protocol of {node}",
+    because: "Without inter.broker.protocol.version, a new release uses its own protocol, and old ones disconnect.",
+    source: "observed with 3.9.2 next to 2.0.1, 2.8.2, 3.6.2 and 3.8.1",
+    manual_steps: &[BROKER_CONFIGURATION],
+    remedy: Remedy::new(
+        "lower-protocol",
+        "Set inter.broker.protocol.version of {nodes} as below, and restart one broker at a time.",
+    )
+    .config(|view, _| common_protocol(view).map(set_protocol).unwrap_or_default())
+    .one_at_a_time(),
+});
 
-const ALL_UPGRADED: AppliesWhen = applies("once all brokers run Kafka 3.9", |view, _| all_run_3_9(view));
+static ALL_UPGRADED: Condition = applies("once all brokers run Kafka 3.9", |view, _| all_run_3_9(view));
 
 fn set_protocol(version: String) -> ConfigChange {
     ConfigChange { set: [(PROTOCOL_VERSION, Some(version))].into(), ..ConfigChange::default() }

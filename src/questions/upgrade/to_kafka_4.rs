@@ -1,16 +1,16 @@
 //! What must be right before the first node gets Kafka 4, and before `metadata.version` is raised.
 
-use crate::checks::conditions::{AppliesWhen, applies};
+use crate::checks::conditions::{Condition, applies};
 use crate::checks::manual_steps::{
     CLUSTER_DEFAULTS, FEATURES, JAVA_VERSION, KAFKA_VERSION, NODE_SETTINGS, STATE, TIMESTAMPS, TOPIC_SETTINGS,
 };
 use crate::checks::remedy::Remedy;
-use crate::checks::scope::Subjects::{Cluster, Nodes, Quorum};
+use crate::checks::scope::Scope::{Cluster, Nodes, Quorum};
 use crate::checks::shared::remedies::KEEP_MIN_ISR;
 use crate::checks::shared::{MAY_RESTART, NO_BROKER_FORGOTTEN};
 use crate::checks::step::{BROKERS, CONTROLLERS, Gate, Turn, turn};
 use crate::checks::stop::{MAJORITY_REMAINS, REPLICAS_CAN_RETURN};
-use crate::checks::{Check, Severity, check};
+use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::probe::snapshot::ErrorKind;
 use crate::questions::health::releases::UPGRADES_LIMITED;
 use crate::questions::membership::dynamic_quorum::ADDRESS_ADVERTISED;
@@ -23,7 +23,6 @@ use crate::questions::upgrade::signals::{
     MIN_ISR_KEPT, REFUSED_SETTINGS, RUNS_TARGET, SMALL_SEGMENTS, TARGET_IS_SOUND, TURN_TO_UPGRADE,
     UNCONFIRMED_SETTINGS, can_unregister_controllers, runs_only_kafka_4, runs_release_before_3_6,
 };
-use crate::signals::assertion::Assertion;
 use crate::signals::releases::{NEWEST_LEVEL_FINALIZED, SUPPORTS_NEWEST_LEVEL, target};
 use crate::signals::{measured, unknown};
 
@@ -40,169 +39,185 @@ pub static UPGRADE: Gate = Gate {
     step: "start the nodes with the new release",
     done: &[NODE_UPGRADED, NO_BROKER_FORGOTTEN],
     checks: &[
-        check("migration-over", Quorum, Assertion::Truth(LEFT_ZOOKEEPER.is(true)))
-            .severity(Severity::Critical)
-            .blocks()
-            .predicate("has left ZooKeeper")
-            .texts(
-                "the cluster doesn't use ZooKeeper",
-                "the cluster needs ZooKeeper, which Kafka 4 doesn't have",
-                "can't tell whether the migration from ZooKeeper is finished",
-            )
-            .because("Kafka 4 can't use ZooKeeper.")
-            .source("KIP-833")
-            .manual_steps(&[STATE])
-            .remedy("finish-migration", "Finish the migration first. kraft-check status shows the next step."),
-        check("metadata-version-supported", Quorum, Assertion::Truth(LEVEL_ALLOWS_UPGRADE.is(true)))
-            .severity(Severity::Critical)
-            .blocks()
-            .predicate("has a metadata.version that Kafka 4 supports")
-            .texts(
-                "Kafka 4 supports the metadata.version",
-                "Kafka 4 doesn't support the metadata.version{examples}",
-                "can't tell whether Kafka 4 supports the metadata.version",
-            )
-            .because("A node with Kafka 4 doesn't start if metadata.version is below 3.3.")
-            .source("MetadataVersion.java: MINIMUM_VERSION")
-            .manual_steps(&[FEATURES])
-            .cured_by(RAISE_METADATA_VERSION),
-        check("segments-large-enough", Cluster, Assertion::Count(SMALL_SEGMENTS.at_most(0)))
-            .severity(Severity::Critical)
-            .blocks()
-            .predicate("has no topic that prevents the start of brokers")
-            .texts(
-                "no topic prevents the start of brokers",
-                "no broker could start with the new release, because segment.bytes is below 1048576{examples}",
-                "can't read segment.bytes of the topics",
-            )
-            .because("From Kafka 4.1 on, one topic with segment.bytes below 1048576 prevents the start of every broker.")
-            .source("KIP-1030; observed on 4.1.2 and 4.4.0: Error starting LogManager")
-            .manual_steps(&[TOPIC_SETTINGS])
-            .remedy("enlarge-segments", "Raise segment.bytes of these topics with the commands below.")
-            .commands(enlarge_segments)
-            .never(CURE_FIRST),
+        check(Definition {
+            id: "migration-over",
+            scope: Quorum,
+            assertion: LEFT_ZOOKEEPER.is(true),
+            failure: Failure::Blocker(Severity::Critical),
+            predicate: "has left ZooKeeper",
+            passed: "the cluster doesn't use ZooKeeper",
+            failed: "the cluster needs ZooKeeper, which Kafka 4 doesn't have",
+            unknown: "can't tell whether the migration from ZooKeeper is finished",
+            because: "Kafka 4 can't use ZooKeeper.",
+            source: "KIP-833",
+            manual_steps: &[STATE],
+            remedy: Remedy::new(
+                "finish-migration",
+                "Finish the migration first. kraft-check status shows the next step.",
+            ),
+        }),
+        check(Definition {
+            id: "metadata-version-supported",
+            scope: Quorum,
+            assertion: LEVEL_ALLOWS_UPGRADE.is(true),
+            failure: Failure::Blocker(Severity::Critical),
+            predicate: "has a metadata.version that Kafka 4 supports",
+            passed: "Kafka 4 supports the metadata.version",
+            failed: "Kafka 4 doesn't support the metadata.version{examples}",
+            unknown: "can't tell whether Kafka 4 supports the metadata.version",
+            because: "A node with Kafka 4 doesn't start if metadata.version is below 3.3.",
+            source: "MetadataVersion.java: MINIMUM_VERSION",
+            manual_steps: &[FEATURES],
+            remedy: RAISE_METADATA_VERSION,
+        }),
+        check(Definition {
+            id: "segments-large-enough",
+            scope: Cluster,
+            assertion: SMALL_SEGMENTS.at_most(0),
+            failure: Failure::Blocker(Severity::Critical),
+            predicate: "has no topic that prevents the start of brokers",
+            passed: "no topic prevents the start of brokers",
+            failed: "no broker could start with the new release, because segment.bytes is below 1048576{examples}",
+            unknown: "can't read segment.bytes of the topics",
+            because: "From Kafka 4.1 on, one topic with segment.bytes below 1048576 prevents the start of every \
+                broker.",
+            source: "KIP-1030; observed on 4.1.2 and 4.4.0: Error starting LogManager",
+            manual_steps: &[TOPIC_SETTINGS],
+            remedy: Remedy::new("enlarge-segments", "Raise segment.bytes of these topics with the commands below.")
+                .commands(enlarge_segments),
+        })
+        .never(CURE_FIRST),
         min_isr_check(),
-        check("timestamps-accepted", Cluster, Assertion::Count(FUTURE_TOPICS.at_most(0)))
-            .severity(Severity::Error)
-            .blocks()
-            .predicate("has no records from the future")
-            .texts(
-                "no topic has records from the future",
-                "topics with records that are more than an hour in the future: {value}{examples}",
-                "can't read the timestamps of all topics",
-            )
-            .because(
-                "From Kafka 4.0 on, brokers refuse records that are more than an hour in the future, unless \
-                 message.timestamp.after.max.ms allows them.",
-            )
-            .source("KIP-1030; observed on 4.0.2: InvalidTimestampException")
-            .manual_steps(&[TIMESTAMPS])
-            .remedy(
+        check(Definition {
+            id: "timestamps-accepted",
+            scope: Cluster,
+            assertion: FUTURE_TOPICS.at_most(0),
+            failure: Failure::Blocker(Severity::Error),
+            predicate: "has no records from the future",
+            passed: "no topic has records from the future",
+            failed: "topics with records that are more than an hour in the future: {value}{examples}",
+            unknown: "can't read the timestamps of all topics",
+            because: "From Kafka 4.0 on, brokers refuse records that are more than an hour in the future, unless \
+                message.timestamp.after.max.ms allows them.",
+            source: "KIP-1030; observed on 4.0.2: InvalidTimestampException",
+            manual_steps: &[TIMESTAMPS],
+            remedy: Remedy::new(
                 "allow-timestamps",
-                "Correct the clock or the program that writes these records. If they are intended, or until they expire, \
-                 allow them with the commands below.",
+                "Correct the clock or the program that writes these records. If they are intended, or until they \
+                 expire, allow them with the commands below.",
             )
-            .commands(accept_future_timestamps)
-            .or_cheaper(runs_release_before_3_6, UPGRADE_FOR_TIMESTAMPS),
-        check("settings-accepted", Nodes, Assertion::Count(REFUSED_SETTINGS.at_most(0)))
-            .severity(Severity::Critical)
-            .blocks()
-            .predicate("have no setting that the new release refuses")
-            .texts(
-                "the new release accepts all settings of {node}",
-                "{node} can't start with the new release{examples}",
-                "can't read the settings of {node}",
-            )
-            .because("A node doesn't start if a setting has a value that its release refuses.")
-            .source("KIP-1030; observed on 4.0.2, 4.1.2 and 4.4.0")
-            .manual_steps(&[NODE_SETTINGS])
-            .remedy("correct-settings", CORRECT_SETTINGS)
-            .config(correct_settings)
-            .one_at_a_time(),
-        check("settings-effective", Nodes, Assertion::Count(IGNORED_SETTINGS.at_most(0)))
-            .severity(Severity::Error)
-            .blocks()
-            .predicate("have no setting that the new release ignores")
-            .texts(
-                "the new release applies all settings of {node}",
-                "{node} has settings that the new release ignores{examples}",
-                "can't read the settings of {node}",
-            )
-            .because("Without the new names, delegation tokens are off, and limits for timestamps don't apply.")
-            .source("observed on 4.0.2, 4.1.2 and 4.4.0")
-            .manual_steps(&[NODE_SETTINGS])
-            .remedy("correct-settings", CORRECT_SETTINGS)
-            .config(correct_settings)
-            .one_at_a_time(),
-        check("settings-confirmed", Nodes, Assertion::Count(UNCONFIRMED_SETTINGS.at_most(0)))
-            .severity(Severity::Critical)
-            .blocks()
-            .predicate("have no setting that only a person can check")
-            .texts(
-                "{node} has no setting that only a person can check",
-                "{node} only starts with the new release if a person has checked its settings{examples}",
-                "can't read the settings of {node}",
-            )
-            .because("No request returns Java properties and hidden values. Kafka 4 exits if they are wrong.")
-            .source("observed on 4.0.2 and 4.4.0: ConfigException: ... is not allowed. Update system property")
-            .manual_steps(&[NODE_SETTINGS])
-            .remedy(
+            .commands(accept_future_timestamps),
+        })
+        .or_cheaper(runs_release_before_3_6, UPGRADE_FOR_TIMESTAMPS),
+        check(Definition {
+            id: "settings-accepted",
+            scope: Nodes,
+            assertion: REFUSED_SETTINGS.at_most(0),
+            failure: Failure::Blocker(Severity::Critical),
+            predicate: "have no setting that the new release refuses",
+            passed: "the new release accepts all settings of {node}",
+            failed: "{node} can't start with the new release{examples}",
+            unknown: "can't read the settings of {node}",
+            because: "A node doesn't start if a setting has a value that its release refuses.",
+            source: "KIP-1030; observed on 4.0.2, 4.1.2 and 4.4.0",
+            manual_steps: &[NODE_SETTINGS],
+            remedy: Remedy::new("correct-settings", CORRECT_SETTINGS).config(correct_settings).one_at_a_time(),
+        }),
+        check(Definition {
+            id: "settings-effective",
+            scope: Nodes,
+            assertion: IGNORED_SETTINGS.at_most(0),
+            failure: Failure::Blocker(Severity::Error),
+            predicate: "have no setting that the new release ignores",
+            passed: "the new release applies all settings of {node}",
+            failed: "{node} has settings that the new release ignores{examples}",
+            unknown: "can't read the settings of {node}",
+            because: "Without the new names, delegation tokens are off, and limits for timestamps don't apply.",
+            source: "observed on 4.0.2, 4.1.2 and 4.4.0",
+            manual_steps: &[NODE_SETTINGS],
+            remedy: Remedy::new("correct-settings", CORRECT_SETTINGS).config(correct_settings).one_at_a_time(),
+        }),
+        check(Definition {
+            id: "settings-confirmed",
+            scope: Nodes,
+            assertion: UNCONFIRMED_SETTINGS.at_most(0),
+            failure: Failure::Blocker(Severity::Critical),
+            predicate: "have no setting that only a person can check",
+            passed: "{node} has no setting that only a person can check",
+            failed: "{node} only starts with the new release if a person has checked its settings{examples}",
+            unknown: "can't read the settings of {node}",
+            because: "No request returns Java properties and hidden values. Kafka 4 exits if they are wrong.",
+            source: "observed on 4.0.2 and 4.4.0: ConfigException: ... is not allowed. Update system property",
+            manual_steps: &[NODE_SETTINGS],
+            remedy: Remedy::new(
                 "confirm-settings",
                 "Make sure that {nodes} have what the message in parentheses names. Kafka 3.9.2 accepts the Java \
                  property, too. Then add --accept-known-defects.",
             ),
-        check("release-sound", Cluster, Assertion::Truth(TARGET_IS_SOUND.is(true)))
-            .severity(Severity::Critical)
-            .blocks()
-            .predicate("can be upgraded to this release without harm")
-            .texts(
-                "no serious defect of the new release is known",
-                "the new release has a serious defect{examples}",
-                "can't tell which release is the new one",
-            )
-            .because("Some patch releases harm a cluster while it is upgraded. The next ones don't.")
-            .source("KAFKA-20322, KAFKA-19444")
-            .manual_steps(&[KAFKA_VERSION])
-            .remedy(
+        }),
+        check(Definition {
+            id: "release-sound",
+            scope: Cluster,
+            assertion: TARGET_IS_SOUND.is(true),
+            failure: Failure::Blocker(Severity::Critical),
+            predicate: "can be upgraded to this release without harm",
+            passed: "no serious defect of the new release is known",
+            failed: "the new release has a serious defect{examples}",
+            unknown: "can't tell which release is the new one",
+            because: "Some patch releases harm a cluster while it is upgraded. The next ones don't.",
+            source: "KAFKA-20322, KAFKA-19444",
+            manual_steps: &[KAFKA_VERSION],
+            remedy: Remedy::new(
                 "choose-later-release",
                 "Upgrade to a later patch release. If the defect doesn't matter to you, add --accept-known-defects.",
             ),
-        check("java-supported", Nodes, Assertion::Truth(HAS_JAVA_17.is(true)))
-            .optional()
-            .severity(Severity::Critical)
-            .blocks()
-            .predicate("have Java 17 or later")
-            .texts(
-                "{node} has Java 17 or later",
-                "{node} has a version of Java that Kafka 4 doesn't support{examples}",
-                "can't tell which version of Java {node} has",
-            )
-            .because("Kafka 4 requires Java 17.")
-            .source("KIP-1013")
-            .manual_steps(&[JAVA_VERSION])
-            .remedy("install-java", "Install Java 17 or later on the hosts of {nodes}. Kafka 3.9 supports Java 17, too."),
+        }),
+        check(Definition {
+            id: "java-supported",
+            scope: Nodes,
+            assertion: HAS_JAVA_17.is(true),
+            failure: Failure::Blocker(Severity::Critical),
+            predicate: "have Java 17 or later",
+            passed: "{node} has Java 17 or later",
+            failed: "{node} has a version of Java that Kafka 4 doesn't support{examples}",
+            unknown: "can't tell which version of Java {node} has",
+            because: "Kafka 4 requires Java 17.",
+            source: "KIP-1013",
+            manual_steps: &[JAVA_VERSION],
+            remedy: Remedy::new(
+                "install-java",
+                "Install Java 17 or later on the hosts of {nodes}. Kafka 3.9 supports Java 17, too.",
+            ),
+        })
+        .optional(),
     ],
     notices: &[UPGRADES_LIMITED, METRICS_LOST],
     health: &[BROKERS, CONTROLLERS],
     turn: Some(Turn { done: RUNS_TARGET, next: &[MAJORITY_REMAINS, REPLICAS_CAN_RETURN, MAY_RESTART, TURN] }),
 };
 
-pub(crate) const TURN: Check =
-    turn("turn-to-upgrade", Nodes, Assertion::Truth(TURN_TO_UPGRADE.is(true)), "{node} isn't next{examples}");
+pub(crate) const TURN: Check = turn("turn-to-upgrade", Nodes, TURN_TO_UPGRADE.is(true), "{node} isn't next{examples}");
 
-const NODE_UPGRADED: Check = check("node-upgraded", Nodes, Assertion::Truth(RUNS_TARGET.is(true)))
-    .predicate("run the new release")
-    .texts("{node} runs the new release", "{node} runs the old release", "can't tell which release {node} runs")
-    .because("The upgrade replaces one node after the other.")
-    .source("SupportedFeatures in ApiVersions")
-    .manual_steps(&[KAFKA_VERSION])
-    .remedy(
+const NODE_UPGRADED: Check = check(Definition {
+    id: "node-upgraded",
+    scope: Nodes,
+    assertion: RUNS_TARGET.is(true),
+    failure: Failure::StepDue,
+    predicate: "run the new release",
+    passed: "{node} runs the new release",
+    failed: "{node} runs the old release",
+    unknown: "can't tell which release {node} runs",
+    because: "The upgrade replaces one node after the other.",
+    source: "SupportedFeatures in ApiVersions",
+    manual_steps: &[KAFKA_VERSION],
+    remedy: Remedy::new(
         UPGRADE_NODE,
         "Install Java 17 or later on every host. Then restart {nodes} with the new release. Restart one node at a \
          time, controllers first. Wait until all replicas are in sync before the next restart.",
     )
-    .one_at_a_time()
-    .or_cheaper(runs_only_kafka_4, INSTALL);
+    .one_at_a_time(),
+})
+.or_cheaper(runs_only_kafka_4, INSTALL);
 
 /// The action for nodes that already run Kafka 4, and so have Java 17.
 pub(crate) const INSTALL_RELEASE: &str = "install-release";
@@ -213,28 +228,28 @@ const INSTALL: Remedy = Remedy::new(
 )
 .one_at_a_time();
 
-const METADATA_VERSION_NEWEST: Check = check(
-    "metadata-version-newest",
-    Quorum,
-    Assertion::Truth(NEWEST_LEVEL_FINALIZED.is(true)),
-)
-.predicate("has the newest metadata.version")
-.texts(
-    "metadata.version is the highest that any node supports",
-    "metadata.version is lower than the nodes support{examples}",
-    "can't tell whether metadata.version is the highest that the nodes support",
-)
-.because("Until somebody raises metadata.version, the cluster can't use what is new in the release.")
-.source("KIP-584, KIP-778")
-.manual_steps(&[FEATURES])
-.remedy(
-    "raise-features",
-    "Wait some days, because you can't go back to the former release afterwards. Then run the command below. From Kafka \
-     4.1 on, it also turns a static quorum into a dynamic one (KAFKA-21426), and switches on new protocols for \
-     transactions and consumer groups. To choose the features yourself, use --feature instead of --release-version.",
-)
-.commands(raise_features)
-.irreversible()
+const METADATA_VERSION_NEWEST: Check = check(Definition {
+    id: "metadata-version-newest",
+    scope: Quorum,
+    assertion: NEWEST_LEVEL_FINALIZED.is(true),
+    failure: Failure::StepDue,
+    predicate: "has the newest metadata.version",
+    passed: "metadata.version is the highest that any node supports",
+    failed: "metadata.version is lower than the nodes support{examples}",
+    unknown: "can't tell whether metadata.version is the highest that the nodes support",
+    because: "Until somebody raises metadata.version, the cluster can't use what is new in the release.",
+    source: "KIP-584, KIP-778",
+    manual_steps: &[FEATURES],
+    remedy: Remedy::new(
+        "raise-features",
+        "Wait some days, because you can't go back to the former release afterwards. Then run the command below. From \
+         Kafka 4.1 on, it also turns a static quorum into a dynamic one (KAFKA-21426), and switches on new protocols \
+         for transactions and consumer groups. To choose the features yourself, use --feature instead of \
+         --release-version.",
+    )
+    .commands(raise_features)
+    .irreversible(),
+})
 .or_cheaper(runs_kafka_3, RAISE_METADATA_VERSION);
 
 /// Kafka 3 has no other features.
@@ -248,37 +263,41 @@ pub static FINALIZE_UPGRADE: Gate = Gate {
     step: "finalize the upgrade, which can't be undone",
     done: &[METADATA_VERSION_NEWEST, NO_BROKER_FORGOTTEN],
     checks: &[
-        check("newest-release-everywhere", Nodes, Assertion::Truth(SUPPORTS_NEWEST_LEVEL.is(true)))
-            .severity(Severity::Error)
-            .predicate("run the newest release")
-            .texts(
-                "{node} runs the newest release in the cluster",
-                "{node} runs an older release than other nodes",
-                "can't tell which release {node} runs",
-            )
-            .because("Kafka refuses a metadata.version that one of the nodes doesn't support.")
-            .source("KIP-584: SupportedFeatures in ApiVersions")
-            .manual_steps(&[KAFKA_VERSION])
-            .remedy("finish-upgrade", "Upgrade {nodes} first (kraft-check gate upgrade --to RELEASE)."),
-        check("no-limiting-controller", Quorum, Assertion::Count(LIMITING_CONTROLLERS.at_most(0)))
-            .optional()
-            .severity(Severity::Error)
-            .blocks()
-            .predicate("has no former controller that limits metadata.version")
-            .texts(
-                "no former controller limits metadata.version",
-                "former controllers that are still registered, and don't support the new release: {value}{examples}",
-                "can't tell whether a former controller limits metadata.version",
-            )
-            .because("Kafka refuses a metadata.version that a registered controller doesn't support.")
-            .source("observed on 4.1.2: Controller 3003 only supports versions 1-21")
-            .manual_steps(&[FEATURES])
-            .remedy(
+        check(Definition {
+            id: "newest-release-everywhere",
+            scope: Nodes,
+            assertion: SUPPORTS_NEWEST_LEVEL.is(true),
+            failure: Failure::Problem(Severity::Error),
+            predicate: "run the newest release",
+            passed: "{node} runs the newest release in the cluster",
+            failed: "{node} runs an older release than other nodes",
+            unknown: "can't tell which release {node} runs",
+            because: "Kafka refuses a metadata.version that one of the nodes doesn't support.",
+            source: "KIP-584: SupportedFeatures in ApiVersions",
+            manual_steps: &[KAFKA_VERSION],
+            remedy: Remedy::new("finish-upgrade", "Upgrade {nodes} first (kraft-check gate upgrade --to RELEASE)."),
+        }),
+        check(Definition {
+            id: "no-limiting-controller",
+            scope: Quorum,
+            assertion: LIMITING_CONTROLLERS.at_most(0),
+            failure: Failure::Blocker(Severity::Error),
+            predicate: "has no former controller that limits metadata.version",
+            passed: "no former controller limits metadata.version",
+            failed: "former controllers that are still registered, and don't support the new release: \
+                {value}{examples}",
+            unknown: "can't tell whether a former controller limits metadata.version",
+            because: "Kafka refuses a metadata.version that a registered controller doesn't support.",
+            source: "observed on 4.1.2: Controller 3003 only supports versions 1-21",
+            manual_steps: &[FEATURES],
+            remedy: Remedy::new(
                 "register-again",
                 "Start a controller with this id and the new release on an empty directory. In a static quorum, its \
                  controller.quorum.voters must contain all voters and itself. Stop it after the upgrade.",
-            )
-            .or_cheaper(can_unregister_controllers, UNREGISTER),
+            ),
+        })
+        .optional()
+        .or_cheaper(can_unregister_controllers, UNREGISTER),
         min_isr_check(),
         ADDRESS_ADVERTISED,
     ],
@@ -302,26 +321,25 @@ const CORRECT_SETTINGS: &str = "Change the properties file of {nodes} as below. 
 
 /// In the default configuration, `kafka-features.sh` sets `min.insync.replicas` for all brokers.
 const fn min_isr_check() -> Check {
-    check("min-isr-kept", Cluster, Assertion::Truth(MIN_ISR_KEPT.is(true)))
-        .when(REPLACES_MIN_ISR)
-        .severity(Severity::Critical)
-        .blocks()
-        .predicate("keeps its min.insync.replicas")
-        .texts(
-            "finalizing the upgrade doesn't change min.insync.replicas",
-            "finalizing the upgrade can lower min.insync.replicas{examples}",
-            "can't tell whether finalizing the upgrade lowers min.insync.replicas",
-        )
-        .because(
-            "From Kafka 4.1 on, the controllers decide about min.insync.replicas, and ignore the files of the brokers. \
-             Writes with acks=all then succeed with fewer replicas, and can be lost.",
-        )
-        .source("KIP-966; observed on 4.1.2: Generating cluster-level min.insync.replicas of 1")
-        .manual_steps(&[CLUSTER_DEFAULTS])
-        .cured_by(KEEP_MIN_ISR)
+    check(Definition {
+        id: "min-isr-kept",
+        scope: Cluster,
+        assertion: MIN_ISR_KEPT.is(true),
+        failure: Failure::Blocker(Severity::Critical),
+        predicate: "keeps its min.insync.replicas",
+        passed: "finalizing the upgrade doesn't change min.insync.replicas",
+        failed: "finalizing the upgrade can lower min.insync.replicas{examples}",
+        unknown: "can't tell whether finalizing the upgrade lowers min.insync.replicas",
+        because: "From Kafka 4.1 on, the controllers decide about min.insync.replicas, and ignore the files of the \
+            brokers. Writes with acks=all then succeed with fewer replicas, and can be lost.",
+        source: "KIP-966; observed on 4.1.2: Generating cluster-level min.insync.replicas of 1",
+        manual_steps: &[CLUSTER_DEFAULTS],
+        remedy: KEEP_MIN_ISR,
+    })
+    .when(&REPLACES_MIN_ISR)
 }
 
-const REPLACES_MIN_ISR: AppliesWhen = applies("to upgrades to Kafka 4.1 or later", |view, _| match target(view) {
+static REPLACES_MIN_ISR: Condition = applies("to upgrades to Kafka 4.1 or later", |view, _| match target(view) {
     Some(target) => measured(target >= (4, 1), None),
     None => unknown(ErrorKind::NotLoaded, "no node reports which metadata.version it supports", None),
 });

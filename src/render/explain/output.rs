@@ -25,8 +25,8 @@ impl Document for Stages {
 
     fn json(&self, command: &[String], _: bool) -> String {
         let safety_checks = GUARDS.iter().map(|guard| {
-            let conditions: Vec<String> = guard.demand.conditions().iter().map(ToString::to_string).collect();
-            object! { id: guard.id, of: guard.of.words(), brief: failure(guard), conditions, action: guard.reason.remedy.id }
+            let conditions: Vec<String> = guard.assertion.conditions().iter().map(ToString::to_string).collect();
+            object! { id: guard.id, of: guard.scope.words(), brief: failure(guard), conditions, action: guard.remedy.id }
         });
         let body = object! {
             stages: STAGES.iter().map(stage_json).collect::<Vec<_>>(),
@@ -66,12 +66,12 @@ fn stage_json(stage: &Stage) -> impl Serialize {
     let checks = stage.checks.iter().map(|check| {
         object! {
             id: check.id,
-            of: check.of.words(),
+            of: check.scope.words(),
             brief: requirement(check),
-            condition: check.demand.to_string(),
-            required: check.required,
-            when: check.when.map(|when| when.words),
-            action: check.reason.remedy.id,
+            condition: check.assertion.to_string(),
+            required: !check.is_optional,
+            when: check.when.map(|when| when.text),
+            action: check.remedy.id,
         }
     });
     object! {
@@ -89,7 +89,7 @@ fn stages() -> String {
         let number = STAGES.iter().position(|other| other.id == stage.id).map(|index| format!("{}. ", index + 1));
         let _ = writeln!(text, "\n{}{}: {}", number.unwrap_or_default(), stage.id, stage.title);
         let marker = |required| if required { ' ' } else { '*' };
-        let checks = stage.checks.iter().map(|check| (check.id, marker(check.required), requirement(check)));
+        let checks = stage.checks.iter().map(|check| (check.id, marker(!check.is_optional), requirement(check)));
         list(&mut text, checks);
     }
     text.push_str("\nSafety checks: dangerous situations that block every stage\n");

@@ -18,7 +18,7 @@ use crate::signals::subject::Subject;
 use crate::signals::topics::{
     ALL_TOPICS_SHOWN, HAS_REPLICAS, TOPICS_ONLY_ON_BROKERS, on_removed_brokers, reported_topics,
 };
-use crate::signals::truth::{all, any, holds, not};
+use crate::signals::truth::{all, any, not};
 use crate::signals::values::{BrokerMode, ClusterMatch, MinIsrs, ReportedController, ZkMigrationState};
 use crate::signals::view::ClusterView;
 use crate::signals::zookeeper::{ZOOKEEPER_REFUSES, znodes};
@@ -87,7 +87,7 @@ fn other_broker_is_down(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool
 fn is_fenced(view: &ClusterView<'_>, id: NodeId) -> bool {
     view.log().is_ok_and(|log| log.broker(id).is_some_and(|registration| registration.fenced))
         && !uses_plain_zookeeper(view, id)
-        && holds(MIGRATION_STATE.at_least(ZkMigrationState::Migration), view, Subject::Quorum).is_ok_and(|it| it.value)
+        && MIGRATION_STATE.at_least(ZkMigrationState::Migration).holds(view, Subject::Quorum).is_ok_and(|it| it.value)
 }
 
 const WITHOUT_ZOOKEEPER: &str = "it couldn't start again, because ZooKeeper refuses connections";
@@ -101,7 +101,7 @@ fn zookeeper_refuses(view: &ClusterView<'_>) -> SignalResult<bool> {
 }
 
 fn broker_needs_zookeeper(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
-    let is_on_zookeeper = holds(BROKER_MODE.at_most(BrokerMode::Migration), view, Subject::Broker(id));
+    let is_on_zookeeper = BROKER_MODE.at_most(BrokerMode::Migration).holds(view, Subject::Broker(id));
     harmful_if(all([zookeeper_refuses(view), is_on_zookeeper]), WITHOUT_ZOOKEEPER)
 }
 
@@ -115,7 +115,7 @@ fn broker_cant_register(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool
     let broker = Subject::Broker(id);
     let uses_quorum = BROKER_MODE.read(view, broker).is_ok_and(|mode| mode.upper_bound() >= BrokerMode::Migration);
     let (Ok(leader), true) = (view.live_leader(), uses_quorum) else { return measured(false, None) };
-    if holds(CLUSTER_MATCH.is(ClusterMatch::Other), view, Subject::Quorum).is_ok_and(|is_other| is_other.value) {
+    if CLUSTER_MATCH.is(ClusterMatch::Other).holds(view, Subject::Quorum).is_ok_and(|is_other| is_other.value) {
         return harmful("it couldn't register again, because the controllers have another cluster id");
     }
     if leader.quorum_info.is_dynamic() {
@@ -142,7 +142,7 @@ fn metadata_is_lost(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
     if LOST_RECORDS.read(view, Subject::Broker(id)).is_ok_and(|lost| lost.value > 0) {
         return harmful(reason);
     }
-    let has_other_topics = holds(TOPICS_ONLY_ON_BROKERS.at_least(1), view, Subject::Quorum);
+    let has_other_topics = TOPICS_ONLY_ON_BROKERS.at_least(1).holds(view, Subject::Quorum);
     harmful_if(any([has_other_topics, not(METADATA_EXISTS.read(view, Subject::Quorum))]), &reason)
 }
 

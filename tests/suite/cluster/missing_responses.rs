@@ -11,7 +11,8 @@ use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::render::{Format, Style, render};
 use kraft_check::report::{CHOOSE_DIRECTION, FindingStatus, PROVISION_CONTROLLERS, Report, START_NODE, Verdict};
 use kraft_check::signals::subject::Subject;
-use kraft_check::simulator::{NodeFault, SharedCluster, Version, phases};
+use kraft_check::simulator::phases::phases;
+use kraft_check::simulator::{NodeFault, SharedCluster, Version};
 use std::sync::OnceLock;
 
 use proptest::prelude::*;
@@ -92,7 +93,7 @@ fn forget_where(snapshot: &mut Snapshot, mut forgotten: impl FnMut() -> bool) {
 /// Whether a required check fails. `all-topics-shown` doesn't count, because it is skipped without a metrics endpoint.
 fn has_failing_required_check(report: &Report) -> bool {
     let fails = |finding_status| matches!(finding_status, FindingStatus::NotYet | FindingStatus::Unknown);
-    let rests_on_pages = |check: &Check| !check.required || check.id == "all-topics-shown";
+    let rests_on_pages = |check: &Check| check.is_optional || check.id == "all-topics-shown";
     let required = |id: &str| HEALTH.checks.iter().any(|check| check.id == id && !rests_on_pages(check));
     report.findings.iter().any(|finding| required(finding.id) && fails(finding.status))
 }
@@ -171,8 +172,8 @@ fn stage_with_health_has_the_worse_of_both_verdicts() {
 fn unhealthy_cluster_gets_no_stage_actions() {
     let is_of_health = |action: &kraft_check::report::Action| {
         [START_NODE, CHOOSE_DIRECTION.0].contains(&action.id)
-            || HEALTH.checks.iter().any(|check| check.reason.remedy.id == action.id)
-            || GUARDS.iter().any(|guard| guard.reason.remedy.id == action.id)
+            || HEALTH.checks.iter().any(|check| check.remedy.id == action.id)
+            || GUARDS.iter().any(|guard| guard.remedy.id == action.id)
             || (action.id == "earlier-stage-first" && action.explain == HEALTH.id)
     };
     let mut withheld = 0;

@@ -25,10 +25,10 @@ fn defined() -> BTreeSet<&'static str> {
     let checks = || STAGES.iter().flat_map(|stage| stage.checks);
     let mut ids: BTreeSet<&str> = STAGES.iter().map(|stage| stage.id).collect();
     for check in every_check().into_iter().chain(GUARDS) {
-        ids.extend([check.id, check.reason.remedy.id]);
-        ids.extend(check.reason.cheaper.map(|cheaper| cheaper.remedy.id));
+        ids.extend([check.id, check.remedy.id]);
+        ids.extend(check.cheaper.map(|cheaper| cheaper.remedy.id));
     }
-    ids.extend(checks().flat_map(|check| check.causes).filter_map(|cause| Some(cause.clause?.id)));
+    ids.extend(checks().flat_map(|check| check.causes).filter_map(|cause| Some(cause.driver_condition?.id)));
     ids.extend(ErrorKind::all().map(ErrorKind::id));
     ids.extend(every_notice().iter().map(|notice| notice.id));
     ids.extend(WarningKind::all().map(WarningKind::id));

@@ -6,7 +6,7 @@ use kraft_check::probe::snapshot::{ErrorKind, Node};
 use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::status::status;
-use kraft_check::report::{Note, Report};
+use kraft_check::report::{Report, Warning};
 use kraft_check::signals::subject::{Subject, list};
 
 use crate::answers::{ON_KRAFT, broker, broker_at, leader, page, probe, snapshot, standby};
@@ -53,7 +53,7 @@ fn warnings(brokers: &[i32], change: impl FnOnce(&mut kraft_check::probe::snapsh
     let report = evaluate(&STAGES[0], &snapshot(brokers, &[3001, 3002], [probe]));
     // The controllers don't respond to every request.
     let is_error = |id: &str| ErrorKind::all().any(|kind| kind.id() == id);
-    report.warnings.iter().map(|note: &Note| note.id).filter(|id| !is_error(id)).collect()
+    report.warnings.iter().map(|note: &Warning| note.id).filter(|id| !is_error(id)).collect()
 }
 
 #[test]

@@ -60,9 +60,9 @@ fn explanation_of_a_stalled_driver_lists_known_defects() {
 fn causes_are_short_enough_to_never_be_truncated() {
     let check = STAGES[1].checks.iter().find(|check| check.id == "metadata-copied").expect("the check exists");
     for cause in check.causes {
-        let clause = cause.clause.expect("a clause");
+        let clause = cause.driver_condition.expect("a clause");
         // Text from peers is truncated at 256 characters, and these texts come before it.
-        assert!(clause.advice.chars().count() <= 256 && cause.words.chars().count() <= 128, "{}", clause.id);
+        assert!(clause.advice.chars().count() <= 256 && cause.text.chars().count() <= 128, "{}", clause.id);
     }
 }
 
@@ -83,7 +83,7 @@ fn status_and_health_warn_about_defects_until_finalized() {
         set_release(&mut probe, minor);
         log_of(&mut probe).states.push(kraft_check::probe::snapshot::StateRecord { offset: Some(8), at: NOW, state });
         let snapshot = Snapshot { depth: Depth::Health, ..snapshot(&[], &[3001, 3002], [probe]) };
-        let is_it = |note: &kraft_check::report::Note| note.id == "release-with-defects";
+        let is_it = |note: &kraft_check::report::Warning| note.id == "release-with-defects";
         let by_status = status(&snapshot, None).warnings.iter().any(is_it);
         let by_health = evaluate_tables(&[&HEALTH], None, &snapshot).warnings.iter().any(is_it);
         let by_stage = evaluate(&STAGES[1], &snapshot).warnings.iter().any(is_it);

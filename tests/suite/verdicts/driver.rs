@@ -101,7 +101,7 @@ fn unmet_cause(change: impl FnOnce(&mut Probe)) -> Option<FindingCause> {
 pub(crate) fn unmet_requirement(change: impl FnOnce(&mut Probe)) -> (String, Vec<String>, String) {
     let Some(FindingCause { cause, status }) = unmet_cause(change) else { return Default::default() };
     let path = |node: &Subject| serde_json::to_value(node).expect("a path").as_str().expect("text").to_owned();
-    let id = cause.clause.expect("an id").id.to_owned();
+    let id = cause.driver_condition.expect("an id").id.to_owned();
     (id, status.subjects().iter().map(path).collect(), status.proof().expect("a proof").to_owned())
 }
 
@@ -114,7 +114,7 @@ fn likelihoods(change: impl FnOnce(&mut Probe)) -> BTreeMap<&'static str, CauseS
     metadata_migration(change)
         .causes
         .into_iter()
-        .filter_map(|cause| Some((cause.cause.clause?.id, cause.status)))
+        .filter_map(|cause| Some((cause.cause.driver_condition?.id, cause.status)))
         .collect()
 }
 
@@ -411,7 +411,7 @@ fn finding_starts_with_the_first_unmet_requirement() {
     };
     assert_eq!(clause(both), "controllers-ready");
     let ids: Vec<&str> =
-        metadata_migration(both).causes.iter().filter_map(|cause| Some(cause.cause.clause?.id)).collect();
+        metadata_migration(both).causes.iter().filter_map(|cause| Some(cause.cause.driver_condition?.id)).collect();
     assert_eq!(ids, ["controllers-ready", "brokers-flagged"]);
     // After the metadata migration, there is nothing to wait for.
     let migrated = StateRecord { offset: Some(8), at: NOW, state: 1 };

@@ -20,7 +20,8 @@ use kraft_check::questions::{self, GATES};
 use kraft_check::report::Report;
 use kraft_check::report::exit::{BLOCKED, COMPLETE, DONE, UNKNOWN, for_report};
 use kraft_check::signals::subject::{Member, Subject};
-use kraft_check::simulator::{Cluster, Fault, FaultTarget, NodeFault, Phase, SharedCluster, Version, phases};
+use kraft_check::simulator::phases::phases;
+use kraft_check::simulator::{Cluster, Fault, FaultTarget, NodeFault, Phase, SharedCluster, Version};
 
 use crate::cluster::silent_nodes::SIMILAR;
 use crate::random::{cases, seed};
@@ -73,7 +74,7 @@ fn of_stage(stage: &'static Stage) -> Vec<Question> {
     }
     with_nodes(
         &format!("stage {}", stage.id),
-        |node| stage.checks.iter().any(|check| check.of.includes(node)),
+        |node| stage.checks.iter().any(|check| check.scope.includes(node)),
         move |only, snapshot| evaluate_tables(&[stage], only, snapshot),
     )
 }

@@ -65,7 +65,7 @@ fn all_checks_pass(report: &Report) -> bool {
 
 fn required_checks_pass(report: &Report) -> bool {
     let checks = || STAGES.iter().filter(|stage| stage.id == report.subject_id()).flat_map(|stage| stage.checks);
-    holds(report, |id| checks().any(|check| check.id == id && check.required))
+    holds(report, |id| checks().any(|check| check.id == id && !check.is_optional))
 }
 
 fn holds(report: &Report, counts: impl Fn(&str) -> bool) -> bool {
@@ -224,8 +224,8 @@ fn no_migration_step_is_advised_before_earlier_stages_pass() {
             let advised: Vec<&str> = report.actions.iter().map(|action| action.id).collect();
             let place = format!("{} of {name}: {advised:?}", report.subject_id());
             // Checks without a severity fail until the next step of the migration.
-            let steps = || STAGES.iter().flat_map(|stage| stage.checks).filter(|check| check.severity.is_none());
-            let has_step = advised.iter().any(|id| steps().any(|check| check.reason.remedy.id == *id));
+            let steps = || STAGES.iter().flat_map(|stage| stage.checks).filter(|check| check.severity().is_none());
+            let has_step = advised.iter().any(|id| steps().any(|check| check.remedy.id == *id));
             // A broker that has lost the migration flag must get it back at once.
             let is_cure = report.verdict == Verdict::Blocked && advised == ["restart-in-migration-mode"];
             assert!(!too_early || !has_step || is_cure, "{place}");

@@ -269,8 +269,9 @@ fn confirmed_not_responding(ids: &[NodeId]) -> CauseStatus {
 
 /// `None` if an earlier condition isn't met, `Some(false)` if one is unknown.
 fn all_met_before(id: &str, view: &ClusterView<'_>, subject: Subject) -> Option<bool> {
-    let earlier_causes =
-        METADATA_MIGRATION_BLOCKERS.iter().take_while(|cause| cause.clause.is_none_or(|clause| clause.id != id));
+    let earlier_causes = METADATA_MIGRATION_BLOCKERS
+        .iter()
+        .take_while(|cause| cause.driver_condition.is_none_or(|clause| clause.id != id));
     let mut all_met = true;
     for cause in earlier_causes {
         match (cause.assess)(view, subject) {

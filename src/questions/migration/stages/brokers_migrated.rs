@@ -1,6 +1,6 @@
 //! The brokers run KRaft.
 
-use crate::checks::scope::Subjects::ExpectedBrokers;
+use crate::checks::scope::Scope::ExpectedBrokers;
 use crate::checks::shared::{
     BROKER_IN_EXPECTED_CLUSTER, BROKER_LISTS_OTHERS, BROKERS_KNOWN, NO_BROKER_FORGOTTEN, NO_REGISTRATION_LEFT,
     NO_UNEXPECTED_BROKER, QUORUM_HAS_LEADER, SAME_CLUSTER,
@@ -9,7 +9,6 @@ use crate::checks::step::{BROKERS, CONTROLLERS, Gate, Stage, Step, Turn, ZOOKEEP
 use crate::checks::zookeeper::MIGRATION_ZNODE_NOT_CHECKED;
 use crate::questions::migration::checks::{BROKER_FLAG_OFF, BROKER_RUNS_KRAFT, METADATA_MIGRATED, NO_BROKER_LEFT_OUT};
 use crate::questions::migration::signals::{IN_KRAFT_MODE, TURN_TO_RUN_KRAFT};
-use crate::signals::assertion::Assertion;
 use crate::signals::values::{BrokerMode, ZkMigrationState};
 
 pub const BROKERS_MIGRATED: Stage = Stage {
@@ -48,7 +47,7 @@ pub static RUN_KRAFT: Gate = Gate {
         next: &[turn(
             "turn-to-run-kraft",
             ExpectedBrokers,
-            Assertion::Truth(TURN_TO_RUN_KRAFT.is(true)),
+            TURN_TO_RUN_KRAFT.is(true),
             "{node} must not move to KRaft yet{examples}",
         )],
     }),

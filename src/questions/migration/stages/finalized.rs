@@ -1,22 +1,22 @@
 //! The migration is finalized, which can't be undone.
 
 use crate::checks::manual_steps::{CONTROLLER_FLAG, NEW_CONFIGURATION, STATE, STATE_RECORDS};
-use crate::checks::remedy::Targets;
-use crate::checks::scope::Subjects::{Controllers, Quorum, Voters};
+use crate::checks::remedy::{Remedy, Soak, Targets};
+use crate::checks::scope::Scope::{Controllers, Quorum, Voters};
 use crate::checks::shared::{
     BROKER_IN_EXPECTED_CLUSTER, BROKER_LISTS_OTHERS, BROKERS_KNOWN, CONTROLLERS_KNOWN, NO_BROKER_FORGOTTEN,
     NO_REGISTRATION_LEFT, NO_UNEXPECTED_BROKER, QUORUM_HAS_LEADER, SAME_CLUSTER,
 };
 use crate::checks::step::{BROKERS, CONTROLLERS, Gate, Stage, Step, Turn, turn};
 use crate::checks::zookeeper::MIGRATION_ZNODE_NOT_CHECKED;
-use crate::checks::{Check, check};
+use crate::checks::{Check, Definition, Failure, check};
 use crate::questions::migration::changes::leave_zookeeper;
 use crate::questions::migration::checks::{BROKER_FLAG_OFF, BROKER_RUNS_KRAFT, NO_BROKER_LEFT_OUT};
 use crate::questions::migration::signals::{TURN_TO_FINALIZE, WITHOUT_MIGRATION_FLAG};
-use crate::signals::assertion::Assertion;
 use crate::signals::brokers::ZK_MIGRATION_READY;
 use crate::signals::migration_state::MIGRATION_STATE;
 use crate::signals::values::{BrokerMode, ZkMigrationState};
+use crate::signals::view::ClusterView;
 
 /// A macro, because `concat!` accepts no constants.
 macro_rules! finalize {
@@ -26,58 +26,69 @@ macro_rules! finalize {
     };
 }
 
-pub(crate) const MIGRATION_FINALIZED: Check = check(
-    "migration-finalized",
-    Quorum,
-    Assertion::State(MIGRATION_STATE.at_least(ZkMigrationState::PostMigration)),
-)
-.predicate("has finalized the migration")
-.texts("the migration is finalized", "the migration isn't finalized", "can't tell whether the migration is finalized")
-.because("Until the migration is finalized, the controllers write every change to ZooKeeper too.")
-.source(
-    "KIP-866; ActivationRecordsGenerator.java: ZkMigrationStateRecord of the metadata log; metric \
-             kafka.controller:ZkMigrationState, Kafka 3.5 to 3.9",
-)
-.manual_steps(&[STATE, STATE_RECORDS, NEW_CONFIGURATION])
-.remedy(
-    "finalize",
-    concat!(
+pub(crate) const MIGRATION_FINALIZED: Check = check(Definition {
+    id: "migration-finalized",
+    scope: Quorum,
+    assertion: MIGRATION_STATE.at_least(ZkMigrationState::PostMigration),
+    failure: Failure::StepDue,
+    predicate: "has finalized the migration",
+    passed: "the migration is finalized",
+    failed: "the migration isn't finalized",
+    unknown: "can't tell whether the migration is finalized",
+    because: "Until the migration is finalized, the controllers write every change to ZooKeeper too.",
+    source: "KIP-866; ActivationRecordsGenerator.java: ZkMigrationStateRecord of the metadata log; metric \
+        kafka.controller:ZkMigrationState, Kafka 3.5 to 3.9",
+    manual_steps: &[STATE, STATE_RECORDS, NEW_CONFIGURATION],
+    remedy: Remedy::new(
+        "finalize",
+        concat!(
         "Run like this for some days, because until then you can go back to ZooKeeper (kraft-check gate rollback). To \
          enforce the pause, run kraft-check status --snapshot soak.json now, and kraft-check gate finalized --since \
          soak.json --soak 72h later. Then ",
         finalize!()
     ),
-)
-.after_pause(finalize!())
-.on(Targets::Controllers)
-.config(leave_zookeeper)
-.one_at_a_time()
-.irreversible()
+    )
+    .after_soak(Soak {
+        afterwards: finalize!(),
+        has_begun: any_controller_lacks_flag,
+        once_begun: "Restart {controllers} with the configuration below, one at a time, the leader last. Any election \
+            can finalize the migration now, and that can't be undone.",
+    })
+    .on(Targets::Controllers)
+    .config(leave_zookeeper)
+    .one_at_a_time()
+    .irreversible(),
+})
 .never(
-    "Don't restart a controller without the migration flag while a broker is down or uses ZooKeeper. Kafka \
-             finalizes the migration without checking the brokers.",
+    "Don't restart a controller without the migration flag while a broker is down or uses ZooKeeper. Kafka finalizes \
+     the migration without checking the brokers.",
 );
 
-pub(crate) const CONTROLLER_FLAG_OFF: Check =
-    check("controller-flag-off", Controllers, Assertion::Truth(ZK_MIGRATION_READY.is(false)))
-        .predicate("run without the migration flag")
-        .texts(
-            "{node} runs without the migration flag",
-            "{node} still has the migration flag",
-            "can't tell whether {node} still has the migration flag",
-        )
-        .because("A controller with the migration flag still needs ZooKeeper.")
-        .source("ApiVersionsResponse tag 3 is the node's own configuration, Kafka 3.5 to 3.9")
-        .manual_steps(&[CONTROLLER_FLAG, NEW_CONFIGURATION])
-        .remedy(
-            "restart-without-flag",
-            "Restart {nodes} without the migration flag, with the configuration below. Restart one controller at a \
-                 time, the leader last. This also finalizes the migration if it isn't finalized yet, which can't be \
-                 undone.",
-        )
-        .config(leave_zookeeper)
-        .one_at_a_time()
-        .irreversible();
+fn any_controller_lacks_flag(view: &ClusterView<'_>) -> bool {
+    Controllers.resolve(view).into_iter().any(|node| ZK_MIGRATION_READY.read(view, node).is_ok_and(|flag| !flag.value))
+}
+
+pub(crate) const CONTROLLER_FLAG_OFF: Check = check(Definition {
+    id: "controller-flag-off",
+    scope: Controllers,
+    assertion: ZK_MIGRATION_READY.is(false),
+    failure: Failure::StepDue,
+    predicate: "run without the migration flag",
+    passed: "{node} runs without the migration flag",
+    failed: "{node} still has the migration flag",
+    unknown: "can't tell whether {node} still has the migration flag",
+    because: "A controller with the migration flag still needs ZooKeeper.",
+    source: "ApiVersionsResponse tag 3 is the node's own configuration, Kafka 3.5 to 3.9",
+    manual_steps: &[CONTROLLER_FLAG, NEW_CONFIGURATION],
+    remedy: Remedy::new(
+        "restart-without-flag",
+        "Restart {nodes} without the migration flag, with the configuration below. Restart one controller at a time, \
+         the leader last. This also finalizes the migration if it isn't finalized yet, which can't be undone.",
+    )
+    .config(leave_zookeeper)
+    .one_at_a_time()
+    .irreversible(),
+});
 
 pub const FINALIZED: Stage = Stage {
     id: "finalized",
@@ -116,7 +127,7 @@ pub static FINALIZE: Gate = Gate {
         next: &[turn(
             "turn-to-finalize",
             Voters,
-            Assertion::Truth(TURN_TO_FINALIZE.is(true)),
+            TURN_TO_FINALIZE.is(true),
             "{node} must not leave migration mode yet{examples}",
         )],
     }),
