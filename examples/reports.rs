@@ -13,7 +13,7 @@ use kraft_check::probe::snapshot::{Endpoint, Snapshot, recording};
 use kraft_check::questions::migration::complete::evaluate_tables;
 use kraft_check::questions::migration::stages;
 use kraft_check::questions::migration::status::status;
-use kraft_check::questions::{Answer, GATES, Question};
+use kraft_check::questions::{Answer, GATES, Gate};
 use kraft_check::render::{Format, Style, render};
 use kraft_check::report::{Report, exit};
 use kraft_check::signals::subject::{Member, Subject};
@@ -70,7 +70,7 @@ fn reports(snapshot: &Snapshot) -> Vec<(String, Report)> {
     reports
 }
 
-fn of_gate(question: &Question, snapshot: &Snapshot) -> Vec<(String, Report)> {
+fn of_gate(question: &Gate, snapshot: &Snapshot) -> Vec<(String, Report)> {
     let accepts = |node: &Subject| question.only.is_some_and(|nodes| nodes.includes(*node));
     let only = || [None].into_iter().chain(NODES.into_iter().filter(accepts).map(Some));
     let named = |about: &dyn Debug, report| (format!("{} {about:?}", question.id()), report);

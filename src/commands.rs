@@ -19,7 +19,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep_until};
 
 use crate::cli::args::{GateArgs, ProbeArgs, StatusArgs};
-use crate::cli::config::client::ConfigNotes;
+use crate::cli::config::client::ConfigMessages;
 use crate::cli::config::{self, CliError, Input, Live};
 use crate::cli::{self, Command};
 use crate::commands::interrupt::until_signal;
@@ -219,7 +219,7 @@ fn observe_or_load(
     Ok(Observation { snapshot, recording, warnings, access })
 }
 
-fn remark(notices: &ConfigNotes, listener: &mut dyn Listener) {
+fn remark(notices: &ConfigMessages, listener: &mut dyn Listener) {
     for (level, line) in &notices.remarks {
         listener.note(*level, line);
     }

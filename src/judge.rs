@@ -2,18 +2,18 @@
 
 pub mod actions;
 pub mod answer;
+pub mod check_result;
 pub(crate) mod compare;
 pub mod dangers;
-pub(crate) mod evaluated;
+pub mod evaluator;
 pub mod failed_requests;
 pub mod gate;
 pub(crate) mod nodes;
 pub(crate) mod notices;
 pub(crate) mod outages;
+pub mod placeholders;
 pub(crate) mod plan;
 pub(crate) mod problems;
 pub mod recovery;
-pub(crate) mod results;
-pub mod sentences;
 pub mod stage_order;
 pub mod summary;

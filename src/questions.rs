@@ -16,7 +16,7 @@ pub mod wait;
 use crate::checks::notice::{self, Notice};
 use crate::checks::scope::Scope;
 use crate::checks::shared::notices::NOTICES;
-use crate::checks::step::{Gate, Stage};
+use crate::checks::step::{Stage, Step};
 use crate::checks::stop::{self, TOPICS_UNAVAILABLE};
 use crate::checks::{Check, unique};
 use crate::kafka::TargetRelease;
@@ -31,9 +31,9 @@ use crate::report::Report;
 use crate::signals::subject::{Member, Subject};
 
 #[derive(Debug)]
-pub struct Question {
+pub struct Gate {
     /// One after the other. Most gates have a single step.
-    pub steps: &'static [Gate],
+    pub steps: &'static [Step],
     /// Follows `you can` if there are several steps.
     pub summary: Option<&'static str>,
     /// The nodes that `--only` accepts.
@@ -54,7 +54,7 @@ pub enum Answer {
 }
 
 /// A line for each question.
-pub static GATES: [&Question; 12] = [
+pub static GATES: [&Gate; 12] = [
     &migration::gates::QUORUM_PROVISIONED,
     &migration::gates::BROKERS_IN_MIGRATION,
     &migration::gates::BROKERS_MIGRATED,
@@ -69,9 +69,9 @@ pub static GATES: [&Question; 12] = [
     &remove_broker::QUESTION,
 ];
 
-impl Question {
+impl Gate {
     /// For a question about the whole cluster.
-    const fn new(gate: &'static Gate, answer: Answer) -> Self {
+    const fn new(gate: &'static Step, answer: Answer) -> Self {
         Self { steps: std::slice::from_ref(gate), summary: None, only: None, depth: Depth::Health, answer }
     }
 
@@ -105,7 +105,7 @@ impl Question {
 #[must_use]
 pub fn every_check() -> Vec<&'static Check> {
     let of_gate =
-        |gate: &'static Gate| gate.done.iter().chain(gate.checks).chain(gate.turn.iter().flat_map(|turn| turn.next));
+        |gate: &'static Step| gate.done.iter().chain(gate.checks).chain(gate.turn.iter().flat_map(|turn| turn.next));
     unique(
         stages::all()
             .chain([&NODE, &RESTARTED])
@@ -124,6 +124,6 @@ pub fn every_notice() -> Vec<&'static Notice> {
     notice::unique(NOTICES.iter().chain(of_tables).chain([&TOPICS_UNAVAILABLE]).chain(since::NOTICES))
 }
 
-fn every_gate() -> impl Iterator<Item = &'static Gate> {
+fn every_gate() -> impl Iterator<Item = &'static Step> {
     GATES.iter().flat_map(|question| question.steps).chain([&UPGRADE_TO_3_9])
 }

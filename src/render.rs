@@ -20,7 +20,7 @@ use clap::ValueEnum;
 
 use crate::kafka::shell::is_invisible;
 use crate::report::exit::{self, Exit};
-use crate::report::warning::WarningKind;
+use crate::report::warning::SettingsWarning;
 use crate::report::{Report, Warning};
 
 pub use crate::render::status_line::status_line;
@@ -83,7 +83,11 @@ pub struct Row {
 
 /// The warnings about settings that have no effect.
 pub(crate) fn about_settings(warnings: &[Warning]) -> Vec<Warning> {
-    let ids = [WarningKind::KeyIgnored.id(), WarningKind::VariableIgnored.id(), WarningKind::PauseWithoutUnit.id()];
+    let ids = [
+        SettingsWarning::KeyIgnored.id(),
+        SettingsWarning::VariableIgnored.id(),
+        SettingsWarning::PauseWithoutUnit.id(),
+    ];
     warnings.iter().filter(|warning| ids.contains(&warning.id)).cloned().collect()
 }
 

@@ -274,7 +274,7 @@ pub struct NodeLatency {
 
 /// What a report answers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Question {
+pub enum ReportKind {
     /// Is this stage complete?
     Stage,
     /// Is the cluster healthy?
@@ -301,7 +301,7 @@ pub struct StageStatus {
 pub struct Report {
     /// Only if a gate that stops nodes is open.
     pub interrupted: Option<InterruptedTopics>,
-    pub question: Question,
+    pub question: ReportKind,
     /// `None` for health, and if the stage is unknown.
     pub stage: Option<StageStatus>,
     /// Whether the cluster can go back to ZooKeeper. `None` if unknown, or before the migration.
@@ -373,9 +373,9 @@ impl Report {
     /// The words are a stable API.
     pub fn verdict_word(&self) -> &'static str {
         match (self.question, self.verdict) {
-            (Question::Gate, Verdict::Complete) => "open",
-            (Question::Status, Verdict::Complete) => "ok",
-            (Question::Status, Verdict::NotYet) => "problem",
+            (ReportKind::Gate, Verdict::Complete) => "open",
+            (ReportKind::Status, Verdict::Complete) => "ok",
+            (ReportKind::Status, Verdict::NotYet) => "problem",
             (_, verdict) => verdict.word(),
         }
     }

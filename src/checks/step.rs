@@ -21,13 +21,13 @@ pub struct Stage {
     pub checks: &'static [Check],
     pub notices: &'static [Notice],
     /// `None` for tables that no migration passes, such as health.
-    pub step: Option<Step>,
+    pub step: Option<Milestone>,
 }
 
 /// How a cluster gets to a stage.
 #[derive(Debug)]
-pub struct Step {
-    pub gate: &'static Gate,
+pub struct Milestone {
+    pub gate: &'static Step,
     /// The mode of the brokers and the state of the controllers in this stage.
     pub brokers: BrokerMode,
     pub state: ZkMigrationState,
@@ -35,7 +35,7 @@ pub struct Step {
 
 /// Decides whether the next steps may be taken.
 #[derive(Debug)]
-pub struct Gate {
+pub struct Step {
     /// The name for `wait`.
     pub id: &'static str,
     /// What an operator may do if the gate is open. Follows `you can`. Contains `{node}` if the gate is about one node.

@@ -14,7 +14,7 @@ use std::time::Duration;
 use crate::checks::step::Stage;
 use crate::cli::WAIT_TIMEOUT;
 use crate::cli::args::ProbeArgs;
-use crate::cli::config::client::{Client, ConfigNotes, trust};
+use crate::cli::config::client::{Client, ConfigMessages, trust};
 use crate::cli::values::Argv;
 use crate::cli::waiting::WaitingArgs;
 use crate::kafka::client_properties::notes::PropertyWarning;
@@ -30,7 +30,7 @@ use crate::render::{Document, Row, Style, json, nagios, sanitize};
 use crate::report::exit::{self, Exit};
 use crate::report::settings::{Origin, Settings};
 use crate::report::text::sentence;
-use crate::report::warning::WarningKind;
+use crate::report::warning::SettingsWarning;
 
 const NO_ADDRESS: &str =
     "no address given. Set a broker with -b HOST:PORT, or a cluster of the config file with --cluster";
@@ -81,7 +81,7 @@ pub struct Live {
     /// Of one probe.
     pub timeout: Duration,
     pub access: ClientSecurity,
-    pub notices: ConfigNotes,
+    pub notices: ConfigMessages,
 }
 
 pub fn stage(name: &str) -> Result<&'static Stage, CliError> {
@@ -104,9 +104,9 @@ pub fn resolve(args: &ProbeArgs, depth: Depth, settings: &Settings) -> Result<In
 }
 
 /// Validates all settings for `config`, which doesn't need an address.
-pub fn validate(args: &ProbeArgs, settings: &Settings) -> Result<ConfigNotes, CliError> {
+pub fn validate(args: &ProbeArgs, settings: &Settings) -> Result<ConfigMessages, CliError> {
     if args.from.is_some() {
-        return Ok(ConfigNotes::default());
+        return Ok(ConfigMessages::default());
     }
     live(args, Depth::Health, ("timeout", args.timeout), settings).map(|live| live.notices)
 }
@@ -148,7 +148,7 @@ fn live(args: &ProbeArgs, depth: Depth, timeout: (&str, Duration), settings: &Se
     trust::refuse_readers_of_pages(&plan, &access.pages, (has_untrusted_hosts, has_page_truststore), settings)?;
     access.pages.hosts.0.extend(metrics_endpoints::hosts(&plan));
     for message in unencrypted(&access, &plan) {
-        notices.warn(WarningKind::Properties(PropertyWarning::CredentialsUnencrypted), sentence(message));
+        notices.warn(SettingsWarning::Properties(PropertyWarning::CredentialsUnencrypted), sentence(message));
     }
     let expected = Expected {
         brokers: args.expect_brokers.clone(),

@@ -15,7 +15,7 @@ use crate::questions::health::restarted::{RESTARTED, former_processes};
 use crate::questions::migration::complete::evaluate_tables;
 use crate::questions::migration::gates::needs_health;
 use crate::questions::migration::stages::STAGES;
-use crate::questions::{self, Answer, GATES};
+use crate::questions::{Answer, GATES, Gate};
 use crate::report::settings::Settings;
 use crate::report::{Report, Verdict, exit};
 use crate::signals::process::brokers_in_rack;
@@ -40,7 +40,7 @@ enum Question {
     /// Whether these stages are complete. The first one determines the heading of the report.
     Complete(Vec<&'static Stage>),
     /// Whether the next step may be taken, with the release or the controller that it is about.
-    Gate(&'static questions::Question, Option<TargetRelease>, Option<Member>),
+    Gate(&'static Gate, Option<TargetRelease>, Option<Member>),
 }
 
 impl Goal {
@@ -98,8 +98,7 @@ impl Goal {
 
     /// Limits the question to one node, or that of a restart to some.
     pub(crate) fn only(self, only: &[Selector]) -> Result<Self, CliError> {
-        let is_restart =
-            matches!(self.question, Question::Gate(questions::Question { answer: Answer::Nodes(_), .. }, ..));
+        let is_restart = matches!(self.question, Question::Gate(Gate { answer: Answer::Nodes(_), .. }, ..));
         match only {
             [] if is_restart => Err(usage_error(
                 "gate restart needs the node, such as --only broker/7 or --only controller/3001".to_owned(),

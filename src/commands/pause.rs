@@ -6,14 +6,14 @@ use crate::cli::args::ProbeArgs;
 use crate::cli::config::{self, CliError, error_at, usage_error};
 use crate::kafka::shell;
 use crate::probe::snapshot::{Depth, Snapshot};
-use crate::questions::migration::soak::{self, without_proof};
+use crate::questions::migration::soak::{SoakPeriod, without_proof};
 use crate::report::Report;
 use crate::report::settings::{Origin, Settings};
 
 #[derive(Debug, Clone)]
 pub(crate) enum Pause {
     /// With the name of the flag or key that names the recording.
-    Proved(soak::Pause, &'static str),
+    Proved(SoakPeriod, &'static str),
     /// The reason, and the command that creates the proof.
     Unproved(String, String),
 }
@@ -26,7 +26,7 @@ pub(crate) fn required(
 ) -> Result<Option<Pause>, CliError> {
     let Some(required) = args.soak else { return Ok(None) };
     if let Some(recorded) = since {
-        let pause = soak::Pause::since(recorded, required).map_err(|reason| usage_error(format!("--since: {reason}")));
+        let pause = SoakPeriod::since(recorded, required).map_err(|reason| usage_error(format!("--since: {reason}")));
         return pause.map(|pause| Some(Pause::Proved(pause, "--since")));
     }
     let origin = settings.origin("soak");
@@ -34,7 +34,7 @@ pub(crate) fn required(
         let message = format!("{} needs soak-proof, the file that proves when the pause began", origin.name("soak"));
         return Err(error_at(origin, message));
     };
-    let proof = read(file).and_then(|recorded| soak::Pause::since(&recorded, required));
+    let proof = read(file).and_then(|recorded| SoakPeriod::since(&recorded, required));
     Ok(Some(match proof {
         Ok(pause) => Pause::Proved(pause, "soak-proof"),
         Err(reason) => {
@@ -66,8 +66,8 @@ impl Pause {
 pub(crate) fn refuse_replacement(args: &ProbeArgs) -> Result<(), CliError> {
     let (Some(file), Some(required)) = (&args.snapshot, args.soak) else { return Ok(()) };
     let is_proof = args.soak_proof.as_ref() == Some(file);
-    let pause = || read(file).and_then(|recorded| soak::Pause::since(&recorded, required)).ok();
-    let Some(soak::Pause { proof: (_, id), .. }) = is_proof.then(pause).flatten() else { return Ok(()) };
+    let pause = || read(file).and_then(|recorded| SoakPeriod::since(&recorded, required)).ok();
+    let Some(SoakPeriod { proof: (_, id), .. }) = is_proof.then(pause).flatten() else { return Ok(()) };
     let file = file.display();
     let message = "To begin its pause again, delete this file first. For another cluster, set another soak-proof";
     Err(usage_error(format!("--snapshot: {file} proves how long cluster {id} has run KRaft. {message}")))

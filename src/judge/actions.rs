@@ -2,9 +2,9 @@
 
 use crate::checks::remedy::{Remedy, Targets};
 use crate::checks::scope::Scope;
-use crate::judge::evaluated::Evaluated;
+use crate::judge::check_result::CheckResult;
+use crate::judge::placeholders::fill_advice;
 use crate::judge::problems::{add_new, nodes_of, safe_advice};
-use crate::judge::sentences::advice;
 use crate::report::Action;
 use crate::signals::brokers::ZK_MIGRATION_READY;
 use crate::signals::subject::{Subject, dedup_nodes};
@@ -46,21 +46,24 @@ pub(crate) fn gate_for(id: &str, nodes: &[Subject], are_others_known: bool) -> V
 }
 
 /// Groups findings that need the same action with the same configuration.
-pub(crate) fn merged<'a>(evaluated: impl Iterator<Item = &'a Evaluated>, view: &ClusterView<'_>) -> Vec<Action> {
+pub(crate) fn merge_remedies<'a>(
+    results: impl Iterator<Item = &'a CheckResult>,
+    view: &ClusterView<'_>,
+) -> Vec<Action> {
     let mut actions: Vec<(Action, &Remedy)> = Vec::new();
-    for evaluated in evaluated {
-        let (remedy, explain, subject) = safe_advice(evaluated, view);
-        let action = unworded(remedy, explain, targets(subject, remedy, view), view);
+    for result in results {
+        let (remedy, explain, subject) = safe_advice(result, view);
+        let action = prepare(remedy, explain, targets(subject, remedy, view), view);
         match actions.iter_mut().find(|(other, _)| other.id == action.id && other.config == action.config) {
             Some((same, _)) => add_new(&mut same.nodes, action.nodes),
             None => actions.push((action, remedy)),
         }
     }
-    actions.into_iter().map(|(action, remedy)| finished(action, remedy, view)).collect()
+    actions.into_iter().map(|(action, remedy)| order_and_describe(action, remedy, view)).collect()
 }
 
 /// Without its text, which names all nodes.
-pub(crate) fn unworded(remedy: &Remedy, explain: &'static str, nodes: Vec<Subject>, view: &ClusterView<'_>) -> Action {
+pub(crate) fn prepare(remedy: &Remedy, explain: &'static str, nodes: Vec<Subject>, view: &ClusterView<'_>) -> Action {
     let first = nodes.first().copied();
     Action {
         one_at_a_time: remedy.one_at_a_time,
@@ -74,8 +77,8 @@ pub(crate) fn unworded(remedy: &Remedy, explain: &'static str, nodes: Vec<Subjec
 }
 
 /// Applies the remedy to one node.
-pub(crate) fn action(remedy: &Remedy, explain: &'static str, node: Subject, view: &ClusterView<'_>) -> Action {
-    reworded(unworded(remedy, explain, vec![node], view), remedy.advice, view)
+pub(crate) fn apply_remedy(remedy: &Remedy, explain: &'static str, node: Subject, view: &ClusterView<'_>) -> Action {
+    with_text(prepare(remedy, explain, vec![node], view), remedy.advice, view)
 }
 
 fn targets(subject: Subject, remedy: &Remedy, view: &ClusterView<'_>) -> Vec<Subject> {
@@ -92,18 +95,18 @@ fn targets(subject: Subject, remedy: &Remedy, view: &ClusterView<'_>) -> Vec<Sub
 }
 
 /// Orders the nodes, and writes the text.
-pub(crate) fn finished(mut action: Action, remedy: &Remedy, view: &ClusterView<'_>) -> Action {
+pub(crate) fn order_and_describe(mut action: Action, remedy: &Remedy, view: &ClusterView<'_>) -> Action {
     // Restarting the leader last needs one election instead of several.
     let leader = view.live_leader().ok().map(|leader| Subject::Controller(leader.id()));
     action.nodes.sort_by_key(|node| (matches!(node, Subject::Broker(_)), Some(*node) == leader, *node));
-    let after_pause = remedy.soak.map(|soak| reworded(action.clone(), soak.afterwards, view).text);
-    let mut action = Action { after_pause, ..reworded(action, remedy.advice, view) };
+    let after_pause = remedy.soak.map(|soak| with_text(action.clone(), soak.afterwards, view).text);
+    let mut action = Action { after_pause, ..with_text(action, remedy.advice, view) };
     dedup_nodes(&mut action.nodes);
     action
 }
 
-pub(crate) fn reworded(action: Action, text: &str, view: &ClusterView<'_>) -> Action {
+pub(crate) fn with_text(action: Action, text: &str, view: &ClusterView<'_>) -> Action {
     let note = action.config.as_ref().and_then(|config| config.note.clone());
-    let text = advice(text, &action.nodes, view);
+    let text = fill_advice(text, &action.nodes, view);
     Action { text: [Some(text), note].into_iter().flatten().collect::<Vec<_>>().join(" "), after_pause: None, ..action }
 }

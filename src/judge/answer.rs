@@ -6,14 +6,15 @@ use crate::checks::health::HEALTH;
 use crate::checks::notice::{self, Notice, Occasion};
 use crate::checks::shared::notices::NOTICES;
 use crate::checks::step::Stage;
-use crate::judge::evaluated::Evaluated;
-use crate::judge::results::Results;
+use crate::judge::check_result::CheckResult;
+use crate::judge::evaluator::Evaluator;
+use crate::judge::failed_requests::{self, request_warnings};
 use crate::judge::summary::progress;
-use crate::judge::{failed_requests, nodes, notices};
+use crate::judge::{nodes, notices};
 use crate::probe::snapshot::ErrorKind;
 use crate::questions::migration::stages;
 use crate::report::summary::Summary;
-use crate::report::{Action, Problem, Question, Report, StageStatus, Verdict};
+use crate::report::{Action, Problem, Report, ReportKind, StageStatus, Verdict};
 use crate::signals;
 use crate::signals::brokers::metadata_lags;
 use crate::signals::cluster::kafka_versions;
@@ -22,8 +23,8 @@ use crate::signals::rollback_step::rollback;
 use crate::signals::subject::Subject;
 
 /// What a report says about the evaluated checks.
-pub(crate) struct Answer {
-    pub(crate) question: Question,
+pub(crate) struct ReportParts {
+    pub(crate) question: ReportKind,
     pub(crate) verdict: Verdict,
     pub(crate) summary: Summary,
     pub(crate) stage: Option<StageStatus>,
@@ -35,17 +36,17 @@ pub(crate) struct Answer {
 }
 
 pub(crate) fn report(
-    answer: Answer,
+    answer: ReportParts,
     tables: &[&'static Stage],
     nodes: &[Subject],
-    evaluated: Vec<Evaluated>,
-    view: &Results<'_>,
+    results: Vec<CheckResult>,
+    view: &Evaluator<'_>,
 ) -> Report {
-    let Answer { question, verdict, summary, stage, stages, problems, actions, notices } = answer;
+    let ReportParts { question, verdict, summary, stage, stages, problems, actions, notices } = answer;
     let checks = stages::checks_of(tables.iter().copied());
     let ids: Vec<&str> = problems.iter().map(|problem| problem.id).collect();
     let occasion = Occasion { nodes, checks: &checks, problems: &ids };
-    let mut warnings = failed_requests::errors(&problems, view);
+    let mut warnings = request_warnings(&problems, view);
     warnings.extend(notices::warnings(NOTICES, occasion, view));
     if tables.iter().any(|table| table.id == HEALTH.id) {
         warnings.extend(failed_requests::missing_metrics(view));
@@ -63,10 +64,10 @@ pub(crate) fn report(
         interrupted: None,
         verdict,
         access_denied: verdict == Verdict::Unknown
-            && evaluated.iter().any(|evaluated| evaluated.error_kind().is_some_and(ErrorKind::is_access_denied)),
+            && results.iter().any(|it| it.error_kind().is_some_and(ErrorKind::is_access_denied)),
         summary,
         nodes: nodes::nodes(view),
-        progress: progress(&checks, &evaluated),
+        progress: progress(&checks, &results),
         voters_lag_max: leader.and_then(|leader| leader.record_lags().map(|(_, lag)| lag).max()),
         high_watermark: leader.map(|leader| leader.quorum_info.high_watermark),
         lagging: leader.map(Leader::lagging).unwrap_or_default(),
@@ -76,7 +77,7 @@ pub(crate) fn report(
         warnings,
         problems,
         actions,
-        findings: evaluated.into_iter().map(|evaluated| Rc::unwrap_or_clone(evaluated.finding)).collect(),
+        findings: results.into_iter().map(|it| Rc::unwrap_or_clone(it.finding)).collect(),
         cluster_name: None,
         cluster_id: failed_requests::cluster_id(view),
         kafka_versions: kafka_versions(view).into_keys().collect(),

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use crate::checks::Check;
+use crate::judge::check_result::{CheckResult, causes, finding, without_value};
 use crate::judge::compare::{Comparison, compare};
-use crate::judge::evaluated::{Evaluated, causes, finding, unjudged};
-use crate::judge::sentences::fill;
+use crate::judge::placeholders::fill_finding;
 use crate::probe::snapshot::{Error, ErrorKind};
 use crate::report::{Finding, FindingStatus};
 use crate::signals::subject::Subject;
@@ -17,13 +17,14 @@ const ONE_PROBE: Error =
     Error { kind: ErrorKind::NotConfirmed, message: Cow::Borrowed("only one probe reported this") };
 
 /// A single finding if the guard rules out every subject. Includes subjects that only the earlier probe found.
-pub(crate) fn findings(guard: &'static Check, last: &ClusterView<'_>) -> Vec<Evaluated> {
+pub(crate) fn find_danger(guard: &'static Check, last: &ClusterView<'_>) -> Vec<CheckResult> {
     let mut subjects: BTreeSet<Subject> = guard.scope.resolve(last).into_iter().collect();
     subjects.extend(last.earlier.iter().flat_map(|view| guard.scope.resolve(view)));
-    let findings: Vec<Evaluated> = subjects.iter().filter_map(|subject| of_subject(guard, last, *subject)).collect();
+    let findings: Vec<CheckResult> =
+        subjects.iter().filter_map(|subject| evaluate_guard(guard, last, *subject)).collect();
     if findings.is_empty() && !subjects.is_empty() {
-        let passed = unjudged(guard, FindingStatus::Pass, Subject::Cluster, guard.passed);
-        return vec![Evaluated { error: None, ..passed }];
+        let passed = without_value(guard, FindingStatus::Pass, Subject::Cluster, guard.passed);
+        return vec![CheckResult { error: None, ..passed }];
     }
     findings
 }
@@ -37,10 +38,10 @@ fn has_triggered(comparison: &Comparison) -> bool {
 }
 
 /// `None` if the guard rules this subject out.
-fn of_subject(guard: &'static Check, last: &ClusterView<'_>, subject: Subject) -> Option<Evaluated> {
+fn evaluate_guard(guard: &'static Check, last: &ClusterView<'_>, subject: Subject) -> Option<CheckResult> {
     let now = compare(&guard.assertion, last, subject);
     let before = last.earlier.as_ref().map(|view| compare(&guard.assertion, view, subject)).filter(has_triggered);
-    let danger = |comparison: &Comparison| fill(guard.failed, subject, comparison);
+    let danger = |comparison: &Comparison| fill_finding(guard.failed, subject, comparison);
     let unconfirmed = |comparison: &Comparison| format!("{} ({})", danger(comparison), ONE_PROBE.message);
     let is_doubt = now.holds.is_none() && before.is_none() && now.is_hidden && !is_declared_gone(subject, last);
     let (status, message, evidence) = match (before, now.holds) {
@@ -49,13 +50,13 @@ fn of_subject(guard: &'static Check, last: &ClusterView<'_>, subject: Subject) -
         (Some(before), None) => (FindingStatus::Unknown, unconfirmed(&before), before.evidence),
         (_, Some(true)) => return None,
         (None, None) if is_doubt => {
-            (FindingStatus::Unknown, format!("{}: {}", fill(guard.unknown, subject, &now), now.reason()), None)
+            (FindingStatus::Unknown, format!("{}: {}", fill_finding(guard.unknown, subject, &now), now.reason()), None)
         }
         _ => (FindingStatus::Skipped, format!("not checked for {subject}: a required value is unknown"), None),
     };
     let is_unknown = status == FindingStatus::Unknown;
     let has_causes = !is_doubt && status != FindingStatus::Skipped;
-    Some(Evaluated {
+    Some(CheckResult {
         finding: Rc::new(Finding {
             evidence: evidence.map(Box::new),
             causes: if has_causes { causes(guard.causes, last, subject) } else { Vec::new() },

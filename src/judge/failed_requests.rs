@@ -11,7 +11,7 @@ use crate::signals::values::Phase;
 use crate::signals::view::ClusterView;
 
 /// Requests that failed although the node responds, and metrics endpoints without a response.
-pub(crate) fn errors(problems: &[Problem], view: &ClusterView<'_>) -> Vec<Warning> {
+pub(crate) fn request_warnings(problems: &[Problem], view: &ClusterView<'_>) -> Vec<Warning> {
     let mut notes = Vec::new();
     // Denied access to the metadata log doesn't matter if the metrics report the exact migration state.
     let needs_log = !state_is_exact(view);

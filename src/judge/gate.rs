@@ -2,22 +2,22 @@
 
 use crate::checks::Check;
 use crate::checks::shared::MAY_RESTART;
-use crate::checks::step::{Gate, Stage};
+use crate::checks::step::{Stage, Step};
 use crate::checks::stop::{INTERRUPTIONS_CHECKED, NO_TOPIC_INTERRUPTED, TOPICS_UNAVAILABLE};
-use crate::judge::actions::merged;
-use crate::judge::answer::{Answer, report, single};
-use crate::judge::evaluated::{Evaluated, of_subject, verdict, worst_first};
+use crate::judge::actions::merge_remedies;
+use crate::judge::answer::{ReportParts, report, single};
+use crate::judge::check_result::{CheckResult, evaluate_subject, verdict, worst_first};
+use crate::judge::evaluator::{Evaluator, evaluate_checks};
 use crate::judge::outages::{Outage, outages};
-use crate::judge::plan::failed;
+use crate::judge::plan::failures;
 use crate::judge::problems::problems;
-use crate::judge::results::{Results, evaluate_checks};
-use crate::judge::summary::{first_clause, labelled, nothing_reached, of_finding, stage_clause};
+use crate::judge::summary::{finding_clause, first_clause, no_response, stage_clause, summarize};
 use crate::probe::snapshot::NodeKind;
 use crate::questions::migration::position::status_of;
 use crate::questions::migration::stages::checks_of_gate;
 use crate::report::summary::{Clause, Label, Summary};
 use crate::report::text::clause;
-use crate::report::{Action, Finding, FindingStatus, InterruptedTopics, Problem, Question, Report, Verdict};
+use crate::report::{Action, Finding, FindingStatus, InterruptedTopics, Problem, Report, ReportKind, Verdict};
 use crate::signals::process::has_both_roles;
 use crate::signals::stop::interruptions::Interruptions;
 use crate::signals::stop::stopping;
@@ -26,7 +26,7 @@ use crate::signals::view::ClusterView;
 
 /// A gate with the results that decide whether it is open.
 pub(crate) struct Judged<'a> {
-    pub(crate) gate: &'static Gate,
+    pub(crate) gate: &'static Step,
     /// The nodes that the answer is about. Empty for the whole cluster.
     pub(crate) nodes: Vec<Subject>,
     /// Whether it is the turn of this node. Otherwise, there is nothing to do but to wait.
@@ -36,37 +36,38 @@ pub(crate) struct Judged<'a> {
     /// What the nodes have done, if the step has been taken.
     pub(crate) done: Option<String>,
     /// Worst result first.
-    pub(crate) evaluated: Vec<Evaluated>,
+    pub(crate) results: Vec<CheckResult>,
     pub(crate) outages: Vec<Outage>,
-    pub(crate) view: &'a Results<'a>,
+    pub(crate) view: &'a Evaluator<'a>,
 }
 
 impl<'a> Judged<'a> {
     /// While another node has its turn, only guards are checked.
     pub(crate) fn of(
-        gate: &'static Gate,
+        gate: &'static Step,
         only: Option<Subject>,
         checks: &[&'static Check],
         done: Option<String>,
-        view: &'a Results<'a>,
+        view: &'a Evaluator<'a>,
     ) -> Self {
         let turn = only.and_then(|node| turn(gate, node, view));
         // A reason against any restart is a problem, and has nothing to do with the other nodes' turns.
-        let is_next = |turn: &Evaluated| turn.finding.status == FindingStatus::Pass || turn.check.severity().is_some();
+        let is_next =
+            |turn: &CheckResult| turn.finding.status == FindingStatus::Pass || turn.check.severity().is_some();
         let is_next = turn.as_ref().is_none_or(is_next);
-        let mut evaluated = evaluate_checks(if is_next { checks } else { &[] }, false, view, None);
+        let mut results = evaluate_checks(if is_next { checks } else { &[] }, false, view, None);
         if only.is_none() && done.is_none() {
-            let is_new = |it: &Evaluated| checks.iter().all(|check| check.id != it.finding.id);
-            evaluated.extend(undecided(gate.done, view).into_iter().filter(is_new));
-            worst_first(&mut evaluated);
+            let is_new = |it: &CheckResult| checks.iter().all(|check| check.id != it.finding.id);
+            results.extend(undecided(gate.done, view).into_iter().filter(is_new));
+            worst_first(&mut results);
         }
-        let done = unless_dangerous(done, turn, &mut evaluated);
+        let done = unless_dangerous(done, turn, &mut results);
         let outages = if is_next { outages(view) } else { Vec::new() };
-        Self { gate, nodes: Vec::from_iter(only), is_next, earlier: None, done, evaluated, outages, view }
+        Self { gate, nodes: Vec::from_iter(only), is_next, earlier: None, done, results, outages, view }
     }
 
     /// For a question about one node, which can be new or gone. Health checks are about the others.
-    pub(crate) fn about(gate: &'static Gate, node: Subject, view: &'a Results<'a>) -> Self {
+    pub(crate) fn about(gate: &'static Step, node: Subject, view: &'a Evaluator<'a>) -> Self {
         let (own, common): (Vec<_>, Vec<_>) = checks_of_gate(None, gate)
             .into_iter()
             .partition(|check| !check.scope.is_singleton() && gate.checks.iter().any(|own| own.id == check.id));
@@ -74,16 +75,16 @@ impl<'a> Judged<'a> {
         // Both roles of a combined node.
         let is_combined = node.id().is_some_and(|id| has_both_roles(view, id));
         let is_own = |subject: Subject| subject == node || is_combined && subject.id() == node.id();
-        judged.evaluated.retain(|it| !is_own(it.finding.subject));
-        judged.evaluated.extend(own.iter().map(|check| of_subject(check, view, node)));
-        worst_first(&mut judged.evaluated);
+        judged.results.retain(|it| !is_own(it.finding.subject));
+        judged.results.extend(own.iter().map(|check| evaluate_subject(check, view, node)));
+        worst_first(&mut judged.results);
         let kind = if matches!(node, Subject::Broker(_)) { NodeKind::Broker } else { NodeKind::Controller };
-        let failed = judged.evaluated.iter().filter(|it| it.finding.status < FindingStatus::Skipped);
+        let failed = judged.results.iter().filter(|it| it.finding.status < FindingStatus::Skipped);
         let closes_gate = |outage: &Outage| failed.clone().any(|it| Some(it.finding.subject) == outage.node);
         judged
             .outages
             .retain(|outage| !outage.node.is_some_and(is_own) && (outage.kind == kind || closes_gate(outage)));
-        let done: Vec<Evaluated> = gate.done.iter().map(|check| of_subject(check, view, node)).collect();
+        let done: Vec<CheckResult> = gate.done.iter().map(|check| evaluate_subject(check, view, node)).collect();
         let is_done = verdict(done.iter().map(|it| it.finding.status)) == Verdict::Complete;
         judged.done = done.first().filter(|_| is_done).map(|it| clause(&it.finding.message));
         judged
@@ -98,17 +99,17 @@ impl<'a> Judged<'a> {
         let (gate, only, view) = (self.gate, single(&self.nodes), self.view);
         let stopping = self.nodes.first().copied().filter(|_| self.is_next && self.done.is_none() && stops_node(gate));
         if let Some(node) = stopping {
-            self.evaluated.extend(failures_of_stop(node, view));
-            worst_first(&mut self.evaluated);
+            self.results.extend(failures_of_stop(node, view));
+            worst_first(&mut self.results);
         }
         let verdict = match self.done {
             Some(_) => Verdict::Done,
-            None => verdict(self.evaluated.iter().map(|evaluated| evaluated.finding.status)),
+            None => verdict(self.results.iter().map(|it| it.finding.status)),
         };
         let stage = tables.first().and_then(|stage| status_of(stage, view));
         let problems = match verdict {
             Verdict::Done | Verdict::Complete => Vec::new(),
-            verdict => problems(verdict == Verdict::Unknown, &self.evaluated, &self.outages, view),
+            verdict => problems(verdict == Verdict::Unknown, &self.results, &self.outages, view),
         };
         let interruptions = stopping.filter(|_| verdict == Verdict::Complete).map(|node| Interruptions::of(view, node));
         let summary = match (&self.done, verdict) {
@@ -127,44 +128,45 @@ impl<'a> Judged<'a> {
         let is_open = verdict == Verdict::Complete;
         let notices =
             stopping.map(|_| &TOPICS_UNAVAILABLE).into_iter().chain(gate.notices).filter(|_| is_open).collect();
-        let answer = Answer { question: Question::Gate, verdict, summary, stage, stages, problems, actions, notices };
+        let answer =
+            ReportParts { question: ReportKind::Gate, verdict, summary, stage, stages, problems, actions, notices };
         let interrupted = interruptions.map(|interruptions| InterruptedTopics {
             offline: interruptions.offline.iter().map(ToString::to_string).collect(),
             read_only: interruptions.read_only.iter().map(ToString::to_string).collect(),
             is_complete: interruptions.unread.is_none(),
         });
-        Report { interrupted, ..report(answer, tables, &self.nodes, self.evaluated, view) }
+        Report { interrupted, ..report(answer, tables, &self.nodes, self.results, view) }
     }
 
     /// Why the gate isn't open: the worst problem, another node that comes first, or an earlier stage.
     fn closed(&self, verdict: Verdict, problems: &[Problem]) -> Summary {
-        if let Some(summary) = nothing_reached(self.view) {
+        if let Some(summary) = no_response(self.view) {
             return summary;
         }
         let has_failed =
             |finding: &&Finding| self.nodes.contains(&finding.subject) && finding.status < FindingStatus::Skipped;
-        let finding = || self.evaluated.iter().map(|it| &*it.finding).find(has_failed);
+        let finding = || self.results.iter().map(|it| &*it.finding).find(has_failed);
         let checks = self.earlier.map_or(&[][..], |stage| stage.checks);
-        let clause = first_clause(problems).or_else(|| finding().map(of_finding));
-        let clause = clause.or_else(|| stage_clause(checks, verdict, &self.evaluated));
-        labelled(false, verdict, clause.unwrap_or_default())
+        let clause = first_clause(problems).or_else(|| finding().map(finding_clause));
+        let clause = clause.or_else(|| stage_clause(checks, verdict, &self.results));
+        summarize(false, verdict, clause.unwrap_or_default())
     }
 }
 
 /// A danger outweighs a step that is done, even if it is only possible. `turn` matters only for a step that isn't done.
-fn unless_dangerous(done: Option<String>, turn: Option<Evaluated>, evaluated: &mut Vec<Evaluated>) -> Option<String> {
+fn unless_dangerous(done: Option<String>, turn: Option<CheckResult>, results: &mut Vec<CheckResult>) -> Option<String> {
     if done.is_none() {
-        evaluated.extend(turn);
-        worst_first(evaluated);
+        results.extend(turn);
+        worst_first(results);
         return None;
     }
-    if evaluated.iter().any(|it| it.check.is_guard() && it.finding.status == FindingStatus::Blocked) {
+    if results.iter().any(|it| it.check.is_guard() && it.finding.status == FindingStatus::Blocked) {
         return None;
     }
-    if evaluated.iter().any(|it| it.is_doubt) {
+    if results.iter().any(|it| it.is_doubt) {
         // What the next step needs doesn't matter for a step that is done.
-        evaluated.retain(|it| it.is_doubt);
-        for doubt in evaluated.iter_mut() {
+        results.retain(|it| it.is_doubt);
+        for doubt in results.iter_mut() {
             doubt.set_status(FindingStatus::Unknown);
         }
         return None;
@@ -173,68 +175,69 @@ fn unless_dangerous(done: Option<String>, turn: Option<Evaluated>, evaluated: &m
 }
 
 /// `None` if the gate restarts no node.
-pub(crate) fn turn(gate: &'static Gate, node: Subject, view: &ClusterView<'_>) -> Option<Evaluated> {
+pub(crate) fn turn(gate: &'static Step, node: Subject, view: &ClusterView<'_>) -> Option<CheckResult> {
     let mut checks = gate.turn.as_ref()?.next.iter();
-    let mut evaluated = of_subject(checks.next()?, view, node);
-    while evaluated.finding.status == FindingStatus::Pass
+    let mut result = evaluate_subject(checks.next()?, view, node);
+    while result.finding.status == FindingStatus::Pass
         && let Some(check) = checks.next()
     {
-        evaluated = of_subject(check, view, node);
+        result = evaluate_subject(check, view, node);
     }
-    Some(evaluated)
+    Some(result)
 }
 
 /// What the nodes have done, if all of them have taken the step.
-pub(crate) fn done_by_all(checks: &'static [Check], view: &Results<'_>) -> Option<String> {
-    let mut evaluated: Vec<Evaluated> = checks.iter().flat_map(|check| view.of_check(check)).collect();
-    worst_first(&mut evaluated);
-    let is_done = verdict(evaluated.iter().map(|evaluated| evaluated.finding.status)) == Verdict::Complete;
-    let first = || evaluated.first().map(|it| clause(&it.finding.message));
+pub(crate) fn done_by_all(checks: &'static [Check], view: &Evaluator<'_>) -> Option<String> {
+    let mut results: Vec<CheckResult> = checks.iter().flat_map(|check| view.of_check(check)).collect();
+    worst_first(&mut results);
+    let is_done = verdict(results.iter().map(|it| it.finding.status)) == Verdict::Complete;
+    let first = || results.first().map(|it| clause(&it.finding.message));
     is_done.then(|| {
-        stage_clause(checks, Verdict::Complete, &evaluated).map(|clause| clause.text).or_else(first).unwrap_or_default()
+        stage_clause(checks, Verdict::Complete, &results).map(|clause| clause.text).or_else(first).unwrap_or_default()
     })
 }
 
 /// Why it is unknown whether the nodes have taken the step: no node must act, but a required value wasn't read.
-fn undecided(checks: &'static [Check], view: &Results<'_>) -> Vec<Evaluated> {
-    let mut evaluated: Vec<Evaluated> = checks.iter().flat_map(|check| view.of_check(check)).collect();
-    let is_decided = evaluated.iter().any(|it| it.finding.status < FindingStatus::Unknown);
-    evaluated.retain(|it| !is_decided && it.finding.status == FindingStatus::Unknown);
-    evaluated
+fn undecided(checks: &'static [Check], view: &Evaluator<'_>) -> Vec<CheckResult> {
+    let mut results: Vec<CheckResult> = checks.iter().flat_map(|check| view.of_check(check)).collect();
+    let is_decided = results.iter().any(|it| it.finding.status < FindingStatus::Unknown);
+    results.retain(|it| !is_decided && it.finding.status == FindingStatus::Unknown);
+    results
 }
 
-pub(crate) fn done_by(gate: &'static Gate, node: Subject, view: &ClusterView<'_>) -> Option<String> {
+pub(crate) fn done_by(gate: &'static Step, node: Subject, view: &ClusterView<'_>) -> Option<String> {
     let is_done = gate.turn.as_ref()?.done.read(view, node).is_ok_and(|done| done.value);
     let check = gate.done.first().filter(|_| is_done)?;
-    Some(clause(&of_subject(check, view, node).finding.message))
+    Some(clause(&evaluate_subject(check, view, node).finding.message))
 }
 
 /// What is left to do, or only the step of one node.
-pub(crate) fn remaining(gate: &'static Gate, only: Option<Subject>, view: &Results<'_>) -> Vec<Action> {
-    let evaluated: Vec<Evaluated> = match only {
+pub(crate) fn remaining(gate: &'static Step, only: Option<Subject>, view: &Evaluator<'_>) -> Vec<Action> {
+    let results: Vec<CheckResult> = match only {
         Some(node) => {
             let checks = gate.done.iter().filter(|check| check.scope.includes(node));
-            checks.map(|check| of_subject(check, view, node)).collect()
+            checks.map(|check| evaluate_subject(check, view, node)).collect()
         }
         None => gate.done.iter().flat_map(|check| view.of_check(check)).collect(),
     };
-    merged(failed(&evaluated), view)
+    merge_remedies(failures(&results), view)
 }
 
 /// Whether the step of the gate begins with the stop of a node.
-fn stops_node(gate: &Gate) -> bool {
+fn stops_node(gate: &Step) -> bool {
     gate.turn.is_some() || gate.checks.iter().any(|check| check.id == MAY_RESTART.id)
 }
 
 /// What the interrupted topics mean for every gate that stops a node. `node` stands for all that stop together.
-fn failures_of_stop(node: Subject, view: &ClusterView<'_>) -> Vec<Evaluated> {
+fn failures_of_stop(node: Subject, view: &ClusterView<'_>) -> Vec<CheckResult> {
     let has_broker = stopping(view, node).iter().any(|id| view.has_broker_role(*id));
     let checks = [(&INTERRUPTIONS_CHECKED, has_broker), (&NO_TOPIC_INTERRUPTED, view.declared.without_interruption)];
-    let evaluated = checks.into_iter().filter(|(_, applies)| *applies).map(|(check, _)| of_subject(check, view, node));
-    evaluated.filter(|it| it.finding.status != FindingStatus::Pass).collect()
+    let results =
+        checks.into_iter().filter(|(_, applies)| *applies).map(|(check, _)| evaluate_subject(check, view, node));
+    results.filter(|it| it.finding.status != FindingStatus::Pass).collect()
 }
 
-fn open(gate: &Gate, nodes: &[Subject], interruptions: Option<&Interruptions<'_>>) -> Summary {
+fn open(gate: &Step, nodes: &[Subject], interruptions: Option<&Interruptions<'_>>) -> Summary {
     let step = if gate.step.contains("{node}") { gate.step } else { "restart {node}" };
     let text = match nodes {
         [] => format!("you can {}", gate.step),

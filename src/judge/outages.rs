@@ -55,7 +55,7 @@ impl Outage {
 }
 
 /// Whether the failed nodes explain why the check has failed. Replicas of another broker need a reason of their own.
-pub(crate) fn explain(outages: &[Outage], check: &Check, view: &ClusterView<'_>) -> bool {
+pub(crate) fn outages_explain(outages: &[Outage], check: &Check, view: &ClusterView<'_>) -> bool {
     let is_down = |id: NodeId| outages.iter().any(|outage| outage.node == Some(Subject::Broker(id)));
     outages.iter().any(|outage| outage.explains(check))
         && (check.scope != Scope::Cluster || brokers_without_replicas(view).all(is_down))

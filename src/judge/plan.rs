@@ -4,12 +4,12 @@ use crate::checks::cause::CauseStatus;
 use crate::checks::shared::ZOOKEEPER_RUNS;
 use crate::checks::shared::remedies::{KEEP_DISK, RESTART_WITH_FLAG};
 use crate::checks::{Severity, rescue};
-use crate::judge::actions::{action, finished, gate_restart, merged, simple, unworded};
-use crate::judge::evaluated::Evaluated;
-use crate::judge::outages::{Outage, explain};
+use crate::judge::actions::{apply_remedy, gate_restart, merge_remedies, order_and_describe, prepare, simple};
+use crate::judge::check_result::CheckResult;
+use crate::judge::outages::{Outage, outages_explain};
+use crate::judge::placeholders::fill_advice;
 use crate::judge::problems::dangers;
 use crate::judge::recovery::start_nodes;
-use crate::judge::sentences::advice;
 use crate::probe::snapshot::ErrorKind;
 use crate::report::{Action, FindingStatus};
 use crate::signals::stop::harms::{MAY_STOP, controllers_without_flag};
@@ -17,64 +17,71 @@ use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;
 
 /// For a gate with no earlier stage.
-pub(crate) fn next(evaluated: &[Evaluated], outages: &[Outage], view: &ClusterView<'_>) -> Vec<Action> {
-    urgent(evaluated, outages, view).unwrap_or_else(|| due(evaluated, view))
+pub(crate) fn next_actions(results: &[CheckResult], outages: &[Outage], view: &ClusterView<'_>) -> Vec<Action> {
+    urgent_actions(results, outages, view).unwrap_or_else(|| due_steps(results, view))
 }
 
 /// What comes before any step: dangers, failed nodes and failed checks. `None` if there is nothing urgent.
 ///
 /// Unknown findings yield no action, because the problems name what is missing.
-pub(crate) fn urgent(evaluated: &[Evaluated], outages: &[Outage], view: &ClusterView<'_>) -> Option<Vec<Action>> {
-    let mut actions = repairs(evaluated, outages, view)?;
+pub(crate) fn urgent_actions(
+    results: &[CheckResult],
+    outages: &[Outage],
+    view: &ClusterView<'_>,
+) -> Option<Vec<Action>> {
+    let mut actions = repairs(results, outages, view)?;
     // While a danger has other remedies, the metadata that the brokers report might be wrong.
-    if dangers(evaluated).all(|danger| danger.check.remedy.id == KEEP_DISK.id) {
-        actions.extend(rescue::steps(view).into_iter().map(|(broker, remedy)| action(remedy, LOST_DISK, broker, view)));
+    if dangers(results).all(|danger| danger.check.remedy.id == KEEP_DISK.id) {
+        actions.extend(
+            rescue::steps(view).into_iter().map(|(broker, remedy)| apply_remedy(remedy, LOST_DISK, broker, view)),
+        );
     }
     Some(actions)
 }
 
-/// The topic of `explain`.
+/// The topic of `outages_explain`.
 const LOST_DISK: &str = "lost-disk";
 
-fn repairs(evaluated: &[Evaluated], outages: &[Outage], view: &ClusterView<'_>) -> Option<Vec<Action>> {
-    if dangers(evaluated).next().is_some() {
-        return Some(avert_dangers(evaluated, outages, view));
+fn repairs(results: &[CheckResult], outages: &[Outage], view: &ClusterView<'_>) -> Option<Vec<Action>> {
+    if dangers(results).next().is_some() {
+        return Some(avert_dangers(results, outages, view));
     }
     if !view.any_response() {
         return Some(Vec::new());
     }
-    let restored = restored_flags(view);
+    let restored = restore_flags(view);
     // Every step requires a healthy cluster.
     if outages.is_empty() {
-        let cures = restored.into_iter().chain(cure_failures(evaluated, view));
+        let cures = restored.into_iter().chain(cure_failures(results, view));
         return Some(cures.collect()).filter(|cures: &Vec<Action>| !cures.is_empty());
     }
     // What the failed nodes don't explain, and an election that can end the migration, don't wait for them.
-    let is_urgent = |it: &&Evaluated| {
-        let is_critical = it.check.severity() == Some(Severity::Critical) && !explain(outages, it.check, view);
+    let is_urgent = |it: &&CheckResult| {
+        let is_critical = it.check.severity() == Some(Severity::Critical) && !outages_explain(outages, it.check, view);
         is_critical || [RESTART_WITH_FLAG.id, ZOOKEEPER_RUNS.remedy.id].contains(&it.check.remedy.id)
     };
-    let urgent = restarts_first(merged(failed(evaluated).filter(is_urgent), view), view);
-    Some(restored.into_iter().chain(urgent).chain(recover_nodes(evaluated, outages, view)).collect())
+    let urgent = restarts_first(merge_remedies(failures(results).filter(is_urgent), view), view);
+    Some(restored.into_iter().chain(urgent).chain(recover_nodes(results, outages, view)).collect())
 }
 
 /// Without a leader, the next election decides whether the migration ends.
-fn restored_flags(view: &ClusterView<'_>) -> Vec<Action> {
+fn restore_flags(view: &ClusterView<'_>) -> Vec<Action> {
     let controllers = if view.live_leader().is_err() { controllers_without_flag(view) } else { Vec::new() };
     let controllers: Vec<Subject> = controllers.into_iter().map(Subject::Controller).collect();
     if controllers.is_empty() {
         return Vec::new();
     }
-    let action = unworded(&RESTART_WITH_FLAG, RESTART_WITH_FLAG.id, controllers, view);
-    permitted(&[finished(action, &RESTART_WITH_FLAG, view)], view)
+    let action = prepare(&RESTART_WITH_FLAG, RESTART_WITH_FLAG.id, controllers, view);
+    harmless_restarts(&[order_and_describe(action, &RESTART_WITH_FLAG, view)], view)
 }
 
 /// The steps that the failed checks stand for.
-pub(crate) fn due(evaluated: &[Evaluated], view: &ClusterView<'_>) -> Vec<Action> {
-    let has_condition = |it: &&Evaluated| it.finding.causes.iter().any(|cause| cause.cause.driver_condition.is_some());
-    let mut steps = merged(failed(evaluated).filter(|it| !has_condition(it)), view);
+pub(crate) fn due_steps(results: &[CheckResult], view: &ClusterView<'_>) -> Vec<Action> {
+    let has_condition =
+        |it: &&CheckResult| it.finding.causes.iter().any(|cause| cause.cause.driver_condition.is_some());
+    let mut steps = merge_remedies(failures(results).filter(|it| !has_condition(it)), view);
     if steps.is_empty() {
-        steps = failed(evaluated).filter(has_condition).map(|it| of_conditions(it, view)).collect();
+        steps = failures(results).filter(has_condition).map(|it| advise_driver_condition(it, view)).collect();
     }
     match steps.iter().position(|action| action.irreversible) {
         // The restarts that finalize the migration also remove the migration flags.
@@ -83,20 +90,20 @@ pub(crate) fn due(evaluated: &[Evaluated], view: &ClusterView<'_>) -> Vec<Action
     }
 }
 
-pub(crate) fn failed(evaluated: &[Evaluated]) -> impl Iterator<Item = &Evaluated> {
-    evaluated.iter().filter(|evaluated| evaluated.finding.status == FindingStatus::NotYet)
+pub(crate) fn failures(results: &[CheckResult]) -> impl Iterator<Item = &CheckResult> {
+    results.iter().filter(|it| it.finding.status == FindingStatus::NotYet)
 }
 
-fn avert_dangers(evaluated: &[Evaluated], outages: &[Outage], view: &ClusterView<'_>) -> Vec<Action> {
+fn avert_dangers(results: &[CheckResult], outages: &[Outage], view: &ClusterView<'_>) -> Vec<Action> {
     let (restarts, others): (Vec<_>, Vec<_>) =
-        merged(dangers(evaluated), view).into_iter().partition(|action| action.one_at_a_time);
-    let permitted = permitted(&restarts, view);
+        merge_remedies(dangers(results), view).into_iter().partition(|action| action.one_at_a_time);
+    let permitted = harmless_restarts(&restarts, view);
     if restarts.is_empty() || !permitted.is_empty() {
         return permitted.into_iter().chain(others).collect();
     }
-    let mut needed = needed_for_restart(evaluated, outages, view);
+    let mut needed = needed_for_restart(results, outages, view);
     if let Some(last) = needed.last_mut()
-        && dangers(evaluated).any(|danger| danger.check.is_guard())
+        && dangers(results).any(|danger| danger.check.is_guard())
     {
         // The danger stays until then, and its repair depends on the situation.
         last.text += " Then run kraft-check status again without delay.";
@@ -106,7 +113,7 @@ fn avert_dangers(evaluated: &[Evaluated], outages: &[Outage], view: &ClusterView
 
 /// The restarts that do no harm now, each limited to the nodes that may stop. The other gates are closed while the node
 /// has a problem.
-fn permitted(restarts: &[Action], view: &ClusterView<'_>) -> Vec<Action> {
+fn harmless_restarts(restarts: &[Action], view: &ClusterView<'_>) -> Vec<Action> {
     let may_stop = |node: &Subject| match MAY_STOP.read(view, *node) {
         Ok(may_stop) => may_stop.value,
         // A probe for a stage doesn't read topics.
@@ -120,42 +127,42 @@ fn permitted(restarts: &[Action], view: &ClusterView<'_>) -> Vec<Action> {
 }
 
 /// What must be right before a node may stop.
-fn needed_for_restart(evaluated: &[Evaluated], outages: &[Outage], view: &ClusterView<'_>) -> Vec<Action> {
+fn needed_for_restart(results: &[CheckResult], outages: &[Outage], view: &ClusterView<'_>) -> Vec<Action> {
     let start = start_nodes(outages, view);
-    if start.is_empty() { cure_failures(evaluated, view) } else { start }
+    if start.is_empty() { cure_failures(results, view) } else { start }
 }
 
 /// Restarts that do no harm come first, because the other failures can be their consequences.
-fn cure_failures(evaluated: &[Evaluated], view: &ClusterView<'_>) -> Vec<Action> {
-    let is_failure = |it: &&Evaluated| it.finding.status == FindingStatus::NotYet && it.check.severity().is_some();
-    restarts_first(merged(evaluated.iter().filter(is_failure), view), view)
+fn cure_failures(results: &[CheckResult], view: &ClusterView<'_>) -> Vec<Action> {
+    let is_failure = |it: &&CheckResult| it.finding.status == FindingStatus::NotYet && it.check.severity().is_some();
+    restarts_first(merge_remedies(results.iter().filter(is_failure), view), view)
 }
 
 fn restarts_first(actions: Vec<Action>, view: &ClusterView<'_>) -> Vec<Action> {
     let (restarts, others): (Vec<_>, Vec<_>) = actions.into_iter().partition(|action| action.one_at_a_time);
-    permitted(&restarts, view).into_iter().chain(others).collect()
+    harmless_restarts(&restarts, view).into_iter().chain(others).collect()
 }
 
 /// Starts the nodes that are down. A node that is running but doesn't respond may still have the last replicas.
-fn recover_nodes(evaluated: &[Evaluated], outages: &[Outage], view: &ClusterView<'_>) -> Vec<Action> {
+fn recover_nodes(results: &[CheckResult], outages: &[Outage], view: &ClusterView<'_>) -> Vec<Action> {
     let start = start_nodes(outages, view);
     let has_hung = !outages.is_empty() && outages.iter().filter(|outage| outage.is_down()).all(Outage::has_hung);
     let (restarts, others): (Vec<_>, Vec<_>) = start.into_iter().partition(|action| has_hung && action.one_at_a_time);
-    let permitted = permitted(&restarts, view);
-    let needed = if restarts.is_empty() || !permitted.is_empty() { permitted } else { cure_failures(evaluated, view) };
+    let permitted = harmless_restarts(&restarts, view);
+    let needed = if restarts.is_empty() || !permitted.is_empty() { permitted } else { cure_failures(results, view) };
     if needed.is_empty() && !restarts.is_empty() { restarts } else { needed.into_iter().chain(others).collect() }
 }
 
 /// For the first unmet condition of Kafka's metadata migration.
-fn of_conditions(evaluated: &Evaluated, view: &ClusterView<'_>) -> Action {
-    let confirmed = evaluated.finding.causes.iter().filter_map(|cause| match &cause.status {
+fn advise_driver_condition(result: &CheckResult, view: &ClusterView<'_>) -> Action {
+    let confirmed = result.finding.causes.iter().filter_map(|cause| match &cause.status {
         CauseStatus::Confirmed(_, nodes) => Some((cause.cause.driver_condition?, nodes)),
         _ => None,
     });
     let mut actions = confirmed.map(|(condition, nodes)| {
-        let text = advice(condition.advice, nodes, view);
+        let text = fill_advice(condition.advice, nodes, view);
         Action { nodes: nodes.clone(), ..simple(condition.id, condition.id, text) }
     });
-    let remedy = &evaluated.check.remedy;
-    actions.next().unwrap_or_else(|| simple(remedy.id, evaluated.finding.id, advice(remedy.advice, &[], view)))
+    let remedy = &result.check.remedy;
+    actions.next().unwrap_or_else(|| simple(remedy.id, result.finding.id, fill_advice(remedy.advice, &[], view)))
 }

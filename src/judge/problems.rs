@@ -6,9 +6,9 @@ use crate::checks::cause::CauseStatus;
 use crate::checks::remedy::Remedy;
 use crate::checks::shared::SAME_CLUSTER;
 use crate::checks::{Check, Severity};
-use crate::judge::evaluated::Evaluated;
-use crate::judge::outages::{Outage, explain};
-use crate::judge::sentences::advice;
+use crate::judge::check_result::CheckResult;
+use crate::judge::outages::{Outage, outages_explain};
+use crate::judge::placeholders::fill_advice;
 use crate::kafka::error::is_connection_error;
 use crate::probe::snapshot::{ErrorKind, NodeId};
 use crate::report::text::{clause, sentence};
@@ -23,25 +23,25 @@ use crate::signals::view::ClusterView;
 /// The guard against nodes of two clusters.
 const OTHER_CLUSTER: &str = "other-cluster";
 
-/// Dangers first, then by severity. `explain_unknown` adds the reasons for unknown values, which matter only if they decide.
+/// Dangers first, then by severity. `outages_explain_unknown` adds the reasons for unknown values, which matter only if they decide.
 pub(crate) fn problems(
     explain_unknown: bool,
-    evaluated: &[Evaluated],
+    results: &[CheckResult],
     outages: &[Outage],
     view: &ClusterView<'_>,
 ) -> Vec<Problem> {
-    let mut problems = of_outages(outages);
+    let mut problems = outage_problems(outages);
     let has_outage = !outages.is_empty();
     let is_down = outages.iter().any(Outage::is_down);
     // With a wrong id, the node that has this id is missing.
     let is_explained = is_down || outages.iter().any(|outage| outage.error.kind == ErrorKind::Ambiguous);
-    let explains = |check: &Check| is_explained && explain(outages, check, view);
-    let is_consequence = |it: &&Evaluated| {
+    let explains = |check: &Check| is_explained && outages_explain(outages, check, view);
+    let is_consequence = |it: &&CheckResult| {
         it.finding.status == FindingStatus::NotYet
             && it.check.severity() == Some(Severity::Critical)
             && explains(it.check)
     };
-    let consequences: Vec<&Evaluated> = evaluated.iter().filter(|it| is_down && is_consequence(it)).collect();
+    let consequences: Vec<&CheckResult> = results.iter().filter(|it| is_down && is_consequence(it)).collect();
     if let Some(first) = problems.first_mut() {
         for consequence in &consequences {
             first.severity = Severity::Critical;
@@ -56,18 +56,18 @@ pub(crate) fn problems(
         }
     }
     let is_unreachable = |node: Subject| outages.iter().any(|outage| outage.node == Some(node));
-    for danger in dangers(evaluated) {
-        add(&mut problems, of_finding(danger, danger.check.severity().unwrap_or(Severity::Critical), view));
+    for danger in dangers(results) {
+        add(&mut problems, finding_problem(danger, danger.check.severity().unwrap_or(Severity::Critical), view));
     }
-    for evaluated in evaluated.iter().filter(|it| !is_unreachable(it.finding.subject)) {
-        match evaluated.finding.status {
+    for result in results.iter().filter(|it| !is_unreachable(it.finding.subject)) {
+        match result.finding.status {
             FindingStatus::NotYet => {
-                if let Some(problem) = of_failure(evaluated, is_explained, explains, view) {
+                if let Some(problem) = failure_problem(result, is_explained, explains, view) {
                     add(&mut problems, problem);
                 }
             }
-            FindingStatus::Unknown if explain_unknown && !(has_outage && follows(evaluated.error_kind())) => {
-                add(&mut problems, of_unknown(evaluated, view));
+            FindingStatus::Unknown if explain_unknown && !(has_outage && can_follow_outage(result.error_kind())) => {
+                add(&mut problems, unknown_problem(result, view));
             }
             _ => {}
         }
@@ -85,7 +85,7 @@ pub(crate) fn problems(
             problem.message = format!("{} The same applies to {}.", problem.message, list(others));
         }
     }
-    let dangers: BTreeSet<&str> = dangers(evaluated).map(|danger| danger.finding.id).collect();
+    let dangers: BTreeSet<&str> = dangers(results).map(|danger| danger.finding.id).collect();
     problems.sort_by_key(|problem| std::cmp::Reverse((dangers.contains(problem.id), problem.severity)));
     problems
 }
@@ -94,15 +94,15 @@ const CONTROLLER_PORT: &str = "Run kraft-check where the controller port can be 
     same network. Or publish this port, and add -C ID@HOST:PORT.";
 
 /// What blocks the next step. Guards outweigh checks, and nodes of two clusters outweigh every other danger.
-pub(crate) fn dangers(evaluated: &[Evaluated]) -> impl Iterator<Item = &Evaluated> {
-    let weight = |it: &Evaluated| (it.finding.id == OTHER_CLUSTER, it.check.is_guard());
-    let blocked = || evaluated.iter().filter(|it| it.finding.status == FindingStatus::Blocked);
+pub(crate) fn dangers(results: &[CheckResult]) -> impl Iterator<Item = &CheckResult> {
+    let weight = |it: &CheckResult| (it.finding.id == OTHER_CLUSTER, it.check.is_guard());
+    let blocked = || results.iter().filter(|it| it.finding.status == FindingStatus::Blocked);
     let heaviest = blocked().map(weight).max();
     blocked().filter(move |it| Some(weight(it)) == heaviest)
 }
 
 /// One problem for all nodes with the same kind of error.
-fn of_outages(outages: &[Outage]) -> Vec<Problem> {
+fn outage_problems(outages: &[Outage]) -> Vec<Problem> {
     let mut groups: Vec<Vec<&Outage>> = Vec::new();
     for outage in outages {
         let is_alike = |other: &&Outage| {
@@ -115,10 +115,10 @@ fn of_outages(outages: &[Outage]) -> Vec<Problem> {
             None => groups.push(vec![outage]),
         }
     }
-    groups.iter().filter_map(|group| Some(of_group(group.first()?.error.kind, group))).collect()
+    groups.iter().filter_map(|group| Some(group_problem(group.first()?.error.kind, group))).collect()
 }
 
-fn of_group(kind: ErrorKind, group: &[&Outage]) -> Problem {
+fn group_problem(kind: ErrorKind, group: &[&Outage]) -> Problem {
     let nodes: Vec<Subject> = group.iter().filter_map(|outage| outage.node).collect();
     let addresses = group.iter().filter_map(|outage| Some(outage.endpoint.as_ref()?.to_string()));
     let names = if nodes.is_empty() { join(&addresses.collect::<Vec<_>>()) } else { list(&nodes) };
@@ -189,34 +189,34 @@ fn has_lost_all_brokers(outages: &[Outage], view: &ClusterView<'_>) -> bool {
 }
 
 /// `None` if the failure only means that the next step is due, or if a node that is down explains it.
-fn of_failure(
-    evaluated: &Evaluated,
+fn failure_problem(
+    result: &CheckResult,
     is_explained: bool,
     explains: impl Fn(&Check) -> bool,
     view: &ClusterView<'_>,
 ) -> Option<Problem> {
-    let severity = evaluated.check.severity().filter(|_| !explains(evaluated.check));
+    let severity = result.check.severity().filter(|_| !explains(result.check));
     if let Some(severity) = severity {
-        return Some(of_finding(evaluated, severity, view));
+        return Some(finding_problem(result, severity, view));
     }
-    let mut causes = evaluated.finding.causes.iter().filter_map(|cause| match &cause.status {
+    let mut causes = result.finding.causes.iter().filter_map(|cause| match &cause.status {
         CauseStatus::Confirmed(_, nodes) => Some((cause.cause.driver_condition?, nodes)),
         _ => None,
     });
     let (condition, nodes) = causes.next().filter(|_| !is_explained)?;
-    let problem = of_finding(evaluated, condition.severity?, view);
-    let fix = Fix::Text(advice(condition.advice, nodes, view));
+    let problem = finding_problem(result, condition.severity?, view);
+    let fix = Fix::Text(fill_advice(condition.advice, nodes, view));
     Some(Problem { id: condition.id, nodes: nodes.clone(), fix, ..problem })
 }
 
-fn of_finding(evaluated: &Evaluated, severity: Severity, view: &ClusterView<'_>) -> Problem {
-    let finding = &evaluated.finding;
-    let (remedy, _, subject) = safe_advice(evaluated, view);
-    let fix = advice(remedy.advice, &nodes_of(subject), view);
+fn finding_problem(result: &CheckResult, severity: Severity, view: &ClusterView<'_>) -> Problem {
+    let finding = &result.finding;
+    let (remedy, _, subject) = safe_advice(result, view);
+    let fix = fill_advice(remedy.advice, &nodes_of(subject), view);
     Problem {
         id: finding.id,
         check: Some(finding.id),
-        error: evaluated.error.as_deref().cloned(),
+        error: result.error.as_deref().cloned(),
         severity,
         nodes: nodes_of(finding.subject),
         clause: clause(&finding.message),
@@ -225,10 +225,10 @@ fn of_finding(evaluated: &Evaluated, severity: Severity, view: &ClusterView<'_>)
     }
 }
 
-fn of_unknown(evaluated: &Evaluated, view: &ClusterView<'_>) -> Problem {
-    let problem = of_finding(evaluated, Severity::Error, view);
-    let Some(kind) = evaluated.error_kind() else { return problem };
-    let fix = match evaluated.finding.evidence.as_ref().map(|evidence| &evidence.source) {
+fn unknown_problem(result: &CheckResult, view: &ClusterView<'_>) -> Problem {
+    let problem = finding_problem(result, Severity::Error, view);
+    let Some(kind) = result.error_kind() else { return problem };
+    let fix = match result.finding.evidence.as_ref().map(|evidence| &evidence.source) {
         // The text of the error is about Kafka's listeners.
         Some(Source::Page { url, .. }) if is_connection_error(kind) => {
             Fix::Text(format!("Make sure that {url} returns metrics within --page-timeout."))
@@ -243,7 +243,7 @@ pub(crate) fn nodes_of(subject: Subject) -> Vec<Subject> {
 }
 
 /// Whether an outage can explain why a value is unknown.
-fn follows(error_kind: Option<ErrorKind>) -> bool {
+fn can_follow_outage(error_kind: Option<ErrorKind>) -> bool {
     !matches!(error_kind, Some(ErrorKind::Ambiguous | ErrorKind::Denied | ErrorKind::NotListed))
 }
 
@@ -263,10 +263,10 @@ pub(crate) fn add_new(nodes: &mut Vec<Subject>, others: Vec<Subject>) {
     }
 }
 
-/// The remedy that applies, its topic for `explain`, and the subject. With a mistyped `-C`, some advice would delete
+/// The remedy that applies, its topic for `outages_explain`, and the subject. With a mistyped `-C`, some advice would delete
 /// another cluster's data.
-pub(crate) fn safe_advice(evaluated: &Evaluated, view: &ClusterView<'_>) -> (&'static Remedy, &'static str, Subject) {
-    let Evaluated { finding, check, .. } = evaluated;
+pub(crate) fn safe_advice(result: &CheckResult, view: &ClusterView<'_>) -> (&'static Remedy, &'static str, Subject) {
+    let CheckResult { finding, check, .. } = result;
     let cheaper = check.cheaper.as_ref().filter(|cheaper| (cheaper.only_where)(view));
     let remedy = cheaper.map_or(&check.remedy, |cheaper| &cheaper.remedy);
     if !remedy.deletes_data || !has_kraft_broker(view) && is_one_cluster(view) {

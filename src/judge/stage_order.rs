@@ -5,12 +5,12 @@
 use crate::checks::health::HEALTH;
 use crate::checks::remedy::Remedy;
 use crate::checks::shared::remedies::UPGRADE_BROKERS;
-use crate::checks::step::{BROKERS, Stage, Step};
-use crate::judge::actions::{gate_for, gate_restart, reworded, simple};
-use crate::judge::evaluated::{Evaluated, verdict};
+use crate::checks::step::{BROKERS, Milestone, Stage};
+use crate::judge::actions::{gate_for, gate_restart, simple, with_text};
+use crate::judge::check_result::{CheckResult, verdict};
+use crate::judge::evaluator::Evaluator;
 use crate::judge::outages::Outage;
-use crate::judge::plan::{due, urgent};
-use crate::judge::results::Results;
+use crate::judge::plan::{due_steps, urgent_actions};
 use crate::probe::snapshot::NodeKind;
 use crate::questions::migration::stages::earlier;
 use crate::report::{Action, EARLIER_STAGE_FIRST, PROVISION_CONTROLLERS, Verdict};
@@ -22,15 +22,15 @@ use crate::signals::view::ClusterView;
 pub(crate) fn actions(
     stage: Option<&'static Stage>,
     with_health: bool,
-    evaluated: &[Evaluated],
+    results: &[CheckResult],
     outages: &[Outage],
-    view: &Results<'_>,
+    view: &Evaluator<'_>,
 ) -> Vec<Action> {
-    if let Some(urgent) = urgent(evaluated, outages, view) {
+    if let Some(urgent) = urgent_actions(results, outages, view) {
         return urgent;
     }
-    let steps = due(evaluated, view);
-    let is_complete = || verdict(evaluated.iter().map(|it| it.finding.status)) == Verdict::Complete;
+    let steps = due_steps(results, view);
+    let is_complete = || verdict(results.iter().map(|it| it.finding.status)) == Verdict::Complete;
     if stage.is_some() && view.phase() == Phase::OnZookeeper && !is_complete() {
         let brokers = HEALTH.checks.iter().filter(|check| BROKERS.contains(&check.id));
         let of_brokers = brokers.flat_map(|check| view.of_check(check)).map(|it| it.finding.status);
@@ -43,7 +43,7 @@ pub(crate) fn actions(
     }
     let earlier_stages = || stage.into_iter().flat_map(earlier);
     let verdict_of = |earlier: &Stage| {
-        verdict(earlier.checks.iter().flat_map(|check| view.of_check(check)).map(|evaluated| evaluated.finding.status))
+        verdict(earlier.checks.iter().flat_map(|check| view.of_check(check)).map(|it| it.finding.status))
     };
     let mut required_stages = with_health.then_some(&HEALTH).into_iter().chain(earlier_stages());
     if let Some(earlier) = required_stages.find(|earlier| verdict_of(earlier) != Verdict::Complete) {
@@ -55,7 +55,7 @@ pub(crate) fn actions(
         };
         return vec![simple(EARLIER_STAGE_FIRST, id, text)];
     }
-    steps.into_iter().map(|action| with_precondition(without_late_soak(action, evaluated, view), stage, view)).collect()
+    steps.into_iter().map(|action| with_precondition(without_late_soak(action, results, view), stage, view)).collect()
 }
 
 /// For a cluster without KRaft controllers.
@@ -76,10 +76,10 @@ pub(crate) fn provision_hint(view: &ClusterView<'_>) -> Action {
 }
 
 /// Leaves the soak period out of the advice once a node has taken the step.
-fn without_late_soak(action: Action, evaluated: &[Evaluated], view: &ClusterView<'_>) -> Action {
-    let remedy = evaluated.iter().map(|it| &it.check.remedy).find(|remedy| remedy.id == action.id);
+fn without_late_soak(action: Action, results: &[CheckResult], view: &ClusterView<'_>) -> Action {
+    let remedy = results.iter().map(|it| &it.check.remedy).find(|remedy| remedy.id == action.id);
     match remedy.and_then(|remedy| remedy.soak) {
-        Some(soak) if (soak.has_begun)(view) => reworded(action, soak.once_begun, view),
+        Some(soak) if (soak.has_begun)(view) => with_text(action, soak.once_begun, view),
         _ => action,
     }
 }
@@ -92,7 +92,7 @@ fn with_precondition(action: Action, stage: Option<&Stage>, view: &ClusterView<'
     if !action.one_at_a_time || stage.is_some_and(|stage| earlier(stage).is_empty()) {
         return action;
     }
-    let is_step = |step: &&Step| step.gate.done.iter().any(|check| check.remedy.id == action.id);
+    let is_step = |step: &&Milestone| step.gate.done.iter().any(|check| check.remedy.id == action.id);
     let Some((stage, step)) = stage.and_then(|stage| Some((stage, stage.step.as_ref().filter(is_step)?))) else {
         return Action { only_if: Some(gate_restart(&action.nodes)), ..action };
     };

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::checks::Check;
-use crate::judge::evaluated::Evaluated;
+use crate::judge::check_result::CheckResult;
 use crate::probe::snapshot::{NodeId, NodeKind};
 use crate::report::summary::{Clause, Label, Summary};
 use crate::report::text::clause;
@@ -12,30 +12,35 @@ use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;
 
 /// The summary for a single node.
-pub(crate) fn of_node(node: Subject, verdict: Verdict, evaluated: &[Evaluated], problems: &[Problem]) -> Summary {
+pub(crate) fn summarize_node(
+    node: Subject,
+    verdict: Verdict,
+    results: &[CheckResult],
+    problems: &[Problem],
+) -> Summary {
     let status = decisive(verdict);
-    let is_check = |evaluated: &&Evaluated| !evaluated.check.is_guard();
-    let findings = || evaluated.iter().filter(|it| it.finding.status == status);
+    let is_check = |it: &&CheckResult| !it.check.is_guard();
+    let findings = || results.iter().filter(|it| it.finding.status == status);
     // Health checks cover the whole cluster, and come first.
-    let is_headline = |it: &&Evaluated| it.finding.subject == node && it.check.severity().is_none();
+    let is_headline = |it: &&CheckResult| it.finding.subject == node && it.check.severity().is_none();
     let finding = match verdict {
         Verdict::Blocked => findings().next(),
         _ => findings().find(is_headline).or(findings().find(is_check)),
     };
     let problem = first_clause(problems).filter(|_| verdict == Verdict::Unknown);
-    let clause = problem.or_else(|| finding.map(|evaluated| of_finding(&evaluated.finding)));
-    labelled(false, verdict, clause.unwrap_or_default())
+    let clause = problem.or_else(|| finding.map(|it| finding_clause(&it.finding)));
+    summarize(false, verdict, clause.unwrap_or_default())
 }
 
 pub(crate) fn first_clause(problems: &[Problem]) -> Option<Clause> {
     problems.first().map(|problem| Clause { text: problem.clause.clone(), about: Some(problem.id) })
 }
 
-pub(crate) fn of_finding(finding: &Finding) -> Clause {
+pub(crate) fn finding_clause(finding: &Finding) -> Clause {
     Clause { text: clause(&finding.message), about: Some(finding.id) }
 }
 
-pub(crate) fn labelled(is_health: bool, verdict: Verdict, clause: Clause) -> Summary {
+pub(crate) fn summarize(is_health: bool, verdict: Verdict, clause: Clause) -> Summary {
     let label = match verdict {
         // The text already says that something is unknown.
         Verdict::Unknown if clause.text.starts_with("can't") => return Summary::new(None, clause),
@@ -49,7 +54,7 @@ pub(crate) fn labelled(is_health: bool, verdict: Verdict, clause: Clause) -> Sum
     Summary::new(Some(Label::Verdict(label)), clause)
 }
 
-pub(crate) fn nothing_reached(view: &ClusterView<'_>) -> Option<Summary> {
+pub(crate) fn no_response(view: &ClusterView<'_>) -> Option<Summary> {
     let has_brokers = view.probe.nodes_of(NodeKind::Broker).next().is_some();
     let noun = if has_brokers { "broker" } else { "controller" };
     (!view.any_response()).then(|| Summary::new(None, Clause::new(format!("can't reach any {noun}"))))
@@ -65,38 +70,37 @@ fn decisive(verdict: Verdict) -> FindingStatus {
 }
 
 /// Describes how far the stage is: the first step that is due, or else the number of nodes that have taken it.
-pub(crate) fn stage_clause(checks: &[Check], verdict: Verdict, evaluated: &[Evaluated]) -> Option<Clause> {
-    let due = failing_clause(checks, evaluated).filter(|_| verdict == Verdict::NotYet);
+pub(crate) fn stage_clause(checks: &[Check], verdict: Verdict, results: &[CheckResult]) -> Option<Clause> {
+    let due = failing_clause(checks, results).filter(|_| verdict == Verdict::NotYet);
     let headline =
-        || checks.iter().find(|check| !check.scope.is_singleton()).and_then(|check| describe(check, evaluated));
+        || checks.iter().find(|check| !check.scope.is_singleton()).and_then(|check| describe(check, results));
     due.or_else(headline)
 }
 
 /// The first failed check that isn't a problem.
-pub(crate) fn failing_clause(checks: &[Check], evaluated: &[Evaluated]) -> Option<Clause> {
+pub(crate) fn failing_clause(checks: &[Check], results: &[CheckResult]) -> Option<Clause> {
     let has_failed = |check: &&Check| {
-        let mut findings = evaluated.iter().map(|evaluated| &evaluated.finding);
+        let mut findings = results.iter().map(|it| &it.finding);
         check.severity().is_none()
             && findings.any(|finding| finding.id == check.id && finding.status == FindingStatus::NotYet)
     };
-    let is_partly_done = |check: &&Check| !check.scope.is_singleton() && of_subjects(check, evaluated).passed > 0;
+    let is_partly_done = |check: &&Check| !check.scope.is_singleton() && count_passed(check, results).passed > 0;
     let failed = || checks.iter().filter(has_failed);
-    failed().find(is_partly_done).or(failed().next()).and_then(|check| describe(check, evaluated))
+    failed().find(is_partly_done).or(failed().next()).and_then(|check| describe(check, results))
 }
 
 /// Counts the nodes that pass the first check with several subjects.
-pub(crate) fn progress(checks: &[&Check], evaluated: &[Evaluated]) -> Option<Progress> {
+pub(crate) fn progress(checks: &[&Check], results: &[CheckResult]) -> Option<Progress> {
     let check = checks.iter().find(|check| !check.scope.is_singleton())?;
-    let has_no_subjects =
-        |evaluated: &Evaluated| evaluated.finding.id == check.id && evaluated.finding.subject == Subject::Quorum;
-    let progress = of_subjects(check, evaluated);
-    (progress.of > 0 && !evaluated.iter().any(has_no_subjects)).then_some(progress)
+    let has_no_subjects = |it: &CheckResult| it.finding.id == check.id && it.finding.subject == Subject::Quorum;
+    let progress = count_passed(check, results);
+    (progress.of > 0 && !results.iter().any(has_no_subjects)).then_some(progress)
 }
 
-fn of_subjects(check: &Check, evaluated: &[Evaluated]) -> Progress {
+fn count_passed(check: &Check, results: &[CheckResult]) -> Progress {
     // A combined node counts once, and passes if both its roles do.
     let mut passes: BTreeMap<Option<NodeId>, bool> = BTreeMap::new();
-    for finding in evaluated.iter().map(|evaluated| &evaluated.finding) {
+    for finding in results.iter().map(|it| &it.finding) {
         if finding.id == check.id && finding.status != FindingStatus::Skipped {
             *passes.entry(finding.subject.id()).or_insert(true) &= finding.status == FindingStatus::Pass;
         }
@@ -104,13 +108,13 @@ fn of_subjects(check: &Check, evaluated: &[Evaluated]) -> Progress {
     Progress { passed: passes.values().filter(|passes| **passes).count(), of: passes.len() }
 }
 
-fn describe(check: &Check, evaluated: &[Evaluated]) -> Option<Clause> {
+fn describe(check: &Check, results: &[CheckResult]) -> Option<Clause> {
     // Findings are sorted worst first.
-    let worst = evaluated.iter().map(|evaluated| &evaluated.finding).find(|finding| finding.id == check.id)?;
-    let Progress { passed, of: total } = of_subjects(check, evaluated);
+    let worst = results.iter().map(|it| &it.finding).find(|finding| finding.id == check.id)?;
+    let Progress { passed, of: total } = count_passed(check, results);
     let is_unknown = passed == 0 && worst.status == FindingStatus::Unknown;
     if is_unknown || check.scope.is_singleton() || worst.subject == Subject::Quorum || total == 1 {
-        return Some(of_finding(worst));
+        return Some(finding_clause(worst));
     }
     Some(Clause::new(format!("{} {} {}", count(passed, total), check.scope.noun(), check.predicate)))
 }

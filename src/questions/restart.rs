@@ -6,27 +6,26 @@ use crate::checks::notice::{Notice, WarningText, warn};
 use crate::checks::scope::Scope;
 use crate::checks::scope::Scope::{Controllers, KnownBrokers, Voters};
 use crate::checks::shared::MAY_RESTART;
-use crate::checks::step::Gate;
+use crate::checks::step::Step;
 use crate::checks::stop::{MAJORITY_REMAINS, NO_SHARED_PARTITION, REPLICAS_CAN_RETURN};
 use crate::checks::zookeeper::ZOOKEEPER_NOT_REACHED;
-use crate::judge::actions::merged;
-use crate::judge::evaluated::{of_subject, unknown_node, worst_first};
+use crate::judge::actions::merge_remedies;
+use crate::judge::check_result::{evaluate_subject, unknown_node, worst_first};
+use crate::judge::evaluator::Evaluator;
 use crate::judge::gate::Judged;
-use crate::judge::plan::failed;
+use crate::judge::plan::failures;
 use crate::judge::problems::dangers;
-use crate::judge::results::Results;
 use crate::probe::snapshot::Snapshot;
-use crate::questions::{Answer, Question};
+use crate::questions::{Answer, Gate};
 use crate::report::{FindingStatus, Report, Verdict};
 use crate::signals::brokers::REPORTED_CONTROLLER;
 use crate::signals::process::has_both_roles;
 use crate::signals::subject::{Subject, dedup_nodes, list};
 use crate::signals::values::ReportedController;
 
-pub static QUESTION: Question =
-    Question { only: Some(Scope::Nodes), ..Question::new(&RESTART, Answer::Nodes(restart)) };
+pub static QUESTION: Gate = Gate { only: Some(Scope::Nodes), ..Gate::new(&RESTART, Answer::Nodes(restart)) };
 
-static RESTART: Gate = Gate {
+static RESTART: Step = Step {
     id: "gate:restart",
     step: "restart a node",
     done: &[],
@@ -41,37 +40,29 @@ static RESTART: Gate = Gate {
 pub fn restart(nodes: &[Subject], snapshot: &Snapshot) -> Report {
     let mut nodes = nodes.to_vec();
     dedup_nodes(&mut nodes);
-    let view = &Results::of(snapshot).for_stop_of(&nodes);
+    let view = &Evaluator::of(snapshot).for_stop_of(&nodes);
     let known = [KnownBrokers, Controllers].map(|subjects| subjects.resolve(view)).concat();
-    let mut evaluated = Vec::new();
+    let mut results = Vec::new();
     for node in nodes.iter().copied() {
         if known.contains(&node) || node.id().is_some_and(|id| has_both_roles(view, id)) {
-            evaluated.extend([&MAY_RESTART, &REPLICAS_CAN_RETURN].map(|check| of_subject(check, view, node)));
+            results.extend([&MAY_RESTART, &REPLICAS_CAN_RETURN].map(|check| evaluate_subject(check, view, node)));
         } else {
-            evaluated.push(unknown_node(&MAY_RESTART, node));
+            results.push(unknown_node(&MAY_RESTART, node));
         }
     }
     if let Some(first) = nodes.first() {
-        evaluated.extend([&NO_SHARED_PARTITION, &MAJORITY_REMAINS].map(|check| of_subject(check, view, *first)));
+        results.extend([&NO_SHARED_PARTITION, &MAJORITY_REMAINS].map(|check| evaluate_subject(check, view, *first)));
     }
-    if evaluated.iter().any(|it| it.finding.status == FindingStatus::Blocked) {
+    if results.iter().any(|it| it.finding.status == FindingStatus::Blocked) {
         // What waiting would cure has the same cause, or doesn't matter yet.
-        evaluated.retain(|it| it.finding.status != FindingStatus::NotYet);
+        results.retain(|it| it.finding.status != FindingStatus::NotYet);
     }
-    worst_first(&mut evaluated);
-    let judged = Judged {
-        gate: &RESTART,
-        nodes,
-        is_next: true,
-        earlier: None,
-        done: None,
-        evaluated,
-        outages: Vec::new(),
-        view,
-    };
+    worst_first(&mut results);
+    let judged =
+        Judged { gate: &RESTART, nodes, is_next: true, earlier: None, done: None, results, outages: Vec::new(), view };
     judged.report(&[], |verdict, judged| match verdict {
-        Verdict::Blocked => merged(dangers(&judged.evaluated), view),
-        _ => merged(failed(&judged.evaluated), view),
+        Verdict::Blocked => merge_remedies(dangers(&judged.results), view),
+        _ => merge_remedies(failures(&judged.results), view),
     })
 }
 

@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use crate::checks::guards::GUARDS;
 use crate::checks::health::HEALTH;
+use crate::judge::check_result::verdict;
 use crate::judge::dangers;
-use crate::judge::evaluated::verdict;
-use crate::judge::results::{Results, evaluate_checks};
+use crate::judge::evaluator::{Evaluator, evaluate_checks};
 use crate::probe::snapshot::{Depth, ErrorKind, Snapshot};
 use crate::questions::migration::stages;
 use crate::questions::rollback::signals::MIGRATION_ZNODE_UNCHANGED;
@@ -31,9 +31,9 @@ const CHECK_HEALTH_AFTER: Duration = Duration::from_secs(1);
 #[must_use]
 pub fn second_probe_delay(snapshot: &Snapshot, always_twice: bool) -> Option<Duration> {
     let is_decided = || {
-        let evaluated = evaluate_checks(&stages::checks_of([&HEALTH]), true, &Results::of(snapshot), None);
-        let verdict = verdict(evaluated.iter().map(|it| it.finding.status));
-        verdict == Verdict::Complete && !evaluated.iter().any(|it| it.is_unconfirmed)
+        let results = evaluate_checks(&stages::checks_of([&HEALTH]), true, &Evaluator::of(snapshot), None);
+        let verdict = verdict(results.iter().map(|it| it.finding.status));
+        verdict == Verdict::Complete && !results.iter().any(|it| it.is_unconfirmed)
     };
     let mut nodes = snapshot.probes.iter().flat_map(|probe| &probe.nodes);
     let can_decide = snapshot.depth >= Depth::Health && nodes.any(|node| node.api_versions.result.is_ok());
@@ -64,7 +64,7 @@ pub fn early_probe_delay(snapshot: &Snapshot) -> Option<Duration> {
 /// Whether the last probe shows that changes reach ZooKeeper, or that they needn't.
 #[must_use]
 pub fn is_dual_write_settled(snapshot: &Snapshot) -> bool {
-    let results = Results::of(snapshot);
+    let results = Evaluator::of(snapshot);
     let is_active = DUAL_WRITE_ACTIVE.read(&results, Subject::Quorum);
     is_finalized(&results) || is_active.map_or_else(|it| it.error.kind == ErrorKind::NotAsked, |it| it.value)
 }

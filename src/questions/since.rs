@@ -7,12 +7,12 @@ use crate::checks::notice::{Notice, Occasion, warn};
 use crate::checks::scope::Scope;
 use crate::checks::shared::remedies::RESTORE_METADATA;
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
-use crate::judge::actions::merged;
+use crate::judge::actions::merge_remedies;
+use crate::judge::evaluator::Evaluator;
 use crate::judge::failed_requests::cluster_id;
 use crate::judge::notices::warnings;
 use crate::judge::problems::{dangers, problems};
-use crate::judge::results::Results;
-use crate::judge::summary::{first_clause, labelled};
+use crate::judge::summary::{first_clause, summarize};
 use crate::probe::snapshot::Snapshot;
 use crate::report::summary::Summary;
 use crate::report::text::format_age;
@@ -28,7 +28,7 @@ pub(crate) static NOTICES: &[Notice] = &[METADATA_LOST, NODES_NOT_COMPARED, NODE
 /// Adds what has changed since the recording. Lost topics outweigh every other answer.
 #[must_use]
 pub fn compared(mut report: Report, recorded: &Snapshot, current: &Snapshot) -> Report {
-    let view = &Results::since(recorded, current);
+    let view = &Evaluator::since(recorded, current);
     let lost = view.of_check(&RECORDED_TOPICS_KEPT);
     if dangers(&lost).next().is_none() {
         // Only the worst notice counts.
@@ -37,9 +37,15 @@ pub fn compared(mut report: Report, recorded: &Snapshot, current: &Snapshot) -> 
     }
     report.problems.splice(0..0, problems(false, &lost, &[], view));
     report.findings.splice(0..0, lost.iter().map(|it| (*it.finding).clone()));
-    let summary = labelled(false, Verdict::Blocked, first_clause(&report.problems).unwrap_or_default());
+    let summary = summarize(false, Verdict::Blocked, first_clause(&report.problems).unwrap_or_default());
     let summary = Summary { cluster: report.summary.cluster, ..summary };
-    Report { verdict: Verdict::Blocked, access_denied: false, summary, actions: merged(lost.iter(), view), ..report }
+    Report {
+        verdict: Verdict::Blocked,
+        access_denied: false,
+        summary,
+        actions: merge_remedies(lost.iter(), view),
+        ..report
+    }
 }
 
 /// Topics that are missing while the metadata log continues have been deleted.
@@ -131,7 +137,7 @@ const NODES_CHANGED: Notice = Notice {
 /// The id of the recorded cluster if it differs from that of the current one. Unknown ids don't differ.
 #[must_use]
 pub fn other_cluster(recorded: &Snapshot, current: &Snapshot) -> Option<String> {
-    let id = |snapshot: &Snapshot| cluster_id(&Results::of(snapshot));
+    let id = |snapshot: &Snapshot| cluster_id(&Evaluator::of(snapshot));
     id(recorded).zip(id(current)).filter(|(recorded, current)| recorded != current).map(|(recorded, _)| recorded)
 }
 

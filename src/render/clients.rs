@@ -6,7 +6,7 @@ use serde::Serialize;
 
 use crate::probe::snapshot::{GroupMember, Software, Timestamp};
 use crate::questions::upgrade::client_advice::summary;
-use crate::questions::upgrade::clients::{Answer, OldClients, OldRequests, for_clients};
+use crate::questions::upgrade::clients::{ClientVerdict, OldClients, OldRequests, for_clients};
 use crate::render::human::{Text, advice, instructions};
 use crate::render::json::{self, line, minute, notes, object, time, times};
 use crate::render::nagios::{plain, plugin_output};
@@ -124,7 +124,7 @@ impl ClientsReport {
             }
             Err(error) => details.push(format!("The members of consumer groups are unknown: {}.", error.message)),
         }
-        if self.clients.answer() != Answer::NoneFound {
+        if self.clients.answer() != ClientVerdict::NoneFound {
             details.extend(observed.iter().filter_map(|(id, time)| {
                 let error = time.as_ref().err()?;
                 Some(format!("Broker {id}: {}.", error.message))
@@ -149,9 +149,9 @@ impl ClientsReport {
         let members = members.as_ref().ok().map(|members| members.iter().map(json_member).collect::<Vec<_>>());
         object! {
             verdict: match self.clients.answer() {
-                Answer::NoneFound => Verdict::Complete,
-                Answer::Found => Verdict::NotYet,
-                Answer::Unknown => Verdict::Unknown,
+                ClientVerdict::NoneFound => Verdict::Complete,
+                ClientVerdict::Found => Verdict::NotYet,
+                ClientVerdict::Unknown => Verdict::Unknown,
             }
             .word(),
             summary: sanitize(&self.summary()),

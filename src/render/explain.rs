@@ -29,10 +29,10 @@ use crate::questions::migration::driver::DRIVER_STALLED;
 use crate::questions::migration::slow_stage::{SLOW_STAGE, SLOW_STAGE_FIX};
 use crate::questions::migration::stages::{self, STAGES};
 use crate::questions::upgrade::client_advice::OLD_CLIENTS;
-use crate::questions::{Answer, GATES, Question, every_check, every_notice};
+use crate::questions::{Answer, GATES, Gate, every_check, every_notice};
 use crate::render::explain::errors::{LAST_LINES, OPEN_PORTS, Texts, texts};
 use crate::report::exit::{self, EXITS, Exit};
-use crate::report::warning::WarningKind;
+use crate::report::warning::SettingsWarning;
 use crate::report::{
     BEGIN_PAUSE, CHOOSE_DIRECTION, CONTINUE_FINALIZING, EARLIER_STAGE_FIRST, Fix, PROVISION_CONTROLLERS, Problem,
     REMOVE_CONTROLLERS, STOP_ZOOKEEPER,
@@ -175,7 +175,7 @@ pub fn topics() -> Vec<Topic> {
     topics.push(slow_stage());
     topics.extend(ErrorKind::all().map(|kind| of_texts(kind.id(), Kind::Error, errors::of_error(kind))));
     topics.extend(every_notice().into_iter().map(of_notice));
-    topics.extend(WarningKind::all().map(|kind| of_texts(kind.id(), Kind::Warning, warnings::of_warning(kind))));
+    topics.extend(SettingsWarning::all().map(|kind| of_texts(kind.id(), Kind::Warning, warnings::of_warning(kind))));
     topics.extend(causes().filter_map(|(check, cause)| of_condition(check, cause)));
     topics.extend(actions());
     topics.extend(EXITS.into_iter().map(of_exit));
@@ -294,7 +294,7 @@ fn of_stage(stage: &'static Stage) -> Topic {
     }
 }
 
-fn of_gate(question: &Question) -> Topic {
+fn of_gate(question: &Gate) -> Topic {
     let step = question.summary.or(question.steps.first().map(|gate| gate.step)).unwrap_or_default();
     let node = if matches!(question.answer, Answer::Broker(_)) { "a broker" } else { "a controller" };
     Topic {

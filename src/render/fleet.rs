@@ -13,7 +13,7 @@ use crate::render::prometheus::Metrics;
 use crate::render::{Document, Row, Style, sanitize};
 use crate::report::Warning;
 use crate::report::exit::{self, Exit};
-use crate::report::warning::WarningKind;
+use crate::report::warning::SettingsWarning;
 use crate::signals::subject::join;
 
 /// Worst first. Any other exit code counts as unknown.
@@ -101,7 +101,7 @@ impl Fleet {
         warnings.extend(names.into_iter().filter(|(_, names)| names.len() > 1).map(|(id, mut names)| {
             names.sort_by(Ord::cmp);
             let message = format!("{} are the same cluster ({id}). Correct the wrong address.", join(&names));
-            Warning { id: WarningKind::ClusterRepeated.id(), subject: None, message }
+            Warning { id: SettingsWarning::ClusterRepeated.id(), subject: None, message }
         }));
         warnings
     }

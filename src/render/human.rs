@@ -13,7 +13,7 @@ use crate::render::json::minute;
 use crate::render::{Row, Style, about_settings, escape, explain, sanitize};
 use crate::report::text::{lowercase_first, sentence};
 use crate::report::{
-    Action, Finding, FindingStatus, Fix, NodeLatency, NodeStatus, Problem, Question, Report, Verdict, Warning,
+    Action, Finding, FindingStatus, Fix, NodeLatency, NodeStatus, Problem, Report, ReportKind, Verdict, Warning,
 };
 use crate::signals::quorum::UpgradeLimit;
 use crate::signals::rollback_step::Rollback;
@@ -51,7 +51,7 @@ pub(crate) fn report(report: &Report, style: Style) -> String {
     text.line("", &format!("{name}{}{recorded}{id}", headline.text));
     // A step that damages metadata must not hide its warning behind the configuration.
     let (important, warnings): (Vec<&Warning>, Vec<&Warning>) = report.warnings.iter().partition(|warning| {
-        report.question == Question::Gate
+        report.question == ReportKind::Gate
             && report.verdict == Verdict::Complete
             && warning.id == RELEASE_WITH_DEFECTS.id
     });
@@ -64,7 +64,7 @@ pub(crate) fn report(report: &Report, style: Style) -> String {
         let others = headline.other_problems(report).map(|it| format!("{} [{}]", it.message, it.id));
         text.list("Problem: ", &others.collect::<Vec<_>>(), LINES_MAX);
     }
-    let has_nodes = report.any_response && (report.question == Question::Status || style.times);
+    let has_nodes = report.any_response && (report.question == ReportKind::Status || style.times);
     if has_problem && has_nodes {
         text.text.push('\n');
     }
@@ -153,7 +153,7 @@ pub(crate) fn word(verdict: Verdict) -> &'static str {
 
 /// Only for `status`, and if the config file or a variable selected a cluster that the command line doesn't name.
 fn cluster(report: &Report) -> Option<String> {
-    let is_named = report.question == Question::Status || report.cluster_name.is_some();
+    let is_named = report.question == ReportKind::Status || report.cluster_name.is_some();
     let name = match (&report.cluster_name, &report.cluster_id) {
         (Some(name), Some(id)) => Some(format!("Cluster {name} ({id})")),
         (Some(name), None) | (None, Some(name)) => Some(format!("Cluster {name}")),
@@ -235,7 +235,7 @@ fn way_back(text: &mut Text, report: &Report) {
     let is_possible = matches!(report.rollback, Some(Rollback::Possible | Rollback::Lossy));
     let count = |mode| report.nodes.iter().filter(|node| node.mode == Some(mode)).count();
     let restarts = 2 * count(BrokerMode::Kraft) + count(BrokerMode::Migration);
-    if report.question == Question::Status && is_possible && restarts > 0 {
+    if report.question == ReportKind::Status && is_possible && restarts > 0 {
         let is_broker = |node: &&NodeStatus| matches!(node.node, Some(Subject::Broker(_)));
         let at_least =
             if report.nodes.iter().filter(is_broker).any(|node| node.mode.is_none()) { "at least " } else { "" };
@@ -250,9 +250,9 @@ fn way_back(text: &mut Text, report: &Report) {
 /// How far `metadata.version` can be upgraded, which matters from the last step on.
 fn upgrades(text: &mut Text, report: &Report) {
     let is_last_step = report.stage.is_some_and(|stage| match report.question {
-        Question::Status => stage.verdict == Verdict::Complete && stage.number + 1 >= STAGES.len(),
-        Question::Gate => matches!(report.verdict, Verdict::Complete | Verdict::Done) && stage.number == STAGES.len(),
-        Question::Stage | Question::Health => false,
+        ReportKind::Status => stage.verdict == Verdict::Complete && stage.number + 1 >= STAGES.len(),
+        ReportKind::Gate => matches!(report.verdict, Verdict::Complete | Verdict::Done) && stage.number == STAGES.len(),
+        ReportKind::Stage | ReportKind::Health => false,
     });
     // The warning says the same.
     let is_unfinished = report.warnings.iter().any(|warning| warning.id == UPGRADE_UNFINISHED.id);
@@ -268,7 +268,7 @@ fn upgrades(text: &mut Text, report: &Report) {
     };
     let limit = sentence(format!("{supporters} up to {}", level_name(*highest)));
     text.line("", &format!("The metadata.version is {}. {limit}", level_name(*current)));
-    if report.question == Question::Status && *highest < FIRST_LEVEL_OF_4 {
+    if report.question == ReportKind::Status && *highest < FIRST_LEVEL_OF_4 {
         text.line("", "Before you upgrade to Kafka 4, run kraft-check gate upgrade --to 4.4.");
     }
 }

@@ -6,7 +6,7 @@ use crate::kafka::client_properties::notes::PropertyWarning;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, EnumIter, IntoStaticStr)]
 #[strum(serialize_all = "kebab-case")]
-pub enum WarningKind {
+pub enum SettingsWarning {
     /// `./kraft-check.toml` sets a key that only counts in a file named with `--config`.
     KeyIgnored,
     /// A `KRAFT_CHECK_` variable matches no setting.
@@ -19,7 +19,7 @@ pub enum WarningKind {
     Properties(PropertyWarning),
 }
 
-impl WarningKind {
+impl SettingsWarning {
     pub fn all() -> impl Iterator<Item = Self> {
         let own_kinds = Self::iter().filter(|kind| !matches!(kind, Self::Properties(_)));
         own_kinds.chain(PropertyWarning::iter().map(Self::Properties))

@@ -23,7 +23,7 @@ use crate::probe::Address;
 use crate::probe::security::ClientSecurity;
 use crate::report::Warning;
 use crate::report::settings::{Origin, PROPERTY, Settings};
-use crate::report::warning::WarningKind;
+use crate::report::warning::SettingsWarning;
 
 const CONTROLLERS: &str = "bootstrap.controllers";
 
@@ -31,7 +31,7 @@ const CONTROLLERS: &str = "bootstrap.controllers";
 const FIRST_RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
 
 #[derive(Debug, Clone, Default)]
-pub struct ConfigNotes {
+pub struct ConfigMessages {
     pub warnings: Vec<Warning>,
     /// Messages for standard error, each with the number of `-v` that it requires.
     pub remarks: Vec<(u8, String)>,
@@ -41,7 +41,7 @@ pub struct ConfigNotes {
     pub observations: Observations,
 }
 
-impl ConfigNotes {
+impl ConfigMessages {
     /// Includes what the connections have revealed so far.
     pub fn all_warnings(&self) -> Vec<Warning> {
         let mut all = self.clone();
@@ -49,7 +49,7 @@ impl ConfigNotes {
         for observation in self.observations.all() {
             match observation {
                 Observation::ReadAsUtf8(file) => {
-                    all.warn(WarningKind::Properties(PropertyWarning::FileNotAscii), read_as_utf8(&file) + ".");
+                    all.warn(SettingsWarning::Properties(PropertyWarning::FileNotAscii), read_as_utf8(&file) + ".");
                 }
                 Observation::CommonNameUsed(host) => hosts.push(host),
             }
@@ -57,23 +57,23 @@ impl ConfigNotes {
         if !hosts.is_empty() {
             let hosts = hosts.join(", ");
             let message = format!("Certificates without subjectAltName, accepted by their common name (CN): {hosts}.");
-            all.warn(WarningKind::Properties(PropertyWarning::CommonNameUsed), message);
+            all.warn(SettingsWarning::Properties(PropertyWarning::CommonNameUsed), message);
         }
         all.warnings
     }
 
-    pub(crate) fn warn(&mut self, kind: WarningKind, message: String) {
+    pub(crate) fn warn(&mut self, kind: SettingsWarning, message: String) {
         self.warnings.push(Warning { id: kind.id(), subject: None, message });
     }
 }
 
-impl From<PropertyNotes> for ConfigNotes {
+impl From<PropertyNotes> for ConfigMessages {
     fn from(notes: PropertyNotes) -> Self {
         let PropertyNotes { warnings, remarks, secret_variables, observations } = notes;
         let mut config = Self { warnings: Vec::new(), remarks, secret_variables, observations };
         for (kind, message) in warnings {
             // These messages begin with the name of a file, which keeps its first letter.
-            config.warn(WarningKind::Properties(kind), message + ".");
+            config.warn(SettingsWarning::Properties(kind), message + ".");
         }
         config
     }
@@ -88,7 +88,7 @@ impl From<PropertiesError> for CliError {
 /// Client properties, and the settings that they can replace.
 pub(crate) struct Client {
     pub(crate) access: ClientSecurity,
-    pub(crate) notices: ConfigNotes,
+    pub(crate) notices: ConfigMessages,
     pub(crate) brokers: Vec<Address>,
     pub(crate) controllers: Vec<Address>,
     pub(crate) request_timeout: Duration,

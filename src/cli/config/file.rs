@@ -23,7 +23,7 @@ use crate::render::settings::quoted;
 use crate::report::Warning;
 use crate::report::settings::{Origin, Setting, Settings, Value};
 use crate::report::text::sentence;
-use crate::report::warning::WarningKind;
+use crate::report::warning::SettingsWarning;
 
 /// In bytes.
 const LIMIT: u64 = 1024 * 1024;
@@ -194,7 +194,7 @@ impl ConfigFile {
         let mut settings = Settings { cluster, clusters: selected, file, has_several_clusters, ..Settings::default() };
         if !ignored.is_empty() {
             let message = sentence(ignored_keys(&ignored));
-            settings.warnings.push(Warning { id: WarningKind::KeyIgnored.id(), subject: None, message });
+            settings.warnings.push(Warning { id: SettingsWarning::KeyIgnored.id(), subject: None, message });
         }
         Ok((settings, values))
     }

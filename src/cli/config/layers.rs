@@ -20,7 +20,7 @@ use crate::cli::{self, Cli, EarlyExit, default_command};
 use crate::report::Warning;
 use crate::report::settings::{Origin, PROPERTY, Setting, Settings, Value};
 use crate::report::text::sentence;
-use crate::report::warning::WarningKind;
+use crate::report::warning::SettingsWarning;
 
 /// Flags that select a cluster of the config file. They aren't keys of that file.
 const SELECTION: [&str; 2] = ["cluster", "config"];
@@ -205,7 +205,7 @@ fn short_pauses(flags: &[Flag]) -> impl Iterator<Item = Warning> {
         let Setting { key, value: Some(Value::Text(text)), origin } = &flag.setting else { return None };
         let message = format!("{}: {text} means {text} seconds. Add a unit, such as {text}h", origin.name(key));
         is_bare_number(text).then(|| Warning {
-            id: WarningKind::PauseWithoutUnit.id(),
+            id: SettingsWarning::PauseWithoutUnit.id(),
             subject: None,
             message: sentence(message),
         })
@@ -232,7 +232,7 @@ fn ignored_variables(flags: &[Flag]) -> impl Iterator<Item = Warning> {
         (!of_rehearse.is_empty())
             .then(|| format!("ignored variables of kraft-check rehearse: {}", of_rehearse.join(", "))),
     ];
-    let id = WarningKind::VariableIgnored.id();
+    let id = SettingsWarning::VariableIgnored.id();
     messages.into_iter().flatten().map(move |message| Warning { id, subject: None, message: sentence(message) })
 }
 

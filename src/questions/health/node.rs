@@ -6,16 +6,16 @@ use crate::checks::scope::Scope;
 use crate::checks::shared::remedies::{CHECK_ADDRESSES, CHECK_BROKER, CHECK_QUORUM};
 use crate::checks::step::Stage;
 use crate::checks::{Definition, Failure, Severity, check};
-use crate::judge::answer::{Answer, report};
-use crate::judge::evaluated::{of_subject, verdict, worst_first};
+use crate::judge::answer::{ReportParts, report};
+use crate::judge::check_result::{evaluate_subject, verdict, worst_first};
+use crate::judge::evaluator::Evaluator;
 use crate::judge::outages::outages;
-use crate::judge::plan;
+use crate::judge::plan::next_actions;
 use crate::judge::problems::problems;
-use crate::judge::results::Results;
-use crate::judge::summary::{first_clause, labelled};
+use crate::judge::summary::{first_clause, summarize};
 use crate::probe::snapshot::{ClusterCheck, ErrorKind, Node, NodeKind, Snapshot};
 use crate::report::summary::Clause;
-use crate::report::{FindingStatus, Question, Report, Verdict};
+use crate::report::{FindingStatus, Report, ReportKind, Verdict};
 use crate::signals::brokers::LISTED_BY_ALL_BROKERS;
 use crate::signals::configuration::configs;
 use crate::signals::leader::FETCH_MAX;
@@ -123,31 +123,31 @@ const KNOWS_LEADER: Signal<bool> = signal("leader that the controller knows", |v
 
 /// The snapshot can have other nodes.
 pub(crate) fn health_of(node: Subject, snapshot: &Snapshot) -> Report {
-    let view = &Results::of(snapshot);
+    let view = &Evaluator::of(snapshot);
     let checks = HEALTH.checks.iter().filter(|check| ["broker-answers", "controller-answers"].contains(&check.id));
     let checks = checks.chain(NODE.checks).filter(|check| check.scope.includes(node));
-    let mut evaluated: Vec<_> = checks.map(|check| of_subject(check, view, node)).collect();
+    let mut results: Vec<_> = checks.map(|check| evaluate_subject(check, view, node)).collect();
     // Another node says nothing about this one.
-    if let Some(unidentified) = evaluated.iter().position(|it| it.finding.status == FindingStatus::Unknown) {
-        evaluated = vec![evaluated.swap_remove(unidentified)];
+    if let Some(unidentified) = results.iter().position(|it| it.finding.status == FindingStatus::Unknown) {
+        results = vec![results.swap_remove(unidentified)];
     }
-    worst_first(&mut evaluated);
-    let verdict = verdict(evaluated.iter().map(|it| it.finding.status));
+    worst_first(&mut results);
+    let verdict = verdict(results.iter().map(|it| it.finding.status));
     let outages: Vec<_> = outages(view).into_iter().filter(|it| it.node.is_none_or(|other| other == node)).collect();
-    let problems = problems(verdict == Verdict::Unknown, &evaluated, &outages, view);
+    let problems = problems(verdict == Verdict::Unknown, &results, &outages, view);
     let clause =
         if verdict == Verdict::Complete { Some(Clause::new(healthy(node, view))) } else { first_clause(&problems) };
-    let answer = Answer {
-        question: Question::Health,
+    let answer = ReportParts {
+        question: ReportKind::Health,
         verdict,
-        summary: labelled(true, verdict, clause.unwrap_or_default()),
+        summary: summarize(true, verdict, clause.unwrap_or_default()),
         stage: None,
         stages: Vec::new(),
         problems,
-        actions: plan::next(&evaluated, &outages, view),
+        actions: next_actions(&results, &outages, view),
         notices: Vec::new(),
     };
-    report(answer, &[&NODE], &[node], evaluated, view)
+    report(answer, &[&NODE], &[node], results, view)
 }
 
 fn healthy(node: Subject, view: &ClusterView<'_>) -> String {

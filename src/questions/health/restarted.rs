@@ -8,7 +8,7 @@ use crate::checks::remedy::Remedy;
 use crate::checks::scope::Scope;
 use crate::checks::step::Stage;
 use crate::checks::{Definition, Failure, Severity, check};
-use crate::judge::results::Results;
+use crate::judge::evaluator::Evaluator;
 use crate::probe::snapshot::{Incarnation, NodeId, Snapshot};
 use crate::signals::process::{NOT_RESTARTED, incarnation};
 use crate::signals::subject::Subject;
@@ -40,7 +40,7 @@ pub(crate) static RESTARTED: Stage = Stage {
 
 /// The error says why the snapshot can't prove a later restart.
 pub(crate) fn former_processes(nodes: &[Subject], before: &Snapshot) -> Result<BTreeMap<NodeId, Incarnation>, String> {
-    let view = &Results::of(before);
+    let view = &Evaluator::of(before);
     let ids = nodes.iter().filter_map(|node| Some((node, node.id()?)));
     ids.map(|(node, id)| match incarnation(view, id) {
         _ if !view.has_broker_role(id) && !view.known_controllers.contains(&id) => Err(format!("it has no {node}")),

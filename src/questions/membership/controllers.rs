@@ -5,13 +5,13 @@ use crate::checks::remedy::Remedy;
 use crate::checks::scope::Scope::Controllers;
 use crate::checks::shared::remedies::KEEP_DISK;
 use crate::checks::shared::{MAY_RESTART, QUORUM_HAS_LEADER, VOTER_HAS_DISK};
-use crate::checks::step::Gate;
+use crate::checks::step::Step;
 use crate::checks::stop::MAJORITY_REMAINS;
 use crate::checks::{Check, Definition, Failure, Severity, check};
-use crate::judge::actions::{self, gate_command, gate_restart};
+use crate::judge::actions::{apply_remedy, gate_command, gate_restart};
+use crate::judge::evaluator::Evaluator;
 use crate::judge::gate::Judged;
-use crate::judge::plan;
-use crate::judge::results::Results;
+use crate::judge::plan::next_actions;
 use crate::probe::snapshot::Snapshot;
 use crate::questions::membership::changes::{add_voter, format_again, format_observer, new_member};
 use crate::questions::membership::removal::{
@@ -19,7 +19,7 @@ use crate::questions::membership::removal::{
 };
 use crate::questions::membership::remove_broker::remove_broker;
 use crate::questions::membership::signals::{FETCHES, IS_KNOWN, IS_NO_BROKER, OBSERVES, VOTES};
-use crate::questions::{Answer, Question};
+use crate::questions::{Answer, Gate};
 use crate::report::text::lowercase_first;
 use crate::report::{Action, Report, Verdict};
 use crate::signals::Signal;
@@ -30,18 +30,16 @@ use crate::signals::stop::last_copy::LAST_COPIES;
 use crate::signals::subject::{Member, Subject};
 use crate::signals::view::ClusterView;
 
-pub static ADD: Question = Question::new(
-    &ADD_CONTROLLER,
-    Answer::Controller(|member, snapshot| membership(&ADD_CONTROLLER, member, snapshot)),
-);
-pub static REMOVE: Question = Question::new(
+pub static ADD: Gate =
+    Gate::new(&ADD_CONTROLLER, Answer::Controller(|member, snapshot| membership(&ADD_CONTROLLER, member, snapshot)));
+pub static REMOVE: Gate = Gate::new(
     &REMOVE_CONTROLLER,
     Answer::Controller(|member, snapshot| {
-        let is_combined = has_both_roles(&Results::of(snapshot), member.id);
+        let is_combined = has_both_roles(&Evaluator::of(snapshot), member.id);
         if is_combined { remove_broker(member.id, snapshot) } else { membership(&REMOVE_CONTROLLER, member, snapshot) }
     }),
 );
-pub static REPLACE: Question = Question::new(
+pub static REPLACE: Gate = Gate::new(
     &REPLACE_CONTROLLER,
     Answer::Controller(|member, snapshot| membership(&REPLACE_CONTROLLER, member, snapshot)),
 );
@@ -49,19 +47,19 @@ pub static REPLACE: Question = Question::new(
 /// The topic that explains all steps.
 const GUIDE: &str = "controllers";
 
-pub fn membership(gate: &'static Gate, member: &Member, snapshot: &Snapshot) -> Report {
-    let view = &Results::of(snapshot).for_address(member.endpoint.clone());
+pub fn membership(gate: &'static Step, member: &Member, snapshot: &Snapshot) -> Report {
+    let view = &Evaluator::of(snapshot).for_address(member.endpoint.clone());
     let node = Subject::Controller(member.id);
     let judged = Judged::about(gate, node, view);
     judged.report(&[], |verdict, judged| match verdict {
         Verdict::Done => Vec::new(),
         Verdict::Complete => steps(gate, member, view),
-        _ => plan::next(&judged.evaluated, &judged.outages, view),
+        _ => next_actions(&judged.results, &judged.outages, view),
     })
 }
 
 /// A replaced controller leaves the quorum and joins again, because two voters can't have the same id.
-fn steps(gate: &'static Gate, member: &Member, view: &ClusterView<'_>) -> Vec<Action> {
+fn steps(gate: &'static Step, member: &Member, view: &ClusterView<'_>) -> Vec<Action> {
     let node = Subject::Controller(member.id);
     let holds = |signal: Signal<bool>| signal.read(view, node).is_ok_and(|it| it.value);
     let (is_running, is_new) = (holds(FETCHES), holds(OBSERVES));
@@ -79,7 +77,7 @@ fn steps(gate: &'static Gate, member: &Member, view: &ClusterView<'_>) -> Vec<Ac
     let is_sequence = gate.id == REPLACE_CONTROLLER.id;
     let needed: Vec<&Remedy> = remedies.into_iter().filter_map(|(is_needed, it)| is_needed.then_some(it)).collect();
     let action = |(index, remedy): (usize, &&Remedy)| {
-        let mut action = actions::action(remedy, GUIDE, node, view);
+        let mut action = apply_remedy(remedy, GUIDE, node, view);
         if remedy.id == STOP_CONTROLLER.id && gate.id == REPLACE_CONTROLLER.id && holds(VOTES) {
             let text = lowercase_first(&action.text);
             action.text =
@@ -135,7 +133,7 @@ pub(crate) const FORMAT_AGAIN: Remedy = Remedy::new(
 )
 .commands(format_again);
 
-pub static ADD_CONTROLLER: Gate = Gate {
+pub static ADD_CONTROLLER: Step = Step {
     id: "gate:add-controller",
     step: "add {node}",
     done: &[VOTES_NOW, VOTER_HAS_DISK],
@@ -180,7 +178,7 @@ pub static ADD_CONTROLLER: Gate = Gate {
     turn: None,
 };
 
-pub static REMOVE_CONTROLLER: Gate = Gate {
+pub static REMOVE_CONTROLLER: Step = Step {
     id: "gate:remove-controller",
     step: "remove {node}",
     done: &[LEFT_QUORUM, STOPPED],
@@ -198,7 +196,7 @@ pub static REMOVE_CONTROLLER: Gate = Gate {
 };
 
 /// Also for a static quorum, so this works during a migration.
-pub static REPLACE_CONTROLLER: Gate = Gate {
+pub static REPLACE_CONTROLLER: Step = Step {
     id: "gate:replace-controller",
     step: "replace {node}",
     done: &[],

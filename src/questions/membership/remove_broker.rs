@@ -7,18 +7,18 @@ use crate::checks::remedy::Remedy;
 use crate::checks::scope::Scope;
 use crate::checks::shared::remedies::{START_NODE, WAIT_FOR_REASSIGNMENT};
 use crate::checks::shared::{MAY_RESTART, QUORUM_HAS_LEADER};
-use crate::checks::step::Gate;
+use crate::checks::step::Step;
 use crate::checks::{Check, Definition, Failure, Severity, check};
-use crate::judge::actions::{self, action};
+use crate::judge::actions::apply_remedy;
+use crate::judge::evaluator::Evaluator;
 use crate::judge::gate::Judged;
-use crate::judge::plan;
-use crate::judge::results::Results;
+use crate::judge::plan::next_actions;
 use crate::kafka::releases::metadata_version::level;
 use crate::probe::snapshot::{ErrorKind, NodeId, Snapshot};
 use crate::questions::membership::removal::{
     CAN_CHANGE, LEFT_QUORUM, NO_ONLY_REPLICA, NOT_THE_ONLY_VOTER, REMOVE_VOTER, STOPS_FIRST, is_one_of_two_voters,
 };
-use crate::questions::{Answer, Question};
+use crate::questions::{Answer, Gate};
 use crate::report::{Action, Report, Verdict};
 use crate::signals::process::has_both_roles;
 use crate::signals::releases::metadata_version;
@@ -29,9 +29,9 @@ use crate::signals::values::Phase;
 use crate::signals::view::ClusterView;
 use crate::signals::{Measurement, Signal, broker_id, measured, signal, unknown};
 
-pub static QUESTION: Question = Question::new(&REMOVE_BROKER, Answer::Broker(remove_broker));
+pub static QUESTION: Gate = Gate::new(&REMOVE_BROKER, Answer::Broker(remove_broker));
 
-static REMOVE_BROKER: Gate = Gate {
+static REMOVE_BROKER: Step = Step {
     id: "gate:remove-broker",
     step: "remove {node}",
     done: &[UNREGISTERED, EMPTY, NOT_A_CONTROLLER],
@@ -42,7 +42,7 @@ static REMOVE_BROKER: Gate = Gate {
 };
 
 /// For a combined node that still votes.
-static REMOVE_NODE: Gate = Gate {
+static REMOVE_NODE: Step = Step {
     id: REMOVE_BROKER.id,
     step: "remove {node}",
     done: &[UNREGISTERED, EMPTY, LEFT_QUORUM],
@@ -193,7 +193,7 @@ const UNREGISTER: Remedy =
         .commands(unregister);
 
 pub(crate) fn remove_broker(id: NodeId, snapshot: &Snapshot) -> Report {
-    let (view, node) = (&Results::of(snapshot), Subject::Broker(id));
+    let (view, node) = (&Evaluator::of(snapshot), Subject::Broker(id));
     let votes = view.voters.contains(&id) && has_both_roles(view, id);
     let gate = if votes { &REMOVE_NODE } else { &REMOVE_BROKER };
     Judged::about(gate, node, view).report(&[], |verdict, judged| match verdict {
@@ -210,14 +210,14 @@ pub(crate) fn remove_broker(id: NodeId, snapshot: &Snapshot) -> Report {
                 ),
             ];
             let steps = steps.into_iter().filter(|(_, is_needed)| *is_needed);
-            steps.map(|(remedy, _)| action(remedy, "broker-removed", node, view)).collect()
+            steps.map(|(remedy, _)| apply_remedy(remedy, "broker-removed", node, view)).collect()
         }
         _ => {
-            let actions = plan::next(&judged.evaluated, &judged.outages, view);
+            let actions = next_actions(&judged.results, &judged.outages, view);
             let has_too_few = actions.iter().any(|action| action.id == ADD_BROKER);
             let is_moving = REASSIGNMENTS.at_least(1).holds(view, node).is_ok_and(|is_moving| is_moving.value);
             let possible = |action: Action| match action.id == MOVE_REPLICAS.id {
-                true if is_moving => Some(actions::action(&WAIT_FOR_REASSIGNMENT, "no-reassignment", node, view)),
+                true if is_moving => Some(apply_remedy(&WAIT_FOR_REASSIGNMENT, "no-reassignment", node, view)),
                 true if has_too_few => None,
                 _ => Some(action),
             };

@@ -3,9 +3,9 @@
 use crate::checks::health::HEALTH;
 use crate::checks::step::Stage;
 use crate::judge::actions::simple;
-use crate::judge::evaluated::Evaluated;
+use crate::judge::check_result::CheckResult;
+use crate::judge::evaluator::{Evaluator, evaluate_checks};
 use crate::judge::outages::Outage;
-use crate::judge::results::{Results, evaluate_checks};
 use crate::judge::stage_order;
 use crate::probe::snapshot::{Endpoint, NodeId, NodeKind};
 use crate::questions::migration::changes::{format_command, new_controller};
@@ -19,10 +19,10 @@ pub(crate) fn next_actions(
     stage: &'static Stage,
     besides: &[&'static Stage],
     outages: &[Outage],
-    view: &Results<'_>,
+    view: &Evaluator<'_>,
 ) -> Vec<Action> {
-    let evaluated = evaluate_stage(stage, besides, view);
-    let actions = stage_order::actions(Some(stage), has_health(besides), &evaluated, outages, view);
+    let results = evaluate_stage(stage, besides, view);
+    let actions = stage_order::actions(Some(stage), has_health(besides), &results, outages, view);
     match (actions.as_slice(), earlier(stage).last()) {
         ([Action { id: EARLIER_STAGE_FIRST, .. }], Some(previous)) => {
             let earlier_actions = next_actions(previous, besides, outages, view);
@@ -38,7 +38,11 @@ pub(crate) fn tables(stage: &'static Stage, besides: &[&'static Stage]) -> Vec<&
     [stage].into_iter().chain(earlier(stage).iter().rev()).chain(besides.iter().copied()).collect()
 }
 
-pub(crate) fn evaluate_stage(stage: &'static Stage, besides: &[&'static Stage], view: &Results<'_>) -> Vec<Evaluated> {
+pub(crate) fn evaluate_stage(
+    stage: &'static Stage,
+    besides: &[&'static Stage],
+    view: &Evaluator<'_>,
+) -> Vec<CheckResult> {
     evaluate_checks(&checks_of(tables(stage, besides)), has_health(besides), view, None)
 }
 

@@ -1,9 +1,9 @@
 //! Position of the cluster relative to a stage. Depends on broker modes and the migration state, never on a verdict.
 
 use crate::checks::scope::Scope;
-use crate::checks::step::{Stage, Step};
-use crate::judge::evaluated::{Evaluated, verdict};
-use crate::judge::results::{Results, evaluate_checks};
+use crate::checks::step::{Milestone, Stage};
+use crate::judge::check_result::{CheckResult, verdict};
+use crate::judge::evaluator::{Evaluator, evaluate_checks};
 use crate::questions::migration::position;
 use crate::questions::migration::stages::{self, STAGES, checks_of, earlier, next};
 use crate::report::{Position, StageStatus, Verdict};
@@ -60,7 +60,7 @@ impl ObservedProgress {
     }
 
     /// Whether any known subject is ahead of this step, and whether any is behind.
-    fn around(&self, step: &Step) -> (bool, bool) {
+    fn around(&self, step: &Milestone) -> (bool, bool) {
         let (broker, state) = (step.brokers, step.state);
         let modes = || self.brokers.iter().flatten();
         let is_ahead = modes().any(|(lower, _)| *lower > broker) || self.state.is_some_and(|(lower, _)| lower > state);
@@ -69,7 +69,7 @@ impl ObservedProgress {
     }
 
     /// Whether any subject has taken this step.
-    fn begun(&self, step: &Step) -> Option<bool> {
+    fn begun(&self, step: &Milestone) -> Option<bool> {
         let has_mode = |mode: &Option<_>| mode.and_then(|(lower, upper)| reached(lower, upper, step.brokers));
         match (step.state, step.brokers) {
             (ZkMigrationState::PostMigration, _) => {
@@ -100,15 +100,16 @@ fn any(values: impl Iterator<Item = Option<bool>>) -> Option<bool> {
 /// `None` for health. The verdict leaves health checks out.
 pub(crate) fn stage_status(
     stage: &'static Stage,
-    evaluated: &[Evaluated],
+    results: &[CheckResult],
     view: &ClusterView<'_>,
 ) -> Option<StageStatus> {
     stage.step.as_ref()?;
-    let is_relevant = |it: &&Evaluated| it.check.is_guard() || stage.checks.iter().any(|other| other.id == it.check.id);
-    let certain = evaluated.iter().filter(|evaluated| !evaluated.is_doubt).filter(is_relevant);
-    let verdict = match verdict(certain.map(|evaluated| evaluated.finding.status)) {
+    let is_relevant =
+        |it: &&CheckResult| it.check.is_guard() || stage.checks.iter().any(|other| other.id == it.check.id);
+    let certain = results.iter().filter(|it| !it.is_doubt).filter(is_relevant);
+    let verdict = match verdict(certain.map(|it| it.finding.status)) {
         // A failed health check has skipped these doubts, but it doesn't count here.
-        Verdict::Complete if evaluated.iter().any(|evaluated| evaluated.is_doubt) => Verdict::Unknown,
+        Verdict::Complete if results.iter().any(|it| it.is_doubt) => Verdict::Unknown,
         verdict => verdict,
     };
     Some(StageStatus {
@@ -120,6 +121,6 @@ pub(crate) fn stage_status(
     })
 }
 
-pub(crate) fn status_of(stage: &'static Stage, view: &Results<'_>) -> Option<StageStatus> {
+pub(crate) fn status_of(stage: &'static Stage, view: &Evaluator<'_>) -> Option<StageStatus> {
     stage_status(stage, &evaluate_checks(&checks_of([stage]), false, view, None), view)
 }

@@ -3,23 +3,23 @@
 use std::time::Duration;
 
 use crate::judge::actions::simple;
-use crate::judge::summary::labelled;
+use crate::judge::summary::summarize;
 use crate::probe::snapshot::{Snapshot, Timestamp};
 use crate::questions::migration::complete::evaluate;
 use crate::questions::migration::stages::brokers_migrated::BROKERS_MIGRATED;
 use crate::report::summary::Clause;
 use crate::report::text::{format_age, lowercase_first, minute};
-use crate::report::{Action, BEGIN_PAUSE, Question, Report, Verdict};
+use crate::report::{Action, BEGIN_PAUSE, Report, ReportKind, Verdict};
 
 /// The pause before the migration is finalized. Restarts don't matter.
 #[derive(Debug, Clone)]
-pub struct Pause {
+pub struct SoakPeriod {
     pub required: Duration,
     /// When all brokers ran KRaft, and the id of their cluster.
     pub proof: (Timestamp, String),
 }
 
-impl Pause {
+impl SoakPeriod {
     /// # Errors
     /// Returns the reason if the recording proves nothing.
     pub fn since(recorded: &Snapshot, required: Duration) -> Result<Self, String> {
@@ -74,10 +74,10 @@ pub fn without_proof(report: Report, reason: &str, command: String) -> Report {
 
 /// A gate whose steps are done needs no pause any more.
 fn is_open(report: &Report) -> bool {
-    report.question == Question::Gate && report.verdict == Verdict::Complete
+    report.question == ReportKind::Gate && report.verdict == Verdict::Complete
 }
 
 fn closed(report: Report, reason: String) -> Report {
-    let summary = labelled(false, Verdict::NotYet, Clause::new(reason));
+    let summary = summarize(false, Verdict::NotYet, Clause::new(reason));
     Report { verdict: Verdict::NotYet, actions: Vec::new(), summary, ..report }
 }

@@ -8,7 +8,7 @@ pub mod finalized;
 pub mod quorum_provisioned;
 
 use crate::checks::health::HEALTH;
-use crate::checks::step::{Gate, Stage};
+use crate::checks::step::{Stage, Step};
 use crate::checks::{Check, unique};
 use crate::questions::membership::dynamic_quorum::QUORUM_DYNAMIC;
 use crate::questions::migration::stages::brokers_in_migration::BROKERS_IN_MIGRATION;
@@ -42,7 +42,7 @@ pub fn checks_of(tables: impl IntoIterator<Item = &'static Stage>) -> Vec<&'stat
 
 /// The previous checks, those of the gate, and the health checks that its steps need.
 #[must_use]
-pub fn checks_of_gate(previous: Option<&'static Stage>, gate: &'static Gate) -> Vec<&'static Check> {
+pub fn checks_of_gate(previous: Option<&'static Stage>, gate: &'static Step) -> Vec<&'static Check> {
     let is_needed = |check: &&Check| gate.health.iter().any(|ids| ids.contains(&check.id));
     let health = HEALTH.checks.iter().filter(is_needed);
     unique(previous.into_iter().flat_map(|stage| stage.checks).chain(gate.checks).chain(health))

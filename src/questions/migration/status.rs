@@ -5,11 +5,11 @@ use std::time::Duration;
 use crate::checks::health::HEALTH;
 use crate::checks::step::Stage;
 use crate::judge::actions::simple;
-use crate::judge::answer::{Answer, report};
-use crate::judge::evaluated::Evaluated;
+use crate::judge::answer::{ReportParts, report};
+use crate::judge::check_result::CheckResult;
+use crate::judge::evaluator::Evaluator;
 use crate::judge::outages::{Outage, outages};
-use crate::judge::results::Results;
-use crate::judge::summary::{count, first_clause, labelled, nothing_reached, stage_clause};
+use crate::judge::summary::{count, first_clause, no_response, stage_clause, summarize};
 use crate::judge::{problems, stage_order};
 use crate::probe::snapshot::{Depth, Snapshot};
 use crate::questions::migration::direction::forward_or_back;
@@ -22,7 +22,7 @@ use crate::questions::migration::stages::{self, STAGES};
 use crate::questions::migration::status_checks::{CONTROLLER_KEEPS_FLAG, STATUS};
 use crate::report::summary::{Clause, Label, Summary};
 use crate::report::{
-    Action, CONTINUE_FINALIZING, FindingStatus, Position, Problem, Question, Report, STOP_ZOOKEEPER, StageStatus,
+    Action, CONTINUE_FINALIZING, FindingStatus, Position, Problem, Report, ReportKind, STOP_ZOOKEEPER, StageStatus,
     Verdict,
 };
 use crate::signals::brokers::{BROKER_MODE, all_in_mode};
@@ -36,12 +36,12 @@ use crate::signals::view::ClusterView;
 /// Includes the health checks if the snapshot is deep enough.
 #[must_use]
 pub fn status(snapshot: &Snapshot, slow_after: Option<Duration>) -> Report {
-    let view = &Results::of(snapshot);
+    let view = &Evaluator::of(snapshot);
     let stages: Vec<StageStatus> = STAGES.iter().filter_map(|stage| status_of(stage, view)).collect();
     let place = place(&stages, view);
     let current = current_stage(place, &stages);
     let besides: &[&'static Stage] = if snapshot.depth >= Depth::Health { &[&HEALTH, &STATUS] } else { &[&STATUS] };
-    let evaluated = evaluate_stage(current, besides, view);
+    let results = evaluate_stage(current, besides, view);
     let outages = outages(view);
     let is_known = !matches!(place, MigrationPlace::Unknown) && view.any_response();
     let has_stage = match place {
@@ -49,15 +49,15 @@ pub fn status(snapshot: &Snapshot, slow_after: Option<Duration>) -> Report {
         MigrationPlace::OnKraft => MIGRATION_STATE.read(view, Subject::Quorum).is_ok(),
         MigrationPlace::In(_) | MigrationPlace::Unknown => is_known,
     };
-    let stage = stage_status(current, &evaluated, view).filter(|_| has_stage && is_known);
+    let stage = stage_status(current, &results, view).filter(|_| has_stage && is_known);
     let is_unknown = !is_known || stage.is_some_and(|stage| stage.verdict == Verdict::Unknown);
-    let mut problems = problems::problems(is_unknown, &evaluated, &outages, view);
+    let mut problems = problems::problems(is_unknown, &results, &outages, view);
     // What `health` needs and can't read isn't healthy. Hidden topics can hide partitions without a leader, for example.
-    let hidden: Vec<Evaluated> = if problems.is_empty() {
+    let hidden: Vec<CheckResult> = if problems.is_empty() {
         let results = besides.iter().flat_map(|table| table.checks).flat_map(|check| view.of_check(check));
         // Before the migration, there are no controllers.
         let is_relevant =
-            |it: &Evaluated| !matches!(place, MigrationPlace::NotStarted) || !it.check.scope.is_about_controllers();
+            |it: &CheckResult| !matches!(place, MigrationPlace::NotStarted) || !it.check.scope.is_about_controllers();
         results.filter(|it| it.finding.status == FindingStatus::Unknown && is_relevant(it)).collect()
     } else {
         Vec::new()
@@ -73,7 +73,7 @@ pub fn status(snapshot: &Snapshot, slow_after: Option<Duration>) -> Report {
         _ => Vec::new(),
     };
     problems.extend(problems::problems(false, &blockers, &[], view));
-    let is_blocked = evaluated.iter().any(|evaluated| evaluated.finding.status == FindingStatus::Blocked);
+    let is_blocked = results.iter().any(|it| it.finding.status == FindingStatus::Blocked);
     let is_undecided = has_hidden_values
         || !outages.is_empty() && outages.iter().all(Outage::responds_as_broker)
         || stage.is_some_and(|stage| stage.verdict == Verdict::Unknown) && outages.is_empty();
@@ -96,17 +96,17 @@ pub fn status(snapshot: &Snapshot, slow_after: Option<Duration>) -> Report {
         },
         _ => next_actions(current, besides, &outages, view),
     };
-    let answer = Answer {
-        question: Question::Status,
+    let answer = ReportParts {
+        question: ReportKind::Status,
         verdict,
-        summary: summary(place, stage, verdict, &evaluated, &problems, view),
+        summary: summary(place, stage, verdict, &results, &problems, view),
         stages: stages.iter().map(|stage| (stage.id, stage.verdict)).collect(),
         stage,
         problems,
         actions: forward_or_back(next, view),
         notices: Vec::new(),
     };
-    report(answer, &tables(current, besides), &[], evaluated, view)
+    report(answer, &tables(current, besides), &[], results, view)
 }
 
 fn current_stage(place: MigrationPlace, stages: &[StageStatus]) -> &'static Stage {
@@ -130,10 +130,10 @@ fn finalize_or_return(problem: &Problem) -> Action {
     simple(id, id, text)
 }
 
-fn next_gate_blockers(stage: &Stage, view: &Results<'_>) -> Vec<Evaluated> {
+fn next_gate_blockers(stage: &Stage, view: &Evaluator<'_>) -> Vec<CheckResult> {
     let next_step = stages::next(stage).and_then(|next| next.step.as_ref());
     let checks = next_step.map_or(&[][..], |step| step.gate.checks);
-    let fails = |it: &Evaluated| matches!(it.finding.status, FindingStatus::Blocked | FindingStatus::NotYet);
+    let fails = |it: &CheckResult| matches!(it.finding.status, FindingStatus::Blocked | FindingStatus::NotYet);
     checks.iter().flat_map(|check| view.of_check(check)).filter(fails).collect()
 }
 
@@ -162,11 +162,11 @@ fn summary(
     place: MigrationPlace,
     stage: Option<StageStatus>,
     verdict: Verdict,
-    evaluated: &[Evaluated],
+    results: &[CheckResult],
     problems: &[Problem],
     view: &ClusterView<'_>,
 ) -> Summary {
-    if let Some(summary) = nothing_reached(view) {
+    if let Some(summary) = no_response(view) {
         return summary;
     }
     let first_problem = first_clause(problems).unwrap_or_default();
@@ -179,7 +179,7 @@ fn summary(
         }
     };
     match (place, stage) {
-        _ if verdict == Verdict::Blocked => labelled(true, verdict, first_problem),
+        _ if verdict == Verdict::Blocked => summarize(true, verdict, first_problem),
         (MigrationPlace::NotStarted, _) => {
             let text = match release_to_replace(view) {
                 Some(release) => format!("Kafka {release} can't migrate to KRaft, so upgrade to 3.9 first"),
@@ -190,10 +190,10 @@ fn summary(
         (MigrationPlace::OnKraft, _) if verdict == Verdict::Complete => {
             Summary::new(None, Clause::new(finished_summary(view)))
         }
-        (MigrationPlace::OnKraft, _) => labelled(true, verdict, first_problem),
+        (MigrationPlace::OnKraft, _) => summarize(true, verdict, first_problem),
         (_, Some(stage)) if stage.verdict != Verdict::Unknown || has_known_broker(view) => {
             let table = STAGES.iter().find(|other| other.id == stage.id);
-            let clause = stage_clause(table.map_or(&[], |it| it.checks), stage.verdict, evaluated).unwrap_or_default();
+            let clause = stage_clause(table.map_or(&[], |it| it.checks), stage.verdict, results).unwrap_or_default();
             let complete = if stage.verdict == Verdict::Complete { ", is complete" } else { "" };
             let leader = view.live_leader().map(|leader| Subject::Controller(leader.id()));
             if leader.is_ok_and(|leader| RUNS_KAFKA_4.read(view, leader).is_ok_and(|it| it.value)) {
@@ -205,7 +205,7 @@ fn summary(
                 at(format!("Stage {} of {}, {}{complete}", stage.number, STAGES.len(), stage.id), clause)
             }
         }
-        _ if verdict == Verdict::NotYet => labelled(true, verdict, first_problem),
+        _ if verdict == Verdict::NotYet => summarize(true, verdict, first_problem),
         _ => at("Can't determine the stage".to_owned(), first_problem),
     }
 }

@@ -7,14 +7,14 @@ use crate::checks::manual_steps::{
 use crate::checks::notice::{Notice, warn};
 use crate::checks::remedy::{Remedy, Targets};
 use crate::checks::scope::Scope::{ExpectedBrokers, Quorum};
-use crate::checks::step::{BROKERS, CONTROLLERS, Gate, Turn, turn};
+use crate::checks::step::{BROKERS, CONTROLLERS, Step, Turn, turn};
 use crate::checks::zookeeper::ZOOKEEPER_GETS_CHANGES;
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
 use crate::judge::actions::{gate_for, simple};
+use crate::judge::evaluator::Evaluator;
 use crate::judge::gate::{Judged, done_by, done_by_all, remaining};
 use crate::judge::outages::Outage;
-use crate::judge::plan;
-use crate::judge::results::Results;
+use crate::judge::plan::next_actions;
 use crate::probe::snapshot::{Depth, ErrorKind, NodeKind, Snapshot};
 use crate::questions::migration::stages::checks_of_gate;
 use crate::questions::migration::status_checks::CONTROLLER_KEEPS_FLAG;
@@ -25,7 +25,7 @@ use crate::questions::rollback::signals::{
     CONTROLLERS_STOPPED, MIGRATION_ZNODE_UNCHANGED, MISSING_IN_ZOOKEEPER, ON_PLAIN_ZOOKEEPER, ROLLBACK_STEP_KNOWN,
     STOPPED_ON_PURPOSE, TURN_TO_GO_BACK, WITHOUT_KRAFT_CONTROLLER,
 };
-use crate::questions::{Answer, Question};
+use crate::questions::{Answer, Gate};
 use crate::report::text::sentence;
 use crate::report::{Action, REMOVE_CONTROLLERS, Report, Verdict};
 use crate::signals::brokers::BROKER_MODE;
@@ -37,7 +37,7 @@ use crate::signals::values::{BrokerMode, ZkMigrationState};
 use crate::signals::view::ClusterView;
 use crate::signals::zookeeper::{commands_by_hand, requires_login};
 
-pub static QUESTION: Question = Question {
+pub static QUESTION: Gate = Gate {
     steps: &ROLLBACK,
     summary: Some("take the next step back to ZooKeeper"),
     only: Some(ExpectedBrokers),
@@ -48,7 +48,7 @@ pub static QUESTION: Question = Question {
 /// `only` asks whether this broker may be stopped now.
 #[must_use]
 pub fn rollback(only: Option<Subject>, snapshot: &Snapshot) -> Report {
-    let view = &Results::of(snapshot);
+    let view = &Evaluator::of(snapshot);
     let step = rollback_step(view).ok();
     let gate = step.map_or(&ROLLBACK[0], rollback_gate);
     let checks = if step.is_some() { checks_of_gate(None, gate) } else { vec![&STEP_KNOWN] };
@@ -65,7 +65,7 @@ pub fn rollback(only: Option<Subject>, snapshot: &Snapshot) -> Report {
         (Verdict::Complete, _) => steps(gate, only, view),
         _ => match by_hand(view).filter(|_| verdict == Verdict::Unknown && only.is_none()) {
             Some(by_hand) => vec![by_hand],
-            None => plan::next(&judged.evaluated, &judged.outages, view),
+            None => next_actions(&judged.results, &judged.outages, view),
         },
     })
 }
@@ -78,7 +78,7 @@ fn is_unexpected(outage: &Outage, step: Option<RollbackStep>, view: &ClusterView
     !is_controller || matches!(step, Some(RollbackStep::LeaveKraft | RollbackStep::StopControllers))
 }
 
-fn steps(gate: &'static Gate, only: Option<Subject>, view: &Results<'_>) -> Vec<Action> {
+fn steps(gate: &'static Step, only: Option<Subject>, view: &Evaluator<'_>) -> Vec<Action> {
     // The answer for one node is this precondition.
     let with_precondition = |action: Action| match only {
         None if action.one_at_a_time => {
@@ -134,9 +134,9 @@ pub(crate) const ZOOKEEPER_LOGIN: &str = "Check /controller and /migration by ha
     KAFKA_OPTS=-Djava.security.auth.login.config=FILE.";
 
 /// In the order of the steps.
-static ROLLBACK: [Gate; 4] = [LEAVE_KRAFT, STOP_CONTROLLERS, DELETE_ZNODES, LEAVE_MIGRATION];
+static ROLLBACK: [Step; 4] = [LEAVE_KRAFT, STOP_CONTROLLERS, DELETE_ZNODES, LEAVE_MIGRATION];
 
-fn rollback_gate(step: RollbackStep) -> &'static Gate {
+fn rollback_gate(step: RollbackStep) -> &'static Step {
     let [leave_kraft, stop_controllers, delete_znodes, leave_migration] = &ROLLBACK;
     match step {
         RollbackStep::LeaveKraft => leave_kraft,
@@ -146,7 +146,7 @@ fn rollback_gate(step: RollbackStep) -> &'static Gate {
     }
 }
 
-const LEAVE_KRAFT: Gate = Gate {
+const LEAVE_KRAFT: Step = Step {
     id: ID,
     step: "take step 1 of 4 back to ZooKeeper: restart the KRaft brokers in migration mode",
     done: &[BROKER_LEFT_KRAFT],
@@ -179,7 +179,7 @@ const LEAVE_KRAFT: Gate = Gate {
     turn: Some(TURN),
 };
 
-const STOP_CONTROLLERS: Gate = Gate {
+const STOP_CONTROLLERS: Step = Step {
     id: ID,
     step: "take step 2 of 4 back to ZooKeeper: stop all controllers",
     done: &[ALL_CONTROLLERS_STOPPED],
@@ -189,7 +189,7 @@ const STOP_CONTROLLERS: Gate = Gate {
     turn: Some(TURN),
 };
 
-const DELETE_ZNODES: Gate = Gate {
+const DELETE_ZNODES: Step = Step {
     id: ID,
     step: "take step 3 of 4 back to ZooKeeper: delete /controller and /migration",
     done: &[check(Definition {
@@ -254,7 +254,7 @@ const DELETE_ZNODES: Gate = Gate {
     turn: Some(TURN),
 };
 
-const LEAVE_MIGRATION: Gate = Gate {
+const LEAVE_MIGRATION: Step = Step {
     id: ID,
     step: "take the last step back to ZooKeeper: restart the brokers without the migration flag",
     done: &[check(Definition {

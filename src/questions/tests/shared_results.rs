@@ -2,7 +2,7 @@
 
 use crate::checks::Check;
 use crate::checks::health::HEALTH;
-use crate::judge::results::is_same;
+use crate::judge::evaluator::is_same;
 use crate::questions::GATES;
 use crate::questions::migration::stages::STAGES;
 use crate::questions::migration::status_checks::STATUS;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use crate::judge::actions::simple;
 use crate::probe::snapshot::{ErrorKind, NodeId};
-use crate::questions::upgrade::clients::{Answer, OldClients, OldRequests, Sender};
+use crate::questions::upgrade::clients::{ClientVerdict, OldClients, OldRequests, Sender};
 use crate::report::Action;
 use crate::report::text::format_age;
 use crate::signals::subject::{Subject, join, list};
@@ -19,7 +19,7 @@ const SARAMA: &str = "Go programs must replace github.com/Shopify/sarama by gith
 pub fn summary(clients: &OldClients) -> String {
     let OldClients { target, requests, .. } = clients;
     match clients.answer() {
-        Answer::Found => {
+        ClientVerdict::Found => {
             let count = clients.count();
             let plural = if count == 1 { "" } else { "s" };
             let will = if requests.iter().all(|old| old.none_since.is_some()) { "might" } else { "will" };
@@ -28,14 +28,14 @@ pub fn summary(clients: &OldClients) -> String {
                 "Some {senders} {will} stop working on Kafka {target}: {brokers} received {count} old request{plural}."
             )
         }
-        Answer::NoneFound => {
+        ClientVerdict::NoneFound => {
             let time = clients.shortest().map(|(_, time)| format_age(time)).unwrap_or_default();
             format!("Kafka {target} supports all client requests of the last {time}.")
         }
-        Answer::Unknown if let Some((endpoint, error)) = &clients.outage => {
+        ClientVerdict::Unknown if let Some((endpoint, error)) = &clients.outage => {
             format!("Unknown: {endpoint}: {}.", error.message)
         }
-        Answer::Unknown => match clients.shortest() {
+        ClientVerdict::Unknown => match clients.shortest() {
             Some((id, time)) => {
                 let (time, required) = (format_age(time), format_age(clients.required));
                 format!("Unknown: broker {id} has counted requests for {time}, but --observed requires {required}.")
@@ -84,9 +84,9 @@ fn senders(requests: &[OldRequests]) -> String {
 /// `None` if there is nothing to do.
 pub fn action(clients: &OldClients) -> Option<Action> {
     let (text, commands) = match clients.answer() {
-        Answer::NoneFound => return None,
-        Answer::Found => upgrade_clients(clients),
-        Answer::Unknown => (complete_observation(clients)?, Vec::new()),
+        ClientVerdict::NoneFound => return None,
+        ClientVerdict::Found => upgrade_clients(clients),
+        ClientVerdict::Unknown => (complete_observation(clients)?, Vec::new()),
     };
     let nodes = clients.brokers().into_iter().map(Subject::Broker).collect();
     Some(Action { nodes, commands, ..simple(OLD_CLIENTS, OLD_CLIENTS, text) })

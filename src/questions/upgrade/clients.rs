@@ -89,7 +89,7 @@ pub struct OldRequests {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Answer {
+pub enum ClientVerdict {
     /// No broker received an old request for the required time.
     NoneFound,
     Found,
@@ -116,15 +116,15 @@ pub struct OldClients {
 }
 
 impl OldClients {
-    pub fn answer(&self) -> Answer {
+    pub fn answer(&self) -> ClientVerdict {
         let is_long_enough =
             |observed: &Result<Duration, Error>| observed.as_ref().is_ok_and(|it| *it >= self.required);
         if !self.requests.is_empty() {
-            Answer::Found
+            ClientVerdict::Found
         } else if !self.observed.is_empty() && self.observed.values().all(is_long_enough) {
-            Answer::NoneFound
+            ClientVerdict::NoneFound
         } else {
-            Answer::Unknown
+            ClientVerdict::Unknown
         }
     }
 
@@ -338,9 +338,9 @@ fn log_via(responses: &Responses<'_>, requests: &[OldRequests]) -> Option<String
 pub fn for_clients(clients: &OldClients) -> &'static Exit {
     let mut errors = clients.observed.values().filter_map(|time| time.as_ref().err());
     match clients.answer() {
-        Answer::NoneFound => &COMPLETE,
-        Answer::Found => &NOT_YET,
-        Answer::Unknown if errors.any(|error| error.kind.is_access_denied()) => &DENIED,
-        Answer::Unknown => &UNKNOWN,
+        ClientVerdict::NoneFound => &COMPLETE,
+        ClientVerdict::Found => &NOT_YET,
+        ClientVerdict::Unknown if errors.any(|error| error.kind.is_access_denied()) => &DENIED,
+        ClientVerdict::Unknown => &UNKNOWN,
     }
 }

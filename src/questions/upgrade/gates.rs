@@ -1,11 +1,11 @@
 //! The way to a newer release of Kafka.
 
 use crate::checks::scope::Scope;
-use crate::checks::step::Gate;
+use crate::checks::step::Step;
 use crate::judge::actions::gate_command;
+use crate::judge::evaluator::Evaluator;
 use crate::judge::gate::{Judged, done_by, done_by_all, remaining};
-use crate::judge::plan;
-use crate::judge::results::Results;
+use crate::judge::plan::next_actions;
 use crate::kafka::TargetRelease;
 use crate::kafka::releases::changed_settings::defect;
 use crate::probe::snapshot::{Depth, Snapshot};
@@ -13,16 +13,16 @@ use crate::questions::migration::stages::checks_of_gate;
 use crate::questions::upgrade::old_clients::with_old_clients;
 use crate::questions::upgrade::to_kafka_3_9::{INSTALL_3_9, UPGRADE_TO_3_9};
 use crate::questions::upgrade::to_kafka_4::{INSTALL_RELEASE, UPGRADE_ID, UPGRADE_NODE};
-use crate::questions::{Answer, Question};
+use crate::questions::{Answer, Gate};
 use crate::report::{Action, Report, Verdict};
 use crate::signals::releases::running;
 use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;
 
-pub static UPGRADE: Question = Question {
+pub static UPGRADE: Gate = Gate {
     only: Some(Scope::Nodes),
     depth: Depth::Upgrade,
-    ..Question::new(
+    ..Gate::new(
         &crate::questions::upgrade::to_kafka_4::UPGRADE,
         Answer::Release(|to, only, snapshot| {
             let gate =
@@ -33,9 +33,9 @@ pub static UPGRADE: Question = Question {
 };
 
 /// The last step, which can't be undone.
-pub static FINALIZE_UPGRADE: Question = Question {
+pub static FINALIZE_UPGRADE: Gate = Gate {
     depth: Depth::Upgrade,
-    ..Question::new(
+    ..Gate::new(
         &crate::questions::upgrade::to_kafka_4::FINALIZE_UPGRADE,
         Answer::Cluster(|only, snapshot| {
             upgrade(&crate::questions::upgrade::to_kafka_4::FINALIZE_UPGRADE, None, only, snapshot)
@@ -45,8 +45,8 @@ pub static FINALIZE_UPGRADE: Question = Question {
 
 /// `only` asks whether this node may get the new release now. Without `to`, the newest release of a node counts.
 #[must_use]
-pub fn upgrade(gate: &'static Gate, to: Option<TargetRelease>, only: Option<Subject>, snapshot: &Snapshot) -> Report {
-    let view = &Results::of(snapshot).for_upgrade(to);
+pub fn upgrade(gate: &'static Step, to: Option<TargetRelease>, only: Option<Subject>, snapshot: &Snapshot) -> Report {
+    let view = &Evaluator::of(snapshot).for_upgrade(to);
     let done = match only {
         Some(node) => done_by(gate, node, view),
         None => done_by_all(gate.done, view),
@@ -57,7 +57,7 @@ pub fn upgrade(gate: &'static Gate, to: Option<TargetRelease>, only: Option<Subj
         Verdict::Complete => {
             remaining(gate, only, view).into_iter().map(|action| with_precondition(action, only, view)).collect()
         }
-        _ => plan::next(&judged.evaluated, &judged.outages, view),
+        _ => next_actions(&judged.results, &judged.outages, view),
     });
     let Some(to) = to.filter(|_| report.verdict != Verdict::Done) else { return report };
     // Kafka 3.9 accepts all clients, and Kafka 4 has already refused old ones.

@@ -1,12 +1,12 @@
 //! Whether the next step of an upgrade to Kafka 4 may be taken now.
 
 use crate::checks::Severity;
-use crate::judge::evaluated::finding;
-use crate::judge::summary::{first_clause, labelled};
+use crate::judge::check_result::finding;
+use crate::judge::summary::{first_clause, summarize};
 use crate::kafka::TargetRelease;
 use crate::probe::snapshot::Snapshot;
 use crate::questions::upgrade::client_advice::{self, OLD_CLIENTS};
-use crate::questions::upgrade::clients::{Answer, OBSERVED, find_old_clients};
+use crate::questions::upgrade::clients::{ClientVerdict, OBSERVED, find_old_clients};
 use crate::report::text::clause;
 use crate::report::{Action, FindingStatus, Fix, Problem, Report, Verdict, Warning};
 use crate::signals::subject::Subject;
@@ -15,13 +15,13 @@ use crate::signals::subject::Subject;
 pub(crate) fn with_old_clients(mut report: Report, to: TargetRelease, snapshot: &Snapshot) -> Report {
     let clients = find_old_clients(snapshot, None, to, OBSERVED);
     let warning = match clients.answer() {
-        Answer::NoneFound => None,
-        Answer::Found if report.only.is_none() && !snapshot.expected.accepts_defects => {
+        ClientVerdict::NoneFound => None,
+        ClientVerdict::Found if report.only.is_none() && !snapshot.expected.accepts_defects => {
             let action = client_advice::action(&clients);
             return closed_by(Verdict::Blocked, client_advice::summary(&clients), action, report);
         }
-        Answer::Found => Some(client_advice::summary(&clients)),
-        Answer::Unknown
+        ClientVerdict::Found => Some(client_advice::summary(&clients)),
+        ClientVerdict::Unknown
             if report.verdict == Verdict::Complete
                 && report.only.is_none()
                 && !snapshot.expected.accepts_defects
@@ -30,7 +30,7 @@ pub(crate) fn with_old_clients(mut report: Report, to: TargetRelease, snapshot: 
             let message = format!("Can't check broker {id} for old clients: {}.", error.message);
             return closed_by(Verdict::Unknown, message, client_advice::action(&clients), report);
         }
-        Answer::Unknown => client_advice::not_checked(&clients).filter(|_| report.only.is_none()),
+        ClientVerdict::Unknown => client_advice::not_checked(&clients).filter(|_| report.only.is_none()),
     };
     let warning = warning.filter(|_| report.verdict == Verdict::Complete);
     report.warnings.extend(warning.map(|message| Warning { id: OLD_CLIENTS, subject: None, message }));
@@ -64,7 +64,7 @@ fn closed_by(verdict: Verdict, message: String, action: Option<Action>, mut repo
         report.problems.push(problem);
     } else {
         report.problems.insert(0, problem);
-        report.summary = labelled(false, verdict, first_clause(&report.problems).unwrap_or_default());
+        report.summary = summarize(false, verdict, first_clause(&report.problems).unwrap_or_default());
         report.verdict = verdict;
         report.access_denied = false;
     }

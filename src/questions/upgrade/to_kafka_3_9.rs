@@ -8,7 +8,7 @@ use crate::checks::manual_steps::{BROKER_CONFIGURATION, KAFKA_VERSION};
 use crate::checks::remedy::{ConfigChange, Remedy};
 use crate::checks::scope::Scope::{KnownBrokers, Nodes};
 use crate::checks::shared::{MAY_RESTART, NO_BROKER_FORGOTTEN};
-use crate::checks::step::{BROKERS, CONTROLLERS, Gate, Turn};
+use crate::checks::step::{BROKERS, CONTROLLERS, Step, Turn};
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::kafka::releases::changed_settings::is_set;
 use crate::questions::health::releases::UPGRADES_LIMITED;
@@ -28,7 +28,7 @@ use crate::signals::view::ClusterView;
 /// The action that installs the new release.
 pub(crate) const INSTALL_3_9: &str = "install-3-9";
 
-pub static UPGRADE_TO_3_9: Gate = Gate {
+pub static UPGRADE_TO_3_9: Step = Step {
     id: "gate:upgrade",
     step: "start the nodes with the new release",
     done: &[RUNS_3_9, PROTOCOL_RAISED, NO_BROKER_FORGOTTEN],

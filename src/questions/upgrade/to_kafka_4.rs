@@ -8,7 +8,7 @@ use crate::checks::remedy::Remedy;
 use crate::checks::scope::Scope::{Cluster, Nodes, Quorum};
 use crate::checks::shared::remedies::KEEP_MIN_ISR;
 use crate::checks::shared::{MAY_RESTART, NO_BROKER_FORGOTTEN};
-use crate::checks::step::{BROKERS, CONTROLLERS, Gate, Turn, turn};
+use crate::checks::step::{BROKERS, CONTROLLERS, Step, Turn, turn};
 use crate::checks::stop::{MAJORITY_REMAINS, REPLICAS_CAN_RETURN};
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::probe::snapshot::ErrorKind;
@@ -34,7 +34,7 @@ pub(crate) const UPGRADE_NODE: &str = "upgrade-node";
 const CURE_FIRST: &str =
     "Don't start a node with the new release before that, because its repair can need the old one.";
 
-pub static UPGRADE: Gate = Gate {
+pub static UPGRADE: Step = Step {
     id: "gate:upgrade",
     step: "start the nodes with the new release",
     done: &[NODE_UPGRADED, NO_BROKER_FORGOTTEN],
@@ -258,7 +258,7 @@ const RAISE_METADATA_VERSION: Remedy =
         .irreversible()
         .commands(raise_features);
 
-pub static FINALIZE_UPGRADE: Gate = Gate {
+pub static FINALIZE_UPGRADE: Step = Step {
     id: "gate:finalize-upgrade",
     step: "finalize the upgrade, which can't be undone",
     done: &[METADATA_VERSION_NEWEST, NO_BROKER_FORGOTTEN],

@@ -4,7 +4,7 @@ use crate::checks::documentation::{SASL, TLS};
 use crate::checks::manual_steps::ManualStep;
 use crate::kafka::client_properties::notes::PropertyWarning;
 use crate::render::explain::errors::{CERTIFICATE_NAMES, Texts, texts};
-use crate::report::warning::WarningKind;
+use crate::report::warning::SettingsWarning;
 
 const VARIABLES: &ManualStep = &ManualStep {
     command: "env | grep ^KRAFT_CHECK_",
@@ -15,34 +15,34 @@ const SETTINGS: &ManualStep = &ManualStep {
     shows: "Shows the effective configuration, and where each value comes from.",
 };
 
-pub(crate) fn of_warning(kind: WarningKind) -> Texts {
+pub(crate) fn of_warning(kind: SettingsWarning) -> Texts {
     match kind {
-        WarningKind::KeyIgnored => texts(
+        SettingsWarning::KeyIgnored => texts(
             "kraft-check ignores hooks, output files, outside credentials and weaker encryption in ./kraft-check.toml, \
              which could be anyone's file.",
             &[SETTINGS],
             "If you trust the file, add --config kraft-check.toml.",
             None,
         ),
-        WarningKind::VariableIgnored => texts(
+        SettingsWarning::VariableIgnored => texts(
             "An environment variable starts with KRAFT_CHECK_ but matches no setting.",
             &[VARIABLES, SETTINGS],
             "Correct or remove the variable. In Kubernetes, set enableServiceLinks: false if a service has this name.",
             None,
         ),
-        WarningKind::ClusterRepeated => texts(
+        SettingsWarning::ClusterRepeated => texts(
             "Two clusters of the config file have the same cluster id, so another cluster was never checked.",
             &[],
             "Correct the address of the copied table in the config file.",
             None,
         ),
-        WarningKind::PauseWithoutUnit => texts(
+        SettingsWarning::PauseWithoutUnit => texts(
             "A number without a unit means seconds, which is too short for this pause.",
             &[],
             "Add a unit, such as 72h or 14d.",
             None,
         ),
-        WarningKind::Properties(kind) => of_properties(kind),
+        SettingsWarning::Properties(kind) => of_properties(kind),
     }
 }
 

@@ -14,7 +14,7 @@ use kraft_check::render::explain::output::{Stages, Topics};
 use kraft_check::render::explain::{Kind, find, topics};
 use kraft_check::render::{Document, Format, Style, render};
 use kraft_check::report::exit::{self, EXITS};
-use kraft_check::report::warning::WarningKind;
+use kraft_check::report::warning::SettingsWarning;
 use kraft_check::report::{CHOOSE_DIRECTION, EARLIER_STAGE_FIRST, PROVISION_CONTROLLERS, STOP_ZOOKEEPER};
 
 use crate::binary::run;
@@ -31,7 +31,7 @@ fn defined() -> BTreeSet<&'static str> {
     ids.extend(checks().flat_map(|check| check.causes).filter_map(|cause| Some(cause.driver_condition?.id)));
     ids.extend(ErrorKind::all().map(ErrorKind::id));
     ids.extend(every_notice().iter().map(|notice| notice.id));
-    ids.extend(WarningKind::all().map(WarningKind::id));
+    ids.extend(SettingsWarning::all().map(SettingsWarning::id));
     ids.extend(EXITS.map(|exit| exit.name));
     ids.extend([EARLIER_STAGE_FIRST, SLOW_STAGE]);
     ids.extend([CHOOSE_DIRECTION, PROVISION_CONTROLLERS, STOP_ZOOKEEPER].map(|(id, _)| id));

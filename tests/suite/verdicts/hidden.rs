@@ -16,7 +16,7 @@ use kraft_check::questions::migration::complete::evaluate_tables;
 use kraft_check::questions::migration::stages::all;
 use kraft_check::questions::migration::status::status;
 use kraft_check::questions::rollback::gate::rollback;
-use kraft_check::questions::{self, GATES};
+use kraft_check::questions::{self, GATES, Gate};
 use kraft_check::report::Report;
 use kraft_check::report::exit::{BLOCKED, COMPLETE, DONE, UNKNOWN, for_report};
 use kraft_check::signals::subject::{Member, Subject};
@@ -79,7 +79,7 @@ fn of_stage(stage: &'static Stage) -> Vec<Question> {
     )
 }
 
-fn of_gate(question: &'static questions::Question) -> Vec<Question> {
+fn of_gate(question: &'static Gate) -> Vec<Question> {
     let command = format!("gate {}", question.name());
     let accepts = |node| question.only.is_some_and(|nodes| nodes.includes(node));
     match question.answer {

@@ -6,7 +6,7 @@ use kraft_check::questions::membership::dynamic_quorum::QUORUM_DYNAMIC;
 use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::status::status;
 use kraft_check::questions::restart::restart;
-use kraft_check::questions::{Answer, Question};
+use kraft_check::questions::{Answer, Gate};
 use kraft_check::report::{Report, Verdict};
 use kraft_check::signals::subject::{Member, Subject};
 use kraft_check::simulator::Fault;
@@ -18,7 +18,7 @@ const DYNAMIC: &str = "upgrade-finalized";
 const STATIC: &str = "kafka-4-installed";
 const MIGRATING: &str = "broker-1-on-kraft";
 
-fn ask(question: &Question, id: NodeId, snapshot: &Snapshot) -> Report {
+fn ask(question: &Gate, id: NodeId, snapshot: &Snapshot) -> Report {
     let Answer::Controller(answer) = question.answer else { panic!("{question:?}") };
     let report = answer(&Member { id, endpoint: None }, snapshot);
     matches_schema(&report, "membership");
@@ -26,7 +26,7 @@ fn ask(question: &Question, id: NodeId, snapshot: &Snapshot) -> Report {
 }
 
 /// The verdict and the ids of the actions.
-fn answer(question: &Question, id: NodeId, snapshot: &Snapshot) -> (Verdict, Vec<&'static str>) {
+fn answer(question: &Gate, id: NodeId, snapshot: &Snapshot) -> (Verdict, Vec<&'static str>) {
     let report = ask(question, id, snapshot);
     (report.verdict, report.actions.iter().map(|action| action.id).collect())
 }

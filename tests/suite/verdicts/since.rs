@@ -5,7 +5,7 @@ use std::time::Duration;
 use kraft_check::probe::snapshot::log::MetadataLog;
 use kraft_check::probe::snapshot::{Node, Quorum, Snapshot, Timestamp};
 use kraft_check::questions::migration::gates::gate;
-use kraft_check::questions::migration::soak::Pause;
+use kraft_check::questions::migration::soak::SoakPeriod;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::status::status;
 use kraft_check::questions::since::compared;
@@ -30,7 +30,7 @@ fn open(current: &Snapshot) -> Report {
 }
 
 fn soak(report: Report, recorded: &Snapshot, required: Duration) -> Result<Report, String> {
-    Pause::since(recorded, required)?.enforce(report)
+    SoakPeriod::since(recorded, required)?.enforce(report)
 }
 
 #[tokio::test(start_paused = true)]

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use kraft_check::checks::step::Gate;
+use kraft_check::checks::step::Step;
 use kraft_check::kafka::model::{DEFAULT_CONFIG, STATIC_BROKER_CONFIG};
 use kraft_check::kafka::releases::{REFUSED, Refused};
 use kraft_check::kafka::{Error, ErrorKind, TargetRelease};
@@ -17,7 +17,8 @@ use kraft_check::questions::upgrade::to_kafka_4::{FINALIZE_UPGRADE, UPGRADE};
 use kraft_check::render::explain;
 use kraft_check::report::{Report, Verdict};
 use kraft_check::signals::subject::Subject;
-use kraft_check::simulator::{Cluster, Fault, NodeFault, SharedCluster, Version, phases};
+use kraft_check::simulator::phases::phases;
+use kraft_check::simulator::{Cluster, Fault, NodeFault, SharedCluster, Version};
 
 use crate::simulated::{Fate, Simulated, cluster, plan, two_probes};
 use crate::verdicts::gates::matches_schema;
@@ -51,7 +52,7 @@ pub(crate) async fn snapshot(phase: &str, faults: &[(NodeId, Fault)]) -> Snapsho
     two_probes(&Arc::new(ConnectionPool::new(network)), &plan, &Expected::default()).await
 }
 
-fn judge(gate: &'static Gate, to: &str, snapshot: &Snapshot) -> Report {
+fn judge(gate: &'static Step, to: &str, snapshot: &Snapshot) -> Report {
     let to: Option<TargetRelease> = (!to.is_empty()).then(|| to.parse().expect("a release"));
     let report = upgrade(gate, to, None, snapshot);
     matches_schema(&report, "upgrade");

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use kraft_check::cli::config::client::ConfigNotes;
+use kraft_check::cli::config::client::ConfigMessages;
 use kraft_check::cli::config::{Live, Waiting};
 use kraft_check::commands::{Goal, Waiter};
 use kraft_check::probe::Plan;
@@ -15,10 +15,11 @@ use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::wait::event::{Event, EventKind, Listener, ProgressChange, WaitProgress};
 use kraft_check::questions::wait::{INTERVAL, Next, Rules};
 use kraft_check::render::{Format, Style, json, render};
-use kraft_check::report::exit::{Exit, for_report};
+use kraft_check::report::exit::{self, Exit, for_report};
 use kraft_check::report::wait::{WaitEnd, WaitSummary};
-use kraft_check::report::{Report, Verdict, exit};
-use kraft_check::simulator::{Cluster, Fault, Mode, NodeFault, SharedCluster, Version, phases};
+use kraft_check::report::{Report, Verdict};
+use kraft_check::simulator::phases::phases;
+use kraft_check::simulator::{Cluster, Fault, Mode, NodeFault, SharedCluster, Version};
 use tokio::time::{Instant, advance, sleep};
 
 use crate::answers::RULES;
@@ -117,7 +118,7 @@ async fn wait_with(
 ) -> FinishedWait {
     let live = Live {
         access: ClientSecurity::default(),
-        notices: ConfigNotes::default(),
+        notices: ConfigMessages::default(),
         plan,
         expected: Expected {
             brokers: Some(BROKERS.into()),
@@ -204,7 +205,7 @@ fn timeout_between_two_probes_keeps_the_last_confirmed_result() {
         for timeout_ms in (8_000..10_000).step_by(100) {
             let live = Live {
                 access: ClientSecurity::default(),
-                notices: ConfigNotes::default(),
+                notices: ConfigMessages::default(),
                 plan: content_plan(&BROKERS.into(), &CONTROLLERS.into(), false),
                 expected: Expected { brokers: Some(BROKERS.into()), ..Expected::default() },
                 timeout: Duration::from_secs(30),

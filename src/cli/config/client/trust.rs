@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use crate::cli::config::client::{ConfigNotes, find};
+use crate::cli::config::client::{ConfigMessages, find};
 use crate::cli::config::file::{LOCAL_FILE, ignored_keys, scope};
 use crate::cli::config::{CliError, config_error, metrics_endpoints};
 use crate::kafka::client_properties::config_providers::Scope;
@@ -15,7 +15,7 @@ use crate::probe::Plan;
 use crate::probe::security::PageSecurity;
 use crate::report::settings::{PROPERTY, Settings};
 use crate::report::text::sentence;
-use crate::report::warning::WarningKind;
+use crate::report::warning::SettingsWarning;
 
 const PROTOCOL: &str = "security.protocol";
 const ALGORITHM: &str = "ssl.endpoint.identification.algorithm";
@@ -79,9 +79,9 @@ impl<'a> Logins<'a> {
         (!keys.is_empty()).then(|| ignored_keys(&keys))
     }
 
-    pub(crate) fn add_warning(&self, mut notes: ConfigNotes) -> ConfigNotes {
+    pub(crate) fn add_warning(&self, mut notes: ConfigMessages) -> ConfigMessages {
         if let Some(message) = self.warning() {
-            notes.warn(WarningKind::KeyIgnored, sentence(message));
+            notes.warn(SettingsWarning::KeyIgnored, sentence(message));
         }
         notes
     }

@@ -16,7 +16,7 @@ use crate::checks::shared::{
     BROKER_IN_EXPECTED_CLUSTER, BROKER_LISTS_OTHERS, BROKERS_KNOWN, DUAL_WRITE_WORKS, NO_BROKER_FORGOTTEN,
     NO_UNEXPECTED_BROKER, QUORUM_HAS_LEADER, SAME_CLUSTER,
 };
-use crate::checks::step::{BROKERS, CONTROLLERS, Gate, Stage, Step, Turn, turn};
+use crate::checks::step::{BROKERS, CONTROLLERS, Milestone, Stage, Step, Turn, turn};
 use crate::checks::zookeeper::MIGRATION_ZNODE_NOT_CHECKED;
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::probe::snapshot::NodeId;
@@ -102,10 +102,14 @@ pub const BROKERS_IN_MIGRATION: Stage = Stage {
         ),
     ],
     notices: &[],
-    step: Some(Step { gate: &ENTER_MIGRATION, brokers: BrokerMode::Migration, state: ZkMigrationState::Migration }),
+    step: Some(Milestone {
+        gate: &ENTER_MIGRATION,
+        brokers: BrokerMode::Migration,
+        state: ZkMigrationState::Migration,
+    }),
 };
 
-pub static ENTER_MIGRATION: Gate = Gate {
+pub static ENTER_MIGRATION: Step = Step {
     id: "gate:brokers-in-migration",
     step: "restart the brokers in migration mode, one at a time",
     done: &[BROKER_IN_MIGRATION, NO_UNEXPECTED_BROKER, BROKER_LISTS_OTHERS, BROKERS_KNOWN, NO_BROKER_FORGOTTEN],

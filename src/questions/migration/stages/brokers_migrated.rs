@@ -5,7 +5,7 @@ use crate::checks::shared::{
     BROKER_IN_EXPECTED_CLUSTER, BROKER_LISTS_OTHERS, BROKERS_KNOWN, NO_BROKER_FORGOTTEN, NO_REGISTRATION_LEFT,
     NO_UNEXPECTED_BROKER, QUORUM_HAS_LEADER, SAME_CLUSTER,
 };
-use crate::checks::step::{BROKERS, CONTROLLERS, Gate, Stage, Step, Turn, ZOOKEEPER, turn};
+use crate::checks::step::{BROKERS, CONTROLLERS, Milestone, Stage, Step, Turn, ZOOKEEPER, turn};
 use crate::checks::zookeeper::MIGRATION_ZNODE_NOT_CHECKED;
 use crate::questions::migration::checks::{BROKER_FLAG_OFF, BROKER_RUNS_KRAFT, METADATA_MIGRATED, NO_BROKER_LEFT_OUT};
 use crate::questions::migration::signals::{IN_KRAFT_MODE, TURN_TO_RUN_KRAFT};
@@ -32,10 +32,10 @@ pub const BROKERS_MIGRATED: Stage = Stage {
         NO_REGISTRATION_LEFT,
     ],
     notices: &[],
-    step: Some(Step { gate: &RUN_KRAFT, brokers: BrokerMode::Kraft, state: ZkMigrationState::Migration }),
+    step: Some(Milestone { gate: &RUN_KRAFT, brokers: BrokerMode::Kraft, state: ZkMigrationState::Migration }),
 };
 
-pub static RUN_KRAFT: Gate = Gate {
+pub static RUN_KRAFT: Step = Step {
     id: "gate:brokers-migrated",
     step: "restart the brokers in KRaft mode, one at a time",
     done: &[BROKER_RUNS_KRAFT, NO_UNEXPECTED_BROKER, BROKER_LISTS_OTHERS, BROKERS_KNOWN, NO_BROKER_FORGOTTEN],

@@ -7,7 +7,7 @@ use crate::checks::shared::{
     BROKER_IN_EXPECTED_CLUSTER, BROKER_LISTS_OTHERS, BROKERS_KNOWN, CONTROLLERS_KNOWN, NO_BROKER_FORGOTTEN,
     NO_REGISTRATION_LEFT, NO_UNEXPECTED_BROKER, QUORUM_HAS_LEADER, SAME_CLUSTER,
 };
-use crate::checks::step::{BROKERS, CONTROLLERS, Gate, Stage, Step, Turn, turn};
+use crate::checks::step::{BROKERS, CONTROLLERS, Milestone, Stage, Step, Turn, turn};
 use crate::checks::zookeeper::MIGRATION_ZNODE_NOT_CHECKED;
 use crate::checks::{Check, Definition, Failure, check};
 use crate::questions::migration::changes::leave_zookeeper;
@@ -111,11 +111,11 @@ pub const FINALIZED: Stage = Stage {
         NO_REGISTRATION_LEFT,
     ],
     notices: &[],
-    step: Some(Step { gate: &FINALIZE, brokers: BrokerMode::Kraft, state: ZkMigrationState::PostMigration }),
+    step: Some(Milestone { gate: &FINALIZE, brokers: BrokerMode::Kraft, state: ZkMigrationState::PostMigration }),
 };
 
 /// ZooKeeper isn't required, because finalizing is the way out if ZooKeeper is broken.
-pub static FINALIZE: Gate = Gate {
+pub static FINALIZE: Step = Step {
     id: "gate:finalized",
     step: "finalize the migration, which can't be undone",
     done: &[CONTROLLER_FLAG_OFF, MIGRATION_FINALIZED, SAME_CLUSTER, NO_BROKER_FORGOTTEN],

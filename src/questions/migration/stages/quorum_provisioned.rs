@@ -12,7 +12,7 @@ use crate::checks::shared::{
     CONTROLLER_ANSWERS, CONTROLLER_VOTES, CONTROLLERS_KNOWN, KEEP_CONTROLLER_DATA, NO_UNEXPECTED_VOTER,
     QUORUM_HAS_LEADER, SAME_CLUSTER, VOTER_CAUGHT_UP, VOTER_HAS_DISK,
 };
-use crate::checks::step::{BROKERS, Gate, Stage, Step};
+use crate::checks::step::{BROKERS, Milestone, Stage, Step};
 use crate::checks::zookeeper::MIGRATION_ZNODE_NOT_CHECKED;
 use crate::checks::{Definition, Failure, Severity, check};
 use crate::questions::migration::conditions::{CONTROLLERS_CONFIGURED, MIGRATION_UNFINISHED};
@@ -89,7 +89,11 @@ pub const QUORUM_PROVISIONED: Stage = Stage {
         SAME_CLUSTER,
     ],
     notices: &[],
-    step: Some(Step { gate: &PROVISION_QUORUM, brokers: BrokerMode::Zookeeper, state: ZkMigrationState::PreMigration }),
+    step: Some(Milestone {
+        gate: &PROVISION_QUORUM,
+        brokers: BrokerMode::Zookeeper,
+        state: ZkMigrationState::PreMigration,
+    }),
 };
 
 /// Otherwise, the upgrade comes first, and changes the rest.
@@ -99,7 +103,7 @@ static CAN_MIGRATE: Condition = Condition {
     ..applies("to releases that can migrate", |view, node| RELEASE_CAN_MIGRATE.read(view, node))
 };
 
-pub static PROVISION_QUORUM: Gate = Gate {
+pub static PROVISION_QUORUM: Step = Step {
     id: "gate:quorum-provisioned",
     step: "set up the controllers",
     done: &[],

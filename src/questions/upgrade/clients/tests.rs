@@ -57,7 +57,7 @@ fn exactly_the_removed_versions_are_found() {
             let snapshot = with_pages(vec![page(1, NOW, &[(request.name, version, 1)])]);
             find_old_clients(&snapshot, None, target("4.4"), DAY).answer()
         });
-        assert_eq!((old, current), (Answer::Found, Answer::NoneFound), "{}", request.name);
+        assert_eq!((old, current), (ClientVerdict::Found, ClientVerdict::NoneFound), "{}", request.name);
     }
     // DeprecatedRequestsPerSec of 3.7 to 3.9.1 counts the first four. The next three come from brokers.
     let supported = [
@@ -130,7 +130,7 @@ fn a_missing_value_is_unknown() {
         [without_page, without_start, on_kafka_4, silent, another, dropped_by_rules, rates, some_requests, no_response];
     for (index, snapshot) in snapshots.iter().enumerate() {
         let clients = judge(snapshot, DAY);
-        assert_eq!(clients.answer(), Answer::Unknown, "{index}: {clients:?}");
+        assert_eq!(clients.answer(), ClientVerdict::Unknown, "{index}: {clients:?}");
         assert_eq!(action(&clients).is_none(), clients.observed.is_empty(), "{index}");
     }
 }
@@ -142,16 +142,16 @@ fn requests_that_no_longer_arrive_count_until_the_required_time_is_over() {
     let judge = |now: &Snapshot, required| find_old_clients(now, Some(&earlier), target("4.4"), required);
     let unchanged = with_pages(vec![page(1, NOW, &old)]);
     let marked = judge(&unchanged, 4 * DAY);
-    assert_eq!((marked.answer(), marked.requests[0].none_since), (Answer::Found, Some(ago(3 * DAY))));
+    assert_eq!((marked.answer(), marked.requests[0].none_since), (ClientVerdict::Found, Some(ago(3 * DAY))));
     assert!(summary(&marked).contains("producers might stop"), "{}", summary(&marked));
     let over = judge(&unchanged, 3 * DAY);
-    assert_eq!((over.answer(), over.shortest()), (Answer::NoneFound, Some((1, 3 * DAY))));
+    assert_eq!((over.answer(), over.shortest()), (ClientVerdict::NoneFound, Some((1, 3 * DAY))));
 
     let risen = judge(&with_pages(vec![page(1, NOW, &[("Produce", 2, 8)])]), DAY);
-    assert_eq!((risen.answer(), risen.requests[0].none_since), (Answer::Found, None));
+    assert_eq!((risen.answer(), risen.requests[0].none_since), (ClientVerdict::Found, None));
     // The same number after a restart means new requests.
     let mut restarted = unchanged;
     let metrics = restarted.probes[0].pages[0].page.result.as_mut().expect("metrics").requests.as_mut();
     metrics.expect("request metrics").started = Some(ago(DAY));
-    assert_eq!(judge(&restarted, DAY).answer(), Answer::Found);
+    assert_eq!(judge(&restarted, DAY).answer(), ClientVerdict::Found);
 }

@@ -8,8 +8,8 @@ use crate::checks::Check;
 use crate::checks::guards::GUARDS;
 use crate::checks::health::HEALTH;
 use crate::checks::shared::{BROKERS_KNOWN, CONTROLLERS_KNOWN};
-use crate::judge::dangers;
-use crate::judge::evaluated::{Evaluated, of_node, of_subjects, unjudged, verdict, worst_first};
+use crate::judge::check_result::{CheckResult, evaluate_node, evaluate_scope, verdict, without_value, worst_first};
+use crate::judge::dangers::find_danger;
 use crate::kafka::TargetRelease;
 use crate::probe::snapshot::{Endpoint, NodeKind, Probe, Snapshot, Timestamp};
 use crate::report::{FindingStatus, Verdict};
@@ -19,14 +19,14 @@ use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;
 
 /// The last probe with its results.
-pub(crate) struct Results<'a> {
+pub(crate) struct Evaluator<'a> {
     pub(crate) began: Timestamp,
     view: ClusterView<'a>,
-    of_checks: RefCell<Vec<(&'static Check, Vec<Evaluated>)>>,
-    of_guards: OnceCell<Vec<Evaluated>>,
+    of_checks: RefCell<Vec<(&'static Check, Vec<CheckResult>)>>,
+    of_guards: OnceCell<Vec<CheckResult>>,
 }
 
-impl<'a> Deref for Results<'a> {
+impl<'a> Deref for Evaluator<'a> {
     type Target = ClusterView<'a>;
 
     fn deref(&self) -> &ClusterView<'a> {
@@ -34,7 +34,7 @@ impl<'a> Deref for Results<'a> {
     }
 }
 
-impl<'a> Results<'a> {
+impl<'a> Evaluator<'a> {
     pub(crate) fn of(snapshot: &'a Snapshot) -> Self {
         static NOTHING: LazyLock<Probe> = LazyLock::new(Probe::default);
         let (last, earlier) = snapshot.probes.split_last().unwrap_or((&*NOTHING, &[]));
@@ -67,17 +67,17 @@ impl<'a> Results<'a> {
     }
 
     /// One result for each subject of the check.
-    pub(crate) fn of_check(&self, check: &'static Check) -> Vec<Evaluated> {
+    pub(crate) fn of_check(&self, check: &'static Check) -> Vec<CheckResult> {
         let known = self.of_checks.borrow().iter().find(|(other, _)| is_same(check, other)).map(|it| it.1.clone());
         known.unwrap_or_else(|| {
-            let evaluated = of_subjects(check, &self.view);
-            self.of_checks.borrow_mut().push((check, evaluated.clone()));
-            evaluated
+            let results = evaluate_scope(check, &self.view);
+            self.of_checks.borrow_mut().push((check, results.clone()));
+            results
         })
     }
 
-    fn of_guards(&self) -> &[Evaluated] {
-        self.of_guards.get_or_init(|| GUARDS.iter().flat_map(|guard| dangers::findings(guard, &self.view)).collect())
+    fn of_guards(&self) -> &[CheckResult] {
+        self.of_guards.get_or_init(|| GUARDS.iter().flat_map(|guard| find_danger(guard, &self.view)).collect())
     }
 }
 
@@ -91,39 +91,38 @@ pub(crate) fn is_same(one: &Check, other: &Check) -> bool {
 pub(crate) fn evaluate_checks(
     checks: &[&'static Check],
     with_health: bool,
-    results: &Results<'_>,
+    evaluator: &Evaluator<'_>,
     only: Option<Subject>,
-) -> Vec<Evaluated> {
-    let mut evaluated: Vec<Evaluated> = match only {
-        None => checks.iter().flat_map(|check| results.of_check(check)).collect(),
+) -> Vec<CheckResult> {
+    let mut results: Vec<CheckResult> = match only {
+        None => checks.iter().flat_map(|check| evaluator.of_check(check)).collect(),
         Some(node) => {
             let is_health_check =
                 |check: &&'static Check| with_health && HEALTH.checks.iter().any(|other| other.id == check.id);
             let (health_checks, stage_checks): (Vec<_>, Vec<_>) = checks.iter().copied().partition(is_health_check);
             health_checks
                 .into_iter()
-                .flat_map(|check| results.of_check(check))
-                .chain(of_node(&stage_checks, results, node))
+                .flat_map(|check| evaluator.of_check(check))
+                .chain(evaluate_node(&stage_checks, evaluator, node))
                 .collect()
         }
     };
-    evaluated.extend_from_slice(results.of_guards());
+    results.extend_from_slice(evaluator.of_guards());
     // Without controllers, no guard triggers. And what another node may hide doesn't change what one node has done.
-    let has_no_controllers = are_controllers_absent(results);
+    let has_no_controllers = are_controllers_absent(evaluator);
     let is_other = |subject| only.is_some_and(|only| subject != only && subject != Subject::Quorum);
-    for doubt in evaluated.iter_mut().filter(|it| it.is_doubt && (has_no_controllers || is_other(it.finding.subject))) {
+    for doubt in results.iter_mut().filter(|it| it.is_doubt && (has_no_controllers || is_other(it.finding.subject))) {
         doubt.is_doubt = false;
         doubt.skip();
     }
-    evaluated.extend(wrong_ids(results));
-    let certain_statuses =
-        evaluated.iter().filter(|evaluated| !evaluated.is_doubt).map(|evaluated| evaluated.finding.status);
+    results.extend(wrong_ids(evaluator));
+    let certain_statuses = results.iter().filter(|it| !it.is_doubt).map(|it| it.finding.status);
     if verdict(certain_statuses) != Verdict::Complete {
         // Another finding already prevents completion.
-        evaluated.iter_mut().filter(|evaluated| evaluated.is_doubt).for_each(Evaluated::skip);
+        results.iter_mut().filter(|it| it.is_doubt).for_each(CheckResult::skip);
     }
-    worst_first(&mut evaluated);
-    evaluated
+    worst_first(&mut results);
+    results
 }
 
 /// Whether the controllers aren't set up yet, or have left on the way back to ZooKeeper. Before a broker is the controller
@@ -139,11 +138,11 @@ fn are_controllers_absent(view: &ClusterView<'_>) -> bool {
 }
 
 /// An address with a wrong id hides the node that has this id.
-fn wrong_ids(view: &ClusterView<'_>) -> impl Iterator<Item = Evaluated> {
+fn wrong_ids(view: &ClusterView<'_>) -> impl Iterator<Item = CheckResult> {
     view.index.unidentified.iter().filter_map(|(node, ids)| {
         let error = wrong_id(node, ids)?;
         let check = if node.node_kind == NodeKind::Broker { &BROKERS_KNOWN } else { &CONTROLLERS_KNOWN };
         let message = format!("{}: {}: {}", check.unknown, node.endpoint, error.message);
-        Some(Evaluated { is_doubt: true, ..unjudged(check, FindingStatus::Unknown, Subject::Cluster, &message) })
+        Some(CheckResult { is_doubt: true, ..without_value(check, FindingStatus::Unknown, Subject::Cluster, &message) })
     })
 }

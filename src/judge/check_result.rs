@@ -6,7 +6,7 @@ use crate::checks::Check;
 use crate::checks::cause::{Cause, CauseStatus};
 use crate::checks::conditions::Condition;
 use crate::judge::compare::compare;
-use crate::judge::sentences::fill;
+use crate::judge::placeholders::fill_finding;
 use crate::probe::snapshot::{Error, ErrorKind};
 use crate::report::text::sentence;
 use crate::report::{Finding, FindingCause, FindingStatus, Verdict};
@@ -15,7 +15,7 @@ use crate::signals::view::ClusterView;
 use crate::signals::{is_hidden, measured};
 
 #[derive(Clone)]
-pub(crate) struct Evaluated {
+pub(crate) struct CheckResult {
     /// Shared, because large clusters have thousands of findings.
     pub(crate) finding: Rc<Finding>,
     pub(crate) check: &'static Check,
@@ -27,7 +27,7 @@ pub(crate) struct Evaluated {
     pub(crate) is_unconfirmed: bool,
 }
 
-impl Evaluated {
+impl CheckResult {
     pub(crate) fn set_status(&mut self, status: FindingStatus) {
         Rc::make_mut(&mut self.finding).status = status;
     }
@@ -42,7 +42,7 @@ impl Evaluated {
     }
 }
 
-pub(crate) fn of_subjects(check: &'static Check, view: &ClusterView<'_>) -> Vec<Evaluated> {
+pub(crate) fn evaluate_scope(check: &'static Check, view: &ClusterView<'_>) -> Vec<CheckResult> {
     let subjects = check.scope.resolve(view);
     if subjects.is_empty() {
         let is_excused = |when: &Condition| {
@@ -51,33 +51,33 @@ pub(crate) fn of_subjects(check: &'static Check, view: &ClusterView<'_>) -> Vec<
         let applies = !check.when.is_some_and(is_excused);
         return vec![no_subjects(check, applies)];
     }
-    subjects.into_iter().map(|subject| of_subject(check, view, subject)).collect()
+    subjects.into_iter().map(|subject| evaluate_subject(check, view, subject)).collect()
 }
 
 /// An unknown node yields a single finding.
-pub(crate) fn of_node(checks: &[&'static Check], view: &ClusterView<'_>, node: Subject) -> Vec<Evaluated> {
+pub(crate) fn evaluate_node(checks: &[&'static Check], view: &ClusterView<'_>, node: Subject) -> Vec<CheckResult> {
     let node_checks = || checks.iter().copied().filter(|check| check.scope.includes(node));
     let matching = node_checks().filter(|check| check.scope.resolve(view).contains(&node));
-    let evaluated: Vec<Evaluated> = matching.map(|check| of_subject(check, view, node)).collect();
-    if !evaluated.is_empty() {
-        return evaluated;
+    let results: Vec<CheckResult> = matching.map(|check| evaluate_subject(check, view, node)).collect();
+    if !results.is_empty() {
+        return results;
     }
     node_checks().next().or(checks.first().copied()).map(|check| unknown_node(check, node)).into_iter().collect()
 }
 
-pub(crate) fn of_subject(check: &'static Check, view: &ClusterView<'_>, subject: Subject) -> Evaluated {
+pub(crate) fn evaluate_subject(check: &'static Check, view: &ClusterView<'_>, subject: Subject) -> CheckResult {
     let comparison = compare(&check.assertion, view, subject);
     let applies = check.when.map_or_else(|| measured(true, None), |when| (when.holds)(view, subject));
     let applies = applies.map(|applies| applies.value);
     let condition = check.when.map_or("", |when| when.text);
     let is_reported = applies.is_err() && check.when.is_some_and(|when| when.is_reported_elsewhere);
-    let unknown = |reason: &str| format!("{}: {reason}", fill(check.unknown, subject, &comparison));
+    let unknown = |reason: &str| format!("{}: {reason}", fill_finding(check.unknown, subject, &comparison));
     let (status, message) = match (&applies, comparison.holds) {
         (Ok(false), _) => (FindingStatus::Skipped, format!("not checked for {subject}: applies only {condition}")),
-        (_, Some(true)) => (FindingStatus::Pass, fill(check.passed, subject, &comparison)),
+        (_, Some(true)) => (FindingStatus::Pass, fill_finding(check.passed, subject, &comparison)),
         (Ok(true), Some(false)) => {
             let status = if check.blocks() { FindingStatus::Blocked } else { FindingStatus::NotYet };
-            (status, fill(check.failed, subject, &comparison))
+            (status, fill_finding(check.failed, subject, &comparison))
         }
         (Err(failure), _) if is_reported => (FindingStatus::Skipped, unknown(&failure.error.message)),
         (Err(failure), Some(false)) => {
@@ -101,7 +101,7 @@ pub(crate) fn of_subject(check: &'static Check, view: &ClusterView<'_>, subject:
         }
         _ => None,
     });
-    Evaluated {
+    CheckResult {
         finding: Rc::new(Finding {
             expected: comparison.expected,
             observed: comparison.observed,
@@ -137,18 +137,23 @@ pub(crate) fn causes(table: &'static [Cause], view: &ClusterView<'_>, subject: S
     causes
 }
 
-fn no_subjects(check: &'static Check, applies: bool) -> Evaluated {
+fn no_subjects(check: &'static Check, applies: bool) -> CheckResult {
     let status = if !check.is_optional && applies { FindingStatus::Unknown } else { FindingStatus::Skipped };
-    unjudged(check, status, Subject::Quorum, check.scope.no_subjects_message())
+    without_value(check, status, Subject::Quorum, check.scope.no_subjects_message())
 }
 
-pub(crate) fn unknown_node(check: &'static Check, node: Subject) -> Evaluated {
+pub(crate) fn unknown_node(check: &'static Check, node: Subject) -> CheckResult {
     let message = format!("{node} is unknown: no node lists it, and no --expect-* flag names it");
-    unjudged(check, FindingStatus::Unknown, node, &message)
+    without_value(check, FindingStatus::Unknown, node, &message)
 }
 
-pub(crate) fn unjudged(check: &'static Check, status: FindingStatus, subject: Subject, message: &str) -> Evaluated {
-    Evaluated {
+pub(crate) fn without_value(
+    check: &'static Check,
+    status: FindingStatus,
+    subject: Subject,
+    message: &str,
+) -> CheckResult {
+    CheckResult {
         finding: Rc::new(finding(check.id, status, subject, message)),
         check,
         error: Some(Rc::new(Error::new(ErrorKind::NoExpectation, message.to_owned()))),
@@ -172,8 +177,8 @@ pub(crate) fn finding(id: &'static str, status: FindingStatus, subject: Subject,
 }
 
 /// Results with the same status keep their order. Needs no buffer as large as the findings.
-pub(crate) fn worst_first(evaluated: &mut [Evaluated]) {
-    evaluated.sort_by_cached_key(|evaluated| evaluated.finding.status);
+pub(crate) fn worst_first(results: &mut [CheckResult]) {
+    results.sort_by_cached_key(|it| it.finding.status);
 }
 
 pub(crate) fn verdict(statuses: impl Iterator<Item = FindingStatus>) -> Verdict {

@@ -9,7 +9,7 @@ use crate::signals::subject::{Subject, list};
 use crate::signals::view::ClusterView;
 
 /// Replaces the placeholders of [`crate::checks::Texts`]. Large clusters have thousands of texts.
-pub(crate) fn fill(text: &str, subject: Subject, comparison: &Comparison) -> String {
+pub(crate) fn fill_finding(text: &str, subject: Subject, comparison: &Comparison) -> String {
     let mut filled = String::with_capacity(text.len() + 16);
     let mut rest = text;
     while let Some((before, placeholder)) = rest.split_once('{') {
@@ -35,7 +35,7 @@ const ONE_AT_A_TIME: [(&str, &str); 4] = [
 ];
 
 /// Replaces the placeholders of an advice.
-pub(crate) fn advice(text: &str, nodes: &[Subject], view: &ClusterView<'_>) -> String {
+pub(crate) fn fill_advice(text: &str, nodes: &[Subject], view: &ClusterView<'_>) -> String {
     let controllers = if nodes.iter().all(|node| matches!(node, Subject::Controller(_))) && !nodes.is_empty() {
         nodes.to_vec()
     } else {
