@@ -3,17 +3,17 @@
 //!
 //! `cargo run --example reports -- before.txt`
 
-use std::fmt::{Debug, Write as _};
+use std::fmt::Write as _;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use kraft_check::checks::health::HEALTH;
+use kraft_check::judge::question::{Arguments, Parameter};
 use kraft_check::probe::snapshot::{Endpoint, Snapshot, recording};
-use kraft_check::questions::migration::complete::evaluate_tables;
-use kraft_check::questions::migration::stages;
+use kraft_check::questions::health::cluster::health;
+use kraft_check::questions::migration::complete::{Options, evaluate, evaluate_with};
 use kraft_check::questions::migration::status::status;
-use kraft_check::questions::{Answer, GATES, Gate};
+use kraft_check::questions::{GATES, ask, every_stage};
 use kraft_check::render::{Format, Style, render};
 use kraft_check::report::{Report, exit};
 use kraft_check::signals::subject::{Member, Subject};
@@ -61,34 +61,40 @@ fn printed(report: &Report) -> String {
 
 fn reports(snapshot: &Snapshot) -> Vec<(String, Report)> {
     let mut reports = vec![("status".to_owned(), status(snapshot, Some(Duration::from_hours(1))))];
-    for stage in stages::all() {
-        reports.push((stage.id.to_owned(), evaluate_tables(&[stage], None, snapshot)));
-        reports.push((format!("{} --health", stage.id), evaluate_tables(&[stage, &HEALTH], None, snapshot)));
-        reports.push((format!("{} --only", stage.id), evaluate_tables(&[stage], Some(NODES[0]), snapshot)));
+    let with_health = Options { only: None, with_health: true };
+    let only = Options { only: Some(NODES[0]), with_health: false };
+    for stage in every_stage() {
+        reports.push((stage.id.to_owned(), evaluate(stage, snapshot)));
+        reports.push((format!("{} --health", stage.id), evaluate_with(stage, with_health, snapshot)));
+        reports.push((format!("{} --only", stage.id), evaluate_with(stage, only, snapshot)));
     }
-    reports.extend(GATES.into_iter().flat_map(|question| of_gate(question, snapshot)));
+    reports.push(("health".to_owned(), health(snapshot)));
+    for gate in GATES {
+        let ask = |(name, arguments)| (format!("{} {name}", gate.id), ask(gate, &arguments, snapshot));
+        reports.extend(arguments(gate.parameter).into_iter().map(ask));
+    }
     reports
 }
 
-fn of_gate(question: &Gate, snapshot: &Snapshot) -> Vec<(String, Report)> {
-    let accepts = |node: &Subject| question.only.is_some_and(|nodes| nodes.includes(*node));
-    let only = || [None].into_iter().chain(NODES.into_iter().filter(accepts).map(Some));
-    let named = |about: &dyn Debug, report| (format!("{} {about:?}", question.id()), report);
-    match question.answer {
-        Answer::Cluster(answer) => only().map(|only| named(&only, answer(only, snapshot))).collect(),
-        Answer::Release(answer) => {
-            let to = "4.4".parse().expect("a release");
-            only().map(|only| named(&only, answer(to, only, snapshot))).collect()
-        }
-        Answer::Nodes(answer) => {
-            let all = [&NODES[..]].into_iter().chain(NODES.chunks(1));
-            all.map(|nodes| named(&nodes, answer(nodes, snapshot))).collect()
-        }
-        Answer::Broker(answer) => [1, 4].map(|id| named(&id, answer(id, snapshot))).into(),
-        Answer::Controller(answer) => {
-            let endpoint = Endpoint { host: "c9".to_owned(), port: 9093 };
-            let members = [(3002, None), (3002, Some(endpoint.clone())), (3004, Some(endpoint))];
-            members.map(|(id, endpoint)| Member { id, endpoint }).map(|it| named(&it, answer(&it, snapshot))).into()
+/// Several arguments for a gate, each with its name.
+fn arguments(parameter: Parameter) -> Vec<(String, Arguments)> {
+    let to = (parameter == Parameter::Release).then(|| "4.4".parse().expect("a release"));
+    let of_nodes = |nodes: &[Subject]| Arguments { nodes: nodes.to_vec(), member: None, to };
+    let of_member = |id, endpoint| Arguments { member: Some(Member { id, endpoint }), ..Arguments::default() };
+    let address = Endpoint { host: "c9".to_owned(), port: 9093 };
+    match parameter {
+        Parameter::Nodes => [&NODES[..]]
+            .into_iter()
+            .chain(NODES.chunks(1))
+            .map(|nodes| (format!("{nodes:?}"), of_nodes(nodes)))
+            .collect(),
+        Parameter::Broker => [1, 4].map(|id| (id.to_string(), of_member(id, None))).into(),
+        Parameter::Controller => [(3002, None), (3002, Some(address.clone())), (3004, Some(address))]
+            .map(|(id, endpoint)| (format!("{:?}", Member { id, endpoint: endpoint.clone() }), of_member(id, endpoint)))
+            .into(),
+        Parameter::None | Parameter::Turn(_) | Parameter::Release => {
+            let only = NODES.into_iter().filter(|node| parameter.accepts_only(*node)).map(Some);
+            [None].into_iter().chain(only).map(|only| (format!("{only:?}"), of_nodes(only.as_slice()))).collect()
         }
     }
 }

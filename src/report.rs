@@ -2,6 +2,7 @@
 //!
 //! Renderers read only this and add no judgement.
 
+pub mod action;
 pub mod diagnosis;
 pub mod exit;
 pub mod settings;
@@ -14,9 +15,9 @@ use serde::Serialize;
 use strum::IntoStaticStr;
 
 use crate::checks::Severity;
-use crate::checks::cause::{Cause, CauseStatus};
-use crate::checks::remedy::ConfigChange;
+use crate::checks::cause::{Cause, CauseStatus, DriverCondition};
 use crate::probe::snapshot::{Endpoint, Error, ErrorKind, NodeId, Timestamp};
+use crate::report::action::Action;
 use crate::report::summary::{Clause, Summary};
 use crate::report::wait::WaitSummary;
 use crate::signals::evidence::Evidence;
@@ -94,6 +95,16 @@ pub struct Finding {
     pub causes: Vec<FindingCause>,
 }
 
+impl Finding {
+    /// The first condition of Kafka's migration driver that is known to be unmet, with the nodes that don't meet it.
+    pub(crate) fn unmet_driver_condition(&self) -> Option<(DriverCondition, &[Subject])> {
+        self.causes.iter().find_map(|cause| match &cause.status {
+            CauseStatus::Confirmed(_, nodes) => Some((cause.cause.driver_condition?, nodes.as_slice())),
+            _ => None,
+        })
+    }
+}
+
 #[derive(Debug, Clone)]
 pub struct FindingCause {
     pub cause: &'static Cause,
@@ -141,70 +152,6 @@ pub enum Fix {
 
 /// The name of every simulated cluster.
 const SIMULATED_NAME: &str = "simulated";
-
-/// The only action of a stage while an earlier stage isn't complete.
-pub const EARLIER_STAGE_FIRST: &str = "earlier-stage-first";
-
-/// Actions without a check, with their texts.
-pub const PROVISION_CONTROLLERS: (&str, &str) =
-    ("provision-controllers", "Set up the KRaft controllers (kraft-check gate quorum-provisioned).");
-pub const CONTINUE_FINALIZING: (&str, &str) =
-    ("continue-finalizing", "If you are finalizing the migration, continue with kraft-check gate finalized.");
-/// The command follows.
-pub const BEGIN_PAUSE: (&str, &str) = (
-    "begin-pause",
-    "Record the cluster with the command below. The pause before the migration is finalized begins then.",
-);
-pub const STOP_ZOOKEEPER: (&str, &str) = (
-    "stop-zookeeper",
-    "Check what else uses ZooKeeper, such as Cruise Control or scripts with --zookeeper. Then stop ZooKeeper.",
-);
-pub const REMOVE_CONTROLLERS: (&str, &str) = (
-    "remove-controllers",
-    "If you no longer need the KRaft controllers, stop them and delete their data. A new migration needs controllers with \
-     empty data directories.",
-);
-/// After `/controller` is deleted on the way back, a KRaft controller must not start again.
-pub const CHOOSE_DIRECTION: (&str, &str) = (
-    "choose-direction",
-    "If you are going back to ZooKeeper, leave the controllers stopped (kraft-check gate rollback). Otherwise start the \
-     controllers before you restart another node.",
-);
-
-/// Replaces the text of [`CHOOSE_DIRECTION`] if `/migration` doesn't exist, as after its deletion on the way back.
-pub const DIRECTION_WITHOUT_MIGRATION_ZNODE: &str = "Don't start the controllers if somebody is going back to ZooKeeper, \
-     because the cluster would have two (kraft-check gate rollback). Otherwise start them before you restart another node. \
-     ZooKeeper has no /migration, as on the way back.";
-
-/// Replaces a step towards KRaft if the cluster might be on the way back.
-pub const FORWARD_OR_BACK: (&str, &str) = (
-    "forward-or-back",
-    "If you are going back to ZooKeeper, continue with kraft-check gate rollback. Otherwise continue with kraft-check gate \
-     brokers-migrated.",
-);
-
-/// The action for nodes that are down. It has precedence, because no other node may stop at the same time.
-pub const START_NODE: &str = "start-node";
-
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Action {
-    pub id: &'static str,
-    /// In the order in which the nodes must be restarted.
-    pub nodes: Vec<Subject>,
-    pub text: String,
-    /// Set if `text` begins with a pause. Replaces it after the pause.
-    pub after_pause: Option<String>,
-    /// The topic for `kraft-check explain`.
-    pub explain: &'static str,
-    pub one_at_a_time: bool,
-    pub irreversible: bool,
-    pub deletes_data: bool,
-    pub config: Option<ConfigChange>,
-    /// To be run in this order.
-    pub commands: Vec<String>,
-    /// The command that must return 0 before each node.
-    pub only_if: Option<Vec<String>>,
-}
 
 /// The position of the cluster relative to a stage.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -301,7 +248,7 @@ pub struct StageStatus {
 pub struct Report {
     /// Only if a gate that stops nodes is open.
     pub interrupted: Option<InterruptedTopics>,
-    pub question: ReportKind,
+    pub kind: ReportKind,
     /// `None` for health, and if the stage is unknown.
     pub stage: Option<StageStatus>,
     /// Whether the cluster can go back to ZooKeeper. `None` if unknown, or before the migration.
@@ -372,7 +319,7 @@ impl Report {
 
     /// The words are a stable API.
     pub fn verdict_word(&self) -> &'static str {
-        match (self.question, self.verdict) {
+        match (self.kind, self.verdict) {
             (ReportKind::Gate, Verdict::Complete) => "open",
             (ReportKind::Status, Verdict::Complete) => "ok",
             (ReportKind::Status, Verdict::NotYet) => "problem",

@@ -34,7 +34,6 @@ pub enum CauseStatus {
 }
 
 impl CauseStatus {
-    #[must_use]
     pub fn word(&self) -> &'static str {
         match self {
             Self::Confirmed(..) => "shown",
@@ -43,7 +42,6 @@ impl CauseStatus {
         }
     }
 
-    #[must_use]
     pub fn proof(&self) -> Option<&str> {
         match self {
             Self::Confirmed(proof, _) => Some(proof),
@@ -52,7 +50,6 @@ impl CauseStatus {
         }
     }
 
-    #[must_use]
     pub fn subjects(&self) -> &[Subject] {
         if let Self::Confirmed(_, subjects) = self { subjects } else { &[] }
     }

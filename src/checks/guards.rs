@@ -100,17 +100,7 @@ pub static GUARDS: &[Check] = &[
         manual_steps: &[STATUS, CLUSTER_ID_OF_CONTROLLERS],
         remedy: CHECK_ADDRESSES,
     }),
-    guard(Danger {
-        id: "other-cluster",
-        scope: Quorum,
-        conditions: &[CLUSTER_MATCH.is(ClusterMatch::Other)],
-        danger: "not all nodes belong to the expected cluster{examples}",
-        because: "The state of one cluster must not decide about another cluster.",
-        source: "Metadata: ClusterId; KIP-919: DescribeCluster of controllers; KIP-595: one leader in an epoch",
-        manual_steps: &[CLUSTER_ID_OF_BROKERS, CLUSTER_ID_OF_CONTROLLERS, CLUSTER_ID_ON_DISK],
-        remedy: CHECK_ADDRESSES,
-    })
-    .never("Don't use any result for these addresses."),
+    OTHER_CLUSTER,
     guard(Danger {
         id: "zookeeper-beside-kafka-4",
         scope: KnownBrokers,
@@ -145,3 +135,16 @@ pub static GUARDS: &[Check] = &[
     })
     .never("Don't upgrade another controller or restart the leading controller before that."),
 ];
+
+/// Outweighs every other finding, because these mix the facts of two clusters.
+pub(crate) const OTHER_CLUSTER: Check = guard(Danger {
+    id: "other-cluster",
+    scope: Quorum,
+    conditions: &[CLUSTER_MATCH.is(ClusterMatch::Other)],
+    danger: "not all nodes belong to the expected cluster{examples}",
+    because: "The state of one cluster must not decide about another cluster.",
+    source: "Metadata: ClusterId; KIP-919: DescribeCluster of controllers; KIP-595: one leader in an epoch",
+    manual_steps: &[CLUSTER_ID_OF_BROKERS, CLUSTER_ID_OF_CONTROLLERS, CLUSTER_ID_ON_DISK],
+    remedy: CHECK_ADDRESSES,
+})
+.never("Don't use any result for these addresses.");

@@ -68,7 +68,6 @@ pub fn driver_bug_lines() -> impl Iterator<Item = String> {
 }
 
 /// Text after the name of the release and a colon. `minor` is the 9 in Kafka 3.9.
-#[must_use]
 pub fn release_advice(minor: u8) -> Option<&'static str> {
     match minor {
         4 => Some(

@@ -25,7 +25,6 @@ pub enum Scope {
 }
 
 impl Scope {
-    #[must_use]
     pub fn resolve(self, view: &ClusterView<'_>) -> Vec<Subject> {
         let brokers = |ids: &mut dyn Iterator<Item = i32>| ids.map(Subject::Broker).collect();
         let controllers = |ids: &mut dyn Iterator<Item = i32>| ids.map(Subject::Controller).collect();
@@ -43,7 +42,6 @@ impl Scope {
     }
 
     /// Compares only the type of the node, not its id.
-    #[must_use]
     pub fn includes(self, node: Subject) -> bool {
         match self {
             Self::Quorum => node == Subject::Quorum,
@@ -56,7 +54,6 @@ impl Scope {
         }
     }
 
-    #[must_use]
     pub fn noun(self) -> &'static str {
         match self {
             Self::Quorum => "controller quorum",
@@ -68,7 +65,6 @@ impl Scope {
         }
     }
 
-    #[must_use]
     pub fn words(self) -> &'static str {
         match self {
             Self::Quorum => "the controller quorum",
@@ -82,7 +78,6 @@ impl Scope {
         }
     }
 
-    #[must_use]
     pub fn one(self) -> &'static str {
         match self {
             Self::Quorum => "the controller quorum",
@@ -94,12 +89,10 @@ impl Scope {
         }
     }
 
-    #[must_use]
     pub fn is_singleton(self) -> bool {
         matches!(self, Self::Quorum | Self::Cluster)
     }
 
-    #[must_use]
     pub fn is_about_controllers(self) -> bool {
         matches!(
             self,
@@ -108,7 +101,6 @@ impl Scope {
     }
 
     /// The reason why there is nothing to check.
-    #[must_use]
     pub fn no_subjects_message(self) -> &'static str {
         match self {
             Self::Quorum | Self::Cluster | Self::Voters | Self::PossibleVoters => {

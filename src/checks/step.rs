@@ -1,15 +1,16 @@
-//! What a stage and a gate consist of, and the groups of health checks that steps need.
+//! What a stage requires, and what must be right before a step.
 
+use crate::checks::health::{Health, health_checks_except};
 use crate::checks::manual_steps::REPLICATION;
 use crate::checks::notice::Notice;
 use crate::checks::remedy::Remedy;
 use crate::checks::scope::Scope;
-use crate::checks::{Check, Definition, Failure, check};
+use crate::checks::{Check, Definition, Failure, check, unique};
 use crate::signals::Signal;
 use crate::signals::assertion::Assertion;
 use crate::signals::values::{BrokerMode, ZkMigrationState};
 
-/// A stage of the migration. Health uses the same type.
+/// A state that the cluster can reach, such as a stage of the migration.
 #[derive(Debug)]
 pub struct Stage {
     /// Stable, because scripts use it.
@@ -19,41 +20,61 @@ pub struct Stage {
     pub complete_when: &'static str,
     /// The first check with several subjects determines the progress in reports.
     pub checks: &'static [Check],
-    pub notices: &'static [Notice],
-    /// `None` for tables that no migration passes, such as health.
-    pub step: Option<Milestone>,
+    /// `None` if the stage isn't part of the migration.
+    pub milestone: Option<Milestone>,
 }
 
-/// How a cluster gets to a stage.
+/// The place of a stage in the migration.
 #[derive(Debug)]
 pub struct Milestone {
-    pub gate: &'static Step,
-    /// The mode of the brokers and the state of the controllers in this stage.
+    /// The step that leads to the stage.
+    pub step: &'static Step,
+    /// The mode of the brokers and the state of the controllers once the stage is complete.
     pub brokers: BrokerMode,
     pub state: ZkMigrationState,
 }
 
-/// Decides whether the next steps may be taken.
+impl Stage {
+    pub(crate) fn previous(&self) -> Option<&'static Self> {
+        self.milestone.as_ref()?.step.after
+    }
+
+    /// All stages that come before this one, the latest first.
+    pub(crate) fn earlier(&self) -> impl Iterator<Item = &'static Self> + use<> {
+        std::iter::successors(self.previous(), |stage| stage.previous())
+    }
+}
+
+/// Something that an operator does to the cluster. [`Step::new`] has the safe value of each field.
 #[derive(Debug)]
 pub struct Step {
-    /// The name for `wait`.
-    pub id: &'static str,
-    /// What an operator may do if the gate is open. Follows `you can`. Contains `{node}` if the gate is about one node.
-    pub step: &'static str,
-    /// The steps have been taken if all these checks pass. The first one counts the nodes.
-    pub done: &'static [Check],
-    /// In addition to the checks of the previous stage.
+    /// Follows `you can`. Contains `{node}` if the gate's argument is a node.
+    pub text: &'static str,
+    /// The stage that must be complete first. While it isn't, the gate advises the steps towards it, in their order.
+    pub after: Option<&'static Stage>,
+    /// What must be right in addition to `after`, health and the guards.
     pub checks: &'static [Check],
+    /// The step has been taken if there are such checks, and all pass. The first one counts the nodes.
+    pub done: &'static [Check],
     /// What an open gate warns about.
     pub notices: &'static [Notice],
-    /// Ids of the health checks that the steps need.
-    pub health: &'static [&'static [&'static str]],
-    /// `None` if no node is restarted.
+    pub omits: &'static [Omission],
+    /// Set if the step is a rolling restart.
     pub turn: Option<Turn>,
+    /// Set if the controllers were stopped before this step. Then they aren't reported as down, and nobody starts them.
+    pub controllers_stay_down: bool,
+}
+
+/// Health checks that don't close the gate. `explain` prints them with the reason.
+#[derive(Debug)]
+pub struct Omission {
+    pub groups: &'static [Health],
+    /// A clause that follows `because`.
+    pub because: &'static str,
 }
 
 /// For `--only`: one node after the other takes the step.
-#[derive(Debug)]
+#[derive(Debug, Clone, Copy)]
 pub struct Turn {
     /// Whether the node has taken the step.
     pub done: Signal<bool>,
@@ -61,41 +82,27 @@ pub struct Turn {
     pub next: &'static [Check],
 }
 
-pub(crate) const BROKERS: &[&str] = &[
-    "broker-answers",
-    "broker-listed",
-    "no-unexpected-broker",
-    "broker-lists-others",
-    "broker-addresses-known",
-    "broker-of-cluster",
-    "no-reassignment",
-    "topics-shown",
-    "all-topics-shown",
-    "no-offline-partition",
-    "no-replica-on-removed-broker",
-    "no-under-replicated",
-    "no-under-min-isr",
-    "no-topic-deletion",
-    "zookeeper-runs",
-];
-pub(crate) const CONTROLLERS: &[&str] = &[
-    "no-fenced-broker",
-    "broker-applies-metadata",
-    "no-lost-topics",
-    "no-lost-metadata",
-    "controller-answers",
-    "quorum-has-leader",
-    "controller-votes",
-    "voter-caught-up",
-    "voter-has-disk",
-    "controller-addresses-known",
-    "no-unexpected-voter",
-    "leader-unchanged",
-    "voter-fetches",
-    "controller-knows-voters",
-    "no-metadata-error",
-];
-pub(crate) const ZOOKEEPER: &[&str] = &["dual-write-active", "zookeeper-keeps-up", "zookeeper-lag-steady"];
+impl Step {
+    pub(crate) const fn new(text: &'static str) -> Self {
+        Self {
+            text,
+            after: None,
+            checks: &[],
+            done: &[],
+            notices: &[],
+            omits: &[],
+            turn: None,
+            controllers_stay_down: false,
+        }
+    }
+
+    /// The checks of the stage in `after`, those of the step, and all health checks that the step doesn't omit.
+    pub fn requirements(&self) -> Vec<&'static Check> {
+        let omitted: Vec<Health> = self.omits.iter().flat_map(|omission| omission.groups).copied().collect();
+        let of_stage = self.after.into_iter().flat_map(|stage| stage.checks);
+        unique(of_stage.chain(self.checks).chain(health_checks_except(&omitted)))
+    }
+}
 
 pub(crate) const fn turn(id: &'static str, scope: Scope, assertion: Assertion, failed: &'static str) -> Check {
     check(Definition {

@@ -106,9 +106,6 @@ pub(crate) const INTERRUPTIONS_CHECKED: Check = check(Definition {
     ),
 });
 
-pub(crate) static CHECKS: [Check; 5] =
-    [NO_SHARED_PARTITION, MAJORITY_REMAINS, REPLICAS_CAN_RETURN, NO_TOPIC_INTERRUPTED, INTERRUPTIONS_CHECKED];
-
 pub(crate) static TOPICS_UNAVAILABLE: Notice = Notice {
     id: "topics-unavailable",
     find: |view, occasion| {

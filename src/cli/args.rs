@@ -9,7 +9,6 @@ use std::time::Duration;
 use clap::Args;
 use clap::builder::PossibleValuesParser;
 
-use crate::checks::health::HEALTH;
 use crate::cli::config::metrics_endpoints::{MetricsUrls, broker_template, metrics_urls};
 use crate::cli::help::{ADVANCED, CLUSTER, METRICS, OUTPUT, SECURITY, TIMING};
 use crate::cli::values::{
@@ -19,8 +18,7 @@ use crate::cli::values::{
 use crate::kafka::TargetRelease;
 use crate::probe::snapshot::{MetricName, NodeId};
 use crate::probe::{ConnectString, PageTemplate};
-use crate::questions::GATES;
-use crate::questions::migration::stages;
+use crate::questions::{GATES, every_stage};
 use crate::signals::subject::Member;
 
 #[derive(Debug, Args)]
@@ -84,22 +82,18 @@ pub struct GateArgs {
 
 const STEP: &str = "Stage that the next steps lead to, or another step";
 
-/// `-h` groups the steps below the examples.
+/// `-h` lists only the names, below the examples.
 fn step_help() -> String {
-    let names = gate_names().collect::<Vec<_>>().join(", ");
-    format!(
-        "{STEP}\n\nrollback is the way back to ZooKeeper, and restart any other restart. After the migration, upgrade is the way \
-         to Kafka 4, and finalize-upgrade its last step. add-controller, remove-controller, replace-controller and \
-         remove-broker are about one node.\n\n[possible values: {names}]"
-    )
+    let purposes = GATES.iter().map(|gate| format!("\n{}: {}", gate.name(), gate.purpose())).collect::<String>();
+    format!("{STEP}\n{purposes}\n\n[possible values: {}]", gate_names().collect::<Vec<_>>().join(", "))
 }
 
 fn stage_names() -> impl Iterator<Item = &'static str> {
-    stages::all().map(|stage| stage.id).filter(|id| *id != HEALTH.id)
+    every_stage().map(|stage| stage.id)
 }
 
 fn gate_names() -> impl Iterator<Item = &'static str> {
-    GATES.iter().map(|question| question.name())
+    GATES.iter().map(|gate| gate.name())
 }
 
 #[derive(Debug, Args)]

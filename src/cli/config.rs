@@ -23,7 +23,7 @@ use crate::kafka::text;
 use crate::probe::security::ClientSecurity;
 use crate::probe::snapshot::{Depth, Expected, Snapshot, recording};
 use crate::probe::{Address, Plan};
-use crate::questions::migration::stages;
+use crate::questions::every_stage;
 use crate::questions::wait::event::Trigger;
 use crate::questions::wait::{INTERVAL, Rules};
 use crate::render::{Document, Row, Style, json, nagios, sanitize};
@@ -85,7 +85,7 @@ pub struct Live {
 }
 
 pub fn stage(name: &str) -> Result<&'static Stage, CliError> {
-    let stage = stages::all().find(|stage| stage.id == name);
+    let stage = every_stage().find(|stage| stage.id == name);
     stage.ok_or_else(|| usage_error(format!("unknown stage '{name}'")))
 }
 

@@ -4,6 +4,7 @@ use std::ffi::OsString;
 
 use clap::{Arg, ArgAction};
 
+use crate::questions::GATES;
 use crate::report::exit::RULE;
 
 /// Headings of flags in `--help`. `-h` shows only flags without `hide_short_help`.
@@ -33,9 +34,11 @@ pub fn shorten(args: &[OsString]) -> Vec<OsString> {
     args.iter().enumerate().map(shorten).collect()
 }
 
-/// Two examples for each command that judges a cluster.
-pub(crate) fn examples(command: &str) -> &'static str {
-    match command {
+const GATES_PER_LINE: usize = 4;
+
+/// Two examples for each command that judges a cluster. Those of `gate` are followed by the names of all gates.
+pub(crate) fn examples(command: &str) -> String {
+    let examples = match command {
         "status" => {
             "\
 Examples:
@@ -58,11 +61,6 @@ Examples:
   kraft-check gate brokers-migrated --cluster production
   kraft-check gate brokers-migrated --only broker/7 --cluster production
   kraft-check gate rollback --cluster production
-
-Steps:
-  migration  quorum-provisioned, brokers-in-migration, brokers-migrated, finalized, rollback
-  Kafka 4    upgrade, finalize-upgrade
-  nodes      restart, add-controller, remove-controller, replace-controller, remove-broker
 "
         }
         "health" => {
@@ -87,5 +85,11 @@ Examples:
 "
         }
         _ => "",
+    };
+    if command != "gate" {
+        return examples.to_owned();
     }
+    let names: Vec<&str> = GATES.iter().map(|gate| gate.name()).collect();
+    let lines: Vec<String> = names.chunks(GATES_PER_LINE).map(|names| names.join(", ")).collect();
+    format!("{examples}\nSteps:\n  {}\n", lines.join(",\n  "))
 }

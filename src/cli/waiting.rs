@@ -6,12 +6,12 @@ use std::time::Duration;
 use clap::Args;
 use clap::builder::PossibleValuesParser;
 
+use crate::checks::health::HEALTH;
 use crate::cli::args::ProbeArgs;
 use crate::cli::help::{HOOKS, TIMING};
 use crate::cli::values::{Argv, Selector, duration, duration_or_zero, hook, member, node};
 use crate::kafka::TargetRelease;
-use crate::questions::GATES;
-use crate::questions::migration::stages;
+use crate::questions::{GATES, every_stage};
 use crate::signals::subject::Member;
 
 #[derive(Debug, Args)]
@@ -47,7 +47,7 @@ pub struct WaitArgs {
 }
 
 fn goals() -> impl Iterator<Item = &'static str> {
-    stages::all().map(|stage| stage.id).chain(GATES.iter().map(|question| question.id()))
+    every_stage().map(|stage| stage.id).chain([HEALTH]).chain(GATES.iter().map(|gate| gate.id))
 }
 
 #[derive(Debug, Args)]

@@ -7,15 +7,17 @@ use crate::checks::step::Stage;
 use crate::cli::config::{self, CliError, usage_error};
 use crate::cli::values::Selector;
 use crate::commands::pause::Pause;
+use crate::judge::question::{Arguments, Gate, Parameter};
 use crate::kafka::TargetRelease;
 use crate::probe::Plan;
 use crate::probe::snapshot::{Depth, Incarnation, NodeId, NodeKind, Snapshot};
-use crate::questions::health::node::health_of;
-use crate::questions::health::restarted::{RESTARTED, former_processes};
-use crate::questions::migration::complete::evaluate_tables;
+use crate::questions::health::cluster::{health, health_with};
+use crate::questions::health::node::node_health;
+use crate::questions::health::restarted::{RESTARTED_CHECKS, former_processes};
+use crate::questions::migration::complete::{Options, evaluate_with};
 use crate::questions::migration::gates::needs_health;
 use crate::questions::migration::stages::STAGES;
-use crate::questions::{Answer, GATES, Gate};
+use crate::questions::{GATES, ask};
 use crate::report::settings::Settings;
 use crate::report::{Report, Verdict, exit};
 use crate::signals::process::brokers_in_rack;
@@ -25,7 +27,7 @@ use crate::signals::view::ClusterView;
 #[derive(Debug, Clone)]
 pub struct Goal {
     question: Question,
-    /// Several nodes only for [`Answer::Nodes`].
+    /// Several nodes only for [`Parameter::Nodes`].
     only: Vec<Selector>,
     /// `--health` for a gate or a single node, whose own checks don't cover the whole cluster.
     with_health: bool,
@@ -37,10 +39,16 @@ pub struct Goal {
 
 #[derive(Debug, Clone)]
 enum Question {
-    /// Whether these stages are complete. The first one determines the heading of the report.
-    Complete(Vec<&'static Stage>),
-    /// Whether the next step may be taken, with the release or the controller that it is about.
-    Gate(&'static Gate, Option<TargetRelease>, Option<Member>),
+    /// Whether the stage is complete.
+    Stage {
+        stage: &'static Stage,
+        with_health: bool,
+    },
+    Health,
+    /// Whether the cluster is healthy, and the nodes in `--restarted-since` run new processes.
+    HealthAfterRestart,
+    /// Whether the next step may be taken. `--only` is added to the arguments once a snapshot has identified its nodes.
+    Gate(&'static Gate, Arguments),
 }
 
 impl Goal {
@@ -48,36 +56,21 @@ impl Goal {
         Self { question, only: Vec::new(), with_health: false, pause: None, cluster: None }
     }
 
-    /// With `health`, the cluster must also be healthy.
-    pub fn stage(stage: &'static Stage, health: bool) -> Self {
-        let stages = [stage].into_iter().chain(health.then_some(&HEALTH)).collect();
-        Self::about(Question::Complete(stages))
+    pub fn stage(stage: &'static Stage, with_health: bool) -> Self {
+        Self::about(Question::Stage { stage, with_health })
     }
 
-    /// The name of a stage, or of another gate. `to` belongs to `upgrade`, and `member` to the gates for controllers.
     pub(crate) fn gate(name: &str, to: Option<TargetRelease>, member: Option<&Member>) -> Result<Self, CliError> {
-        let question = GATES.into_iter().find(|question| question.name() == name);
-        let question = question.ok_or_else(|| usage_error(format!("unknown stage '{name}'")))?;
-        let problem = match (question.answer, to, member) {
-            (Answer::Controller(_), _, None) => format!("gate {name} needs the controller, such as 3004@HOST:PORT"),
-            (Answer::Broker(_), _, None) => format!("gate {name} needs the id of the broker, such as 4"),
-            (Answer::Release(_), None, None) => format!("gate {name} needs the new release, such as --to 4.4"),
-            (Answer::Controller(_) | Answer::Broker(_), None, Some(_))
-            | (Answer::Release(_), Some(_), None)
-            | (_, None, None) => {
-                return Ok(Self::about(Question::Gate(question, to, member.cloned())));
-            }
-            (Answer::Controller(_) | Answer::Broker(_), Some(_), _) | (_, Some(_), None) => {
-                "--to is only for gate upgrade".to_owned()
-            }
-            (_, _, Some(member)) if question.only.is_some() => format!("gate {name} needs --only {}", member.id),
-            (_, _, Some(member)) => format!("{}: gate {name} isn't about one node", member.id),
-        };
-        Err(usage_error(problem))
+        let gate = GATES.iter().find(|gate| gate.name() == name);
+        let gate = gate.ok_or_else(|| usage_error(format!("unknown stage '{name}'")))?;
+        match member_error(gate, member).or_else(|| release_error(gate, to)) {
+            Some(error) => Err(usage_error(error)),
+            None => Ok(Self::about(Question::Gate(gate, Arguments { nodes: Vec::new(), member: member.cloned(), to }))),
+        }
     }
 
     pub fn healthy() -> Self {
-        Self::about(Question::Complete(vec![&HEALTH]))
+        Self::about(Question::Health)
     }
 
     /// The goal of `wait`: a stage, `health`, or `gate:` with the name of a gate.
@@ -91,14 +84,14 @@ impl Goal {
             Some(name) => Ok(Self { with_health: health, ..Self::gate(name, to, member)? }),
             None if member.is_some() => Err(usage_error(format!("{goal} isn't about one controller"))),
             None if to.is_some() => Err(usage_error("--to is only for gate:upgrade".to_owned())),
-            None if goal == HEALTH.id => Ok(Self { with_health: health, ..Self::healthy() }),
+            None if goal == HEALTH => Ok(Self { with_health: health, ..Self::healthy() }),
             None => Ok(Self::stage(config::stage(goal)?, health)),
         }
     }
 
     /// Limits the question to one node, or that of a restart to some.
     pub(crate) fn only(self, only: &[Selector]) -> Result<Self, CliError> {
-        let is_restart = matches!(self.question, Question::Gate(Gate { answer: Answer::Nodes(_), .. }, ..));
+        let is_restart = matches!(self.question, Question::Gate(Gate { parameter: Parameter::Nodes, .. }, _));
         match only {
             [] if is_restart => Err(usage_error(
                 "gate restart needs the node, such as --only broker/7 or --only controller/3001".to_owned(),
@@ -122,7 +115,7 @@ impl Goal {
         let former = former_processes(&nodes, before).map_err(|reason| {
             usage_error(format!("--restarted-since: this snapshot can't prove a restart, because {reason}"))
         })?;
-        Ok((Self::about(Question::Complete(vec![&HEALTH, &RESTARTED])), former))
+        Ok((Self::about(Question::HealthAfterRestart), former))
     }
 
     pub(crate) fn allow_without_interruption(&self, is_given: bool) -> Result<(), CliError> {
@@ -151,7 +144,7 @@ impl Goal {
     }
 
     fn is_health(&self) -> bool {
-        self.heading().is_some_and(|stage| stage.id == HEALTH.id)
+        matches!(self.question, Question::Health | Question::HealthAfterRestart)
     }
 
     /// Keeps the gate of the last stage closed until the pause is over.
@@ -165,35 +158,37 @@ impl Goal {
         Self { cluster: settings.label().map(ToOwned::to_owned), ..self }
     }
 
-    /// `None` for gates that lead to no stage.
+    /// `None` for health, and for gates that lead to no stage.
     fn heading(&self) -> Option<&'static Stage> {
         match &self.question {
-            Question::Complete(stages) => stages.first().copied(),
-            Question::Gate(question, ..) => question.stage(),
+            Question::Stage { stage, .. } => Some(stage),
+            Question::Health | Question::HealthAfterRestart => None,
+            Question::Gate(gate, _) => gate.stage,
         }
     }
 
     pub(crate) fn is_gate(&self) -> bool {
-        !matches!(self.question, Question::Complete(_))
+        matches!(self.question, Question::Gate(..))
     }
 
     /// Whether somebody stops a node if the answer is yes, or has just done so.
     pub(crate) fn is_about_stop(&self) -> bool {
         match &self.question {
-            Question::Gate(_, _, member) => member.is_some() || !self.only.is_empty(),
-            Question::Complete(stages) => stages.iter().any(|stage| stage.id == RESTARTED.id),
+            Question::Gate(_, arguments) => arguments.member.is_some() || !self.only.is_empty(),
+            Question::HealthAfterRestart => true,
+            Question::Stage { .. } | Question::Health => false,
         }
     }
 
     pub(crate) fn is_membership(&self) -> bool {
-        matches!(self.question, Question::Gate(.., Some(_)))
+        matches!(self.question, Question::Gate(_, Arguments { member: Some(_), .. }))
     }
 
     pub(crate) fn depth(&self) -> Depth {
         match &self.question {
-            Question::Complete(stages) if stages.iter().all(|stage| stage.step.is_some()) => Depth::Stage,
-            Question::Complete(_) => Depth::Health,
-            Question::Gate(question, ..) => question.depth,
+            Question::Stage { stage, with_health: false } if stage.milestone.is_some() => Depth::Stage,
+            Question::Stage { .. } | Question::Health | Question::HealthAfterRestart => Depth::Health,
+            Question::Gate(gate, _) => gate.depth,
         }
     }
 
@@ -215,24 +210,13 @@ impl Goal {
         let nodes = self.nodes(snapshot)?;
         let only = nodes.first().copied();
         let report = match &self.question {
-            Question::Complete(stages) => match only {
-                Some(node) if self.is_health() => health_of(node, snapshot),
-                _ => evaluate_tables(stages, only, snapshot),
-            },
-            Question::Gate(question, to, member) => match (question.answer, to, member) {
-                (Answer::Cluster(answer), ..) => answer(only, snapshot),
-                (Answer::Nodes(answer), ..) => answer(&nodes, snapshot),
-                (Answer::Release(answer), Some(to), _) => answer(*to, only, snapshot),
-                (Answer::Controller(answer), _, Some(member)) => answer(member, snapshot),
-                (Answer::Broker(answer), _, Some(member)) => answer(member.id, snapshot),
-                // `Goal::gate` refuses them.
-                (Answer::Release(_), None, _) | (Answer::Controller(_) | Answer::Broker(_), _, None) => {
-                    return Err(usage_error(format!("gate {} needs more arguments", question.name())));
-                }
-            },
+            &Question::Stage { stage, with_health } => evaluate_with(stage, Options { only, with_health }, snapshot),
+            Question::Health => only.map_or_else(|| health(snapshot), |node| node_health(node, snapshot)),
+            Question::HealthAfterRestart => health_with(RESTARTED_CHECKS, snapshot),
+            Question::Gate(gate, arguments) => ask(gate, &Arguments { nodes, ..arguments.clone() }, snapshot),
         };
         let is_yes = matches!(report.verdict, Verdict::Complete | Verdict::Done);
-        let health = (self.with_health && is_yes).then(|| evaluate_tables(&[&HEALTH], None, snapshot));
+        let health = (self.with_health && is_yes).then(|| health(snapshot));
         let report = health.filter(|health| health.verdict != Verdict::Complete).unwrap_or(report);
         let mut report = if let Some(pause) = &self.pause { pause.enforce(report)? } else { report };
         report.begin_with(self.cluster.as_deref());
@@ -270,10 +254,9 @@ impl Goal {
 
     fn has_checks(&self, node: Subject) -> bool {
         match &self.question {
-            Question::Complete(stages) => {
-                stages.first().is_some_and(|stage| stage.checks.iter().any(|check| check.scope.includes(node)))
-            }
-            Question::Gate(question, ..) => question.only.is_some_and(|nodes| nodes.includes(node)),
+            Question::Stage { stage, .. } => stage.checks.iter().any(|check| check.scope.includes(node)),
+            Question::Health | Question::HealthAfterRestart => node.id().is_some(),
+            Question::Gate(gate, _) => gate.parameter.accepts_only(node),
         }
     }
 
@@ -281,9 +264,9 @@ impl Goal {
         if self.has_checks(node) {
             return Ok(());
         }
-        if let Question::Gate(question, ..) = self.question
-            && question.stage().is_none()
-            && question.only.is_none()
+        if let Question::Gate(gate, _) = self.question
+            && gate.stage.is_none()
+            && !matches!(gate.parameter, Parameter::Turn(_))
         {
             return Err(usage_error("--only: this gate isn't about the restart of single nodes".to_owned()));
         }
@@ -294,6 +277,26 @@ impl Goal {
         } else {
             format!("--only: {stage} has no checks for {nodes}, such as {node}")
         }))
+    }
+}
+
+/// What is wrong with the node that follows the name of the gate.
+fn member_error(gate: &Gate, member: Option<&Member>) -> Option<String> {
+    let name = gate.name();
+    match (gate.parameter, member) {
+        (Parameter::Controller, None) => Some(format!("gate {name} needs the controller, such as 3004@HOST:PORT")),
+        (Parameter::Broker, None) => Some(format!("gate {name} needs the id of the broker, such as 4")),
+        (Parameter::Controller | Parameter::Broker, Some(_)) | (_, None) => None,
+        (Parameter::None, Some(member)) => Some(format!("{}: gate {name} isn't about one node", member.id)),
+        (_, Some(member)) => Some(format!("gate {name} needs --only {}", member.id)),
+    }
+}
+
+fn release_error(gate: &Gate, to: Option<TargetRelease>) -> Option<String> {
+    match (gate.parameter, to) {
+        (Parameter::Release, None) => Some(format!("gate {} needs the new release, such as --to 4.4", gate.name())),
+        (Parameter::Release, Some(_)) | (_, None) => None,
+        (_, Some(_)) => Some("--to is only for gate upgrade".to_owned()),
     }
 }
 

@@ -13,7 +13,9 @@ use std::{env, thread};
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
+use crate::checks::health::HEALTH;
 use crate::cli::streams;
+use crate::questions::{GATES, every_stage};
 use crate::report::settings::Settings;
 
 /// All of them begin with `initialize`, except the newest.
@@ -253,6 +255,12 @@ fn tools() -> Vec<Map<String, Value>> {
     let mut tools: Vec<Map<String, Value>> = serde_json::from_str(TOOLS).unwrap_or_default();
     for tool in &mut tools {
         tool.insert("annotations".to_owned(), json!({ "readOnlyHint": true, "openWorldHint": false }));
+        if let Some(checks) =
+            tool.get_mut("inputSchema").and_then(|schema| schema.pointer_mut("/properties/check/enum"))
+        {
+            let gates = GATES.iter().map(|gate| gate.id);
+            *checks = every_stage().map(|stage| stage.id).chain(gates).chain([HEALTH]).collect();
+        }
         if tool.get("name").is_some_and(|name| name != "kraft_explain") {
             tool.insert("outputSchema".to_owned(), serde_json::from_str(REPORT).unwrap_or_default());
         }
@@ -279,7 +287,7 @@ fn command_line(tool: &str, arguments: &Arguments, selection: &[String]) -> Opti
     args.extend(selection.chunks(2).filter(|flag| !is_replaced(flag)).flatten().cloned());
     args.extend(cluster.iter().map(|cluster| format!("--cluster={cluster}")));
     // These gates take the node as an argument.
-    let is_about_member = check.ends_with("-controller") || check.ends_with("-broker");
+    let is_about_member = GATES.iter().any(|gate| gate.id == check && gate.parameter.is_member());
     args.extend(only.iter().filter(|_| !is_about_member).map(|only| format!("--only={only}")));
     args.extend(to.iter().map(|to| format!("--to={to}")));
     if waits {

@@ -5,27 +5,10 @@ use crate::checks::scope::Scope;
 use crate::judge::check_result::CheckResult;
 use crate::judge::placeholders::fill_advice;
 use crate::judge::problems::{add_new, nodes_of, safe_advice};
-use crate::report::Action;
+use crate::report::action::Action;
 use crate::signals::brokers::ZK_MIGRATION_READY;
 use crate::signals::subject::{Subject, dedup_nodes};
 use crate::signals::view::ClusterView;
-
-/// An action without a restart.
-pub(crate) fn simple(id: &'static str, explain: &'static str, text: String) -> Action {
-    Action {
-        id,
-        nodes: Vec::new(),
-        text,
-        after_pause: None,
-        explain,
-        one_at_a_time: false,
-        irreversible: false,
-        deletes_data: false,
-        config: None,
-        commands: Vec::new(),
-        only_if: None,
-    }
-}
 
 /// The command that must return 0 before an action.
 pub(crate) fn gate_command<'a>(arguments: impl IntoIterator<Item = &'a str>) -> Vec<String> {
@@ -72,7 +55,7 @@ pub(crate) fn prepare(remedy: &Remedy, explain: &'static str, nodes: Vec<Subject
         config: remedy.config.zip(first).map(|(config, node)| config(view, node)),
         commands: remedy.commands.map(|commands| commands(view, first.unwrap_or(Subject::Cluster))).unwrap_or_default(),
         nodes,
-        ..simple(remedy.id, explain, String::new())
+        ..Action::new(remedy.id, explain, String::new())
     }
 }
 

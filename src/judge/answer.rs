@@ -2,65 +2,78 @@
 
 use std::rc::Rc;
 
-use crate::checks::health::HEALTH;
-use crate::checks::notice::{self, Notice, Occasion};
+use crate::checks::notice::{self, Notice, Occasion, WarningText};
 use crate::checks::shared::notices::NOTICES;
-use crate::checks::step::Stage;
+use crate::checks::{Check, unique};
 use crate::judge::check_result::CheckResult;
 use crate::judge::evaluator::Evaluator;
 use crate::judge::failed_requests::{self, request_warnings};
+use crate::judge::nodes;
 use crate::judge::summary::progress;
-use crate::judge::{nodes, notices};
 use crate::probe::snapshot::ErrorKind;
-use crate::questions::migration::stages;
+use crate::report::action::Action;
 use crate::report::summary::Summary;
-use crate::report::{Action, Problem, Report, ReportKind, StageStatus, Verdict};
+use crate::report::text::sentence;
+use crate::report::{Problem, Report, ReportKind, StageStatus, Verdict, Warning};
 use crate::signals;
 use crate::signals::brokers::metadata_lags;
 use crate::signals::cluster::kafka_versions;
 use crate::signals::leader::Leader;
 use crate::signals::rollback_step::rollback;
 use crate::signals::subject::Subject;
+use crate::signals::view::ClusterView;
 
-/// What a report says about the evaluated checks.
+/// What a question has concluded from its checks.
 pub(crate) struct ReportParts {
-    pub(crate) question: ReportKind,
+    pub(crate) kind: ReportKind,
     pub(crate) verdict: Verdict,
     pub(crate) summary: Summary,
-    pub(crate) stage: Option<StageStatus>,
-    pub(crate) stages: Vec<(&'static str, Verdict)>,
     pub(crate) problems: Vec<Problem>,
     pub(crate) actions: Vec<Action>,
-    /// In addition to those of the tables.
-    pub(crate) notices: Vec<&'static Notice>,
 }
 
-pub(crate) fn report(
-    answer: ReportParts,
-    tables: &[&'static Stage],
+/// The stage, checks and notices that a report is about.
+#[derive(Clone, Default)]
+pub(crate) struct Coverage {
+    pub(crate) stage: Option<StageStatus>,
+    pub(crate) checks: Vec<&'static Check>,
+    /// In addition to the notices that every answer has.
+    pub(crate) notices: Vec<&'static Notice>,
+    pub(crate) has_health: bool,
+}
+
+impl Coverage {
+    /// Adds checks before the others. So they determine the progress, and win over a later check with the same id.
+    pub(crate) fn after(self, checks: impl IntoIterator<Item = &'static Check>) -> Self {
+        Self { checks: unique(checks.into_iter().chain(self.checks)), ..self }
+    }
+}
+
+/// `nodes` are those in the question, and empty for the whole cluster.
+pub(crate) fn build_report(
+    ReportParts { kind, verdict, summary, problems, actions }: ReportParts,
+    Coverage { stage, checks, notices, has_health }: Coverage,
     nodes: &[Subject],
     results: Vec<CheckResult>,
-    view: &Evaluator<'_>,
+    evaluator: &Evaluator<'_>,
 ) -> Report {
-    let ReportParts { question, verdict, summary, stage, stages, problems, actions, notices } = answer;
-    let checks = stages::checks_of(tables.iter().copied());
+    let view = &evaluator.view;
     let ids: Vec<&str> = problems.iter().map(|problem| problem.id).collect();
     let occasion = Occasion { nodes, checks: &checks, problems: &ids };
     let mut warnings = request_warnings(&problems, view);
-    warnings.extend(notices::warnings(NOTICES, occasion, view));
-    if tables.iter().any(|table| table.id == HEALTH.id) {
+    warnings.extend(find_warnings(NOTICES, occasion, view));
+    if has_health {
         warnings.extend(failed_requests::missing_metrics(view));
     }
-    let notices = notice::unique(tables.iter().flat_map(|table| table.notices).chain(notices));
-    warnings.extend(notices::warnings(notices, occasion, view));
+    warnings.extend(find_warnings(notice::unique(notices), occasion, view));
     let leader = view.live_leader().ok();
     Report {
-        question,
+        kind,
         stage,
         rollback: rollback(view),
         upgrade_limit: signals::quorum::upgrade_limit(view),
-        stages,
-        only: single(nodes),
+        stages: stage.iter().map(|stage| (stage.id, stage.verdict)).collect(),
+        only: if let [node] = nodes { Some(*node) } else { None },
         interrupted: None,
         verdict,
         access_denied: verdict == Verdict::Unknown
@@ -81,13 +94,23 @@ pub(crate) fn report(
         cluster_name: None,
         cluster_id: failed_requests::cluster_id(view),
         kafka_versions: kafka_versions(view).into_keys().collect(),
-        began: view.began,
+        began: evaluator.began,
         ended: view.probe.ended,
         recorded: None,
         wait: None,
     }
 }
 
-pub(crate) fn single(nodes: &[Subject]) -> Option<Subject> {
-    if let [node] = nodes { Some(*node) } else { None }
+pub(crate) fn find_warnings(
+    notices: impl IntoIterator<Item = &'static Notice>,
+    occasion: Occasion<'_>,
+    view: &ClusterView<'_>,
+) -> Vec<Warning> {
+    let mut warnings = Vec::new();
+    for notice in notices {
+        for WarningText { node, clause } in (notice.find)(view, occasion) {
+            warnings.push(Warning { id: notice.id, subject: node, message: sentence(clause) });
+        }
+    }
+    warnings
 }

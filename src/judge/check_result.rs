@@ -37,6 +37,15 @@ impl CheckResult {
         self.error = None;
     }
 
+    pub(crate) fn has_passed(&self) -> bool {
+        self.finding.status == FindingStatus::Pass
+    }
+
+    /// Whether the check has failed, or is unknown.
+    pub(crate) fn closes_gate(&self) -> bool {
+        self.finding.status < FindingStatus::Skipped
+    }
+
     pub(crate) fn error_kind(&self) -> Option<ErrorKind> {
         self.error.as_ref().map(|error| error.kind)
     }
@@ -181,7 +190,9 @@ pub(crate) fn worst_first(results: &mut [CheckResult]) {
     results.sort_by_cached_key(|it| it.finding.status);
 }
 
-pub(crate) fn verdict(statuses: impl Iterator<Item = FindingStatus>) -> Verdict {
+/// The worst status decides: blocked, not yet, unknown, complete. If every check was skipped, the verdict is unknown.
+pub(crate) fn verdict<'a>(results: impl IntoIterator<Item = &'a CheckResult>) -> Verdict {
+    let statuses = results.into_iter().map(|it| it.finding.status);
     match statuses.filter(|status| *status != FindingStatus::Skipped).min() {
         Some(FindingStatus::Blocked) => Verdict::Blocked,
         Some(FindingStatus::NotYet) => Verdict::NotYet,

@@ -1,17 +1,17 @@
 //! Finds what to do next, from the remedies of the failed rules.
 
-use crate::checks::cause::CauseStatus;
 use crate::checks::shared::ZOOKEEPER_RUNS;
 use crate::checks::shared::remedies::{KEEP_DISK, RESTART_WITH_FLAG};
 use crate::checks::{Severity, rescue};
-use crate::judge::actions::{apply_remedy, gate_restart, merge_remedies, order_and_describe, prepare, simple};
+use crate::judge::actions::{apply_remedy, gate_restart, merge_remedies, order_and_describe, prepare};
 use crate::judge::check_result::CheckResult;
 use crate::judge::outages::{Outage, outages_explain};
 use crate::judge::placeholders::fill_advice;
 use crate::judge::problems::dangers;
 use crate::judge::recovery::start_nodes;
 use crate::probe::snapshot::ErrorKind;
-use crate::report::{Action, FindingStatus};
+use crate::report::FindingStatus;
+use crate::report::action::Action;
 use crate::signals::stop::harms::{MAY_STOP, controllers_without_flag};
 use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;
@@ -153,16 +153,14 @@ fn recover_nodes(results: &[CheckResult], outages: &[Outage], view: &ClusterView
     if needed.is_empty() && !restarts.is_empty() { restarts } else { needed.into_iter().chain(others).collect() }
 }
 
-/// For the first unmet condition of Kafka's metadata migration.
+/// The advice for the first unmet condition of Kafka's metadata migration, or else the remedy of the check.
 fn advise_driver_condition(result: &CheckResult, view: &ClusterView<'_>) -> Action {
-    let confirmed = result.finding.causes.iter().filter_map(|cause| match &cause.status {
-        CauseStatus::Confirmed(_, nodes) => Some((cause.cause.driver_condition?, nodes)),
-        _ => None,
-    });
-    let mut actions = confirmed.map(|(condition, nodes)| {
-        let text = fill_advice(condition.advice, nodes, view);
-        Action { nodes: nodes.clone(), ..simple(condition.id, condition.id, text) }
-    });
-    let remedy = &result.check.remedy;
-    actions.next().unwrap_or_else(|| simple(remedy.id, result.finding.id, fill_advice(remedy.advice, &[], view)))
+    let Some((condition, nodes)) = result.finding.unmet_driver_condition() else {
+        let remedy = &result.check.remedy;
+        return Action::new(remedy.id, result.finding.id, fill_advice(remedy.advice, &[], view));
+    };
+    Action {
+        nodes: nodes.to_vec(),
+        ..Action::new(condition.id, condition.id, fill_advice(condition.advice, nodes, view))
+    }
 }

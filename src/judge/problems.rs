@@ -2,17 +2,17 @@
 
 use std::collections::BTreeSet;
 
-use crate::checks::cause::CauseStatus;
+use crate::checks::Severity;
+use crate::checks::guards::OTHER_CLUSTER;
 use crate::checks::remedy::Remedy;
 use crate::checks::shared::SAME_CLUSTER;
-use crate::checks::{Check, Severity};
 use crate::judge::check_result::CheckResult;
 use crate::judge::outages::{Outage, outages_explain};
 use crate::judge::placeholders::fill_advice;
 use crate::kafka::error::is_connection_error;
 use crate::probe::snapshot::{ErrorKind, NodeId};
 use crate::report::text::{clause, sentence};
-use crate::report::{FindingStatus, Fix, Problem};
+use crate::report::{FindingStatus, Fix, Problem, Verdict};
 use crate::signals::brokers::{BROKER_MODE, any_in_mode};
 use crate::signals::cluster::is_one_cluster;
 use crate::signals::evidence::Source;
@@ -20,74 +20,51 @@ use crate::signals::subject::{Subject, count_nodes, join, list};
 use crate::signals::values::{BrokerMode, Phase};
 use crate::signals::view::ClusterView;
 
-/// The guard against nodes of two clusters.
-const OTHER_CLUSTER: &str = "other-cluster";
-
-/// Dangers first, then by severity. `outages_explain_unknown` adds the reasons for unknown values, which matter only if they decide.
-pub(crate) fn problems(
-    explain_unknown: bool,
+/// Dangers first, then by severity. The reasons for unknown values are only problems if `verdict` is unknown.
+pub(crate) fn find_problems(
+    verdict: Verdict,
     results: &[CheckResult],
     outages: &[Outage],
     view: &ClusterView<'_>,
 ) -> Vec<Problem> {
-    let mut problems = outage_problems(outages);
-    let has_outage = !outages.is_empty();
-    let is_down = outages.iter().any(Outage::is_down);
-    // With a wrong id, the node that has this id is missing.
-    let is_explained = is_down || outages.iter().any(|outage| outage.error.kind == ErrorKind::Ambiguous);
-    let explains = |check: &Check| is_explained && outages_explain(outages, check, view);
-    let is_consequence = |it: &&CheckResult| {
-        it.finding.status == FindingStatus::NotYet
-            && it.check.severity() == Some(Severity::Critical)
-            && explains(it.check)
-    };
-    let consequences: Vec<&CheckResult> = results.iter().filter(|it| is_down && is_consequence(it)).collect();
-    if let Some(first) = problems.first_mut() {
-        for consequence in &consequences {
-            first.severity = Severity::Critical;
-            first.message = format!("{} {}", first.message, consequence.finding.message);
-        }
-        if consequences.is_empty() && has_lost_quorum(outages, view) {
-            first.severity = Severity::Critical;
-            first.message += " The controller quorum has no majority.";
-        }
-        if has_lost_all_brokers(outages, view) {
-            first.severity = Severity::Critical;
-        }
-    }
-    let is_unreachable = |node: Subject| outages.iter().any(|outage| outage.node == Some(node));
+    let mut problems = outage_problems(results, outages, view);
     for danger in dangers(results) {
         add(&mut problems, finding_problem(danger, danger.check.severity().unwrap_or(Severity::Critical), view));
     }
-    for result in results.iter().filter(|it| !is_unreachable(it.finding.subject)) {
-        match result.finding.status {
-            FindingStatus::NotYet => {
-                if let Some(problem) = failure_problem(result, is_explained, explains, view) {
-                    add(&mut problems, problem);
-                }
-            }
-            FindingStatus::Unknown if explain_unknown && !(has_outage && can_follow_outage(result.error_kind())) => {
-                add(&mut problems, unknown_problem(result, view));
-            }
-            _ => {}
+    // The outage of a node stands for all its findings.
+    for result in results.iter().filter(|it| outages.iter().all(|outage| outage.node != Some(it.finding.subject))) {
+        let problem = match result.finding.status {
+            FindingStatus::NotYet => failure_problem(result, outages, view),
+            FindingStatus::Unknown if verdict == Verdict::Unknown => unknown_problem(result, outages, view),
+            _ => None,
+        };
+        if let Some(problem) = problem {
+            add(&mut problems, problem);
         }
     }
-    if problems.iter().any(|problem| problem.id == OTHER_CLUSTER) {
-        problems.retain(|problem| problem.id == OTHER_CLUSTER);
-    } else if problems.len() > 1 {
-        // Without an answer, no node is expected.
-        problems.retain(|problem| problem.id != ErrorKind::NoExpectation.id());
-    }
-    for problem in problems.iter_mut().filter(|problem| matches!(problem.fix, Fix::Text(_))) {
-        if let [_, others @ ..] = problem.nodes.as_slice()
-            && !others.is_empty()
-        {
-            problem.message = format!("{} The same applies to {}.", problem.message, list(others));
-        }
-    }
+    keep_root_causes(&mut problems);
+    problems.iter_mut().for_each(mention_other_nodes);
     let dangers: BTreeSet<&str> = dangers(results).map(|danger| danger.finding.id).collect();
     problems.sort_by_key(|problem| std::cmp::Reverse((dangers.contains(problem.id), problem.severity)));
     problems
+}
+
+fn keep_root_causes(problems: &mut Vec<Problem>) {
+    if problems.iter().any(|problem| problem.id == OTHER_CLUSTER.id) {
+        problems.retain(|problem| problem.id == OTHER_CLUSTER.id);
+    } else if problems.len() > 1 {
+        // If no node responds, no node is expected either. That is a consequence of the other problem.
+        problems.retain(|problem| problem.id != ErrorKind::NoExpectation.id());
+    }
+}
+
+/// The message of a check is about the first node that has failed it.
+fn mention_other_nodes(problem: &mut Problem) {
+    if let (Fix::Text(_), [_, others @ ..]) = (&problem.fix, problem.nodes.as_slice())
+        && !others.is_empty()
+    {
+        problem.message = format!("{} The same applies to {}.", problem.message, list(others));
+    }
 }
 
 const CONTROLLER_PORT: &str = "Run kraft-check where the controller port can be reached, such as in a container of the \
@@ -95,27 +72,55 @@ const CONTROLLER_PORT: &str = "Run kraft-check where the controller port can be 
 
 /// What blocks the next step. Guards outweigh checks, and nodes of two clusters outweigh every other danger.
 pub(crate) fn dangers(results: &[CheckResult]) -> impl Iterator<Item = &CheckResult> {
-    let weight = |it: &CheckResult| (it.finding.id == OTHER_CLUSTER, it.check.is_guard());
+    let weight = |it: &CheckResult| (it.finding.id == OTHER_CLUSTER.id, it.check.is_guard());
     let blocked = || results.iter().filter(|it| it.finding.status == FindingStatus::Blocked);
     let heaviest = blocked().map(weight).max();
     blocked().filter(move |it| Some(weight(it)) == heaviest)
 }
 
-/// One problem for all nodes with the same kind of error.
-fn outage_problems(outages: &[Outage]) -> Vec<Problem> {
+/// One problem for all nodes with the same kind of error. The first one also names what the outages do to clients.
+fn outage_problems(results: &[CheckResult], outages: &[Outage], view: &ClusterView<'_>) -> Vec<Problem> {
     let mut groups: Vec<Vec<&Outage>> = Vec::new();
     for outage in outages {
-        let is_alike = |other: &&Outage| {
-            other.error.kind == outage.error.kind
-                && other.node.is_some() == outage.node.is_some()
-                && other.responds_as_broker() == outage.responds_as_broker()
-        };
-        match groups.iter_mut().find(|group| group.first().is_some_and(is_alike)) {
+        match groups.iter_mut().find(|group| group.first().is_some_and(|other| is_alike(outage, other))) {
             Some(group) => group.push(outage),
             None => groups.push(vec![outage]),
         }
     }
-    groups.iter().filter_map(|group| Some(group_problem(group.first()?.error.kind, group))).collect()
+    let mut problems: Vec<Problem> =
+        groups.iter().filter_map(|group| Some(group_problem(group.first()?.error.kind, group))).collect();
+    let consequences = critical_consequences(results, outages, view);
+    if let Some(first) =
+        problems.first_mut().filter(|_| !consequences.is_empty() || has_lost_all_brokers(outages, view))
+    {
+        first.severity = Severity::Critical;
+        first.message.extend(consequences.into_iter().flat_map(|consequence| [" ", consequence]));
+    }
+    problems
+}
+
+fn is_alike(one: &Outage, other: &Outage) -> bool {
+    one.error.kind == other.error.kind
+        && one.node.is_some() == other.node.is_some()
+        && one.responds_as_broker() == other.responds_as_broker()
+}
+
+/// The sentences about critical failures that the nodes which are down explain, such as offline partitions.
+fn critical_consequences<'a>(results: &'a [CheckResult], outages: &[Outage], view: &ClusterView<'_>) -> Vec<&'a str> {
+    if !outages.iter().any(Outage::is_down) {
+        return Vec::new();
+    }
+    let critical = results.iter().filter(|it| {
+        it.finding.status == FindingStatus::NotYet
+            && it.check.severity() == Some(Severity::Critical)
+            && outages_explain(outages, it.check, view)
+    });
+    let messages: Vec<&str> = critical.map(|it| it.finding.message.as_str()).collect();
+    if messages.is_empty() && has_lost_quorum(outages, view) {
+        vec!["The controller quorum has no majority."]
+    } else {
+        messages
+    }
 }
 
 fn group_problem(kind: ErrorKind, group: &[&Outage]) -> Problem {
@@ -189,24 +194,16 @@ fn has_lost_all_brokers(outages: &[Outage], view: &ClusterView<'_>) -> bool {
 }
 
 /// `None` if the failure only means that the next step is due, or if a node that is down explains it.
-fn failure_problem(
-    result: &CheckResult,
-    is_explained: bool,
-    explains: impl Fn(&Check) -> bool,
-    view: &ClusterView<'_>,
-) -> Option<Problem> {
-    let severity = result.check.severity().filter(|_| !explains(result.check));
+fn failure_problem(result: &CheckResult, outages: &[Outage], view: &ClusterView<'_>) -> Option<Problem> {
+    let is_explained = is_node_missing(outages);
+    let severity = result.check.severity().filter(|_| !(is_explained && outages_explain(outages, result.check, view)));
     if let Some(severity) = severity {
         return Some(finding_problem(result, severity, view));
     }
-    let mut causes = result.finding.causes.iter().filter_map(|cause| match &cause.status {
-        CauseStatus::Confirmed(_, nodes) => Some((cause.cause.driver_condition?, nodes)),
-        _ => None,
-    });
-    let (condition, nodes) = causes.next().filter(|_| !is_explained)?;
+    let (condition, nodes) = result.finding.unmet_driver_condition().filter(|_| !is_explained)?;
     let problem = finding_problem(result, condition.severity?, view);
     let fix = Fix::Text(fill_advice(condition.advice, nodes, view));
-    Some(Problem { id: condition.id, nodes: nodes.clone(), fix, ..problem })
+    Some(Problem { id: condition.id, nodes: nodes.to_vec(), fix, ..problem })
 }
 
 fn finding_problem(result: &CheckResult, severity: Severity, view: &ClusterView<'_>) -> Problem {
@@ -225,9 +222,15 @@ fn finding_problem(result: &CheckResult, severity: Severity, view: &ClusterView<
     }
 }
 
-fn unknown_problem(result: &CheckResult, view: &ClusterView<'_>) -> Problem {
+/// `None` if an outage explains why the value is unknown.
+fn unknown_problem(result: &CheckResult, outages: &[Outage], view: &ClusterView<'_>) -> Option<Problem> {
+    let has_own_cause =
+        matches!(result.error_kind(), Some(ErrorKind::Ambiguous | ErrorKind::Denied | ErrorKind::NotListed));
+    if !outages.is_empty() && !has_own_cause {
+        return None;
+    }
     let problem = finding_problem(result, Severity::Error, view);
-    let Some(kind) = result.error_kind() else { return problem };
+    let Some(kind) = result.error_kind() else { return Some(problem) };
     let fix = match result.finding.evidence.as_ref().map(|evidence| &evidence.source) {
         // The text of the error is about Kafka's listeners.
         Some(Source::Page { url, .. }) if is_connection_error(kind) => {
@@ -235,16 +238,16 @@ fn unknown_problem(result: &CheckResult, view: &ClusterView<'_>) -> Problem {
         }
         _ => Fix::Error(kind),
     };
-    Problem { id: kind.id(), fix, ..problem }
+    Some(Problem { id: kind.id(), fix, ..problem })
 }
 
 pub(crate) fn nodes_of(subject: Subject) -> Vec<Subject> {
     if matches!(subject, Subject::Quorum | Subject::Cluster) { Vec::new() } else { vec![subject] }
 }
 
-/// Whether an outage can explain why a value is unknown.
-fn can_follow_outage(error_kind: Option<ErrorKind>) -> bool {
-    !matches!(error_kind, Some(ErrorKind::Ambiguous | ErrorKind::Denied | ErrorKind::NotListed))
+/// With a wrong id in an address, the node that has this id is missing too.
+fn is_node_missing(outages: &[Outage]) -> bool {
+    outages.iter().any(|outage| outage.is_down() || outage.error.kind == ErrorKind::Ambiguous)
 }
 
 /// Merges problems with the same id. The first message stands for all of them.
@@ -263,8 +266,8 @@ pub(crate) fn add_new(nodes: &mut Vec<Subject>, others: Vec<Subject>) {
     }
 }
 
-/// The remedy that applies, its topic for `outages_explain`, and the subject. With a mistyped `-C`, some advice would delete
-/// another cluster's data.
+/// The remedy that applies, its topic for `explain`, and its subject. A remedy that deletes data needs proof that all
+/// nodes belong to one cluster, because a mistyped `-C` would otherwise delete the data of another cluster.
 pub(crate) fn safe_advice(result: &CheckResult, view: &ClusterView<'_>) -> (&'static Remedy, &'static str, Subject) {
     let CheckResult { finding, check, .. } = result;
     let cheaper = check.cheaper.as_ref().filter(|cheaper| (cheaper.only_where)(view));

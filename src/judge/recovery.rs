@@ -1,11 +1,12 @@
 //! The advice for nodes that are down.
 
+use crate::checks::remedy::Remedy;
+use crate::checks::shared::remedies::START_NODE;
 use crate::checks::start_obstacles::obstacles;
-use crate::judge::actions::simple;
 use crate::judge::outages::Outage;
 use crate::kafka::error::is_connection_error;
 use crate::probe::snapshot::{ErrorKind, NodeKind};
-use crate::report::{Action, CHOOSE_DIRECTION, DIRECTION_WITHOUT_MIGRATION_ZNODE, START_NODE};
+use crate::report::action::Action;
 use crate::signals::brokers::any_in_mode;
 use crate::signals::deltas::METADATA_EXISTS;
 use crate::signals::migration_state::MIGRATION_STATE;
@@ -43,18 +44,17 @@ pub(crate) fn start_nodes(outages: &[Outage], view: &ClusterView<'_>) -> Vec<Act
     let may_hang = down.iter().any(|outage| outage.error.kind == ErrorKind::ConnectTimedOut);
     let if_running = if may_hang { " If the process is still running, it hangs, so restart it." } else { "" };
     let text = if have_hung { text } else { text + if_running + &obstacles(&roles, view) };
-    let explain = down.first().map_or(START_NODE, |outage| outage.error.kind.id());
+    let explain = down.first().map_or(START_NODE.id, |outage| outage.error.kind.id());
     let start = (!nodes.is_empty()).then(|| Action {
         one_at_a_time: nodes.len() == 1 || down.iter().any(|outage| outage.has_hung()),
         nodes,
-        ..simple(START_NODE, explain, text)
+        ..Action::new(START_NODE.id, explain, text)
     });
-    let choose_direction = || {
-        let (id, text) = CHOOSE_DIRECTION;
-        let text = if view.phase() == Phase::GoingBack { DIRECTION_WITHOUT_MIGRATION_ZNODE } else { text };
-        simple(id, id, text.to_owned())
-    };
-    start.into_iter().chain(may_go_back.then(choose_direction)).collect()
+    let mut direction = Action::advise(&CHOOSE_DIRECTION);
+    if view.phase() == Phase::GoingBack {
+        DIRECTION_WITHOUT_MIGRATION_ZNODE.clone_into(&mut direction.text);
+    }
+    start.into_iter().chain(may_go_back.then_some(direction)).collect()
 }
 
 /// Set while only one mode is right: a broker that starts in KRaft mode too early drops its replicas.
@@ -82,3 +82,15 @@ fn may_go_back(view: &ClusterView<'_>) -> bool {
             .all(|node| node.api_versions.result.as_ref().is_err_and(|error| is_connection_error(error.kind)))
         && !any_in_mode(view, BrokerMode::Kraft)
 }
+
+/// After `/controller` is deleted on the way back, a KRaft controller must not start again.
+pub(crate) const CHOOSE_DIRECTION: Remedy = Remedy::new(
+    "choose-direction",
+    "If you are going back to ZooKeeper, leave the controllers stopped (kraft-check gate rollback). Otherwise start the \
+     controllers before you restart another node.",
+);
+
+/// Replaces the text of [`CHOOSE_DIRECTION`] if `/migration` doesn't exist, as after its deletion on the way back.
+const DIRECTION_WITHOUT_MIGRATION_ZNODE: &str = "Don't start the controllers if somebody is going back to ZooKeeper, \
+     because the cluster would have two (kraft-check gate rollback). Otherwise start them before you restart another node. \
+     ZooKeeper has no /migration, as on the way back.";

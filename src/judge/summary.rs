@@ -29,7 +29,7 @@ pub(crate) fn summarize_node(
     };
     let problem = first_clause(problems).filter(|_| verdict == Verdict::Unknown);
     let clause = problem.or_else(|| finding.map(|it| finding_clause(&it.finding)));
-    summarize(false, verdict, clause.unwrap_or_default())
+    summarize(verdict, clause.unwrap_or_default())
 }
 
 pub(crate) fn first_clause(problems: &[Problem]) -> Option<Clause> {
@@ -40,18 +40,24 @@ pub(crate) fn finding_clause(finding: &Finding) -> Clause {
     Clause { text: clause(&finding.message), about: Some(finding.id) }
 }
 
-pub(crate) fn summarize(is_health: bool, verdict: Verdict, clause: Clause) -> Summary {
+pub(crate) fn summarize(verdict: Verdict, clause: Clause) -> Summary {
     let label = match verdict {
         // The text already says that something is unknown.
         Verdict::Unknown if clause.text.starts_with("can't") => return Summary::new(None, clause),
-        Verdict::Complete if is_health => "Healthy",
-        Verdict::NotYet if is_health => "Not healthy",
         Verdict::Complete | Verdict::Done => "Complete",
         Verdict::NotYet => "Not yet",
         Verdict::Blocked => "Blocked",
         Verdict::Unknown => "Unknown",
     };
     Summary::new(Some(Label::Verdict(label)), clause)
+}
+
+pub(crate) fn summarize_health(verdict: Verdict, clause: Clause) -> Summary {
+    match verdict {
+        Verdict::Complete => Summary::new(Some(Label::Verdict("Healthy")), clause),
+        Verdict::NotYet => Summary::new(Some(Label::Verdict("Not healthy")), clause),
+        _ => summarize(verdict, clause),
+    }
 }
 
 pub(crate) fn no_response(view: &ClusterView<'_>) -> Option<Summary> {

@@ -1,70 +1,29 @@
 //! Whether a node may restart now, whatever the restart is for. A danger that the restart cures doesn't matter.
 
 use crate::checks::documentation;
+use crate::checks::health::Health;
 use crate::checks::manual_steps::{CONTROLLER_ZNODE, REPLICATION, TOPIC_REPLICAS};
 use crate::checks::notice::{Notice, WarningText, warn};
-use crate::checks::scope::Scope;
-use crate::checks::scope::Scope::{Controllers, KnownBrokers, Voters};
+use crate::checks::scope::Scope::Voters;
 use crate::checks::shared::MAY_RESTART;
-use crate::checks::step::Step;
+use crate::checks::step::{Omission, Step};
 use crate::checks::stop::{MAJORITY_REMAINS, NO_SHARED_PARTITION, REPLICAS_CAN_RETURN};
 use crate::checks::zookeeper::ZOOKEEPER_NOT_REACHED;
-use crate::judge::actions::merge_remedies;
-use crate::judge::check_result::{evaluate_subject, unknown_node, worst_first};
-use crate::judge::evaluator::Evaluator;
-use crate::judge::gate::Judged;
-use crate::judge::plan::failures;
-use crate::judge::problems::dangers;
-use crate::probe::snapshot::Snapshot;
-use crate::questions::{Answer, Gate};
-use crate::report::{FindingStatus, Report, Verdict};
+use crate::judge::question::{Gate, Parameter, Steps};
 use crate::signals::brokers::REPORTED_CONTROLLER;
-use crate::signals::process::has_both_roles;
-use crate::signals::subject::{Subject, dedup_nodes, list};
+use crate::signals::subject::{Subject, list};
 use crate::signals::values::ReportedController;
 
-pub static QUESTION: Gate = Gate { only: Some(Scope::Nodes), ..Gate::new(&RESTART, Answer::Nodes(restart)) };
+/// The operator knows what the restart is for, so an open gate has no actions.
+pub static GATE: Gate =
+    Gate { parameter: Parameter::Nodes, ..Gate::new("gate:restart", Steps::One(&RESTART), |_| Vec::new()) };
 
 static RESTART: Step = Step {
-    id: "gate:restart",
-    step: "restart a node",
-    done: &[],
     checks: &[MAY_RESTART, REPLICAS_CAN_RETURN, NO_SHARED_PARTITION, MAJORITY_REMAINS],
     notices: &[ONLY_METADATA_COPY, LEADERS_NOT_BACK, ACTIVE_CONTROLLER, ZOOKEEPER_NOT_REACHED],
-    health: &[],
-    turn: None,
+    omits: &[Omission { groups: Health::ALL, because: "a restart is often the repair of an unhealthy cluster" }],
+    ..Step::new("restart a node")
 };
-
-/// Open if these nodes may be down at the same time.
-#[must_use]
-pub fn restart(nodes: &[Subject], snapshot: &Snapshot) -> Report {
-    let mut nodes = nodes.to_vec();
-    dedup_nodes(&mut nodes);
-    let view = &Evaluator::of(snapshot).for_stop_of(&nodes);
-    let known = [KnownBrokers, Controllers].map(|subjects| subjects.resolve(view)).concat();
-    let mut results = Vec::new();
-    for node in nodes.iter().copied() {
-        if known.contains(&node) || node.id().is_some_and(|id| has_both_roles(view, id)) {
-            results.extend([&MAY_RESTART, &REPLICAS_CAN_RETURN].map(|check| evaluate_subject(check, view, node)));
-        } else {
-            results.push(unknown_node(&MAY_RESTART, node));
-        }
-    }
-    if let Some(first) = nodes.first() {
-        results.extend([&NO_SHARED_PARTITION, &MAJORITY_REMAINS].map(|check| evaluate_subject(check, view, *first)));
-    }
-    if results.iter().any(|it| it.finding.status == FindingStatus::Blocked) {
-        // What waiting would cure has the same cause, or doesn't matter yet.
-        results.retain(|it| it.finding.status != FindingStatus::NotYet);
-    }
-    worst_first(&mut results);
-    let judged =
-        Judged { gate: &RESTART, nodes, is_next: true, earlier: None, done: None, results, outages: Vec::new(), view };
-    judged.report(&[], |verdict, judged| match verdict {
-        Verdict::Blocked => merge_remedies(dangers(&judged.results), view),
-        _ => merge_remedies(failures(&judged.results), view),
-    })
-}
 
 const ONLY_METADATA_COPY: Notice = Notice {
     id: "only-metadata-copy",

@@ -3,12 +3,11 @@
 use std::time::Duration;
 
 use crate::checks::guards::GUARDS;
-use crate::checks::health::HEALTH;
+use crate::checks::health::health_checks;
 use crate::judge::check_result::verdict;
 use crate::judge::dangers;
-use crate::judge::evaluator::{Evaluator, evaluate_checks};
+use crate::judge::evaluator::Evaluator;
 use crate::probe::snapshot::{Depth, ErrorKind, Snapshot};
-use crate::questions::migration::stages;
 use crate::questions::rollback::signals::MIGRATION_ZNODE_UNCHANGED;
 use crate::report::Verdict;
 use crate::signals::Signal;
@@ -28,12 +27,10 @@ const CHECK_HEALTH_AFTER: Duration = Duration::from_secs(1);
 /// When a second probe must follow the only one. `None` if the first one decides: it shows no danger, and if it contains
 /// health, a healthy cluster. With `always_twice`, health needs two probes in any case. If no node responded, a second
 /// probe would only double the time until the timeout.
-#[must_use]
 pub fn second_probe_delay(snapshot: &Snapshot, always_twice: bool) -> Option<Duration> {
     let is_decided = || {
-        let results = evaluate_checks(&stages::checks_of([&HEALTH]), true, &Evaluator::of(snapshot), None);
-        let verdict = verdict(results.iter().map(|it| it.finding.status));
-        verdict == Verdict::Complete && !results.iter().any(|it| it.is_unconfirmed)
+        let results = Evaluator::new(snapshot).evaluate(health_checks());
+        verdict(&results) == Verdict::Complete && !results.iter().any(|it| it.is_unconfirmed)
     };
     let mut nodes = snapshot.probes.iter().flat_map(|probe| &probe.nodes);
     let can_decide = snapshot.depth >= Depth::Health && nodes.any(|node| node.api_versions.result.is_ok());
@@ -42,7 +39,6 @@ pub fn second_probe_delay(snapshot: &Snapshot, always_twice: bool) -> Option<Dur
 }
 
 /// When a second probe must confirm a danger that the only probe shows. `None` if there is no danger.
-#[must_use]
 pub fn confirmation_delay(snapshot: &Snapshot) -> Option<Duration> {
     let [only] = snapshot.probes.as_slice() else { return None };
     let view = ClusterView::new(snapshot, only);
@@ -54,7 +50,6 @@ pub fn confirmation_delay(snapshot: &Snapshot) -> Option<Duration> {
 
 /// The pause between attempts at the second probe, if the first one only leaves open whether changes reach ZooKeeper.
 /// That they don't takes the whole delay to prove. That they do often shows a moment after an election.
-#[must_use]
 pub fn early_probe_delay(snapshot: &Snapshot) -> Option<Duration> {
     let view = ClusterView::new(snapshot, snapshot.probes.first()?);
     let needs_whole_delay = || is_unconfirmed(MIGRATION_ZNODE_UNCHANGED, &view) || has_danger(&view);
@@ -62,11 +57,10 @@ pub fn early_probe_delay(snapshot: &Snapshot) -> Option<Duration> {
 }
 
 /// Whether the last probe shows that changes reach ZooKeeper, or that they needn't.
-#[must_use]
 pub fn is_dual_write_settled(snapshot: &Snapshot) -> bool {
-    let results = Evaluator::of(snapshot);
-    let is_active = DUAL_WRITE_ACTIVE.read(&results, Subject::Quorum);
-    is_finalized(&results) || is_active.map_or_else(|it| it.error.kind == ErrorKind::NotAsked, |it| it.value)
+    let view = ClusterView::latest(snapshot);
+    let is_active = DUAL_WRITE_ACTIVE.read(&view, Subject::Quorum);
+    is_finalized(&view) || is_active.map_or_else(|it| it.error.kind == ErrorKind::NotAsked, |it| it.value)
 }
 
 fn awaits_dual_write(view: &ClusterView<'_>) -> bool {

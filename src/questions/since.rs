@@ -8,10 +8,10 @@ use crate::checks::scope::Scope;
 use crate::checks::shared::remedies::RESTORE_METADATA;
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
 use crate::judge::actions::merge_remedies;
-use crate::judge::evaluator::Evaluator;
+use crate::judge::answer::find_warnings;
+use crate::judge::check_result::evaluate_scope;
 use crate::judge::failed_requests::cluster_id;
-use crate::judge::notices::warnings;
-use crate::judge::problems::{dangers, problems};
+use crate::judge::problems::{dangers, find_problems};
 use crate::judge::summary::{first_clause, summarize};
 use crate::probe::snapshot::Snapshot;
 use crate::report::summary::Summary;
@@ -26,18 +26,17 @@ use crate::signals::{Signal, Unavailable, measured, signal};
 pub(crate) static NOTICES: &[Notice] = &[METADATA_LOST, NODES_NOT_COMPARED, NODES_CHANGED];
 
 /// Adds what has changed since the recording. Lost topics outweigh every other answer.
-#[must_use]
 pub fn compared(mut report: Report, recorded: &Snapshot, current: &Snapshot) -> Report {
-    let view = &Evaluator::since(recorded, current);
-    let lost = view.of_check(&RECORDED_TOPICS_KEPT);
+    let view = &ClusterView { earlier: Some(Box::new(ClusterView::latest(recorded))), ..ClusterView::latest(current) };
+    let lost = evaluate_scope(&RECORDED_TOPICS_KEPT, view);
     if dangers(&lost).next().is_none() {
         // Only the worst notice counts.
-        report.warnings.extend(warnings(NOTICES, Occasion::default(), view).into_iter().next());
+        report.warnings.extend(find_warnings(NOTICES, Occasion::default(), view).into_iter().next());
         return report;
     }
-    report.problems.splice(0..0, problems(false, &lost, &[], view));
+    report.problems.splice(0..0, find_problems(Verdict::Blocked, &lost, &[], view));
     report.findings.splice(0..0, lost.iter().map(|it| (*it.finding).clone()));
-    let summary = summarize(false, Verdict::Blocked, first_clause(&report.problems).unwrap_or_default());
+    let summary = summarize(Verdict::Blocked, first_clause(&report.problems).unwrap_or_default());
     let summary = Summary { cluster: report.summary.cluster, ..summary };
     Report {
         verdict: Verdict::Blocked,
@@ -135,9 +134,8 @@ const NODES_CHANGED: Notice = Notice {
 };
 
 /// The id of the recorded cluster if it differs from that of the current one. Unknown ids don't differ.
-#[must_use]
 pub fn other_cluster(recorded: &Snapshot, current: &Snapshot) -> Option<String> {
-    let id = |snapshot: &Snapshot| cluster_id(&Evaluator::of(snapshot));
+    let id = |snapshot: &Snapshot| cluster_id(&ClusterView::latest(snapshot));
     id(recorded).zip(id(current)).filter(|(recorded, current)| recorded != current).map(|(recorded, _)| recorded)
 }
 

@@ -12,8 +12,9 @@ use crate::render::json::{self, line, minute, notes, object, time, times};
 use crate::render::nagios::{plain, plugin_output};
 use crate::render::prometheus::{Metrics, seconds};
 use crate::render::{Document, Row, Style, about_settings, sanitize};
+use crate::report::action::Action;
 use crate::report::exit::Exit;
-use crate::report::{Action, Verdict, Warning};
+use crate::report::{Verdict, Warning};
 use crate::signals::subject::{Subject, join, list};
 
 /// More group members are only counted, unless all findings are requested.

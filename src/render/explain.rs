@@ -9,11 +9,10 @@ pub mod warnings;
 use serde::Serialize;
 use strum::EnumIter;
 
-use crate::checks::Check;
 use crate::checks::cause::{Cause, DriverCondition};
 use crate::checks::documentation::{MIGRATION, MONITORING};
 use crate::checks::guards::GUARDS;
-use crate::checks::health::HEALTH;
+use crate::checks::health::{HEALTH, Health, health_checks};
 use crate::checks::known_defects::driver_bug_lines;
 use crate::checks::manual_steps::{
     BROKER_APIS, BROKER_FLAG, BROKERS, CONTROLLER_FLAG, CONTROLLER_ZNODE, DRIVER_LOG, MIGRATION_ZNODE, ManualStep,
@@ -22,24 +21,30 @@ use crate::checks::manual_steps::{
 use crate::checks::notice::Notice;
 use crate::checks::remedy::{ConfigChange, Remedy};
 use crate::checks::scope::Scope;
-use crate::checks::step::Stage;
+use crate::checks::shared::remedies::PROVISION_CONTROLLERS;
+use crate::checks::step::{Omission, Stage};
+use crate::checks::{Check, unique};
+use crate::judge::question::{Gate, Steps};
+use crate::judge::recovery::CHOOSE_DIRECTION;
+use crate::judge::stage_order::EARLIER_STAGE_FIRST;
 use crate::probe::snapshot::{Depth, ErrorKind, Expected, Probe, Snapshot};
+use crate::questions::health::cluster;
 use crate::questions::membership::controllers::FORMAT_AGAIN;
 use crate::questions::migration::driver::DRIVER_STALLED;
 use crate::questions::migration::slow_stage::{SLOW_STAGE, SLOW_STAGE_FIX};
-use crate::questions::migration::stages::{self, STAGES};
+use crate::questions::migration::soak::BEGIN_PAUSE;
+use crate::questions::migration::stages::STAGES;
+use crate::questions::migration::status::{CONTINUE_FINALIZING, STOP_ZOOKEEPER};
+use crate::questions::rollback::gate::REMOVE_CONTROLLERS;
 use crate::questions::upgrade::client_advice::OLD_CLIENTS;
-use crate::questions::{Answer, GATES, Gate, every_check, every_notice};
+use crate::questions::{GATES, every_check, every_notice, every_stage};
 use crate::render::explain::errors::{LAST_LINES, OPEN_PORTS, Texts, texts};
 use crate::report::exit::{self, EXITS, Exit};
 use crate::report::warning::SettingsWarning;
-use crate::report::{
-    BEGIN_PAUSE, CHOOSE_DIRECTION, CONTINUE_FINALIZING, EARLIER_STAGE_FIRST, Fix, PROVISION_CONTROLLERS, Problem,
-    REMOVE_CONTROLLERS, STOP_ZOOKEEPER,
-};
+use crate::report::{Fix, Problem};
 use crate::signals::Test;
 use crate::signals::assertion::Assertion;
-use crate::signals::subject::Subject;
+use crate::signals::subject::{Subject, join};
 use crate::signals::view::ClusterView;
 
 /// The number of suggestions for an unknown topic.
@@ -168,8 +173,8 @@ pub fn topics() -> Vec<Topic> {
     let stages = new("stages", Kind::Guide, "All stages with their checks.".to_owned());
     let mut topics = vec![stages, exit_codes()];
     topics.extend(guides());
-    topics.extend(stages::all().map(of_stage));
-    topics.extend(GATES.into_iter().map(of_gate));
+    topics.extend(checklists().into_iter().map(of_checklist));
+    topics.extend(GATES.iter().copied().map(of_gate));
     topics.extend(GUARDS.iter().map(of_check));
     topics.extend(checks.iter().copied().map(of_check));
     topics.push(slow_stage());
@@ -280,28 +285,72 @@ fn exit_codes() -> Topic {
     }
 }
 
-fn of_stage(stage: &'static Stage) -> Topic {
-    let kind = if stage.id == HEALTH.id { Kind::Health } else { Kind::Stage };
-    let mut meaning = format!("Complete when {}.", stage.complete_when.trim_end_matches('.'));
-    if STAGES.iter().any(|other| other.id == stage.id) {
-        meaning.extend([" kraft-check gate ", stage.id, " prints the steps, with the new configuration."]);
+/// A stage, or health, as `explain` shows it.
+pub struct Checklist {
+    pub id: &'static str,
+    pub title: &'static str,
+    pub complete_when: &'static str,
+    pub checks: Vec<&'static Check>,
+}
+
+impl Checklist {
+    pub(crate) fn of_stage(stage: &Stage) -> Self {
+        Self {
+            id: stage.id,
+            title: stage.title,
+            complete_when: stage.complete_when,
+            checks: stage.checks.iter().collect(),
+        }
+    }
+
+    pub(crate) fn of_health() -> Self {
+        Self {
+            id: HEALTH,
+            title: cluster::TITLE,
+            complete_when: cluster::COMPLETE_WHEN,
+            checks: health_checks().collect(),
+        }
+    }
+}
+
+/// The stages of the migration, health, and the other stages.
+pub fn checklists() -> Vec<Checklist> {
+    let mut lists: Vec<Checklist> = every_stage().map(Checklist::of_stage).collect();
+    lists.insert(STAGES.len(), Checklist::of_health());
+    lists
+}
+
+fn of_checklist(list: Checklist) -> Topic {
+    let kind = if list.id == HEALTH { Kind::Health } else { Kind::Stage };
+    let mut meaning = format!("Complete when {}.", list.complete_when.trim_end_matches('.'));
+    if STAGES.iter().any(|stage| stage.id == list.id) {
+        meaning.extend([" kraft-check gate ", list.id, " prints the steps, with the new configuration."]);
     }
     Topic {
         meaning: Some(meaning),
         documentation: MIGRATION,
-        see: requirements(stage.checks),
-        ..new(stage.id, kind, sentence(stage.title, Scope::Cluster, ""))
+        see: requirements(list.checks),
+        ..new(list.id, kind, sentence(list.title, Scope::Cluster, ""))
     }
 }
 
-fn of_gate(question: &Gate) -> Topic {
-    let step = question.summary.or(question.steps.first().map(|gate| gate.step)).unwrap_or_default();
-    let node = if matches!(question.answer, Answer::Broker(_)) { "a broker" } else { "a controller" };
+fn of_gate(gate: &Gate) -> Topic {
+    let steps = gate.steps.all();
+    let steps = if let Steps::Variants { .. } = gate.steps { steps.get(..1).unwrap_or_default() } else { steps };
+    let mut meaning = vec!["Open if these checks pass. Done if the step has been taken.".to_owned()];
+    add(
+        &mut meaning,
+        steps.iter().flat_map(|step| step.omits).map(|Omission { groups, because }| {
+            let names: Vec<String> = groups.iter().map(ToString::to_string).collect();
+            let names = if *groups == Health::ALL { "the health of the cluster".to_owned() } else { join(&names) };
+            format!("It doesn't check {names}, because {because}.")
+        }),
+    );
     Topic {
-        meaning: Some("Open if these checks pass. Done if the step has been taken.".to_owned()),
+        meaning: Some(meaning.join(" ")),
         documentation: MIGRATION,
-        see: requirements(question.checks()),
-        ..new(question.id(), Kind::Gate, format!("Whether you can {}.", step.replace("{node}", node)))
+        see: requirements(unique(steps.iter().flat_map(|step| step.requirements()))),
+        ..new(gate.id, Kind::Gate, format!("Whether you can {}.", gate.purpose()))
     }
 }
 
@@ -334,7 +383,7 @@ fn of_check(check: &'static Check) -> Topic {
     if check.is_optional {
         meaning.push_str(" If the value is unknown, the check is skipped.");
     }
-    let containing = stages::all().filter(|stage| stage.checks.iter().any(|other| other.id == check.id));
+    let containing = checklists().into_iter().filter(|stage| stage.checks.iter().any(|other| other.id == check.id));
     let see: Vec<SeeAlso> = containing.map(|stage| SeeAlso { id: stage.id, brief: stage.title.to_owned() }).collect();
     let (id, of) = (check.id, check.scope);
     let causes = check.causes.iter().map(|cause| TopicCause {
@@ -352,7 +401,7 @@ fn of_check(check: &'static Check) -> Topic {
         never: check.never.iter().map(|never| sentence(never, of, "")).collect(),
         causes: causes.collect(),
         source: Some(check.source),
-        documentation: if see.iter().map(|stage| stage.id).eq([HEALTH.id]) { MONITORING } else { MIGRATION },
+        documentation: if see.iter().map(|stage| stage.id).eq([HEALTH]) { MONITORING } else { MIGRATION },
         see,
         ..new(id, if check.is_guard() { Kind::SafetyCheck } else { Kind::Check }, failure(check))
     }
@@ -394,13 +443,13 @@ fn of_condition(check: &'static Check, cause: &'static Cause) -> Option<Topic> {
 }
 
 /// Actions that no check or safety check advises, with commands that help to decide.
-const SIMPLE_ACTIONS: [((&str, &str), &[&ManualStep]); 7] = [
+const SIMPLE_ACTIONS: [(Remedy, &[&ManualStep]); 7] = [
     (BEGIN_PAUSE, &[REGISTRATIONS]),
     (PROVISION_CONTROLLERS, &[NEW_CONFIGURATION]),
     (CHOOSE_DIRECTION, &[CONTROLLER_ZNODE]),
     (REMOVE_CONTROLLERS, &[STATUS]),
     (CONTINUE_FINALIZING, &[CONTROLLER_FLAG]),
-    ((FORMAT_AGAIN.id, FORMAT_AGAIN.advice), &[REPLICATION]),
+    (FORMAT_AGAIN, &[REPLICATION]),
     (
         STOP_ZOOKEEPER,
         &[&ManualStep {
@@ -413,8 +462,8 @@ const SIMPLE_ACTIONS: [((&str, &str), &[&ManualStep]); 7] = [
 /// One topic per action, linked to every check and guard that recommends the action.
 fn actions() -> Vec<Topic> {
     let mut actions = vec![earlier_stage_first()];
-    actions.extend(SIMPLE_ACTIONS.map(|((id, text), steps)| {
-        let text = sentence(text, Scope::Controllers, "");
+    actions.extend(SIMPLE_ACTIONS.map(|(Remedy { id, advice, .. }, steps)| {
+        let text = sentence(advice, Scope::Controllers, "");
         let topic = new(id, Kind::Action, text.clone());
         Topic { manual_steps: steps.to_vec(), fix: vec![text], documentation: MIGRATION, ..topic }
     }));
@@ -453,12 +502,12 @@ fn add<T: PartialEq>(items: &mut Vec<T>, new_items: impl IntoIterator<Item = T>)
 }
 
 fn earlier_stage_first() -> Topic {
-    let see_also = |stage: &Stage| SeeAlso { id: stage.id, brief: stage.title.to_owned() };
+    let lists = STAGES.iter().map(|stage| Checklist::of_stage(stage)).chain([Checklist::of_health()]);
     Topic {
         meaning: Some("The steps of a stage can do harm before the earlier stages are complete.".to_owned()),
         fix: vec!["Run kraft-check stage with the stage that the report names, and follow its advice.".to_owned()],
         documentation: MIGRATION,
-        see: STAGES.iter().chain([&HEALTH]).map(see_also).collect(),
+        see: lists.map(|list| SeeAlso { id: list.id, brief: list.title.to_owned() }).collect(),
         ..new(EARLIER_STAGE_FIRST, Kind::Action, "Complete an earlier stage first.".to_owned())
     }
 }

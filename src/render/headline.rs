@@ -40,14 +40,14 @@ pub(crate) fn headline(report: &Report) -> Headline<'_> {
     }
     let is_described = cause.is_described_by(clause);
     let (label, rest) = match label {
-        Some(Label::Verdict(word)) if report.question != ReportKind::Status || report.verdict == Verdict::Blocked => {
+        Some(Label::Verdict(word)) if report.kind != ReportKind::Status || report.verdict == Verdict::Blocked => {
             let is_problem = report.problems.iter().any(|problem| problem.is_described_by(clause));
             (Some(word), (!is_problem).then(|| sentence(clause.text.as_str())))
         }
         // The stage isn't part of the cause.
         Some(Label::Position(position)) if is_described => (None, Some(sentence(position.as_str()))),
         _ if is_described => (None, None),
-        _ if report.question == ReportKind::Status => (None, Some(answer)),
+        _ if report.kind == ReportKind::Status => (None, Some(answer)),
         _ => return Headline { text: answer, cause: None, answer: None },
     };
     let text = match label {

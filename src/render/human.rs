@@ -11,9 +11,10 @@ use crate::questions::migration::stages::STAGES;
 use crate::render::headline::headline;
 use crate::render::json::minute;
 use crate::render::{Row, Style, about_settings, escape, explain, sanitize};
+use crate::report::action::Action;
 use crate::report::text::{lowercase_first, sentence};
 use crate::report::{
-    Action, Finding, FindingStatus, Fix, NodeLatency, NodeStatus, Problem, Report, ReportKind, Verdict, Warning,
+    Finding, FindingStatus, Fix, NodeLatency, NodeStatus, Problem, Report, ReportKind, Verdict, Warning,
 };
 use crate::signals::quorum::UpgradeLimit;
 use crate::signals::rollback_step::Rollback;
@@ -51,9 +52,7 @@ pub(crate) fn report(report: &Report, style: Style) -> String {
     text.line("", &format!("{name}{}{recorded}{id}", headline.text));
     // A step that damages metadata must not hide its warning behind the configuration.
     let (important, warnings): (Vec<&Warning>, Vec<&Warning>) = report.warnings.iter().partition(|warning| {
-        report.question == ReportKind::Gate
-            && report.verdict == Verdict::Complete
-            && warning.id == RELEASE_WITH_DEFECTS.id
+        report.kind == ReportKind::Gate && report.verdict == Verdict::Complete && warning.id == RELEASE_WITH_DEFECTS.id
     });
     let messages =
         |warnings: Vec<&Warning>| warnings.into_iter().map(|warning| warning.message.clone()).collect::<Vec<_>>();
@@ -64,7 +63,7 @@ pub(crate) fn report(report: &Report, style: Style) -> String {
         let others = headline.other_problems(report).map(|it| format!("{} [{}]", it.message, it.id));
         text.list("Problem: ", &others.collect::<Vec<_>>(), LINES_MAX);
     }
-    let has_nodes = report.any_response && (report.question == ReportKind::Status || style.times);
+    let has_nodes = report.any_response && (report.kind == ReportKind::Status || style.times);
     if has_problem && has_nodes {
         text.text.push('\n');
     }
@@ -153,7 +152,7 @@ pub(crate) fn word(verdict: Verdict) -> &'static str {
 
 /// Only for `status`, and if the config file or a variable selected a cluster that the command line doesn't name.
 fn cluster(report: &Report) -> Option<String> {
-    let is_named = report.question == ReportKind::Status || report.cluster_name.is_some();
+    let is_named = report.kind == ReportKind::Status || report.cluster_name.is_some();
     let name = match (&report.cluster_name, &report.cluster_id) {
         (Some(name), Some(id)) => Some(format!("Cluster {name} ({id})")),
         (Some(name), None) | (None, Some(name)) => Some(format!("Cluster {name}")),
@@ -235,7 +234,7 @@ fn way_back(text: &mut Text, report: &Report) {
     let is_possible = matches!(report.rollback, Some(Rollback::Possible | Rollback::Lossy));
     let count = |mode| report.nodes.iter().filter(|node| node.mode == Some(mode)).count();
     let restarts = 2 * count(BrokerMode::Kraft) + count(BrokerMode::Migration);
-    if report.question == ReportKind::Status && is_possible && restarts > 0 {
+    if report.kind == ReportKind::Status && is_possible && restarts > 0 {
         let is_broker = |node: &&NodeStatus| matches!(node.node, Some(Subject::Broker(_)));
         let at_least =
             if report.nodes.iter().filter(is_broker).any(|node| node.mode.is_none()) { "at least " } else { "" };
@@ -249,7 +248,7 @@ fn way_back(text: &mut Text, report: &Report) {
 
 /// How far `metadata.version` can be upgraded, which matters from the last step on.
 fn upgrades(text: &mut Text, report: &Report) {
-    let is_last_step = report.stage.is_some_and(|stage| match report.question {
+    let is_last_step = report.stage.is_some_and(|stage| match report.kind {
         ReportKind::Status => stage.verdict == Verdict::Complete && stage.number + 1 >= STAGES.len(),
         ReportKind::Gate => matches!(report.verdict, Verdict::Complete | Verdict::Done) && stage.number == STAGES.len(),
         ReportKind::Stage | ReportKind::Health => false,
@@ -268,7 +267,7 @@ fn upgrades(text: &mut Text, report: &Report) {
     };
     let limit = sentence(format!("{supporters} up to {}", level_name(*highest)));
     text.line("", &format!("The metadata.version is {}. {limit}", level_name(*current)));
-    if report.question == ReportKind::Status && *highest < FIRST_LEVEL_OF_4 {
+    if report.kind == ReportKind::Status && *highest < FIRST_LEVEL_OF_4 {
         text.line("", "Before you upgrade to Kafka 4, run kraft-check gate upgrade --to 4.4.");
     }
 }

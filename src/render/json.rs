@@ -14,9 +14,10 @@ use crate::kafka::shell::is_invisible;
 use crate::probe::snapshot::Timestamp;
 use crate::questions::migration::stages::STAGES;
 use crate::render::{explain, sanitize};
+use crate::report::action::Action;
 use crate::report::exit::Exit;
 use crate::report::wait::WaitSummary;
-use crate::report::{Action, Finding, FindingCause, NodeStatus, Problem, Report, StageStatus, Warning};
+use crate::report::{Finding, FindingCause, NodeStatus, Problem, Report, StageStatus, Warning};
 use crate::signals::evidence::Source;
 
 pub use crate::render::json::event::event;

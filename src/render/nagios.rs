@@ -94,7 +94,7 @@ fn single_line(text: &str) -> String {
 fn perfdata(report: &Report) -> String {
     let mut data = Vec::new();
     // Before the migration, status has no stage to measure.
-    let is_measured = report.question != ReportKind::Status || report.stage.is_some();
+    let is_measured = report.kind != ReportKind::Status || report.stage.is_some();
     if let Some(Progress { passed, of: total }) = report.progress.filter(|_| is_measured) {
         data.push(format!("{}={passed};{total}:;;0;{total}", report.subject_id().replace('-', "_")));
     }

@@ -87,7 +87,7 @@ pub fn for_wait(ended_by: WaitEnd) -> &'static Exit {
 /// The state of a monitoring plugin.
 pub fn for_monitoring(report: &Report) -> &'static Exit {
     match for_report(report) {
-        _ if report.question == ReportKind::Status => for_status(report),
+        _ if report.kind == ReportKind::Status => for_status(report),
         // Monitoring plugins have no code for it.
         exit if exit == &DONE => &COMPLETE,
         exit => exit,
@@ -98,7 +98,7 @@ pub fn for_monitoring(report: &Report) -> &'static Exit {
 pub fn for_plugin(report: &Report) -> &'static Exit {
     let is_down = |problem: &Problem| matches!(problem.fix, Fix::Error(kind) if is_connection_error(kind));
     let are_all_down = !report.any_response && !report.problems.is_empty() && report.problems.iter().all(is_down);
-    if report.question == ReportKind::Status && are_all_down { &BLOCKED } else { for_monitoring(report) }
+    if report.kind == ReportKind::Status && are_all_down { &BLOCKED } else { for_monitoring(report) }
 }
 
 /// The migration may take weeks, so an incomplete stage is fine.

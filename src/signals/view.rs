@@ -2,6 +2,7 @@
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::LazyLock;
 
 use crate::kafka::TargetRelease;
 use crate::probe::snapshot::{
@@ -110,6 +111,14 @@ impl<'a> ClusterView<'a> {
             stopping_together: BTreeSet::new(),
             once: Once::default(),
         }
+    }
+
+    /// The last probe of the snapshot, with the one before it as `earlier`.
+    pub(crate) fn latest(snapshot: &'a Snapshot) -> Self {
+        static NOTHING: LazyLock<Probe> = LazyLock::new(Probe::default);
+        let (last, earlier) = snapshot.probes.split_last().unwrap_or((&*NOTHING, &[]));
+        let earlier = earlier.last().map(|probe| Box::new(Self::new(snapshot, probe)));
+        Self { earlier, ..Self::new(snapshot, last) }
     }
 
     pub(crate) fn has_controllers(&self) -> bool {

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use kraft_check::probe::snapshot::Snapshot;
-use kraft_check::questions::migration::complete::{evaluate_stages, evaluate_tables};
+use kraft_check::questions::migration::complete::{Options, evaluate_stages, evaluate_with};
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::status::status;
 use kraft_check::questions::second_probe::confirmation_delay;
@@ -22,7 +22,7 @@ pub(crate) fn judge(snapshot: &Snapshot) {
         say(&report);
     }
     for (stage, node) in STAGES.iter().zip(NODES.iter().cycle()) {
-        say(&evaluate_tables(&[stage], Some(*node), snapshot));
+        say(&evaluate_with(stage, Options { only: Some(*node), with_health: false }, snapshot));
     }
     // The result doesn't matter, but the call must return.
     let _ = confirmation_delay(snapshot);

@@ -118,6 +118,7 @@ mod support {
     pub(crate) mod binary;
     pub(crate) mod decoded;
     pub(crate) mod errors;
+    pub(crate) mod gates;
     pub(crate) mod health_truth;
     pub(crate) mod host;
     pub(crate) mod in_memory_network;

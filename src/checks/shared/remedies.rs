@@ -109,3 +109,6 @@ pub(crate) const RESTART_IN_MIGRATION_MODE: Remedy = Remedy::new(
 )
 .config(enter_migration_mode)
 .one_at_a_time();
+
+pub(crate) const PROVISION_CONTROLLERS: Remedy =
+    Remedy::new("provision-controllers", "Set up the KRaft controllers (kraft-check gate quorum-provisioned).");

@@ -1,18 +1,19 @@
 //! Whether a single node is healthy, from the responses of this node and its leader. For the health checks of containers.
 
-use crate::checks::health::HEALTH;
+use crate::checks::health::brokers::BROKER_RESPONDS;
+use crate::checks::health::health_checks;
 use crate::checks::manual_steps::{BROKERS, STATUS};
 use crate::checks::scope::Scope;
+use crate::checks::shared::CONTROLLER_ANSWERS;
 use crate::checks::shared::remedies::{CHECK_ADDRESSES, CHECK_BROKER, CHECK_QUORUM};
-use crate::checks::step::Stage;
-use crate::checks::{Definition, Failure, Severity, check};
-use crate::judge::answer::{ReportParts, report};
+use crate::checks::{Check, Definition, Failure, Severity, check};
+use crate::judge::answer::{Coverage, ReportParts, build_report};
 use crate::judge::check_result::{evaluate_subject, verdict, worst_first};
 use crate::judge::evaluator::Evaluator;
 use crate::judge::outages::outages;
 use crate::judge::plan::next_actions;
-use crate::judge::problems::problems;
-use crate::judge::summary::{first_clause, summarize};
+use crate::judge::problems::find_problems;
+use crate::judge::summary::{first_clause, summarize_health};
 use crate::probe::snapshot::{ClusterCheck, ErrorKind, Node, NodeKind, Snapshot};
 use crate::report::summary::Clause;
 use crate::report::{FindingStatus, Report, ReportKind, Verdict};
@@ -24,57 +25,50 @@ use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;
 use crate::signals::{Signal, controller_id, measured, signal, unknown};
 
-pub(crate) static NODE: Stage = Stage {
-    id: "node",
-    title: "Node healthy",
-    complete_when: "the node responds, a broker isn't fenced, and a controller knows the leader",
-    notices: &[],
-    step: None,
-    checks: &[
-        check(Definition {
-            id: "node-has-id",
-            scope: Scope::Nodes,
-            assertion: HAS_ID.is(true),
-            failure: Failure::Problem(Severity::Error),
-            predicate: "have the expected id",
-            passed: "{node} has this address",
-            failed: "the address belongs to another node, not to {node}",
-            unknown: "can't identify {node}",
-            because: "Another node says nothing about this one.",
-            source: "DescribeConfigs: a node rejects every other id",
-            manual_steps: &[BROKERS],
-            remedy: CHECK_ADDRESSES,
-        }),
-        check(Definition {
-            id: "broker-not-fenced",
-            scope: Scope::ExpectedBrokers,
-            assertion: LISTED_BY_ALL_BROKERS.is(true),
-            failure: Failure::Problem(Severity::Error),
-            predicate: "aren't fenced",
-            passed: "{node} isn't fenced",
-            failed: "{node} is fenced or not registered",
-            unknown: "can't tell whether {node} is fenced",
-            because: "Clients don't get the address of a fenced broker.",
-            source: "Metadata: Brokers; KRaftMetadataCache.scala lists brokers that are not fenced",
-            manual_steps: &[BROKERS],
-            remedy: CHECK_BROKER,
-        }),
-        check(Definition {
-            id: "controller-knows-leader",
-            scope: Scope::Controllers,
-            assertion: KNOWS_LEADER.is(true),
-            failure: Failure::Problem(Severity::Error),
-            predicate: "know the leader",
-            passed: "{node} knows the leader",
-            failed: "{node} knows no leader",
-            unknown: "can't tell whether {node} knows the leader",
-            because: "A controller without a leader belongs to no majority, although its port is open.",
-            source: "Fetch: CurrentLeader; DescribeQuorum; observed on 3.9.1 and 4.4.0",
-            manual_steps: &[STATUS],
-            remedy: CHECK_QUORUM,
-        }),
-    ],
-};
+pub(crate) static NODE_CHECKS: &[Check] = &[
+    check(Definition {
+        id: "node-has-id",
+        scope: Scope::Nodes,
+        assertion: HAS_ID.is(true),
+        failure: Failure::Problem(Severity::Error),
+        predicate: "have the expected id",
+        passed: "{node} has this address",
+        failed: "the address belongs to another node, not to {node}",
+        unknown: "can't identify {node}",
+        because: "Another node says nothing about this one.",
+        source: "DescribeConfigs: a node rejects every other id",
+        manual_steps: &[BROKERS],
+        remedy: CHECK_ADDRESSES,
+    }),
+    check(Definition {
+        id: "broker-not-fenced",
+        scope: Scope::ExpectedBrokers,
+        assertion: LISTED_BY_ALL_BROKERS.is(true),
+        failure: Failure::Problem(Severity::Error),
+        predicate: "aren't fenced",
+        passed: "{node} isn't fenced",
+        failed: "{node} is fenced or not registered",
+        unknown: "can't tell whether {node} is fenced",
+        because: "Clients don't get the address of a fenced broker.",
+        source: "Metadata: Brokers; KRaftMetadataCache.scala lists brokers that are not fenced",
+        manual_steps: &[BROKERS],
+        remedy: CHECK_BROKER,
+    }),
+    check(Definition {
+        id: "controller-knows-leader",
+        scope: Scope::Controllers,
+        assertion: KNOWS_LEADER.is(true),
+        failure: Failure::Problem(Severity::Error),
+        predicate: "know the leader",
+        passed: "{node} knows the leader",
+        failed: "{node} knows no leader",
+        unknown: "can't tell whether {node} knows the leader",
+        because: "A controller without a leader belongs to no majority, although its port is open.",
+        source: "Fetch: CurrentLeader; DescribeQuorum; observed on 3.9.1 and 4.4.0",
+        manual_steps: &[STATUS],
+        remedy: CHECK_QUORUM,
+    }),
+];
 
 /// Kafka before 3.7 doesn't report the configuration of a controller, so the address must be right.
 const HAS_ID: Signal<bool> = signal("node id", |view, subject| {
@@ -122,35 +116,29 @@ const KNOWS_LEADER: Signal<bool> = signal("leader that the controller knows", |v
 });
 
 /// The snapshot can have other nodes.
-pub(crate) fn health_of(node: Subject, snapshot: &Snapshot) -> Report {
-    let view = &Evaluator::of(snapshot);
-    let checks = HEALTH.checks.iter().filter(|check| ["broker-answers", "controller-answers"].contains(&check.id));
-    let checks = checks.chain(NODE.checks).filter(|check| check.scope.includes(node));
+pub fn node_health(node: Subject, snapshot: &Snapshot) -> Report {
+    let evaluator = &Evaluator::new(snapshot);
+    let view = &evaluator.view;
+    let responds = health_checks().filter(|check| [BROKER_RESPONDS.id, CONTROLLER_ANSWERS.id].contains(&check.id));
+    let checks = responds.chain(NODE_CHECKS).filter(|check| check.scope.includes(node));
     let mut results: Vec<_> = checks.map(|check| evaluate_subject(check, view, node)).collect();
-    // Another node says nothing about this one.
+    // The address might belong to another node, whose results would say nothing about this one.
     if let Some(unidentified) = results.iter().position(|it| it.finding.status == FindingStatus::Unknown) {
         results = vec![results.swap_remove(unidentified)];
     }
     worst_first(&mut results);
-    let verdict = verdict(results.iter().map(|it| it.finding.status));
+    let verdict = verdict(&results);
     let outages: Vec<_> = outages(view).into_iter().filter(|it| it.node.is_none_or(|other| other == node)).collect();
-    let problems = problems(verdict == Verdict::Unknown, &results, &outages, view);
+    let problems = find_problems(verdict, &results, &outages, view);
     let clause =
-        if verdict == Verdict::Complete { Some(Clause::new(healthy(node, view))) } else { first_clause(&problems) };
-    let answer = ReportParts {
-        question: ReportKind::Health,
-        verdict,
-        summary: summarize(true, verdict, clause.unwrap_or_default()),
-        stage: None,
-        stages: Vec::new(),
-        problems,
-        actions: next_actions(&results, &outages, view),
-        notices: Vec::new(),
-    };
-    report(answer, &[&NODE], &[node], results, view)
+        if verdict == Verdict::Complete { Some(Clause::new(describe(node, view))) } else { first_clause(&problems) };
+    let summary = summarize_health(verdict, clause.unwrap_or_default());
+    let actions = next_actions(&results, &outages, view);
+    let parts = ReportParts { kind: ReportKind::Health, verdict, summary, problems, actions };
+    build_report(parts, Coverage::default().after(NODE_CHECKS), &[node], results, evaluator)
 }
 
-fn healthy(node: Subject, view: &ClusterView<'_>) -> String {
+fn describe(node: Subject, view: &ClusterView<'_>) -> String {
     match node {
         Subject::Controller(id) if view.live_leader().is_ok_and(|leader| leader.id() == id) => format!("{node} leads"),
         Subject::Controller(_) => format!("{node} knows the leader"),

@@ -6,41 +6,33 @@ use std::collections::BTreeMap;
 use crate::checks::manual_steps::REPLICATION;
 use crate::checks::remedy::Remedy;
 use crate::checks::scope::Scope;
-use crate::checks::step::Stage;
-use crate::checks::{Definition, Failure, Severity, check};
-use crate::judge::evaluator::Evaluator;
+use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::probe::snapshot::{Incarnation, NodeId, Snapshot};
 use crate::signals::process::{NOT_RESTARTED, incarnation};
 use crate::signals::subject::Subject;
+use crate::signals::view::ClusterView;
 
-pub(crate) static RESTARTED: Stage = Stage {
-    id: "restarted",
-    title: "Nodes restarted",
-    complete_when: "each node runs another process than in the snapshot",
-    notices: &[],
-    step: None,
-    checks: &[check(Definition {
-        id: "nodes-restarted",
-        scope: Scope::Cluster,
-        assertion: NOT_RESTARTED.at_most(0),
-        failure: Failure::Symptom(Severity::Error),
-        predicate: "has restarted the nodes",
-        passed: "the nodes have restarted",
-        failed: "nodes that haven't restarted yet: {value}{examples}",
-        unknown: "can't tell whether the nodes have restarted",
-        because: "If the next node stops before this one has even begun its restart, both are down together.",
-        source: "RegisterBrokerRecord, RegisterControllerRecord: IncarnationId; /brokers/ids in ZooKeeper",
-        manual_steps: &[REPLICATION],
-        remedy: Remedy::new(
-            "wait-for-restart",
-            "Wait. If nothing changes, make sure that the restart command has reached the node.",
-        ),
-    })],
-};
+pub(crate) static RESTARTED_CHECKS: &[Check] = &[check(Definition {
+    id: "nodes-restarted",
+    scope: Scope::Cluster,
+    assertion: NOT_RESTARTED.at_most(0),
+    failure: Failure::Symptom(Severity::Error),
+    predicate: "has restarted the nodes",
+    passed: "the nodes have restarted",
+    failed: "nodes that haven't restarted yet: {value}{examples}",
+    unknown: "can't tell whether the nodes have restarted",
+    because: "If the next node stops before this one has even begun its restart, both are down together.",
+    source: "RegisterBrokerRecord, RegisterControllerRecord: IncarnationId; /brokers/ids in ZooKeeper",
+    manual_steps: &[REPLICATION],
+    remedy: Remedy::new(
+        "wait-for-restart",
+        "Wait. If nothing changes, make sure that the restart command has reached the node.",
+    ),
+})];
 
 /// The error says why the snapshot can't prove a later restart.
 pub(crate) fn former_processes(nodes: &[Subject], before: &Snapshot) -> Result<BTreeMap<NodeId, Incarnation>, String> {
-    let view = &Evaluator::of(before);
+    let view = &ClusterView::latest(before);
     let ids = nodes.iter().filter_map(|node| Some((node, node.id()?)));
     ids.map(|(node, id)| match incarnation(view, id) {
         _ if !view.has_broker_role(id) && !view.known_controllers.contains(&id) => Err(format!("it has no {node}")),

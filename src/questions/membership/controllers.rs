@@ -1,27 +1,24 @@
 //! Whether a controller may be added, removed or replaced now (KIP-853).
 
+use crate::checks::health::Health;
 use crate::checks::manual_steps::{REPLICATION, STATUS, TOPICS};
 use crate::checks::remedy::Remedy;
 use crate::checks::scope::Scope::Controllers;
 use crate::checks::shared::remedies::KEEP_DISK;
 use crate::checks::shared::{MAY_RESTART, QUORUM_HAS_LEADER, VOTER_HAS_DISK};
-use crate::checks::step::Step;
+use crate::checks::step::{Omission, Step};
 use crate::checks::stop::MAJORITY_REMAINS;
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::judge::actions::{apply_remedy, gate_command, gate_restart};
-use crate::judge::evaluator::Evaluator;
-use crate::judge::gate::Judged;
-use crate::judge::plan::next_actions;
-use crate::probe::snapshot::Snapshot;
+use crate::judge::question::{Gate, GateQuery, Parameter, Steps};
 use crate::questions::membership::changes::{add_voter, format_again, format_observer, new_member};
 use crate::questions::membership::removal::{
-    CAN_CHANGE, LEFT_QUORUM, NO_ONLY_REPLICA, NOT_THE_ONLY_VOTER, REMOVE_VOTER, STOPS_FIRST,
+    CAN_CHANGE, DEAD_NODES_MAY_LEAVE, LEFT_QUORUM, NO_ONLY_REPLICA, NOT_THE_ONLY_VOTER, REMOVE_VOTER, STOPS_FIRST,
 };
-use crate::questions::membership::remove_broker::remove_broker;
+use crate::questions::membership::remove_broker;
 use crate::questions::membership::signals::{FETCHES, IS_KNOWN, IS_NO_BROKER, OBSERVES, VOTES};
-use crate::questions::{Answer, Gate};
+use crate::report::action::Action;
 use crate::report::text::lowercase_first;
-use crate::report::{Action, Report, Verdict};
 use crate::signals::Signal;
 use crate::signals::leader::FETCH_MAX;
 use crate::signals::process::has_both_roles;
@@ -30,69 +27,73 @@ use crate::signals::stop::last_copy::LAST_COPIES;
 use crate::signals::subject::{Member, Subject};
 use crate::signals::view::ClusterView;
 
-pub static ADD: Gate =
-    Gate::new(&ADD_CONTROLLER, Answer::Controller(|member, snapshot| membership(&ADD_CONTROLLER, member, snapshot)));
-pub static REMOVE: Gate = Gate::new(
-    &REMOVE_CONTROLLER,
-    Answer::Controller(|member, snapshot| {
-        let is_combined = has_both_roles(&Evaluator::of(snapshot), member.id);
-        if is_combined { remove_broker(member.id, snapshot) } else { membership(&REMOVE_CONTROLLER, member, snapshot) }
-    }),
-);
-pub static REPLACE: Gate = Gate::new(
-    &REPLACE_CONTROLLER,
-    Answer::Controller(|member, snapshot| membership(&REPLACE_CONTROLLER, member, snapshot)),
-);
+pub static ADD: Gate = Gate {
+    parameter: Parameter::Controller,
+    ..Gate::new("gate:add-controller", Steps::One(&ADD_CONTROLLER), |query| apply([Some(&ADD_VOTER)], query))
+};
+
+pub static REMOVE: Gate = Gate {
+    parameter: Parameter::Controller,
+    for_combined_node: Some(&remove_broker::GATE),
+    ..Gate::new("gate:remove-controller", Steps::One(&REMOVE_CONTROLLER), removal_steps)
+};
+
+pub static REPLACE: Gate = Gate {
+    parameter: Parameter::Controller,
+    ..Gate::new("gate:replace-controller", Steps::One(&REPLACE_CONTROLLER), replacement_steps)
+};
 
 /// The topic that explains all steps.
 const GUIDE: &str = "controllers";
 
-pub fn membership(gate: &'static Step, member: &Member, snapshot: &Snapshot) -> Report {
-    let view = &Evaluator::of(snapshot).for_address(member.endpoint.clone());
-    let node = Subject::Controller(member.id);
-    let judged = Judged::about(gate, node, view);
-    judged.report(&[], |verdict, judged| match verdict {
-        Verdict::Done => Vec::new(),
-        Verdict::Complete => steps(gate, member, view),
-        _ => next_actions(&judged.results, &judged.outages, view),
-    })
+fn removal_steps(query: &GateQuery<'_>) -> Vec<Action> {
+    let stop = is_true(FETCHES, query).then_some(&STOP_CONTROLLER);
+    number(apply([Some(&REMOVE_VOTER), stop], query))
 }
 
-/// A replaced controller leaves the quorum and joins again, because two voters can't have the same id.
-fn steps(gate: &'static Step, member: &Member, view: &ClusterView<'_>) -> Vec<Action> {
-    let node = Subject::Controller(member.id);
-    let holds = |signal: Signal<bool>| signal.read(view, node).is_ok_and(|it| it.value);
-    let (is_running, is_new) = (holds(FETCHES), holds(OBSERVES));
-    let remedies = match gate.id {
-        id if id == ADD_CONTROLLER.id => vec![(true, &ADD_VOTER)],
-        id if id == REMOVE_CONTROLLER.id => vec![(true, &REMOVE_VOTER), (is_running, &STOP_CONTROLLER)],
-        _ if !is_dynamic(view) => vec![(is_running, &STOP_CONTROLLER), (true, &FORMAT_AGAIN)],
-        _ => vec![
-            (is_running && !is_new, &STOP_CONTROLLER),
-            (holds(VOTES), &REMOVE_VOTER),
-            (!is_new, if member.endpoint.is_some() { &START_OBSERVER } else { &FORMAT_AGAIN }),
-            (true, &ADD_VOTER),
-        ],
+/// In a dynamic quorum, the controller leaves and joins again, because two voters can't have the same id.
+fn replacement_steps(query: &GateQuery<'_>) -> Vec<Action> {
+    let view = query.view();
+    let Some(node @ Subject::Controller(id)) = query.node() else { return Vec::new() };
+    let (is_running, is_new, votes) = (is_true(FETCHES, query), is_true(OBSERVES, query), is_true(VOTES, query));
+    let mut actions = if is_dynamic(view) {
+        let stop = (is_running && !is_new).then_some(&STOP_CONTROLLER);
+        let start = if view.new_address.is_some() { &START_OBSERVER } else { &FORMAT_AGAIN };
+        apply([stop, votes.then_some(&REMOVE_VOTER), (!is_new).then_some(start), Some(&ADD_VOTER)], query)
+    } else {
+        apply([is_running.then_some(&STOP_CONTROLLER), Some(&FORMAT_AGAIN)], query)
     };
-    let is_sequence = gate.id == REPLACE_CONTROLLER.id;
-    let needed: Vec<&Remedy> = remedies.into_iter().filter_map(|(is_needed, it)| is_needed.then_some(it)).collect();
-    let action = |(index, remedy): (usize, &&Remedy)| {
-        let mut action = apply_remedy(remedy, GUIDE, node, view);
-        if remedy.id == STOP_CONTROLLER.id && gate.id == REPLACE_CONTROLLER.id && holds(VOTES) {
+    for action in &mut actions {
+        action.only_if = precondition(action, &Member { id, endpoint: view.new_address.clone() }, view);
+        if action.id == STOP_CONTROLLER.id && votes {
             let text = lowercase_first(&action.text);
             action.text =
                 format!("If you have just replaced {node}, you are done, because it votes. Otherwise, {text}");
         }
-        if needed.len() > 1 {
-            action.text = format!("Step {} of {}: {}", index + 1, needed.len(), lowercase_first(&action.text));
-        }
-        Action { only_if: precondition(remedy, member, view).filter(|_| is_sequence), ..action }
-    };
-    needed.iter().enumerate().map(action).collect()
+    }
+    number(actions)
 }
 
-fn precondition(remedy: &Remedy, member: &Member, view: &ClusterView<'_>) -> Option<Vec<String>> {
-    match remedy.id {
+fn is_true(signal: Signal<bool>, query: &GateQuery<'_>) -> bool {
+    query.node().is_some_and(|node| signal.read(query.view(), node).is_ok_and(|it| it.value))
+}
+
+/// Applies the remedies that are needed to the controller in the question.
+fn apply<const N: usize>(remedies: [Option<&Remedy>; N], query: &GateQuery<'_>) -> Vec<Action> {
+    remedies.into_iter().filter_map(|remedy| Some(apply_remedy(remedy?, GUIDE, query.node()?, query.view()))).collect()
+}
+
+/// Adds `Step 1 of 2` if there are several actions.
+fn number(mut actions: Vec<Action>) -> Vec<Action> {
+    let count = actions.len();
+    for (index, action) in actions.iter_mut().enumerate().filter(|_| count > 1) {
+        action.text = format!("Step {} of {count}: {}", index + 1, lowercase_first(&action.text));
+    }
+    actions
+}
+
+fn precondition(action: &Action, member: &Member, view: &ClusterView<'_>) -> Option<Vec<String>> {
+    match action.id {
         // A combined node stays a broker, and can become the last in-sync replica while it stops.
         it if has_both_roles(view, member.id)
             && [REMOVE_VOTER.id, FORMAT_AGAIN.id, START_OBSERVER.id].contains(&it) =>
@@ -134,8 +135,6 @@ pub(crate) const FORMAT_AGAIN: Remedy = Remedy::new(
 .commands(format_again);
 
 pub static ADD_CONTROLLER: Step = Step {
-    id: "gate:add-controller",
-    step: "add {node}",
     done: &[VOTES_NOW, VOTER_HAS_DISK],
     checks: &[
         NOT_A_BROKER,
@@ -173,14 +172,11 @@ pub static ADD_CONTROLLER: Step = Step {
             remedy: Remedy::new("wait-for-metadata", "Wait until {nodes} has fetched all metadata, and ask again."),
         }),
     ],
-    notices: &[],
-    health: OTHERS_HEALTHY,
-    turn: None,
+    omits: &[ONLY_QUORUM_MATTERS],
+    ..Step::new("add {node}")
 };
 
 pub static REMOVE_CONTROLLER: Step = Step {
-    id: "gate:remove-controller",
-    step: "remove {node}",
     done: &[LEFT_QUORUM, STOPPED],
     checks: &[
         NOT_A_BROKER,
@@ -190,16 +186,12 @@ pub static REMOVE_CONTROLLER: Step = Step {
         MAY_RESTART.when(&STOPS_FIRST),
         STOPPED.when(&STOPS_FIRST),
     ],
-    notices: &[],
-    health: &[],
-    turn: None,
+    omits: &[DEAD_NODES_MAY_LEAVE],
+    ..Step::new("remove {node}")
 };
 
 /// Also for a static quorum, so this works during a migration.
 pub static REPLACE_CONTROLLER: Step = Step {
-    id: "gate:replace-controller",
-    step: "replace {node}",
-    done: &[],
     checks: &[
         NOT_A_BROKER,
         check(Definition {
@@ -223,9 +215,8 @@ pub static REPLACE_CONTROLLER: Step = Step {
         MAJORITY_REMAINS,
         MAY_RESTART,
     ],
-    notices: &[],
-    health: OTHERS_HEALTHY,
-    turn: None,
+    omits: &[ONLY_QUORUM_MATTERS],
+    ..Step::new("replace {node}")
 };
 
 /// For every gate that prints a format command for a node that might be a broker, too.
@@ -263,8 +254,18 @@ const NOT_A_BROKER: Check = check(Definition {
 })
 .never("Don't stop or format the broker.");
 
-/// Ids of health checks.
-const OTHERS_HEALTHY: &[&[&str]] = &[&["voter-caught-up", "voter-fetches", "leader-unchanged", "no-metadata-error"]];
+const ONLY_QUORUM_MATTERS: Omission = Omission {
+    groups: &[
+        Health::Brokers,
+        Health::Reassignments,
+        Health::Partitions,
+        Health::Metadata,
+        Health::Controllers,
+        Health::Zookeeper,
+        Health::DualWrite,
+    ],
+    because: "the new controller can be the repair of an unhealthy cluster",
+};
 
 const VOTES_NOW: Check = check(Definition {
     id: "controller-added",

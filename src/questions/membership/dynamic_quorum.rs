@@ -62,8 +62,7 @@ pub static QUORUM_DYNAMIC: Stage = Stage {
              leader.",
         ),
     ],
-    notices: &[],
-    step: None,
+    milestone: None,
 };
 
 /// Also for the last step of an upgrade, which makes the quorum dynamic.

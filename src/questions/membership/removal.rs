@@ -1,9 +1,11 @@
 //! What the gates share that take a node out of the cluster.
 
 use crate::checks::conditions::{Condition, applies};
+use crate::checks::health::Health;
 use crate::checks::manual_steps::{STATUS, TOPICS};
 use crate::checks::remedy::Remedy;
 use crate::checks::scope::Scope::{Controllers, Quorum};
+use crate::checks::step::Omission;
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::questions::membership::changes::remove_voter;
 use crate::questions::membership::signals::{ONLY_REPLICAS, OTHER_VOTERS, VOTES};
@@ -111,3 +113,7 @@ pub(crate) const NOT_THE_ONLY_VOTER: Check = check(Definition {
     ),
 })
 .never("Don't delete the data of this controller.");
+
+/// `may-restart` still protects the partitions and the quorum if the node is running.
+pub(crate) const DEAD_NODES_MAY_LEAVE: Omission =
+    Omission { groups: Health::ALL, because: "a dead node keeps the cluster unhealthy until it has been removed" };

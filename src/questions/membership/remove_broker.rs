@@ -2,6 +2,7 @@
 
 use crate::checks::commands::{bootstrap_server, other_bootstrap_server};
 use crate::checks::conditions::{Condition, applies};
+use crate::checks::health::partitions::NO_REASSIGNMENT;
 use crate::checks::manual_steps::{REPLICATION, STATUS, TOPICS};
 use crate::checks::remedy::Remedy;
 use crate::checks::scope::Scope;
@@ -10,16 +11,15 @@ use crate::checks::shared::{MAY_RESTART, QUORUM_HAS_LEADER};
 use crate::checks::step::Step;
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::judge::actions::apply_remedy;
-use crate::judge::evaluator::Evaluator;
-use crate::judge::gate::Judged;
-use crate::judge::plan::next_actions;
+use crate::judge::question::{Gate, GateQuery, Parameter, Steps};
 use crate::kafka::releases::metadata_version::level;
-use crate::probe::snapshot::{ErrorKind, NodeId, Snapshot};
+use crate::probe::snapshot::{ErrorKind, NodeId};
 use crate::questions::membership::removal::{
-    CAN_CHANGE, LEFT_QUORUM, NO_ONLY_REPLICA, NOT_THE_ONLY_VOTER, REMOVE_VOTER, STOPS_FIRST, is_one_of_two_voters,
+    CAN_CHANGE, DEAD_NODES_MAY_LEAVE, LEFT_QUORUM, NO_ONLY_REPLICA, NOT_THE_ONLY_VOTER, REMOVE_VOTER, STOPS_FIRST,
+    is_one_of_two_voters,
 };
-use crate::questions::{Answer, Gate};
-use crate::report::{Action, Report, Verdict};
+use crate::report::Report;
+use crate::report::action::Action;
 use crate::signals::process::has_both_roles;
 use crate::signals::releases::metadata_version;
 use crate::signals::subject::Subject;
@@ -29,22 +29,28 @@ use crate::signals::values::Phase;
 use crate::signals::view::ClusterView;
 use crate::signals::{Measurement, Signal, broker_id, measured, signal, unknown};
 
-pub static QUESTION: Gate = Gate::new(&REMOVE_BROKER, Answer::Broker(remove_broker));
+pub static GATE: Gate = Gate {
+    parameter: Parameter::Broker,
+    amend: Some(without_impossible_move),
+    ..Gate::new(
+        "gate:remove-broker",
+        Steps::Variants {
+            all: &[&REMOVE_BROKER, &REMOVE_NODE],
+            choose: |view, node| if node.is_some_and(|node| votes(view, node)) { &REMOVE_NODE } else { &REMOVE_BROKER },
+        },
+        steps,
+    )
+};
 
 static REMOVE_BROKER: Step = Step {
-    id: "gate:remove-broker",
-    step: "remove {node}",
     done: &[UNREGISTERED, EMPTY, NOT_A_CONTROLLER],
     checks: &[NOT_A_CONTROLLER, EXISTS, NO_ONLY_REPLICA.when(&IS_DOWN), REPLACEABLE, EMPTY, MAY_RESTART],
-    notices: &[],
-    health: &[],
-    turn: None,
+    omits: &[DEAD_NODES_MAY_LEAVE],
+    ..Step::new("remove {node}")
 };
 
 /// For a combined node that still votes.
 static REMOVE_NODE: Step = Step {
-    id: REMOVE_BROKER.id,
-    step: "remove {node}",
     done: &[UNREGISTERED, EMPTY, LEFT_QUORUM],
     checks: &[
         CAN_CHANGE,
@@ -55,9 +61,8 @@ static REMOVE_NODE: Step = Step {
         EMPTY,
         MAY_RESTART.when(&STOPS_FIRST),
     ],
-    notices: &[],
-    health: &[],
-    turn: None,
+    omits: &[DEAD_NODES_MAY_LEAVE],
+    ..Step::new("remove {node}")
 };
 
 /// A reassignment away from a stopped broker with the only replica never ends.
@@ -153,7 +158,7 @@ const REPLACEABLE: Check = check(Definition {
     source: "kafka-reassign-partitions.sh: Replication factor larger than available brokers",
     manual_steps: &[TOPICS],
     remedy: Remedy::new(
-        ADD_BROKER,
+        "add-broker",
         "Add a broker first. Or reassign these topics to fewer brokers, which makes them less safe \
          (kafka-reassign-partitions.sh).",
     ),
@@ -162,8 +167,6 @@ const REPLACEABLE: Check = check(Definition {
 .when(&applies("while no partition is being reassigned", |view, _| {
     not(REASSIGNMENTS.at_least(1).holds(view, Subject::Cluster))
 }));
-
-const ADD_BROKER: &str = "add-broker";
 
 /// Without its registration, the broker is removed or down.
 const EXISTS: Check = check(Definition {
@@ -192,38 +195,33 @@ const UNREGISTER: Remedy =
     Remedy::new("unregister-broker", "Once {nodes} is stopped, remove its registration with the command below.")
         .commands(unregister);
 
-pub(crate) fn remove_broker(id: NodeId, snapshot: &Snapshot) -> Report {
-    let (view, node) = (&Evaluator::of(snapshot), Subject::Broker(id));
-    let votes = view.voters.contains(&id) && has_both_roles(view, id);
-    let gate = if votes { &REMOVE_NODE } else { &REMOVE_BROKER };
-    Judged::about(gate, node, view).report(&[], |verdict, judged| match verdict {
-        Verdict::Done => Vec::new(),
-        Verdict::Complete => {
-            let leaves_first = votes && is_one_of_two_voters(view, node);
-            let steps = [
-                (&REMOVE_VOTER, leaves_first),
-                (&STOP, view.broker(id).is_ok()),
-                (&REMOVE_VOTER, votes && !leaves_first),
-                (
-                    &UNREGISTER,
-                    view.phase() != Phase::OnZookeeper && IS_REGISTERED.read(view, node).is_ok_and(|it| it.value),
-                ),
-            ];
-            let steps = steps.into_iter().filter(|(_, is_needed)| *is_needed);
-            steps.map(|(remedy, _)| apply_remedy(remedy, "broker-removed", node, view)).collect()
+fn votes(view: &ClusterView<'_>, node: Subject) -> bool {
+    node.id().is_some_and(|id| view.voters.contains(&id) && has_both_roles(view, id))
+}
+
+/// One of two voters leaves the quorum while it runs, because the change needs a majority.
+fn steps(query: &GateQuery<'_>) -> Vec<Action> {
+    let view = query.view();
+    let Some(node @ Subject::Broker(id)) = query.node() else { return Vec::new() };
+    let stop = view.broker(id).is_ok().then_some(&STOP);
+    let leave = votes(view, node).then_some(&REMOVE_VOTER);
+    let is_registered = view.phase() != Phase::OnZookeeper && IS_REGISTERED.read(view, node).is_ok_and(|it| it.value);
+    let first = if is_one_of_two_voters(view, node) { [leave, stop] } else { [stop, leave] };
+    let remedies = first.into_iter().flatten().chain(is_registered.then_some(&UNREGISTER));
+    remedies.map(|remedy| apply_remedy(remedy, UNREGISTERED.id, node, view)).collect()
+}
+
+/// Replicas can't be moved while a reassignment is running, or while too few other brokers exist.
+fn without_impossible_move(mut report: Report, query: &GateQuery<'_>) -> Report {
+    let Some(node) = query.node() else { return report };
+    if REASSIGNMENTS.at_least(1).holds(query.view(), node).is_ok_and(|is_moving| is_moving.value) {
+        for action in report.actions.iter_mut().filter(|action| action.id == MOVE_REPLICAS.id) {
+            *action = apply_remedy(&WAIT_FOR_REASSIGNMENT, NO_REASSIGNMENT.id, node, query.view());
         }
-        _ => {
-            let actions = next_actions(&judged.results, &judged.outages, view);
-            let has_too_few = actions.iter().any(|action| action.id == ADD_BROKER);
-            let is_moving = REASSIGNMENTS.at_least(1).holds(view, node).is_ok_and(|is_moving| is_moving.value);
-            let possible = |action: Action| match action.id == MOVE_REPLICAS.id {
-                true if is_moving => Some(apply_remedy(&WAIT_FOR_REASSIGNMENT, "no-reassignment", node, view)),
-                true if has_too_few => None,
-                _ => Some(action),
-            };
-            actions.into_iter().filter_map(possible).collect()
-        }
-    })
+    } else if report.actions.iter().any(|action| action.id == REPLACEABLE.remedy.id) {
+        report.actions.retain(|action| action.id != MOVE_REPLICAS.id);
+    }
+    report
 }
 
 /// Those that can get the replicas.

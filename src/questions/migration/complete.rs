@@ -1,90 +1,88 @@
-//! Evaluates a snapshot against stages, health checks and guards.
-//!
-//! The worst status decides the verdict: blocked, not yet, unknown, complete. Unknown never counts as complete.
+//! Whether a stage is complete.
 
-use crate::checks::health::HEALTH;
+use crate::checks::health::health_checks;
 use crate::checks::step::Stage;
-use crate::judge::answer::{ReportParts, report};
-use crate::judge::check_result::{CheckResult, verdict};
-use crate::judge::evaluator::{Evaluator, evaluate_checks};
+use crate::judge::answer::{Coverage, ReportParts, build_report};
+use crate::judge::check_result::{CheckResult, evaluate_node, verdict};
+use crate::judge::evaluator::Evaluator;
+use crate::judge::outages::outages;
+use crate::judge::problems::find_problems;
+use crate::judge::stage_order::advise_in_order;
 use crate::judge::summary::{failing_clause, first_clause, no_response, stage_clause, summarize, summarize_node};
-use crate::judge::{outages, problems, stage_order};
 use crate::probe::snapshot::Snapshot;
-use crate::questions::health::cluster::healthy;
-use crate::questions::migration::position::stage_status;
-use crate::questions::migration::stages::{self, STAGES};
-use crate::report::summary::{Clause, Summary};
+use crate::questions::health::cluster::health_coverage;
+use crate::questions::migration::position::stage_status_from;
+use crate::questions::migration::stages::STAGES;
+use crate::report::summary::Clause;
 use crate::report::{Problem, Report, ReportKind, Verdict};
 use crate::signals::migration_state::MIGRATION_STATE;
 use crate::signals::subject::Subject;
 use crate::signals::values::ZkMigrationState;
 use crate::signals::view::ClusterView;
 
-/// Evaluates one stage and all guards against the last probe. An earlier probe confirms guards and shows changes.
-#[must_use]
+/// Evaluates the stage and all guards against the last probe. An earlier probe confirms guards and shows changes.
 pub fn evaluate(stage: &'static Stage, snapshot: &Snapshot) -> Report {
-    evaluate_tables(&[stage], None, snapshot)
+    evaluate_with(stage, Options::default(), snapshot)
 }
 
-/// `only` limits the stage checks to one node. Health checks and guards always cover the whole cluster.
-#[must_use]
-pub fn evaluate_tables(tables: &[&'static Stage], only: Option<Subject>, snapshot: &Snapshot) -> Report {
-    judge_tables(tables, &Evaluator::of(snapshot), only)
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Options {
+    /// Limits the checks of the stage to one node. Health checks and guards always cover the whole cluster.
+    pub only: Option<Subject>,
+    /// Whether the cluster must also be healthy.
+    pub with_health: bool,
+}
+
+pub fn evaluate_with(stage: &'static Stage, options: Options, snapshot: &Snapshot) -> Report {
+    answer(stage, options, &Evaluator::new(snapshot))
 }
 
 /// One report per stage, in the order of the migration.
-#[must_use]
 pub fn evaluate_stages(snapshot: &Snapshot) -> Vec<Report> {
-    let results = Evaluator::of(snapshot);
-    STAGES.iter().map(|stage| judge_tables(&[stage], &results, None)).collect()
+    let evaluator = Evaluator::new(snapshot);
+    STAGES.iter().map(|stage| answer(stage, Options::default(), &evaluator)).collect()
 }
 
-fn judge_tables(tables: &[&'static Stage], view: &Evaluator<'_>, only: Option<Subject>) -> Report {
-    let first_table = tables.first().copied().unwrap_or(&HEALTH);
-    let checks = stages::checks_of(tables.iter().copied());
-    let with_health = tables.iter().any(|table| table.id == HEALTH.id);
-    let results = evaluate_checks(&checks, with_health, view, only);
-    let verdict = verdict(results.iter().map(|it| it.finding.status));
-    let outages = outages::outages(view);
-    let problems = problems::problems(verdict == Verdict::Unknown, &results, &outages, view);
-    let stage = stage_status(first_table, &results, view);
-    let answer = ReportParts {
-        question: if first_table.id == HEALTH.id { ReportKind::Health } else { ReportKind::Stage },
-        verdict,
-        summary: match only {
-            None => summary(first_table, verdict, &results, &problems, view),
-            Some(node) => summarize_node(node, verdict, &results, &problems),
-        },
-        stage,
-        stages: stage.iter().map(|stage| (stage.id, stage.verdict)).collect(),
-        problems,
-        actions: stage_order::actions(stage.and(Some(first_table)), with_health, &results, &outages, view),
-        notices: Vec::new(),
+fn answer(stage: &'static Stage, Options { only, with_health }: Options, evaluator: &Evaluator<'_>) -> Report {
+    let view = &evaluator.view;
+    let mut coverage = if with_health { health_coverage() } else { Coverage::default() }.after(stage.checks);
+    let results = match only {
+        None => evaluator.evaluate(coverage.checks.clone()),
+        Some(node) => {
+            let (of_cluster, of_node): (Vec<_>, Vec<_>) =
+                coverage.checks.iter().partition(|check| with_health && health_checks().any(|it| it.id == check.id));
+            evaluator.add_guards([evaluator.results(of_cluster), evaluate_node(&of_node, view, node)].concat(), only)
+        }
     };
-    report(answer, tables, only.as_slice(), results, view)
+    let (verdict, outages) = (verdict(&results), outages(view));
+    let problems = find_problems(verdict, &results, &outages, view);
+    let summary = match only {
+        None => {
+            no_response(view).unwrap_or_else(|| summarize(verdict, describe(stage, verdict, &results, &problems, view)))
+        }
+        Some(node) => summarize_node(node, verdict, &results, &problems),
+    };
+    coverage.stage = stage_status_from(stage, &results, view);
+    let actions = advise_in_order(coverage.stage.and(Some(stage)), with_health, &results, &outages, evaluator);
+    let parts = ReportParts { kind: ReportKind::Stage, verdict, summary, problems, actions };
+    build_report(parts, coverage, only.as_slice(), results, evaluator)
 }
 
-fn summary(
+fn describe(
     stage: &Stage,
     verdict: Verdict,
     results: &[CheckResult],
     problems: &[Problem],
     view: &ClusterView<'_>,
-) -> Summary {
-    if let Some(summary) = no_response(view) {
-        return summary;
-    }
-    let is_health = stage.id == HEALTH.id;
-    let first_problem = || first_clause(problems);
+) -> Clause {
     let clause = match verdict {
-        Verdict::Complete if is_health => Some(Clause::new(healthy(view))),
-        // Its brokers can belong to another cluster than the one that is being migrated.
+        // Such brokers can belong to another cluster than the one that is being migrated.
         Verdict::Complete if never_used_zookeeper(view) => Some(Clause::new("this cluster has never used ZooKeeper")),
         Verdict::Complete | Verdict::Done => stage_clause(stage.checks, verdict, results),
-        Verdict::NotYet if !is_health => failing_clause(stage.checks, results).or_else(first_problem),
-        Verdict::NotYet | Verdict::Blocked | Verdict::Unknown => first_problem(),
+        Verdict::NotYet => failing_clause(stage.checks, results).or_else(|| first_clause(problems)),
+        Verdict::Blocked | Verdict::Unknown => first_clause(problems),
     };
-    summarize(is_health, verdict, clause.unwrap_or_default())
+    clause.unwrap_or_default()
 }
 
 fn never_used_zookeeper(view: &ClusterView<'_>) -> bool {

@@ -1,10 +1,10 @@
 //! Signs that somebody is rolling the migration back, while both directions are still safe.
 
-use crate::judge::actions::simple;
+use crate::checks::remedy::Remedy;
 use crate::probe::snapshot::NodeId;
 use crate::probe::snapshot::log::MIGRATION;
 use crate::questions::migration::checks::BROKER_RUNS_KRAFT;
-use crate::report::{Action, FORWARD_OR_BACK};
+use crate::report::action::Action;
 use crate::signals::brokers;
 use crate::signals::log::LeaderLog;
 use crate::signals::values::BrokerMode;
@@ -13,7 +13,7 @@ use crate::signals::view::ClusterView;
 /// Whether somebody might be going back to ZooKeeper, while both directions are safe. Brokers move to KRaft in the order
 /// of their ids, so it is a sign if a broker entered migration mode after one with a higher id had moved to KRaft, or if
 /// all brokers entered it after the metadata migration.
-pub fn may_have_begun(view: &ClusterView<'_>) -> bool {
+pub fn rollback_may_have_begun(view: &ClusterView<'_>) -> bool {
     let log = view.log().ok();
     let registered = |id: NodeId| log.as_ref().and_then(|log| log.broker(id)).map(|registration| registration.epoch);
     let in_mode = |wanted: BrokerMode| {
@@ -43,21 +43,27 @@ pub(crate) fn forward_or_back(actions: Vec<Action>, view: &ClusterView<'_>) -> V
     if !actions.iter().any(is_towards_kraft) {
         return actions;
     }
-    if may_have_begun(view) {
-        let (id, text) = FORWARD_OR_BACK;
-        return vec![simple(id, id, text.to_owned())];
+    if rollback_may_have_begun(view) {
+        return vec![Action::advise(&FORWARD_OR_BACK)];
     }
-    if direction_is_hidden(view) { actions.into_iter().map(mention_way_back).collect() } else { actions }
+    if direction_is_hidden(view) { actions.into_iter().map(mention_rollback).collect() } else { actions }
 }
 
 fn is_towards_kraft(action: &Action) -> bool {
     action.id == BROKER_RUNS_KRAFT.remedy.id
 }
 
-pub(crate) fn mention_way_back(action: Action) -> Action {
+pub(crate) fn mention_rollback(action: Action) -> Action {
     if !is_towards_kraft(&action) {
         return action;
     }
     let warning = "If you are going back to ZooKeeper, run kraft-check gate rollback instead.";
     Action { text: format!("{warning} {}", action.text), ..action }
 }
+
+/// Replaces a step towards KRaft if the cluster might be on the way back.
+const FORWARD_OR_BACK: Remedy = Remedy::new(
+    "forward-or-back",
+    "If you are going back to ZooKeeper, continue with kraft-check gate rollback. Otherwise continue with kraft-check gate \
+     brokers-migrated.",
+);

@@ -1,53 +1,38 @@
 //! The steps towards a stage.
 
-use crate::checks::health::HEALTH;
+use crate::checks::shared::remedies::PROVISION_CONTROLLERS;
 use crate::checks::step::Stage;
-use crate::judge::actions::simple;
-use crate::judge::check_result::CheckResult;
-use crate::judge::evaluator::{Evaluator, evaluate_checks};
+use crate::judge::answer::Coverage;
+use crate::judge::evaluator::Evaluator;
 use crate::judge::outages::Outage;
-use crate::judge::stage_order;
+use crate::judge::stage_order::{EARLIER_STAGE_FIRST, advise_in_order};
 use crate::probe::snapshot::{Endpoint, NodeId, NodeKind};
 use crate::questions::migration::changes::{format_command, new_controller};
-use crate::questions::migration::stages::{checks_of, earlier};
-use crate::report::{Action, EARLIER_STAGE_FIRST, PROVISION_CONTROLLERS};
+use crate::report::action::Action;
 use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;
 
 /// The actions for this stage, or for an earlier one that is incomplete again, such as after a node was replaced.
-pub(crate) fn next_actions(
+/// `besides` is what must be right in addition to the stages.
+pub(crate) fn steps_towards(
     stage: &'static Stage,
-    besides: &[&'static Stage],
+    besides: &Coverage,
     outages: &[Outage],
-    view: &Evaluator<'_>,
+    evaluator: &Evaluator<'_>,
 ) -> Vec<Action> {
-    let results = evaluate_stage(stage, besides, view);
-    let actions = stage_order::actions(Some(stage), has_health(besides), &results, outages, view);
-    match (actions.as_slice(), earlier(stage).last()) {
-        ([Action { id: EARLIER_STAGE_FIRST, .. }], Some(previous)) => {
-            let earlier_actions = next_actions(previous, besides, outages, view);
-            // Without an action, a required value is unknown, and this action says so.
-            if earlier_actions.is_empty() { actions } else { earlier_actions }
-        }
-        _ => actions,
-    }
+    let results = evaluator.evaluate(with_stages(stage, besides).checks);
+    let actions = advise_in_order(Some(stage), besides.has_health, &results, outages, evaluator);
+    let ([Action { id: EARLIER_STAGE_FIRST, .. }], Some(previous)) = (actions.as_slice(), stage.previous()) else {
+        return actions;
+    };
+    let earlier_actions = steps_towards(previous, besides, outages, evaluator);
+    // If the earlier stage has no action, one of its values is unknown, and the first action says so.
+    if earlier_actions.is_empty() { actions } else { earlier_actions }
 }
 
-/// The stage, and the earlier ones, which must stay complete.
-pub(crate) fn tables(stage: &'static Stage, besides: &[&'static Stage]) -> Vec<&'static Stage> {
-    [stage].into_iter().chain(earlier(stage).iter().rev()).chain(besides.iter().copied()).collect()
-}
-
-pub(crate) fn evaluate_stage(
-    stage: &'static Stage,
-    besides: &[&'static Stage],
-    view: &Evaluator<'_>,
-) -> Vec<CheckResult> {
-    evaluate_checks(&checks_of(tables(stage, besides)), has_health(besides), view, None)
-}
-
-fn has_health(besides: &[&'static Stage]) -> bool {
-    besides.iter().any(|table| table.id == HEALTH.id)
+/// Adds the stage, and the earlier ones, which must stay complete.
+pub(crate) fn with_stages(stage: &'static Stage, besides: &Coverage) -> Coverage {
+    besides.clone().after([stage].into_iter().chain(stage.earlier()).flat_map(|stage| stage.checks))
 }
 
 /// One action for each controller in `-C`, or one with placeholders.
@@ -64,7 +49,7 @@ pub(crate) fn provision(view: &ClusterView<'_>) -> Vec<Action> {
         let text =
             format!("Create this properties file for {controller}.{note} Then run {format}, and start the controller.");
         let nodes = own.map(|(id, _)| Subject::Controller(id)).into_iter().collect();
-        Action { nodes, config: Some(config), ..simple(PROVISION_CONTROLLERS.0, PROVISION_CONTROLLERS.0, text) }
+        Action { nodes, text, config: Some(config), ..Action::advise(&PROVISION_CONTROLLERS) }
     };
     if controllers.is_empty() {
         return vec![action(None)];

@@ -3,9 +3,8 @@
 use crate::checks::scope::Scope;
 use crate::checks::step::{Milestone, Stage};
 use crate::judge::check_result::{CheckResult, verdict};
-use crate::judge::evaluator::{Evaluator, evaluate_checks};
-use crate::questions::migration::position;
-use crate::questions::migration::stages::{self, STAGES, checks_of, earlier, next};
+use crate::judge::evaluator::Evaluator;
+use crate::questions::migration::stages::{STAGES, next_stage};
 use crate::report::{Position, StageStatus, Verdict};
 use crate::signals::brokers::BROKER_MODE;
 use crate::signals::migration_state::MIGRATION_STATE;
@@ -19,13 +18,14 @@ use crate::signals::view::ClusterView;
 /// - `Future`: the stage hasn't started.
 /// - `None`: unknown.
 pub(crate) fn position(stage: &Stage, view: &ClusterView<'_>) -> Option<Position> {
-    let step = stage.step.as_ref()?;
+    let step = stage.milestone.as_ref()?;
     let progress = ObservedProgress::read(view);
     let (is_ahead, is_behind) = progress.around(step);
     if is_ahead && !is_behind {
         return Some(Position::Past);
     }
-    let next_started = next(stage).and_then(|next| next.step.as_ref()).map_or(Some(false), |step| progress.begun(step));
+    let next_started =
+        next_stage(stage).and_then(|next| next.milestone.as_ref()).map_or(Some(false), |step| progress.begun(step));
     match (progress.begun(step), next_started) {
         (Some(true), Some(false)) => Some(Position::Current),
         (Some(false), _) => Some(Position::Future),
@@ -36,8 +36,8 @@ pub(crate) fn position(stage: &Stage, view: &ClusterView<'_>) -> Option<Position
 /// The last stage that has certainly started.
 pub(crate) fn last_started(view: &ClusterView<'_>) -> Option<&'static Stage> {
     let progress = ObservedProgress::read(view);
-    let has_started = |stage: &&Stage| stage.step.as_ref().is_some_and(|step| progress.begun(step) == Some(true));
-    STAGES.iter().rev().find(has_started)
+    let has_started = |stage: &&Stage| stage.milestone.as_ref().is_some_and(|step| progress.begun(step) == Some(true));
+    STAGES.iter().copied().rev().find(has_started)
 }
 
 struct ObservedProgress {
@@ -97,30 +97,26 @@ fn any(values: impl Iterator<Item = Option<bool>>) -> Option<bool> {
     }
 }
 
-/// `None` for health. The verdict leaves health checks out.
-pub(crate) fn stage_status(
-    stage: &'static Stage,
-    results: &[CheckResult],
-    view: &ClusterView<'_>,
-) -> Option<StageStatus> {
-    stage.step.as_ref()?;
-    let is_relevant =
-        |it: &&CheckResult| it.check.is_guard() || stage.checks.iter().any(|other| other.id == it.check.id);
-    let certain = results.iter().filter(|it| !it.is_doubt).filter(is_relevant);
-    let verdict = match verdict(certain.map(|it| it.finding.status)) {
+/// `None` for a stage outside the migration.
+pub(crate) fn stage_status(stage: &'static Stage, evaluator: &Evaluator<'_>) -> Option<StageStatus> {
+    stage_status_from(stage, &evaluator.evaluate(stage.checks), &evaluator.view)
+}
+
+/// Like [`stage_status`], from results that can include other checks. Only the guards and the stage's checks count.
+pub(crate) fn stage_status_from(stage: &Stage, results: &[CheckResult], view: &ClusterView<'_>) -> Option<StageStatus> {
+    stage.milestone.as_ref()?;
+    let own =
+        results.iter().filter(|it| it.check.is_guard() || stage.checks.iter().any(|check| check.id == it.check.id));
+    let verdict = match verdict(own.filter(|it| !it.is_doubt)) {
         // A failed health check has skipped these doubts, but it doesn't count here.
         Verdict::Complete if results.iter().any(|it| it.is_doubt) => Verdict::Unknown,
         verdict => verdict,
     };
     Some(StageStatus {
         id: stage.id,
-        number: earlier(stage).len() + 1,
+        number: stage.earlier().count() + 1,
         verdict,
-        position: position::position(stage, view),
-        next: stages::next(stage).map(|next| next.id),
+        position: position(stage, view),
+        next: next_stage(stage).map(|next| next.id),
     })
-}
-
-pub(crate) fn status_of(stage: &'static Stage, view: &Evaluator<'_>) -> Option<StageStatus> {
-    stage_status(stage, &evaluate_checks(&checks_of([stage]), false, view, None), view)
 }

@@ -2,14 +2,15 @@
 
 use std::time::Duration;
 
-use crate::judge::actions::simple;
+use crate::checks::remedy::Remedy;
 use crate::judge::summary::summarize;
 use crate::probe::snapshot::{Snapshot, Timestamp};
 use crate::questions::migration::complete::evaluate;
 use crate::questions::migration::stages::brokers_migrated::BROKERS_MIGRATED;
+use crate::report::action::Action;
 use crate::report::summary::Clause;
 use crate::report::text::{format_age, lowercase_first, minute};
-use crate::report::{Action, BEGIN_PAUSE, Report, ReportKind, Verdict};
+use crate::report::{Report, ReportKind, Verdict};
 
 /// The pause before the migration is finalized. Restarts don't matter.
 #[derive(Debug, Clone)]
@@ -60,7 +61,6 @@ impl SoakPeriod {
 }
 
 /// Nothing proves when the pause began, so the gate stays closed. `command` creates the proof.
-#[must_use]
 pub fn without_proof(report: Report, reason: &str, command: String) -> Report {
     let is_next = report.actions.iter().any(|action| action.after_pause.is_some());
     let report = match is_open(&report) {
@@ -68,16 +68,20 @@ pub fn without_proof(report: Report, reason: &str, command: String) -> Report {
         false if is_next => report,
         false => return report,
     };
-    let (id, text) = BEGIN_PAUSE;
-    Report { actions: vec![Action { commands: vec![command], ..simple(id, id, text.to_owned()) }], ..report }
+    Report { actions: vec![Action { commands: vec![command], ..Action::advise(&BEGIN_PAUSE) }], ..report }
 }
 
 /// A gate whose steps are done needs no pause any more.
 fn is_open(report: &Report) -> bool {
-    report.question == ReportKind::Gate && report.verdict == Verdict::Complete
+    report.kind == ReportKind::Gate && report.verdict == Verdict::Complete
 }
 
 fn closed(report: Report, reason: String) -> Report {
-    let summary = summarize(false, Verdict::NotYet, Clause::new(reason));
+    let summary = summarize(Verdict::NotYet, Clause::new(reason));
     Report { verdict: Verdict::NotYet, actions: Vec::new(), summary, ..report }
 }
+
+pub(crate) const BEGIN_PAUSE: Remedy = Remedy::new(
+    "begin-pause",
+    "Record the cluster with the command below. The pause before the migration is finalized begins then.",
+);

@@ -2,29 +2,28 @@
 
 use std::time::Duration;
 
-use crate::checks::health::HEALTH;
+use crate::checks::remedy::Remedy;
 use crate::checks::step::Stage;
-use crate::judge::actions::simple;
-use crate::judge::answer::{ReportParts, report};
-use crate::judge::check_result::CheckResult;
+use crate::judge::answer::{Coverage, ReportParts, build_report};
+use crate::judge::check_result::{CheckResult, verdict};
 use crate::judge::evaluator::Evaluator;
 use crate::judge::outages::{Outage, outages};
-use crate::judge::summary::{count, first_clause, no_response, stage_clause, summarize};
-use crate::judge::{problems, stage_order};
+use crate::judge::problems::find_problems;
+use crate::judge::stage_order::{advise_in_order, provision_hint};
+use crate::judge::summary::{count, first_clause, no_response, stage_clause, summarize_health};
 use crate::probe::snapshot::{Depth, Snapshot};
+use crate::questions::health::cluster::health_coverage;
 use crate::questions::migration::direction::forward_or_back;
-use crate::questions::migration::next_step::{evaluate_stage, next_actions, tables};
-use crate::questions::migration::position::{last_started, stage_status, status_of};
+use crate::questions::migration::next_step::{steps_towards, with_stages};
+use crate::questions::migration::position::{last_started, stage_status, stage_status_from};
 use crate::questions::migration::slow_stage::slow_stage;
 use crate::questions::migration::stages::finalized::FINALIZED;
 use crate::questions::migration::stages::quorum_provisioned::QUORUM_PROVISIONED;
-use crate::questions::migration::stages::{self, STAGES};
-use crate::questions::migration::status_checks::{CONTROLLER_KEEPS_FLAG, STATUS};
+use crate::questions::migration::stages::{STAGES, next_stage};
+use crate::questions::migration::status_checks::{CONTROLLER_KEEPS_FLAG, STATUS_CHECKS};
+use crate::report::action::Action;
 use crate::report::summary::{Clause, Label, Summary};
-use crate::report::{
-    Action, CONTINUE_FINALIZING, FindingStatus, Position, Problem, Report, ReportKind, STOP_ZOOKEEPER, StageStatus,
-    Verdict,
-};
+use crate::report::{FindingStatus, Position, Problem, Report, ReportKind, StageStatus, Verdict};
 use crate::signals::brokers::{BROKER_MODE, all_in_mode};
 use crate::signals::inter_broker_protocol::release_to_replace;
 use crate::signals::migration_state::MIGRATION_STATE;
@@ -33,108 +32,51 @@ use crate::signals::subject::{Subject, list};
 use crate::signals::values::{BrokerMode, Phase, ZkMigrationState};
 use crate::signals::view::ClusterView;
 
+pub(crate) const CONTINUE_FINALIZING: Remedy = Remedy::new(
+    "continue-finalizing",
+    "If you are finalizing the migration, continue with kraft-check gate finalized.",
+);
+
+pub(crate) const STOP_ZOOKEEPER: Remedy = Remedy::new(
+    "stop-zookeeper",
+    "Check what else uses ZooKeeper, such as Cruise Control or scripts with --zookeeper. Then stop ZooKeeper.",
+);
+
 /// Includes the health checks if the snapshot is deep enough.
-#[must_use]
 pub fn status(snapshot: &Snapshot, slow_after: Option<Duration>) -> Report {
-    let view = &Evaluator::of(snapshot);
-    let stages: Vec<StageStatus> = STAGES.iter().filter_map(|stage| status_of(stage, view)).collect();
-    let place = place(&stages, view);
-    let current = current_stage(place, &stages);
-    let besides: &[&'static Stage] = if snapshot.depth >= Depth::Health { &[&HEALTH, &STATUS] } else { &[&STATUS] };
-    let results = evaluate_stage(current, besides, view);
-    let outages = outages(view);
-    let is_known = !matches!(place, MigrationPlace::Unknown) && view.any_response();
-    let has_stage = match place {
-        MigrationPlace::NotStarted => false,
-        MigrationPlace::OnKraft => MIGRATION_STATE.read(view, Subject::Quorum).is_ok(),
-        MigrationPlace::In(_) | MigrationPlace::Unknown => is_known,
-    };
-    let stage = stage_status(current, &results, view).filter(|_| has_stage && is_known);
-    let is_unknown = !is_known || stage.is_some_and(|stage| stage.verdict == Verdict::Unknown);
-    let mut problems = problems::problems(is_unknown, &results, &outages, view);
-    // What `health` needs and can't read isn't healthy. Hidden topics can hide partitions without a leader, for example.
-    let hidden: Vec<CheckResult> = if problems.is_empty() {
-        let results = besides.iter().flat_map(|table| table.checks).flat_map(|check| view.of_check(check));
-        // Before the migration, there are no controllers.
-        let is_relevant =
-            |it: &CheckResult| !matches!(place, MigrationPlace::NotStarted) || !it.check.scope.is_about_controllers();
-        results.filter(|it| it.finding.status == FindingStatus::Unknown && is_relevant(it)).collect()
-    } else {
-        Vec::new()
-    };
-    let has_hidden_values = !hidden.is_empty();
-    if has_hidden_values {
-        problems = problems::problems(true, &hidden, &outages, view);
-    }
-    problems.extend(slow_after.and_then(|slow_after| slow_stage(stage?, slow_after, view)));
-    // A gate that somebody must open first is a problem today.
-    let blockers = match stage {
-        Some(stage) if stage.verdict == Verdict::Complete && problems.is_empty() => next_gate_blockers(current, view),
-        _ => Vec::new(),
-    };
-    problems.extend(problems::problems(false, &blockers, &[], view));
-    let is_blocked = results.iter().any(|it| it.finding.status == FindingStatus::Blocked);
-    let is_undecided = has_hidden_values
-        || !outages.is_empty() && outages.iter().all(Outage::responds_as_broker)
-        || stage.is_some_and(|stage| stage.verdict == Verdict::Unknown) && outages.is_empty();
-    let verdict = match (is_blocked, is_known && !is_undecided, problems.is_empty()) {
-        (true, ..) => Verdict::Blocked,
-        (_, false, _) => Verdict::Unknown,
-        (_, _, false) => Verdict::NotYet,
-        _ => Verdict::Complete,
-    };
-    let next = match (place, stage, problems.as_slice()) {
-        (.., [problem]) if problem.id == CONTROLLER_KEEPS_FLAG.id => vec![finalize_or_return(problem)],
-        // The problem says what to do.
-        _ if has_hidden_values => Vec::new(),
-        _ if !blockers.is_empty() => stage_order::actions(Some(current), false, &blockers, &outages, view),
-        (MigrationPlace::NotStarted, _, []) => vec![stage_order::provision_hint(view)],
-        (MigrationPlace::OnKraft, _, []) => Vec::new(),
-        (_, Some(stage), []) if stage.verdict == Verdict::Complete => match stages::next(current) {
-            Some(next) => next_actions(next, besides, &outages, view),
-            None => vec![stop_zookeeper()],
-        },
-        _ => next_actions(current, besides, &outages, view),
-    };
-    let answer = ReportParts {
-        question: ReportKind::Status,
-        verdict,
-        summary: summary(place, stage, verdict, &results, &problems, view),
-        stages: stages.iter().map(|stage| (stage.id, stage.verdict)).collect(),
-        stage,
-        problems,
-        actions: forward_or_back(next, view),
-        notices: Vec::new(),
-    };
-    report(answer, &tables(current, besides), &[], results, view)
+    let evaluator = &Evaluator::new(snapshot);
+    let stages: Vec<StageStatus> = STAGES.iter().filter_map(|stage| stage_status(stage, evaluator)).collect();
+    let status = Status::evaluate(&stages, snapshot.depth, evaluator);
+    let (problems, source) = status.find_problems(slow_after);
+    let verdict = status.verdict(&problems, &source);
+    let actions = forward_or_back(status.actions(&problems, &source), &evaluator.view);
+    let summary = no_response(&evaluator.view).unwrap_or_else(|| status.summarize(verdict, &problems));
+    let coverage = Coverage { stage: status.stage, ..with_stages(status.current, &status.besides) };
+    let parts = ReportParts { kind: ReportKind::Status, verdict, summary, problems, actions };
+    let stages = stages.iter().map(|stage| (stage.id, stage.verdict)).collect();
+    Report { stages, ..build_report(parts, coverage, &[], status.results, evaluator) }
 }
 
-fn current_stage(place: MigrationPlace, stages: &[StageStatus]) -> &'static Stage {
-    let is_incomplete = |stage: &&Stage| stages.iter().any(|it| it.id == stage.id && it.verdict != Verdict::Complete);
-    match place {
-        MigrationPlace::In(stage) => stage,
-        MigrationPlace::NotStarted => &QUORUM_PROVISIONED,
-        MigrationPlace::OnKraft => &FINALIZED,
-        MigrationPlace::Unknown => STAGES.iter().find(is_incomplete).unwrap_or(&QUORUM_PROVISIONED),
-    }
+struct Status<'a> {
+    evaluator: &'a Evaluator<'a>,
+    place: MigrationPlace,
+    /// The stage whose checks were evaluated, together with those of the earlier stages.
+    current: &'static Stage,
+    /// The state of `current`. `None` if the cluster is in no stage, or if that is unknown.
+    stage: Option<StageStatus>,
+    /// What was evaluated in addition to the stages.
+    besides: Coverage,
+    results: Vec<CheckResult>,
+    outages: Vec<Outage>,
 }
 
-/// A controller without the migration flag is a mistake, or the first step to finalize the migration. Only a person knows.
-fn finalize_or_return(problem: &Problem) -> Action {
-    let (id, text) = CONTINUE_FINALIZING;
-    let text = format!(
-        "{text} Otherwise, restart {} with the former properties file, which has the migration flag (kraft-check explain {}).",
-        list(&problem.nodes),
-        problem.id
-    );
-    simple(id, id, text)
-}
-
-fn next_gate_blockers(stage: &Stage, view: &Evaluator<'_>) -> Vec<CheckResult> {
-    let next_step = stages::next(stage).and_then(|next| next.step.as_ref());
-    let checks = next_step.map_or(&[][..], |step| step.gate.checks);
-    let fails = |it: &CheckResult| matches!(it.finding.status, FindingStatus::Blocked | FindingStatus::NotYet);
-    checks.iter().flat_map(|check| view.of_check(check)).filter(fails).collect()
+/// Where the problems of the report come from.
+enum ProblemSource {
+    Results,
+    /// Nothing has failed, but values that health needs can't be read.
+    HiddenValues,
+    /// The stage is complete, and these results close the next gate.
+    NextGate(Vec<CheckResult>),
 }
 
 /// The position of the cluster in the migration.
@@ -145,6 +87,149 @@ enum MigrationPlace {
     /// The cluster runs KRaft, and nothing reports a migration.
     OnKraft,
     Unknown,
+}
+
+impl<'a> Status<'a> {
+    fn evaluate(stages: &[StageStatus], depth: Depth, evaluator: &'a Evaluator<'a>) -> Self {
+        let view = &evaluator.view;
+        let place = place(stages, view);
+        let current = current_stage(place, stages);
+        let mut besides = if depth >= Depth::Health { health_coverage() } else { Coverage::default() };
+        besides.checks.extend(STATUS_CHECKS);
+        let results = evaluator.evaluate(with_stages(current, &besides).checks);
+        let is_in_stage = match place {
+            MigrationPlace::In(_) => true,
+            MigrationPlace::OnKraft => MIGRATION_STATE.read(view, Subject::Quorum).is_ok(),
+            MigrationPlace::NotStarted | MigrationPlace::Unknown => false,
+        };
+        let stage = stage_status_from(current, &results, view).filter(|_| is_in_stage && view.any_response());
+        Self { evaluator, place, current, stage, besides, results, outages: outages(view) }
+    }
+
+    fn is_place_unknown(&self) -> bool {
+        matches!(self.place, MigrationPlace::Unknown) || !self.evaluator.view.any_response()
+    }
+
+    fn stage_is(&self, verdict: Verdict) -> bool {
+        self.stage.is_some_and(|stage| stage.verdict == verdict)
+    }
+
+    fn find_problems(&self, slow_after: Option<Duration>) -> (Vec<Problem>, ProblemSource) {
+        let view = &self.evaluator.view;
+        let is_unknown = self.is_place_unknown() || self.stage_is(Verdict::Unknown);
+        let verdict = if is_unknown { Verdict::Unknown } else { Verdict::NotYet };
+        let (mut problems, mut source) =
+            (find_problems(verdict, &self.results, &self.outages, view), ProblemSource::Results);
+        let hidden = if problems.is_empty() { self.hidden_values() } else { Vec::new() };
+        if !hidden.is_empty() {
+            (problems, source) =
+                (find_problems(Verdict::Unknown, &hidden, &self.outages, view), ProblemSource::HiddenValues);
+        }
+        problems.extend(slow_after.and_then(|slow_after| slow_stage(self.stage?, slow_after, view)));
+        // Report what closes the next gate, even if this stage is complete.
+        let blockers = if problems.is_empty() && self.stage_is(Verdict::Complete) {
+            self.next_gate_blockers()
+        } else {
+            Vec::new()
+        };
+        if blockers.is_empty() {
+            return (problems, source);
+        }
+        (find_problems(Verdict::NotYet, &blockers, &[], view), ProblemSource::NextGate(blockers))
+    }
+
+    /// A cluster isn't healthy if a health check can't be read. Hidden topics can have partitions without a leader.
+    fn hidden_values(&self) -> Vec<CheckResult> {
+        let has_controllers = !matches!(self.place, MigrationPlace::NotStarted);
+        let checks = self.besides.checks.iter().filter(|check| has_controllers || !check.scope.is_about_controllers());
+        let mut results = self.evaluator.results(checks.copied());
+        results.retain(|it| it.finding.status == FindingStatus::Unknown);
+        results
+    }
+
+    fn next_gate_blockers(&self) -> Vec<CheckResult> {
+        let next = next_stage(self.current).and_then(|next| next.milestone.as_ref());
+        let mut results = self.evaluator.results(next.into_iter().flat_map(|milestone| milestone.step.checks));
+        results.retain(|it| matches!(it.finding.status, FindingStatus::Blocked | FindingStatus::NotYet));
+        results
+    }
+
+    /// A node that is down is a problem, not an open question, even if it leaves the stage unknown.
+    fn verdict(&self, problems: &[Problem], source: &ProblemSource) -> Verdict {
+        let is_undecided = match self.outages.as_slice() {
+            [] => self.stage_is(Verdict::Unknown),
+            outages => outages.iter().all(Outage::responds_as_broker),
+        };
+        if verdict(&self.results) == Verdict::Blocked {
+            Verdict::Blocked
+        } else if self.is_place_unknown() || is_undecided || matches!(source, ProblemSource::HiddenValues) {
+            Verdict::Unknown
+        } else if problems.is_empty() {
+            Verdict::Complete
+        } else {
+            Verdict::NotYet
+        }
+    }
+
+    fn actions(&self, problems: &[Problem], source: &ProblemSource) -> Vec<Action> {
+        let Self { evaluator, current, besides, outages, .. } = self;
+        if let [problem] = problems
+            && problem.id == CONTROLLER_KEEPS_FLAG.id
+        {
+            return vec![finalize_or_return(problem)];
+        }
+        match source {
+            // Each problem says how to make its value readable.
+            ProblemSource::HiddenValues => Vec::new(),
+            ProblemSource::NextGate(blockers) => advise_in_order(Some(current), false, blockers, outages, evaluator),
+            ProblemSource::Results if problems.is_empty() => self.next_steps(),
+            ProblemSource::Results => steps_towards(current, besides, outages, evaluator),
+        }
+    }
+
+    /// For a cluster without problems.
+    fn next_steps(&self) -> Vec<Action> {
+        let stage = if self.stage_is(Verdict::Complete) { next_stage(self.current) } else { Some(self.current) };
+        match (self.place, stage) {
+            (MigrationPlace::NotStarted, _) => vec![provision_hint(&self.evaluator.view)],
+            (MigrationPlace::OnKraft, _) => Vec::new(),
+            (_, Some(stage)) => steps_towards(stage, &self.besides, &self.outages, self.evaluator),
+            (_, None) => vec![Action::advise(&STOP_ZOOKEEPER)],
+        }
+    }
+
+    fn summarize(&self, verdict: Verdict, problems: &[Problem]) -> Summary {
+        let view = &self.evaluator.view;
+        let first_problem = first_clause(problems).unwrap_or_default();
+        let known_stage = self.stage.filter(|stage| stage.verdict != Verdict::Unknown || has_known_broker(view));
+        match (self.place, known_stage) {
+            _ if verdict == Verdict::Blocked => summarize_health(verdict, first_problem),
+            (MigrationPlace::NotStarted, _) => at_position("Not started", Clause::new(describe_before_start(view))),
+            (MigrationPlace::OnKraft, _) if verdict == Verdict::Complete => {
+                Summary::new(None, Clause::new(describe_after_end(view)))
+            }
+            (MigrationPlace::OnKraft, _) => summarize_health(verdict, first_problem),
+            (_, Some(stage)) => self.summarize_stage(stage),
+            _ if verdict == Verdict::NotYet => summarize_health(verdict, first_problem),
+            _ => at_position("Can't determine the stage", first_problem),
+        }
+    }
+
+    fn summarize_stage(&self, stage: StageStatus) -> Summary {
+        let view = &self.evaluator.view;
+        let clause = stage_clause(self.current.checks, stage.verdict, &self.results).unwrap_or_default();
+        let leader = view.live_leader().map(|leader| Subject::Controller(leader.id()));
+        let position = format!("Stage {} of {}, {}", stage.number, STAGES.len(), stage.id);
+        if leader.is_ok_and(|leader| RUNS_KAFKA_4.read(view, leader).is_ok_and(|it| it.value)) {
+            at_position("This cluster runs Kafka 4", clause)
+        } else if stage.verdict == Verdict::Complete {
+            at_position(position + ", is complete", clause)
+        } else if may_be_finalized(view) {
+            Summary::new(None, Clause::new(format!("{}. Can't tell whether the migration is finalized", clause.text)))
+        } else {
+            at_position(position, clause)
+        }
+    }
 }
 
 fn place(stages: &[StageStatus], view: &ClusterView<'_>) -> MigrationPlace {
@@ -158,55 +243,47 @@ fn place(stages: &[StageStatus], view: &ClusterView<'_>) -> MigrationPlace {
     }
 }
 
-fn summary(
-    place: MigrationPlace,
-    stage: Option<StageStatus>,
-    verdict: Verdict,
-    results: &[CheckResult],
-    problems: &[Problem],
-    view: &ClusterView<'_>,
-) -> Summary {
-    if let Some(summary) = no_response(view) {
-        return summary;
+fn current_stage(place: MigrationPlace, stages: &[StageStatus]) -> &'static Stage {
+    let is_incomplete = |stage: &&Stage| stages.iter().any(|it| it.id == stage.id && it.verdict != Verdict::Complete);
+    match place {
+        MigrationPlace::In(stage) => stage,
+        MigrationPlace::NotStarted => &QUORUM_PROVISIONED,
+        MigrationPlace::OnKraft => &FINALIZED,
+        MigrationPlace::Unknown => STAGES.iter().copied().find(is_incomplete).unwrap_or(&QUORUM_PROVISIONED),
     }
-    let first_problem = first_clause(problems).unwrap_or_default();
-    let at = |label: String, clause| Summary::new(Some(Label::Position(label)), clause);
-    let brokers = || {
-        let on_zookeeper = view.known_brokers.iter().filter(|id| view.broker(**id).is_ok()).count();
-        match view.known_brokers.iter().collect::<Vec<_>>().as_slice() {
-            [id] => format!("broker {id} uses ZooKeeper"),
-            ids => format!("{} brokers use ZooKeeper", count(on_zookeeper, ids.len())),
-        }
-    };
-    match (place, stage) {
-        _ if verdict == Verdict::Blocked => summarize(true, verdict, first_problem),
-        (MigrationPlace::NotStarted, _) => {
-            let text = match release_to_replace(view) {
-                Some(release) => format!("Kafka {release} can't migrate to KRaft, so upgrade to 3.9 first"),
-                None => brokers(),
-            };
-            at("Not started".to_owned(), Clause::new(text))
-        }
-        (MigrationPlace::OnKraft, _) if verdict == Verdict::Complete => {
-            Summary::new(None, Clause::new(finished_summary(view)))
-        }
-        (MigrationPlace::OnKraft, _) => summarize(true, verdict, first_problem),
-        (_, Some(stage)) if stage.verdict != Verdict::Unknown || has_known_broker(view) => {
-            let table = STAGES.iter().find(|other| other.id == stage.id);
-            let clause = stage_clause(table.map_or(&[], |it| it.checks), stage.verdict, results).unwrap_or_default();
-            let complete = if stage.verdict == Verdict::Complete { ", is complete" } else { "" };
-            let leader = view.live_leader().map(|leader| Subject::Controller(leader.id()));
-            if leader.is_ok_and(|leader| RUNS_KAFKA_4.read(view, leader).is_ok_and(|it| it.value)) {
-                at("This cluster runs Kafka 4".to_owned(), clause)
-            } else if stage.verdict != Verdict::Complete && may_be_finalized(view) {
-                let text = format!("{}. Can't tell whether the migration is finalized", clause.text);
-                Summary::new(None, Clause::new(text))
-            } else {
-                at(format!("Stage {} of {}, {}{complete}", stage.number, STAGES.len(), stage.id), clause)
-            }
-        }
-        _ if verdict == Verdict::NotYet => summarize(true, verdict, first_problem),
-        _ => at("Can't determine the stage".to_owned(), first_problem),
+}
+
+/// A controller without the migration flag is a mistake, or the first step to finalize the migration. Only a person knows.
+fn finalize_or_return(problem: &Problem) -> Action {
+    let text = format!(
+        "{} Otherwise, restart {} with the former properties file, which has the migration flag (kraft-check explain {}).",
+        CONTINUE_FINALIZING.advice,
+        list(&problem.nodes),
+        problem.id
+    );
+    Action { text, ..Action::advise(&CONTINUE_FINALIZING) }
+}
+
+fn at_position(position: impl Into<String>, clause: Clause) -> Summary {
+    Summary::new(Some(Label::Position(position.into())), clause)
+}
+
+fn describe_before_start(view: &ClusterView<'_>) -> String {
+    if let Some(release) = release_to_replace(view) {
+        return format!("Kafka {release} can't migrate to KRaft, so upgrade to 3.9 first");
+    }
+    let responding = view.known_brokers.iter().filter(|id| view.broker(**id).is_ok()).count();
+    match Vec::from_iter(&view.known_brokers).as_slice() {
+        [id] => format!("broker {id} uses ZooKeeper"),
+        ids => format!("{} brokers use ZooKeeper", count(responding, ids.len())),
+    }
+}
+
+fn describe_after_end(view: &ClusterView<'_>) -> &'static str {
+    if matches!(view.phase(), Phase::Finalized | Phase::Upgrading { has_migrated: true }) {
+        "The migration is complete"
+    } else {
+        "This cluster runs KRaft and doesn't use ZooKeeper"
     }
 }
 
@@ -220,17 +297,4 @@ fn may_be_finalized(view: &ClusterView<'_>) -> bool {
 
 fn has_known_broker(view: &ClusterView<'_>) -> bool {
     view.known_brokers.iter().any(|id| BROKER_MODE.read(view, Subject::Broker(*id)).is_ok())
-}
-
-fn finished_summary(view: &ClusterView<'_>) -> &'static str {
-    if matches!(view.phase(), Phase::Finalized | Phase::Upgrading { has_migrated: true }) {
-        "The migration is complete"
-    } else {
-        "This cluster runs KRaft and doesn't use ZooKeeper"
-    }
-}
-
-fn stop_zookeeper() -> Action {
-    let (id, text) = STOP_ZOOKEEPER;
-    simple(id, id, text.to_owned())
 }

@@ -7,7 +7,6 @@ use crate::checks::controller_settings::CONTROLLER_HAS_CRITICAL_SETTINGS;
 use crate::checks::manual_steps::{CONTROLLER_FLAG, CONTROLLER_ZNODE};
 use crate::checks::scope::Scope::{Controllers, Quorum};
 use crate::checks::shared::remedies::{RESTART_WITH_FLAG, START_ZOOKEEPER};
-use crate::checks::step::Stage;
 use crate::checks::zookeeper::ZOOKEEPER_GETS_CHANGES;
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::questions::migration::conditions::CONTROLLER_NEEDS_ZOOKEEPER;
@@ -19,38 +18,30 @@ use crate::signals::truth::all;
 use crate::signals::values::ZkMigrationState;
 use crate::signals::zookeeper::{ZOOKEEPER_REFUSES, is_readable};
 
-pub static STATUS: Stage = Stage {
-    id: "status",
-    title: "Controllers ready to stay in charge",
-    complete_when: "the controllers have the settings of the brokers and, until somebody finalizes the migration, keep \
-        the migration flag and write changes to ZooKeeper",
-    notices: &[],
-    step: None,
-    checks: &[
-        CONTROLLER_KEEPS_FLAG.when(&WAY_BACK_OPEN),
-        ZOOKEEPER_GETS_CHANGES.when(&WAY_BACK_CHECKED),
-        CONTROLLER_HAS_CRITICAL_SETTINGS,
-        PROTOCOL_FITS.optional(),
-        check(Definition {
-            id: "controllers-have-zookeeper",
-            scope: Quorum,
-            assertion: ZOOKEEPER_REFUSES.is(false),
-            failure: Failure::Problem(Severity::Error),
-            predicate: "has a running ZooKeeper",
-            passed: "ZooKeeper doesn't refuse connections",
-            failed: "ZooKeeper is down, so a controller that stops can't start again, and the way back is \
-                closed{examples}",
-            unknown: "can't tell whether ZooKeeper is down",
-            because: "Until the migration is finalized, a controller exits 30 s after its start if ZooKeeper is down.",
-            source: "observed on 3.9.1: Encountered fatal fault; after two restarts, the quorum has no majority",
-            manual_steps: &[CONTROLLER_ZNODE],
-            remedy: START_ZOOKEEPER,
-        })
-        .optional()
-        .when(&CONTROLLER_NEEDS_ZOOKEEPER)
-        .never("Don't restart a controller before that, except to finalize the migration."),
-    ],
-};
+pub static STATUS_CHECKS: &[Check] = &[
+    CONTROLLER_KEEPS_FLAG.when(&WAY_BACK_OPEN),
+    ZOOKEEPER_GETS_CHANGES.when(&WAY_BACK_CHECKED),
+    CONTROLLER_HAS_CRITICAL_SETTINGS,
+    PROTOCOL_FITS.optional(),
+    check(Definition {
+        id: "controllers-have-zookeeper",
+        scope: Quorum,
+        assertion: ZOOKEEPER_REFUSES.is(false),
+        failure: Failure::Problem(Severity::Error),
+        predicate: "has a running ZooKeeper",
+        passed: "ZooKeeper doesn't refuse connections",
+        failed: "ZooKeeper is down, so a controller that stops can't start again, and the way back is \
+            closed{examples}",
+        unknown: "can't tell whether ZooKeeper is down",
+        because: "Until the migration is finalized, a controller exits 30 s after its start if ZooKeeper is down.",
+        source: "observed on 3.9.1: Encountered fatal fault; after two restarts, the quorum has no majority",
+        manual_steps: &[CONTROLLER_ZNODE],
+        remedy: START_ZOOKEEPER,
+    })
+    .optional()
+    .when(&CONTROLLER_NEEDS_ZOOKEEPER)
+    .never("Don't restart a controller before that, except to finalize the migration."),
+];
 
 pub(crate) const CONTROLLER_KEEPS_FLAG: Check = check(Definition {
     id: "controller-keeps-flag",

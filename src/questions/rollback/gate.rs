@@ -1,22 +1,19 @@
 //! The way back to ZooKeeper.
 
 use crate::checks::conditions::{Condition, applies};
+use crate::checks::health::Health;
 use crate::checks::manual_steps::{
     BROKER_APIS, BROKER_FLAG, CONTROLLER_ZNODE, DIRECTORY_VERSION, MIGRATION_ZNODE, STATE, STATUS,
 };
 use crate::checks::notice::{Notice, warn};
 use crate::checks::remedy::{Remedy, Targets};
 use crate::checks::scope::Scope::{ExpectedBrokers, Quorum};
-use crate::checks::step::{BROKERS, CONTROLLERS, Step, Turn, turn};
+use crate::checks::step::{Omission, Step, Turn, turn};
 use crate::checks::zookeeper::ZOOKEEPER_GETS_CHANGES;
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
-use crate::judge::actions::{gate_for, simple};
-use crate::judge::evaluator::Evaluator;
-use crate::judge::gate::{Judged, done_by, done_by_all, remaining};
-use crate::judge::outages::Outage;
-use crate::judge::plan::next_actions;
-use crate::probe::snapshot::{Depth, ErrorKind, NodeKind, Snapshot};
-use crate::questions::migration::stages::checks_of_gate;
+use crate::judge::actions::gate_for;
+use crate::judge::question::{Gate, GateQuery, Parameter, Steps};
+use crate::probe::snapshot::{ErrorKind, NodeKind};
 use crate::questions::migration::status_checks::CONTROLLER_KEEPS_FLAG;
 use crate::questions::rollback::changes::{
     commands_to_leave_controllers, return_to_migration_mode, return_to_zookeeper,
@@ -25,9 +22,9 @@ use crate::questions::rollback::signals::{
     CONTROLLERS_STOPPED, MIGRATION_ZNODE_UNCHANGED, MISSING_IN_ZOOKEEPER, ON_PLAIN_ZOOKEEPER, ROLLBACK_STEP_KNOWN,
     STOPPED_ON_PURPOSE, TURN_TO_GO_BACK, WITHOUT_KRAFT_CONTROLLER,
 };
-use crate::questions::{Answer, Gate};
+use crate::report::action::Action;
 use crate::report::text::sentence;
-use crate::report::{Action, REMOVE_CONTROLLERS, Report, Verdict};
+use crate::report::{Report, Verdict};
 use crate::signals::brokers::BROKER_MODE;
 use crate::signals::migration_state::MIGRATION_STATE;
 use crate::signals::rollback_step::{RollbackStep, rollback_step};
@@ -37,67 +34,60 @@ use crate::signals::values::{BrokerMode, ZkMigrationState};
 use crate::signals::view::ClusterView;
 use crate::signals::zookeeper::{commands_by_hand, requires_login};
 
-pub static QUESTION: Gate = Gate {
-    steps: &ROLLBACK,
-    summary: Some("take the next step back to ZooKeeper"),
-    only: Some(ExpectedBrokers),
-    depth: Depth::Health,
-    answer: Answer::Cluster(rollback),
+pub static GATE: Gate = Gate {
+    parameter: Parameter::Turn(ExpectedBrokers),
+    amend: Some(amend),
+    ..Gate::new(
+        "gate:rollback",
+        Steps::Sequence {
+            text: "take the next step back to ZooKeeper",
+            all: &[&UNKNOWN_STEP, &LEAVE_KRAFT, &STOP_CONTROLLERS, &DELETE_ZNODES, &LEAVE_MIGRATION, &FINISH],
+            choose: due_step,
+        },
+        actions,
+    )
 };
 
-/// `only` asks whether this broker may be stopped now.
-#[must_use]
-pub fn rollback(only: Option<Subject>, snapshot: &Snapshot) -> Report {
-    let view = &Evaluator::of(snapshot);
-    let step = rollback_step(view).ok();
-    let gate = step.map_or(&ROLLBACK[0], rollback_gate);
-    let checks = if step.is_some() { checks_of_gate(None, gate) } else { vec![&STEP_KNOWN] };
-    let done = match only {
-        Some(node) => done_by(rollback_gate(RollbackStep::Done), node, view),
-        None if step == Some(RollbackStep::Done) => done_by_all(gate.done, view),
-        None => None,
-    };
-    let mut judged = Judged::of(gate, only, &checks, done, view);
-    judged.outages.retain(|outage| is_unexpected(outage, step, view));
-    judged.report(&[], |verdict, judged| match (verdict, only) {
-        (Verdict::Done, None) => remove_controllers(view).into_iter().collect(),
-        (Verdict::Done, Some(_)) => Vec::new(),
-        (Verdict::Complete, _) => steps(gate, only, view),
-        _ => match by_hand(view).filter(|_| verdict == Verdict::Unknown && only.is_none()) {
-            Some(by_hand) => vec![by_hand],
-            None => next_actions(&judged.results, &judged.outages, view),
-        },
-    })
+fn due_step(view: &ClusterView<'_>, _: Option<Subject>) -> &'static Step {
+    match rollback_step(view) {
+        Err(_) => &UNKNOWN_STEP,
+        Ok(RollbackStep::LeaveKraft) => &LEAVE_KRAFT,
+        Ok(RollbackStep::StopControllers) => &STOP_CONTROLLERS,
+        Ok(RollbackStep::DeleteZnodes) => &DELETE_ZNODES,
+        Ok(RollbackStep::LeaveMigration) => &LEAVE_MIGRATION,
+        Ok(RollbackStep::Done) => &FINISH,
+    }
 }
 
-/// Once the controllers have been stopped, they must stay down.
-fn is_unexpected(outage: &Outage, step: Option<RollbackStep>, view: &ClusterView<'_>) -> bool {
-    let mut controllers = view.probe.nodes_of(NodeKind::Controller);
-    let is_controller = matches!(outage.node, Some(Subject::Controller(_)))
-        || controllers.any(|node| outage.endpoint.as_ref() == Some(&node.endpoint));
-    !is_controller || matches!(step, Some(RollbackStep::LeaveKraft | RollbackStep::StopControllers))
+fn actions(query: &GateQuery<'_>) -> Vec<Action> {
+    let mut actions = query.remaining_actions();
+    // With `--only`, this gate is the precondition, so it isn't added again.
+    for restart in actions.iter_mut().filter(|action| action.one_at_a_time && query.nodes.is_empty()) {
+        restart.only_if = Some(gate_for(GATE.name(), &restart.nodes, query.view().declared.brokers.is_some()));
+    }
+    actions.into_iter().map(|action| with_commands(action, query.view())).collect()
 }
 
-fn steps(gate: &'static Step, only: Option<Subject>, view: &Evaluator<'_>) -> Vec<Action> {
-    // The answer for one node is this precondition.
-    let with_precondition = |action: Action| match only {
-        None if action.one_at_a_time => {
-            let command = gate_for(QUESTION.name(), &action.nodes, view.declared.brokers.is_some());
-            Action { only_if: Some(command), ..action }
-        }
-        _ => action,
+fn amend(mut report: Report, query: &GateQuery<'_>) -> Report {
+    let action = match report.verdict {
+        Verdict::Done => remove_controllers(query.view()),
+        Verdict::Unknown => by_hand(query.view()),
+        _ => None,
     };
-    remaining(gate, only, view).into_iter().map(|action| with_commands(with_precondition(action), view)).collect()
+    if let Some(action) = action.filter(|_| query.nodes.is_empty()) {
+        report.actions = vec![action];
+    }
+    report
 }
 
 /// Going back without a look at ZooKeeper can lose topics.
 fn by_hand(view: &ClusterView<'_>) -> Option<Action> {
     let (error, commands) = commands_by_hand(view)?;
     let text = if error.kind == ErrorKind::ZookeeperLogin { ZOOKEEPER_LOGIN } else { ZOOKEEPER_TLS };
-    Some(Action { commands, ..simple("read-zookeeper", error.kind.id(), text.to_owned()) })
+    Some(Action { commands, ..Action::new("read-zookeeper", error.kind.id(), text.to_owned()) })
 }
 
-/// Without a controller, every minute counts, so the commands are there before the controllers stop.
+/// The cluster has no controller until these commands have run, so they are printed before the controllers stop.
 fn with_commands(action: Action, view: &ClusterView<'_>) -> Action {
     if ![STOP_CONTROLLERS_ID, DELETE_ZNODES_ID].contains(&action.id) {
         return action;
@@ -117,12 +107,8 @@ fn with_commands(action: Action, view: &ClusterView<'_>) -> Action {
 /// Controllers with the metadata of this attempt would prevent the next one.
 fn remove_controllers(view: &ClusterView<'_>) -> Option<Action> {
     let has_controllers = view.probe.nodes_of(NodeKind::Controller).next().is_some();
-    let (id, text) = REMOVE_CONTROLLERS;
-    has_controllers.then(|| Action { deletes_data: true, ..simple(id, id, text.to_owned()) })
+    has_controllers.then(|| Action { deletes_data: true, ..Action::advise(&REMOVE_CONTROLLERS) })
 }
-
-/// The name for `wait`. All steps share it.
-const ID: &str = "gate:rollback";
 
 pub(crate) const STOP_CONTROLLERS_ID: &str = "stop-controllers";
 pub(crate) const DELETE_ZNODES_ID: &str = "delete-znodes";
@@ -133,22 +119,21 @@ pub(crate) const ZOOKEEPER_TLS: &str = "Copy the zookeeper.ssl.* properties of a
 pub(crate) const ZOOKEEPER_LOGIN: &str = "Check /controller and /migration by hand, with the login of a broker: export \
     KAFKA_OPTS=-Djava.security.auth.login.config=FILE.";
 
-/// In the order of the steps.
-static ROLLBACK: [Step; 4] = [LEAVE_KRAFT, STOP_CONTROLLERS, DELETE_ZNODES, LEAVE_MIGRATION];
+const OWN_DUAL_WRITE_CHECKS: Omission =
+    Omission { groups: &[Health::DualWrite], because: "steps 1 and 2 require more: ZooKeeper must have every change" };
 
-fn rollback_gate(step: RollbackStep) -> &'static Step {
-    let [leave_kraft, stop_controllers, delete_znodes, leave_migration] = &ROLLBACK;
-    match step {
-        RollbackStep::LeaveKraft => leave_kraft,
-        RollbackStep::StopControllers => stop_controllers,
-        RollbackStep::DeleteZnodes => delete_znodes,
-        RollbackStep::LeaveMigration | RollbackStep::Done => leave_migration,
-    }
-}
+/// Never open, because its only check is unknown.
+static UNKNOWN_STEP: Step = Step {
+    checks: &[STEP_KNOWN],
+    omits: &[Omission { groups: Health::ALL, because: "the step is unknown" }],
+    controllers_stay_down: true,
+    ..LEAVE_KRAFT
+};
 
-const LEAVE_KRAFT: Step = Step {
-    id: ID,
-    step: "take step 1 of 4 back to ZooKeeper: restart the KRaft brokers in migration mode",
+/// No broker has the migration flag any more.
+static FINISH: Step = Step { ..LEAVE_MIGRATION };
+
+static LEAVE_KRAFT: Step = Step {
     done: &[BROKER_LEFT_KRAFT],
     checks: &[
         check(Definition {
@@ -175,23 +160,27 @@ const LEAVE_KRAFT: Step = Step {
         ZOOKEEPER_HAS_CHANGES,
     ],
     notices: &[FORMATTED_DIRECTORIES],
-    health: &[BROKERS, CONTROLLERS],
+    omits: &[OWN_DUAL_WRITE_CHECKS],
     turn: Some(TURN),
+    ..Step::new("take step 1 of 4 back to ZooKeeper: restart the KRaft brokers in migration mode")
 };
 
-const STOP_CONTROLLERS: Step = Step {
-    id: ID,
-    step: "take step 2 of 4 back to ZooKeeper: stop all controllers",
+static STOP_CONTROLLERS: Step = Step {
     done: &[ALL_CONTROLLERS_STOPPED],
     checks: &[DUAL_WRITE_CONTINUES, ZOOKEEPER_HAS_CHANGES],
     notices: &[FORMATTED_DIRECTORIES],
-    health: &[BROKERS],
+    omits: &[
+        OWN_DUAL_WRITE_CHECKS,
+        Omission {
+            groups: &[Health::Metadata, Health::Controllers, Health::Quorum],
+            because: "step 2 stops the controllers anyway",
+        },
+    ],
     turn: Some(TURN),
+    ..Step::new("take step 2 of 4 back to ZooKeeper: stop all controllers")
 };
 
-const DELETE_ZNODES: Step = Step {
-    id: ID,
-    step: "take step 3 of 4 back to ZooKeeper: delete /controller and /migration",
+static DELETE_ZNODES: Step = Step {
     done: &[check(Definition {
         id: "znodes-deleted",
         scope: Quorum,
@@ -250,13 +239,13 @@ const DELETE_ZNODES: Step = Step {
         }),
     ],
     notices: &[FORMATTED_DIRECTORIES],
-    health: &[],
+    omits: &[Omission { groups: Health::ALL, because: "the cluster has no controller before step 3 is done" }],
     turn: Some(TURN),
+    controllers_stay_down: true,
+    ..Step::new("take step 3 of 4 back to ZooKeeper: delete /controller and /migration")
 };
 
-const LEAVE_MIGRATION: Step = Step {
-    id: ID,
-    step: "take the last step back to ZooKeeper: restart the brokers without the migration flag",
+static LEAVE_MIGRATION: Step = Step {
     done: &[check(Definition {
         id: "broker-left-migration",
         scope: ExpectedBrokers,
@@ -278,21 +267,17 @@ const LEAVE_MIGRATION: Step = Step {
         .config(return_to_zookeeper)
         .one_at_a_time(),
     })],
-    checks: &[],
-    // Without KRaft controllers, brokers in migration mode don't answer requests for the controller.
     notices: &[FORMATTED_DIRECTORIES],
-    health: &[&[
-        "broker-answers",
-        "broker-listed",
-        "no-unexpected-broker",
-        "broker-lists-others",
-        "broker-addresses-known",
-        "topics-shown",
-        "no-offline-partition",
-        "no-under-replicated",
-        "no-under-min-isr",
-    ]],
+    omits: &[
+        Omission { groups: Health::OF_CONTROLLERS, because: "the controllers are gone in step 4" },
+        Omission {
+            groups: &[Health::Reassignments],
+            because: "brokers in migration mode can't report them without the controllers",
+        },
+    ],
     turn: Some(TURN),
+    controllers_stay_down: true,
+    ..Step::new("take the last step back to ZooKeeper: restart the brokers without the migration flag")
 };
 
 const TURN: Turn = Turn {
@@ -306,7 +291,7 @@ const TURN: Turn = Turn {
 };
 
 /// For a cluster whose next step is unknown.
-pub static STEP_KNOWN: Check = check(Definition {
+const STEP_KNOWN: Check = check(Definition {
     id: "rollback-step-known",
     scope: Quorum,
     assertion: ROLLBACK_STEP_KNOWN.is(true),
@@ -410,3 +395,9 @@ pub(crate) static NOT_FINALIZED: Condition = applies("until the migration is fin
 pub(crate) static MIGRATED: Condition = applies("once the metadata has been migrated", |view, subject| {
     MIGRATION_STATE.at_least(ZkMigrationState::Migration).holds(view, subject)
 });
+
+pub(crate) const REMOVE_CONTROLLERS: Remedy = Remedy::new(
+    "remove-controllers",
+    "If you no longer need the KRaft controllers, stop them and delete their data. A new migration needs controllers with \
+     empty data directories.",
+);

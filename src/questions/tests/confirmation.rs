@@ -34,7 +34,7 @@ fn silent_probe() -> Probe {
 
 /// Returns the status of broker-lost-migration-flag for broker 2, if it is affected, and the verdict.
 fn after(probes: impl Into<Vec<Probe>>) -> (Option<FindingStatus>, Verdict) {
-    let report = evaluate(&STAGES[1], &snapshot(&[1, 2], &[3001], probes));
+    let report = evaluate(STAGES[1], &snapshot(&[1, 2], &[3001], probes));
     let finding = report
         .findings
         .iter()
@@ -68,7 +68,7 @@ fn second_probe_is_needed_only_for_an_unconfirmed_guard() {
 #[test]
 fn each_guard_detects_only_its_own_condition() {
     let met_guards = |probe: &Probe| {
-        let report = evaluate(&STAGES[0], &snapshot(&[1, 2], &[3001], [probe.clone(), probe.clone()]));
+        let report = evaluate(STAGES[0], &snapshot(&[1, 2], &[3001], [probe.clone(), probe.clone()]));
         let blocked = report.findings.into_iter().filter(|finding| finding.status == FindingStatus::Blocked);
         blocked.map(|finding| (finding.id, finding.subject)).collect::<Vec<_>>()
     };
@@ -103,7 +103,7 @@ fn two_leaders_in_one_epoch_are_blocked() {
     let mut other = leader(3002, &[]);
     let meets = |other: &crate::probe::snapshot::Node| {
         let probe = probe([leader(3001, &[]), other.clone(), broker(1, ON_KRAFT, false)], [page(3001, 1.0)]);
-        let report = evaluate(&STAGES[0], &snapshot(&[1], &[3001, 3002], [probe.clone(), probe]));
+        let report = evaluate(STAGES[0], &snapshot(&[1], &[3001, 3002], [probe.clone(), probe]));
         let blocked = report.findings.into_iter().filter(|finding| finding.status == FindingStatus::Blocked);
         blocked.map(|finding| finding.id).collect::<Vec<_>>()
     };
@@ -124,7 +124,7 @@ fn wrong_protocol_version_is_suspected_only_if_brokers_fetch() {
         let name = "kafka_controller_kafkacontroller_migratingzkbrokercount".to_owned();
         samples.push(crate::probe::snapshot::Sample { name, labels: Vec::new(), value: "0.0".to_owned() });
         let probe = probe([leading, broker(1, ON_ZOOKEEPER, true)], [page]);
-        let report = evaluate(&STAGES[1], &snapshot(&[1], &[3001], [probe]));
+        let report = evaluate(STAGES[1], &snapshot(&[1], &[3001], [probe]));
         let copied = report.findings.into_iter().find(|finding| finding.id == "metadata-copied").expect("a finding");
         copied
             .causes

@@ -7,13 +7,13 @@ use std::sync::Arc;
 use crate::answers::{
     NOW, ON_KRAFT, broker, broker_at, leader, leadership, lists, page, probe, probe_response, silent, snapshot, standby,
 };
-use crate::checks::health::HEALTH;
+use crate::checks::health::health_checks;
 use crate::checks::scope::Scope;
 use crate::probe::snapshot::{
     Configs, Depth, Expected, LogDirs, MetricsPage, MinIsr, Node, PageOwner, Partition, Probe, Quorum, QuorumInfo,
     Reassignment, Replica, Response, Sample, Snapshot, Topics,
 };
-use crate::questions::migration::complete::evaluate_tables;
+use crate::questions::health::cluster::health;
 use crate::report::{FindingStatus, Report, Verdict};
 
 const LEADER: usize = 0;
@@ -214,7 +214,7 @@ const CASES: [(&str, Option<Change>, Change, FindingStatus); 37] = [
 fn after(change: Change) -> Report {
     let mut changed = healthy();
     change(&mut changed);
-    evaluate_tables(&[&HEALTH], None, &changed)
+    health(&changed)
 }
 
 /// Returns the worst status of the check over all subjects.
@@ -226,7 +226,7 @@ fn finding_status(report: &Report, id: &str) -> FindingStatus {
 fn baseline_is_healthy_and_every_check_has_a_case() {
     assert_eq!(after(|_| ()).verdict, Verdict::Complete);
     let tried: BTreeSet<&str> = CASES.iter().map(|(id, ..)| *id).collect();
-    assert_eq!(tried, HEALTH.checks.iter().map(|check| check.id).collect());
+    assert_eq!(tried, health_checks().map(|check| check.id).collect());
 }
 
 #[test]
@@ -255,7 +255,7 @@ fn checks_without_data_are_unknown_or_skipped() {
         let report = after(unseen);
         assert_eq!(finding_status(&report, id), expected, "{id}");
         assert_eq!(report.verdict != Verdict::Complete, expected == FindingStatus::Unknown, "{id}: {}", report.summary);
-        let check = HEALTH.checks.iter().find(|check| check.id == id).expect("the row");
+        let check = health_checks().find(|check| check.id == id).expect("the row");
         assert!(
             !check.is_optional || expected == FindingStatus::Skipped,
             "{id}: an optional check without data must be skipped"
@@ -276,7 +276,7 @@ fn silent_cluster_has_unknown_health() {
     };
     let report = after(blind);
     assert_eq!(report.verdict, Verdict::Unknown);
-    for check in HEALTH.checks {
+    for check in health_checks() {
         let expected = match check.id {
             // The expected nodes are known without any response, and there are no others.
             "no-unexpected-broker" | "controller-addresses-known" => FindingStatus::Pass,
@@ -335,7 +335,7 @@ fn broker_may_lag_two_records_behind_the_previous_probe() {
         }
         changed.probes[1].nodes[BROKER].api_versions.result.as_mut().expect("it answers").features.epoch =
             Some(applied);
-        finding_status(&evaluate_tables(&[&HEALTH], None, &changed), "broker-applies-metadata")
+        finding_status(&health(&changed), "broker-applies-metadata")
     };
     assert_eq!(behind(9, 400, 8), FindingStatus::Pass, "all records of the first probe");
     assert_eq!(behind(9, 400, 6), FindingStatus::Pass, "all records except two");
@@ -343,11 +343,11 @@ fn broker_may_lag_two_records_behind_the_previous_probe() {
     assert_eq!(behind(9, 9, i64::MIN), FindingStatus::NotYet);
     let mut alone = healthy();
     keep_one_probe(&mut alone);
-    let report = evaluate_tables(&[&HEALTH], None, &alone);
+    let report = health(&alone);
     assert_eq!(finding_status(&report, "broker-applies-metadata"), FindingStatus::Pass, "one record behind");
     assert_eq!(report.metadata_lag, [(1, 1), (2, 1)], "the report contains the current lag");
     leadership(&mut alone.probes[0].nodes[LEADER]).high_watermark = 400;
-    let report = evaluate_tables(&[&HEALTH], None, &alone);
+    let report = health(&alone);
     assert_eq!(
         finding_status(&report, "broker-applies-metadata"),
         FindingStatus::Skipped,
@@ -363,8 +363,7 @@ fn reassignments_reported_by_any_node_count() {
     };
     let mut changed = healthy();
     both(&mut changed, |probe| probe.nodes[BROKER].reassignments = probe_response(Ok(moved())));
-    let standing_of =
-        |changed: &Snapshot| finding_status(&evaluate_tables(&[&HEALTH], None, changed), "no-reassignment");
+    let standing_of = |changed: &Snapshot| finding_status(&health(changed), "no-reassignment");
     assert_eq!(standing_of(&changed), FindingStatus::NotYet);
     both(&mut changed, |probe| probe.nodes[BROKER].reassignments = silent());
     assert_eq!(standing_of(&changed), FindingStatus::Pass, "the leader's response is enough");
@@ -386,7 +385,7 @@ fn omitted_partitions_leave_checks_unknown() {
             probe.nodes[BROKER].min_isr =
                 probe_response(Ok(vec![MinIsr { topic: "orders".into(), min_isr: Some(1), is_inherited: false }]));
         });
-        let report = evaluate_tables(&[&HEALTH], None, &changed);
+        let report = health(&changed);
         ["no-offline-partition", "no-under-replicated", "no-under-min-isr"].map(|id| finding_status(&report, id))
     };
     assert_eq!(many(vec![partition(1, &[1])]), [FindingStatus::Unknown, FindingStatus::NotYet, FindingStatus::Unknown]);
@@ -397,6 +396,6 @@ fn omitted_partitions_leave_checks_unknown() {
 fn health_does_not_require_expected_nodes() {
     let undeclared = after(|it| it.expected = Expected::default());
     assert_eq!(undeclared.verdict, Verdict::Complete, "{}", undeclared.summary);
-    let whole = HEALTH.checks.iter().filter(|check| check.scope == Scope::Cluster).count();
+    let whole = health_checks().filter(|check| check.scope == Scope::Cluster).count();
     assert_eq!(whole, 12, "checks for the entire cluster");
 }

@@ -1,16 +1,15 @@
 //! Several tables contain some checks, whose results are shared.
 
 use crate::checks::Check;
-use crate::checks::health::HEALTH;
+use crate::checks::health::health_checks;
 use crate::judge::evaluator::is_same;
-use crate::questions::GATES;
-use crate::questions::migration::stages::STAGES;
-use crate::questions::migration::status_checks::STATUS;
+use crate::questions::migration::status_checks::STATUS_CHECKS;
+use crate::questions::{GATES, every_stage};
 
 #[test]
 fn checks_that_share_results_ask_the_same() {
-    let stages = STAGES.iter().chain([&HEALTH, &STATUS]).flat_map(|stage| stage.checks);
-    let gates = GATES.iter().flat_map(|question| question.steps).flat_map(|gate| gate.checks.iter().chain(gate.done));
+    let stages = every_stage().flat_map(|stage| stage.checks).chain(health_checks()).chain(STATUS_CHECKS);
+    let gates = GATES.iter().flat_map(|gate| gate.steps.all()).flat_map(|step| step.checks.iter().chain(step.done));
     let checks: Vec<&Check> = stages.chain(gates).collect();
     let content = |it: &Check| {
         let Check { scope, assertion, failure, passed, failed, unknown, remedy, .. } = it;

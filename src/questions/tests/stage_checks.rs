@@ -42,7 +42,7 @@ fn set_flag(node: &mut Node, flag: bool) {
 }
 
 fn judge(stage: usize, probe: Probe) -> Report {
-    evaluate(&STAGES[stage], &snapshot(&[1, 2], &[3001, 3002], [probe]))
+    evaluate(STAGES[stage], &snapshot(&[1, 2], &[3001, 3002], [probe]))
 }
 
 /// Returns the verdict and the failed checks after one change.
@@ -222,7 +222,7 @@ fn discovered(stage: usize, count: Option<&str>) -> (Verdict, Vec<&'static str>)
         let samples = &mut probe.pages[0].page.result.as_mut().expect("a page").samples;
         samples.push(Sample { name, labels: Vec::new(), value: value.to_owned() });
     }
-    let report = evaluate(&STAGES[stage], &snapshot(&[], &[3001, 3002], [probe]));
+    let report = evaluate(STAGES[stage], &snapshot(&[], &[3001, 3002], [probe]));
     let brokers = report.nodes.iter().filter_map(|node| node.node).filter(|node| matches!(node, Subject::Broker(_)));
     assert_eq!(brokers.collect::<Vec<_>>(), [Subject::Broker(1), Subject::Broker(2)]);
     let fails = |finding_status| matches!(finding_status, FindingStatus::NotYet | FindingStatus::Unknown);
@@ -250,7 +250,7 @@ fn broker_checks_are_unknown_without_brokers() {
     for stage in [IN_MIGRATION, MIGRATED, FINALIZED] {
         let mut probe = complete(stage);
         probe.nodes.truncate(BROKER);
-        let report = evaluate(&STAGES[stage], &snapshot(&[], &[3001, 3002], [probe]));
+        let report = evaluate(STAGES[stage], &snapshot(&[], &[3001, 3002], [probe]));
         assert_eq!(report.verdict, Verdict::Unknown);
         let unknown = report.findings.iter().filter(|finding| finding.status == FindingStatus::Unknown);
         let unknown: std::collections::BTreeSet<&str> = unknown.map(|finding| finding.id).collect();
@@ -344,7 +344,7 @@ fn unlisted_address_might_be_another_broker() {
                 probe.nodes.last_mut().expect("a node").api_versions = silent();
             }
             let declared = judge(stage, probe.clone());
-            let undeclared = evaluate(&STAGES[stage], &snapshot(&[], &[3001, 3002, 3003], [probe]));
+            let undeclared = evaluate(STAGES[stage], &snapshot(&[], &[3001, 3002, 3003], [probe]));
             let known =
                 undeclared.findings.iter().find(|finding| finding.id == "broker-addresses-known").expect("a finding");
             // The other brokers are further along, so a broker on ZooKeeper without the migration flag was left behind.

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use crate::checks::Check;
 use crate::checks::cause::Cause;
 use crate::checks::guards::GUARDS;
-use crate::checks::health::HEALTH;
-use crate::questions::migration::stages::{STAGES, all};
-use crate::questions::{every_check, every_notice};
+use crate::checks::health::health_checks;
+use crate::questions::migration::stages::STAGES;
+use crate::questions::{every_check, every_notice, every_stage};
 use crate::report::exit::EXITS;
 
 #[test]
@@ -105,7 +105,7 @@ fn clauses() -> Vec<Text> {
     };
     let mut clauses: Vec<Text> = checks().flat_map(of_check).collect();
     clauses.extend(causes().flat_map(|(id, cause)| [(id, cause.text), (id, cause.identified_by)]));
-    clauses.extend(all().map(|stage| (stage.id, stage.complete_when)));
+    clauses.extend(every_stage().map(|stage| (stage.id, stage.complete_when)));
     clauses
 }
 
@@ -178,7 +178,7 @@ fn advice_names_its_risk() {
     for Check { id, remedy, .. } in checks().filter(|check| check.remedy.deletes_data) {
         assert!(remedy.advice.contains("{controllers}") && remedy.advice.contains("lost"), "{id}");
     }
-    for check in HEALTH.checks {
+    for check in health_checks() {
         assert!(check.severity().is_some(), "{}", check.id);
     }
 }

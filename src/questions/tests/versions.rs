@@ -57,7 +57,7 @@ fn fetch_versions_identify_the_kafka_generation() {
 }
 
 fn judge(probe: Probe, stage: usize) -> Report {
-    evaluate(&STAGES[stage], &snapshot(&[1, 2], &[3001, 3002], [probe.clone(), probe]))
+    evaluate(STAGES[stage], &snapshot(&[1, 2], &[3001, 3002], [probe.clone(), probe]))
 }
 
 fn finding<'a>(report: &'a Report, id: &str) -> &'a Finding {

@@ -3,10 +3,9 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use crate::judge::actions::simple;
 use crate::probe::snapshot::{ErrorKind, NodeId};
 use crate::questions::upgrade::clients::{ClientVerdict, OldClients, OldRequests, Sender};
-use crate::report::Action;
+use crate::report::action::Action;
 use crate::report::text::format_age;
 use crate::signals::subject::{Subject, join, list};
 
@@ -89,7 +88,7 @@ pub fn action(clients: &OldClients) -> Option<Action> {
         ClientVerdict::Unknown => (complete_observation(clients)?, Vec::new()),
     };
     let nodes = clients.brokers().into_iter().map(Subject::Broker).collect();
-    Some(Action { nodes, commands, ..simple(OLD_CLIENTS, OLD_CLIENTS, text) })
+    Some(Action { nodes, commands, ..Action::new(OLD_CLIENTS, OLD_CLIENTS, text) })
 }
 
 fn complete_observation(clients: &OldClients) -> Option<String> {

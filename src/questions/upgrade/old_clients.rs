@@ -1,18 +1,24 @@
-//! Whether the next step of an upgrade to Kafka 4 may be taken now.
+//! Adds old clients to the answer of `gate upgrade`.
 
 use crate::checks::Severity;
 use crate::judge::check_result::finding;
+use crate::judge::question::GateQuery;
 use crate::judge::summary::{first_clause, summarize};
-use crate::kafka::TargetRelease;
-use crate::probe::snapshot::Snapshot;
 use crate::questions::upgrade::client_advice::{self, OLD_CLIENTS};
 use crate::questions::upgrade::clients::{ClientVerdict, OBSERVED, find_old_clients};
+use crate::report::action::Action;
 use crate::report::text::clause;
-use crate::report::{Action, FindingStatus, Fix, Problem, Report, Verdict, Warning};
+use crate::report::{FindingStatus, Fix, Problem, Report, Verdict, Warning};
+use crate::signals::releases::running;
 use crate::signals::subject::Subject;
 
 /// One node only gets a warning, because the gate without `--only` decides about old clients.
-pub(crate) fn with_old_clients(mut report: Report, to: TargetRelease, snapshot: &Snapshot) -> Report {
+pub(crate) fn with_old_clients(mut report: Report, query: &GateQuery<'_>) -> Report {
+    let (view, snapshot) = (query.view(), query.snapshot);
+    // Kafka 3.9 accepts all clients, and Kafka 4 has already refused old ones.
+    let has_kafka_3 = view.known_brokers.iter().any(|id| running(view, Subject::Broker(*id)) < (4, 0));
+    let to = view.upgrade_to.filter(|to| to.minor() >= (4, 0) && has_kafka_3 && report.verdict != Verdict::Done);
+    let Some(to) = to else { return report };
     let clients = find_old_clients(snapshot, None, to, OBSERVED);
     let warning = match clients.answer() {
         ClientVerdict::NoneFound => None,
@@ -64,7 +70,7 @@ fn closed_by(verdict: Verdict, message: String, action: Option<Action>, mut repo
         report.problems.push(problem);
     } else {
         report.problems.insert(0, problem);
-        report.summary = summarize(false, verdict, first_clause(&report.problems).unwrap_or_default());
+        report.summary = summarize(verdict, first_clause(&report.problems).unwrap_or_default());
         report.verdict = verdict;
         report.access_denied = false;
     }

@@ -4,11 +4,12 @@
 //! loads it.
 
 use crate::checks::conditions::{Condition, applies};
+use crate::checks::health::Health;
 use crate::checks::manual_steps::{BROKER_CONFIGURATION, KAFKA_VERSION};
 use crate::checks::remedy::{ConfigChange, Remedy};
 use crate::checks::scope::Scope::{KnownBrokers, Nodes};
 use crate::checks::shared::{MAY_RESTART, NO_BROKER_FORGOTTEN};
-use crate::checks::step::{BROKERS, CONTROLLERS, Step, Turn};
+use crate::checks::step::{Omission, Step, Turn};
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::kafka::releases::changed_settings::is_set;
 use crate::questions::health::releases::UPGRADES_LIMITED;
@@ -29,13 +30,12 @@ use crate::signals::view::ClusterView;
 pub(crate) const INSTALL_3_9: &str = "install-3-9";
 
 pub static UPGRADE_TO_3_9: Step = Step {
-    id: "gate:upgrade",
-    step: "start the nodes with the new release",
     done: &[RUNS_3_9, PROTOCOL_RAISED, NO_BROKER_FORGOTTEN],
     checks: &[PROTOCOL_FITS],
     notices: &[UPGRADES_LIMITED, METRICS_LOST],
-    health: &[BROKERS, CONTROLLERS],
+    omits: &[Omission { groups: &[Health::DualWrite], because: "the newer release can be their repair" }],
     turn: Some(Turn { done: RUNS_TARGET, next: &[MAY_RESTART, TURN] }),
+    ..Step::new("start the nodes with the new release")
 };
 
 /// Before the migration, the addresses in `-C` can belong to controllers that don't exist yet.

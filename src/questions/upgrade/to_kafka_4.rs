@@ -8,7 +8,7 @@ use crate::checks::remedy::Remedy;
 use crate::checks::scope::Scope::{Cluster, Nodes, Quorum};
 use crate::checks::shared::remedies::KEEP_MIN_ISR;
 use crate::checks::shared::{MAY_RESTART, NO_BROKER_FORGOTTEN};
-use crate::checks::step::{BROKERS, CONTROLLERS, Step, Turn, turn};
+use crate::checks::step::{Step, Turn, turn};
 use crate::checks::stop::{MAJORITY_REMAINS, REPLICAS_CAN_RETURN};
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::probe::snapshot::ErrorKind;
@@ -26,17 +26,13 @@ use crate::questions::upgrade::signals::{
 use crate::signals::releases::{NEWEST_LEVEL_FINALIZED, SUPPORTS_NEWEST_LEVEL, target};
 use crate::signals::{measured, unknown};
 
-/// The name for `gate`.
-pub const UPGRADE_ID: &str = "upgrade";
 /// The action that installs the new release.
 pub(crate) const UPGRADE_NODE: &str = "upgrade-node";
 
 const CURE_FIRST: &str =
     "Don't start a node with the new release before that, because its repair can need the old one.";
 
-pub static UPGRADE: Step = Step {
-    id: "gate:upgrade",
-    step: "start the nodes with the new release",
+pub static UPGRADE_TO_4: Step = Step {
     done: &[NODE_UPGRADED, NO_BROKER_FORGOTTEN],
     checks: &[
         check(Definition {
@@ -192,8 +188,8 @@ pub static UPGRADE: Step = Step {
         .optional(),
     ],
     notices: &[UPGRADES_LIMITED, METRICS_LOST],
-    health: &[BROKERS, CONTROLLERS],
     turn: Some(Turn { done: RUNS_TARGET, next: &[MAJORITY_REMAINS, REPLICAS_CAN_RETURN, MAY_RESTART, TURN] }),
+    ..Step::new("start the nodes with the new release")
 };
 
 pub(crate) const TURN: Check = turn("turn-to-upgrade", Nodes, TURN_TO_UPGRADE.is(true), "{node} isn't next{examples}");
@@ -258,9 +254,7 @@ const RAISE_METADATA_VERSION: Remedy =
         .irreversible()
         .commands(raise_features);
 
-pub static FINALIZE_UPGRADE: Step = Step {
-    id: "gate:finalize-upgrade",
-    step: "finalize the upgrade, which can't be undone",
+pub static RAISE_FEATURES: Step = Step {
     done: &[METADATA_VERSION_NEWEST, NO_BROKER_FORGOTTEN],
     checks: &[
         check(Definition {
@@ -301,9 +295,7 @@ pub static FINALIZE_UPGRADE: Step = Step {
         min_isr_check(),
         ADDRESS_ADVERTISED,
     ],
-    notices: &[],
-    health: &[BROKERS, CONTROLLERS],
-    turn: None,
+    ..Step::new("finalize the upgrade, which can't be undone")
 };
 
 const UNREGISTER: Remedy =

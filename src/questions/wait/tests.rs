@@ -20,13 +20,13 @@ use proptest::prelude::*;
 const EVEN: f64 = 0.5;
 
 fn report(verdict: Verdict) -> Report {
-    let mut report = evaluate(&STAGES[0], &snapshot(&[1], &[3001], []));
+    let mut report = evaluate(STAGES[0], &snapshot(&[1], &[3001], []));
     report.findings.clear();
     Report { verdict, any_response: true, ..report }
 }
 
 fn failing(finding_status: FindingStatus, observed: Value) -> Finding {
-    let mut finding = evaluate(&STAGES[0], &snapshot(&[1], &[3001], [])).findings.remove(0);
+    let mut finding = evaluate(STAGES[0], &snapshot(&[1], &[3001], [])).findings.remove(0);
     (finding.status, finding.observed, finding.subject) = (finding_status, Some(observed), Subject::Controller(3002));
     finding
 }

@@ -6,11 +6,9 @@ use serde::Serialize;
 use strum::IntoEnumIterator;
 
 use crate::checks::guards::GUARDS;
-use crate::checks::health::HEALTH;
 use crate::checks::remedy::ConfigChange;
-use crate::checks::step::Stage;
-use crate::questions::migration::stages::{self, STAGES};
-use crate::render::explain::{Kind, Topic, failure, requirement};
+use crate::questions::migration::stages::STAGES;
+use crate::render::explain::{Checklist, Kind, Topic, checklists, failure, requirement};
 use crate::render::human::wrapped;
 use crate::render::json::{line, object};
 use crate::render::{Document, Style};
@@ -29,8 +27,8 @@ impl Document for Stages {
             object! { id: guard.id, of: guard.scope.words(), brief: failure(guard), conditions, action: guard.remedy.id }
         });
         let body = object! {
-            stages: STAGES.iter().map(stage_json).collect::<Vec<_>>(),
-            health: stage_json(&HEALTH),
+            stages: STAGES.iter().map(|stage| stage_json(&Checklist::of_stage(stage))).collect::<Vec<_>>(),
+            health: stage_json(&Checklist::of_health()),
             safety_checks: safety_checks.collect::<Vec<_>>(),
         };
         line(command, Some(self.exit()), "stages", body)
@@ -62,7 +60,7 @@ impl Document for Topic {
     }
 }
 
-fn stage_json(stage: &Stage) -> impl Serialize {
+fn stage_json(stage: &Checklist) -> impl Serialize + use<> {
     let checks = stage.checks.iter().map(|check| {
         object! {
             id: check.id,
@@ -85,7 +83,7 @@ fn stage_json(stage: &Stage) -> impl Serialize {
 /// The checks of every stage and of health, and the safety checks.
 fn stages() -> String {
     let mut text = "The migration has four stages. A stage is complete when all its checks pass.\n".to_owned();
-    for stage in stages::all() {
+    for stage in checklists() {
         let number = STAGES.iter().position(|other| other.id == stage.id).map(|index| format!("{}. ", index + 1));
         let _ = writeln!(text, "\n{}{}: {}", number.unwrap_or_default(), stage.id, stage.title);
         let marker = |required| if required { ' ' } else { '*' };

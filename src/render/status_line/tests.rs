@@ -1,9 +1,9 @@
 use std::time::Duration;
 
 use crate::answers::{RULES, snapshot};
-use crate::checks::health::HEALTH;
 use crate::checks::step::Stage;
 use crate::probe::snapshot::{NodeId, Timestamp};
+use crate::questions::health::cluster::health;
 use crate::questions::migration::complete::evaluate;
 use crate::questions::migration::stages::STAGES;
 use crate::questions::wait::event::{FailingCheck, ProbeSummary, WaitProgress};
@@ -131,8 +131,10 @@ fn node_names_are_shortened_first_on_narrow_terminals() {
 }
 
 /// A wait for two brokers that do not respond.
-fn status_line_after_one_probe(table: &'static Stage, change: impl FnOnce(&mut Report)) -> String {
-    let mut report = evaluate(table, &snapshot(&[1, 2], &[3001], []));
+/// Without a stage, the wait is for health.
+fn status_line_after_one_probe(stage: Option<&'static Stage>, change: impl FnOnce(&mut Report)) -> String {
+    let snapshot = snapshot(&[1, 2], &[3001], []);
+    let mut report = stage.map_or_else(|| health(&snapshot), |stage| evaluate(stage, &snapshot));
     report.any_response = true;
     change(&mut report);
     let mut wait = Wait::new(RULES);
@@ -151,9 +153,9 @@ fn status_line_after_one_probe(table: &'static Stage, change: impl FnOnce(&mut R
 
 #[test]
 fn status_line_names_the_first_failing_check() {
-    let unknown = status_line_after_one_probe(&STAGES[2], |_| ());
+    let unknown = status_line_after_one_probe(Some(STAGES[2]), |_| ());
     assert_eq!(unknown, "[----------] 0/2 | 1s of 15m | unknown: brokers 1, 2");
-    let health = status_line_after_one_probe(&HEALTH, |_| ());
+    let health = status_line_after_one_probe(None, |_| ());
     assert_eq!(health, "[----------] 0/2 | 1s of 15m | unknown: brokers 1, 2");
     let moving = |report: &mut Report| {
         report.findings.truncate(2);
@@ -165,8 +167,8 @@ fn status_line_names_the_first_failing_check() {
         not_yet(second, "voter-fetches", Subject::Controller(3001));
         (report.verdict, report.progress) = (Verdict::NotYet, Some(Progress { passed: 2, of: 2 }));
     };
-    assert_eq!(status_line_after_one_probe(&HEALTH, moving), "[##########] 2/2 | 1s of 15m | not yet: no-reassignment");
-    let nobody = status_line_after_one_probe(&HEALTH, |report| report.any_response = false);
+    assert_eq!(status_line_after_one_probe(None, moving), "[##########] 2/2 | 1s of 15m | not yet: no-reassignment");
+    let nobody = status_line_after_one_probe(None, |report| report.any_response = false);
     assert_eq!(nobody, "[----------] 0/2 | 1s of 15m | no node responds");
 }
 

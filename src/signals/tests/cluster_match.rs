@@ -131,7 +131,7 @@ fn broker_configuration_only_proves_the_same_cluster() {
 fn declared(id: &str, probes: [Probe; 2]) -> Report {
     let mut snapshot = snapshot(&[1], &[3001], probes);
     snapshot.expected.cluster_id = Some(id.to_owned());
-    evaluate(&STAGES[2], &snapshot)
+    evaluate(STAGES[2], &snapshot)
 }
 
 #[test]
@@ -182,7 +182,7 @@ fn an_unidentified_controller_prevents_completion() {
     let unknown = Node { configured_id: None, ..standby(3002) };
     let leader = crate::answers::leader;
     let broker = broker(1, ON_ZOOKEEPER, false);
-    let judge = |nodes: Vec<Node>| evaluate(&STAGES[0], &snapshot(&[1], &[], [probe(nodes, [page(3001, 2.0)])]));
+    let judge = |nodes: Vec<Node>| evaluate(STAGES[0], &snapshot(&[1], &[], [probe(nodes, [page(3001, 2.0)])]));
     assert_eq!(judge(vec![leader(3001, &[]), broker.clone()]).verdict, Verdict::Complete);
     let report = judge(vec![leader(3001, &[]), unknown, broker]);
     assert_eq!(report.verdict, Verdict::Unknown);

@@ -7,12 +7,12 @@ use crate::answers::{
     ON_KRAFT, ON_ZOOKEEPER, broker, leader, leadership, lists, log, page, place, probe, probe_response, registered,
     snapshot, standby,
 };
-use crate::checks::health::HEALTH;
 use crate::probe::snapshot::{
     ApiVersions, Configs, ControllerRegistration, Depth, Error, ErrorKind, Listener, MetadataLog, MetricsPage, Node,
     NodeId, Probe, Response, Sample,
 };
-use crate::questions::migration::complete::{evaluate, evaluate_tables};
+use crate::questions::health::cluster::health;
+use crate::questions::migration::complete::evaluate;
 use crate::questions::migration::stages::STAGES;
 use crate::report::{FindingStatus, Report, Verdict, exit};
 use crate::signals::cluster::CLUSTER_MATCH;
@@ -52,7 +52,7 @@ const fn exactly(state: ZkMigrationState) -> (ZkMigrationState, ZkMigrationState
 }
 
 fn judge(stage: usize, probe: Probe) -> Report {
-    evaluate(&STAGES[stage], &snapshot(&[1], &[3001], [probe.clone(), probe]))
+    evaluate(STAGES[stage], &snapshot(&[1], &[3001], [probe.clone(), probe]))
 }
 
 fn code(report: &Report) -> u8 {
@@ -252,7 +252,7 @@ fn metrics_of_another_cluster_complete_no_stage() {
     let judge = |url: &str| {
         let page = MetricsPage { url: url.to_owned(), ..with_count(3001, "0.0") };
         let probe = probe_with(denied(), [page], broker(1, ON_KRAFT, false));
-        evaluate(&STAGES[MIGRATED], &snapshot(&[], &[3001], [probe])).verdict
+        evaluate(STAGES[MIGRATED], &snapshot(&[], &[3001], [probe])).verdict
     };
     for own in ["http://node.example/3001", "https://node:7071/metrics", "http://localhost:7071/metrics"] {
         assert_eq!(judge(own), Verdict::Complete, "{own}");
@@ -264,17 +264,13 @@ fn metrics_of_another_cluster_complete_no_stage() {
 fn fenced_registrations_matter_for_zookeeper_brokers_and_health() {
     let dead = |migrating| crate::probe::snapshot::Registration { fenced: true, ..registered(7, migrating) };
     let probe_at = |dead| probe_with(log(&[2, 1], [registered(1, false), dead]), [], broker(1, ON_KRAFT, false));
-    let stage = |migrating| evaluate(&STAGES[MIGRATED], &snapshot(&[], &[3001], [probe_at(dead(migrating))]));
+    let stage = |migrating| evaluate(STAGES[MIGRATED], &snapshot(&[], &[3001], [probe_at(dead(migrating))]));
     let is_left = |migrating| finding_status(&stage(migrating), "no-registration-left");
     assert_eq!(is_left(true), FindingStatus::NotYet, "the broker was last on ZooKeeper");
     assert_eq!(is_left(false), FindingStatus::Pass, "the broker left ZooKeeper");
     assert_eq!(finding_status(&stage(false), "every-broker-found"), FindingStatus::NotYet);
     let probes = [probe_at(dead(false)), probe_at(dead(false))];
-    let health = evaluate_tables(
-        &[&HEALTH],
-        None,
-        &crate::probe::snapshot::Snapshot { depth: Depth::Health, ..snapshot(&[], &[3001], probes) },
-    );
+    let health = health(&crate::probe::snapshot::Snapshot { depth: Depth::Health, ..snapshot(&[], &[3001], probes) });
     assert_eq!(finding_status(&health, "no-fenced-broker"), FindingStatus::NotYet);
     let view_of = snapshot(&[], &[3001], [probe_at(dead(false))]);
     let fenced =

@@ -136,7 +136,7 @@ fn access_is_denied_only_once_controllers_have_acls() {
     let report = |state: f64| {
         let nodes = [denied(3001), denied(3002), denied(3003), broker(1, ON_KRAFT, false)];
         let probes = [probe(nodes, [page(3001, state)])];
-        evaluate(&STAGES[2], &snapshot(&[1], CONTROLLERS, probes))
+        evaluate(STAGES[2], &snapshot(&[1], CONTROLLERS, probes))
     };
     assert!(!report(2.0).access_denied, "controllers have no ACLs before the metadata migration");
     let leader = |finding: &&crate::report::Finding| finding.id == "quorum-has-leader";
@@ -147,7 +147,7 @@ fn access_is_denied_only_once_controllers_have_acls() {
     assert!(report(1.0).access_denied);
     let without_pages = |mode| {
         let nodes = [denied(3001), denied(3002), denied(3003), broker(1, mode, mode == ON_ZOOKEEPER)];
-        evaluate(&STAGES[2], &snapshot(&[1], CONTROLLERS, [probe(nodes, [])]))
+        evaluate(STAGES[2], &snapshot(&[1], CONTROLLERS, [probe(nodes, [])]))
     };
     assert!(
         without_pages(ON_KRAFT).access_denied,
@@ -161,13 +161,13 @@ fn rejected_credentials_deny_access() {
     let rejected = || {
         probe_response(Err(Error::new(ErrorKind::SaslFailed, "Authentication failed: Invalid username or password")))
     };
-    let evaluated = |nodes: Vec<Node>| evaluate(&STAGES[0], &snapshot(&[1], CONTROLLERS, [probe(nodes, [])]));
+    let evaluated = |nodes: Vec<Node>| evaluate(STAGES[0], &snapshot(&[1], CONTROLLERS, [probe(nodes, [])]));
     let controllers = [3001, 3002, 3003].map(|id| Node { quorum: rejected(), ..standby(id) });
     let by_controllers = evaluated([&controllers[..], &[broker(1, ON_KRAFT, false)]].concat());
     assert_eq!((by_controllers.verdict, by_controllers.access_denied), (Verdict::Unknown, true));
     let mut nameless = broker(1, ON_KRAFT, false);
     (nameless.configured_id, nameless.metadata) =
         (None, probe_response(Err(Error::new(ErrorKind::SaslFailed, "rejected"))));
-    let report = evaluate(&STAGES[2], &snapshot(&[1], CONTROLLERS, [probe([standby(3001), nameless], [])]));
+    let report = evaluate(STAGES[2], &snapshot(&[1], CONTROLLERS, [probe([standby(3001), nameless], [])]));
     assert_eq!((report.verdict, report.access_denied), (Verdict::Unknown, true), "the id of the broker is unknown");
 }

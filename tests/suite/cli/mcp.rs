@@ -3,8 +3,7 @@
 use std::io::{BufRead, BufReader, Write};
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 
-use kraft_check::questions::GATES;
-use kraft_check::questions::migration::stages;
+use kraft_check::questions::{GATES, every_stage};
 use serde_json::{Value, json};
 
 use crate::host::Host;
@@ -101,8 +100,8 @@ fn every_message_is_answered() {
 fn mcp_tool_schema_lists_every_stage_and_gate() {
     let mut server = Server::start();
     let answer = server.ask("tools/list", &json!({}));
-    let names = stages::all().map(|stage| stage.id).filter(|id| *id != "health");
-    let all = names.chain(GATES.iter().map(|question| question.id())).chain(["health"]);
+    let names = every_stage().map(|stage| stage.id);
+    let all = names.chain(GATES.iter().map(|gate| gate.id)).chain(["health"]);
     let check = &answer["result"]["tools"][1]["inputSchema"]["properties"]["check"]["enum"];
     assert_eq!(check, &json!(all.collect::<Vec<_>>()));
     server.end();

@@ -27,7 +27,7 @@ async fn provisioned(cluster: &SharedCluster, brokers: &[NodeId], controllers: &
     let plan = plan(&brokers.iter().copied().collect(), &controllers.iter().copied().collect(), false);
     let probes = vec![probe_at(&network, &plan).await];
     evaluate(
-        &STAGES[0],
+        STAGES[0],
         &Snapshot { depth: plan.depth, expected: Expected::default(), metric_names: Vec::new(), probes },
     )
 }

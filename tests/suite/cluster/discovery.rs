@@ -30,7 +30,7 @@ fn report() -> Report {
     ];
     nodes[4].api_versions = silent();
     nodes[0].api_versions.result.as_mut().expect("broker 1 responds").features.epoch = Some(7);
-    evaluate(&STAGES[2], &snapshot(&[], &[], [probe(nodes, [page(3001, 1.0)])]))
+    evaluate(STAGES[2], &snapshot(&[], &[], [probe(nodes, [page(3001, 1.0)])]))
 }
 
 #[test]
@@ -71,7 +71,7 @@ fn a_verbose_report_lists_the_nodes_and_how_far_brokers_lag() {
 fn large_clusters_are_summarized() {
     let mut nodes = vec![leader(3001, &[])];
     nodes.extend((1..=1_000).map(|id| found(broker(id, ON_KRAFT, false), DiscoveredVia::Metadata)));
-    let report = evaluate(&STAGES[2], &snapshot(&[], &[], [probe(nodes, [])]));
+    let report = evaluate(STAGES[2], &snapshot(&[], &[], [probe(nodes, [])]));
     assert_eq!(report.nodes.len(), 1_001);
     let text = render(&report, Format::Human, VERBOSE, &[]);
     assert!(text.contains("\n  KRaft         brokers 1-1000 (1000)\n  controllers   3001 (leader)\n"), "{text}");

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Expected, NodeId, Probe, Snapshot};
-use kraft_check::questions::migration::complete::evaluate_tables;
+use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::second_probe::confirmation_delay;
 use kraft_check::report::{Report, Verdict};
@@ -46,7 +46,7 @@ async fn probe(
     if confirmation_delay(&seen).is_some() {
         seen.probes.push(probe_at(&network, plan).await);
     }
-    (STAGES.iter().map(|stage| evaluate_tables(&[stage], None, &seen)).collect(), connections)
+    (STAGES.iter().map(|stage| evaluate(stage, &seen)).collect(), connections)
 }
 
 /// Returns the stages that are complete only because a response was lost.

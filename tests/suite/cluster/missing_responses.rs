@@ -3,16 +3,16 @@
 
 use kraft_check::checks::Check;
 use kraft_check::checks::guards::GUARDS;
-use kraft_check::checks::health::HEALTH;
+use kraft_check::checks::health::{HEALTH, health_checks};
 use kraft_check::kafka::ErrorKind;
 use kraft_check::probe::snapshot::{Error, Response, Snapshot, recording};
-use kraft_check::questions::migration::complete::{evaluate, evaluate_tables};
+use kraft_check::questions::health::cluster;
+use kraft_check::questions::migration::complete::{Options, evaluate, evaluate_with};
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::render::{Format, Style, render};
-use kraft_check::report::{CHOOSE_DIRECTION, FindingStatus, PROVISION_CONTROLLERS, Report, START_NODE, Verdict};
+use kraft_check::report::{FindingStatus, Report, Verdict};
 use kraft_check::signals::subject::Subject;
-use kraft_check::simulator::phases::phases;
-use kraft_check::simulator::{NodeFault, SharedCluster, Version};
+use kraft_check::simulator::{NodeFault, SharedCluster, Version, phases};
 use std::sync::OnceLock;
 
 use proptest::prelude::*;
@@ -56,7 +56,7 @@ fn snapshots() -> &'static [(String, Snapshot)] {
 }
 
 fn evaluated(snapshot: &Snapshot) -> Report {
-    evaluate_tables(&[&HEALTH], None, snapshot)
+    cluster::health(snapshot)
 }
 
 /// Replaces a successful response with a timeout. Errors stay unchanged.
@@ -94,7 +94,7 @@ fn forget_where(snapshot: &mut Snapshot, mut forgotten: impl FnMut() -> bool) {
 fn has_failing_required_check(report: &Report) -> bool {
     let fails = |finding_status| matches!(finding_status, FindingStatus::NotYet | FindingStatus::Unknown);
     let rests_on_pages = |check: &Check| check.is_optional || check.id == "all-topics-shown";
-    let required = |id: &str| HEALTH.checks.iter().any(|check| check.id == id && !rests_on_pages(check));
+    let required = |id: &str| health_checks().any(|check| check.id == id && !rests_on_pages(check));
     report.findings.iter().any(|finding| required(finding.id) && fails(finding.status))
 }
 
@@ -147,7 +147,7 @@ fn replayed_health_snapshot_gives_the_same_report() {
 
 /// Evaluates a stage together with health.
 fn both(number: usize, only: Option<Subject>, snapshot: &Snapshot) -> Report {
-    evaluate_tables(&[&STAGES[number], &HEALTH], only, snapshot)
+    evaluate_with(STAGES[number], Options { only, with_health: true }, snapshot)
 }
 
 #[test]
@@ -170,11 +170,11 @@ fn stage_with_health_has_the_worse_of_both_verdicts() {
 
 #[test]
 fn unhealthy_cluster_gets_no_stage_actions() {
-    let is_of_health = |action: &kraft_check::report::Action| {
-        [START_NODE, CHOOSE_DIRECTION.0].contains(&action.id)
-            || HEALTH.checks.iter().any(|check| check.remedy.id == action.id)
+    let is_of_health = |action: &kraft_check::report::action::Action| {
+        ["start-node", "choose-direction"].contains(&action.id)
+            || health_checks().any(|check| check.remedy.id == action.id)
             || GUARDS.iter().any(|guard| guard.remedy.id == action.id)
-            || (action.id == "earlier-stage-first" && action.explain == HEALTH.id)
+            || (action.id == "earlier-stage-first" && action.explain == HEALTH)
     };
     let mut withheld = 0;
     for (name, snapshot) in snapshots() {
@@ -188,14 +188,14 @@ fn unhealthy_cluster_gets_no_stage_actions() {
             }
             for action in &together.actions {
                 // Without controllers, only the brokers can be healthy.
-                let is_first_step = WITHOUT_CONTROLLERS.contains(&&**name) && action.id == PROVISION_CONTROLLERS.0;
+                let is_first_step = WITHOUT_CONTROLLERS.contains(&&**name) && action.id == "provision-controllers";
                 assert!(
                     is_of_health(action) || is_first_step || action.explain == "lost-disk",
                     "unexpected action {} for {} of {name}",
                     action.id,
                     stage.id
                 );
-                withheld += usize::from(action.explain == HEALTH.id);
+                withheld += usize::from(action.explain == HEALTH);
             }
         }
     }
@@ -208,7 +208,7 @@ fn node_is_complete_only_in_a_healthy_cluster() {
     let mut held_back = 0;
     for (name, snapshot) in snapshots() {
         let (health, node) = (evaluated(snapshot), Subject::Broker(2));
-        let alone = evaluate_tables(&[&STAGES[migrated]], Some(node), snapshot);
+        let alone = evaluate_with(STAGES[migrated], Options { only: Some(node), with_health: false }, snapshot);
         let together = both(migrated, Some(node), snapshot);
         assert_eq!(together.verdict, alone.verdict.max(health.verdict), "{name}");
         assert_eq!(together.only, Some(node));

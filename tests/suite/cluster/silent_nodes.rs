@@ -3,22 +3,21 @@
 
 use std::sync::Arc;
 
-use kraft_check::checks::health::HEALTH;
 use kraft_check::kafka::ErrorKind;
 use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Error, Expected, Node, NodeId, Response, Snapshot};
+use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::complete::evaluate;
-use kraft_check::questions::migration::gates::gate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::status::status;
-use kraft_check::questions::rollback::gate::rollback;
 use kraft_check::render::{Format, Style, render};
 use kraft_check::report::{Report, Verdict};
 use kraft_check::simulator::{Cluster, Fault, FaultTarget, NodeFault, SharedCluster, Version, phases};
 
 use crate::random::sample;
 use crate::simulated::{BEGIN_MS, Fate, Simulated, content_plan, endpoint, two_probes};
+use crate::support::gates::{gate, rollback};
 
 const BROKERS: [NodeId; 2] = [1, 2];
 const CONTROLLERS: [NodeId; 3] = [3001, 3002, 3003];
@@ -43,16 +42,16 @@ pub(crate) const SIMILAR: [&str; 9] = [
 
 type Question = (&'static str, fn(&Snapshot) -> Report);
 const QUESTIONS: [Question; 11] = [
-    ("stage quorum-provisioned", |it| evaluate(&STAGES[0], it)),
-    ("stage brokers-in-migration", |it| evaluate(&STAGES[1], it)),
-    ("stage brokers-migrated", |it| evaluate(&STAGES[2], it)),
-    ("stage finalized", |it| evaluate(&STAGES[3], it)),
-    ("gate quorum-provisioned", |it| gate(&STAGES[0], None, it)),
-    ("gate brokers-in-migration", |it| gate(&STAGES[1], None, it)),
-    ("gate brokers-migrated", |it| gate(&STAGES[2], None, it)),
-    ("gate finalized", |it| gate(&STAGES[3], None, it)),
+    ("stage quorum-provisioned", |it| evaluate(STAGES[0], it)),
+    ("stage brokers-in-migration", |it| evaluate(STAGES[1], it)),
+    ("stage brokers-migrated", |it| evaluate(STAGES[2], it)),
+    ("stage finalized", |it| evaluate(STAGES[3], it)),
+    ("gate quorum-provisioned", |it| gate(STAGES[0], None, it)),
+    ("gate brokers-in-migration", |it| gate(STAGES[1], None, it)),
+    ("gate brokers-migrated", |it| gate(STAGES[2], None, it)),
+    ("gate finalized", |it| gate(STAGES[3], None, it)),
     ("gate rollback", |it| rollback(None, it)),
-    ("health", |it| evaluate(&HEALTH, it)),
+    ("health", |it| health(it)),
     ("status", |it| status(it, None)),
 ];
 
@@ -272,7 +271,7 @@ async fn stopped_controllers_are_not_set_up_again() {
     for (phase, verdict) in [("nothing-begun", Verdict::Complete), ("quorum-up", Verdict::Unknown)] {
         let faults = CONTROLLERS.map(|node| of(node, Fault::Refuse));
         let cluster = in_phase(phase, Version::V3_9, &faults);
-        let report = gate(&STAGES[0], None, &observe(&cluster, &plan(true)).await);
+        let report = gate(STAGES[0], None, &observe(&cluster, &plan(true)).await);
         assert_eq!(report.verdict, verdict, "{phase}: {}", report.summary);
     }
 }

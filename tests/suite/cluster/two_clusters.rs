@@ -4,13 +4,13 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use kraft_check::checks::health::HEALTH;
 use kraft_check::kafka;
 use kraft_check::probe::network::{HttpRequest, HttpResponse, Network};
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Endpoint, Error, Expected, NodeId, NodeKind, PageOwner, Snapshot};
 use kraft_check::probe::{Address, Plan, probe};
-use kraft_check::questions::migration::complete::evaluate_tables;
+use kraft_check::questions::health::cluster::health;
+use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::second_probe::confirmation_delay;
 use kraft_check::report::{Report, Verdict};
@@ -89,7 +89,7 @@ async fn evaluated(clusters: &[SharedCluster; 2], plan: &Plan) -> Vec<Report> {
     if confirmation_delay(&seen).is_some() {
         seen.probes.push(probe().await);
     }
-    STAGES.iter().chain([&HEALTH]).map(|stage| evaluate_tables(&[stage], None, &seen)).collect()
+    STAGES.iter().map(|stage| evaluate(stage, &seen)).chain([health(&seen)]).collect()
 }
 
 #[tokio::test(start_paused = true)]

@@ -132,13 +132,13 @@ fn performance_data_matches_the_cluster() {
     let behind = crate::answers::leadership(&mut nodes[3]);
     behind.voters[1].log_end_offset = 2;
     let seen = snapshot(&[1, 2, 3], &[11, 12, 13], [probe(nodes, [page(11, 1.0)])]);
-    let (_, data) = parse(&say(&evaluate(&STAGES[2], &seen), Format::Nagios));
+    let (_, data) = parse(&say(&evaluate(STAGES[2], &seen), Format::Nagios));
     let value = |label: &str| data.get(label).map(|datum: &Datum| (datum.value, datum.max));
     assert_eq!(value("brokers_migrated"), Some((1.0, Some(3.0))));
     assert_eq!(value("brokers_down"), Some((1.0, Some(3.0))));
     assert_eq!(value("voters_lag_max"), Some((7.0, None)));
     let nobody = snapshot(&[], &[], []);
-    let (_, data) = parse(&say(&evaluate(&STAGES[2], &nobody), Format::Nagios));
+    let (_, data) = parse(&say(&evaluate(STAGES[2], &nobody), Format::Nagios));
     assert_eq!(data.keys().collect::<Vec<_>>(), ["duration"], "unknown values are omitted");
 }
 
@@ -197,7 +197,7 @@ fn sixty_failing_brokers_fit_every_format() {
         }
     }
     let (_, _, silent) = &wide()[3];
-    let human = say(&evaluate(&STAGES[2], silent), Format::Human);
+    let human = say(&evaluate(STAGES[2], silent), Format::Human);
     assert!(human.contains("101, 102, 103, 104, 105, 106, 107, 108 and 52 more"), "{human}");
 }
 

@@ -53,7 +53,7 @@ fn run_with_events(flags: &str, events: &[Event]) -> (CommandResult, CapturedOut
         }
         let wait =
             WaitSummary { ended_by: WaitEnd::Deadline, probes: 1, elapsed: RULES.timeout, stable: Duration::ZERO };
-        let report = Report { wait: Some(wait), ..evaluate(&STAGES[2], &snapshot(&[1], &[3001], [])) };
+        let report = Report { wait: Some(wait), ..evaluate(STAGES[2], &snapshot(&[1], &[3001], [])) };
         Ok(report.into())
     });
     (outcome, kept)

@@ -5,17 +5,17 @@ use std::fmt::Write as _;
 use std::fs;
 
 use kraft_check::checks::guards::GUARDS;
+use kraft_check::judge::stage_order::EARLIER_STAGE_FIRST;
 use kraft_check::probe::snapshot::{Depth, ErrorKind};
 use kraft_check::questions::doctor::permissions::{PERMISSIONS, Permission};
 use kraft_check::questions::migration::slow_stage::SLOW_STAGE;
-use kraft_check::questions::migration::stages::{self, STAGES};
-use kraft_check::questions::{every_check, every_notice};
+use kraft_check::questions::migration::stages::STAGES;
+use kraft_check::questions::{every_check, every_notice, every_stage};
 use kraft_check::render::explain::output::{Stages, Topics};
 use kraft_check::render::explain::{Kind, find, topics};
 use kraft_check::render::{Document, Format, Style, render};
 use kraft_check::report::exit::{self, EXITS};
 use kraft_check::report::warning::SettingsWarning;
-use kraft_check::report::{CHOOSE_DIRECTION, EARLIER_STAGE_FIRST, PROVISION_CONTROLLERS, STOP_ZOOKEEPER};
 
 use crate::binary::run;
 use crate::reviewed::hold;
@@ -34,7 +34,7 @@ fn defined() -> BTreeSet<&'static str> {
     ids.extend(SettingsWarning::all().map(SettingsWarning::id));
     ids.extend(EXITS.map(|exit| exit.name));
     ids.extend([EARLIER_STAGE_FIRST, SLOW_STAGE]);
-    ids.extend([CHOOSE_DIRECTION, PROVISION_CONTROLLERS, STOP_ZOOKEEPER].map(|(id, _)| id));
+    ids.extend(["choose-direction", "provision-controllers", "stop-zookeeper"]);
     ids
 }
 
@@ -208,7 +208,7 @@ fn stages_document() -> String {
          [Verify each step](verify.md) shows how\nto check the stages with Kafka's own tools.\n"
     );
     text.push_str("\n| stage | complete when |\n|---|---|\n");
-    for stage in stages::all() {
+    for stage in every_stage() {
         let _ = writeln!(text, "| `{}` | {} |", stage.id, stage.complete_when);
     }
     text.push_str(

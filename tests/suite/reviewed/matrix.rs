@@ -5,16 +5,16 @@ use std::fmt::Write as _;
 use std::sync::OnceLock;
 
 use kraft_check::checks::guards::GUARDS;
-use kraft_check::checks::health::HEALTH;
 use kraft_check::probe::snapshot::Depth;
+use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::complete::evaluate;
-use kraft_check::questions::migration::gates::gate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::report::{Finding, FindingStatus, Position, Report, Verdict};
 
 use crate::recordings::accidents;
 use crate::reviewed::hold;
 use crate::reviewed::recorded::{Accident, Recorded, recorded, recorded_accidents};
+use crate::support::gates::gate;
 
 /// The first and last rows must never be complete.
 const NOTHING_BEGUN: &str = "3.9.2/forward/01-pure-zookeeper";
@@ -91,7 +91,7 @@ fn make() -> String {
     }
     text += "\n\n# Health, of the recordings that go so deep, and what ails the cluster";
     for Recorded { name, snapshot, .. } in recorded.iter().filter(|it| it.snapshot.depth == Depth::Health) {
-        let report = evaluate(&HEALTH, snapshot);
+        let report = health(snapshot);
         let ails = |finding: &&Finding| matches!(finding.status, FindingStatus::NotYet | FindingStatus::Unknown);
         let ailments: BTreeSet<&str> = report.findings.iter().filter(ails).map(|finding| finding.id).collect();
         let ailments = ailments.into_iter().collect::<Vec<_>>().join(" ");
@@ -100,7 +100,7 @@ fn make() -> String {
     text += "\n\n# Gates, of the same recordings\n";
     text += &head("recording");
     for Recorded { name, snapshot, .. } in recorded.iter().filter(|it| it.snapshot.depth == Depth::Health) {
-        check(&mut text, name, |stage| gate(&STAGES[stage], None, snapshot).verdict_word().to_owned());
+        check(&mut text, name, |stage| gate(STAGES[stage], None, snapshot).verdict_word().to_owned());
     }
     text += "\n\n# Twenty looks at each accident while it developed: every verdict that was met\n";
     text += &head("accident");

@@ -50,7 +50,7 @@ fn warnings(brokers: &[i32], change: impl FnOnce(&mut kraft_check::probe::snapsh
     let nodes = [leader, standby(3002), broker];
     let mut probe = probe(nodes, [page(3001, 1.0), page(3002, 1.0)]);
     change(&mut probe);
-    let report = evaluate(&STAGES[0], &snapshot(brokers, &[3001, 3002], [probe]));
+    let report = evaluate(STAGES[0], &snapshot(brokers, &[3001, 3002], [probe]));
     // The controllers don't respond to every request.
     let is_error = |id: &str| ErrorKind::all().any(|kind| kind.id() == id);
     report.warnings.iter().map(|note: &Warning| note.id).filter(|id| !is_error(id)).collect()

@@ -476,7 +476,7 @@ fn safety_checks() {
     let commands = SAFETY_CHECKS.map(|situation| situation.command);
     let of_file = |name: &str| commands.iter().any(|command| command.ends_with(&format!(" {name}.json")));
     let reports =
-        snapshots().iter().filter(|(name, _)| of_file(name)).map(|(_, snapshot)| evaluate(&STAGES[0], snapshot));
+        snapshots().iter().filter(|(name, _)| of_file(name)).map(|(_, snapshot)| evaluate(STAGES[0], snapshot));
     let findings =
         reports.flat_map(|report| report.findings).filter(|finding| finding.status == FindingStatus::Blocked);
     let covered: BTreeSet<&str> = findings.map(|finding| finding.id).collect();

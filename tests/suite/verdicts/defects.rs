@@ -1,9 +1,9 @@
 //! Known Kafka defects are reported when a migration is stuck although all requirements are met.
 
-use kraft_check::checks::health::HEALTH;
 use kraft_check::kafka::releases::metadata_version::level_name;
 use kraft_check::probe::snapshot::{Depth, Probe, Snapshot};
-use kraft_check::questions::migration::complete::{evaluate, evaluate_tables};
+use kraft_check::questions::health::cluster::health;
+use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::status::status;
 use kraft_check::render::explain::find;
@@ -85,8 +85,8 @@ fn status_and_health_warn_about_defects_until_finalized() {
         let snapshot = Snapshot { depth: Depth::Health, ..snapshot(&[], &[3001, 3002], [probe]) };
         let is_it = |note: &kraft_check::report::Warning| note.id == "release-with-defects";
         let by_status = status(&snapshot, None).warnings.iter().any(is_it);
-        let by_health = evaluate_tables(&[&HEALTH], None, &snapshot).warnings.iter().any(is_it);
-        let by_stage = evaluate(&STAGES[1], &snapshot).warnings.iter().any(is_it);
+        let by_health = health(&snapshot).warnings.iter().any(is_it);
+        let by_stage = evaluate(STAGES[1], &snapshot).warnings.iter().any(is_it);
         [by_status, by_health, by_stage]
     };
     for minor in [5, 6, 7, 8] {

@@ -87,7 +87,7 @@ pub(crate) fn evaluated(change: impl FnOnce(&mut Probe)) -> Snapshot {
 }
 
 fn metadata_migration(change: impl FnOnce(&mut Probe)) -> Finding {
-    let report = evaluate(&STAGES[1], &evaluated(change));
+    let report = evaluate(STAGES[1], &evaluated(change));
     report.findings.into_iter().find(|finding| finding.id == "metadata-copied").expect("a finding")
 }
 

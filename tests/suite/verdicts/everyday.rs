@@ -3,21 +3,18 @@
 use std::fs;
 use std::sync::Arc;
 
-use kraft_check::checks::health::HEALTH;
 use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Error, ErrorKind, Expected, Node, NodeId, NodeKind, Quorum};
-use kraft_check::questions::migration::complete::evaluate;
+use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::status::status;
-use kraft_check::questions::restart::restart;
-use kraft_check::questions::upgrade::gates::upgrade;
-use kraft_check::questions::upgrade::to_kafka_4::FINALIZE_UPGRADE;
 use kraft_check::report::{Report, Verdict};
 use kraft_check::signals::subject::Subject;
 use kraft_check::simulator::{Fault, SharedCluster, Version};
 
 use crate::simulated::{Fate, Simulated, cluster, content_plan, two_probes};
 use crate::simulator::rehearsed::HeldRehearsal;
+use crate::support::gates::{restart, upgrade};
 use crate::verdicts::upgrade::snapshot;
 use crate::wire::hostile_peers::refusing;
 
@@ -96,7 +93,7 @@ async fn stopped_broker_on_zookeeper_is_found_by_its_replicas() {
     let plan = content_plan(&[1, 2].into(), &[].into(), false);
     let network = Simulated::new(SharedCluster::new(cluster), Box::new(|| Fate::Calm));
     let snapshot = two_probes(&Arc::new(ConnectionPool::new(network)), &plan, &Expected::default()).await;
-    for report in [status(&snapshot, None), evaluate(&HEALTH, &snapshot)] {
+    for report in [status(&snapshot, None), health(&snapshot)] {
         assert_eq!((report.actions[0].id, &*report.actions[0].nodes), ("start-node", &[Subject::Broker(3)][..]));
     }
     assert_eq!(restart(&[Subject::Broker(3)], &snapshot).verdict, Verdict::Complete);
@@ -186,7 +183,7 @@ async fn no_broker_restarts_while_only_the_brokers_have_the_topics() {
             quorum.observers.clear();
         }
     }
-    for report in [status(&snapshot, None), evaluate(&HEALTH, &snapshot)] {
+    for report in [status(&snapshot, None), health(&snapshot)] {
         assert_eq!((report.verdict, report.problems[0].id), (Verdict::Blocked, "no-lost-topics"));
         assert_eq!(report.actions[0].id, "restore-metadata");
     }
@@ -203,6 +200,6 @@ async fn brokers_start_after_a_power_failure_before_the_migration() {
 
 #[tokio::test(start_paused = true)]
 async fn the_last_step_of_an_upgrade_follows_a_pause() {
-    let report = upgrade(&FINALIZE_UPGRADE, None, None, &snapshot("kafka-4-installed", &[]).await);
+    let report = upgrade(None, None, &snapshot("kafka-4-installed", &[]).await);
     assert!(report.actions[0].irreversible && report.actions[0].text.starts_with("Wait some days"), "{report:?}");
 }

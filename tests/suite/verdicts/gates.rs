@@ -2,18 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use kraft_check::checks::health::HEALTH;
 use kraft_check::kafka::ErrorKind;
 use kraft_check::kafka::model::DEFAULT_CONFIG;
 use kraft_check::probe::snapshot::{
     ControllerRegistration, Error, Expected, Gauge, MigrationZnode, MinIsr, Node, NodeId, NodeKind, Placement,
     Response, Snapshot, Topics,
 };
+use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::complete::evaluate;
-use kraft_check::questions::migration::gates::gate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::status::status;
-use kraft_check::questions::restart::restart;
 use kraft_check::questions::second_probe::{confirmation_delay, early_probe_delay, is_dual_write_settled};
 use kraft_check::render::{Format, Style, render};
 use kraft_check::report::{FindingStatus, Report, Verdict};
@@ -24,6 +22,7 @@ use kraft_check::simulator::{Cluster, SharedCluster, Version, phases};
 use crate::recordings::snapshots;
 use crate::schema;
 use crate::simulated::{Fate, Simulated, cluster, content_plan, two_probes};
+use crate::support::gates::{gate, restart};
 
 const BROKERS: [NodeId; 3] = [1, 2, 3];
 const CONTROLLERS: [NodeId; 3] = [3001, 3002, 3003];
@@ -145,12 +144,12 @@ const CASES: [(usize, &str, Change); 13] = [
 async fn each_failed_requirement_closes_its_gate() {
     let ready = [snapshot("nothing-begun").await, snapshot("quorum-up").await];
     for (index, snapshot) in ready.iter().enumerate() {
-        assert_eq!(gate(&STAGES[index], None, snapshot).verdict_word(), "open");
+        assert_eq!(gate(STAGES[index], None, snapshot).verdict_word(), "open");
     }
     for (index, id, change) in CASES {
         let mut changed = ready[index].clone();
         change(&mut changed);
-        let report = gate(&STAGES[index], None, &changed);
+        let report = gate(STAGES[index], None, &changed);
         // A broker that is absent can come back, and controllers that have just started need a moment.
         let is_temporary = ["no-absent-broker-with-replicas", "controllers-use-zookeeper"].contains(&id);
         let expected = if is_temporary { "not_yet" } else { "blocked" };
@@ -161,7 +160,7 @@ async fn each_failed_requirement_closes_its_gate() {
     let tried: BTreeSet<&str> = CASES.iter().map(|(_, id, _)| *id).collect();
     assert_eq!(
         tried,
-        STAGES.iter().flat_map(|stage| &stage.step).flat_map(|step| step.gate.checks).map(|check| check.id).collect()
+        STAGES.iter().flat_map(|stage| &stage.milestone).flat_map(|it| it.step.checks).map(|check| check.id).collect()
     );
 }
 
@@ -171,7 +170,7 @@ async fn old_releases_close_the_first_gate_until_a_person_accepts_their_defects(
     let judge = |change: &dyn Fn(&mut Snapshot)| {
         let mut changed = ready.clone();
         change(&mut changed);
-        let report = gate(&STAGES[0], None, &changed);
+        let report = gate(STAGES[0], None, &changed);
         (report.verdict_word(), render(&report, Format::Human, Style::default(), &[]))
     };
     let (verdict, text) = judge(&|it| limit_versions(it, &OF_2_8));
@@ -196,7 +195,7 @@ async fn old_releases_close_the_first_gate_until_a_person_accepts_their_defects(
 async fn health_warns_if_an_exporter_drops_the_metrics_of_the_controllers() {
     let mut snapshot = snapshot_with("metadata-copied", true).await;
     let is_warned = |snapshot: &Snapshot| {
-        let report = evaluate(&HEALTH, snapshot);
+        let report = health(snapshot);
         assert_eq!(report.verdict_word(), "complete", "{}", report.summary);
         report.warnings.iter().any(|note| note.id == "page-without-metric")
     };
@@ -216,7 +215,7 @@ async fn no_topics_are_an_answer_without_an_authorizer() {
         }
     }
     let status = |snapshot: &Snapshot| {
-        let findings = evaluate(&HEALTH, snapshot).findings;
+        let findings = health(snapshot).findings;
         findings.into_iter().find(|finding| finding.id == "topics-shown").map(|finding| finding.status)
     };
     assert_eq!(status(&snapshot), Some(FindingStatus::Pass));
@@ -232,7 +231,7 @@ fn unreadable_log_of_kafka_4_does_not_matter_for_the_migration() {
     for node in nodes(&mut snapshot, NodeKind::Controller) {
         node.log.result = Err(Error::new(ErrorKind::Malformed, "RegisterBrokerRecord has the unknown version 5"));
     }
-    let report = evaluate(&STAGES[3], &snapshot);
+    let report = evaluate(STAGES[3], &snapshot);
     assert_eq!(report.verdict_word(), "complete", "{}", report.summary);
     assert_ne!(status(&snapshot, None).verdict_word(), "unknown");
 }
@@ -241,7 +240,7 @@ fn unreadable_log_of_kafka_4_does_not_matter_for_the_migration() {
 #[tokio::test(start_paused = true)]
 async fn unreachable_zookeeper_is_only_a_warning_unless_required() {
     let mut snapshot = snapshot("metadata-copied").await;
-    let judge = |snapshot: &Snapshot| gate(&STAGES[2], None, snapshot);
+    let judge = |snapshot: &Snapshot| gate(STAGES[2], None, snapshot);
     assert_eq!((judge(&snapshot).verdict_word(), warns_about_zookeeper(&judge(&snapshot))), ("open", false));
     fail_zookeeper(&mut snapshot, ErrorKind::ConnectTimedOut);
     assert_eq!((judge(&snapshot).verdict_word(), warns_about_zookeeper(&judge(&snapshot))), ("open", true));
@@ -285,11 +284,11 @@ async fn brokers_are_restarted_only_while_zookeeper_is_running() {
         let mut snapshot = snapshot(phase).await;
         for kind in [ErrorKind::Denied, ErrorKind::ConnectTimedOut] {
             fail_zookeeper(&mut snapshot, kind);
-            let report = gate(&STAGES[index], None, &snapshot);
+            let report = gate(STAGES[index], None, &snapshot);
             assert_eq!((report.verdict_word(), warns_about_zookeeper(&report)), ("open", true), "{phase}: {kind:?}");
         }
         fail_zookeeper(&mut snapshot, ErrorKind::Refused);
-        for report in [gate(&STAGES[index], None, &snapshot), status(&snapshot, None)] {
+        for report in [gate(STAGES[index], None, &snapshot), status(&snapshot, None)] {
             let problems: Vec<_> = report.problems.iter().map(|problem| (problem.id, &*problem.message)).collect();
             assert_eq!(problems, [("zookeeper-runs", "ZooKeeper is down (zk:2181: the reason).")], "{phase}");
         }
@@ -306,7 +305,7 @@ async fn a_zookeeper_with_a_login_can_be_checked_by_hand() {
         ("zk1:2181;reboot", "zookeeper-shell.sh $ZOOKEEPER get /migration"),
     ] {
         nodes(&mut snapshot, NodeKind::Broker).for_each(|node| set(node, "zookeeper.connect", address));
-        let report = gate(&STAGES[0], None, &snapshot);
+        let report = gate(STAGES[0], None, &snapshot);
         assert!(report.warnings.iter().any(|note| note.message.contains(command)), "{:?}", report.warnings);
     }
 }
@@ -315,13 +314,13 @@ async fn a_zookeeper_with_a_login_can_be_checked_by_hand() {
 async fn settings_that_a_later_step_needs_are_warnings() {
     let mut generated = snapshot("nothing-begun").await;
     nodes(&mut generated, NodeKind::Broker).for_each(|node| set(node, "node.id", "-1"));
-    let report = gate(&STAGES[0], None, &generated);
+    let report = gate(STAGES[0], None, &generated);
     assert_eq!(report.verdict_word(), "open");
     assert!(report.warnings.iter().any(|note| note.id == "broker-id-generated"), "{:?}", report.warnings);
 
     let mut unreported = snapshot("quorum-up").await;
     nodes(&mut unreported, NodeKind::Controller).for_each(|node| node.configs = Response::default());
-    let report = gate(&STAGES[1], None, &unreported);
+    let report = gate(STAGES[1], None, &unreported);
     assert_eq!(report.verdict_word(), "open");
     assert!(report.warnings.iter().any(|note| note.id == "controllers-not-checked"), "{:?}", report.warnings);
 }
@@ -329,7 +328,7 @@ async fn settings_that_a_later_step_needs_are_warnings() {
 /// Monitoring plugins have no exit code for completed steps.
 #[tokio::test(start_paused = true)]
 async fn steps_that_are_done_are_ok_for_monitoring() {
-    let report = gate(&STAGES[3], None, &snapshot("finalized").await);
+    let report = gate(STAGES[3], None, &snapshot("finalized").await);
     assert_eq!((Format::Human.exit(&report).code, Format::Nagios.exit(&report).code), (4, 0));
     let text = render(&report, Format::Nagios, Style::default(), &[]);
     assert!(text.starts_with("KRAFT OK - Done: all 3 controllers"), "{text}");
@@ -351,7 +350,7 @@ async fn topics_that_a_restart_makes_unavailable_are_warnings() {
         let min_isr = |topic: &str, value| MinIsr { topic: topic.into(), min_isr: Some(value), is_inherited: false };
         node.min_isr.result = Ok(vec![min_isr("orders", 2), min_isr("other", 1)]);
     }
-    let report = gate(&STAGES[2], Some(Subject::Broker(1)), &snapshot);
+    let report = gate(STAGES[2], Some(Subject::Broker(1)), &snapshot);
     assert_eq!(report.summary.to_string(), "Open: you can restart broker 1 now, but 2 topics will be interrupted.");
     let any_restart = restart(&[Subject::Broker(1)], &snapshot);
     let (last, others) = any_restart.warnings.split_last().expect("warnings");
@@ -375,13 +374,13 @@ async fn topics_that_a_restart_makes_unavailable_are_warnings() {
 #[tokio::test(start_paused = true)]
 async fn the_node_that_limits_upgrades_is_named() {
     let mut snapshot = snapshot("broker-3-on-kraft").await;
-    let open = gate(&STAGES[3], None, &snapshot);
+    let open = gate(STAGES[3], None, &snapshot);
     assert_eq!(open.upgrade_limit, Some(UpgradeLimit { current: 21, highest: 21, limited_by: Vec::new() }));
     for log in nodes(&mut snapshot, NodeKind::Controller).flat_map(|node| &mut node.log.result) {
         let known: &ControllerRegistration = &log.controllers[0];
         log.controllers.push(ControllerRegistration { id: 3009, metadata_version: Some((1, 14)), ..known.clone() });
     }
-    let open = gate(&STAGES[3], None, &snapshot);
+    let open = gate(STAGES[3], None, &snapshot);
     assert_eq!(
         open.upgrade_limit,
         Some(UpgradeLimit { current: 21, highest: 14, limited_by: vec![Subject::Controller(3009)] })

@@ -7,11 +7,10 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use kraft_check::checks::health::HEALTH;
 use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Depth, Expected, NodeId, Probe, Snapshot};
-use kraft_check::questions::migration::complete::evaluate_tables;
+use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::second_probe::confirmation_delay;
 use kraft_check::report::{FindingStatus, Report, Verdict};
 use kraft_check::simulator::{Cluster, Fault, FaultTarget, Faults, NodeFault, STEP_MS, SharedCluster, Version};
@@ -145,7 +144,7 @@ impl History {
         task.abort();
         let mut held = held.lock().expect("no sample panics").clone();
         held.add(&self.cluster, self.watched());
-        let report = evaluate_tables(&[&HEALTH], None, &seen);
+        let report = health(&seen);
         if report.verdict == Verdict::Complete {
             assert!(
                 held.denied.is_empty(),

@@ -5,11 +5,10 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use kraft_check::checks::health::HEALTH;
 use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Expected, NodeId, Snapshot};
-use kraft_check::questions::migration::complete::evaluate_tables;
+use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::second_probe::second_probe_delay;
 use kraft_check::report::exit::{COMPLETE, DENIED, NOT_YET, UNKNOWN, for_report};
 use kraft_check::report::{FindingStatus, Report, Verdict};
@@ -44,7 +43,7 @@ pub(crate) async fn probe_as_needed(cluster: &SharedCluster, brokers: &[NodeId],
 }
 
 fn evaluated(snapshot: &Snapshot) -> Report {
-    evaluate_tables(&[&HEALTH], None, snapshot)
+    health(snapshot)
 }
 
 /// Returns the failed findings, each as `status id subject`.

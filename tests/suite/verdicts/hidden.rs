@@ -7,26 +7,26 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use kafka_protocol::messages::ApiKey;
-use kraft_check::checks::health::HEALTH;
 use kraft_check::checks::step::Stage;
+use kraft_check::judge::question::{Arguments, Gate, Parameter};
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Depth, Expected, Gauge, MetricName, NodeId, Snapshot};
 use kraft_check::probe::{PageTemplate, Plan};
-use kraft_check::questions::migration::complete::evaluate_tables;
-use kraft_check::questions::migration::stages::all;
+use kraft_check::questions::health::cluster::health;
+use kraft_check::questions::migration::complete::{Options, evaluate_with};
 use kraft_check::questions::migration::status::status;
-use kraft_check::questions::rollback::gate::rollback;
-use kraft_check::questions::{self, GATES, Gate};
+use kraft_check::questions::{self, GATES, ask, every_stage};
 use kraft_check::report::Report;
 use kraft_check::report::exit::{BLOCKED, COMPLETE, DONE, UNKNOWN, for_report};
 use kraft_check::signals::subject::{Member, Subject};
-use kraft_check::simulator::phases::phases;
-use kraft_check::simulator::{Cluster, Fault, FaultTarget, NodeFault, Phase, SharedCluster, Version};
+use kraft_check::simulator::{Cluster, Fault, FaultTarget, NodeFault, Phase, SharedCluster, Version, phases};
 
 use crate::cluster::silent_nodes::SIMILAR;
 use crate::random::{cases, seed};
 use crate::simulated::limited::{Failure, Hidden, Limited, Permission};
 use crate::simulated::{Fate, Simulated, cluster, endpoint, plan, two_probes};
+use crate::support::gates::membership;
+use crate::support::gates::rollback;
 
 const BROKERS: [NodeId; 3] = [1, 2, 3];
 const CONTROLLERS: [NodeId; 3] = [3001, 3002, 3003];
@@ -69,48 +69,46 @@ fn with_nodes(
 }
 
 fn of_stage(stage: &'static Stage) -> Vec<Question> {
-    if stage.id == HEALTH.id {
-        return vec![Question::new("health".to_owned(), |snapshot| evaluate_tables(&[&HEALTH], None, snapshot))];
-    }
     with_nodes(
         &format!("stage {}", stage.id),
         |node| stage.checks.iter().any(|check| check.scope.includes(node)),
-        move |only, snapshot| evaluate_tables(&[stage], only, snapshot),
+        move |only, snapshot| evaluate_with(stage, Options { only, with_health: false }, snapshot),
     )
 }
 
-fn of_gate(question: &'static Gate) -> Vec<Question> {
-    let command = format!("gate {}", question.name());
-    let accepts = |node| question.only.is_some_and(|nodes| nodes.includes(node));
-    match question.answer {
-        questions::Answer::Cluster(ask) => with_nodes(&command, accepts, ask),
-        questions::Answer::Nodes(ask) => nodes()
-            .map(|node| {
-                let name = node.to_string().replace(' ', "/");
-                Question::new(format!("{command} --only {name}"), move |snapshot| ask(&[node], snapshot))
-            })
-            .collect(),
-        questions::Answer::Release(ask) => {
-            let to = TARGET.parse().expect("a release");
-            with_nodes(&format!("{command} --to {TARGET}"), accepts, move |only, snapshot| ask(to, only, snapshot))
-        }
-        questions::Answer::Broker(ask) => {
-            let question = |id| Question::new(format!("{command} {id}"), move |snapshot| ask(id, snapshot));
-            BROKERS.into_iter().chain([NEW_BROKER]).map(question).collect()
-        }
-        questions::Answer::Controller(ask) => {
-            let known = CONTROLLERS.map(|id| Member { id, endpoint: None });
+fn of_gate(gate: &'static Gate) -> Vec<Question> {
+    let command = format!("gate {}", gate.name());
+    let to = (gate.parameter == Parameter::Release).then(|| TARGET.parse().expect("a release"));
+    let of_member = |member: Member| {
+        Question::new(format!("{command} {member}"), move |snapshot| membership(gate, &member, snapshot))
+    };
+    let known = |id| Member { id, endpoint: None };
+    match gate.parameter {
+        Parameter::Broker => BROKERS.into_iter().chain([NEW_BROKER]).map(known).map(of_member).collect(),
+        Parameter::Controller => {
             let new = Member { id: NEW_CONTROLLER, endpoint: Some(endpoint(NEW_CONTROLLER)) };
-            let question =
-                |member: Member| Question::new(format!("{command} {member}"), move |snapshot| ask(&member, snapshot));
-            known.into_iter().chain([new]).map(question).collect()
+            CONTROLLERS.map(known).into_iter().chain([new]).map(of_member).collect()
+        }
+        parameter => {
+            let command = if to.is_some() { format!("{command} --to {TARGET}") } else { command };
+            let ask = move |only, snapshot: &Snapshot| {
+                ask(gate, &Arguments { nodes: Vec::from_iter(only), member: None, to }, snapshot)
+            };
+            // A restart always has a node.
+            with_nodes(&command, |node| parameter.accepts_only(node), ask)
+                .split_off(usize::from(parameter == Parameter::Nodes))
         }
     }
 }
 
 pub(super) fn questions() -> Vec<Question> {
     let status = Question::new("status".to_owned(), |snapshot| status(snapshot, None));
-    [status].into_iter().chain(all().flat_map(of_stage)).chain(GATES.into_iter().flat_map(of_gate)).collect()
+    let health = Question::new("health".to_owned(), health);
+    [status, health]
+        .into_iter()
+        .chain(every_stage().flat_map(of_stage))
+        .chain(GATES.iter().copied().flat_map(of_gate))
+        .collect()
 }
 
 pub(super) struct Answer {

@@ -1,16 +1,17 @@
 //! Changes of the controllers: the next step in each state of the quorum, and each wrong order.
 
+use kraft_check::judge::question::Gate;
 use kraft_check::probe::snapshot::{Endpoint, Node, NodeId, Placement, Snapshot};
 use kraft_check::questions::membership::controllers::{ADD, REMOVE, REPLACE};
 use kraft_check::questions::membership::dynamic_quorum::QUORUM_DYNAMIC;
 use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::status::status;
-use kraft_check::questions::restart::restart;
-use kraft_check::questions::{Answer, Gate};
 use kraft_check::report::{Report, Verdict};
 use kraft_check::signals::subject::{Member, Subject};
 use kraft_check::simulator::Fault;
 
+use crate::support::gates::membership;
+use crate::support::gates::restart;
 use crate::verdicts::gates::matches_schema;
 use crate::verdicts::upgrade::snapshot;
 
@@ -18,16 +19,15 @@ const DYNAMIC: &str = "upgrade-finalized";
 const STATIC: &str = "kafka-4-installed";
 const MIGRATING: &str = "broker-1-on-kraft";
 
-fn ask(question: &Gate, id: NodeId, snapshot: &Snapshot) -> Report {
-    let Answer::Controller(answer) = question.answer else { panic!("{question:?}") };
-    let report = answer(&Member { id, endpoint: None }, snapshot);
+fn ask(gate: &'static Gate, id: NodeId, snapshot: &Snapshot) -> Report {
+    let report = membership(gate, &Member { id, endpoint: None }, snapshot);
     matches_schema(&report, "membership");
     report
 }
 
 /// The verdict and the ids of the actions.
-fn answer(question: &Gate, id: NodeId, snapshot: &Snapshot) -> (Verdict, Vec<&'static str>) {
-    let report = ask(question, id, snapshot);
+fn answer(gate: &'static Gate, id: NodeId, snapshot: &Snapshot) -> (Verdict, Vec<&'static str>) {
+    let report = ask(gate, id, snapshot);
     (report.verdict, report.actions.iter().map(|action| action.id).collect())
 }
 
@@ -192,13 +192,13 @@ async fn combined_node_keeps_the_only_replica_of_a_topic() {
 #[tokio::test(start_paused = true)]
 async fn only_existing_controllers_are_changed() {
     let snapshot = snapshot(DYNAMIC, &[]).await;
-    for (question, id, problem) in [
+    for (gate, id, problem) in [
         (&ADD, 1, "controller-not-a-broker"),
         (&REMOVE, 1, "controller-not-a-broker"),
         (&REPLACE, 1, "controller-not-a-broker"),
         (&REPLACE, 9999, "controller-exists"),
     ] {
-        let report = ask(question, id, &snapshot);
+        let report = ask(gate, id, &snapshot);
         assert_eq!((report.verdict, report.problems[0].id), (Verdict::Blocked, problem));
         assert!(report.actions.iter().all(|action| action.id == "correct-id"), "{:?}", report.actions);
     }

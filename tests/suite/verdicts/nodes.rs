@@ -1,7 +1,7 @@
 //! Tests for `--only` with a single node, as used in a rolling restart, and for `status`.
 
 use kraft_check::checks::guards::GUARDS;
-use kraft_check::questions::migration::complete::{evaluate, evaluate_tables};
+use kraft_check::questions::migration::complete::{Options, evaluate, evaluate_with};
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::report::exit::for_report;
 use kraft_check::report::{Finding, FindingStatus, Report, Verdict};
@@ -39,7 +39,7 @@ fn only_flag_evaluates_node_checks_and_all_guards() {
         for stage in STAGES {
             let whole = evaluate(stage, snapshot);
             for node in NODES {
-                let alone = evaluate_tables(&[stage], Some(node), snapshot);
+                let alone = evaluate_with(stage, Options { only: Some(node), with_health: false }, snapshot);
                 let of_node = |finding: &Finding| finding.subject == node || is_guard(finding);
                 let expected = comparable_findings(&whole.findings, of_node);
                 let known = whole.findings.iter().any(|finding| finding.subject == node && !is_guard(finding));
@@ -143,7 +143,8 @@ fn status_advises_the_next_migration_step() {
 #[test]
 fn single_node_report_has_a_regular_exit_code() {
     let (_, snapshot) = &snapshots()[0];
-    let report: Report = evaluate_tables(&[&STAGES[1]], Some(Subject::Broker(1)), snapshot);
+    let report: Report =
+        evaluate_with(STAGES[1], Options { only: Some(Subject::Broker(1)), with_health: false }, snapshot);
     assert_eq!(report.only, Some(Subject::Broker(1)));
     assert!(for_report(&report).code <= 3);
 }

@@ -7,23 +7,22 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use kraft_check::checks::health::HEALTH;
+use kraft_check::judge::stage_order::EARLIER_STAGE_FIRST;
 use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Expected, NodeId, Snapshot};
-use kraft_check::questions::migration::complete::evaluate_tables;
-use kraft_check::questions::migration::gates::gate;
+use kraft_check::questions::health::cluster;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::status::status;
-use kraft_check::questions::restart::restart;
-use kraft_check::questions::rollback::gate::rollback;
-use kraft_check::report::{Action, EARLIER_STAGE_FIRST, PROVISION_CONTROLLERS, Report, START_NODE, Verdict};
+use kraft_check::report::action::Action;
+use kraft_check::report::{Report, Verdict};
 use kraft_check::signals::subject::Subject;
 use kraft_check::simulator::{Cluster, Fault, MigrationState, Mode, NodeFault, SharedCluster, Version, phases};
 use tokio::time::{Instant, sleep};
 
 use crate::random::sample;
 use crate::simulated::{Fate, Simulated, cluster, content_plan, two_probes};
+use crate::support::gates::{gate, restart, rollback};
 
 const BROKERS: NodeId = 3;
 /// The operator starts in one of these phases, up to the last one before the migration is finalized.
@@ -210,7 +209,7 @@ impl World {
                     return Outcome::ReadyToFinalize;
                 }
                 _ if waits == WAITS_MAX => {
-                    let health = evaluate_tables(&[&HEALTH], None, &self.look().await);
+                    let health = cluster::health(&self.look().await);
                     return Outcome::Stuck(format!("{} {}", report.summary, health.summary));
                 }
                 _ => {
@@ -263,7 +262,7 @@ impl World {
     /// Applies the action to one node. Returns why a person must decide.
     fn apply(&mut self, action: &Action, node: Option<Subject>) -> Result<(), Outcome> {
         match action.id {
-            id if id == PROVISION_CONTROLLERS.0 => {
+            "provision-controllers" => {
                 self.cluster.with(Cluster::start_controllers);
                 return Ok(());
             }
@@ -277,7 +276,7 @@ impl World {
             }
             _ => {}
         }
-        if action.id == START_NODE && !action.one_at_a_time {
+        if action.id == "start-node" && !action.one_at_a_time {
             // All of them start together.
             let one = Action { one_at_a_time: true, ..action.clone() };
             return action.nodes.iter().try_for_each(|node| self.apply(&one, Some(*node)));
@@ -289,7 +288,7 @@ impl World {
         let accidents = self.accidents.clone();
         self.cluster.with(|cluster| {
             let (Subject::Broker(id) | Subject::Controller(id)) = node else { panic!("{node} can't restart") };
-            if action.id != START_NODE || cluster.is_listening(id) {
+            if action.id != "start-node" || cluster.is_listening(id) {
                 if let Some(damage) = damage_of_stop(cluster, id) {
                     return Err(Outcome::Damage(format!("{} of {node} {damage}", action.id)));
                 }
@@ -322,7 +321,7 @@ impl World {
         let began = Instant::now();
         while began.elapsed() < PATIENCE {
             sleep(PAUSE).await;
-            if evaluate_tables(&[&HEALTH], None, &self.look().await).verdict == Verdict::Complete {
+            if cluster::health(&self.look().await).verdict == Verdict::Complete {
                 return;
             }
         }

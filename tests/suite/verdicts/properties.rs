@@ -9,7 +9,7 @@ use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::status::status;
 use kraft_check::render::{Format, Style, render};
 use kraft_check::report::exit::for_report;
-use kraft_check::report::{CHOOSE_DIRECTION, FindingStatus, Fix, PROVISION_CONTROLLERS, Report, START_NODE, Verdict};
+use kraft_check::report::{FindingStatus, Fix, Report, Verdict};
 use proptest::prelude::*;
 use proptest::sample::Index;
 use serde_json::Value;
@@ -231,7 +231,7 @@ fn no_migration_step_is_advised_before_earlier_stages_pass() {
             assert!(!too_early || !has_step || is_cure, "{place}");
             if report.verdict < Verdict::NotYet {
                 // None of these actions restarts a running node.
-                let harmless = [START_NODE, CHOOSE_DIRECTION.0, PROVISION_CONTROLLERS.0];
+                let harmless = ["start-node", "choose-direction", "provision-controllers"];
                 assert!(advised.iter().all(|id| harmless.contains(id)), "{place}");
             } else {
                 assert!(!advised.is_empty() || !report.problems.is_empty(), "{place}");

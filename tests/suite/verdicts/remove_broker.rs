@@ -2,17 +2,16 @@
 
 use std::sync::Arc;
 
-use kraft_check::checks::health::HEALTH;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Expected, NodeId, Snapshot};
-use kraft_check::questions::membership::remove_broker::QUESTION;
-use kraft_check::questions::migration::complete::evaluate;
-use kraft_check::questions::{Answer, restart};
+use kraft_check::questions::health::cluster::health;
+use kraft_check::questions::membership::remove_broker::GATE;
 use kraft_check::report::{Report, Verdict};
-use kraft_check::signals::subject::Subject;
+use kraft_check::signals::subject::{Member, Subject};
 use kraft_check::simulator::{Cluster, Fault, NodeFault, SharedCluster, Version, phases};
 
 use crate::simulated::{Fate, Simulated, cluster, content_plan, two_probes};
+use crate::support::gates::{membership, restart};
 use crate::verdicts::gates::matches_schema;
 
 const CONTROLLERS: [NodeId; 3] = [3001, 3002, 3003];
@@ -35,8 +34,7 @@ async fn snapshot(brokers: NodeId, change: impl FnOnce(&mut Cluster)) -> Snapsho
 }
 
 fn ask(id: NodeId, snapshot: &Snapshot) -> Report {
-    let Answer::Broker(answer) = QUESTION.answer else { panic!("{QUESTION:?}") };
-    let report = answer(id, snapshot);
+    let report = membership(&GATE, &Member { id, endpoint: None }, snapshot);
     matches_schema(&report, "remove-broker");
     report
 }
@@ -71,8 +69,8 @@ async fn a_broker_leaves_step_by_step() {
 
     let stopped = emptied(3, snapshot(4, |cluster| cluster.stop(3)).await);
     assert_eq!(answer(3, &stopped), (Verdict::Complete, vec!["unregister-broker"]));
-    assert_eq!(restart::restart(&[Subject::Broker(1)], &stopped).verdict, Verdict::Complete);
-    let health = evaluate(&HEALTH, &stopped);
+    assert_eq!(restart(&[Subject::Broker(1)], &stopped).verdict, Verdict::Complete);
+    let health = health(&stopped);
     assert!(health.actions[0].text.contains("kraft-check gate remove-broker 3"), "{}", health.actions[0].text);
 
     assert_eq!(answer(9, &running), (Verdict::Done, vec![]));

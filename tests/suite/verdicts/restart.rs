@@ -5,16 +5,15 @@ use std::sync::Arc;
 use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Error, ErrorKind, Expected, NodeId, Response, Snapshot};
-use kraft_check::questions::migration::gates::gate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::status::status;
-use kraft_check::questions::restart::restart;
 use kraft_check::report::Verdict;
 use kraft_check::signals::subject::Subject;
 use kraft_check::simulator::{Cluster, Fault, Mode, NodeFault, SharedCluster, Version, phases};
 
 use crate::binary::run;
 use crate::simulated::{Fate, Simulated, cluster, content_plan, two_probes};
+use crate::support::gates::{gate, restart};
 
 const BROKERS: [NodeId; 3] = [1, 2, 3];
 const CONTROLLERS: [NodeId; 3] = [3001, 3002, 3003];
@@ -55,7 +54,7 @@ fn summary(node: Subject, snapshot: &Snapshot) -> String {
 #[test]
 fn a_restart_is_allowed_while_its_own_problem_closes_every_other_gate() {
     let snapshot = after(|cluster| cluster.restart_broker(3, Mode::Zookeeper));
-    assert_eq!(gate(&STAGES[2], None, &snapshot).verdict, Verdict::Blocked);
+    assert_eq!(gate(STAGES[2], None, &snapshot).verdict, Verdict::Blocked);
     assert_eq!(summary(Subject::Broker(3), &snapshot), "Open: you can restart broker 3 now.");
 }
 

@@ -2,10 +2,10 @@
 
 use kraft_check::kafka::ErrorKind;
 use kraft_check::probe::snapshot::{Error, MigrationZnode, NodeKind, Probe, Response, Timestamp};
-use kraft_check::questions::rollback::gate::rollback;
 use kraft_check::report::Report;
 use kraft_check::signals::subject::Subject;
 
+use crate::support::gates::rollback;
 use crate::verdicts::gates::{matches_schema, snapshot};
 
 /// A phase of the rehearsal, its verdict, the next action, and the verdicts of brokers 1 to 3.

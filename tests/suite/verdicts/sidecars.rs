@@ -11,7 +11,7 @@ use kraft_check::checks::step::Stage;
 use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Depth, Expected, NodeId, Snapshot};
-use kraft_check::questions::migration::gates::{gate, needs_health};
+use kraft_check::questions::migration::gates::needs_health;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::report::Verdict;
 use kraft_check::signals::subject::Subject;
@@ -21,6 +21,7 @@ use tokio::time::{Instant, sleep};
 
 use crate::random::number;
 use crate::simulated::{Fate, Simulated, cluster, content_plan, probe_at, two_probes};
+use crate::support::gates::gate;
 use crate::verdicts::histories::try_random;
 
 /// Rolling restarts in a full run. The release tier does ten times as many.
@@ -89,7 +90,7 @@ impl World {
         if !self.cluster.with(|cluster| cluster.brokers[&id].up) {
             self.start(id);
         }
-        for (stage, mode) in [(&STAGES[1], Mode::Migration), (&STAGES[2], Mode::Kraft)] {
+        for (stage, mode) in [(STAGES[1], Mode::Migration), (STAGES[2], Mode::Kraft)] {
             match self.ask(stage, id).await {
                 Verdict::Done => continue,
                 Verdict::Complete => {}

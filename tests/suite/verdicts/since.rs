@@ -4,13 +4,13 @@ use std::time::Duration;
 
 use kraft_check::probe::snapshot::log::MetadataLog;
 use kraft_check::probe::snapshot::{Node, Quorum, Snapshot, Timestamp};
-use kraft_check::questions::migration::gates::gate;
 use kraft_check::questions::migration::soak::SoakPeriod;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::status::status;
 use kraft_check::questions::since::compared;
 use kraft_check::report::Report;
 
+use crate::support::gates::gate;
 use crate::verdicts::gates::snapshot;
 
 const HOUR_MS: u64 = 3_600_000;
@@ -26,7 +26,7 @@ async fn recorded(hours: u64) -> Snapshot {
 }
 
 fn open(current: &Snapshot) -> Report {
-    gate(&STAGES[3], None, current)
+    gate(STAGES[3], None, current)
 }
 
 fn soak(report: Report, recorded: &Snapshot, required: Duration) -> Result<Report, String> {

@@ -2,14 +2,11 @@
 
 use std::sync::Arc;
 
-use kraft_check::checks::health::HEALTH;
 use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Expected, Node, NodeId, Snapshot, recording};
-use kraft_check::questions::migration::complete::evaluate;
-use kraft_check::questions::migration::gates::gate;
+use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::stages::STAGES;
-use kraft_check::questions::restart::restart;
 use kraft_check::report::{Report, Verdict};
 use kraft_check::signals::subject::Subject;
 use kraft_check::signals::subject::Subject::{Broker, Controller};
@@ -19,6 +16,7 @@ use tokio::time::Instant;
 
 use crate::simulated::{Fate, Simulated, cluster, content_plan, probe_at, two_probes};
 use crate::simulator::rehearsed::HeldRehearsal;
+use crate::support::gates::{gate, restart};
 
 const BROKERS: [NodeId; 4] = [1, 2, 3, 4];
 const CONTROLLERS: [NodeId; 3] = [3001, 3002, 3003];
@@ -113,7 +111,7 @@ async fn unread_value_is_unknown_in_every_gate() {
     let mut snapshot = snapshot("metadata-copied", two_pairs()).await;
     snapshot.expected.without_interruption = true;
     let verdicts = |snapshot: &Snapshot| {
-        [restart(&[Broker(1)], snapshot), gate(&STAGES[2], Some(Broker(1)), snapshot)]
+        [restart(&[Broker(1)], snapshot), gate(STAGES[2], Some(Broker(1)), snapshot)]
             .map(|it| (it.verdict, it.access_denied))
     };
     assert_eq!(verdicts(&snapshot), [(Verdict::Blocked, false); 2]);
@@ -134,7 +132,7 @@ async fn broker_in_controlled_shutdown_counts_as_stopped() {
 async fn replica_on_a_removed_broker_blocks_until_its_topic_is_ignored() {
     let mut snapshot = snapshot("finalized", vec![topic("junk".to_owned(), &[1, 9], 1)]).await;
     let verdicts = |snapshot: &Snapshot| {
-        let reports = [evaluate(&HEALTH, snapshot), restart(&[Broker(1)], snapshot), restart(&[Broker(2)], snapshot)];
+        let reports = [health(snapshot), restart(&[Broker(1)], snapshot), restart(&[Broker(2)], snapshot)];
         reports.map(|report| report.verdict)
     };
     assert_eq!(verdicts(&snapshot), [Verdict::Blocked, Verdict::Blocked, Verdict::Complete]);

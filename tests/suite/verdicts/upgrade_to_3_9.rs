@@ -3,20 +3,18 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use kraft_check::checks::health::HEALTH;
 use kraft_check::kafka::model::topics::Reassignment;
 use kraft_check::kafka::model::{DEFAULT_CONFIG, STATIC_BROKER_CONFIG};
 use kraft_check::kafka::{Error, ErrorKind};
 use kraft_check::probe::snapshot::{NodeKind, Snapshot};
-use kraft_check::questions::migration::complete::evaluate;
+use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::status::status;
-use kraft_check::questions::upgrade::gates::upgrade;
-use kraft_check::questions::upgrade::to_kafka_3_9::UPGRADE_TO_3_9;
 use kraft_check::report::{Report, Verdict};
 use kraft_check::signals::subject::Subject;
 use kraft_check::signals::subject::Subject::Broker;
 use kraft_check::simulator::Fault;
 
+use crate::support::gates::upgrade;
 use crate::verdicts::gates::{OF_2_8, limit_node, matches_schema};
 use crate::verdicts::upgrade::{nodes, problems, set, snapshot};
 
@@ -39,7 +37,7 @@ fn install(snapshot: &mut Snapshot, brokers: Brokers) {
 }
 
 fn judge(snapshot: &Snapshot) -> Report {
-    let report = upgrade(&UPGRADE_TO_3_9, "3.9".parse().ok(), None, snapshot);
+    let report = upgrade("3.9".parse().ok(), None, snapshot);
     matches_schema(&report, "upgrade");
     report
 }
@@ -88,7 +86,7 @@ async fn each_step_to_3_9_is_printed() {
 #[tokio::test(start_paused = true)]
 async fn a_protocol_that_others_do_not_understand_is_a_problem_at_any_time() {
     let mut snapshot = snapshot("nothing-begun", &[(1, Fault::UnderReplicated)]).await;
-    let first_action = |snapshot: &Snapshot| evaluate(&HEALTH, snapshot).actions[0].id;
+    let first_action = |snapshot: &Snapshot| health(snapshot).actions[0].id;
     assert_eq!(first_action(&snapshot), "wait-for-replicas");
     let old = ("2.8", "2.8-IV1", DEFAULT_CONFIG);
     install(&mut snapshot, [("3.9", "3.9-IV0", DEFAULT_CONFIG), old, old]);
@@ -149,7 +147,7 @@ async fn reassignments_are_read_from_zookeeper() {
         for znodes in snapshot.probes.iter_mut().flat_map(|probe| &mut probe.zookeeper.result) {
             znodes.reassignments.clone_from(&reassignments);
         }
-        let report = evaluate(&HEALTH, &snapshot);
+        let report = health(&snapshot);
         assert_eq!(report.verdict, expected, "{reassignments:?}: {}", report.summary);
     }
 }

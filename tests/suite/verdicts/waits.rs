@@ -18,8 +18,7 @@ use kraft_check::render::{Format, Style, json, render};
 use kraft_check::report::exit::{self, Exit, for_report};
 use kraft_check::report::wait::{WaitEnd, WaitSummary};
 use kraft_check::report::{Report, Verdict};
-use kraft_check::simulator::phases::phases;
-use kraft_check::simulator::{Cluster, Fault, Mode, NodeFault, SharedCluster, Version};
+use kraft_check::simulator::{Cluster, Fault, Mode, NodeFault, SharedCluster, Version, phases};
 use tokio::time::{Instant, advance, sleep};
 
 use crate::answers::RULES;
@@ -131,7 +130,7 @@ async fn wait_with(
     let network = Arc::new(ConnectionPool::new(Simulated::new(shared.clone(), weather)));
     let mut watch = Watch { cluster: shared.clone(), act, events: Vec::new(), ticks: Vec::new() };
     let began = Instant::now();
-    let mut waiter = Waiter::new(Goal::stage(&STAGES[stage], false), waiting, words());
+    let mut waiter = Waiter::new(Goal::stage(STAGES[stage], false), waiting, words());
     let ended_by = waiter.run(&network, &mut watch).await.expect("no ambiguous node");
     let (report, snapshot) = waiter.into_report(ended_by).expect("a probe");
     let (confirmed, ticks) = (snapshot.probes.len() > 1, watch.ticks);

@@ -69,7 +69,7 @@ fn https(server: &Server) -> String {
 
 /// Returns the id and message of the error in the report.
 fn error(access: ClientSecurity, url: &str) -> (&'static str, String) {
-    let report = evaluate(&STAGES[1], &snapshot(probe_at(url, access)));
+    let report = evaluate(STAGES[1], &snapshot(probe_at(url, access)));
     let (id, message) = error_of(url, &report).expect("an error for the metrics endpoint");
     (id, message.to_owned())
 }
@@ -136,7 +136,7 @@ fn credentials_are_sent_but_never_printed() {
         for access in [wrong, access] {
             let shown = format!("{access:?}");
             let snapshot = snapshot(probe_at(&url, access));
-            let report = evaluate(&STAGES[1], &snapshot);
+            let report = evaluate(STAGES[1], &snapshot);
             let json = render(&report, Format::Json, Style::default(), &[]);
             for text in [shown, recording::write(&snapshot), json, format!("{snapshot:?}")] {
                 assert!(!text.contains("hushhush") && !text.contains("a2Fma2E6"), "{text}");

@@ -186,7 +186,7 @@ fn jolokia_policy_for_one_mbean_denies_only_other_gauges() {
     assert_eq!(unseen.error.kind, ErrorKind::Denied);
     assert!(unseen.error.message.contains("policy denies MigratingZkBrokerCount"), "{}", unseen.error.message);
     assert_eq!(
-        error_of("127.0.0.1", &evaluate(&STAGES[0], &again)),
+        error_of("127.0.0.1", &evaluate(STAGES[0], &again)),
         None,
         "the response was read, so no error is reported"
     );
@@ -231,7 +231,7 @@ fn denied_metrics_exit_77_only_if_the_verdict_needs_them() {
         let probe = probe_at(&url, ClientSecurity::default());
         assert_eq!(page(&probe).expect_err("denied").kind, ErrorKind::Denied, "{url}");
         // The verdict depends on the migration state, which only the metrics endpoint reports.
-        let report = evaluate(&STAGES[1], &snapshot(probe.clone()));
+        let report = evaluate(STAGES[1], &snapshot(probe.clone()));
         assert_eq!(error_of(&url, &report).expect("an error").0, "not-authorized");
         let decides = report
             .findings
@@ -241,7 +241,7 @@ fn denied_metrics_exit_77_only_if_the_verdict_needs_them() {
         // The stage doesn't need metrics here, so the silent node determines the exit code.
         let nodes = vec![leader(LEADER, &[(3002, Some(400))])];
         let silent = answers::snapshot(&[], &[LEADER, 3002], [Probe { nodes, ..probe }]);
-        assert_eq!(exit::for_report(&evaluate(&STAGES[0], &silent)).code, 3, "{url}");
+        assert_eq!(exit::for_report(&evaluate(STAGES[0], &silent)).code, 3, "{url}");
     }
     assert_eq!(wants.questions(), ["POST /jolokia/", "GET /metrics"], "after HTTP 401, no request is repeated");
 }

@@ -6,22 +6,20 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use bytes::BytesMut;
 use kafka_protocol::messages::DescribeConfigsRequest;
-use kraft_check::checks::health::HEALTH;
 use kraft_check::kafka::protocol::RawRequest;
 use kraft_check::probe::Plan;
 use kraft_check::probe::network::{HttpRequest, HttpResponse, Network};
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Depth, Endpoint, Error, ErrorKind, Expected, NodeId, NodeKind, Snapshot};
-use kraft_check::questions::migration::complete::evaluate;
-use kraft_check::questions::migration::gates::gate;
+use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::stages::STAGES;
-use kraft_check::questions::restart::restart;
 use kraft_check::report::{Report, Verdict};
 use kraft_check::signals::subject::Subject;
 use kraft_check::simulator::{Cluster, Mode, SharedCluster, Version, answer, phases, serve_zookeeper};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
 
 use crate::simulated::{cluster, content_plan, two_probes};
+use crate::support::gates::{gate, restart};
 
 const BROKERS: [NodeId; 3] = [1, 2, 3];
 
@@ -137,7 +135,7 @@ async fn no_thread_waits_for_a_zookeeper_that_is_away() {
         let (snapshot, blocked) = probe_in_a_loop(at("nothing-begun"), zookeeper).await;
         assert_eq!((blocked, restart(&[Subject::Broker(2)], &snapshot).verdict), (0, verdict), "{zookeeper:?}");
         if zookeeper != Zookeeper::WithoutBrokers {
-            assert_eq!(evaluate(&HEALTH, &snapshot).verdict, verdict, "{zookeeper:?}");
+            assert_eq!(health(&snapshot).verdict, verdict, "{zookeeper:?}");
         }
     }
 }
@@ -149,7 +147,7 @@ async fn behind_a_firewall_the_answer_says_what_wasnt_checked() {
     assert_eq!((blocked, report.verdict), (0, Verdict::Complete));
     assert!(report.summary.to_string().ends_with("can't tell which topics will be interrupted."), "{}", report.summary);
     assert_eq!(warnings(&report), ["zookeeper-unreachable", "zookeeper-not-reached"]);
-    assert!(warnings(&evaluate(&HEALTH, &snapshot)).contains(&"zookeeper-not-reached"));
+    assert!(warnings(&health(&snapshot)).contains(&"zookeeper-not-reached"));
     snapshot.expected.without_interruption = true;
     assert_eq!(restart(&[Subject::Broker(2)], &snapshot).verdict, Verdict::Unknown);
 }
@@ -158,7 +156,7 @@ async fn behind_a_firewall_the_answer_says_what_wasnt_checked() {
 async fn request_that_timed_out_isnt_repeated_and_closes_every_gate() {
     let (snapshot, blocked) = probe_in_a_loop(at("metadata-copied"), Zookeeper::LostByBrokers).await;
     assert_eq!(blocked, 2, "one thread on each of the two brokers that return their topics");
-    for report in [restart(&[Subject::Broker(1)], &snapshot), gate(&STAGES[2], Some(Subject::Broker(1)), &snapshot)] {
+    for report in [restart(&[Subject::Broker(1)], &snapshot), gate(STAGES[2], Some(Subject::Broker(1)), &snapshot)] {
         assert_eq!(report.verdict, Verdict::Unknown, "{}", report.summary);
     }
 }

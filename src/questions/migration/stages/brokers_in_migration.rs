@@ -2,6 +2,7 @@
 
 use crate::checks::conditions::CONFIGURATION_REPORTED;
 use crate::checks::controller_settings::CONTROLLER_HAS_SETTINGS;
+use crate::checks::health::Health;
 use crate::checks::manual_steps::{
     BROKER_CONFIGURATION, BROKER_FLAG, CONTROLLER_CONFIGURATION, CONTROLLER_ZNODE, MIGRATION_ZNODE, NEW_CONFIGURATION,
     REPLICATION, STATUS, TO_BROKERS_LOG, ZOOKEEPER_LOG,
@@ -16,7 +17,7 @@ use crate::checks::shared::{
     BROKER_IN_EXPECTED_CLUSTER, BROKER_LISTS_OTHERS, BROKERS_KNOWN, DUAL_WRITE_WORKS, NO_BROKER_FORGOTTEN,
     NO_UNEXPECTED_BROKER, QUORUM_HAS_LEADER, SAME_CLUSTER,
 };
-use crate::checks::step::{BROKERS, CONTROLLERS, Milestone, Stage, Step, Turn, turn};
+use crate::checks::step::{Milestone, Omission, Stage, Step, Turn, turn};
 use crate::checks::zookeeper::MIGRATION_ZNODE_NOT_CHECKED;
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::probe::snapshot::NodeId;
@@ -30,6 +31,7 @@ use crate::questions::migration::signals::{
     HAS_AUTHORIZER_OF_BROKERS, IN_MIGRATION_MODE, INTER_BROKER_LISTENER_MATCHES, PROTOCOL_MATCHES_CONTROLLERS,
     TURN_TO_ENTER_MIGRATION,
 };
+use crate::questions::migration::stages::quorum_provisioned::QUORUM_PROVISIONED;
 use crate::signals::brokers::{BROKER_MODE, REPORTED_CONTROLLER};
 use crate::signals::cluster::is_one_cluster;
 use crate::signals::quorum::REPLACED_CONTROLLERS;
@@ -57,7 +59,7 @@ pub(crate) const BROKER_IN_MIGRATION: Check = check(Definition {
      rename them to *-stray from Kafka 3.7 on. Topics with a single replica could lose their data.",
 );
 
-pub const BROKERS_IN_MIGRATION: Stage = Stage {
+pub static BROKERS_IN_MIGRATION: Stage = Stage {
     id: "brokers-in-migration",
     title: "Brokers in migration mode",
     complete_when: "every expected broker is in migration mode or runs KRaft, and Kafka has migrated the metadata",
@@ -101,17 +103,15 @@ pub const BROKERS_IN_MIGRATION: Stage = Stage {
              lost.",
         ),
     ],
-    notices: &[],
-    step: Some(Milestone {
-        gate: &ENTER_MIGRATION,
+    milestone: Some(Milestone {
+        step: &ENTER_MIGRATION,
         brokers: BrokerMode::Migration,
         state: ZkMigrationState::Migration,
     }),
 };
 
 pub static ENTER_MIGRATION: Step = Step {
-    id: "gate:brokers-in-migration",
-    step: "restart the brokers in migration mode, one at a time",
+    after: Some(&QUORUM_PROVISIONED),
     done: &[BROKER_IN_MIGRATION, NO_UNEXPECTED_BROKER, BROKER_LISTS_OTHERS, BROKERS_KNOWN, NO_BROKER_FORGOTTEN],
     checks: &[
         check(Definition {
@@ -217,7 +217,7 @@ pub static ENTER_MIGRATION: Step = Step {
         .when(&NO_BROKER_IN_MIGRATION),
     ],
     notices: &[CONTROLLERS_NOT_CHECKED, SECRET_NOT_COMPARED, MIGRATION_ZNODE_NOT_CHECKED],
-    health: &[BROKERS, CONTROLLERS],
+    omits: &[Omission { groups: &[Health::DualWrite], because: "these begin after the last restart of this step" }],
     turn: Some(Turn {
         done: IN_MIGRATION_MODE,
         next: &[turn(
@@ -227,6 +227,7 @@ pub static ENTER_MIGRATION: Step = Step {
             "{node} must not enter migration mode yet{examples}",
         )],
     }),
+    ..Step::new("restart the brokers in migration mode, one at a time")
 };
 
 /// Whether it is easier to format the controllers again than to restart most brokers.

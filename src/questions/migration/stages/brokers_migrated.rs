@@ -5,13 +5,14 @@ use crate::checks::shared::{
     BROKER_IN_EXPECTED_CLUSTER, BROKER_LISTS_OTHERS, BROKERS_KNOWN, NO_BROKER_FORGOTTEN, NO_REGISTRATION_LEFT,
     NO_UNEXPECTED_BROKER, QUORUM_HAS_LEADER, SAME_CLUSTER,
 };
-use crate::checks::step::{BROKERS, CONTROLLERS, Milestone, Stage, Step, Turn, ZOOKEEPER, turn};
+use crate::checks::step::{Milestone, Stage, Step, Turn, turn};
 use crate::checks::zookeeper::MIGRATION_ZNODE_NOT_CHECKED;
 use crate::questions::migration::checks::{BROKER_FLAG_OFF, BROKER_RUNS_KRAFT, METADATA_MIGRATED, NO_BROKER_LEFT_OUT};
 use crate::questions::migration::signals::{IN_KRAFT_MODE, TURN_TO_RUN_KRAFT};
+use crate::questions::migration::stages::brokers_in_migration::BROKERS_IN_MIGRATION;
 use crate::signals::values::{BrokerMode, ZkMigrationState};
 
-pub const BROKERS_MIGRATED: Stage = Stage {
+pub static BROKERS_MIGRATED: Stage = Stage {
     id: "brokers-migrated",
     title: "Brokers migrated to KRaft",
     complete_when: "every expected broker runs KRaft without the migration flag, Kafka has migrated the metadata, and \
@@ -31,17 +32,13 @@ pub const BROKERS_MIGRATED: Stage = Stage {
         METADATA_MIGRATED,
         NO_REGISTRATION_LEFT,
     ],
-    notices: &[],
-    step: Some(Milestone { gate: &RUN_KRAFT, brokers: BrokerMode::Kraft, state: ZkMigrationState::Migration }),
+    milestone: Some(Milestone { step: &RUN_KRAFT, brokers: BrokerMode::Kraft, state: ZkMigrationState::Migration }),
 };
 
 pub static RUN_KRAFT: Step = Step {
-    id: "gate:brokers-migrated",
-    step: "restart the brokers in KRaft mode, one at a time",
+    after: Some(&BROKERS_IN_MIGRATION),
     done: &[BROKER_RUNS_KRAFT, NO_UNEXPECTED_BROKER, BROKER_LISTS_OTHERS, BROKERS_KNOWN, NO_BROKER_FORGOTTEN],
-    checks: &[],
     notices: &[MIGRATION_ZNODE_NOT_CHECKED],
-    health: &[BROKERS, CONTROLLERS, ZOOKEEPER],
     turn: Some(Turn {
         done: IN_KRAFT_MODE,
         next: &[turn(
@@ -51,4 +48,5 @@ pub static RUN_KRAFT: Step = Step {
             "{node} must not move to KRaft yet{examples}",
         )],
     }),
+    ..Step::new("restart the brokers in KRaft mode, one at a time")
 };

@@ -1,5 +1,6 @@
 //! The migration is finalized, which can't be undone.
 
+use crate::checks::health::Health;
 use crate::checks::manual_steps::{CONTROLLER_FLAG, NEW_CONFIGURATION, STATE, STATE_RECORDS};
 use crate::checks::remedy::{Remedy, Soak, Targets};
 use crate::checks::scope::Scope::{Controllers, Quorum, Voters};
@@ -7,12 +8,13 @@ use crate::checks::shared::{
     BROKER_IN_EXPECTED_CLUSTER, BROKER_LISTS_OTHERS, BROKERS_KNOWN, CONTROLLERS_KNOWN, NO_BROKER_FORGOTTEN,
     NO_REGISTRATION_LEFT, NO_UNEXPECTED_BROKER, QUORUM_HAS_LEADER, SAME_CLUSTER,
 };
-use crate::checks::step::{BROKERS, CONTROLLERS, Milestone, Stage, Step, Turn, turn};
+use crate::checks::step::{Milestone, Omission, Stage, Step, Turn, turn};
 use crate::checks::zookeeper::MIGRATION_ZNODE_NOT_CHECKED;
 use crate::checks::{Check, Definition, Failure, check};
 use crate::questions::migration::changes::leave_zookeeper;
 use crate::questions::migration::checks::{BROKER_FLAG_OFF, BROKER_RUNS_KRAFT, NO_BROKER_LEFT_OUT};
 use crate::questions::migration::signals::{TURN_TO_FINALIZE, WITHOUT_MIGRATION_FLAG};
+use crate::questions::migration::stages::brokers_migrated::BROKERS_MIGRATED;
 use crate::signals::brokers::ZK_MIGRATION_READY;
 use crate::signals::migration_state::MIGRATION_STATE;
 use crate::signals::values::{BrokerMode, ZkMigrationState};
@@ -90,7 +92,7 @@ pub(crate) const CONTROLLER_FLAG_OFF: Check = check(Definition {
     .irreversible(),
 });
 
-pub const FINALIZED: Stage = Stage {
+pub static FINALIZED: Stage = Stage {
     id: "finalized",
     title: "Migration finalized",
     complete_when: "the migration is finalized, every broker runs KRaft, and no node has the migration flag",
@@ -110,18 +112,14 @@ pub const FINALIZED: Stage = Stage {
         BROKER_FLAG_OFF,
         NO_REGISTRATION_LEFT,
     ],
-    notices: &[],
-    step: Some(Milestone { gate: &FINALIZE, brokers: BrokerMode::Kraft, state: ZkMigrationState::PostMigration }),
+    milestone: Some(Milestone { step: &FINALIZE, brokers: BrokerMode::Kraft, state: ZkMigrationState::PostMigration }),
 };
 
-/// ZooKeeper isn't required, because finalizing is the way out if ZooKeeper is broken.
 pub static FINALIZE: Step = Step {
-    id: "gate:finalized",
-    step: "finalize the migration, which can't be undone",
+    after: Some(&BROKERS_MIGRATED),
     done: &[CONTROLLER_FLAG_OFF, MIGRATION_FINALIZED, SAME_CLUSTER, NO_BROKER_FORGOTTEN],
-    checks: &[],
     notices: &[MIGRATION_ZNODE_NOT_CHECKED],
-    health: &[BROKERS, CONTROLLERS],
+    omits: &[Omission { groups: &[Health::DualWrite], because: "finalizing is the way out if ZooKeeper is broken" }],
     turn: Some(Turn {
         done: WITHOUT_MIGRATION_FLAG,
         next: &[turn(
@@ -131,4 +129,5 @@ pub static FINALIZE: Step = Step {
             "{node} must not leave migration mode yet{examples}",
         )],
     }),
+    ..Step::new("finalize the migration, which can't be undone")
 };

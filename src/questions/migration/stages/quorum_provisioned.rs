@@ -1,6 +1,7 @@
 //! The controllers are set up.
 
 use crate::checks::conditions::{Condition, applies};
+use crate::checks::health::Health;
 use crate::checks::manual_steps::{
     BROKER_CONFIGURATION, CONTROLLER_FLAG, KAFKA_VERSION, MIGRATION_ZNODE, REPLICATION, STATE, STATE_RECORDS, TOPICS,
     ZOOKEEPER_BROKERS,
@@ -12,7 +13,7 @@ use crate::checks::shared::{
     CONTROLLER_ANSWERS, CONTROLLER_VOTES, CONTROLLERS_KNOWN, KEEP_CONTROLLER_DATA, NO_UNEXPECTED_VOTER,
     QUORUM_HAS_LEADER, SAME_CLUSTER, VOTER_CAUGHT_UP, VOTER_HAS_DISK,
 };
-use crate::checks::step::{BROKERS, Milestone, Stage, Step};
+use crate::checks::step::{Milestone, Omission, Stage, Step};
 use crate::checks::zookeeper::MIGRATION_ZNODE_NOT_CHECKED;
 use crate::checks::{Definition, Failure, Severity, check};
 use crate::questions::migration::conditions::{CONTROLLERS_CONFIGURED, MIGRATION_UNFINISHED};
@@ -27,7 +28,7 @@ use crate::signals::topics::ABSENT_BROKERS_WITH_REPLICAS;
 use crate::signals::values::{BrokerMode, ZkMigrationState};
 use crate::signals::zookeeper::MIGRATION_ZNODE_LEFT;
 
-pub const QUORUM_PROVISIONED: Stage = Stage {
+pub static QUORUM_PROVISIONED: Stage = Stage {
     id: "quorum-provisioned",
     title: "KRaft controller quorum provisioned",
     complete_when: "every expected controller is a voter, keeps up with the leader and, until the migration is \
@@ -88,9 +89,8 @@ pub const QUORUM_PROVISIONED: Stage = Stage {
         }),
         SAME_CLUSTER,
     ],
-    notices: &[],
-    step: Some(Milestone {
-        gate: &PROVISION_QUORUM,
+    milestone: Some(Milestone {
+        step: &PROVISION_QUORUM,
         brokers: BrokerMode::Zookeeper,
         state: ZkMigrationState::PreMigration,
     }),
@@ -104,9 +104,6 @@ static CAN_MIGRATE: Condition = Condition {
 };
 
 pub static PROVISION_QUORUM: Step = Step {
-    id: "gate:quorum-provisioned",
-    step: "set up the controllers",
-    done: &[],
     checks: &[
         check(Definition {
             id: "release-can-migrate",
@@ -238,6 +235,6 @@ pub static PROVISION_QUORUM: Step = Step {
         .never("Don't delete /controller, because it belongs to a running broker."),
     ],
     notices: &[BROKER_ID_GENERATED, MIGRATION_ZNODE_NOT_CHECKED],
-    health: &[BROKERS],
-    turn: None,
+    omits: &[Omission { groups: Health::OF_CONTROLLERS, because: "the controllers don't exist yet" }],
+    ..Step::new("set up the controllers")
 };

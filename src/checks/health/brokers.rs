@@ -1,0 +1,45 @@
+//! The brokers run, and know each other.
+
+use crate::checks::manual_steps::BROKERS;
+use crate::checks::scope::Scope::ExpectedBrokers;
+use crate::checks::shared::remedies::{CHECK_BROKER, START_NODE};
+use crate::checks::shared::{BROKER_IN_EXPECTED_CLUSTER, BROKER_LISTS_OTHERS, BROKERS_KNOWN, NO_UNEXPECTED_BROKER};
+use crate::checks::{Check, Definition, Failure, Severity, check};
+use crate::signals::brokers::{ANSWERS_AS_BROKER, LISTED_BY_ALL_BROKERS};
+
+pub(crate) const BROKER_RESPONDS: Check = check(Definition {
+    id: "broker-answers",
+    scope: ExpectedBrokers,
+    assertion: ANSWERS_AS_BROKER.is(true),
+    failure: Failure::Problem(Severity::Error),
+    predicate: "respond",
+    passed: "{node} responds",
+    failed: "{node} is down",
+    unknown: "can't connect to {node}",
+    because: "A step of the migration that starts while a broker is down can be impossible to undo.",
+    source: "ApiVersions",
+    manual_steps: &[BROKERS],
+    remedy: START_NODE,
+});
+
+pub(super) static CHECKS: &[Check] = &[
+    BROKER_RESPONDS,
+    check(Definition {
+        id: "broker-listed",
+        scope: ExpectedBrokers,
+        assertion: LISTED_BY_ALL_BROKERS.is(true),
+        failure: Failure::Symptom(Severity::Error),
+        predicate: "are listed by every broker",
+        passed: "every broker lists {node}",
+        failed: "{node} is running, but not every broker lists it",
+        unknown: "can't tell whether every broker lists {node}",
+        because: "A broker that is missing in a list is fenced or not registered, or the network is split.",
+        source: "Metadata: Brokers; KRaftMetadataCache.scala lists brokers that are not fenced",
+        manual_steps: &[BROKERS],
+        remedy: CHECK_BROKER,
+    }),
+    NO_UNEXPECTED_BROKER,
+    BROKER_LISTS_OTHERS,
+    BROKERS_KNOWN,
+    BROKER_IN_EXPECTED_CLUSTER,
+];

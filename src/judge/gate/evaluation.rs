@@ -1,0 +1,192 @@
+//! Evaluates the checks that decide whether a gate is open.
+
+use crate::checks::Check;
+use crate::checks::scope::Scope;
+use crate::checks::shared::MAY_RESTART;
+use crate::checks::step::Step;
+use crate::checks::stop::{INTERRUPTIONS_CHECKED, MAJORITY_REMAINS, NO_SHARED_PARTITION, NO_TOPIC_INTERRUPTED};
+use crate::judge::check_result::{CheckResult, evaluate_subject, unknown_node, verdict, worst_first};
+use crate::judge::outages::{Outage, outages};
+use crate::judge::question::{GateQuery, Parameter, Steps};
+use crate::judge::summary::stage_clause;
+use crate::probe::snapshot::NodeKind;
+use crate::report::text::clause;
+use crate::report::{FindingStatus, Verdict};
+use crate::signals::process::has_both_roles;
+use crate::signals::stop::stopping;
+use crate::signals::subject::Subject;
+use crate::signals::view::ClusterView;
+
+pub(super) struct GateEvaluation {
+    /// Worst result first.
+    pub(super) results: Vec<CheckResult>,
+    pub(super) outages: Vec<Outage>,
+    /// What the nodes have done, if the step has been taken.
+    pub(super) done: Option<String>,
+    /// False while it is the turn of another node. Then there is nothing to do but to wait.
+    pub(super) is_next: bool,
+    /// The node that stops if the gate is open. It stands for all nodes that stop together.
+    pub(super) stopping: Option<Subject>,
+}
+
+impl GateEvaluation {
+    pub(super) fn new(query: &GateQuery<'_>) -> Self {
+        let view = query.view();
+        let mut evaluation = match query.node() {
+            _ if query.gate.parameter == Parameter::Nodes => evaluate_stop(query),
+            Some(node) if query.gate.parameter.is_member() => evaluate_member(query, node),
+            _ => evaluate_cluster(query, &query.step.requirements(), find_done(query)),
+        };
+        if query.step.controllers_stay_down {
+            evaluation.outages.retain(|outage| !is_of_controller(outage, view));
+        }
+        let is_due = evaluation.is_next && evaluation.done.is_none();
+        evaluation.stopping = query.node().filter(|_| is_due && stops_node(query.step));
+        evaluation.results.extend(evaluation.stopping.into_iter().flat_map(|node| check_interruptions(node, view)));
+        worst_first(&mut evaluation.results);
+        evaluation
+    }
+}
+
+/// For the whole cluster, or for the turn of one node. While another node has its turn, only the guards are evaluated.
+fn evaluate_cluster(query: &GateQuery<'_>, checks: &[&'static Check], done: Option<String>) -> GateEvaluation {
+    let turn = query.node().and_then(|node| evaluate_turn(query.step, node, query.view()));
+    // A problem forbids any restart, so it is reported whichever node is next.
+    let is_next = turn.as_ref().is_none_or(|turn| turn.has_passed() || turn.check.severity().is_some());
+    let mut results = query.evaluator.evaluate(checks.iter().copied().filter(|_| is_next));
+    let done = if let Some(done) = done {
+        (!outweighs_done(&mut results)).then_some(done)
+    } else {
+        if query.nodes.is_empty() {
+            let unread = unread_proofs(query).into_iter();
+            results.extend(unread.filter(|it| checks.iter().all(|check| check.id != it.finding.id)));
+        }
+        results.extend(turn);
+        None
+    };
+    let outages = if is_next { outages(query.view()) } else { Vec::new() };
+    GateEvaluation { results, outages, done, is_next, stopping: None }
+}
+
+/// For a node that joins or leaves. The step's checks are about this node, and the health checks about the others.
+fn evaluate_member(query: &GateQuery<'_>, node: Subject) -> GateEvaluation {
+    let (step, view) = (query.step, query.view());
+    let (of_node, of_others): (Vec<_>, Vec<_>) = step
+        .requirements()
+        .into_iter()
+        .partition(|check| !check.scope.is_singleton() && step.checks.iter().any(|own| own.id == check.id));
+    let GateEvaluation { mut results, mut outages, .. } = evaluate_cluster(query, &of_others, None);
+    let roles = roles(node, view);
+    results.retain(|it| !roles.contains(&it.finding.subject));
+    results.extend(of_node.into_iter().map(|check| evaluate_subject(check, view, node)));
+    let kind = if matches!(node, Subject::Broker(_)) { NodeKind::Broker } else { NodeKind::Controller };
+    outages.retain(|outage| {
+        let closes_gate = results.iter().any(|it| it.closes_gate() && Some(it.finding.subject) == outage.node);
+        !outage.node.is_some_and(|down| roles.contains(&down)) && (outage.kind == kind || closes_gate)
+    });
+    let proofs: Vec<CheckResult> = step.done.iter().map(|check| evaluate_subject(check, view, node)).collect();
+    let done = proofs.first().filter(|_| verdict(&proofs) == Verdict::Complete).map(|it| clause(&it.finding.message));
+    GateEvaluation { results, outages, done, is_next: true, stopping: None }
+}
+
+/// The names of this process. A combined node has two.
+fn roles(node: Subject, view: &ClusterView<'_>) -> Vec<Subject> {
+    match node.id() {
+        Some(id) if has_both_roles(view, id) => vec![Subject::Broker(id), Subject::Controller(id)],
+        _ => vec![node],
+    }
+}
+
+/// For nodes that stop together. Each must be able to stop alone, and the set must keep its partitions and the quorum.
+fn evaluate_stop(query: &GateQuery<'_>) -> GateEvaluation {
+    let (step, view) = (query.step, query.view());
+    let (of_set, of_each): (Vec<_>, Vec<_>) =
+        step.checks.iter().partition(|check| [NO_SHARED_PARTITION.id, MAJORITY_REMAINS.id].contains(&check.id));
+    let known = [Scope::KnownBrokers, Scope::Controllers].map(|scope| scope.resolve(view)).concat();
+    let mut results = Vec::new();
+    for node in query.nodes.iter().copied() {
+        if known.contains(&node) || roles(node, view).len() > 1 {
+            results.extend(of_each.iter().map(|check| evaluate_subject(check, view, node)));
+        } else {
+            results.push(unknown_node(&MAY_RESTART, node));
+        }
+    }
+    results.extend(of_set.into_iter().filter_map(|check| Some(evaluate_subject(check, view, query.node()?))));
+    let of_cluster = step.requirements().into_iter().filter(|check| step.checks.iter().all(|own| own.id != check.id));
+    results.extend(query.evaluator.results(of_cluster));
+    if verdict(&results) == Verdict::Blocked {
+        // What waiting would cure has the same cause, or doesn't matter yet.
+        results.retain(|it| it.finding.status != FindingStatus::NotYet);
+    }
+    GateEvaluation { results, outages: Vec::new(), done: None, is_next: true, stopping: None }
+}
+
+/// The first check of the turn that doesn't pass, or else the last one. `None` if the step is no rolling restart.
+pub(crate) fn evaluate_turn(step: &'static Step, node: Subject, view: &ClusterView<'_>) -> Option<CheckResult> {
+    let (last, others) = step.turn.as_ref()?.next.split_last()?;
+    let failed = others.iter().map(|check| evaluate_subject(check, view, node)).find(|it| !it.has_passed());
+    Some(failed.unwrap_or_else(|| evaluate_subject(last, view, node)))
+}
+
+/// What the node has done, or all nodes, if the gate's last step has been taken.
+fn find_done(query: &GateQuery<'_>) -> Option<String> {
+    let last = if let Steps::Sequence { all, .. } = query.gate.steps { all.last()? } else { query.step };
+    if let Some(node) = query.node() {
+        let is_done = last.turn.as_ref()?.done.read(query.view(), node).is_ok_and(|done| done.value);
+        let check = last.done.first().filter(|_| is_done)?;
+        return Some(clause(&evaluate_subject(check, query.view(), node).finding.message));
+    }
+    if !std::ptr::eq(query.step, last) {
+        return None;
+    }
+    let mut proofs = query.evaluator.results(last.done);
+    worst_first(&mut proofs);
+    let first = proofs.first().filter(|_| verdict(&proofs) == Verdict::Complete)?;
+    Some(
+        stage_clause(last.done, Verdict::Complete, &proofs)
+            .map_or_else(|| clause(&first.finding.message), |it| it.text),
+    )
+}
+
+/// Whether a danger, even a possible one, forbids the answer that the step is done. For a possible danger, only the
+/// doubts remain in `results`, because what the step needed no longer matters.
+fn outweighs_done(results: &mut Vec<CheckResult>) -> bool {
+    if results.iter().any(|it| it.check.is_guard() && it.finding.status == FindingStatus::Blocked) {
+        return true;
+    }
+    let has_doubts = results.iter().any(|it| it.is_doubt);
+    if has_doubts {
+        results.retain(|it| it.is_doubt);
+        for doubt in results {
+            doubt.set_status(FindingStatus::Unknown);
+        }
+    }
+    has_doubts
+}
+
+/// The unknown results in `done`, if they leave open whether the step has been taken. One failure decides that it hasn't.
+fn unread_proofs(query: &GateQuery<'_>) -> Vec<CheckResult> {
+    let mut proofs = query.evaluator.results(query.step.done);
+    let is_decided = proofs.iter().any(|it| it.finding.status < FindingStatus::Unknown);
+    proofs.retain(|it| !is_decided && it.finding.status == FindingStatus::Unknown);
+    proofs
+}
+
+fn is_of_controller(outage: &Outage, view: &ClusterView<'_>) -> bool {
+    let mut controllers = view.probe.nodes_of(NodeKind::Controller);
+    matches!(outage.node, Some(Subject::Controller(_)))
+        || controllers.any(|node| outage.endpoint.as_ref() == Some(&node.endpoint))
+}
+
+fn stops_node(step: &Step) -> bool {
+    step.turn.is_some() || step.checks.iter().any(|check| check.id == MAY_RESTART.id)
+}
+
+/// Every gate that stops a node must know the interrupted topics. With `--without-interruption`, there must be none.
+fn check_interruptions(node: Subject, view: &ClusterView<'_>) -> Vec<CheckResult> {
+    let has_broker = stopping(view, node).iter().any(|id| view.has_broker_role(*id));
+    let are_known = has_broker.then_some(&INTERRUPTIONS_CHECKED);
+    let are_absent = view.declared.without_interruption.then_some(&NO_TOPIC_INTERRUPTED);
+    let results = are_known.into_iter().chain(are_absent).map(|check| evaluate_subject(check, view, node));
+    results.filter(|it| !it.has_passed()).collect()
+}

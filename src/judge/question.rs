@@ -1,0 +1,181 @@
+//! What a subject defines to get a gate, and the arguments with which somebody asks it.
+
+use crate::checks::scope::Scope;
+use crate::checks::step::{Stage, Step};
+use crate::judge::actions::merge_remedies;
+use crate::judge::check_result::evaluate_subject;
+use crate::judge::evaluator::Evaluator;
+use crate::judge::plan::failures;
+use crate::kafka::TargetRelease;
+use crate::probe::snapshot::{Depth, Snapshot};
+use crate::report::Report;
+use crate::report::action::Action;
+use crate::signals::process::has_both_roles;
+use crate::signals::subject::{Member, Subject, dedup_nodes};
+use crate::signals::view::ClusterView;
+
+/// Answers whether a step may be taken now. [`crate::judge::gate`] does everything that the fields don't describe.
+#[derive(Debug)]
+pub struct Gate {
+    /// The name for `wait`, such as `gate:restart`.
+    pub id: &'static str,
+    pub steps: Steps,
+    /// What the operator must do. Only called if the gate is open.
+    pub(crate) actions: fn(&GateQuery<'_>) -> Vec<Action>,
+    pub parameter: Parameter,
+    pub depth: Depth,
+    /// The stage that the step leads to. Reports show how far it is.
+    pub stage: Option<&'static Stage>,
+    /// Adds to the finished report what no check can express.
+    pub(crate) amend: Option<fn(Report, &GateQuery<'_>) -> Report>,
+    /// The gate that answers instead if the node is both broker and controller.
+    pub(crate) for_combined_node: Option<&'static Self>,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub enum Steps {
+    One(&'static Step),
+    /// `choose` returns the variant that fits the cluster and the node. `explain` describes the first one.
+    Variants {
+        all: &'static [&'static Step],
+        choose: ChooseStep,
+    },
+    /// `choose` returns the step that is due. The gate is only done after the last one.
+    Sequence {
+        text: &'static str,
+        all: &'static [&'static Step],
+        choose: ChooseStep,
+    },
+}
+
+type ChooseStep = fn(&ClusterView<'_>, Option<Subject>) -> &'static Step;
+
+/// What a gate is about, besides the cluster.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Parameter {
+    None,
+    /// The whole cluster, or with `--only` the turn of one of these nodes.
+    Turn(Scope),
+    /// Like `Turn` for all nodes, with the new release in `--to`.
+    Release,
+    /// The nodes in `--only`, which stop together. Guards don't apply, because a restart can be their remedy.
+    Nodes,
+    /// A controller, which can be new or gone. Health checks are about the other nodes.
+    Controller,
+    /// Like `Controller`, for a broker.
+    Broker,
+}
+
+#[derive(Debug, Clone, Default)]
+pub struct Arguments {
+    /// From `--only`.
+    pub nodes: Vec<Subject>,
+    /// For [`Parameter::Controller`] and [`Parameter::Broker`].
+    pub member: Option<Member>,
+    /// From `--to`.
+    pub to: Option<TargetRelease>,
+}
+
+/// A gate that is being asked about one snapshot.
+pub(crate) struct GateQuery<'a> {
+    pub(crate) gate: &'static Gate,
+    pub(crate) step: &'static Step,
+    /// Empty for the whole cluster.
+    pub(crate) nodes: Vec<Subject>,
+    pub(crate) snapshot: &'a Snapshot,
+    pub(crate) evaluator: Evaluator<'a>,
+}
+
+impl Gate {
+    /// A gate for the whole cluster.
+    pub(crate) const fn new(id: &'static str, steps: Steps, actions: fn(&GateQuery<'_>) -> Vec<Action>) -> Self {
+        let (parameter, depth) = (Parameter::None, Depth::Health);
+        Self { id, steps, actions, parameter, depth, stage: None, amend: None, for_combined_node: None }
+    }
+
+    /// The name for `gate`.
+    pub fn name(&self) -> &'static str {
+        self.id.trim_start_matches("gate:")
+    }
+
+    /// What the gate allows, as it follows `you can`.
+    pub fn purpose(&self) -> String {
+        let text = match self.steps {
+            Steps::Sequence { text, .. } => text,
+            _ => self.steps.all().first().map_or("", |step| step.text),
+        };
+        text.replace("{node}", if self.parameter == Parameter::Broker { "a broker" } else { "a controller" })
+    }
+}
+
+impl Steps {
+    pub fn all(&self) -> &[&'static Step] {
+        match self {
+            Self::One(step) => std::slice::from_ref(step),
+            Self::Variants { all, .. } | Self::Sequence { all, .. } => all,
+        }
+    }
+}
+
+impl Parameter {
+    /// Whether `--only` can name this kind of node.
+    pub fn accepts_only(self, node: Subject) -> bool {
+        match self {
+            Self::Turn(scope) => scope.includes(node),
+            Self::Release | Self::Nodes => Scope::Nodes.includes(node),
+            Self::None | Self::Controller | Self::Broker => false,
+        }
+    }
+
+    /// Whether the node follows the name of the gate on the command line.
+    pub fn is_member(self) -> bool {
+        matches!(self, Self::Controller | Self::Broker)
+    }
+}
+
+impl<'a> GateQuery<'a> {
+    pub(crate) fn new(gate: &'static Gate, arguments: &Arguments, snapshot: &'a Snapshot) -> Self {
+        let mut evaluator = Evaluator::new(snapshot);
+        let view = &mut evaluator.view;
+        let member = arguments.member.as_ref();
+        let is_combined = member.is_some_and(|member| has_both_roles(view, member.id));
+        let gate = gate.for_combined_node.filter(|_| is_combined).unwrap_or(gate);
+        let mut nodes = match member {
+            Some(member) if gate.parameter == Parameter::Broker => vec![Subject::Broker(member.id)],
+            Some(member) => vec![Subject::Controller(member.id)],
+            None => arguments.nodes.clone(),
+        };
+        dedup_nodes(&mut nodes);
+        view.upgrade_to = arguments.to;
+        view.new_address = member.and_then(|member| member.endpoint.clone());
+        if nodes.len() > 1 {
+            view.stopping_together = nodes.iter().filter_map(|node| node.id()).collect();
+        }
+        let step = match gate.steps {
+            Steps::One(step) => step,
+            Steps::Variants { choose, .. } | Steps::Sequence { choose, .. } => choose(view, nodes.first().copied()),
+        };
+        Self { gate, step, nodes, snapshot, evaluator }
+    }
+
+    pub(crate) fn view(&self) -> &ClusterView<'a> {
+        &self.evaluator.view
+    }
+
+    /// `None` if the question is about the whole cluster. Of several nodes, the first one stands for all.
+    pub(crate) fn node(&self) -> Option<Subject> {
+        self.nodes.first().copied()
+    }
+
+    /// The remedies of the checks in `done` that still fail, for all nodes or only for the one in the question.
+    pub(crate) fn remaining_actions(&self) -> Vec<Action> {
+        let results = match self.node() {
+            Some(node) => {
+                let checks = self.step.done.iter().filter(|check| check.scope.includes(node));
+                checks.map(|check| evaluate_subject(check, self.view(), node)).collect()
+            }
+            None => self.evaluator.results(self.step.done),
+        };
+        merge_remedies(failures(&results), self.view())
+    }
+}
