@@ -15,17 +15,3 @@ pub mod render;
 pub mod report;
 pub mod signals;
 pub mod simulator;
-
-// Shared with tests/suite.
-#[cfg(test)]
-extern crate self as kraft_check;
-#[cfg(test)]
-use testing::{answers, random, recordings};
-
-#[cfg(test)]
-#[expect(dead_code, reason = "tests/suite uses the rest")]
-mod testing {
-    pub(crate) mod answers;
-    pub(crate) mod random;
-    pub(crate) mod recordings;
-}

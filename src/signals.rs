@@ -23,8 +23,6 @@ pub mod releases;
 pub mod rollback_step;
 pub mod stop;
 pub mod subject;
-#[cfg(test)]
-mod tests;
 pub mod topics;
 pub(crate) mod truth;
 pub mod turn;

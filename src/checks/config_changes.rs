@@ -2,9 +2,6 @@
 //!
 //! Values come from the nodes' own configurations, never from the command line.
 
-#[cfg(test)]
-mod tests;
-
 use std::collections::BTreeMap;
 
 use crate::checks::remedy::ConfigChange;
@@ -45,7 +42,7 @@ fn is_set(configs: &Configs, name: &str) -> bool {
 }
 
 /// For a controller that lacks settings of the brokers.
-pub(crate) fn add_settings(view: &ClusterView<'_>, controller: Subject) -> ConfigChange {
+pub fn add_settings(view: &ClusterView<'_>, controller: Subject) -> ConfigChange {
     let missing = differences(view, controller).unwrap_or_default().into_iter().filter(|it| it.is_missing);
     let settings: Vec<&BrokerSetting<'_>> = missing.map(|it| it.broker).collect();
     let mut effects: Vec<String> = settings.iter().map(|it| it.setting.effect.to_owned()).collect();
@@ -66,7 +63,7 @@ pub(crate) fn cluster_id_option(view: &ClusterView<'_>) -> String {
 }
 
 /// For a ZooKeeper broker that enters migration mode.
-pub(crate) fn enter_migration_mode(view: &ClusterView<'_>, broker: Subject) -> ConfigChange {
+pub fn enter_migration_mode(view: &ClusterView<'_>, broker: Subject) -> ConfigChange {
     let member = quorum_member(view);
     let listener = member.and_then(controller_listener);
     let (quorum_property, quorum) = quorum_addresses(view, member);
@@ -114,7 +111,7 @@ pub(crate) fn replace_unknown_authorizer(change: &mut ConfigChange, old: &str, n
 }
 
 /// For a controller without the migration flag, before the migration is finalized.
-pub(crate) fn restore_migration_flag(view: &ClusterView<'_>, controller: Subject) -> ConfigChange {
+pub fn restore_migration_flag(view: &ClusterView<'_>, controller: Subject) -> ConfigChange {
     let zookeeper = configurations(view).find_map(|configs| configs.value(ZOOKEEPER));
     let set = [(MIGRATION_FLAG, Some("true".to_owned())), (ZOOKEEPER, zookeeper.map(ToOwned::to_owned))];
     let mut change = ConfigChange { set: BTreeMap::from(set), ..ConfigChange::default() };

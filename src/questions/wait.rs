@@ -5,8 +5,6 @@
 pub mod addresses;
 pub mod event;
 pub mod movement;
-#[cfg(test)]
-mod tests;
 
 use std::time::Duration;
 
@@ -19,14 +17,14 @@ use crate::report::{Report, Verdict, exit};
 /// The default pause between two probes.
 pub const INTERVAL: Duration = Duration::from_secs(1);
 /// The default pause in clusters with more than [`SMALL_CLUSTER_MAX`] nodes.
-const LARGE_CLUSTER_INTERVAL: Duration = Duration::from_secs(5);
+pub const LARGE_CLUSTER_INTERVAL: Duration = Duration::from_secs(5);
 const SMALL_CLUSTER_MAX: usize = 20;
 /// The default pause while the next probe can be the first complete one.
-const SHORT_PAUSE: Duration = Duration::from_millis(500);
+pub const SHORT_PAUSE: Duration = Duration::from_millis(500);
 /// The short pause lasts at least as long as this many probes, so that a slow cluster gets no more load.
 const PROBES_PER_PAUSE: u32 = 5;
 /// The longest backoff while no node responds. A longer `--interval` takes precedence.
-const BACK_OFF_MAX: Duration = Duration::from_secs(5);
+pub const BACK_OFF_MAX: Duration = Duration::from_secs(5);
 /// In intervals. A longer gap between two probes restarts the stable time.
 const GAP_INTERVALS: u32 = 3;
 /// The tolerance for late wake-ups on a busy machine. Longer delays don't count as stable time.

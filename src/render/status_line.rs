@@ -2,9 +2,6 @@
 //!
 //! ASCII only, so that every character takes one column in all locales, fonts and serial consoles.
 
-#[cfg(test)]
-mod tests;
-
 use std::time::Duration;
 
 use crate::questions::wait::Rules;

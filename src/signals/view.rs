@@ -35,7 +35,7 @@ pub struct ClusterView<'a> {
     /// only while the voters are unknown, because replaced controllers stay registered.
     pub(crate) expected_controllers: BTreeSet<NodeId>,
     /// Declared, voting and responding controllers. While the voters are unknown, every probed controller counts.
-    pub(crate) known_controllers: BTreeSet<NodeId>,
+    pub known_controllers: BTreeSet<NodeId>,
     pub(crate) earlier: Option<Box<ClusterView<'a>>>,
     /// From `--to`.
     pub(crate) upgrade_to: Option<TargetRelease>,
@@ -133,7 +133,7 @@ impl<'a> ClusterView<'a> {
     }
 
     /// The subject is `None` if the node id of the endpoint is unknown.
-    pub(crate) fn nodes(&self) -> impl Iterator<Item = (Option<Subject>, &'a Node)> {
+    pub fn nodes(&self) -> impl Iterator<Item = (Option<Subject>, &'a Node)> {
         let NodeIndex { brokers, controllers, unidentified } = &self.index;
         let brokers =
             brokers.iter().flat_map(|(id, nodes)| nodes.iter().map(|node| (Some(Subject::Broker(*id)), *node)));

@@ -4,7 +4,8 @@ use std::path::Path;
 use std::process::Command;
 use std::{env, fs, process};
 
-use crate::programs::{on_path, project};
+use support::programs::on_path;
+use support::project;
 
 const DATABASE: &str = "https://github.com/RustSec/advisory-db";
 

@@ -6,8 +6,9 @@ use std::path::Path;
 use std::process::Command;
 
 use serde_json::Value;
+use support::programs::{ansible, example, on_path, python};
+use support::project;
 
-use crate::programs::{ansible, example, on_path, project, python};
 use crate::recorded::{BLOCKED, COMPLETE, NOT_YET, Ran, Recorded, UNKNOWN};
 
 const SAFE: &str = "docs/recipes/ansible.yml";

@@ -4,7 +4,9 @@ use std::net::TcpListener;
 use std::process::{Command, Output};
 use std::{fs, thread};
 
-use crate::programs::{on_path, project};
+use support::programs::on_path;
+use support::project;
+
 use crate::stores::Folder;
 
 /// Two releases with the files that the script installs.

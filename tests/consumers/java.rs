@@ -7,8 +7,8 @@ use std::thread;
 
 use fastrand::Rng;
 use kraft_check::kafka::client_properties::java_properties::{latin1, parse};
-
-use crate::programs::{on_path, project};
+use support::programs::on_path;
+use support::project;
 
 const FILES: usize = 20_000;
 /// Repeats a run with the same seed: `KRAFT_CHECK_SEED=1 cargo test --test consumers java`.

@@ -4,8 +4,9 @@ use std::process::Command;
 
 use kraft_check::report::exit::EXITS;
 use serde_json::Value;
+use support::programs::ansible;
+use support::project;
 
-use crate::programs::{ansible, project};
 use crate::recorded::Recorded;
 
 const RECIPE: &str = "docs/recipes/kubernetes.yml";

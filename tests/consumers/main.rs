@@ -17,8 +17,4 @@ mod shell;
 mod stores;
 mod tls_logins;
 
-mod programs;
-#[expect(dead_code, reason = "tests/suite uses the rest")]
-#[path = "../../src/testing/random.rs"]
-mod random;
 mod recorded;

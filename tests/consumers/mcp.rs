@@ -3,8 +3,9 @@
 use std::process::Command;
 
 use serde_json::{Value, json};
+use support::programs::{mcp_inspector, python};
+use support::project;
 
-use crate::programs::{mcp_inspector, project, python};
 use crate::recorded::{Ran, Recorded};
 use crate::shell::HeldSimulation;
 

@@ -7,7 +7,9 @@ use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 use std::{fs, thread};
 
-use crate::programs::{example, nagios, on_path, project};
+use support::programs::{example, nagios, on_path};
+use support::project;
+
 use crate::recorded::{BLOCKED, COMPLETE, NOT_YET, Ran, Recorded, UNKNOWN, recording};
 use crate::shell::HeldSimulation;
 

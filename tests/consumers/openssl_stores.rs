@@ -6,8 +6,8 @@ use kraft_check::kafka::security::tls::{Store, TlsConfigError, client_config};
 use proptest::prelude::*;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
+use support::random::config;
 
-use crate::random::config;
 use crate::stores::{Folder, PASSWORD, own, settings};
 
 fn folder(name: &str) -> Folder {

@@ -6,7 +6,9 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 use std::{fs, thread};
 
-use crate::programs::{project, prometheus};
+use support::programs::prometheus;
+use support::project;
+
 use crate::recorded::{BLOCKED, COMPLETE, Recorded, UNKNOWN, recording};
 
 const RULES: &str = "docs/recipes/prometheus.yml";

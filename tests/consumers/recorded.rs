@@ -7,7 +7,7 @@ use std::process::{Command, Output};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::{env, fs};
 
-use crate::programs::project;
+use support::project;
 
 pub(crate) const NOT_YET: &str = "3.9.2/forward/09-one-broker-on-kraft";
 pub(crate) const UNKNOWN: &str = "3.9.2/forward/11-a-kraft-broker-stopped";

@@ -6,9 +6,9 @@ use std::process::Command;
 use kraft_check::kafka::model::{Configs, STATIC_BROKER_CONFIG};
 use kraft_check::kafka::releases::changed_settings::{Effect, changes};
 use kraft_check::kafka::releases::{Minor, minor};
-
-use crate::programs::{cache_folder, on_path, project};
-use crate::random::{cases, seed};
+use support::programs::{cache_folder, on_path};
+use support::project;
+use support::random::{cases, seed};
 
 /// The installed release, and the next one. `tests/install.sh` downloads them.
 const UPGRADES: [(&str, &str); 7] = [

@@ -8,7 +8,9 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use crate::programs::{example, on_path, project};
+use support::programs::{example, on_path};
+use support::project;
+
 use crate::recorded::Recorded;
 
 const KRAFT_CHECK: &str = env!("CARGO_BIN_EXE_kraft-check");

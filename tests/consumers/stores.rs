@@ -14,8 +14,8 @@ use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::server::ResolvesServerCertUsingSni;
 use rustls::sign::CertifiedKey;
 use rustls::{ClientConfig, ClientConnection, ServerConfig, ServerConnection, SignatureScheme};
-
-use crate::programs::{on_path, project};
+use support::programs::on_path;
+use support::project;
 
 pub(crate) const PASSWORD: &str = "hushhush";
 const KEY_PASSWORD: &str = "hushhush-of-the-key";

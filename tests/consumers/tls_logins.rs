@@ -5,7 +5,9 @@ use std::io::{BufRead, BufReader, Write};
 use std::path::Path;
 use std::process::{Child, ChildStdout, Command, Stdio};
 
-use crate::programs::{cache_folder, on_path, project};
+use support::programs::{cache_folder, on_path};
+use support::project;
+
 use crate::stores::Folder;
 
 const BOUNCY_CASTLE: &str = "/usr/share/java/bcprov.jar";

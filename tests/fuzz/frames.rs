@@ -3,10 +3,6 @@
 
 #![no_main]
 
-#[path = "../../src/kafka/protocol/tests/apis.rs"]
-mod apis;
-#[path = "../../src/kafka/protocol/tests/fetches.rs"]
-mod fetches;
 mod memory;
 
 use std::path::PathBuf;

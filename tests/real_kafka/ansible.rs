@@ -6,10 +6,12 @@ use std::thread::sleep;
 use std::time::Duration;
 use std::{env, fs};
 
+use support::programs::ansible;
+use support::project;
+
 use crate::KAFKA;
-use crate::cluster::{Cluster, SMALLEST, Shape};
-use crate::distribution::Distribution;
-use crate::programs::{ansible, project};
+use crate::harness::cluster::{Cluster, SMALLEST, Shape};
+use crate::harness::distribution::Distribution;
 use crate::sidecar::{command, nodes, owners, prepare};
 use crate::verdicts::{ask, whole, without};
 
@@ -46,7 +48,7 @@ fn playbook_migrates_to_kraft_and_stops_if_a_broker_stays_down() {
     assert_eq!(ask("finalized", &whole(&cluster))["exit_code"], 0);
     assert_eq!(owners(&nodes), owners_before, "the properties files have another owner, mode or place");
 
-    crate::ask::create_placed_topics(cluster.endpoint(1), &[("solo".to_owned(), vec![vec![2]], None)])
+    crate::harness::ask::create_placed_topics(cluster.endpoint(1), &[("solo".to_owned(), vec![vec![2]], None)])
         .expect("a topic");
     cluster.await_topics(&[("solo", 1)]);
     assert_eq!(

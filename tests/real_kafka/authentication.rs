@@ -4,14 +4,15 @@ use std::net::SocketAddr;
 use std::path::Path;
 
 use serde_json::Value;
+use support::errors::errors;
 
-use crate::cluster::{Cluster, SMALLEST, Shape};
-use crate::distribution::Distribution;
-use crate::errors::errors;
-use crate::security::certificates::Form;
-use crate::security::clients::Client;
+use crate::KAFKA;
+use crate::harness::cluster::{Cluster, SMALLEST, Shape};
+use crate::harness::distribution::Distribution;
+use crate::harness::security::certificates::Form;
+use crate::harness::security::clients::Client;
+use crate::harness::tools;
 use crate::verdicts::{controllers, run};
-use crate::{KAFKA, tools};
 
 #[test]
 fn every_login_method_works_and_failures_are_explained() {

@@ -1,8 +1,8 @@
 //! Rolls a migration back from KRaft brokers to plain ZooKeeper, then migrates again.
 
-use crate::cluster::{Cluster, SMALLEST, Shape};
-use crate::distribution::Distribution;
-use crate::node::{BrokerMode, ControllerMode};
+use crate::harness::cluster::{Cluster, SMALLEST, Shape};
+use crate::harness::distribution::Distribution;
+use crate::harness::node::{BrokerMode, ControllerMode};
 use crate::verdicts::Verdict::{Complete, NotYet, Unknown};
 use crate::verdicts::{Expected, PhaseTable, whole};
 use crate::{KAFKA, MIGRATION, POST_MIGRATION};

@@ -9,10 +9,11 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
-use crate::cluster::{Cluster, SMALLEST, Shape};
-use crate::distribution::Distribution;
-use crate::node::BrokerMode;
-use crate::{KAFKA, ask, membership, settings, tools};
+use crate::harness::cluster::{Cluster, SMALLEST, Shape};
+use crate::harness::distribution::Distribution;
+use crate::harness::node::BrokerMode;
+use crate::harness::{ask, settings, tools};
+use crate::{KAFKA, membership};
 
 const RECORDS: u32 = 5_000;
 /// For the cluster to become healthy after a restart, and for Kafka to migrate the metadata.

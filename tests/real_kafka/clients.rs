@@ -8,14 +8,16 @@ use std::time::{Duration, Instant};
 use std::{fs, thread};
 
 use serde_json::{Value, json};
+use support::programs::{cache_folder, python};
+use support::project;
 
-use crate::cluster::{Cluster, SMALLEST, Shape};
-use crate::distribution::{Distribution, client_class_path, need};
-use crate::exporter::Flavour;
-use crate::jvm::{Jvm, java, mortal};
-use crate::programs::{cache_folder, project, python};
+use crate::KAFKA;
+use crate::harness::by_hand;
+use crate::harness::cluster::{Cluster, SMALLEST, Shape};
+use crate::harness::distribution::{Distribution, client_class_path, need};
+use crate::harness::exporter::Flavour;
+use crate::harness::jvm::{Jvm, java, mortal};
 use crate::verdicts::run;
-use crate::{KAFKA, by_hand};
 
 const SOURCES: &str = "tests/real_kafka/old_clients";
 const LIMIT: Duration = Duration::from_secs(40);

@@ -5,11 +5,12 @@
 use std::thread::sleep;
 use std::time::Duration;
 
-use crate::cluster::{Cluster, SMALLEST, Shape};
-use crate::distribution::Distribution;
-use crate::node::{BrokerMode, ControllerMode};
+use crate::harness::cluster::{Cluster, SMALLEST, Shape};
+use crate::harness::distribution::Distribution;
+use crate::harness::node::{BrokerMode, ControllerMode};
+use crate::verdicts;
 use crate::verdicts::Verdict::{Complete, NotYet, Unknown};
-use crate::verdicts::{self, Expected, LATER, MIGRATES_METADATA, PhaseTable, STAGES, ask, waits, waits_for, whole};
+use crate::verdicts::{Expected, LATER, MIGRATES_METADATA, PhaseTable, STAGES, ask, waits, waits_for, whole};
 use crate::waiting::assert_wait_ends_without_progress;
 use crate::{KAFKA, MIGRATION, PRE_MIGRATION};
 

@@ -8,11 +8,12 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
+use crate::KAFKA;
 use crate::by_actions::{asked, kraft_check, run_commands};
-use crate::cluster::{Cluster, SMALLEST, Shape};
-use crate::distribution::Distribution;
+use crate::harness::cluster::{Cluster, SMALLEST, Shape};
+use crate::harness::distribution::Distribution;
+use crate::harness::{ask as client, tools};
 use crate::membership::ask;
-use crate::{KAFKA, ask as client, tools};
 
 const RECORDS: u32 = 1_000;
 const PATIENCE: Duration = Duration::from_mins(1);

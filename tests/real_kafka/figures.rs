@@ -5,9 +5,9 @@ use std::time::Duration;
 use std::{env, fs, thread};
 
 use crate::KAFKA;
-use crate::cluster::{Cluster, SMALLEST, Shape};
-use crate::distribution::Distribution;
-use crate::node::BrokerMode;
+use crate::harness::cluster::{Cluster, SMALLEST, Shape};
+use crate::harness::distribution::Distribution;
+use crate::harness::node::BrokerMode;
 
 /// Every broker runs KRaft, and no controller is finalized.
 ///

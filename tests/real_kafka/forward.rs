@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::cluster::{Cluster, SMALLEST, Shape};
-use crate::distribution::Distribution;
-use crate::node::{BrokerMode, ControllerMode};
+use crate::harness::cluster::{Cluster, SMALLEST, Shape};
+use crate::harness::distribution::Distribution;
+use crate::harness::node::{BrokerMode, ControllerMode};
 use crate::sampling::ask_without_log;
 use crate::verdicts::Verdict::{Complete, NotYet, Unknown};
 use crate::verdicts::{Expected, PhaseTable, STAGES, Verdict, ask, findings, whole, without};

@@ -5,11 +5,12 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
-use crate::cluster::{Cluster, SMALLEST, Shape};
-use crate::distribution::Distribution;
-use crate::node::{BrokerMode, ZOOKEEPER};
+use crate::harness::cluster::{Cluster, SMALLEST, Shape};
+use crate::harness::distribution::Distribution;
+use crate::harness::node::{BrokerMode, ZOOKEEPER};
+use crate::harness::{ask, tools};
 use crate::verdicts::{run, whole, without};
-use crate::{KAFKA, MIGRATION, ask, tools};
+use crate::{KAFKA, MIGRATION};
 
 /// Longer than `zookeeper.session.timeout.ms` of the nodes.
 const SESSION_EXPIRES: Duration = Duration::from_secs(9);

@@ -1,8 +1,8 @@
 //! Safety checks on real clusters. Each dangerous condition blocks every stage until it is resolved.
 
-use crate::cluster::{Cluster, SMALLEST, Shape};
-use crate::distribution::Distribution;
-use crate::node::{BrokerMode, ControllerMode};
+use crate::harness::cluster::{Cluster, SMALLEST, Shape};
+use crate::harness::distribution::Distribution;
+use crate::harness::node::{BrokerMode, ControllerMode};
 use crate::verdicts::Verdict::{Blocked, Complete, NotYet};
 use crate::verdicts::{Expected, LATER, PhaseTable, STAGES, ask, brokers, by_id, findings, run, waits, whole};
 use crate::{KAFKA, MIGRATION, POST_MIGRATION};

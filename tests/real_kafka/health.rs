@@ -5,13 +5,14 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
-use crate::ask;
-use crate::cluster::{Cluster, SMALLEST, Shape};
-use crate::distribution::Distribution;
-use crate::node::{BrokerMode, ControllerMode};
+use crate::harness::ask;
+use crate::harness::cluster::{Cluster, SMALLEST, Shape};
+use crate::harness::distribution::Distribution;
+use crate::harness::node::{BrokerMode, ControllerMode};
+use crate::harness::tools;
+use crate::harness::tools::Move;
 use crate::node_identity::{assert_silent_broker_is_expected, verdicts_by_addresses};
 use crate::record::{Recordings, Snapshot};
-use crate::tools::{self, Move};
 use crate::verdicts::Verdict::{Complete, NotYet};
 use crate::verdicts::{brokers, findings, run, whole};
 use crate::{KAFKA, MIGRATION, POST_MIGRATION};

@@ -6,11 +6,12 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
-use crate::cluster::{Cluster, SMALLEST, Shape};
-use crate::distribution::Distribution;
-use crate::node::BrokerMode;
+use crate::harness::ask;
+use crate::harness::cluster::{Cluster, SMALLEST, Shape};
+use crate::harness::distribution::Distribution;
+use crate::harness::node::BrokerMode;
 use crate::verdicts::{run, whole};
-use crate::{KAFKA, MIGRATION, ask};
+use crate::{KAFKA, MIGRATION};
 
 /// Name, replicas and `min.insync.replicas`.
 const TOPICS: [(&str, i16, i32); 5] =

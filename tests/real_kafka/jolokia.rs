@@ -6,9 +6,9 @@ use std::net::SocketAddr;
 use std::path::Path;
 
 use crate::KAFKA;
-use crate::cluster::{Cluster, SMALLEST, Shape};
-use crate::distribution::Distribution;
-use crate::node::BrokerMode;
+use crate::harness::cluster::{Cluster, SMALLEST, Shape};
+use crate::harness::distribution::Distribution;
+use crate::harness::node::BrokerMode;
 use crate::sampling::ask_without_log;
 use crate::verdicts::Verdict::{Complete, NotYet};
 use crate::verdicts::{STAGES, Verdict, brokers, controllers};

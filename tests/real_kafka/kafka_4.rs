@@ -1,9 +1,9 @@
 //! Kafka 4, which has neither ZooKeeper support nor a migration state.
 //! It is fine for new and finalized clusters. Before that, a Kafka 4 controller blocks every stage.
 
-use crate::cluster::{Cluster, SMALLEST, Shape};
-use crate::distribution::Distribution;
-use crate::node::{BrokerMode, ControllerMode};
+use crate::harness::cluster::{Cluster, SMALLEST, Shape};
+use crate::harness::distribution::Distribution;
+use crate::harness::node::{BrokerMode, ControllerMode};
 use crate::verdicts::Verdict::{Blocked, Complete};
 use crate::verdicts::{Expected, PhaseTable, STAGES, ask, by_id, findings, whole};
 use crate::{KAFKA, POST_MIGRATION};

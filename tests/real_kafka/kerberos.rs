@@ -12,10 +12,10 @@ use serde_json::Value;
 
 use crate::KAFKA;
 use crate::by_actions::edited;
-use crate::distribution::Distribution;
-use crate::jvm::Jvm;
-use crate::ports::Ports;
-use crate::security::kdc::Kdc;
+use crate::harness::distribution::Distribution;
+use crate::harness::jvm::Jvm;
+use crate::harness::ports::Ports;
+use crate::harness::security::kdc::Kdc;
 
 pub(crate) const MODULE: &str = "com.sun.security.auth.module.Krb5LoginModule required";
 const PATIENCE: Duration = Duration::from_mins(1);

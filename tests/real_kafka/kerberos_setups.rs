@@ -11,12 +11,12 @@ use std::{env, fs, process};
 use serde_json::Value;
 
 use crate::KAFKA;
-use crate::distribution::Distribution;
-use crate::jvm::Jvm;
+use crate::harness::distribution::Distribution;
+use crate::harness::jvm::Jvm;
+use crate::harness::ports::Ports;
+use crate::harness::security::kdc::{Kdc, program, run};
+use crate::harness::security::samba::{PASSWORD, Samba};
 use crate::kerberos::{LOGGING, MODULE};
-use crate::ports::Ports;
-use crate::security::kdc::{Kdc, program, run};
-use crate::security::samba::{PASSWORD, Samba};
 
 const PATIENCE: Duration = Duration::from_mins(2);
 const JVM_OPTIONS: [&str; 2] = ["-Djava.security.auth.login.config=jaas.conf", "-Djava.security.krb5.conf=krb5.conf"];

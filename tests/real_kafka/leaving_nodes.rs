@@ -3,9 +3,9 @@
 use serde_json::Value;
 
 use crate::KAFKA;
-use crate::distribution::Distribution;
 use crate::everyday::ids;
-use crate::lab::{Lab, Quorum};
+use crate::harness::distribution::Distribution;
+use crate::harness::lab::{Lab, Quorum};
 
 const COMBINED: [i32; 3] = [1, 2, 3];
 

@@ -5,10 +5,10 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::thread::{self, sleep};
 use std::time::{Duration, Instant};
 
-use crate::ask;
-use crate::cluster::{Cluster, SMALLEST, Shape};
-use crate::distribution::Distribution;
-use crate::node::BrokerMode;
+use crate::harness::ask;
+use crate::harness::cluster::{Cluster, SMALLEST, Shape};
+use crate::harness::distribution::Distribution;
+use crate::harness::node::BrokerMode;
 use crate::record::Snapshot;
 use crate::sampling::probe_while;
 use crate::verdicts::Verdict::{Complete, NotYet, Unknown};

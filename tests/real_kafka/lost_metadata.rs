@@ -4,11 +4,11 @@ use std::fs;
 use std::path::Path;
 
 use crate::KAFKA;
-use crate::cluster::{Cluster, SMALLEST, Shape};
-use crate::distribution::Distribution;
 use crate::everyday::{ids, is_yes, until};
+use crate::harness::cluster::{Cluster, SMALLEST, Shape};
+use crate::harness::distribution::Distribution;
+use crate::harness::tools;
 use crate::membership::ask;
-use crate::tools;
 
 const RECORDS: u32 = 100;
 const METADATA: &str = "data/__cluster_metadata-0";

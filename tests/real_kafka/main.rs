@@ -41,34 +41,25 @@ mod versions;
 mod waiting;
 mod zookeeper_outages;
 
-// Test harness.
-mod ask;
-mod by_hand;
-mod class_archive;
-mod cluster;
-#[path = "../suite/support/decoded.rs"]
-mod decoded;
-mod distribution;
-#[path = "../suite/support/errors.rs"]
-mod errors;
-mod exporter;
-mod jvm;
-mod lab;
-mod node;
-mod ports;
-#[expect(dead_code, reason = "tests/consumers uses the rest")]
-#[path = "../consumers/programs.rs"]
-mod programs;
-mod properties;
-#[path = "../suite/support/secrets.rs"]
-mod secrets;
-mod security;
-mod settings;
-mod tools;
-#[path = "../suite/support/verify_page.rs"]
-mod verify_page;
-mod waiter;
-mod zookeeper;
+/// Starts clusters, and queries them without kraft-check.
+mod harness {
+    pub(crate) mod ask;
+    pub(crate) mod by_hand;
+    pub(crate) mod class_archive;
+    pub(crate) mod cluster;
+    pub(crate) mod distribution;
+    pub(crate) mod exporter;
+    pub(crate) mod jvm;
+    pub(crate) mod lab;
+    pub(crate) mod node;
+    pub(crate) mod ports;
+    pub(crate) mod properties;
+    pub(crate) mod security;
+    pub(crate) mod settings;
+    pub(crate) mod tools;
+    pub(crate) mod waiter;
+    pub(crate) mod zookeeper;
+}
 
 /// The newest 3.9 release.
 const KAFKA: &str = "3.9.2";

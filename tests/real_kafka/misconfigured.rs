@@ -4,9 +4,9 @@
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use crate::cluster::{Cluster, SMALLEST, Shape, Voters};
-use crate::distribution::Distribution;
-use crate::node::{BrokerMode, ControllerMode};
+use crate::harness::cluster::{Cluster, SMALLEST, Shape, Voters};
+use crate::harness::distribution::Distribution;
+use crate::harness::node::{BrokerMode, ControllerMode};
 use crate::sampling::ask_without_log;
 use crate::verdicts::Verdict::{Complete, NotYet, Unknown};
 use crate::verdicts::{

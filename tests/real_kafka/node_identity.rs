@@ -5,9 +5,9 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use crate::KAFKA;
-use crate::cluster::{Cluster, SMALLEST, Shape};
-use crate::distribution::Distribution;
-use crate::exporter::Flavour;
+use crate::harness::cluster::{Cluster, SMALLEST, Shape};
+use crate::harness::distribution::Distribution;
+use crate::harness::exporter::Flavour;
 use crate::sampling::ask_without_log;
 use crate::verdicts::Verdict::{Blocked, Complete, NotYet, Unknown};
 use crate::verdicts::{Expected, PhaseTable, STAGES, Verdict, ask, brokers, controllers, findings, whole};

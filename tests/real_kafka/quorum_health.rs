@@ -5,11 +5,12 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
-use crate::cluster::{Cluster, SMALLEST, Shape, Voters};
-use crate::distribution::Distribution;
+use crate::KAFKA;
 use crate::gates::{assert_problem, exit, until};
+use crate::harness::ask;
+use crate::harness::cluster::{Cluster, SMALLEST, Shape, Voters};
+use crate::harness::distribution::Distribution;
 use crate::verdicts::{findings, run, whole};
-use crate::{KAFKA, ask};
 
 /// More than two empty controllers write within a minute.
 const PARTITIONS: i32 = 500;

@@ -11,15 +11,17 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use kraft_check::cli::streams::{CapturedOutput, Terminal};
 use kraft_check::commands::invoke::invoke;
 use serde_json::Value;
+use support::decoded;
+use support::decoded::Kinds;
+use support::errors::errors;
+use support::secrets;
 
-use crate::ask;
-use crate::cluster::Cluster;
-use crate::decoded::{self, Kinds};
-use crate::distribution::Distribution;
-use crate::errors::errors;
+use crate::harness::ask;
+use crate::harness::cluster::Cluster;
+use crate::harness::distribution::Distribution;
+use crate::harness::tools;
 use crate::sampling::Probe;
 use crate::verdicts::{assert_gives_reasons, failing_findings};
-use crate::{secrets, tools};
 
 const LOOKS_KEPT: usize = 20;
 

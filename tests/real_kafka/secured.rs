@@ -1,13 +1,14 @@
 //! Migrates a secured cluster and judges every phase with the permissions of four users.
 
-use crate::cluster::{Cluster, SMALLEST, Shape};
-use crate::distribution::Distribution;
-use crate::node::{BrokerMode, ControllerMode};
-use crate::security::certificates::Form;
-use crate::security::clients::Client;
+use crate::harness::cluster::{Cluster, SMALLEST, Shape};
+use crate::harness::distribution::Distribution;
+use crate::harness::node::{BrokerMode, ControllerMode};
+use crate::harness::security::certificates::Form;
+use crate::harness::security::clients::Client;
+use crate::harness::tools;
 use crate::verdicts::Verdict::{Complete, NotYet, Refused, Unknown};
 use crate::verdicts::{Expected, MIGRATES_METADATA, PhaseTable, Verdict, ask, run, waits_for, whole};
-use crate::{KAFKA, MIGRATION, POST_MIGRATION, tools};
+use crate::{KAFKA, MIGRATION, POST_MIGRATION};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum User {

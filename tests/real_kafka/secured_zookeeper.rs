@@ -9,12 +9,12 @@ use serde_json::Value;
 
 use crate::KAFKA;
 use crate::by_actions::{asked, next_restart, next_step_back, provisioning, restart, run_commands};
-use crate::cluster::{Cluster, SMALLEST, Shape};
-use crate::distribution::Distribution;
-use crate::jvm::Jvm;
-use crate::security::zookeeper::Access;
-use crate::settings::printed_file;
-use crate::tools;
+use crate::harness::cluster::{Cluster, SMALLEST, Shape};
+use crate::harness::distribution::Distribution;
+use crate::harness::jvm::Jvm;
+use crate::harness::security::zookeeper::Access;
+use crate::harness::settings::printed_file;
+use crate::harness::tools;
 
 const SHAPE: Shape = Shape { brokers: 2, topics: true, ..SMALLEST };
 /// The longest time that a record may take. Partitions without a leader accept no records.

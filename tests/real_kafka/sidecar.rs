@@ -11,11 +11,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::{scope, sleep};
 use std::time::{Duration, Instant};
 
-use crate::cluster::{Cluster, SMALLEST, Shape};
-use crate::distribution::Distribution;
-use crate::node::ZOOKEEPER;
+use crate::KAFKA;
+use crate::harness::cluster::{Cluster, SMALLEST, Shape};
+use crate::harness::distribution::Distribution;
+use crate::harness::node::ZOOKEEPER;
+use crate::harness::tools;
 use crate::verdicts::{ask, run, whole, without};
-use crate::{KAFKA, tools};
 
 const RECORDS: u32 = 1_000;
 /// For the whole migration.

@@ -7,10 +7,10 @@ use std::{env, fs, thread};
 
 use crate::KAFKA;
 use crate::by_actions::kraft_check;
-use crate::distribution::Distribution;
-use crate::jvm::Jvm;
-use crate::ports::Ports;
-use crate::tools::LIMIT;
+use crate::harness::distribution::Distribution;
+use crate::harness::jvm::Jvm;
+use crate::harness::ports::Ports;
+use crate::harness::tools::LIMIT;
 
 /// The folder of one node, which is deleted after a test that passes.
 struct Host(PathBuf);

@@ -6,9 +6,9 @@ use std::time::Instant;
 use serde_json::Value;
 
 use crate::KAFKA;
-use crate::distribution::Distribution;
 use crate::everyday::ids;
-use crate::lab::{Lab, Quorum};
+use crate::harness::distribution::Distribution;
+use crate::harness::lab::{Lab, Quorum};
 
 const BROKERS: [i32; 5] = [1, 2, 3, 4, 5];
 const RACKS: [&str; 5] = ["a", "b", "c", "a", "b"];

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use std::thread::sleep;
 use std::time::Duration;
 
-use crate::cluster::{Cluster, SMALLEST, Shape};
-use crate::distribution::Distribution;
-use crate::node::{BrokerMode, ControllerMode};
+use crate::harness::cluster::{Cluster, SMALLEST, Shape};
+use crate::harness::distribution::Distribution;
+use crate::harness::node::{BrokerMode, ControllerMode};
 use crate::record::{Recordings, fingerprint};
 use crate::sampling::probe_while;
 use crate::verdicts::{STAGES, Verdict, whole};

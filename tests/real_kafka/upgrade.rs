@@ -6,11 +6,12 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
+use crate::KAFKA;
 use crate::by_actions::{asked, next_restart, provisioning, restart, run_commands};
-use crate::cluster::{Cluster, SMALLEST, Shape};
-use crate::distribution::Distribution;
-use crate::jvm::Jvm;
-use crate::{KAFKA, settings, tools};
+use crate::harness::cluster::{Cluster, SMALLEST, Shape};
+use crate::harness::distribution::Distribution;
+use crate::harness::jvm::Jvm;
+use crate::harness::{settings, tools};
 
 const TO: &str = "4.4.0";
 const RECORDS: u32 = 5_000;

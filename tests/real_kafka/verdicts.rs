@@ -7,14 +7,14 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use serde_json::Value;
+use support::secrets;
 
 use crate::KAFKA;
-use crate::by_hand::ByHand;
-use crate::cluster::Cluster;
-use crate::distribution::Distribution;
+use crate::harness::by_hand::ByHand;
+use crate::harness::cluster::Cluster;
+use crate::harness::distribution::Distribution;
 use crate::record::{Recordings, Snapshot, min_incident_probes};
 use crate::sampling::probe_while;
-use crate::secrets;
 
 pub(crate) const STAGES: [&str; 4] = ["quorum-provisioned", "brokers-in-migration", "brokers-migrated", "finalized"];
 

@@ -1,9 +1,9 @@
 //! The same migration on every Kafka version that supports it. 3.4 reports neither migration flags nor the state.
 //! Use `-- --include-ignored` to run all versions.
 
-use crate::cluster::{Cluster, SMALLEST, Shape};
-use crate::distribution::Distribution;
-use crate::node::{BrokerMode, ControllerMode};
+use crate::harness::cluster::{Cluster, SMALLEST, Shape};
+use crate::harness::distribution::Distribution;
+use crate::harness::node::{BrokerMode, ControllerMode};
 use crate::verdicts::Verdict::{Blocked, Complete, NotYet, Unknown};
 use crate::verdicts::{Expected, PhaseTable, STAGES, Verdict, ask, brokers, controllers, whole};
 use crate::{MIGRATION, POST_MIGRATION};

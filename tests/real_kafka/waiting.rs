@@ -8,14 +8,14 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use serde_json::Value;
+use support::errors::errors;
 
-use crate::ask;
-use crate::cluster::{Cluster, SMALLEST, Shape};
-use crate::distribution::Distribution;
-use crate::errors::errors;
-use crate::node::{BrokerMode, ControllerMode};
+use crate::harness::ask;
+use crate::harness::cluster::{Cluster, SMALLEST, Shape};
+use crate::harness::distribution::Distribution;
+use crate::harness::node::{BrokerMode, ControllerMode};
+use crate::harness::waiter::{Probe, WaitResult, Waiter};
 use crate::verdicts::{STAGES, Verdict, whole};
-use crate::waiter::{Probe, WaitResult, Waiter};
 use crate::{KAFKA, MIGRATION, POST_MIGRATION};
 
 const PATIENT: [&str; 4] = ["--interval", "2s", "--timeout", "10m"];

@@ -6,9 +6,9 @@ use std::{fs, thread};
 
 use crate::KAFKA;
 use crate::by_actions::kraft_check;
-use crate::distribution::Distribution;
 use crate::everyday::ids;
-use crate::lab::{Lab, ZOOKEEPER_IDS};
+use crate::harness::distribution::Distribution;
+use crate::harness::lab::{Lab, ZOOKEEPER_IDS};
 
 const RUNS: usize = 20;
 const BROKERS: [i32; 2] = [1, 2];

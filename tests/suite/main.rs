@@ -5,7 +5,7 @@
 mod architecture;
 mod reviewed;
 
-/// What is sent to nodes and read from them: connections, logins, metrics endpoints, and peers that can't be trusted.
+/// What is sent to nodes and read from them: the protocol, connections, logins, metrics endpoints, and hostile peers.
 mod wire {
     mod client_properties;
     pub(crate) mod connect;
@@ -25,6 +25,13 @@ mod wire {
     mod logs;
     pub(crate) mod memory_limits;
     mod pages;
+    pub(crate) mod protocol {
+        mod decode;
+        mod fetch;
+        mod frames;
+        mod records;
+        pub(crate) mod second_opinion;
+    }
     mod requests_sent;
     mod saved_files;
     mod stores;
@@ -35,43 +42,76 @@ mod wire {
     mod untrusted;
 }
 
-/// Which nodes belong to the cluster, and that nothing is concluded from silence.
+/// Which nodes belong to the cluster.
 mod cluster {
     mod bootstrap;
     mod discovery;
-    mod lost_answers;
-    mod missing_responses;
-    pub(crate) mod silent_nodes;
+    mod recordings;
     mod two_clusters;
 }
 
-/// Stages, gates, health, `wait` and the next actions are right, for recordings and for random clusters.
+/// Signals, read from constructed responses.
+mod signals {
+    mod cluster_match;
+    mod identity;
+    mod log_vs_gauges;
+    mod quorum;
+}
+
+/// The answers are right, for recordings and for random clusters. The folders are those of `src/questions`.
 mod verdicts {
-    mod clients;
-    mod defects;
-    pub(crate) mod driver;
-    mod everyday;
-    pub(crate) mod gates;
-    mod health_histories;
-    pub(crate) mod healthy;
-    mod hidden;
-    pub(crate) mod histories;
-    mod lost_disks;
-    mod membership;
-    mod nodes;
-    mod older_recordings;
+    mod confirmation;
+    pub(crate) mod health {
+        mod checks;
+        pub(crate) mod cluster;
+        mod everyday;
+        mod histories;
+        mod lost_disks;
+    }
+    mod membership {
+        mod controllers;
+        mod remove_broker;
+    }
+    pub(crate) mod migration {
+        mod checks;
+        mod config_changes;
+        mod defects;
+        pub(crate) mod driver;
+        pub(crate) mod gates;
+        pub(crate) mod histories;
+        mod nodes;
+        mod sidecars;
+        mod slow_stage_recorded;
+        mod slow_stages;
+        mod versions;
+    }
     mod operator;
-    mod properties;
-    mod remove_broker;
-    mod restart;
+    mod restart {
+        mod one_node;
+        mod several_nodes;
+    }
     mod rollback;
-    mod sidecars;
     mod since;
-    mod slow_stages;
-    mod stops;
-    mod upgrade;
-    mod upgrade_to_3_9;
-    mod waits;
+    pub(crate) mod upgrade {
+        mod clients;
+        mod removed_requests;
+        mod to_kafka_3_9;
+        pub(crate) mod to_kafka_4;
+    }
+    mod wait {
+        mod histories;
+        mod rules;
+    }
+}
+
+/// Less information never improves an answer.
+mod unknown {
+    pub(crate) mod hidden;
+    mod lost_answers;
+    mod missing_responses;
+    mod older_recordings;
+    mod properties;
+    pub(crate) mod silent_nodes;
 }
 
 /// Arguments, configuration, exit codes, hooks, signals and saved snapshots.
@@ -99,6 +139,7 @@ mod output {
     mod outputs;
     mod quoted_words;
     mod schema;
+    mod status_line;
     mod verify_page;
     pub(crate) mod wait_output;
 }
@@ -112,12 +153,10 @@ mod simulator {
     mod simulator_vs_recordings;
 }
 
-/// What the tests have in common.
-mod support {
+/// Mocks and helpers that only this suite needs.
+mod harness {
     pub(crate) mod authority;
     pub(crate) mod binary;
-    pub(crate) mod decoded;
-    pub(crate) mod errors;
     pub(crate) mod gates;
     pub(crate) mod health_truth;
     pub(crate) mod host;
@@ -126,22 +165,6 @@ mod support {
     pub(crate) mod loopback;
     pub(crate) mod sasl_server;
     pub(crate) mod schema;
-    pub(crate) mod secrets;
     pub(crate) mod simulated;
     pub(crate) mod truth;
-    pub(crate) mod verify_page;
 }
-
-/// What they share with the tests next to the code.
-#[path = "../../src/testing"]
-mod testing {
-    pub(crate) mod answers;
-    pub(crate) mod random;
-    pub(crate) mod recordings;
-}
-
-use support::{
-    authority, binary, decoded, errors, health_truth, host, in_memory_network, kdc, loopback, sasl_server, schema,
-    secrets, simulated, truth, verify_page,
-};
-use testing::{answers, random, recordings};

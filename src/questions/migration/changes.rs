@@ -21,7 +21,7 @@ use crate::signals::view::ClusterView;
 
 /// The properties file of a new controller, with placeholders for values that no node reports. `controllers` are those
 /// with a known address.
-pub(crate) fn new_controller(
+pub fn new_controller(
     view: &ClusterView<'_>,
     own: Option<(NodeId, &Endpoint)>,
     controllers: &[(NodeId, &Endpoint)],
@@ -99,7 +99,7 @@ pub(crate) fn new_controller(
 
 /// Formats the data directory of a new controller. People and agents run this command, so it contains no other text from
 /// the cluster than an id and a release.
-pub(crate) fn format_command(view: &ClusterView<'_>) -> String {
+pub fn format_command(view: &ClusterView<'_>) -> String {
     let version = broker_configs(view).ok().and_then(|configs| configs.value("inter.broker.protocol.version"));
     // The option needs the release: `3.9-IV0` is the default of 3.9.
     let release = version.and_then(|version| version.split('-').next());
@@ -109,7 +109,7 @@ pub(crate) fn format_command(view: &ClusterView<'_>) -> String {
 }
 
 /// For a broker in migration mode that moves to KRaft.
-pub(crate) fn move_to_kraft(view: &ClusterView<'_>, broker: Subject) -> ConfigChange {
+pub fn move_to_kraft(view: &ClusterView<'_>, broker: Subject) -> ConfigChange {
     let mut change = leave_zookeeper(view, broker);
     change.set.insert("process.roles", Some("broker".to_owned()));
     change.rename.insert("broker.id", "node.id");
@@ -132,7 +132,7 @@ pub(crate) fn move_to_kraft(view: &ClusterView<'_>, broker: Subject) -> ConfigCh
 }
 
 /// For a KRaft broker or a controller that still has the migration flag.
-pub(crate) fn leave_zookeeper(view: &ClusterView<'_>, node: Subject) -> ConfigChange {
+pub fn leave_zookeeper(view: &ClusterView<'_>, node: Subject) -> ConfigChange {
     let mut change = ConfigChange { remove: vec![MIGRATION_FLAG, ZOOKEEPER], ..ConfigChange::default() };
     // `AclAuthorizer` needs ZooKeeper: without `zookeeper.connect`, the node doesn't start.
     match own_value(view, node, AUTHORIZER) {

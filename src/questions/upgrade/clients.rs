@@ -1,8 +1,5 @@
 //! Finds clients that stop working on Kafka 4, by the requests that brokers have counted.
 
-#[cfg(test)]
-mod tests;
-
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -39,7 +36,7 @@ pub enum Sender {
 ///
 /// `Fetch` also counts followers, so only `FetchConsumer` matters. `OffsetForLeaderEpoch` is missing, because only brokers
 /// with an old `inter.broker.protocol.version` send 0 and 1. Consumers start with 3 (`OffsetFetcherUtils.java`).
-static REMOVED: [RemovedRequest; 17] = [
+pub static REMOVED: [RemovedRequest; 17] = [
     removed("Produce", 2, Sender::Producer, "Producers fail."),
     removed("FetchConsumer", 3, Sender::Consumer, "Consumers get no records, often without an error."),
     removed("ListOffsets", 0, Sender::Consumer, "Consumers can't find the start or end of a partition."),

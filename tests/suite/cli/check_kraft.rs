@@ -6,7 +6,7 @@ use std::process::Command;
 
 use kraft_check::cli::check_kraft::translate;
 
-use crate::binary::{RunOutput, run_command};
+use crate::harness::binary::{RunOutput, run_command};
 
 fn check_kraft(args: &[&str]) -> RunOutput {
     let folder = std::env::temp_dir().join(format!("kraft-check-plugin-{}", std::process::id()));

@@ -4,9 +4,9 @@ use std::net::TcpStream;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use crate::authority::Authority;
-use crate::host::Host;
-use crate::loopback::Server;
+use crate::harness::authority::Authority;
+use crate::harness::host::Host;
+use crate::harness::loopback::Server;
 use crate::wire::hostile_peers::peer;
 
 const PLAIN: &str = "sasl.mechanism=PLAIN\nsasl.jaas.config=PlainLoginModule required username=me password=hushhush;\n";

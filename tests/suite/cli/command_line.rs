@@ -4,8 +4,8 @@ use kraft_check::cli::streams::{CapturedOutput, Terminal};
 use kraft_check::commands::invoke::invoke;
 use kraft_check::report::exit;
 
-use crate::binary::{run, run_args, run_command};
-use crate::host::{Host, setting};
+use crate::harness::binary::{run, run_args, run_command};
+use crate::harness::host::{Host, setting};
 
 /// Arguments, exit code, and what the error message must contain.
 const BAD: &[(&str, i32, &[&str])] = &[

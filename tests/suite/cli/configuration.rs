@@ -8,8 +8,8 @@ use kraft_check::render::{Format, Style, render};
 use kraft_check::report::settings::{Origin, Setting, Settings, Value};
 use serde_json::json;
 
-use crate::binary::{RunOutput, run_command};
-use crate::host::{Host, setting};
+use crate::harness::binary::{RunOutput, run_command};
+use crate::harness::host::{Host, setting};
 use crate::simulator::rehearsed::HeldRehearsal;
 
 /// Key, whether it is a list, default, and the values for file, environment and flag.

@@ -10,11 +10,11 @@ use kraft_check::render::{Format, Style, render};
 use kraft_check::report::diagnosis::{Diagnosis, HopStatus, NodeDiagnosis};
 use kraft_check::report::exit;
 use serde_json::Value;
+use support::recordings::snapshots;
 
-use crate::binary::run;
-use crate::host::Host;
-use crate::recordings::snapshots;
-use crate::schema;
+use crate::harness::binary::run;
+use crate::harness::host::Host;
+use crate::harness::schema;
 use crate::simulator::rehearsed::HeldRehearsal;
 
 fn examined(snapshot: &Snapshot) -> Diagnosis {

@@ -8,10 +8,10 @@ use serde_json::Value;
 use tokio::net::TcpListener;
 use tokio::task::spawn_blocking;
 
-use crate::binary::run_command;
-use crate::host::Host;
+use crate::harness::binary::run_command;
+use crate::harness::host::Host;
+use crate::harness::schema;
 use crate::reviewed::transcripts::rehearse;
-use crate::schema;
 use crate::simulator::rehearsed::HeldRehearsal;
 
 const PHASES: [&str; 5] =

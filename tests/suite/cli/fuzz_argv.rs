@@ -8,10 +8,10 @@ use kraft_check::commands::invoke::{CommandResult, invoke};
 use kraft_check::render::SCHEMA;
 use kraft_check::report::exit::{EXITS, TIMEOUT};
 use serde_json::Value;
+use support::random::cases;
 
+use crate::harness::schema;
 use crate::output::nagios;
-use crate::random::cases;
-use crate::schema;
 
 const LINES: u32 = 100_000;
 const RECORDING: &str = "protocol-fixtures/3.9.2/smallest/05-finalized.json";

@@ -12,8 +12,8 @@ use kraft_check::questions::wait::event::{HookResult, Trigger};
 use serde_json::Value;
 use tokio::time::Instant;
 
-use crate::host::Host;
-use crate::schema;
+use crate::harness::host::Host;
+use crate::harness::schema;
 use crate::simulator::rehearsed::HeldRehearsal;
 
 /// Each flag is one element, so hooks can contain spaces.

@@ -6,7 +6,7 @@ use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 use kraft_check::questions::{GATES, every_stage};
 use serde_json::{Value, json};
 
-use crate::host::Host;
+use crate::harness::host::Host;
 use crate::simulator::rehearsed::HeldRehearsal;
 
 /// The only cluster refuses connections.

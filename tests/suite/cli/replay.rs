@@ -3,8 +3,8 @@
 use std::fs;
 use std::path::PathBuf;
 
-use crate::binary::run;
-use crate::host::Host;
+use crate::harness::binary::run;
+use crate::harness::host::Host;
 
 fn file(name: &str) -> PathBuf {
     let folder = std::env::temp_dir().join(format!("kraft-check-replay-{}", std::process::id()));

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
-use crate::schema;
+use crate::harness::schema;
 
 /// Much longer than needed, because the machine can be busy.
 pub(crate) const AT_ONCE: Duration = Duration::from_secs(5);

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use serde_json::Value;
 
 use crate::cli::signals::{AT_ONCE, send, with_default_signals};
-use crate::schema;
+use crate::harness::schema;
 use crate::simulator::rehearsed::HeldRehearsal;
 
 const RUNS: usize = 100;

@@ -4,8 +4,8 @@ use std::io::{BufRead, BufReader, Read};
 use std::os::unix::process::ExitStatusExt;
 use std::process::{Command, Stdio};
 
-use crate::binary::run;
 use crate::cli::signals;
+use crate::harness::binary::run;
 use crate::simulator::rehearsed::HeldRehearsal;
 
 #[test]

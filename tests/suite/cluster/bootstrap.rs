@@ -9,7 +9,7 @@ use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::report::{Report, Verdict};
 use kraft_check::simulator::{Cluster, Mode, SharedCluster, Version};
 
-use crate::simulated::{Fate, Simulated, cluster, plan, probe_at};
+use crate::harness::simulated::{Fate, Simulated, cluster, plan, probe_at};
 
 fn running(version: Version, mode: Mode) -> Cluster {
     let mut cluster = cluster(version, 2, 3, 1);

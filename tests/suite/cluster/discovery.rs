@@ -6,9 +6,9 @@ use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::render::{Format, Style, render};
 use kraft_check::report::Report;
 use serde_json::{Value, json};
+use support::answers::{ON_KRAFT, broker, leader, lists, page, probe, silent, snapshot, standby};
 
-use crate::answers::{ON_KRAFT, broker, leader, lists, page, probe, silent, snapshot, standby};
-use crate::schema;
+use crate::harness::schema;
 
 const VERBOSE: Style = Style { findings: false, times: true, coloured: false, width: None };
 

@@ -15,12 +15,12 @@ use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::second_probe::confirmation_delay;
 use kraft_check::report::{Report, Verdict};
 use kraft_check::simulator::{Cluster, Mode, SharedCluster, Version, page, phases, serve_connection};
+use support::random::sample;
 use tokio::io::{DuplexStream, duplex};
 use tokio::time::Instant;
 
-use crate::in_memory_network::refused;
-use crate::random::sample;
-use crate::simulated::{BEGIN_MS, plan};
+use crate::harness::in_memory_network::refused;
+use crate::harness::simulated::{BEGIN_MS, plan};
 
 const HOSTS: [&str; 2] = ["production.example", "staging.example"];
 const BROKERS: [NodeId; 2] = [1, 2];

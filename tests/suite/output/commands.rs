@@ -2,8 +2,8 @@
 
 use std::process::Command;
 
-use crate::binary::{RunOutput, run_in};
-use crate::host::Host;
+use crate::harness::binary::{RunOutput, run_in};
+use crate::harness::host::Host;
 
 /// Names that a shell, a format or a terminal could change.
 const NAMES: [&str; 16] = [

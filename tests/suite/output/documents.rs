@@ -9,8 +9,8 @@ use std::{env, fs, thread};
 use kraft_check::report::exit;
 use serde_json::Value;
 
-use crate::binary::{RunOutput, run_command, run_in};
-use crate::host::Host;
+use crate::harness::binary::{RunOutput, run_command, run_in};
+use crate::harness::host::Host;
 use crate::reviewed::transcripts::without_times;
 use crate::simulator::rehearsed::HeldRehearsal;
 

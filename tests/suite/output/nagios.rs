@@ -10,10 +10,12 @@ use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::status::status;
 use kraft_check::render::{Format, Style, render};
 use kraft_check::report::{Report, Verdict, exit};
+use support::answers::{
+    ON_KRAFT, ON_ZOOKEEPER, broker, leader, page, probe, probe_response, silent, snapshot, standby,
+};
+use support::recordings::snapshots;
 
-use crate::answers::{ON_KRAFT, ON_ZOOKEEPER, broker, leader, page, probe, probe_response, silent, snapshot, standby};
-use crate::recordings::snapshots;
-use crate::schema;
+use crate::harness::schema;
 
 #[derive(Debug, PartialEq)]
 pub(crate) struct Datum {
@@ -129,7 +131,7 @@ fn performance_data_matches_the_cluster() {
     let mut nodes = brokers.to_vec();
     nodes[2].api_versions = silent();
     nodes.extend([leader(11, &[(12, Some(0)), (13, Some(0))]), standby(12), standby(13)]);
-    let behind = crate::answers::leadership(&mut nodes[3]);
+    let behind = support::answers::leadership(&mut nodes[3]);
     behind.voters[1].log_end_offset = 2;
     let seen = snapshot(&[1, 2, 3], &[11, 12, 13], [probe(nodes, [page(11, 1.0)])]);
     let (_, data) = parse(&say(&evaluate(STAGES[2], &seen), Format::Nagios));

@@ -15,8 +15,8 @@ use kraft_check::report::exit;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 
-use crate::binary::run;
-use crate::schema;
+use crate::harness::binary::run;
+use crate::harness::schema;
 
 const NOT_YET: &str = concat!(
     "stage brokers-migrated --from ",

@@ -7,8 +7,8 @@ use kraft_check::render::SCHEMA;
 use kraft_check::report::exit::{EXITS, HUNG_UP, INTERRUPTED, TERMINATED};
 use serde_json::{Value, json};
 
-use crate::binary::run;
-use crate::schema::VALIDATOR;
+use crate::harness::binary::run;
+use crate::harness::schema::VALIDATOR;
 
 #[test]
 fn schema_command_prints_a_valid_json_schema() {

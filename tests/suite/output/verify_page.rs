@@ -4,9 +4,8 @@ use kraft_check::probe::snapshot::{Gauge, Node, NodeKind, Snapshot};
 use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::report::Verdict;
-
-use crate::recordings::snapshots;
-use crate::verify_page::VerifyPage;
+use support::recordings::snapshots;
+use support::verify_page::VerifyPage;
 
 const LEADER_AND_ISR: i16 = 4;
 

@@ -15,12 +15,12 @@ use kraft_check::questions::wait::event::{Event, EventKind, HookResult, ProbeSum
 use kraft_check::report::wait::{WaitEnd, WaitSummary};
 use kraft_check::report::{Report, Verdict};
 use serde_json::Value;
+use support::answers::RULES;
+use support::answers::snapshot;
 
-use crate::answers::RULES;
-use crate::answers::snapshot;
-use crate::binary::run;
 use crate::cli::hooks::waiting;
-use crate::schema;
+use crate::harness::binary::run;
+use crate::harness::schema;
 use crate::simulator::rehearsed::HeldRehearsal;
 
 pub(crate) fn event(seconds: u64, probes: u64, kind: EventKind) -> Event {

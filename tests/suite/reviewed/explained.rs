@@ -17,7 +17,7 @@ use kraft_check::render::{Document, Format, Style, render};
 use kraft_check::report::exit::{self, EXITS};
 use kraft_check::report::warning::SettingsWarning;
 
-use crate::binary::run;
+use crate::harness::binary::run;
 use crate::reviewed::hold;
 use crate::reviewed::recorded::{recorded, recorded_accidents};
 

@@ -10,11 +10,11 @@ use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::report::{Finding, FindingStatus, Position, Report, Verdict};
+use support::recordings::accidents;
 
-use crate::recordings::accidents;
+use crate::harness::gates::gate;
 use crate::reviewed::hold;
 use crate::reviewed::recorded::{Accident, Recorded, recorded, recorded_accidents};
-use crate::support::gates::gate;
 
 /// The first and last rows must never be complete.
 const NOTHING_BEGUN: &str = "3.9.2/forward/01-pure-zookeeper";

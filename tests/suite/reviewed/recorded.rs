@@ -6,8 +6,7 @@ use kraft_check::probe::snapshot::Snapshot;
 use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::report::Report;
-
-use crate::recordings::{accidents, snapshots, without_pages};
+use support::recordings::{accidents, snapshots, without_pages};
 
 pub(crate) struct Recorded {
     pub(crate) name: &'static str,

@@ -8,8 +8,8 @@ use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::status::status;
 use kraft_check::report::{Report, Warning};
 use kraft_check::signals::subject::{Subject, list};
+use support::answers::{ON_KRAFT, broker, broker_at, leader, page, probe, snapshot, standby};
 
-use crate::answers::{ON_KRAFT, broker, broker_at, leader, page, probe, snapshot, standby};
 use crate::reviewed::hold;
 use crate::reviewed::recorded::{Recorded, recorded};
 

@@ -10,8 +10,8 @@ use kraft_check::cli::streams;
 use kraft_check::cli::streams::{CapturedOutput, Streams};
 use kraft_check::commands::invoke::invoke_with;
 use kraft_check::questions::wait::event::{EventKind, Listener, WaitProgress};
+use support::answers::RULES;
 
-use crate::answers::RULES;
 use crate::output::wait_output::{event, sample};
 use crate::reviewed;
 use crate::simulator::rehearsed::HeldRehearsal;

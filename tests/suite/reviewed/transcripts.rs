@@ -15,18 +15,18 @@ use kraft_check::report::FindingStatus;
 use kraft_check::simulator::{
     Cluster, Fault, MigrationState, NodeFault, Rehearsal, SharedCluster, Version, node_ids, phases,
 };
+use support::recordings::snapshots;
 use tokio::io::AsyncReadExt;
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::runtime::Builder;
 use tokio::task::spawn_blocking;
 
-use crate::authority::{Authority, listen, server};
-use crate::binary::{RunOutput, run_in};
-use crate::host::Host;
-use crate::recordings::snapshots;
+use crate::harness::authority::{Authority, listen, server};
+use crate::harness::binary::{RunOutput, run_in};
+use crate::harness::host::Host;
+use crate::harness::sasl_server::{Guard, serve};
+use crate::harness::simulated::BEGIN_MS;
 use crate::reviewed::hold;
-use crate::sasl_server::{Guard, serve};
-use crate::simulated::BEGIN_MS;
 
 /// Longer lines are hard to read on a terminal.
 const LINE_MAX: usize = 200;

@@ -9,12 +9,12 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
-use crate::binary::run;
 use crate::cli::signals;
-use crate::host::Host;
-use crate::recordings::snapshots;
+use crate::harness::binary::run;
+use crate::harness::host::Host;
 use kraft_check::questions::migration::complete::evaluate_stages;
 use kraft_check::simulator::{Fault, Version};
+use support::recordings::snapshots;
 
 /// A running `rehearse --hold` with a separate working directory.
 pub(crate) struct HeldRehearsal {
@@ -178,7 +178,7 @@ fn rehearsal_ends_with_a_report_after_the_last_phase() {
     let mut text = String::new();
     std::io::Read::read_to_string(held.process.stdout.as_mut().expect("its output"), &mut text).expect("text");
     let document: Value = serde_json::from_str(&text).expect("one document");
-    crate::schema::holds(&document);
+    crate::harness::schema::holds(&document);
     assert_eq!(document["phases"].as_array().expect("phases").len(), 1, "only the held phase is reported");
     assert!(!held.config().exists());
 }

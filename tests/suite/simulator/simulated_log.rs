@@ -9,7 +9,7 @@ use kraft_check::kafka::protocol::{
 use kraft_check::probe::snapshot::NodeId;
 use kraft_check::simulator::{Cluster, Fault, MigrationState, Mode, NodeFault, Version, answer};
 
-use crate::simulated::cluster;
+use crate::harness::simulated::cluster;
 
 /// An old epoch. The error response to a fetch in it names the current leader.
 const ANY: i32 = 0;

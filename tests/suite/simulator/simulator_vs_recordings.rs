@@ -16,9 +16,9 @@ use kraft_check::probe::snapshot::{
     Sample, Snapshot,
 };
 use kraft_check::simulator::{Cluster, Mode, SharedCluster, Version, answer};
+use support::recordings::{decode, recorded_frames, snapshots};
 
-use crate::recordings::{decode, recorded_frames, snapshots};
-use crate::simulated::{Fate, Simulated, cluster, plan, probe_at};
+use crate::harness::simulated::{Fate, Simulated, cluster, plan, probe_at};
 
 const SETTLE_MS: u64 = 5_000;
 

@@ -20,9 +20,8 @@ use kraft_check::signals::subject::Subject;
 use kraft_check::simulator::{Cluster, Fault, MigrationState, Mode, NodeFault, SharedCluster, Version, phases};
 use tokio::time::{Instant, sleep};
 
-use crate::random::sample;
-use crate::simulated::{Fate, Simulated, cluster, content_plan, two_probes};
-use crate::support::gates::{gate, restart, rollback};
+use crate::harness::gates::{gate, restart, rollback};
+use crate::harness::simulated::{Fate, Simulated, cluster, content_plan, two_probes};
 
 const BROKERS: NodeId = 3;
 /// The operator starts in one of these phases, up to the last one before the migration is finalized.
@@ -59,6 +58,7 @@ use Accident::{
     DiskFailed, DoesNotFetch, DoesNotFollow, DualWriteStopped, Fenced, Hung, LacksSettings, LostFlag, OutOfSync,
     Stopped,
 };
+use support::random::sample;
 
 const ACCIDENTS: [Accident; 14] = [
     Stopped(2),

@@ -5,8 +5,8 @@ use kraft_check::probe::snapshot::{Error, MigrationZnode, NodeKind, Probe, Respo
 use kraft_check::report::Report;
 use kraft_check::signals::subject::Subject;
 
-use crate::support::gates::rollback;
-use crate::verdicts::gates::{matches_schema, snapshot};
+use crate::harness::gates::rollback;
+use crate::verdicts::migration::gates::{matches_schema, snapshot};
 
 /// A phase of the rehearsal, its verdict, the next action, and the verdicts of brokers 1 to 3.
 const WAY_BACK: [(&str, &str, Option<&str>, [&str; 3]); 12] = [

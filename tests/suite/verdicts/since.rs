@@ -10,8 +10,8 @@ use kraft_check::questions::migration::status::status;
 use kraft_check::questions::since::compared;
 use kraft_check::report::Report;
 
-use crate::support::gates::gate;
-use crate::verdicts::gates::snapshot;
+use crate::harness::gates::gate;
+use crate::verdicts::migration::gates::snapshot;
 
 const HOUR_MS: u64 = 3_600_000;
 const THREE_DAYS: Duration = Duration::from_hours(72);

@@ -4,9 +4,9 @@ use std::fs::{Permissions, set_permissions};
 use std::os::unix::fs::PermissionsExt;
 
 use serde_json::json;
+use support::errors::errors;
 
-use crate::errors::errors;
-use crate::host::{Host, setting};
+use crate::harness::host::{Host, setting};
 use crate::wire::logins_set::{access, live};
 
 /// Port 1 refuses the connection immediately.

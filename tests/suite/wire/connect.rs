@@ -20,7 +20,7 @@ use tokio::task::AbortHandle;
 use tokio::time::{Instant, sleep};
 use tokio_rustls::TlsAcceptor;
 
-use crate::in_memory_network::{Behavior, serve};
+use crate::harness::in_memory_network::{Behavior, serve};
 
 fn provider() -> Arc<CryptoProvider> {
     Arc::new(ring::default_provider())

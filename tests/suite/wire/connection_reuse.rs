@@ -20,7 +20,7 @@ use tokio::net::TcpListener;
 use tokio::task::AbortHandle;
 use tokio::time::{Instant, sleep};
 
-use crate::simulated::{cluster, endpoint, plan};
+use crate::harness::simulated::{cluster, endpoint, plan};
 
 const PROBE_INTERVAL: Duration = Duration::from_secs(5);
 const FETCH: i16 = 1;

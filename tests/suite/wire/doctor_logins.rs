@@ -10,8 +10,7 @@ use kraft_check::probe::snapshot::{Error, ErrorKind, Node};
 use kraft_check::questions::doctor::examine;
 use kraft_check::report::diagnosis::{Diagnosis, HopStatus};
 use kraft_check::report::exit;
-
-use crate::answers::{CONTROLLER, ON_KRAFT, broker, probe, snapshot};
+use support::answers::{CONTROLLER, ON_KRAFT, broker, probe, snapshot};
 
 fn examined(node: Node, login: Login) -> Diagnosis {
     let brokers = Security { login: Some(Arc::new(login)), ..Security::default() };

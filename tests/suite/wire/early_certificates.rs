@@ -12,7 +12,7 @@ use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::version::{TLS12, TLS13};
 use rustls::{ClientConnection, ServerConnection, SupportedProtocolVersion};
 
-use crate::authority::{Authority, builder, provider, store};
+use crate::harness::authority::{Authority, builder, provider, store};
 
 const HOST: &str = "localhost";
 

@@ -15,9 +15,9 @@ use kafka_protocol::protocol::{Request, StrBytes};
 use kraft_check::kafka::protocol;
 use kraft_check::kafka::protocol::{RawRequest, Record, RecordEndpoint, RegisterBroker, RegisterController};
 use serde_json::Value;
+use support::errors::errors;
 
-use crate::binary::run_within;
-use crate::errors::errors;
+use crate::harness::binary::run_within;
 use crate::wire::hostile_peers::{framed, peer};
 use crate::wire::memory_limits::{KILOBYTES, listed};
 

@@ -7,10 +7,10 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use serde_json::Value;
+use support::errors::errors;
 use tokio::net::TcpSocket;
 
-use crate::binary::{RunOutput, run};
-use crate::errors::errors;
+use crate::harness::binary::{RunOutput, run};
 
 /// Serves each connection on a thread and returns the port.
 pub(crate) fn peer(serve: impl Fn(TcpStream) + Send + Sync + 'static) -> u16 {

@@ -13,7 +13,7 @@ use rustls::crypto::{CryptoProvider, ring};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::{ClientConfig, RootCertStore, ServerConfig};
 
-use crate::loopback::{ReceivedRequest, Server, error_of, page, probe_at, snapshot};
+use crate::harness::loopback::{ReceivedRequest, Server, error_of, page, probe_at, snapshot};
 
 const METRICS: &str = "kafka_controller_kafkacontroller_zkmigrationstate 1.0\n";
 const AGENT: &str = "{\"request\":{\"mbean\":\"kafka.controller:name=ZkMigrationState,type=KafkaController\",\

@@ -15,9 +15,10 @@ use kraft_check::signals::subject::Subject;
 use kraft_check::signals::values::ZkMigrationState;
 use kraft_check::signals::view::ClusterView;
 use serde_json::{Value, json};
+use support::answers;
+use support::answers::leader;
 
-use crate::answers::{self, leader};
-use crate::loopback::{LEADER, ReceivedRequest, Server, error_of, page, probe_at, snapshot, state};
+use crate::harness::loopback::{LEADER, ReceivedRequest, Server, error_of, page, probe_at, snapshot, state};
 
 /// Jolokia returns a bean's name with sorted keys.
 fn echo(bean: &str) -> String {

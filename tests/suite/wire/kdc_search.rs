@@ -12,8 +12,8 @@ use kraft_check::kafka::security::kerberos::Source;
 use kraft_check::kafka::security::kerberos::dns::services;
 use kraft_check::probe::snapshot::{Error, ErrorKind, NodeKind};
 
-use crate::kdc::{Kdc, krb_error, receive};
-use crate::sasl_server::Guard;
+use crate::harness::kdc::{Kdc, krb_error, receive};
+use crate::harness::sasl_server::Guard;
 use crate::wire::kerberos::{Files, error_of, probe_brokers};
 use crate::wire::login::first_errors;
 

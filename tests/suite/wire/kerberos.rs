@@ -17,12 +17,13 @@ use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Error, ErrorKind, NodeId, NodeKind, Probe};
 use kraft_check::simulator::{SharedCluster, Version};
+use support::secrets;
 
-use crate::host::Host;
-use crate::kdc::{self, Kdc, accept_ticket, key_bytes, keytab_with_type, krb5_conf};
-use crate::sasl_server::Guard;
-use crate::secrets;
-use crate::simulated::{cluster, plan};
+use crate::harness::host::Host;
+use crate::harness::kdc;
+use crate::harness::kdc::{Kdc, accept_ticket, key_bytes, keytab_with_type, krb5_conf};
+use crate::harness::sasl_server::Guard;
+use crate::harness::simulated::{cluster, plan};
 use crate::wire::hostile_peers::{peer, refusing};
 use crate::wire::login::{Guarded, first_errors, probe_at};
 use crate::wire::logins_set::access;
@@ -205,7 +206,7 @@ fn damaged_files_and_responses_never_panic() {
     let cache = kdc::ticket_cache("probe", SystemTime::now());
     let response = kdc::first_ticket("probe");
     assert!(matches!(KdcResponse::read(&response, AS_REP), Some(KdcResponse::Ticket(_))));
-    let mut random = fastrand::Rng::with_seed(crate::random::seed());
+    let mut random = fastrand::Rng::with_seed(support::random::seed());
     let mut rejected = 0;
     for original in [keytab, cache, response] {
         for _ in 0..500 {
@@ -280,7 +281,7 @@ pub(crate) fn listening_broker() -> u16 {
             let (cluster, guard) = (SharedCluster::new(cluster), Arc::new(guard));
             let listener = tokio::net::TcpListener::from_std(listener).expect("a listener");
             while let Ok((tcp, _)) = listener.accept().await {
-                tokio::spawn(crate::sasl_server::serve(tcp, Arc::clone(&guard), cluster.clone(), 1));
+                tokio::spawn(crate::harness::sasl_server::serve(tcp, Arc::clone(&guard), cluster.clone(), 1));
             }
         });
     });

@@ -5,8 +5,9 @@ use std::time::{Duration, SystemTime};
 
 use kraft_check::kafka::security::kerberos::crypto::EncryptionType;
 
-use crate::host::Host;
-use crate::kdc::{self, Kdc, key_bytes, krb5_conf};
+use crate::harness::host::Host;
+use crate::harness::kdc;
+use crate::harness::kdc::{Kdc, key_bytes, krb5_conf};
 use crate::wire::kerberos::listening_broker;
 
 const MODULE: &str = "com.sun.security.auth.module.Krb5LoginModule";

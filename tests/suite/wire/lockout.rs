@@ -11,11 +11,11 @@ use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::NodeKind;
 use kraft_check::simulator::SharedCluster;
 
-use crate::host::Host;
-use crate::kdc::{Kdc, key_bytes, keytab, krb5_conf};
-use crate::loopback::Server;
-use crate::sasl_server::Guard;
-use crate::simulated::plan;
+use crate::harness::host::Host;
+use crate::harness::kdc::{Kdc, key_bytes, keytab, krb5_conf};
+use crate::harness::loopback::Server;
+use crate::harness::sasl_server::Guard;
+use crate::harness::simulated::plan;
 use crate::simulator::partitions::migrated_metadata;
 use crate::wire::kerberos::listening_broker;
 use crate::wire::login::{Guarded, first_errors, plain, probe_at, scram};

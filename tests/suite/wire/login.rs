@@ -21,9 +21,9 @@ use tokio::io::{DuplexStream, duplex};
 use tokio::net::TcpListener;
 use tokio::time::{Instant, sleep};
 
-use crate::in_memory_network::refused;
-use crate::sasl_server::{Guard, serve};
-use crate::simulated::{cluster, content_plan, plan};
+use crate::harness::in_memory_network::refused;
+use crate::harness::sasl_server::{Guard, serve};
+use crate::harness::simulated::{cluster, content_plan, plan};
 use crate::simulator::partitions::{migrated_metadata, on_kraft};
 use crate::wire::connect::{acceptor, trusting};
 

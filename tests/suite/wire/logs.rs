@@ -2,8 +2,8 @@
 
 use std::fs;
 
-use crate::decoded::{Kinds, agrees};
-use crate::recordings::files;
+use support::decoded::{Kinds, agrees};
+use support::recordings::files;
 
 /// Record types that matter for a migration. The recordings must contain all of them.
 const REQUIRED_RECORDS: &[&str] = &[

@@ -13,9 +13,9 @@ use kafka_protocol::messages::{
 use kafka_protocol::protocol::{Encodable, Request, StrBytes};
 use kraft_check::kafka::protocol::{ApiRequest, DEGRADED_MAX, TOPICS_LIMIT};
 use serde_json::Value;
+use support::errors::errors;
 
-use crate::binary::run_within;
-use crate::errors::errors;
+use crate::harness::binary::run_within;
 use crate::wire::hostile_peers::{assert_unknown_verdict, framed, peer, request};
 
 pub(crate) const KILOBYTES: u32 = 64 * 1024;

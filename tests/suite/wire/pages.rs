@@ -11,11 +11,13 @@ use kraft_check::signals::migration_state::{MIGRATING_BROKERS, MIGRATION_STATE};
 use kraft_check::signals::subject::Subject;
 use kraft_check::signals::values::ZkMigrationState;
 use kraft_check::signals::view::ClusterView;
+use support::answers;
+use support::answers::leader;
 use tokio::time::Instant;
 
-use crate::answers::{self, leader};
-use crate::in_memory_network::Memory;
-use crate::loopback::{self, Server};
+use crate::harness::in_memory_network::Memory;
+use crate::harness::loopback;
+use crate::harness::loopback::Server;
 
 const URL: &str = "http://node.example/metrics";
 const LEADER: i32 = 3001;

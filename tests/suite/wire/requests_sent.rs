@@ -14,14 +14,14 @@ use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Depth, Endpoint, Error, ErrorKind, NodeId, NodeKind, Probe};
 use kraft_check::probe::{Address, Plan, probe};
 use kraft_check::simulator::{Cluster, Fault, Mode, SharedCluster, answer};
+use support::recordings::{Frames, recorded_frames};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
 use tokio::time::Instant;
 
-use crate::in_memory_network::refused;
-use crate::recordings::{Frames, recorded_frames};
-use crate::simulated::{content_plan, plan};
+use crate::harness::in_memory_network::refused;
+use crate::harness::simulated::{content_plan, plan};
 use crate::simulator::partitions::{SETTLE_MS, five, leader, migrated_metadata, on_kraft, restart};
-use crate::verdicts::healthy::{FIVE, QUORUM, on_zookeeper};
+use crate::verdicts::health::cluster::{FIVE, QUORUM, on_zookeeper};
 
 const APIS: [(i16, &str); 7] = [
     (1, "Fetch"),

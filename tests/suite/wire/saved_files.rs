@@ -6,10 +6,10 @@ use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::NodeKind;
 use kraft_check::simulator::{SharedCluster, Version};
 
-use crate::binary::{RunOutput, run};
-use crate::host::{Host, setting};
-use crate::sasl_server::Guard;
-use crate::simulated::{cluster, plan};
+use crate::harness::binary::{RunOutput, run};
+use crate::harness::host::{Host, setting};
+use crate::harness::sasl_server::Guard;
+use crate::harness::simulated::{cluster, plan};
 use crate::wire::login::{Guarded, first_errors, probe_at};
 use crate::wire::logins_set::{Asked, live};
 

@@ -8,9 +8,9 @@ use proptest::prelude::*;
 use rcgen::DnType;
 use rustls::SignatureScheme;
 use rustls::pki_types::CertificateDer;
+use support::random::config;
 
-use crate::authority::{Authority, Leaf, store};
-use crate::random::config;
+use crate::harness::authority::{Authority, Leaf, store};
 
 const PASSWORD: &str = "hushhush";
 

@@ -9,7 +9,7 @@ use kraft_check::probe::snapshot::{Depth, ErrorKind, Node, PageOwner, Probe};
 use kraft_check::probe::{Address, Plan, probe};
 use tokio::time::Instant;
 
-use crate::in_memory_network::{Behavior, Memory, SILENT_PAGE, address, endpoint, total_response_size};
+use crate::harness::in_memory_network::{Behavior, Memory, SILENT_PAGE, address, endpoint, total_response_size};
 
 const REQUEST: Duration = Duration::from_secs(5);
 

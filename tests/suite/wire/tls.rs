@@ -17,7 +17,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 use tokio::time::Instant;
 
-use crate::authority::{Authority, Leaf, builder, listen, mutual, server, store};
+use crate::harness::authority::{Authority, Leaf, builder, listen, mutual, server, store};
 
 const HOST: &str = "127.0.0.1";
 

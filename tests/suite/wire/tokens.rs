@@ -12,9 +12,9 @@ use kraft_check::simulator::SharedCluster;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 
-use crate::host::Host;
-use crate::sasl_server::Guard;
-use crate::simulated::plan;
+use crate::harness::host::Host;
+use crate::harness::sasl_server::Guard;
+use crate::harness::simulated::plan;
 use crate::simulator::partitions::migrated_metadata;
 use crate::wire::hostile_peers::refusing;
 use crate::wire::kerberos::listening_broker;

@@ -18,8 +18,8 @@ use kraft_check::signals::subject::Subject;
 use kraft_check::simulator::{Cluster, Mode, SharedCluster, Version, answer, phases, serve_zookeeper};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
 
-use crate::simulated::{cluster, content_plan, two_probes};
-use crate::support::gates::{gate, restart};
+use crate::harness::gates::{gate, restart};
+use crate::harness::simulated::{cluster, content_plan, two_probes};
 
 const BROKERS: [NodeId; 3] = [1, 2, 3];
 

@@ -1,0 +1,193 @@
+//! Waits until ZooKeeper and the brokers have settled, according to the brokers' metadata.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use kafka_protocol::messages::MetadataResponse;
+use kafka_protocol::messages::metadata_response::MetadataResponsePartition;
+
+use super::Cluster;
+use crate::harness::ask;
+use crate::harness::node::{Node, ZOOKEEPER};
+use crate::harness::zookeeper::ZooKeeper;
+
+/// A replica is back in sync about a second after its broker is listed. A takeover is faster.
+const PATIENCE_WITH_LEADERS: Duration = Duration::from_secs(15);
+
+impl Cluster {
+    pub(super) fn await_zookeeper(&mut self) {
+        // ZooKeeper never responds to a connection that arrives too early during startup, so use a short timeout.
+        let zookeeper = ZooKeeper { limit: Duration::from_millis(300), ..self.zookeeper() };
+        self.wait_for("ZooKeeper", |_cluster| {
+            let roots = zookeeper.children("/");
+            roots.map(drop).map_err(|error| error.to_string())
+        });
+    }
+
+    /// Waits until the brokers agree on one broker as the controller.
+    ///
+    /// Under a KRaft controller they name a random broker instead, so one round of agreement proves little.
+    pub(super) fn await_zookeeper_controller(&mut self) {
+        self.wait_for("a broker as the controller", |cluster| {
+            let mut named = BTreeSet::new();
+            for _round in 0..5 {
+                for node in cluster.running_brokers() {
+                    let metadata = ask::metadata(node.harness_address());
+                    let metadata = metadata.map_err(|error| format!("{}: {error}", node.name()))?;
+                    named.insert(metadata.controller_id.0);
+                }
+            }
+            let znode = cluster.zookeeper().get("/controller");
+            let znode = znode.map_err(|error| error.to_string())?;
+            let elected = |id| znode.as_ref().is_some_and(|json| json.contains(&format!("\"brokerid\":{id},")));
+            if named.len() != 1 || !named.iter().all(elected) {
+                return Err(format!("brokers name {named:?}, ZooKeeper {znode:?}"));
+            }
+            Ok(())
+        });
+    }
+
+    /// ZooKeeper rejects a restarted broker until the old registration has expired.
+    pub(super) fn await_deregistration(&mut self, id: i32) {
+        if self.node(ZOOKEEPER).jvm.is_none() {
+            return;
+        }
+        self.wait_for("the end of a broker's ZooKeeper session", |cluster| {
+            let registered = cluster.zookeeper().children("/brokers/ids");
+            let registered = registered.map_err(|error| error.to_string())?;
+            if registered.contains(&id.to_string()) {
+                return Err(format!("broker {id} is still registered"));
+            }
+            Ok(())
+        });
+    }
+
+    /// Waits until the broker's session has expired and no running KRaft broker lists it.
+    pub(crate) fn await_fenced(&mut self, id: i32) {
+        self.wait_for("a fenced broker", |cluster| {
+            cluster.check_every_broker(|metadata, _running| {
+                let listed = ask::broker_ids(metadata);
+                if listed.contains(&id) { Err(format!("lists brokers {listed:?}")) } else { Ok(()) }
+            })
+        });
+    }
+
+    /// Waits until the node responds, even if the other nodes don't list it.
+    pub(super) fn await_serving(&mut self, id: i32) {
+        self.wait_for("an answer", |cluster| {
+            let answer = ask::api_versions(cluster.endpoint(id));
+            answer.map(drop).map_err(|error| format!("node {id}: {error}"))
+        });
+    }
+
+    /// Waits until the broker in a combined controller responds.
+    ///
+    /// The broker can't register before the metadata migration. It retries every two seconds, and the process exits
+    /// after a minute.
+    pub(crate) fn await_combined(&mut self, id: i32) {
+        self.wait_for("an answer of the broker in a controller", |cluster| {
+            let answer = ask::api_versions(cluster.second_endpoint(id));
+            answer.map(drop).map_err(|error| format!("node {id}: {error}"))
+        });
+    }
+
+    /// Waits until all running brokers list each other and their replicas are in sync.
+    pub(super) fn await_brokers(&mut self) {
+        self.wait_for("all running brokers in sync", Self::brokers_in_sync);
+    }
+
+    /// Waits until every running broker knows the topics, given with their numbers of partitions.
+    pub(crate) fn await_topics(&mut self, topics: &[(&str, i32)]) {
+        self.wait_for("the topics on every broker", |cluster| {
+            cluster.check_every_broker(|metadata, _running| {
+                for &(name, partitions) in topics {
+                    let topic =
+                        metadata.topics.iter().find(|it| it.name.as_ref().is_some_and(|it| it.as_str() == name));
+                    let known = topic.map_or(0, |topic| topic.partitions.len());
+                    if i32::try_from(known) != Ok(partitions) {
+                        return Err(format!("knows {known} of {partitions} partitions of {name}"));
+                    }
+                }
+                Ok(())
+            })
+        });
+    }
+
+    /// Restarts leaders that can't add a replica to the ISR, which happens when the controllers take over.
+    ///
+    /// A broker closes its connection to the old controller and loses the response to a pending ISR change. Kafka 3.9
+    /// then sends no further ISR change until the broker restarts.
+    pub(super) fn free_stuck_leaders(&mut self) {
+        for _each_may_be_stuck in self.broker_ids() {
+            self.wait_for("all running brokers listed", Self::brokers_listed);
+            let in_sync = self.attempt(PATIENCE_WITH_LEADERS, "in sync", Self::brokers_in_sync);
+            let Some(stuck) = in_sync.err().and_then(|_| self.stuck_leader()) else {
+                return;
+            };
+            println!("broker {stuck} is restarted: it takes no replica back into an ISR");
+            self.stop(stuck);
+            self.await_deregistration(stuck);
+            self.launch(stuck);
+        }
+    }
+
+    fn stuck_leader(&self) -> Option<i32> {
+        let running = self.running_broker_ids();
+        self.running_brokers().map(|node| node.id).find(|&id| {
+            ask::metadata(self.endpoint(id)).is_ok_and(|metadata| {
+                let mut led = ask::partitions(&metadata).filter(|led| led.leader_id.0 == id);
+                led.any(|partition| out_of_sync(partition, &running))
+            })
+        })
+    }
+
+    fn running_brokers(&self) -> impl Iterator<Item = &Node> {
+        self.nodes.values().filter(|node| node.is_running_broker())
+    }
+
+    fn running_broker_ids(&self) -> BTreeSet<i32> {
+        self.running_brokers().map(|node| node.id).collect()
+    }
+
+    fn brokers_listed(&self) -> Result<(), String> {
+        self.check_every_broker(|metadata, running| {
+            let listed = ask::broker_ids(metadata);
+            if listed.is_superset(running) { Ok(()) } else { Err(format!("lists only brokers {listed:?}")) }
+        })
+    }
+
+    fn brokers_in_sync(&self) -> Result<(), String> {
+        self.brokers_listed()?;
+        self.check_every_broker(|metadata, running| {
+            for partition in ask::partitions(metadata) {
+                let (leader, replicas, isr) = (partition.leader_id.0, &partition.replica_nodes, &partition.isr_nodes);
+                // Only replicas in the ISR can lead a partition. If all of them are down, the partition has to wait.
+                let could_lead = !ask::ids(isr).is_disjoint(running);
+                if could_lead && (!running.contains(&leader) || out_of_sync(partition, running)) {
+                    return Err(format!("leader {leader}, replicas {replicas:?}, in sync {isr:?}"));
+                }
+            }
+            Ok(())
+        })
+    }
+
+    fn check_every_broker(
+        &self,
+        expected: impl Fn(&MetadataResponse, &BTreeSet<i32>) -> Result<(), String>,
+    ) -> Result<(), String> {
+        let running = self.running_broker_ids();
+        for node in self.running_brokers() {
+            let metadata = ask::metadata(node.harness_address()).map_err(|error| error.to_string());
+            metadata
+                .and_then(|metadata| expected(&metadata, &running))
+                .map_err(|missing| format!("{}: {missing}", node.name()))?;
+        }
+        Ok(())
+    }
+}
+
+fn out_of_sync(partition: &MetadataResponsePartition, running: &BTreeSet<i32>) -> bool {
+    let isr = ask::ids(&partition.isr_nodes);
+    let replicas = ask::ids(&partition.replica_nodes);
+    replicas.intersection(running).any(|id| !isr.contains(id))
+}

@@ -1,0 +1,113 @@
+//! Plans the folders, ports, exporters and addresses of a cluster before any process starts.
+
+use std::path::PathBuf;
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::{env, fs, process};
+
+use super::{Cluster, Shape, Voters};
+use crate::harness::distribution::Distribution;
+use crate::harness::exporter::Flavour;
+use crate::harness::node::{BrokerMode, ControllerMode, Neighbours, Node, Role, ZOOKEEPER};
+use crate::harness::ports::Ports;
+use crate::harness::security::ExtraListeners;
+use crate::harness::security::certificates::Certificates;
+use crate::harness::security::zookeeper::Access;
+use crate::harness::settings;
+
+impl Cluster {
+    pub(super) fn laid_out(kafka: &Distribution, shape: Shape) -> Self {
+        let folder = new_folder();
+        if shape.settings {
+            settings::compile_policy(kafka, &folder);
+        }
+        let mut ports = Ports::claim();
+        let mut node = |id, role, flavour, name: String| Node {
+            id,
+            role,
+            software: kafka.clone(),
+            address: ports.take_local(),
+            second_listener: ports.take_local(),
+            exporter: ports.take_local(),
+            doors: (shape.secured && role != Role::ZooKeeper).then(|| doors(role, &mut ports)),
+            flavour,
+            jolokia: None,
+            jmx: shape.jmx && matches!(role, Role::Controller(_)),
+            folder: folder.join(name),
+            is_edited: false,
+            knows_zookeeper_login: !matches!(role, Role::Controller(_)),
+            jvm: None,
+        };
+        let zookeeper = node(ZOOKEEPER, Role::ZooKeeper, Flavour::Plain, "zookeeper".into());
+        let brokers = (1..=shape.brokers).map(|id| (id, Role::Broker(BrokerMode::Zookeeper)));
+        let controllers = (shape.first_controller..).map(|id| (id, Role::Controller(ControllerMode::Flagged)));
+        let mut nodes = vec![zookeeper];
+        for ((id, role), flavour) in brokers.zip(Flavour::USUAL.iter().cycle()) {
+            // The last broker exports every bean, as some exporters in production do.
+            let flavour = if id == shape.brokers { Flavour::Ungated } else { *flavour };
+            let index = usize::try_from(id - 1).expect("a positive id");
+            let flavour = shape.broker_pages.get(index).copied().unwrap_or(flavour);
+            nodes.push(node(id, role, flavour, format!("broker-{id}")));
+        }
+        let count = usize::try_from(shape.controllers).expect("a number of controllers");
+        let mut agents = shape.jolokia.iter().cycle();
+        for ((id, role), flavour) in controllers.zip(shape.pages.iter().cycle()).take(count) {
+            let controller = node(id, role, *flavour, format!("controller-{id}"));
+            nodes.push(Node { jolokia: agents.next().copied(), ..controller });
+        }
+        let controllers = nodes.iter().filter(|node| matches!(node.role, Role::Controller(_)));
+        let quorum = match shape.voters {
+            Voters::Fixed => {
+                let voters: Vec<_> = controllers.map(|node| format!("{}@{}", node.id, node.address)).collect();
+                format!("controller.quorum.voters={}", voters.join(","))
+            }
+            Voters::Dynamic => {
+                let servers: Vec<_> = controllers.map(|node| node.address.to_string()).collect();
+                format!("controller.quorum.bootstrap.servers={}", servers.join(","))
+            }
+        };
+        Self {
+            shape,
+            neighbours: Neighbours {
+                zookeeper: if shape.zookeeper == Access::Certificate {
+                    nodes[0].second_listener
+                } else {
+                    nodes[0].address
+                },
+                zookeeper_access: shape.zookeeper,
+                quorum,
+                replication_factor: shape.brokers.min(3),
+                protocol_version: kafka.minor().to_owned(),
+                authorizer: shape.authorizer,
+                settings: shape.settings,
+                snapshot_bytes: shape.snapshot_bytes,
+                certificates: (shape.secured || shape.zookeeper == Access::Certificate)
+                    .then(|| Certificates::make(folder.join("certificates"))),
+            },
+            nodes: nodes.into_iter().map(|node| (node.id, node)).collect(),
+            folder,
+            _ports: ports,
+        }
+    }
+}
+
+/// Additional listeners in a secured cluster. A controller has only `harness`.
+fn doors(role: Role, ports: &mut Ports) -> ExtraListeners {
+    let harness = ports.take_local();
+    let mut of_broker = || if matches!(role, Role::Broker(_)) { ports.take_local() } else { harness };
+    ExtraListeners { harness, login: of_broker(), expired: of_broker(), elsewhere: of_broker() }
+}
+
+pub(crate) fn new_folder() -> PathBuf {
+    static NUMBER: AtomicU32 = AtomicU32::new(1);
+    loop {
+        let number = NUMBER.fetch_add(1, Ordering::Relaxed);
+        let name = format!("kraft-check-{}-{number}", process::id());
+        let folder = env::temp_dir().join(name);
+        match fs::create_dir(&folder) {
+            Ok(()) => return folder,
+            // Left behind by a failed test whose process had the same pid.
+            Err(error) if error.kind() == std::io::ErrorKind::AlreadyExists => {}
+            Err(error) => panic!("cannot create {}: {error}", folder.display()),
+        }
+    }
+}

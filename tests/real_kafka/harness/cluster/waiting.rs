@@ -1,0 +1,52 @@
+//! Waits with a deadline, and fails early if a node exits.
+
+use std::thread;
+use std::time::{Duration, Instant};
+
+use super::Cluster;
+use crate::harness::jvm::Jvm;
+
+const PATIENCE: Duration = Duration::from_mins(2);
+const POLL: Duration = Duration::from_millis(50);
+
+impl Cluster {
+    /// Panics with the last log lines of every node on a timeout.
+    pub(super) fn wait_for<T>(&mut self, goal: &str, attempt: impl Fn(&Self) -> Result<T, String>) -> T {
+        self.attempt(PATIENCE, goal, attempt).unwrap_or_else(|missing| {
+            let nodes = self.nodes.values();
+            let ends = nodes.map(|node| format!("{}:\n{}", node.name(), node.last_log_lines(5)));
+            let ends: Vec<_> = ends.collect();
+            panic!("no {goal} in {PATIENCE:?}: {missing}\n{}", ends.join("\n\n"));
+        })
+    }
+
+    /// Returns the last error on a timeout. Panics if a node has exited.
+    pub(super) fn attempt<T>(
+        &mut self,
+        limit: Duration,
+        goal: &str,
+        attempt: impl Fn(&Self) -> Result<T, String>,
+    ) -> Result<T, String> {
+        let deadline = Instant::now() + limit;
+        loop {
+            let outcome = attempt(self);
+            if outcome.is_ok() {
+                return outcome;
+            }
+            self.all_alive(goal);
+            if Instant::now() > deadline {
+                return outcome;
+            }
+            thread::sleep(POLL);
+        }
+    }
+
+    fn all_alive(&mut self, goal: &str) {
+        for node in self.nodes.values_mut() {
+            if let Some(exit) = node.jvm.as_mut().and_then(Jvm::ended) {
+                let (name, words) = (node.name(), node.last_log_lines(25));
+                panic!("{name} exited ({exit}) while waiting for {goal}; last log lines:\n{words}");
+            }
+        }
+    }
+}

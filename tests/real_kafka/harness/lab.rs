@@ -1,0 +1,366 @@
+//! A cluster of hosts with plain properties files, for what `cluster` doesn't model: combined nodes, several ZooKeeper
+//! servers, and nodes that printed steps add. No method waits for a healthy cluster unless it says so.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Write as _;
+use std::fs;
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::process::Command;
+use std::thread::{self, sleep};
+use std::time::{Duration, Instant};
+
+use kafka_protocol::messages::metadata_response::MetadataResponsePartition;
+use serde_json::Value;
+
+use crate::by_actions::{edited, kraft_check};
+use crate::harness::cluster::new_folder;
+use crate::harness::distribution::Distribution;
+use crate::harness::jvm::Jvm;
+use crate::harness::ports::Ports;
+use crate::harness::{ask, tools};
+
+const PATIENCE: Duration = Duration::from_mins(2);
+pub(crate) const ZOOKEEPER_IDS: [i32; 3] = [101, 102, 103];
+
+/// Sessions are short, so that Kafka notices an outage soon, but survive a busy machine.
+const COMMON: &str = "num.io.threads=8\nnum.network.threads=2\nlog.cleaner.enable=false\nlog.index.size.max.bytes=4096\n\
+    auto.create.topics.enable=false\nauto.leader.rebalance.enable=false\nbroker.session.timeout.ms=6000\n\
+    broker.heartbeat.interval.ms=500\ninter.broker.listener.name=PLAINTEXT\n";
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Quorum {
+    Static,
+    Dynamic,
+}
+
+struct Host {
+    broker: Option<SocketAddr>,
+    controller: Option<SocketAddr>,
+    jvm: Option<Jvm>,
+}
+
+pub(crate) struct Lab {
+    kafka: Distribution,
+    folder: PathBuf,
+    hosts: BTreeMap<i32, Host>,
+    pub(crate) ports: Ports,
+}
+
+impl Lab {
+    fn new(kafka: &Distribution) -> Self {
+        Self { kafka: kafka.clone(), folder: new_folder(), hosts: BTreeMap::new(), ports: Ports::claim() }
+    }
+
+    /// Returns when all brokers list each other. `extra` are further lines for the brokers.
+    pub(crate) fn on_zookeeper(kafka: &Distribution, servers: usize, brokers: &[i32], extra: &str) -> Self {
+        let mut lab = Self::new(kafka);
+        let servers: Vec<(i32, SocketAddr)> =
+            ZOOKEEPER_IDS[..servers].iter().map(|id| (*id, lab.ports.take_local())).collect();
+        let mut ensemble = String::new();
+        for (id, _) in servers.iter().filter(|_| servers.len() > 1) {
+            let _ = writeln!(ensemble, "server.{id}={}:{}", lab.ports.take_local(), lab.ports.take_local().port());
+        }
+        for (id, address) in &servers {
+            let (data, port) = (lab.data(*id), address.port());
+            let file = format!(
+                "dataDir={}\nclientPortAddress=127.0.0.1\nclientPort={port}\ntickTime=1000\ninitLimit=20\nsyncLimit=5\n\
+                 maxClientCnxns=0\nadmin.enableServer=false\n{ensemble}",
+                data.display()
+            );
+            lab.add_host(*id, None, None, &file);
+            fs::write(data.join("myid"), id.to_string()).expect("a written file");
+            lab.start(*id);
+        }
+        let connect = servers.iter().map(|(_, address)| address.to_string()).collect::<Vec<_>>().join(",");
+        for id in brokers {
+            let address = lab.ports.take_local();
+            let file = format!(
+                "{COMMON}broker.id={id}\nlog.dirs={}\nlisteners=PLAINTEXT://{address}\nzookeeper.connect={connect}\n\
+                 zookeeper.session.timeout.ms=10000\nzookeeper.connection.timeout.ms=90000\n{extra}",
+                lab.data(*id).display()
+            );
+            lab.add_host(*id, Some(address), None, &file);
+            lab.start(*id);
+        }
+        lab.await_brokers();
+        lab
+    }
+
+    /// An id in both lists is a combined node. Returns when all brokers list each other.
+    pub(crate) fn on_kraft(kafka: &Distribution, brokers: &[i32], controllers: &[i32], quorum: Quorum) -> Self {
+        Self::with_lines(kafka, brokers, controllers, quorum, |_| String::new())
+    }
+
+    /// Like [`Lab::on_kraft`], with further lines for the file of each node.
+    pub(crate) fn with_lines(
+        kafka: &Distribution,
+        brokers: &[i32],
+        controllers: &[i32],
+        quorum: Quorum,
+        own_lines: impl Fn(i32) -> String,
+    ) -> Self {
+        let mut lab = Self::new(kafka);
+        let voters: BTreeMap<i32, SocketAddr> = controllers.iter().map(|id| (*id, lab.ports.take_local())).collect();
+        let list = |entry: fn(i32, SocketAddr) -> String| {
+            voters.iter().map(|(id, address)| entry(*id, *address)).collect::<Vec<_>>().join(",")
+        };
+        let quorum_line = match quorum {
+            Quorum::Static => format!("controller.quorum.voters={}", list(|id, address| format!("{id}@{address}"))),
+            Quorum::Dynamic => {
+                format!("controller.quorum.bootstrap.servers={}", list(|_, address| address.to_string()))
+            }
+        };
+        let initial = list(|id, address| format!("{id}@{address}:kraft-check-disk-{id:04}A"));
+        let mut formatting = Vec::new();
+        let ids: BTreeSet<i32> = brokers.iter().chain(controllers).copied().collect();
+        for id in ids.iter().copied() {
+            let (broker, controller) =
+                (brokers.contains(&id).then(|| lab.ports.take_local()), voters.get(&id).copied());
+            let roles = [broker.map(|_| "broker"), controller.map(|_| "controller")];
+            let listeners =
+                [broker.map(|it| format!("PLAINTEXT://{it}")), controller.map(|it| format!("CONTROLLER://{it}"))];
+            let file = format!(
+                "{COMMON}node.id={id}\nlog.dirs={}\nprocess.roles={}\nlisteners={}\n{quorum_line}\n\
+                 controller.listener.names=CONTROLLER\n\
+                 listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT\n",
+                lab.data(id).display(),
+                roles.into_iter().flatten().collect::<Vec<_>>().join(","),
+                listeners.into_iter().flatten().collect::<Vec<_>>().join(","),
+            );
+            lab.add_host(id, broker, controller, &(file + &own_lines(id)));
+            let option = match (quorum, controller) {
+                (Quorum::Static, _) => None,
+                (Quorum::Dynamic, Some(_)) => Some(format!("--initial-controllers={initial}")),
+                (Quorum::Dynamic, None) => Some("--no-initial-controllers".to_owned()),
+            };
+            let format =
+                ["kafka.tools.StorageTool", "format", "-t", "MkU3OEVBNTcwNTJENDM2Qg", "-c", "server.properties"];
+            formatting.push(lab.java(id, &format.into_iter().chain(option.as_deref()).collect::<Vec<_>>()));
+        }
+        for format in formatting {
+            format.finish(tools::LIMIT).expect("a formatted directory");
+        }
+        for id in ids {
+            lab.start(id);
+        }
+        lab.await_brokers();
+        lab
+    }
+
+    fn add_host(&mut self, id: i32, broker: Option<SocketAddr>, controller: Option<SocketAddr>, file: &str) {
+        fs::create_dir_all(self.data(id)).expect("a folder for the data");
+        fs::write(self.file(id), file).expect("a written file");
+        self.hosts.insert(id, Host { broker, controller, jvm: None });
+    }
+
+    /// Gives a node the file of another one and an empty disk, as on a new host.
+    pub(crate) fn copy_host(&mut self, template: i32, id: i32, controller: SocketAddr) {
+        let file = fs::read_to_string(self.file(template)).expect("a properties file");
+        let file = file.replace(&self.data(template).display().to_string(), &self.data(id).display().to_string());
+        let broker = self.hosts.get(&id).and_then(|host| host.broker);
+        self.add_host(id, broker, Some(controller), &file);
+        self.lose_disk(id);
+    }
+
+    fn java(&self, id: i32, words: &[&str]) -> Jvm {
+        let mut java: Command = self.kafka.java(256);
+        java.current_dir(self.folder.join(id.to_string())).arg("-cp").arg(self.kafka.class_path()).args(words);
+        Jvm::start(java, &self.folder.join(format!("{id}/server.log")))
+    }
+
+    pub(crate) fn data(&self, id: i32) -> PathBuf {
+        self.folder.join(format!("{id}/data"))
+    }
+
+    pub(crate) fn file(&self, id: i32) -> PathBuf {
+        self.folder.join(format!("{id}/server.properties"))
+    }
+
+    /// Takes effect at the next start.
+    pub(crate) fn append(&self, id: i32, lines: &str) {
+        let file = fs::read_to_string(self.file(id)).expect("a properties file");
+        fs::write(self.file(id), format!("{file}\n{lines}\n")).expect("a written file");
+    }
+
+    /// Applies the `config` of an action. Takes effect at the next start.
+    pub(crate) fn configure(&self, id: i32, config: &Value) {
+        let file = fs::read_to_string(self.file(id)).expect("a properties file");
+        fs::write(self.file(id), edited(&file, config)).expect("a written file");
+    }
+
+    pub(crate) fn start(&mut self, id: i32) {
+        let is_zookeeper = ZOOKEEPER_IDS.contains(&id);
+        let class = if is_zookeeper { "org.apache.zookeeper.server.quorum.QuorumPeerMain" } else { "kafka.Kafka" };
+        let jvm = self.java(id, &[class, "server.properties"]);
+        assert!(self.host(id).jvm.replace(jvm).is_none(), "node {id} was running");
+    }
+
+    /// The nodes get their signal at the same time.
+    pub(crate) fn stop(&mut self, ids: &[i32]) {
+        let running: Vec<Jvm> = ids.iter().filter_map(|id| self.host(*id).jvm.take()).collect();
+        running.iter().for_each(Jvm::terminate);
+        running.into_iter().for_each(Jvm::stop);
+    }
+
+    pub(crate) fn kill(&mut self, id: i32) {
+        self.host(id).jvm = None;
+    }
+
+    /// Questions no longer get the address of this node.
+    pub(crate) fn forget(&mut self, id: i32) {
+        self.hosts.remove(&id);
+    }
+
+    pub(crate) fn lose_disk(&mut self, id: i32) {
+        self.kill(id);
+        fs::remove_dir_all(self.data(id)).expect("the old data can be deleted");
+        fs::create_dir(self.data(id)).expect("a new disk");
+    }
+
+    pub(crate) fn jvm(&self, id: i32) -> &Jvm {
+        self.hosts[&id].jvm.as_ref().expect("a running node")
+    }
+
+    fn host(&mut self, id: i32) -> &mut Host {
+        self.hosts.get_mut(&id).expect("a host of the lab")
+    }
+
+    pub(crate) fn broker(&self, id: i32) -> SocketAddr {
+        self.hosts[&id].broker.expect("a broker")
+    }
+
+    pub(crate) fn controller(&self, id: i32) -> SocketAddr {
+        self.hosts[&id].controller.expect("a controller")
+    }
+
+    fn running_brokers(&self) -> BTreeMap<i32, SocketAddr> {
+        let running = self.hosts.iter().filter(|(_, host)| host.jvm.is_some());
+        running.filter_map(|(id, host)| Some((*id, host.broker?))).collect()
+    }
+
+    fn any_broker(&self) -> SocketAddr {
+        *self.running_brokers().values().next().expect("a running broker")
+    }
+
+    /// Repeats the attempt until it has a result. Its error is for the message after the timeout.
+    pub(crate) fn eventually<T>(&self, mut attempt: impl FnMut() -> Result<T, String>) -> T {
+        let deadline = Instant::now() + PATIENCE;
+        loop {
+            match attempt() {
+                Ok(result) => return result,
+                Err(reason) => assert!(Instant::now() < deadline, "{}: {reason}", self.folder.display()),
+            }
+            sleep(Duration::from_millis(300));
+        }
+    }
+
+    /// Waits until the running brokers list exactly each other.
+    pub(crate) fn await_brokers(&self) {
+        let running = self.running_brokers();
+        for address in running.values() {
+            self.eventually(|| {
+                let listed = ask::broker_ids(&ask::metadata(*address).map_err(|error| format!("{address}: {error}"))?);
+                if listed.iter().eq(running.keys()) { Ok(()) } else { Err(format!("{address} lists {listed:?}")) }
+            });
+        }
+    }
+
+    /// Each list of replicas is a partition.
+    pub(crate) fn create_topics(&self, topics: &[ask::Layout]) {
+        let controller = self.eventually(|| {
+            let id = ask::metadata(self.any_broker()).map_err(|error| error.to_string())?.controller_id.0;
+            self.running_brokers().get(&id).copied().ok_or_else(|| format!("the controller is {id}"))
+        });
+        ask::create_placed_topics(controller, topics).expect("new topics");
+        if let Some((name, replicas, _)) = topics.last() {
+            self.await_isr(name, &replicas[0]);
+        }
+    }
+
+    pub(crate) fn partitions(&self, topic: &str) -> Vec<MetadataResponsePartition> {
+        let topics = ask::metadata(self.any_broker()).map(|metadata| metadata.topics).unwrap_or_default();
+        let topic = topics.into_iter().find(|it| it.name.as_ref().is_some_and(|name| name.as_str() == topic));
+        topic.map(|topic| topic.partitions).unwrap_or_default()
+    }
+
+    /// Waits until the first partition has a leader and these in-sync replicas.
+    pub(crate) fn await_isr(&self, topic: &str, isr: &[i32]) {
+        self.eventually(|| match self.partitions(topic).iter().find(|it| it.partition_index == 0) {
+            Some(it) if it.leader_id.0 >= 0 && ask::ids(&it.isr_nodes) == isr.iter().copied().collect() => Ok(()),
+            partition => Err(format!("{topic} should have the ISR {isr:?}: {partition:?}")),
+        });
+    }
+
+    /// Whether every partition accepts a record with `acks=all`.
+    pub(crate) fn write(&self, topic: &str) -> bool {
+        let (partitions, brokers) = (self.partitions(topic), self.running_brokers());
+        let accepts = |it: &MetadataResponsePartition| {
+            let leader = brokers.get(&it.leader_id.0);
+            leader.is_some_and(|leader| ask::produce(*leader, topic, it.partition_index).is_ok_and(|error| error == 0))
+        };
+        !partitions.is_empty() && partitions.iter().all(accepts)
+    }
+
+    /// The number of records that the first partition's leader offers to consumers.
+    pub(crate) fn records(&self, topic: &str) -> i64 {
+        self.eventually(|| {
+            let partition = self.partitions(topic).into_iter().find(|it| it.partition_index == 0);
+            let leader = partition.and_then(|it| self.running_brokers().get(&it.leader_id.0).copied());
+            ask::high_watermark(leader.ok_or("no leader")?, topic).map_err(|error| error.to_string())
+        })
+    }
+
+    /// The words, followed by the addresses of all brokers.
+    pub(crate) fn command(&self, words: &str) -> Vec<String> {
+        let brokers: Vec<String> = self.hosts.values().filter_map(|host| Some(host.broker?.to_string())).collect();
+        format!("{words} -o json -b {}", brokers.join(",")).split(' ').map(ToOwned::to_owned).collect()
+    }
+
+    pub(crate) fn ask(&self, words: &str) -> Value {
+        let output = kraft_check(&self.command(words));
+        let answer: Value = serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{words}: {output:?}"));
+        println!("{words}: {} {}", answer["exit_code"], answer.get("summary").unwrap_or(&answer["error"]));
+        answer
+    }
+
+    /// Asks until the answer has this exit code.
+    pub(crate) fn until(&self, words: &str, code: i32) -> Value {
+        self.eventually(|| {
+            let answer = self.ask(words);
+            if answer["exit_code"] == code { Ok(answer) } else { Err(format!("{words}: {answer:#}")) }
+        })
+    }
+
+    /// Pastes a command into a shell on the host of this node.
+    pub(crate) fn paste(&self, id: i32, command: &str) {
+        println!("$ {command}");
+        let command = command.replace("FILE", &self.file(id).display().to_string());
+        tools::run_in(&self.kafka, &self.folder, &command);
+    }
+
+    /// Waits until the precondition of the action holds.
+    pub(crate) fn await_precondition(&self, action: &Value) {
+        let Some(words) = action["only_if"].as_array() else { return };
+        let words: Vec<String> = words[1..].iter().map(|word| word.as_str().expect("a word").to_owned()).collect();
+        self.eventually(|| {
+            let output = kraft_check(&words);
+            if output.status.success() { Ok(()) } else { Err(format!("{words:?}: {output:?}")) }
+        });
+    }
+
+    pub(crate) fn run_commands(&self, id: i32, action: &Value) {
+        for command in action["commands"].as_array().expect("a list") {
+            self.paste(id, command.as_str().expect("a command"));
+        }
+    }
+}
+
+impl Drop for Lab {
+    fn drop(&mut self) {
+        self.hosts.clear();
+        if !thread::panicking() {
+            fs::remove_dir_all(&self.folder).expect("the folder can be deleted");
+        }
+    }
+}

@@ -1,0 +1,238 @@
+//! An in-memory network of simulated nodes. It works with Tokio's paused clock and can inject network faults.
+
+pub(crate) mod limited;
+
+use kraft_check::kafka::{self, ErrorKind};
+use kraft_check::probe::network::{HttpRequest, HttpResponse, Network};
+use kraft_check::probe::pool::ConnectionPool;
+use kraft_check::probe::snapshot::{
+    Depth, Endpoint, Error, Expected, NodeId, NodeKind, PageOwner, Probe, Snapshot, Timestamp,
+};
+use kraft_check::probe::{Address, PageTemplate, Plan, probe};
+use kraft_check::questions::second_probe::confirmation_delay;
+use kraft_check::simulator::{Cluster, Fault, SharedCluster, Version, page, serve_connection, serve_zookeeper};
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex, split};
+use tokio::time::{Instant, sleep};
+
+use crate::harness::in_memory_network::refused;
+
+/// The start time of every simulated cluster, in milliseconds since the epoch.
+pub(crate) const BEGIN_MS: u64 = 1_700_000_000_000;
+
+/// Upper bound for a valid response, in bytes.
+const ANSWER_MAX: u32 = 1024 * 1024;
+
+/// A host in `zookeeper.connect` that refuses connections.
+pub(crate) const ZOOKEEPER_DOWN: &str = "down.example";
+
+/// The port is the node id.
+pub(crate) fn endpoint(id: NodeId) -> Endpoint {
+    Endpoint { host: "simulated.example".to_owned(), port: u16::try_from(id).expect("a small id") }
+}
+
+/// Brokers start at id 1, in ZooKeeper mode. Controllers start at id 3001 and aren't running yet.
+pub(crate) fn cluster(version: Version, brokers: NodeId, controllers: NodeId, seed: u64) -> Cluster {
+    let places = |ids: std::ops::RangeInclusive<NodeId>| ids.map(|id| (id, endpoint(id)));
+    Cluster::new(version, places(1..=brokers), places(3001..=3000 + controllers), BEGIN_MS, seed)
+}
+
+/// A network fault on one connection.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Fate {
+    Calm,
+    Refused,
+    /// Responses from this index on are lost.
+    Lost(usize),
+    /// Every response is delayed by this time.
+    Late(Duration),
+    /// The connection closes after this many bytes of responses.
+    Broken(usize),
+}
+
+/// Chooses the fault for each new connection.
+pub(crate) type Weather = Box<dyn FnMut() -> Fate + Send>;
+
+/// Random faults on this percentage of connections.
+pub(crate) struct Storm {
+    pub(crate) percent: u8,
+    pub(crate) random: fastrand::Rng,
+}
+
+impl Storm {
+    pub(crate) fn fate(&mut self) -> Fate {
+        if self.random.u8(0..100) >= self.percent {
+            return Fate::Calm;
+        }
+        match self.random.u8(0..4) {
+            0 => Fate::Refused,
+            1 => Fate::Lost(self.random.usize(0..4)),
+            2 => Fate::Late(Duration::from_millis(self.random.u64(1..1_500))),
+            _ => Fate::Broken(self.random.usize(0..900)),
+        }
+    }
+}
+
+pub(crate) struct Simulated {
+    cluster: SharedCluster,
+    weather: Mutex<Weather>,
+    /// Incremented when the weather changes. Older connections then continue without faults.
+    pub(crate) changes: Arc<AtomicU32>,
+}
+
+impl Simulated {
+    pub(crate) fn new(cluster: SharedCluster, weather: Weather) -> Self {
+        Self { cluster, weather: Mutex::new(weather), changes: Arc::default() }
+    }
+
+    fn fate(&self) -> Fate {
+        (self.weather.lock().expect("the fault generator"))()
+    }
+}
+
+impl Network for Simulated {
+    type Stream = DuplexStream;
+
+    async fn connect(&self, _: NodeKind, endpoint: &Endpoint) -> Result<DuplexStream, kafka::Error> {
+        let id = NodeId::from(endpoint.port);
+        let fate = self.fate();
+        let listens = |cluster: &mut Cluster| cluster.is_listening(id) && !cluster.faults.has(id, Fault::Refuse);
+        if fate == Fate::Refused || !self.cluster.with(listens) {
+            return Err(refused());
+        }
+        let (ours, theirs) = duplex(64 * 1024);
+        if fate == Fate::Calm {
+            tokio::spawn(serve_connection(theirs, self.cluster.clone(), id));
+        } else {
+            let (far, node) = duplex(64 * 1024);
+            tokio::spawn(serve_connection(node, self.cluster.clone(), id));
+            tokio::spawn(relay(theirs, far, fate, Arc::clone(&self.changes)));
+        }
+        Ok(ours)
+    }
+
+    async fn zookeeper(&self, endpoint: &Endpoint, _: bool) -> Result<DuplexStream, kafka::Error> {
+        if endpoint.host == ZOOKEEPER_DOWN || self.cluster.with(|it| it.faults.any(Fault::ZookeeperDown).is_some()) {
+            return Err(refused());
+        }
+        let (ours, theirs) = duplex(64 * 1024);
+        tokio::spawn(serve_zookeeper(theirs, self.cluster.clone()));
+        Ok(ours)
+    }
+
+    async fn page(&self, request: &HttpRequest) -> Result<HttpResponse, Error> {
+        let id: NodeId = request
+            .url
+            .rsplit('/')
+            .next()
+            .and_then(|id| id.parse().ok())
+            .expect("a metrics URL that ends with a controller id");
+        match self.fate() {
+            Fate::Late(time) => sleep(time).await,
+            Fate::Lost(_) => std::future::pending::<()>().await,
+            Fate::Refused | Fate::Broken(_) => return Err(Error::new(ErrorKind::Refused, "connection refused")),
+            Fate::Calm => {}
+        }
+        self.cluster.with(|cluster| {
+            let listens = cluster.is_listening(id);
+            listens
+                .then(|| HttpResponse::ok(page(cluster, id)))
+                .ok_or_else(|| Error::new(ErrorKind::Refused, "connection refused"))
+        })
+    }
+}
+
+/// Forwards requests, and applies the fault to responses until the weather changes.
+async fn relay(client: DuplexStream, node: DuplexStream, fate: Fate, changes: Arc<AtomicU32>) -> io::Result<()> {
+    let made_in = changes.load(Ordering::Relaxed);
+    let (mut from_client, mut to_client) = split(client);
+    let (mut from_node, mut to_node) = split(node);
+    tokio::spawn(async move { tokio::io::copy(&mut from_client, &mut to_node).await });
+    let mut left = match fate {
+        Fate::Broken(bytes) => bytes,
+        _ => usize::MAX,
+    };
+    for number in 0.. {
+        let length = from_node.read_u32().await?;
+        if length > ANSWER_MAX {
+            // An injected fault announces a wrong length, and no data follows.
+            to_client.write_u32(length).await?;
+            std::future::pending::<()>().await;
+        }
+        let mut frame = length.to_be_bytes().to_vec();
+        frame.resize(4 + length as usize, 0);
+        from_node.read_exact(&mut frame[4..]).await?;
+        if changes.load(Ordering::Relaxed) != made_in {
+            to_client.write_all(&frame).await?;
+            continue;
+        }
+        match fate {
+            Fate::Lost(from) if number >= from => std::future::pending::<()>().await,
+            Fate::Late(time) => sleep(time).await,
+            _ => {}
+        }
+        let passed = frame.len().min(left);
+        to_client.write_all(&frame[..passed]).await?;
+        left -= passed;
+        if left == 0 {
+            break;
+        }
+    }
+    Ok(())
+}
+
+/// A plan that covers all given nodes. `with_pages` adds the controllers' metrics endpoints.
+pub(crate) fn plan(brokers: &BTreeSet<NodeId>, controllers: &BTreeSet<NodeId>, with_pages: bool) -> Plan {
+    let address = |id: Option<NodeId>, at: NodeId| Address { id, endpoint: endpoint(at) };
+    let page = |id: &NodeId| (PageOwner::Id(*id), format!("http://simulated.example/{id}"));
+    Plan {
+        depth: Depth::Stage,
+        broker_pages: None,
+        controller_pages: None,
+        brokers: brokers.iter().map(|id| address(None, *id)).collect(),
+        controllers: controllers.iter().map(|id| address(Some(*id), *id)).collect(),
+        pages: controllers.iter().filter(|_| with_pages).map(page).collect::<BTreeMap<_, _>>(),
+        metric_names: Vec::new(),
+        prove_cluster_id: false,
+        registration_time: false,
+        interruptions: false,
+        alone: false,
+        clients: false,
+        zookeeper: None,
+        request_timeout: Duration::from_secs(1),
+        page_timeout: Duration::from_secs(1),
+        first_response_timeout: None,
+        concurrency: 64,
+    }
+}
+
+/// The plan for `health`, which includes the brokers' metrics endpoints.
+pub(crate) fn content_plan(brokers: &BTreeSet<NodeId>, controllers: &BTreeSet<NodeId>, with_pages: bool) -> Plan {
+    let broker_pages = with_pages.then(|| PageTemplate("http://simulated.example/{id}".to_owned()));
+    Plan { depth: Depth::Health, broker_pages, ..plan(brokers, controllers, with_pages) }
+}
+
+/// Two probes, 1 s apart, or longer to confirm a danger.
+pub(crate) async fn two_probes<N: Network>(
+    network: &Arc<ConnectionPool<N>>,
+    plan: &Plan,
+    expected: &Expected,
+) -> Snapshot {
+    let (depth, expected, began) = (plan.depth, expected.clone(), Instant::now());
+    let mut seen = Snapshot { depth, expected, metric_names: Vec::new(), probes: vec![probe_at(network, plan).await] };
+    sleep(confirmation_delay(&seen).unwrap_or(Duration::from_secs(1))).await;
+    // The system's clock doesn't stop with Tokio's.
+    let elapsed = u64::try_from(began.elapsed().as_millis()).unwrap_or(u64::MAX);
+    let second = probe_at(network, plan).await;
+    seen.probes.push(Probe { began: Timestamp(seen.probes[0].began.0 + elapsed), ..second });
+    seen
+}
+
+pub(crate) async fn probe_at<N: Network>(network: &Arc<ConnectionPool<N>>, plan: &Plan) -> Probe {
+    probe(network, plan, Instant::now() + Duration::from_secs(10)).await
+}

@@ -1,0 +1,345 @@
+//! A simulated cluster as seen by a login without all permissions, or from a host that can't reach every node.
+
+use std::fmt;
+use std::future::pending;
+use std::io;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use bytes::{Buf, Bytes, BytesMut};
+use kafka_protocol::messages::describe_configs_response::DescribeConfigsResult;
+use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
+use kafka_protocol::messages::{
+    ApiKey, DescribeClusterRequest, DescribeClusterResponse, DescribeConfigsRequest, DescribeConfigsResponse,
+    DescribeLogDirsRequest, DescribeLogDirsResponse, DescribeQuorumRequest, DescribeQuorumResponse, FetchRequest,
+    FetchResponse, FetchSnapshotRequest, FetchSnapshotResponse, ListPartitionReassignmentsRequest,
+    ListPartitionReassignmentsResponse, MetadataRequest, TopicName,
+};
+use kafka_protocol::protocol::{Request, StrBytes};
+use kraft_check::kafka;
+use kraft_check::kafka::protocol;
+use kraft_check::kafka::protocol::{CLIENT_ID, CLUSTER_AUTHORIZATION_FAILED, RawRequest, TOPIC_AUTHORIZATION_FAILED};
+use kraft_check::probe::network::{HttpRequest, HttpResponse, Network};
+use kraft_check::probe::snapshot::{Endpoint, Error, NodeId, NodeKind};
+use kraft_check::simulator::{Cluster, Fault, NodeFault};
+use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
+
+use crate::harness::in_memory_network::refused;
+use crate::harness::simulated::Simulated;
+
+/// `TOPIC` of `org.apache.kafka.common.config.ConfigResource.Type`.
+const TOPIC: i8 = 2;
+
+/// Smaller ids belong to brokers.
+const FIRST_CONTROLLER: NodeId = 3001;
+/// Its `min.insync.replicas` is 1.
+const VISIBLE_TOPIC: &str = "orders";
+
+/// One thing that kraft-check can't read, although it exists.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Hidden {
+    /// The login lacks a permission.
+    Permission(Permission),
+    /// Responses to this API are lost, from one node or from all.
+    Api(ApiKey, Option<NodeId>),
+    /// This host can't reach one of the nodes, which the rest of the cluster can reach.
+    Node(NodeId, Failure),
+    Controllers(Failure),
+    /// All metrics endpoints, which have an address.
+    Metrics(Failure),
+    /// The exporter has the rates of requests, which are 0 soon after the last one.
+    RequestCounts,
+    /// The exporter only has the requests of followers.
+    RequestsOfClients,
+    Zookeeper,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Permission {
+    DescribeTopics,
+    /// The login has permissions on a single topic.
+    DescribeOtherTopics,
+    DescribeConfigsOfTopics,
+    DescribeCluster,
+    DescribeConfigsOfCluster,
+    AlterCluster,
+    ClusterAction,
+    /// The login has no permission at all.
+    Any,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Failure {
+    Refused,
+    /// A firewall drops the packets.
+    TimedOut,
+    /// Something accepts the connection, but never responds.
+    Silent,
+}
+
+impl Permission {
+    pub(crate) const ALL: [Self; 8] = [
+        Self::DescribeTopics,
+        Self::DescribeOtherTopics,
+        Self::DescribeConfigsOfTopics,
+        Self::DescribeCluster,
+        Self::DescribeConfigsOfCluster,
+        Self::AlterCluster,
+        Self::ClusterAction,
+        Self::Any,
+    ];
+
+    fn is_needed_for(self, request: &RawRequest) -> bool {
+        let needed = match request.key {
+            DescribeQuorumRequest::KEY | ListPartitionReassignmentsRequest::KEY | DescribeLogDirsRequest::KEY => {
+                Self::DescribeCluster
+            }
+            DescribeClusterRequest::KEY => Self::AlterCluster,
+            FetchRequest::KEY | FetchSnapshotRequest::KEY => Self::ClusterAction,
+            DescribeConfigsRequest::KEY if is_about_topics(request) => Self::DescribeConfigsOfTopics,
+            DescribeConfigsRequest::KEY => Self::DescribeConfigsOfCluster,
+            _ => return false,
+        };
+        self == needed || self == Self::Any
+    }
+}
+
+fn is_about_topics(request: &RawRequest) -> bool {
+    let body: DescribeConfigsRequest = request.decode_body().expect("a valid request");
+    body.resources.iter().any(|resource| resource.resource_type == TOPIC)
+}
+
+/// A request for the topic that the login may describe, instead of one for all topics.
+fn only_topic(request: &RawRequest) -> Option<Bytes> {
+    let body: MetadataRequest = (request.key == MetadataRequest::KEY).then(|| request.decode_body())?.ok()?;
+    let topic = MetadataRequestTopic::default().with_name(Some(TopicName(StrBytes::from_static_str(VISIBLE_TOPIC))));
+    let body = body.topics.is_none().then(|| body.clone().with_topics(Some(vec![topic])))?;
+    Some(protocol::encode(&body, request.version, request.correlation_id, CLIENT_ID).expect("a valid request"))
+}
+
+/// What Kafka responds without the permission.
+fn denial(request: &RawRequest) -> Bytes {
+    let code = CLUSTER_AUTHORIZATION_FAILED;
+    let response = match request.key {
+        DescribeQuorumRequest::KEY => {
+            request.encode_response::<DescribeQuorumRequest>(&DescribeQuorumResponse::default().with_error_code(code))
+        }
+        ListPartitionReassignmentsRequest::KEY => request.encode_response::<ListPartitionReassignmentsRequest>(
+            &ListPartitionReassignmentsResponse::default().with_error_code(code),
+        ),
+        DescribeLogDirsRequest::KEY => {
+            request.encode_response::<DescribeLogDirsRequest>(&DescribeLogDirsResponse::default().with_error_code(code))
+        }
+        DescribeClusterRequest::KEY => {
+            request.encode_response::<DescribeClusterRequest>(&DescribeClusterResponse::default().with_error_code(code))
+        }
+        FetchRequest::KEY => request.encode_response::<FetchRequest>(&FetchResponse::default().with_error_code(code)),
+        FetchSnapshotRequest::KEY => {
+            request.encode_response::<FetchSnapshotRequest>(&FetchSnapshotResponse::default().with_error_code(code))
+        }
+        DescribeConfigsRequest::KEY => {
+            let body: DescribeConfigsRequest = request.decode_body().expect("a valid request");
+            let results = body.resources.into_iter().map(|resource| {
+                let code = if resource.resource_type == TOPIC { TOPIC_AUTHORIZATION_FAILED } else { code };
+                DescribeConfigsResult::default()
+                    .with_error_code(code)
+                    .with_resource_type(resource.resource_type)
+                    .with_resource_name(resource.resource_name)
+            });
+            let response = DescribeConfigsResponse::default().with_results(results.collect());
+            request.encode_response::<DescribeConfigsRequest>(&response)
+        }
+        key => panic!("API {key} needs no permission"),
+    };
+    response.expect("a valid response")
+}
+
+/// What happens to a request, instead of its usual response.
+enum Replacement {
+    None,
+    Request(Bytes),
+    Response(Bytes),
+    Silence,
+}
+
+impl Hidden {
+    /// Topics are hidden by the nodes, because Kafka omits them without an error. Returns whether something is hidden.
+    pub(crate) fn prepare(self, cluster: &mut Cluster) -> bool {
+        let fault = match self {
+            Self::Permission(Permission::DescribeTopics | Permission::Any) => Fault::TopicsHidden,
+            // `only_topic` hides the others.
+            Self::Permission(Permission::DescribeOtherTopics) => Fault::SomeTopicsHidden,
+            _ => return false,
+        };
+        let nodes: Vec<NodeId> = cluster.brokers.keys().chain(cluster.quorum.controllers.keys()).copied().collect();
+        for node in nodes {
+            cluster.faults.add(NodeFault { node, fault });
+        }
+        true
+    }
+
+    fn replace(self, id: NodeId, request: &RawRequest) -> Replacement {
+        match self {
+            Self::Permission(permission) if permission.is_needed_for(request) => Replacement::Response(denial(request)),
+            Self::Permission(Permission::DescribeOtherTopics) => {
+                only_topic(request).map_or(Replacement::None, Replacement::Request)
+            }
+            Self::Api(key, only) if key as i16 == request.key && only.is_none_or(|only| only == id) => {
+                Replacement::Silence
+            }
+            _ => Replacement::None,
+        }
+    }
+
+    fn of_node(self, kind: NodeKind, id: NodeId) -> Option<Failure> {
+        match self {
+            Self::Node(hidden, failure) if hidden == id => Some(failure),
+            Self::Controllers(failure) if kind == NodeKind::Controller => Some(failure),
+            _ => None,
+        }
+    }
+}
+
+impl fmt::Display for Hidden {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let of = |id: &Option<NodeId>| id.map_or("every node".to_owned(), |id| format!("node {id}"));
+        match self {
+            Self::Permission(permission) => write!(f, "the permission {permission:?}"),
+            Self::Api(key, id) => write!(f, "{key:?} of {}", of(id)),
+            Self::Node(id, failure) => write!(f, "node {id} ({failure:?})"),
+            Self::Controllers(failure) => write!(f, "all controllers ({failure:?})"),
+            Self::Metrics(failure) => write!(f, "all metrics ({failure:?})"),
+            Self::RequestCounts => f.write_str("the counts of requests"),
+            Self::RequestsOfClients => f.write_str("the requests of clients"),
+            Self::Zookeeper => f.write_str("ZooKeeper"),
+        }
+    }
+}
+
+pub(crate) struct Limited {
+    pub(crate) cluster: Simulated,
+    pub(crate) hidden: Option<Hidden>,
+    /// Set as soon as something has been hidden.
+    pub(crate) has_hidden: Arc<AtomicBool>,
+}
+
+impl Failure {
+    async fn happen(self) -> Error {
+        match self {
+            Self::Refused => refused(),
+            Self::TimedOut | Self::Silent => pending().await,
+        }
+    }
+
+    async fn connect(self) -> Result<DuplexStream, Error> {
+        if self != Self::Silent {
+            return Err(self.happen().await);
+        }
+        let (ours, theirs) = duplex(64 * 1024);
+        tokio::spawn(async move {
+            let _open = theirs;
+            pending::<()>().await;
+        });
+        Ok(ours)
+    }
+}
+
+impl Network for Limited {
+    type Stream = DuplexStream;
+
+    async fn connect(&self, kind: NodeKind, endpoint: &Endpoint) -> Result<DuplexStream, kafka::Error> {
+        let Some(hidden) = self.hidden else { return self.cluster.connect(kind, endpoint).await };
+        let id = NodeId::from(endpoint.port);
+        if let Some(failure) = hidden.of_node(kind, id) {
+            self.has_hidden.store(true, Ordering::Relaxed);
+            return failure.connect().await;
+        }
+        let node = self.cluster.connect(kind, endpoint).await?;
+        if !matches!(hidden, Hidden::Permission(_) | Hidden::Api(..)) {
+            return Ok(node);
+        }
+        let (ours, client) = duplex(64 * 1024);
+        tokio::spawn(relay(client, node, hidden, id, Arc::clone(&self.has_hidden)));
+        Ok(ours)
+    }
+
+    async fn zookeeper(&self, endpoint: &Endpoint, uses_tls: bool) -> Result<DuplexStream, kafka::Error> {
+        match self.hidden {
+            Some(Hidden::Zookeeper) => {
+                self.has_hidden.store(true, Ordering::Relaxed);
+                pending().await
+            }
+            _ => self.cluster.zookeeper(endpoint, uses_tls).await,
+        }
+    }
+
+    async fn page(&self, request: &HttpRequest) -> Result<HttpResponse, Error> {
+        let id = request.url.rsplit('/').next().and_then(|id| id.parse().ok()).expect("a URL that ends with an id");
+        let kind = if id < FIRST_CONTROLLER { NodeKind::Broker } else { NodeKind::Controller };
+        let failure = match self.hidden {
+            Some(Hidden::Metrics(failure)) => Some(failure),
+            hidden => hidden.and_then(|hidden| hidden.of_node(kind, id)),
+        };
+        if let Some(failure) = failure {
+            self.has_hidden.store(true, Ordering::Relaxed);
+            return Err(failure.happen().await);
+        }
+        let page = self.cluster.page(request).await?;
+        let change: fn(&str) -> Option<String> = match self.hidden {
+            Some(Hidden::RequestCounts) => |line| Some(format!("{} 0.0", line.rsplit_once(' ')?.0)),
+            Some(Hidden::RequestsOfClients) => |line| line.contains("FetchFollower").then(|| line.to_owned()),
+            _ => return Ok(page),
+        };
+        self.has_hidden.store(true, Ordering::Relaxed);
+        let is_changed = |line: &str| line.to_lowercase().contains("requestmetrics");
+        let lines =
+            page.text.lines().filter_map(|line| if is_changed(line) { change(line) } else { Some(line.to_owned()) });
+        Ok(HttpResponse::ok(lines.map(|line| line + "\n").collect::<String>()))
+    }
+}
+
+/// Forwards all requests but the hidden ones.
+async fn relay(
+    mut client: DuplexStream,
+    mut node: DuplexStream,
+    hidden: Hidden,
+    id: NodeId,
+    has_hidden: Arc<AtomicBool>,
+) -> io::Result<()> {
+    let (mut requests, mut responses) = (BytesMut::new(), BytesMut::new());
+    loop {
+        tokio::select! {
+            read = client.read_buf(&mut requests) => {
+                if read? == 0 {
+                    return Ok(());
+                }
+                while let Some(frame) = next_frame(&mut requests) {
+                    let request = RawRequest::read(frame.slice(4..)).expect("a valid request");
+                    match hidden.replace(id, &request) {
+                        Replacement::None => node.write_all(&frame).await?,
+                        replacement => {
+                            has_hidden.store(true, Ordering::Relaxed);
+                            match replacement {
+                                Replacement::Request(frame) => node.write_all(&frame).await?,
+                                Replacement::Response(frame) => client.write_all(&frame).await?,
+                                Replacement::Silence | Replacement::None => {}
+                            }
+                        }
+                    }
+                }
+            }
+            read = node.read_buf(&mut responses) => {
+                if read? == 0 {
+                    return Ok(());
+                }
+                client.write_all_buf(&mut responses).await?;
+            }
+        }
+    }
+}
+
+/// Includes the length prefix.
+fn next_frame(received: &mut BytesMut) -> Option<Bytes> {
+    let length = 4 + received.first_chunk().map(|prefix| u32::from_be_bytes(*prefix))? as usize;
+    (received.remaining() >= length).then(|| received.split_to(length).freeze())
+}

@@ -1,0 +1,403 @@
+//! What can't be read never opens a gate. Every question is asked twice: by a login that sees everything, and with one
+//! thing hidden. The second answer never allows what the first one forbids.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Write as _;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use kafka_protocol::messages::ApiKey;
+use kraft_check::checks::step::Stage;
+use kraft_check::judge::question::{Arguments, Gate, Parameter};
+use kraft_check::probe::pool::ConnectionPool;
+use kraft_check::probe::snapshot::{Depth, Expected, Gauge, MetricName, NodeId, Snapshot};
+use kraft_check::probe::{PageTemplate, Plan};
+use kraft_check::questions::health::cluster::health;
+use kraft_check::questions::migration::complete::{Options, evaluate_with};
+use kraft_check::questions::migration::status::status;
+use kraft_check::questions::{self, GATES, ask, every_stage};
+use kraft_check::report::Report;
+use kraft_check::report::exit::{BLOCKED, COMPLETE, DONE, UNKNOWN, for_report};
+use kraft_check::signals::subject::{Member, Subject};
+use kraft_check::simulator::{Cluster, Fault, FaultTarget, NodeFault, Phase, SharedCluster, Version, phases};
+use support::random::{cases, seed};
+
+use crate::harness::gates::membership;
+use crate::harness::gates::rollback;
+use crate::harness::simulated::limited::{Failure, Hidden, Limited, Permission};
+use crate::harness::simulated::{Fate, Simulated, cluster, endpoint, plan, two_probes};
+use crate::unknown::silent_nodes::SIMILAR;
+
+const BROKERS: [NodeId; 3] = [1, 2, 3];
+const CONTROLLERS: [NodeId; 3] = [3001, 3002, 3003];
+const NEW_CONTROLLER: NodeId = 3004;
+const NEW_BROKER: NodeId = 4;
+/// After this time, a controller that doesn't fetch counts as lost.
+const LOST_MS: u64 = 20_000;
+const TARGET: &str = "4.4";
+/// How many things are hidden for one complete answer.
+const THINGS: usize = 12;
+
+pub(super) struct Question {
+    /// The command without its program.
+    pub(super) command: String,
+    pub(super) ask: Box<dyn Fn(&Snapshot) -> Report>,
+}
+
+impl Question {
+    fn new(command: String, ask: impl Fn(&Snapshot) -> Report + 'static) -> Self {
+        Self { command, ask: Box::new(ask) }
+    }
+}
+
+fn nodes() -> impl Iterator<Item = Subject> {
+    BROKERS.map(Subject::Broker).into_iter().chain(CONTROLLERS.map(Subject::Controller))
+}
+
+/// The question about the whole cluster, and about each node that `--only` accepts.
+fn with_nodes(
+    command: &str,
+    accepts: impl Fn(Subject) -> bool,
+    ask: impl Fn(Option<Subject>, &Snapshot) -> Report + Copy + 'static,
+) -> Vec<Question> {
+    let only = nodes().filter(|node| accepts(*node)).map(|node| {
+        let name = node.to_string().replace(' ', "/");
+        Question::new(format!("{command} --only {name}"), move |snapshot| ask(Some(node), snapshot))
+    });
+    let whole = Question::new(command.to_owned(), move |snapshot| ask(None, snapshot));
+    [whole].into_iter().chain(only).collect()
+}
+
+fn of_stage(stage: &'static Stage) -> Vec<Question> {
+    with_nodes(
+        &format!("stage {}", stage.id),
+        |node| stage.checks.iter().any(|check| check.scope.includes(node)),
+        move |only, snapshot| evaluate_with(stage, Options { only, with_health: false }, snapshot),
+    )
+}
+
+fn of_gate(gate: &'static Gate) -> Vec<Question> {
+    let command = format!("gate {}", gate.name());
+    let to = (gate.parameter == Parameter::Release).then(|| TARGET.parse().expect("a release"));
+    let of_member = |member: Member| {
+        Question::new(format!("{command} {member}"), move |snapshot| membership(gate, &member, snapshot))
+    };
+    let known = |id| Member { id, endpoint: None };
+    match gate.parameter {
+        Parameter::Broker => BROKERS.into_iter().chain([NEW_BROKER]).map(known).map(of_member).collect(),
+        Parameter::Controller => {
+            let new = Member { id: NEW_CONTROLLER, endpoint: Some(endpoint(NEW_CONTROLLER)) };
+            CONTROLLERS.map(known).into_iter().chain([new]).map(of_member).collect()
+        }
+        parameter => {
+            let command = if to.is_some() { format!("{command} --to {TARGET}") } else { command };
+            let ask = move |only, snapshot: &Snapshot| {
+                ask(gate, &Arguments { nodes: Vec::from_iter(only), member: None, to }, snapshot)
+            };
+            // A restart always has a node.
+            with_nodes(&command, |node| parameter.accepts_only(node), ask)
+                .split_off(usize::from(parameter == Parameter::Nodes))
+        }
+    }
+}
+
+pub(super) fn questions() -> Vec<Question> {
+    let status = Question::new("status".to_owned(), |snapshot| status(snapshot, None));
+    let health = Question::new("health".to_owned(), health);
+    [status, health]
+        .into_iter()
+        .chain(every_stage().flat_map(of_stage))
+        .chain(GATES.iter().copied().flat_map(of_gate))
+        .collect()
+}
+
+pub(super) struct Answer {
+    code: u8,
+    summary: String,
+    /// The actions that delete data or can't be undone.
+    dangerous: BTreeSet<&'static str>,
+}
+
+impl Answer {
+    pub(super) fn of(report: &Report) -> Self {
+        let dangerous = report.actions.iter().filter(|action| action.deletes_data || action.irreversible);
+        Self {
+            code: for_report(report).code,
+            dangerous: dangerous.map(|action| action.id).collect(),
+            summary: report.summary.to_string(),
+        }
+    }
+
+    pub(super) fn is_green(&self) -> bool {
+        [COMPLETE.code, DONE.code].contains(&self.code)
+    }
+}
+
+/// How kraft-check learns about the nodes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Addresses {
+    /// All addresses and `--expect-brokers`.
+    All,
+    /// Two brokers. Their responses lead to the other nodes.
+    Bootstrap,
+}
+
+fn plan_and_expected(addresses: Addresses, hidden: Option<Hidden>) -> (Plan, Expected) {
+    let template = || Some(PageTemplate("http://simulated.example/{id}".to_owned()));
+    // ZooKeeper has an address in `--zookeeper`. Otherwise, it is an optional source.
+    let zookeeper = hidden == Some(Hidden::Zookeeper);
+    let (plan, expected) = match addresses {
+        Addresses::All => (
+            plan(&BROKERS.into(), &CONTROLLERS.into(), true),
+            Expected { brokers: Some(BROKERS.into()), zookeeper, ..Expected::default() },
+        ),
+        Addresses::Bootstrap => {
+            (plan(&[1, 2].into(), &BTreeSet::new(), true), Expected { zookeeper, ..Expected::default() })
+        }
+    };
+    (Plan { depth: Depth::Upgrade, broker_pages: template(), controller_pages: template(), ..plan }, expected)
+}
+
+/// Returns `None` if kraft-check doesn't ask for what is hidden.
+pub(super) async fn snapshot(cluster: &Cluster, addresses: Addresses, hidden: Option<Hidden>) -> Option<Snapshot> {
+    let mut cluster = cluster.clone();
+    let is_prepared = hidden.is_none_or(|hidden| hidden.prepare(&mut cluster));
+    let has_hidden = Arc::new(AtomicBool::new(is_prepared));
+    let cluster = Simulated::new(SharedCluster::new(cluster), Box::new(|| Fate::Calm));
+    let (plan, expected) = plan_and_expected(addresses, hidden);
+    let network = Limited { cluster, hidden, has_hidden: Arc::clone(&has_hidden) };
+    let snapshot = two_probes(&Arc::new(ConnectionPool::new(network)), &plan, &expected).await;
+    has_hidden.load(Ordering::Relaxed).then(|| with_plain_metrics(snapshot))
+}
+
+/// Gives the gauges their own names. Otherwise, most of the time would be spent on finding them, for every question.
+fn with_plain_metrics(mut snapshot: Snapshot) -> Snapshot {
+    for page in snapshot.probes.iter_mut().flat_map(|probe| &mut probe.pages).flat_map(|page| &mut page.page.result) {
+        for sample in &mut page.samples {
+            if let Some(gauge) = Gauge::ALL.into_iter().find(|gauge| gauge.matches(sample)) {
+                gauge.bean().clone_into(&mut sample.name);
+            }
+        }
+    }
+    let name = |gauge: Gauge| MetricName { gauge, name: gauge.bean().to_owned(), labels: Vec::new() };
+    snapshot.metric_names = Gauge::ALL.map(name).into();
+    snapshot
+}
+
+/// Everything that can be hidden, one at a time.
+fn hidden_things() -> Vec<Hidden> {
+    let apis = [
+        ApiKey::Metadata,
+        ApiKey::DescribeQuorum,
+        ApiKey::DescribeLogDirs,
+        ApiKey::DescribeConfigs,
+        ApiKey::DescribeCluster,
+        ApiKey::ListPartitionReassignments,
+        ApiKey::Fetch,
+    ];
+    let failures = [Failure::Refused, Failure::TimedOut];
+    let permissions = Permission::ALL.into_iter().map(Hidden::Permission);
+    // The responses of the other brokers are alike.
+    let nodes = || [None, Some(BROKERS[0])].into_iter().chain(CONTROLLERS.map(Some));
+    let responses = apis.iter().flat_map(|api| nodes().map(|id| Hidden::Api(*api, id)));
+    let of_nodes = BROKERS.into_iter().chain(CONTROLLERS);
+    let of_nodes = of_nodes.flat_map(|id| [Failure::Refused, Failure::Silent].map(|it| Hidden::Node(id, it)));
+    let all_at_once = failures.into_iter().flat_map(|failure| [Hidden::Controllers(failure), Hidden::Metrics(failure)]);
+    let others = [Hidden::RequestCounts, Hidden::RequestsOfClients, Hidden::Zookeeper];
+    permissions.chain(responses).chain(of_nodes).chain(all_at_once).chain(others).collect()
+}
+
+/// A phase of the rehearsal, and what is wrong then.
+pub(super) type Situation = (&'static str, &'static [(NodeId, Fault)]);
+
+/// In each, a complete answer forbids a step or reports a problem. The leader is random, so some faults are on every
+/// controller.
+pub(super) const SITUATIONS: [Situation; 17] = [
+    ("quorum-up", &[(3001, Fault::FlagOff)]),
+    ("quorum-up", &[(2, Fault::UnderReplicated)]),
+    ("metadata-copied", &[(3001, Fault::FlagOff)]),
+    ("metadata-copied", &[(3001, Fault::WriteBehind), (3002, Fault::WriteBehind), (3003, Fault::WriteBehind)]),
+    ("metadata-copied", &[(3001, Fault::ZookeeperDown)]),
+    ("broker-1-on-kraft", &[(3001, Fault::FlagOff)]),
+    (
+        "broker-1-on-kraft",
+        &[(3001, Fault::DualWriteStopped), (3002, Fault::DualWriteStopped), (3003, Fault::DualWriteStopped)],
+    ),
+    ("broker-3-on-kraft", &[(2, Fault::UnderReplicated)]),
+    ("broker-3-on-kraft", &[(3, Fault::Down)]),
+    (
+        "broker-3-on-kraft",
+        &[(3001, Fault::MetadataErrors), (3002, Fault::MetadataErrors), (3003, Fault::MetadataErrors)],
+    ),
+    ("finalized", &[(3, Fault::Refuse)]),
+    ("finalized", &[(2, Fault::OldClients)]),
+    ("kafka-4-installed", &[(3, Fault::Down)]),
+    ("upgrade-finalized", &[(3, Fault::Down)]),
+    ("upgrade-finalized", &[(2, Fault::UnderReplicated)]),
+    ("upgrade-finalized", &[(2, Fault::Reassigning)]),
+    (
+        "broker-3-back-in-migration-mode",
+        &[(3001, Fault::WriteBehind), (3002, Fault::WriteBehind), (3003, Fault::WriteBehind)],
+    ),
+];
+
+/// Further situations, with up to two random faults in a random phase.
+const RANDOM_SITUATIONS: usize = 40;
+
+/// Excluded like [`SIMILAR`], which hide a node as [`Hidden::Node`] does, or because only the node itself shows the fault.
+const OF_NODE: [Fault; 3] = [Fault::Cut, Fault::TwoLeaders, Fault::OtherCluster];
+
+/// Each fault on each node that can have it.
+fn every_fault() -> Vec<(NodeId, Fault)> {
+    let of = |(fault, target, _): (Fault, FaultTarget, &str)| {
+        let nodes = BROKERS.into_iter().chain(CONTROLLERS).filter(move |id| match target {
+            FaultTarget::Any => true,
+            FaultTarget::Brokers => BROKERS.contains(id),
+            FaultTarget::Controllers => CONTROLLERS.contains(id),
+            FaultTarget::Strangers => false,
+        });
+        nodes.map(move |node| (node, fault))
+    };
+    let is_hiding = |fault: Fault| fault != Fault::Down && SIMILAR.contains(&fault.name()) || OF_NODE.contains(&fault);
+    Fault::ALL.into_iter().filter(|(fault, ..)| !is_hiding(*fault)).flat_map(of).collect()
+}
+
+/// The cluster at the end of each phase of a rehearsal.
+pub(super) fn clusters() -> Vec<(String, Cluster)> {
+    let mut cluster = cluster(Version::V3_9, 3, 3, 1);
+    let enter = |phase: &Phase| {
+        phase.enter(&mut cluster);
+        (phase.id.clone(), cluster.clone())
+    };
+    phases(&BROKERS, &CONTROLLERS).iter().map(enter).collect()
+}
+
+pub(super) fn happen(faults: &[(NodeId, Fault)], cluster: &Cluster) -> Cluster {
+    let mut cluster = cluster.clone();
+    for (node, fault) in faults {
+        if *fault == Fault::Down {
+            cluster.stop(*node);
+        } else if *fault == Fault::FlagOff {
+            // A controller registers its flag when it starts.
+            cluster.restart_controller(*node, false);
+        } else {
+            cluster.faults.add(NodeFault { node: *node, fault: *fault });
+        }
+    }
+    cluster.advance(LOST_MS);
+    cluster
+}
+
+/// A situation, and some of the things that can be hidden in it.
+struct Case<'a> {
+    phase: &'a (String, Cluster),
+    faults: Vec<(NodeId, Fault)>,
+    addresses: Addresses,
+    hidden: Vec<Hidden>,
+}
+
+/// Hides everything in each of [`SITUATIONS`], and something in random ones. Returns a random part, unless all cases are
+/// tested.
+fn selected_cases(phases: &[(String, Cluster)]) -> Vec<Case<'_>> {
+    let mut random = fastrand::Rng::with_seed(seed());
+    let (faults, mut things) = (every_fault(), hidden_things());
+    let mut all = Vec::new();
+    for (phase, faults) in SITUATIONS {
+        let phase = phases.iter().find(|(id, _)| id == phase).expect("a phase");
+        random.shuffle(&mut things);
+        for hidden in things.chunks(THINGS) {
+            let addresses = random.choice([Addresses::All, Addresses::Bootstrap]).expect("one of two");
+            all.push(Case { phase, faults: faults.to_vec(), addresses, hidden: hidden.to_vec() });
+        }
+    }
+    for _ in 0..RANDOM_SITUATIONS {
+        let count = random.usize(0..=2);
+        all.push(Case {
+            phase: random.choice(phases).expect("a phase"),
+            faults: random.choose_multiple(faults.iter().copied(), count),
+            addresses: random.choice([Addresses::All, Addresses::Bootstrap]).expect("one of two"),
+            hidden: random.choose_multiple(things.iter().copied(), THINGS),
+        });
+    }
+    random.shuffle(&mut all);
+    all.truncate(cases(u32::try_from(all.len()).expect("a number of cases")) as usize);
+    all
+}
+
+/// Why the second answer is wrong.
+pub(super) fn difference(before: &Answer, after: &Answer) -> Option<String> {
+    let new: Vec<_> = after.dangerous.difference(&before.dangerous).copied().collect();
+    let actions = if new.is_empty() { String::new() } else { format!(" New actions: {}.", new.join(", ")) };
+    let is_wrong = !before.is_green() && after.is_green() || !new.is_empty();
+    is_wrong.then(|| format!("{} -> {}: {}{actions}", before.code, after.code, after.summary))
+}
+
+/// For each question and each wrong answer, what was hidden.
+type Findings = BTreeMap<(String, String), Vec<String>>;
+
+/// Whether a broker that is down makes the answer about another node unknown, because it might use ZooKeeper again. And
+/// `stage --only` reports what one node has done, unless a danger elsewhere is known. On the way back, no controller needs
+/// to run for that, and controllers that crash look like stopped ones.
+fn is_too_careful(question: &Question, before: &Answer, case: &Case<'_>, hidden: Hidden) -> bool {
+    let is_down = |(node, fault): &(NodeId, Fault)| *fault == Fault::Down && BROKERS.contains(node);
+    let is_about_others =
+        ["--only", "-controller", "quorum-provisioned"].iter().any(|it| question.command.contains(it));
+    // A node that accepts connections and never responds hangs, whatever its role, and a restart is the cure.
+    let is_cure = |id: NodeId| question.command == format!("gate restart --only controller/{id}");
+    matches!(hidden, Hidden::Node(id, Failure::Silent) if is_cure(id))
+        || before.code == UNKNOWN.code && is_about_others && case.faults.iter().any(is_down)
+        || question.command.starts_with("gate rollback --only") && hidden == Hidden::Controllers(Failure::Refused)
+        || question.command.starts_with("stage")
+            && question.command.contains("--only")
+            && (before.code == BLOCKED.code || case.phase.0 == "controllers-stopped")
+}
+
+async fn compare(case: &Case<'_>, questions: &[Question], findings: &mut Findings) {
+    let Case { phase: (phase, cluster), faults, addresses, hidden } = case;
+    let cluster = happen(faults, cluster);
+    let complete = snapshot(&cluster, *addresses, None).await.expect("a complete snapshot");
+    let answers = questions.iter().map(|question| (question, Answer::of(&(question.ask)(&complete))));
+    let closed: Vec<_> = answers.filter(|(_, answer)| !answer.is_green()).collect();
+    let faults: Vec<String> = faults.iter().map(|(node, fault)| format!(" {node}={}", fault.name())).collect();
+    for hidden in hidden {
+        let Some(less) = snapshot(&cluster, *addresses, Some(*hidden)).await else { continue };
+        let is_compared = |(question, before): &&(&Question, Answer)| !is_too_careful(question, before, case, *hidden);
+        for (question, before) in closed.iter().filter(is_compared) {
+            if let Some(difference) = difference(before, &Answer::of(&(question.ask)(&less))) {
+                let answer = format!("{phase};{} ({addresses:?}): {difference}", faults.concat());
+                findings.entry((question.command.clone(), answer)).or_default().push(hidden.to_string());
+            }
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn what_is_hidden_never_opens_a_gate() {
+    let (phases, questions, mut findings) = (clusters(), questions(), Findings::new());
+    for case in selected_cases(&phases) {
+        compare(&case, &questions, &mut findings).await;
+    }
+    let (mut text, mut last) = (String::new(), "");
+    for ((question, answer), hidden) in &findings {
+        if question != last {
+            let _ = writeln!(text, "{question}");
+            last = question;
+        }
+        let _ = writeln!(text, "    {answer}\n        hidden: {}", hidden.join(", "));
+    }
+    assert!(findings.is_empty(), "{} answers allow more because less is known:\n{text}", findings.len());
+}
+
+/// Only the controllers know that ZooKeeper lacks changes.
+#[tokio::test(start_paused = true)]
+async fn crash_of_the_controllers_never_opens_the_way_back() {
+    let phases = clusters();
+    let (_, cluster) = phases.iter().find(|(id, _)| id == "broker-3-back-in-migration-mode").expect("a phase");
+    let behind = happen(&CONTROLLERS.map(|id| (id, Fault::WriteBehind)), cluster);
+    let crashed = happen(&CONTROLLERS.map(|id| (id, Fault::Down)), &behind);
+    for cluster in [behind, crashed] {
+        let snapshot = snapshot(&cluster, Addresses::All, None).await.expect("a complete snapshot");
+        let answer = Answer::of(&rollback(None, &snapshot));
+        assert!(!answer.is_green(), "{}: {}", answer.code, answer.summary);
+    }
+}

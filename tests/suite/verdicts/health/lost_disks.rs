@@ -1,0 +1,81 @@
+//! No answer advises an empty disk for a broker that has the last in-sync replica of a partition.
+
+use kraft_check::probe::snapshot::{EligibleLeaders, LogEnd, Node, NodeId, Partition, Snapshot};
+use kraft_check::questions::migration::status::status;
+use kraft_check::report::Report;
+use kraft_check::simulator::Fault;
+
+use crate::verdicts::upgrade::to_kafka_4::snapshot;
+
+fn nodes(snapshot: &mut Snapshot) -> impl Iterator<Item = &mut Node> {
+    snapshot.probes.iter_mut().flat_map(|probe| &mut probe.nodes)
+}
+
+/// `ledger-0` has no leader, and these brokers are down.
+async fn without_leader(down: &[NodeId], replicas: &[NodeId], isr: &[NodeId]) -> Snapshot {
+    let faults: Vec<_> = down.iter().map(|id| (*id, Fault::Down)).collect();
+    let mut snapshot = snapshot("upgrade-finalized", &faults).await;
+    for topics in nodes(&mut snapshot).flat_map(|node| &mut node.topics.result) {
+        let (replicas, isr, offline) = (replicas.to_vec(), isr.to_vec(), down.to_vec());
+        topics.degraded.push(Partition {
+            topic: "ledger".into(),
+            index: 0,
+            error_code: 5,
+            leader: -1,
+            replicas,
+            isr,
+            offline,
+        });
+    }
+    snapshot
+}
+
+fn steps(report: &Report) -> Vec<&str> {
+    assert!(!format!("{:?}", report.actions).contains("kafka-storage.sh"), "{:?}", report.actions);
+    report.actions.iter().map(|action| action.id).collect()
+}
+
+#[tokio::test(start_paused = true)]
+async fn format_command_needs_all_partitions_and_a_leader_for_each() {
+    let mut snapshot = snapshot("upgrade-finalized", &[(3, Fault::Down)]).await;
+    assert!(status(&snapshot, None).actions[0].text.contains("first run kafka-storage.sh format"));
+    nodes(&mut snapshot).flat_map(|node| &mut node.topics.result).for_each(|topics| topics.degraded_omitted = 1);
+    assert_eq!(steps(&status(&snapshot, None)), ["start-node"]);
+    let report = status(&without_leader(&[3], &[3, 2], &[3]).await, None);
+    assert_eq!(steps(&report), ["start-node", "save-copies"]);
+    assert!(report.actions[0].text.contains("Don't start broker 3 with an empty disk"), "{:?}", report.actions);
+}
+
+#[tokio::test(start_paused = true)]
+async fn election_waits_for_a_copy_on_another_stopped_broker() {
+    let report = status(&without_leader(&[2, 3], &[3, 1, 2], &[3]).await, None);
+    assert_eq!(steps(&report), ["start-node"]);
+    assert!(report.actions[0].text.contains("If a disk is lost, start the other brokers"), "{:?}", report.actions);
+}
+
+#[tokio::test(start_paused = true)]
+async fn longest_copy_is_elected() {
+    let mut snapshot = without_leader(&[3], &[3, 1, 2], &[3]).await;
+    assert_eq!(steps(&status(&snapshot, None)), ["start-node"], "the lengths weren't read");
+    for (lengths, expected) in [([9, 9], &["save-copies"][..]), ([8, 9], &["save-copies", "restore-replicas"])] {
+        for (node, offset) in snapshot.probes.iter_mut().flat_map(|probe| probe.nodes.iter_mut().zip(lengths)) {
+            node.log_ends.result = Ok(vec![LogEnd { topic: "ledger".into(), index: 0, offset }]);
+        }
+        let report = status(&snapshot, None);
+        assert_eq!(steps(&report)[1..], *expected);
+        assert_eq!(report.actions[1].commands[0].contains(r#""replicas":[2,1]"#), expected.len() > 1);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn eligible_leader_replicas_name_the_broker_with_the_records() {
+    let mut snapshot = without_leader(&[2, 3], &[2, 3], &[]).await;
+    assert!(status(&snapshot, None).problems[0].message.contains("ledger-0 on brokers 2 and 3"));
+    for node in nodes(&mut snapshot) {
+        let eligible = EligibleLeaders { topic: "ledger".into(), index: 0, eligible: vec![], last_known: vec![3] };
+        node.eligible_leaders.result = Ok(vec![eligible]);
+    }
+    let report = status(&snapshot, None);
+    assert!(report.problems[0].message.contains("ledger-0 on broker 3"), "{:?}", report.problems);
+    assert!(report.actions[0].text.contains("Don't start broker 3 with"), "{:?}", report.actions);
+}

@@ -1,0 +1,216 @@
+//! Changes of the controllers: the next step in each state of the quorum, and each wrong order.
+
+use kraft_check::judge::question::Gate;
+use kraft_check::probe::snapshot::{Endpoint, Node, NodeId, Placement, Snapshot};
+use kraft_check::questions::membership::controllers::{ADD, REMOVE, REPLACE};
+use kraft_check::questions::membership::dynamic_quorum::QUORUM_DYNAMIC;
+use kraft_check::questions::migration::complete::evaluate;
+use kraft_check::questions::migration::status::status;
+use kraft_check::report::{Report, Verdict};
+use kraft_check::signals::subject::{Member, Subject};
+use kraft_check::simulator::Fault;
+
+use crate::harness::gates::membership;
+use crate::harness::gates::restart;
+use crate::verdicts::migration::gates::matches_schema;
+use crate::verdicts::upgrade::to_kafka_4::snapshot;
+
+const DYNAMIC: &str = "upgrade-finalized";
+const STATIC: &str = "kafka-4-installed";
+const MIGRATING: &str = "broker-1-on-kraft";
+
+fn ask(gate: &'static Gate, id: NodeId, snapshot: &Snapshot) -> Report {
+    let report = membership(gate, &Member { id, endpoint: None }, snapshot);
+    matches_schema(&report, "membership");
+    report
+}
+
+/// The verdict and the ids of the actions.
+fn answer(gate: &'static Gate, id: NodeId, snapshot: &Snapshot) -> (Verdict, Vec<&'static str>) {
+    let report = ask(gate, id, snapshot);
+    (report.verdict, report.actions.iter().map(|action| action.id).collect())
+}
+
+fn warnings(report: &Report) -> Vec<&str> {
+    report.warnings.iter().map(|warning| warning.id).collect()
+}
+
+#[tokio::test(start_paused = true)]
+async fn controllers_of_a_dynamic_quorum_can_change() {
+    let snapshot = snapshot(DYNAMIC, &[]).await;
+    for id in [3001, 3002, 3003] {
+        let steps = vec!["stop-controller", "remove-voter", "format-again", "add-voter"];
+        assert_eq!(answer(&REPLACE, id, &snapshot), (Verdict::Complete, steps));
+        assert_eq!(answer(&REMOVE, id, &snapshot), (Verdict::NotYet, vec!["stop-controller"]));
+        assert_eq!(answer(&ADD, id, &snapshot), (Verdict::Done, vec![]));
+    }
+    assert_eq!(answer(&ADD, 3004, &snapshot), (Verdict::NotYet, vec!["start-observer"]));
+    assert_eq!(answer(&REMOVE, 3004, &snapshot), (Verdict::Done, vec![]));
+}
+
+/// Each precondition in the list must be a gate that is open exactly then.
+#[tokio::test(start_paused = true)]
+async fn steps_of_a_replacement_have_their_own_gates() {
+    let report = ask(&REPLACE, 3002, &snapshot(DYNAMIC, &[]).await);
+    let only_if = report.actions.iter().map(|action| action.only_if.as_ref().map(|command| command.join(" ")));
+    let expected = [
+        Some("kraft-check gate restart --only controller/3002"),
+        Some("kraft-check gate remove-controller 3002"),
+        None,
+        Some("kraft-check gate add-controller 3002"),
+    ];
+    assert_eq!(only_if.collect::<Vec<_>>(), expected.map(|command| command.map(ToOwned::to_owned)));
+}
+
+#[tokio::test(start_paused = true)]
+async fn static_quorum_only_gets_new_disks() {
+    for phase in [STATIC, MIGRATING] {
+        let snapshot = snapshot(phase, &[]).await;
+        let steps = vec!["stop-controller", "format-again"];
+        assert_eq!(answer(&REPLACE, 3001, &snapshot), (Verdict::Complete, steps), "{phase}");
+        for (gate, id) in [(&ADD, 3004), (&REMOVE, 3001)] {
+            assert_eq!(answer(gate, id, &snapshot), (Verdict::Blocked, vec!["change-static-quorum"]), "{phase}");
+        }
+        let report = evaluate(&QUORUM_DYNAMIC, &snapshot);
+        let next = if phase == STATIC { "make-dynamic" } else { "upgrade-for-dynamic-quorum" };
+        assert_eq!((report.verdict, report.actions[0].id), (Verdict::NotYet, next));
+    }
+}
+
+/// `bootstrap.servers` before `kraft.version` 1.
+#[tokio::test(start_paused = true)]
+async fn static_list_must_not_go_first() {
+    let report = status(&snapshot(STATIC, &[(3003, Fault::NoStaticList)]).await, None);
+    assert_eq!(report.problems[0].id, "controller-knows-voters");
+    assert_eq!(report.actions[0].id, "restore-voters");
+}
+
+#[tokio::test(start_paused = true)]
+async fn static_list_is_replaced_afterwards() {
+    let rest = [1, 2, 3, 3001, 3002].map(|id| (id, Fault::NoStaticList));
+    let half_done = snapshot(DYNAMIC, &rest).await;
+    assert_eq!(warnings(&status(&half_done, None)), ["static-list-left"]);
+    let report = evaluate(&QUORUM_DYNAMIC, &half_done);
+    let action = &report.actions[0];
+    assert_eq!((action.id, &*action.nodes), ("replace-static-list", &[Subject::Controller(3003)][..]));
+    let config = action.config.as_ref().expect("a change");
+    let servers = config.set["controller.quorum.bootstrap.servers"].as_deref().expect("a value");
+    assert_eq!((servers.matches(':').count(), servers.contains('@')), (3, false), "{servers}");
+
+    let all = [1, 2, 3, 3001, 3002, 3003].map(|id| (id, Fault::NoStaticList));
+    let done = snapshot(DYNAMIC, &all).await;
+    assert_eq!(evaluate(&QUORUM_DYNAMIC, &done).verdict, Verdict::Complete);
+    assert!(warnings(&status(&done, None)).is_empty());
+}
+
+/// A new disk before the old one was removed.
+#[tokio::test(start_paused = true)]
+async fn new_disk_takes_the_place_of_the_old_one() {
+    let snapshot = snapshot(DYNAMIC, &[(3003, Fault::NewDisk)]).await;
+    let report = status(&snapshot, None);
+    let problems: Vec<_> = report.problems.iter().map(|problem| problem.id).collect();
+    assert_eq!((problems, report.actions[0].id), (vec!["voter-has-disk"], "replace-voter"));
+    assert_eq!(answer(&REPLACE, 3003, &snapshot), (Verdict::Complete, vec!["remove-voter", "add-voter"]));
+    assert_eq!(answer(&REMOVE, 3003, &snapshot), (Verdict::Complete, vec!["remove-voter"]));
+    assert_eq!(answer(&ADD, 3003, &snapshot), (Verdict::NotYet, vec!["replace-voter"]));
+    // Two of three vote, so the others must stay.
+    assert_eq!(ask(&REPLACE, 3001, &snapshot).verdict, Verdict::NotYet);
+}
+
+/// Its data must not be formatted.
+#[tokio::test(start_paused = true)]
+async fn voter_that_this_host_can_not_reach_is_no_new_controller() {
+    let snapshot = snapshot(DYNAMIC, &[(3001, Fault::Refuse)]).await;
+    assert_eq!(answer(&ADD, 3001, &snapshot), (Verdict::Done, vec![]));
+}
+
+/// A controller that was removed while it was running, or never added.
+#[tokio::test(start_paused = true)]
+async fn controller_without_a_vote_is_reported() {
+    let snapshot = snapshot(DYNAMIC, &[(3003, Fault::NotAdded)]).await;
+    let report = status(&snapshot, None);
+    assert_eq!(report.problems[0].id, "controller-votes", "{:?}", report.problems);
+    assert!(warnings(&report).contains(&"even-voters"));
+    assert_eq!(answer(&ADD, 3003, &snapshot), (Verdict::Complete, vec!["add-voter"]));
+    assert_eq!(answer(&REMOVE, 3003, &snapshot), (Verdict::NotYet, vec!["stop-controller"]));
+    // With two voters, neither can stop before it has left the quorum.
+    assert_eq!(answer(&REMOVE, 3002, &snapshot), (Verdict::Complete, vec!["remove-voter", "stop-controller"]));
+    assert_eq!(restart(&[Subject::Controller(3002)], &snapshot).verdict, Verdict::Blocked);
+}
+
+/// The voter that is down leaves first, never one that is running.
+#[tokio::test(start_paused = true)]
+async fn dead_voter_leaves_first() {
+    let snapshot = snapshot(DYNAMIC, &[(3002, Fault::Down)]).await;
+    for gate in [&REMOVE, &REPLACE] {
+        assert_eq!(answer(gate, 3003, &snapshot), (Verdict::NotYet, vec!["start-node"]));
+    }
+    assert_eq!(answer(&REMOVE, 3002, &snapshot), (Verdict::Complete, vec!["remove-voter"]));
+    let steps = vec!["remove-voter", "format-again", "add-voter"];
+    assert_eq!(answer(&REPLACE, 3002, &snapshot), (Verdict::Complete, steps));
+}
+
+/// One of the two voters went down after a running one had been removed.
+#[tokio::test(start_paused = true)]
+async fn quorum_without_a_majority_changes_nothing() {
+    let snapshot = snapshot(DYNAMIC, &[(3003, Fault::NotAdded), (3002, Fault::NewDisk)]).await;
+    for gate in [&ADD, &REMOVE, &REPLACE] {
+        let report = ask(gate, 3003, &snapshot);
+        assert!(matches!(report.verdict, Verdict::NotYet | Verdict::Unknown), "{}", report.summary);
+        assert!(report.actions.iter().all(|action| !action.id.ends_with("-voter")), "{:?}", report.actions);
+    }
+}
+
+/// Kafka 3.9 accepts the new `kraft.version` without an effect.
+#[tokio::test(start_paused = true)]
+async fn upgrade_without_an_effect_is_reported() {
+    let mut snapshot = snapshot("finalized", &[]).await;
+    assert!(!warnings(&status(&snapshot, None)).contains(&"quorum-still-static"));
+    for log in nodes(&mut snapshot).flat_map(|node| &mut node.log.result) {
+        log.features.push(("kraft.version".to_owned(), 1));
+    }
+    assert!(warnings(&status(&snapshot, None)).contains(&"quorum-still-static"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn combined_node_keeps_the_only_replica_of_a_topic() {
+    let mut snapshot = snapshot(DYNAMIC, &[]).await;
+    for node in nodes(&mut snapshot) {
+        if let Ok(metadata) = &mut node.metadata.result {
+            let combined = (3002, Endpoint { host: "simulated.example".to_owned(), port: 3002 });
+            metadata.brokers = metadata.brokers.iter().cloned().chain([combined]).collect();
+        }
+        if let Ok(topics) = &mut node.topics.result {
+            topics.placement = Some([Placement { topic: "audit".into(), width: 1, brokers: [3002].into() }].into());
+        }
+    }
+    let (verdict, actions) = answer(&REPLACE, 3002, &snapshot);
+    assert_eq!((verdict, actions), (Verdict::Blocked, vec!["move-only-replicas"]));
+}
+
+/// A broker's id, or a typo.
+#[tokio::test(start_paused = true)]
+async fn only_existing_controllers_are_changed() {
+    let snapshot = snapshot(DYNAMIC, &[]).await;
+    for (gate, id, problem) in [
+        (&ADD, 1, "controller-not-a-broker"),
+        (&REMOVE, 1, "controller-not-a-broker"),
+        (&REPLACE, 1, "controller-not-a-broker"),
+        (&REPLACE, 9999, "controller-exists"),
+    ] {
+        let report = ask(gate, id, &snapshot);
+        assert_eq!((report.verdict, report.problems[0].id), (Verdict::Blocked, problem));
+        assert!(report.actions.iter().all(|action| action.id == "correct-id"), "{:?}", report.actions);
+    }
+}
+
+fn nodes(snapshot: &mut Snapshot) -> impl Iterator<Item = &mut Node> {
+    snapshot.probes.iter_mut().flat_map(|probe| &mut probe.nodes)
+}
+
+/// During the migration, the safety checks need every broker.
+#[tokio::test(start_paused = true)]
+async fn broker_that_closes_the_gate_must_be_started() {
+    let snapshot = snapshot(MIGRATING, &[(2, Fault::Refuse)]).await;
+    assert_eq!(answer(&REPLACE, 3001, &snapshot), (Verdict::Unknown, vec!["start-node"]));
+}

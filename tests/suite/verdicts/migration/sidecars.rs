@@ -1,0 +1,181 @@
+//! `docs/recipes/sidecar.sh` as a model, on every broker of a simulated cluster. The scripts are delayed, crash at any
+//! point, and run twice on a node. They never take two brokers down at once, and always finish.
+
+use std::cell::{Cell, RefCell};
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+use std::sync::Arc;
+use std::time::Duration;
+
+use kraft_check::checks::step::Stage;
+use kraft_check::probe::Plan;
+use kraft_check::probe::pool::ConnectionPool;
+use kraft_check::probe::snapshot::{Depth, Expected, NodeId, Snapshot};
+use kraft_check::questions::migration::gates::needs_health;
+use kraft_check::questions::migration::stages::STAGES;
+use kraft_check::report::Verdict;
+use kraft_check::signals::subject::Subject;
+use kraft_check::simulator::{Mode, SharedCluster, Version};
+use support::random::number;
+use tokio::task::LocalSet;
+use tokio::time::{Instant, sleep};
+
+use crate::harness::gates::gate;
+use crate::harness::simulated::{Fate, Simulated, cluster, content_plan, probe_at, two_probes};
+use crate::verdicts::migration::histories::try_random;
+
+/// Rolling restarts in a full run. The release tier does ten times as many.
+const ROLLS: u32 = 1_000;
+/// Each migration has two rolling restarts.
+const ROLLS_PER_MIGRATION: u32 = 2;
+const BROKERS: NodeId = 3;
+/// The longest pause between two runs. With shorter ones, the test mostly waits for other nodes.
+const PAUSE_MS: u64 = 200_000;
+/// In simulated time. Without delays and crashes, a migration takes some minutes.
+const PATIENCE: Duration = Duration::from_hours(12);
+
+struct World {
+    cluster: SharedCluster,
+    network: Arc<ConnectionPool<Simulated>>,
+    plan: Plan,
+    expected: Expected,
+    /// The lock files, and the modes in the properties files.
+    locked: RefCell<BTreeSet<NodeId>>,
+    files: RefCell<BTreeMap<NodeId, Mode>>,
+    random: RefCell<fastrand::Rng>,
+    /// In percent, for each step of a script.
+    crashes: u8,
+    has_ended: Cell<bool>,
+}
+
+/// Ends a run of the script.
+struct Crash;
+
+impl World {
+    fn new(seed: u64) -> Self {
+        let mut random = fastrand::Rng::with_seed(seed);
+        let versions: Vec<Version> = Version::ALL.into_iter().filter(|version| *version >= Version::V3_7).collect();
+        let version = versions[random.usize(0..versions.len())];
+        let mut cluster = cluster(version, BROKERS, 3, random.u64(..));
+        cluster.start_controllers();
+        let cluster = SharedCluster::new(cluster);
+        let network = Simulated::new(cluster.clone(), Box::new(|| Fate::Calm));
+        let (brokers, controllers) = ((1..=BROKERS).collect(), (3001..=3003).collect());
+        Self {
+            cluster,
+            network: Arc::new(ConnectionPool::new(network)),
+            plan: content_plan(&brokers, &controllers, false),
+            files: RefCell::new(brokers.iter().map(|id| (*id, Mode::Zookeeper)).collect()),
+            expected: Expected { brokers: Some(brokers), ..Expected::default() },
+            locked: RefCell::default(),
+            crashes: [0, 1, 10][random.usize(0..3)],
+            random: RefCell::new(random),
+            has_ended: Cell::new(false),
+        }
+    }
+
+    /// One run of the script after the other.
+    async fn sidecar(self: Rc<Self>, id: NodeId) {
+        while !self.has_ended.get() {
+            if self.locked.borrow_mut().insert(id) {
+                // The kernel releases the lock of a process that has crashed.
+                let _ = self.run(id).await;
+                self.locked.borrow_mut().remove(&id);
+            }
+            self.delay(PAUSE_MS).await;
+        }
+    }
+
+    async fn run(&self, id: NodeId) -> Result<(), Crash> {
+        if !self.cluster.with(|cluster| cluster.brokers[&id].up) {
+            self.start(id);
+        }
+        for (stage, mode) in [(STAGES[1], Mode::Migration), (STAGES[2], Mode::Kraft)] {
+            match self.ask(stage, id).await {
+                Verdict::Done => continue,
+                Verdict::Complete => {}
+                _ => return Ok(()),
+            }
+            self.step().await?;
+            self.files.borrow_mut().insert(id, mode);
+            self.step().await?;
+            self.stop(id);
+            self.step().await?;
+            self.start(id);
+            // The script waits for the broker, and keeps the lock.
+            self.step().await?;
+        }
+        Ok(())
+    }
+
+    /// As `kraft-check gate STAGE --only broker/ID`.
+    async fn ask(&self, stage: &'static Stage, id: NodeId) -> Verdict {
+        let node = Subject::Broker(id);
+        let cheap = Plan { depth: Depth::Stage, ..self.plan.clone() };
+        let probes = vec![probe_at(&self.network, &cheap).await];
+        let expected = self.expected.clone();
+        let mut snapshot = Snapshot { depth: Depth::Stage, expected, metric_names: Vec::new(), probes };
+        if needs_health(stage, node, &snapshot) {
+            snapshot = two_probes(&self.network, &self.plan, &self.expected).await;
+        }
+        gate(stage, Some(node), &snapshot).verdict
+    }
+
+    /// Takes some time, sometimes very long, and can be the last one.
+    async fn step(&self) -> Result<(), Crash> {
+        let longest = if self.random.borrow_mut().u8(0..10) == 0 { 600_000 } else { 5_000 };
+        self.delay(longest).await;
+        let crashes = self.random.borrow_mut().u8(0..100) < self.crashes;
+        if crashes { Err(Crash) } else { Ok(()) }
+    }
+
+    async fn delay(&self, longest_ms: u64) {
+        let ms = self.random.borrow_mut().u64(0..longest_ms);
+        sleep(Duration::from_millis(ms)).await;
+    }
+
+    fn stop(&self, id: NodeId) {
+        self.cluster.with(|cluster| {
+            let others: Vec<NodeId> =
+                cluster.brokers.iter().filter(|(other, it)| **other != id && !it.up).map(|(id, _)| *id).collect();
+            assert!(others.is_empty(), "broker {id} stops while {others:?} are down");
+            cluster.stop(id);
+        });
+    }
+
+    fn start(&self, id: NodeId) {
+        let mode = self.files.borrow()[&id];
+        self.cluster.with(|cluster| cluster.restart_broker(id, mode));
+    }
+
+    fn is_migrated(&self) -> bool {
+        self.cluster.with(|cluster| {
+            (1..=BROKERS).all(|id| cluster.brokers[&id].mode == Mode::Kraft && cluster.is_listening(id))
+        })
+    }
+}
+
+fn run(seed: u64) {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build();
+    LocalSet::new().block_on(&runtime.expect("a runtime"), async {
+        let world = Rc::new(World::new(seed));
+        // Two scripts on each node, all at the same time, while no broker is registered yet.
+        for id in (1..=BROKERS).chain(1..=BROKERS) {
+            tokio::task::spawn_local(Rc::clone(&world).sidecar(id));
+        }
+        let began = Instant::now();
+        while !world.is_migrated() {
+            assert!(began.elapsed() < PATIENCE, "seed {seed}: the scripts don't finish: {:?}", world.files);
+            sleep(Duration::from_secs(5)).await;
+        }
+        world.has_ended.set(true);
+    });
+}
+
+#[test]
+fn sidecars_restart_one_broker_at_a_time_and_finish() {
+    if let Some(seed) = number("KRAFT_CHECK_ROLL") {
+        return run(seed);
+    }
+    try_random(ROLLS / ROLLS_PER_MIGRATION, run);
+}

@@ -1,0 +1,288 @@
+//! `gate restart` answers only whether the node may stop, whatever the restart cures.
+
+use std::sync::Arc;
+
+use kraft_check::probe::Plan;
+use kraft_check::probe::pool::ConnectionPool;
+use kraft_check::probe::snapshot::{Error, ErrorKind, Expected, NodeId, Response, Snapshot};
+use kraft_check::questions::migration::stages::STAGES;
+use kraft_check::questions::migration::status::status;
+use kraft_check::report::Verdict;
+use kraft_check::signals::subject::Subject;
+use kraft_check::simulator::{Cluster, Fault, Mode, NodeFault, SharedCluster, Version, phases};
+
+use crate::harness::binary::run;
+use crate::harness::gates::{gate, restart};
+use crate::harness::simulated::{Fate, Simulated, cluster, content_plan, two_probes};
+
+const BROKERS: [NodeId; 3] = [1, 2, 3];
+const CONTROLLERS: [NodeId; 3] = [3001, 3002, 3003];
+
+/// A cluster with migrated metadata, 20 s after the accident.
+fn after(accident: impl Fn(&mut Cluster)) -> Snapshot {
+    soon_after(accident, 20_000)
+}
+
+fn after_both(one: fn(&mut Cluster), other: fn(&mut Cluster)) -> Snapshot {
+    soon_after(
+        |cluster| {
+            other(cluster);
+            one(cluster);
+        },
+        20_000,
+    )
+}
+
+fn soon_after(accident: impl Fn(&mut Cluster), ms: u64) -> Snapshot {
+    let mut cluster = cluster(Version::V3_9, 3, 3, 1);
+    let phases = phases(&BROKERS, &CONTROLLERS);
+    let last = phases.iter().position(|phase| phase.id == "metadata-copied").expect("a phase");
+    phases.iter().take(last + 1).for_each(|phase| phase.enter(&mut cluster));
+    accident(&mut cluster);
+    cluster.advance(ms);
+    let network = Arc::new(ConnectionPool::new(Simulated::new(SharedCluster::new(cluster), Box::new(|| Fate::Calm))));
+    let plan = Plan { interruptions: true, ..content_plan(&BROKERS.into(), &CONTROLLERS.into(), false) };
+    let expected = Expected { brokers: Some(BROKERS.into()), ..Expected::default() };
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build();
+    runtime.expect("a runtime").block_on(two_probes(&network, &plan, &expected))
+}
+
+fn summary(node: Subject, snapshot: &Snapshot) -> String {
+    restart(&[node], snapshot).summary.to_string()
+}
+
+#[test]
+fn a_restart_is_allowed_while_its_own_problem_closes_every_other_gate() {
+    let snapshot = after(|cluster| cluster.restart_broker(3, Mode::Zookeeper));
+    assert_eq!(gate(STAGES[2], None, &snapshot).verdict, Verdict::Blocked);
+    assert_eq!(summary(Subject::Broker(3), &snapshot), "Open: you can restart broker 3 now.");
+}
+
+#[test]
+fn a_broker_whose_replicas_are_needed_must_not_stop() {
+    let snapshot = after(|cluster| cluster.faults.add(NodeFault { node: 2, fault: Fault::UnderReplicated }));
+    assert_eq!(restart(&[Subject::Broker(2)], &snapshot).verdict, Verdict::Complete);
+    let report = restart(&[Subject::Broker(3)], &snapshot);
+    assert_eq!(report.verdict, Verdict::NotYet);
+    assert!(report.summary.to_string().starts_with("Not yet: broker 3 must not stop yet ("), "{}", report.summary);
+}
+
+#[test]
+fn the_leader_must_not_stop_while_an_election_would_finalize_the_migration() {
+    let snapshot = after(|cluster| cluster.restart_controller(3002, false));
+    let open = |id| restart(&[Subject::Controller(id)], &snapshot).verdict == Verdict::Complete;
+    assert_eq!(CONTROLLERS.map(open).iter().filter(|open| **open).count(), 2, "all but the leader");
+    assert!(open(3002));
+}
+
+/// Two followers don't prove that there is no leader.
+#[test]
+fn a_controller_whose_response_is_missing_might_lead() {
+    let mut snapshot = after(|cluster| {
+        let leader = cluster.quorum.active_id().expect("a leader");
+        let node = CONTROLLERS.into_iter().find(|id| *id != leader).expect("a follower");
+        cluster.faults.add(NodeFault { node, fault: Fault::NotFetching });
+    });
+    let open = |snapshot: &Snapshot| {
+        let verdicts = CONTROLLERS.map(|id| restart(&[Subject::Controller(id)], snapshot).verdict);
+        verdicts.iter().filter(|verdict| **verdict == Verdict::Complete).count()
+    };
+    assert_eq!(open(&snapshot), 1, "the one that doesn't fetch");
+    for node in snapshot.probes.iter_mut().flat_map(|probe| &mut probe.nodes) {
+        node.cluster_check = Response::default();
+        if node.quorum_info().is_some() {
+            node.quorum.result = Err(Error::new(ErrorKind::TimedOut, "no answer within 5 s"));
+        }
+    }
+    assert_eq!(open(&snapshot), 0);
+}
+
+#[test]
+fn topics_that_need_every_replica_are_named() {
+    let snapshot = after(|cluster| {
+        let topics = Arc::make_mut(&mut cluster.topics);
+        let audit = topics.iter_mut().find(|topic| topic.name == "audit").expect("a topic");
+        audit.min_in_sync =
+            audit.partitions.iter().map(|partition| partition.replicas.len()).min().expect("partitions");
+        assert!(audit.min_in_sync > 2);
+    });
+    let report = restart(&[Subject::Broker(2)], &snapshot);
+    assert_eq!(report.summary.to_string(), "Open: you can restart broker 2 now, but 1 topic will be interrupted.");
+    assert!(report.warnings.iter().any(|warning| warning.message.contains("can't write to audit")), "{report:?}");
+}
+
+#[test]
+fn an_unknown_node_is_no_reason_to_restart() {
+    let snapshot = after(|_| {});
+    assert_eq!(restart(&[Subject::Broker(7)], &snapshot).verdict, Verdict::Unknown);
+}
+
+#[test]
+fn the_question_needs_a_node() {
+    let cases = [
+        ("gate restart -b 127.0.0.1:1", "gate restart needs the node"),
+        ("gate brokers-migrated --only 1,2 -b 127.0.0.1:1", "name one node"),
+    ];
+    for (args, reason) in cases {
+        let output = run(args);
+        assert_eq!(output.code, 64, "{args}");
+        assert!(output.error().contains(reason), "{}", output.error());
+    }
+}
+
+/// The time after the accident, the accident, the node that must not stop, and why.
+type Danger = (u64, fn(&mut Cluster), Subject, &'static str);
+
+fn zookeeper_down(cluster: &mut Cluster) {
+    cluster.faults.add(NodeFault { node: 3002, fault: Fault::ZookeeperDown });
+}
+
+/// A controller without the migration flag is more urgent than a broker that is down, or a quorum without a leader.
+#[test]
+fn a_lost_flag_comes_before_other_accidents() {
+    let lost_flag = |cluster: &mut Cluster| cluster.faults.add(NodeFault { node: 3001, fault: Fault::FlagOff });
+    let accidents: [fn(&mut Cluster); 3] = [
+        |cluster| {
+            for id in BROKERS {
+                cluster.restart_broker(id, Mode::Kraft);
+                cluster.advance(20_000);
+            }
+            cluster.stop(2);
+        },
+        |cluster| cluster.faults.add(NodeFault { node: 3002, fault: Fault::NoLeader }),
+        |cluster| [3002, 3003].into_iter().for_each(|id| cluster.stop(id)),
+    ];
+    for accident in accidents {
+        let snapshot = after_both(lost_flag, accident);
+        let report = status(&snapshot, None);
+        let first = &report.actions[0];
+        assert_eq!(
+            (first.id, &first.nodes[..]),
+            ("restart-with-flag", &[Subject::Controller(3001)][..]),
+            "{report:#?}"
+        );
+        assert_eq!(restart(&first.nodes, &snapshot).verdict, Verdict::Complete);
+    }
+}
+
+/// Controllers that have failed don't wait for each other, and a port that is closed to this host is no failure.
+#[test]
+fn a_controller_that_nobody_needs_may_stop() {
+    let open = |snapshot: &Snapshot| -> Vec<NodeId> {
+        let is_open = |id: &NodeId| restart(&[Subject::Controller(*id)], snapshot).verdict == Verdict::Complete;
+        CONTROLLERS.into_iter().filter(is_open).collect()
+    };
+    let add = |cluster: &mut Cluster, node, fault| cluster.faults.add(NodeFault { node, fault });
+    assert_eq!(open(&after(|cluster| add(cluster, 3001, Fault::Refuse))), CONTROLLERS);
+    assert_eq!(open(&after(|cluster| add(cluster, 3002, Fault::NoLeader))), CONTROLLERS);
+    let without_flags = after(|cluster| {
+        add(cluster, 3002, Fault::NoLeader);
+        for id in [3001, 3002] {
+            add(cluster, id, Fault::FlagOff);
+        }
+    });
+    assert_eq!(open(&without_flags), [3001, 3002]);
+    // Two of three elect a leader, if both keep running.
+    let electing = after(|cluster| {
+        cluster.stop(3003);
+        add(cluster, 3001, Fault::NoLeader);
+    });
+    assert_eq!(open(&electing), [3003]);
+}
+
+/// A broker that nobody lists serves nobody, whatever is wrong elsewhere.
+#[test]
+fn brokers_that_are_down_do_not_wait_for_each_other() {
+    let snapshot = after(|cluster| [2, 3].into_iter().for_each(|id| cluster.stop(id)));
+    let open = BROKERS.map(|id| restart(&[Subject::Broker(id)], &snapshot).verdict == Verdict::Complete);
+    assert_eq!(open, [false, true, true]);
+}
+
+/// Each reason against a restart is necessary: in these situations, no other one prevents the harm.
+#[test]
+fn every_reason_against_a_restart_prevents_harm() {
+    let cases: [Danger; 10] = [
+        // The session of the stopped broker is still valid, so it counts as in sync.
+        (1_000, |cluster| cluster.stop(2), Subject::Broker(3), "broker 2 is down"),
+        (
+            20_000,
+            |cluster| cluster.faults.add(NodeFault { node: 2, fault: Fault::UnderReplicated }),
+            Subject::Broker(3),
+            "too few other in-sync replicas",
+        ),
+        (20_000, |cluster| cluster.stop(3002), Subject::Controller(3003), "the quorum would lose its majority"),
+        // The leader doesn't miss the stopped controller yet.
+        (1_000, |cluster| cluster.stop(3002), Subject::Controller(3003), "the quorum would lose its majority"),
+        (
+            60_000,
+            |cluster| cluster.faults.add(NodeFault { node: 3001, fault: Fault::Lagging }),
+            Subject::Controller(3003),
+            "the quorum would lose its majority",
+        ),
+        (
+            20_000,
+            |cluster| {
+                cluster.restart_broker(1, Mode::Kraft);
+                cluster.advance(5_000);
+                cluster.faults.add(NodeFault { node: 3001, fault: Fault::NoLeader });
+            },
+            Subject::Broker(1),
+            "the controllers have no leader",
+        ),
+        (
+            1_000,
+            |cluster| CONTROLLERS.into_iter().for_each(|id| cluster.stop(id)),
+            Subject::Broker(1),
+            "the controllers have no leader",
+        ),
+        (
+            20_000,
+            |cluster| [3001, 3002].into_iter().for_each(|id| cluster.stop(id)),
+            Subject::Broker(1),
+            "the controllers have no leader",
+        ),
+        (1_000, zookeeper_down, Subject::Broker(1), "ZooKeeper refuses connections"),
+        (1_000, zookeeper_down, Subject::Controller(3001), "ZooKeeper refuses connections"),
+    ];
+    for (ms, accident, node, reason) in cases {
+        let report = restart(&[node], &soon_after(accident, ms));
+        assert!(
+            report.verdict != Verdict::Complete && report.summary.to_string().contains(reason),
+            "{reason}: {}",
+            report.summary
+        );
+    }
+}
+
+/// Replaces `controller.quorum.voters` of one node.
+fn with_voters(id: NodeId, voters: Option<&str>) -> Snapshot {
+    let mut snapshot = after(|_| {});
+    let nodes = snapshot.probes.iter_mut().flat_map(|probe| &mut probe.nodes);
+    let configs = nodes.flat_map(|node| &mut node.configs.result).filter(|configs| configs.id == id);
+    let properties = configs.flat_map(|configs| &mut configs.properties);
+    let mut replaced = 0;
+    for (_, value) in properties.filter(|(name, _)| name == "controller.quorum.voters") {
+        *value = voters.map(ToOwned::to_owned);
+        replaced += 1;
+    }
+    assert!(replaced > 0, "{id} reports its voters");
+    snapshot
+}
+
+#[test]
+fn a_broker_that_could_not_register_again_must_not_stop() {
+    let snapshot = with_voters(1, Some("3009@localhost:9093"));
+    let summary = summary(Subject::Broker(1), &snapshot);
+    assert!(
+        summary.starts_with("Not yet: broker 1 must not stop yet (its controller.quorum.voters lacks"),
+        "{summary}"
+    );
+    assert_eq!(restart(&[Subject::Broker(2)], &snapshot).verdict, Verdict::Complete);
+}
+
+#[test]
+fn a_lost_list_of_voters_protects_the_other_controllers() {
+    let snapshot = with_voters(3003, None);
+    let verdicts = CONTROLLERS.map(|id| restart(&[Subject::Controller(id)], &snapshot).verdict);
+    assert_eq!(verdicts, [Verdict::NotYet, Verdict::NotYet, Verdict::Complete]);
+}

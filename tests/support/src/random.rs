@@ -1,0 +1,28 @@
+//! The number of random test cases and their seed. The seed is fixed, so that no change fails by chance. `tests/run.sh`
+//! sets both variables for longer runs.
+
+use proptest::test_runner::{Config, RngSeed};
+
+/// `KRAFT_CHECK_TEST_CASES` is a percentage of `full`, 3 by default.
+pub fn cases(full: u32) -> u32 {
+    let percent = number("KRAFT_CHECK_TEST_CASES").unwrap_or(3);
+    u32::try_from((u64::from(full) * percent).div_ceil(100)).expect("a number of cases")
+}
+
+/// All elements in a full run, otherwise every fifth.
+pub fn sample<T>(all: &[T]) -> impl Iterator<Item = &T> {
+    all.iter().step_by(if cases(100) < 100 { 5 } else { 1 })
+}
+
+pub fn seed() -> u64 {
+    number("KRAFT_CHECK_TEST_SEED").unwrap_or(1)
+}
+
+/// `full` is the number of cases in a full run.
+pub fn config(full: u32) -> Config {
+    Config { cases: cases(full), rng_seed: RngSeed::Fixed(seed()), ..Config::default() }
+}
+
+pub fn number(variable: &str) -> Option<u64> {
+    std::env::var(variable).ok().map(|text| text.parse().unwrap_or_else(|_| panic!("{variable} must be a number")))
+}
