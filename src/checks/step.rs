@@ -83,7 +83,7 @@ pub struct Turn {
 }
 
 impl Step {
-    pub(crate) const fn new(text: &'static str) -> Self {
+    pub const fn new(text: &'static str) -> Self {
         Self {
             text,
             after: None,

@@ -45,7 +45,7 @@ pub(crate) fn merge_remedies<'a>(
     actions.into_iter().map(|(action, remedy)| order_and_describe(action, remedy, view)).collect()
 }
 
-/// Without its text, which names all nodes.
+/// Leaves the text empty, because it names all nodes, and more can still be added.
 pub(crate) fn prepare(remedy: &Remedy, explain: &'static str, nodes: Vec<Subject>, view: &ClusterView<'_>) -> Action {
     let first = nodes.first().copied();
     Action {

@@ -5,18 +5,18 @@ use std::rc::Rc;
 use crate::checks::Check;
 use crate::checks::cause::{Cause, CauseStatus};
 use crate::checks::conditions::Condition;
-use crate::judge::compare::compare;
+use crate::judge::compare::{Comparison, compare};
 use crate::judge::placeholders::fill_finding;
 use crate::probe::snapshot::{Error, ErrorKind};
 use crate::report::text::sentence;
 use crate::report::{Finding, FindingCause, FindingStatus, Verdict};
+use crate::signals::is_hidden;
 use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;
-use crate::signals::{is_hidden, measured};
 
 #[derive(Clone)]
 pub(crate) struct CheckResult {
-    /// Shared, because large clusters have thousands of findings.
+    /// Shared between the answers, because large clusters have thousands of findings.
     pub(crate) finding: Rc<Finding>,
     pub(crate) check: &'static Check,
     /// Why the value is unknown.
@@ -63,7 +63,7 @@ pub(crate) fn evaluate_scope(check: &'static Check, view: &ClusterView<'_>) -> V
     subjects.into_iter().map(|subject| evaluate_subject(check, view, subject)).collect()
 }
 
-/// An unknown node yields a single finding.
+/// The checks that apply to this node. If no response lists the node, a single result says so.
 pub(crate) fn evaluate_node(checks: &[&'static Check], view: &ClusterView<'_>, node: Subject) -> Vec<CheckResult> {
     let node_checks = || checks.iter().copied().filter(|check| check.scope.includes(node));
     let matching = node_checks().filter(|check| check.scope.resolve(view).contains(&node));
@@ -76,52 +76,92 @@ pub(crate) fn evaluate_node(checks: &[&'static Check], view: &ClusterView<'_>, n
 
 pub(crate) fn evaluate_subject(check: &'static Check, view: &ClusterView<'_>, subject: Subject) -> CheckResult {
     let comparison = compare(&check.assertion, view, subject);
-    let applies = check.when.map_or_else(|| measured(true, None), |when| (when.holds)(view, subject));
-    let applies = applies.map(|applies| applies.value);
-    let condition = check.when.map_or("", |when| when.text);
-    let is_reported = applies.is_err() && check.when.is_some_and(|when| when.is_reported_elsewhere);
-    let unknown = |reason: &str| format!("{}: {reason}", fill_finding(check.unknown, subject, &comparison));
-    let (status, message) = match (&applies, comparison.holds) {
-        (Ok(false), _) => (FindingStatus::Skipped, format!("not checked for {subject}: applies only {condition}")),
-        (_, Some(true)) => (FindingStatus::Pass, fill_finding(check.passed, subject, &comparison)),
-        (Ok(true), Some(false)) => {
-            let status = if check.blocks() { FindingStatus::Blocked } else { FindingStatus::NotYet };
-            (status, fill_finding(check.failed, subject, &comparison))
-        }
-        (Err(failure), _) if is_reported => (FindingStatus::Skipped, unknown(&failure.error.message)),
-        (Err(failure), Some(false)) => {
-            let reason = format!("it matters only {condition}, and that is unknown ({})", failure.error.message);
-            (FindingStatus::Unknown, unknown(&reason))
-        }
-        (Ok(true), None) if comparison.error_kind().is_some_and(|kind| is_needed(view, kind)) => {
-            (FindingStatus::Unknown, unknown(comparison.reason()))
-        }
-        (_, None) if !check.is_optional => (FindingStatus::Unknown, unknown(comparison.reason())),
-        (_, None) => (FindingStatus::Skipped, unknown(comparison.reason())),
+    let applies = Applies::read(check, view, subject);
+    let (status, text) = decide(check, &applies, &comparison, view);
+    let message = match text {
+        Text::Passed => fill_finding(check.passed, subject, &comparison),
+        Text::Failed => fill_finding(check.failed, subject, &comparison),
+        Text::Unknown(reason) => format!("{}: {reason}", fill_finding(check.unknown, subject, &comparison)),
+        Text::NotApplicable(condition) => format!("not checked for {subject}: applies only {}", condition.text),
     };
-    let applies_or_unknown = !matches!(applies, Ok(false));
-    let error = comparison.error.or(applies.err().map(|failure| failure.error));
     let causes = if status == FindingStatus::NotYet { causes(check.causes, view, subject) } else { Vec::new() };
-    let confirmed = causes.iter().find_map(|cause| match &cause.status {
-        CauseStatus::Confirmed(proof, _) => {
-            let name = format!("{subject} ");
-            let proof = proof.strip_prefix(&name).map_or_else(|| proof.clone(), |rest| format!("it {rest}"));
-            Some(format!("{message}, because {proof}"))
-        }
-        _ => None,
-    });
+    let error = match applies {
+        Applies::Yes => comparison.error,
+        Applies::No(_) => None,
+        Applies::Unknown(_, error) => comparison.error.or(Some(error)),
+    };
+    let message = with_confirmed_cause(message, &causes, subject);
     CheckResult {
         finding: Rc::new(Finding {
             expected: comparison.expected,
             observed: comparison.observed,
             evidence: comparison.evidence.map(Box::new),
             causes,
-            ..finding(check.id, status, subject, confirmed.unwrap_or(message))
+            ..finding(check.id, status, subject, message)
         }),
         check,
-        is_unconfirmed: applies_or_unknown && error.as_ref().is_some_and(|error| error.kind == ErrorKind::NotConfirmed),
+        is_unconfirmed: error.as_ref().is_some_and(|error| error.kind == ErrorKind::NotConfirmed),
         error: error.filter(|_| status == FindingStatus::Unknown).map(Rc::new),
         is_doubt: false,
+    }
+}
+
+/// Whether the condition of a check holds for a subject.
+enum Applies {
+    Yes,
+    No(&'static Condition),
+    Unknown(&'static Condition, Error),
+}
+
+impl Applies {
+    fn read(check: &Check, view: &ClusterView<'_>, subject: Subject) -> Self {
+        let Some(condition) = check.when else { return Self::Yes };
+        match (condition.holds)(view, subject) {
+            Ok(holds) if holds.value => Self::Yes,
+            Ok(_) => Self::No(condition),
+            Err(failure) => Self::Unknown(condition, failure.error),
+        }
+    }
+}
+
+/// The sentence of the check that describes a result.
+enum Text {
+    Passed,
+    Failed,
+    /// With the reason.
+    Unknown(String),
+    NotApplicable(&'static Condition),
+}
+
+fn decide(check: &Check, applies: &Applies, comparison: &Comparison, view: &ClusterView<'_>) -> (FindingStatus, Text) {
+    match applies {
+        Applies::No(condition) => (FindingStatus::Skipped, Text::NotApplicable(condition)),
+        _ if comparison.holds == Some(true) => (FindingStatus::Pass, Text::Passed),
+        Applies::Yes if comparison.holds == Some(false) => {
+            (if check.blocks() { FindingStatus::Blocked } else { FindingStatus::NotYet }, Text::Failed)
+        }
+        Applies::Unknown(condition, error) if condition.is_reported_elsewhere => {
+            (FindingStatus::Skipped, Text::Unknown(error.message.to_string()))
+        }
+        Applies::Unknown(condition, error) if comparison.holds == Some(false) => {
+            let reason = format!("it matters only {}, and that is unknown ({})", condition.text, error.message);
+            (FindingStatus::Unknown, Text::Unknown(reason))
+        }
+        // The value is unknown.
+        Applies::Yes | Applies::Unknown(..) => {
+            let is_lost =
+                matches!(applies, Applies::Yes) && comparison.error_kind().is_some_and(|it| is_needed(view, it));
+            let status = if check.is_optional && !is_lost { FindingStatus::Skipped } else { FindingStatus::Unknown };
+            (status, Text::Unknown(comparison.reason().to_owned()))
+        }
+    }
+}
+
+fn with_confirmed_cause(message: String, causes: &[FindingCause], subject: Subject) -> String {
+    let Some(CauseStatus::Confirmed(proof, _)) = causes.first().map(|cause| &cause.status) else { return message };
+    match proof.strip_prefix(&format!("{subject} ")) {
+        Some(predicate) => format!("{message}, because it {predicate}"),
+        None => format!("{message}, because {proof}"),
     }
 }
 
@@ -136,6 +176,7 @@ fn is_needed(view: &ClusterView<'_>, kind: ErrorKind) -> bool {
     }
 }
 
+/// Only the confirmed causes if there are any, and otherwise all.
 pub(crate) fn causes(table: &'static [Cause], view: &ClusterView<'_>, subject: Subject) -> Vec<FindingCause> {
     let assessments = table.iter().map(|cause| FindingCause { cause, status: (cause.assess)(view, subject) });
     let mut causes: Vec<FindingCause> = assessments.collect();
@@ -171,7 +212,7 @@ pub(crate) fn without_value(
     }
 }
 
-/// Without a value.
+/// A finding without a value or evidence.
 pub(crate) fn finding(id: &'static str, status: FindingStatus, subject: Subject, clause: impl Into<String>) -> Finding {
     Finding {
         id,

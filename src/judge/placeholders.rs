@@ -1,4 +1,4 @@
-//! Turns the clauses of the tables into sentences, and back.
+//! Fills in the placeholders in the texts of checks and remedies.
 
 use std::fmt::Write as _;
 
@@ -8,7 +8,7 @@ use crate::report::text::sentence;
 use crate::signals::subject::{Subject, list};
 use crate::signals::view::ClusterView;
 
-/// Replaces the placeholders of [`crate::checks::Texts`]. Large clusters have thousands of texts.
+/// Replaces the placeholders of a check's sentence. Large clusters have thousands of texts.
 pub(crate) fn fill_finding(text: &str, subject: Subject, comparison: &Comparison) -> String {
     let mut filled = String::with_capacity(text.len() + 16);
     let mut rest = text;

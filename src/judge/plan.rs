@@ -16,7 +16,7 @@ use crate::signals::stop::harms::{MAY_STOP, controllers_without_flag};
 use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;
 
-/// For a gate with no earlier stage.
+/// What is urgent, or else the steps that are due. This ignores the order of the stages, which `stage_order` adds.
 pub(crate) fn next_actions(results: &[CheckResult], outages: &[Outage], view: &ClusterView<'_>) -> Vec<Action> {
     urgent_actions(results, outages, view).unwrap_or_else(|| due_steps(results, view))
 }

@@ -77,7 +77,7 @@ pub struct Arguments {
 }
 
 /// A gate that is being asked about one snapshot.
-pub(crate) struct GateQuery<'a> {
+pub struct GateQuery<'a> {
     pub(crate) gate: &'static Gate,
     pub(crate) step: &'static Step,
     /// Empty for the whole cluster.
@@ -88,7 +88,7 @@ pub(crate) struct GateQuery<'a> {
 
 impl Gate {
     /// A gate for the whole cluster.
-    pub(crate) const fn new(id: &'static str, steps: Steps, actions: fn(&GateQuery<'_>) -> Vec<Action>) -> Self {
+    pub const fn new(id: &'static str, steps: Steps, actions: fn(&GateQuery<'_>) -> Vec<Action>) -> Self {
         let (parameter, depth) = (Parameter::None, Depth::Health);
         Self { id, steps, actions, parameter, depth, stage: None, amend: None, for_combined_node: None }
     }

@@ -57,7 +57,7 @@ pub(crate) fn start_nodes(outages: &[Outage], view: &ClusterView<'_>) -> Vec<Act
     start.into_iter().chain(may_go_back.then_some(direction)).collect()
 }
 
-/// Set while only one mode is right: a broker that starts in KRaft mode too early drops its replicas.
+/// Names the mode while only migration mode is right, because a broker that starts in KRaft mode drops its replicas then.
 fn start_mode(nodes: &[Subject], view: &ClusterView<'_>) -> &'static str {
     let is_waiting = MIGRATION_STATE
         .read(view, Subject::Quorum)

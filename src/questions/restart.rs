@@ -40,7 +40,7 @@ const ONLY_METADATA_COPY: Notice = Notice {
     documentation: documentation::MIGRATION,
 };
 
-/// The last restart isn't quite over.
+/// The previous restart isn't over until the broker leads its partitions again.
 const LEADERS_NOT_BACK: Notice = Notice {
     id: "leaders-not-back",
     find: |view, _| {

@@ -53,7 +53,6 @@ pub struct Fleet {
 }
 
 impl Fleet {
-    #[must_use]
     pub fn new(answer: Option<&'static str>, mut members: Vec<Member>, (began, ended): (Timestamp, Timestamp)) -> Self {
         members.sort_by_key(Member::rank);
         Self { answer, members, began, ended }

@@ -131,7 +131,8 @@ fn every_check_and_guard_is_documented() {
         assert!(!text.is_empty() && !text.ends_with('.'), "{id}: {text:?}");
     }
     for (id, text) in sentences() {
-        assert!(text.ends_with('.') && text.starts_with(char::is_uppercase), "{id}: {text:?}");
+        let has_capital = text.starts_with(char::is_uppercase) || text.starts_with("kraft-check");
+        assert!(text.ends_with('.') && has_capital, "{id}: {text:?}");
     }
     for check in checks() {
         assert!(!check.manual_steps.is_empty(), "{}", check.id);

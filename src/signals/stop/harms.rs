@@ -8,7 +8,6 @@ use crate::signals::brokers::{
 use crate::signals::cluster::CLUSTER_MATCH;
 use crate::signals::configuration::{KNOWS_VOTERS, configs};
 use crate::signals::deltas::{LEADER_UNCHANGED, LOST_RECORDS, METADATA_EXISTS};
-use crate::signals::leader::Leader;
 use crate::signals::migration_state::{IN_DUAL_WRITE, MIGRATION_STATE, POST_MIGRATION_OBSERVED};
 use crate::signals::process::is_shutting_down;
 use crate::signals::quorum::{REGISTERED_MIGRATION_FLAG, VOTERS};
@@ -22,7 +21,7 @@ use crate::signals::truth::{all, any, not};
 use crate::signals::values::{BrokerMode, ClusterMatch, MinIsrs, ReportedController, ZkMigrationState};
 use crate::signals::view::ClusterView;
 use crate::signals::zookeeper::{ZOOKEEPER_REFUSES, znodes};
-use crate::signals::{Measurement, Signal, SignalResult, generation, is_hidden, measured, signal, unknown};
+use crate::signals::{Signal, SignalResult, generation, is_hidden, measured, signal, unknown};
 
 /// A harm that can't be ruled out leaves the answer unknown.
 pub const MAY_STOP: Signal<bool> = signal("no harm by a restart", |view, subject| {
@@ -169,8 +168,8 @@ fn voters_are_missing(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> 
 
 const WITHOUT_LEADER: &str = "the controllers have no leader";
 
-/// New partition leaders come from a ZooKeeper broker, or from the KRaft controllers. The restart of a combined node can
-/// be what brings their leader back.
+/// The partitions of a broker that stops need new leaders. If the KRaft controllers elect these, the controllers need a
+/// stable leader themselves.
 fn nobody_elects_leaders(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
     let (is_leaderless, reason) = match view.live_leader() {
         Ok(_) if LEADER_UNCHANGED.read(view, Subject::Quorum).is_ok_and(|is_unchanged| !is_unchanged.value) => {
@@ -180,20 +179,26 @@ fn nobody_elects_leaders(view: &ClusterView<'_>, id: NodeId) -> SignalResult<boo
         Err(_) if has_no_leader(view) => (measured(true, None), WITHOUT_LEADER),
         Err(failure) => (Err(failure), WITHOUT_LEADER),
     };
-    let broker = Subject::Broker(id);
-    let has_zookeeper_controller = || {
-        let reported = REPORTED_CONTROLLER.read(view, broker);
-        reported.is_ok_and(|it| it.value == ReportedController::OneBroker)
-            || znodes(view, "/controller").is_ok_and(|(it, _)| it.controller.is_some_and(|it| it.kraft_epoch < 0))
-    };
-    let needs_quorum = match LAST_KNOWN_BROKER_MODE.read(view, broker) {
+    harmful_if(all([waits_for_quorum(view, id), is_leaderless]), reason)
+}
+
+/// Whether this broker must not stop before the KRaft controllers have a leader.
+fn waits_for_quorum(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
+    match LAST_KNOWN_BROKER_MODE.read(view, Subject::Broker(id)) {
         Ok(mode) if mode.upper_bound() == BrokerMode::Zookeeper => measured(false, None),
+        // The restart of a combined node can be what brings the leader back.
         Ok(mode) if mode.value == BrokerMode::Kraft => measured(!view.is_combined(id), None),
-        _ if has_zookeeper_controller() => measured(false, None),
+        // In migration mode, a broker is the active controller until Kafka migrates the metadata.
+        _ if has_zookeeper_controller(view, id) => measured(false, None),
         Ok(_) => measured(true, None),
         Err(unknown_mode) => Err(unknown_mode),
-    };
-    harmful_if(all([needs_quorum, is_leaderless]), reason)
+    }
+}
+
+/// Whether this broker or ZooKeeper reports a broker as the active controller.
+fn has_zookeeper_controller(view: &ClusterView<'_>, id: NodeId) -> bool {
+    REPORTED_CONTROLLER.read(view, Subject::Broker(id)).is_ok_and(|it| it.value == ReportedController::OneBroker)
+        || znodes(view, "/controller").is_ok_and(|(it, _)| it.controller.is_some_and(|it| it.kraft_epoch < 0))
 }
 
 /// A partition would lose its last in-sync replica, or fall below `min.insync.replicas`.
@@ -235,30 +240,36 @@ fn loses_replica(view: &ClusterView<'_>, partition: &Partition, broker: NodeId) 
     }
 }
 
-/// If the leader stops, another controller is elected. Without a known leader, any restart can decide the election. Kafka 4
-/// has finished the migration.
-/// A migration flag that can't be read counts as missing.
+/// The first elected controller without the migration flag finalizes the migration. So no stop may cause an election
+/// while another controller lacks the migration flag, or might lack it.
 fn election_finalizes(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
     let without_flag = controllers_without_flag(view);
-    // This restart can return the flag.
-    let is_cure = without_flag.contains(&id);
-    let is_decided = |leader: &Leader<'_>| leader.id() != id || generation(leader.node) == Some(Generation::KraftOnly);
-    if is_cure || view.live_leader().is_ok_and(is_decided) {
+    // The restart of such a controller is how it gets the migration flag back.
+    if without_flag.contains(&id) || !can_cause_election(view, id) {
         return measured(false, None);
     }
-    let state = MIGRATION_STATE.read(view, Subject::Quorum);
-    let may_finalize = |state: &Measurement<ZkMigrationState>| {
-        state.value <= ZkMigrationState::Migration && state.upper_bound() >= ZkMigrationState::Migration
-    };
-    if let Some(other) = without_flag.first()
-        && state.as_ref().map_or(true, may_finalize)
-    {
+    if let Some(other) = without_flag.first().filter(|_| may_be_in_dual_write(view)) {
         return harmful(format!("the election of controller {other} would finalize the migration"));
     }
-    let is_migrating = IN_DUAL_WRITE.read(view, Subject::Quorum);
-    let others = view.known_controllers.iter().copied().filter(|other| *other != id);
-    let lacks_flag = |other| not(REGISTERED_MIGRATION_FLAG.read(view, Subject::Controller(other)));
-    harmful_if(all([is_migrating, any(others.map(lacks_flag))]), "an election would finalize the migration")
+    let others = view.known_controllers.iter().filter(|other| **other != id);
+    let any_lacks_flag =
+        any(others.map(|other| not(REGISTERED_MIGRATION_FLAG.read(view, Subject::Controller(*other)))));
+    harmful_if(
+        all([IN_DUAL_WRITE.read(view, Subject::Quorum), any_lacks_flag]),
+        "an election would finalize the migration",
+    )
+}
+
+/// Only the stop of the leader causes an election, but without a known leader any restart can decide one. A leader with
+/// Kafka 4 has finished the migration, so the election doesn't matter.
+fn can_cause_election(view: &ClusterView<'_>, id: NodeId) -> bool {
+    view.live_leader()
+        .map_or(true, |leader| leader.id() == id && generation(leader.node) != Some(Generation::KraftOnly))
+}
+
+fn may_be_in_dual_write(view: &ClusterView<'_>) -> bool {
+    let state = MIGRATION_STATE.read(view, Subject::Quorum);
+    state.map_or(true, |state| (state.value..=state.upper_bound()).contains(&ZkMigrationState::Migration))
 }
 
 /// Controllers that lack the migration flag, although others have it or a broker uses ZooKeeper. Until the migration is

@@ -39,7 +39,7 @@ pub(super) fn majority_is_lost(view: &ClusterView<'_>, id: NodeId) -> SignalResu
     }
 }
 
-/// Voters that fetch keep the leader in office. Only those that have caught up can commit a change.
+/// The stop does harm if it would even with every voter whose state is unknown. It is unknown if these voters decide.
 fn with_leader(
     view: &ClusterView<'_>,
     leader: &Leader<'_>,
@@ -58,6 +58,7 @@ fn with_leader(
         }
     }
     if voters.len() == 1 {
+        // The only voter can't be restarted in any other way.
         measured(false, None)
     } else if is_needed(leader, &(&running | &maybe_running), id, stopping) {
         harmful(WITHOUT_MAJORITY)
@@ -68,11 +69,15 @@ fn with_leader(
     }
 }
 
-/// A controller that has failed belongs to neither majority, so its restart can only help.
+/// Whether the stop leaves too few voters to keep the leader, or too few that have caught up to commit a change. A
+/// controller that has failed counts towards neither majority, so its restart can only help.
 fn is_needed(leader: &Leader<'_>, running: &BTreeSet<NodeId>, id: NodeId, stopping: &BTreeSet<NodeId>) -> bool {
-    let caught_up = running.iter().copied().filter(|id| leader.is_caught_up(*id)).collect();
     let voters = leader.quorum_info.voters.len();
-    [running, &caught_up].into_iter().any(|group| group.contains(&id) && !is_majority((group - stopping).len(), voters))
+    let caught_up: BTreeSet<NodeId> = running.iter().copied().filter(|id| leader.is_caught_up(*id)).collect();
+    let (still_running, still_caught_up) = ((running - stopping).len(), (&caught_up - stopping).len());
+    let loses_leader = running.contains(&id) && !is_majority(still_running, voters);
+    let stops_commits = caught_up.contains(&id) && !is_majority(still_caught_up, voters);
+    loses_leader || stops_commits
 }
 
 /// `asked` is the controller that the question is about.
@@ -115,7 +120,7 @@ fn may_lead(view: &ClusterView<'_>, id: NodeId) -> bool {
     node.quorum.result.is_err() && !is_stopped
 }
 
-/// According to its response to `Fetch`.
+/// Whether the controller responds, and names no leader in its response to `Fetch`.
 fn knows_no_leader(view: &ClusterView<'_>, id: NodeId) -> bool {
     view.controller(id).is_ok_and(|node| node.cluster_check.result.as_ref().is_ok_and(|check| check.leader.is_none()))
 }
