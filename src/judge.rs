@@ -1,4 +1,4 @@
-//! Compares rules with a probe, and plans what to do about the failed ones. Knows no stage and no gate.
+//! Compares checks with a probe, finds the problems, plans what to do, and answers a gate. Knows no subject.
 
 pub mod actions;
 pub mod answer;

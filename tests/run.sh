@@ -65,14 +65,14 @@ run_tests() {
 }
 
 check_format() {
-    step cargo fmt --check
+    step cargo fmt --all --check
     for package in fuzz figures; do
         step cargo fmt --check --manifest-path "tests/$package/Cargo.toml"
     done
 }
 
 check_lints() {
-    step cargo clippy --locked --all-targets -- -D warnings
+    step cargo clippy --locked --workspace --all-targets -- -D warnings
     # --all-targets leaves out the targets with `test = false`.
     step cargo clippy --locked --test '*' -- -D warnings
 }

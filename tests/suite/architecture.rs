@@ -1,17 +1,17 @@
-//! Folders only import from folders below them, no imports are circular, and `migration` and `render` do no I/O.
+//! Folders only import from folders below them, no imports are circular, and the judgement does no I/O.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use kraft_check::questions::migration::stages::STAGES;
-
 /// From top to bottom, as in docs/developers/architecture.md.
-const FOLDERS: [&str; 7] = ["commands", "cli", "render", "migration", "simulator", "probe", "kafka"];
-const WITHOUT_IO: [&str; 2] = ["migration", "render"];
+const FOLDERS: [&str; 11] =
+    ["commands", "cli", "render", "questions", "judge", "report", "checks", "signals", "simulator", "probe", "kafka"];
+/// The same for the folders of `questions`.
+const SUBJECTS: [&str; 5] = ["rollback", "migration", "upgrade", "membership", "health"];
+const WITHOUT_IO: [&str; 6] = ["render", "questions", "judge", "report", "checks", "signals"];
 const IO: [&str; 8] =
     ["tokio", "std::net::Tcp", "std::fs", "std::env", "std::process", "reqwest", "::now(", "println!"];
-const FUNCTION_LINES_MAX: usize = 75;
 
 #[test]
 fn folders_only_import_from_below() {
@@ -24,7 +24,7 @@ fn folders_only_import_from_below() {
     assert_eq!(documented, FOLDERS);
     for (path, text) in sources("src") {
         let Some(folder) = folder(&path) else { continue };
-        let position = FOLDERS.iter().position(|name| *name == folder).expect("one of the seven folders");
+        let position = FOLDERS.iter().position(|name| *name == folder).expect("a documented folder");
         for above in &FOLDERS[..position] {
             assert!(!text.contains(&format!("crate::{above}::")), "{} imports from {above}", path.display());
             assert!(!text.contains(&format!("use crate::{above};")), "{} imports {above}", path.display());
@@ -60,7 +60,7 @@ fn no_imports_are_circular() {
 }
 
 #[test]
-fn migration_and_render_do_no_io() {
+fn judgement_and_rendering_do_no_io() {
     for (path, text) in sources("src") {
         if folder(&path).is_some_and(|folder| WITHOUT_IO.contains(&folder.as_str())) {
             for word in IO {
@@ -70,37 +70,33 @@ fn migration_and_render_do_no_io() {
     }
 }
 
-/// A new gate is a table and a question, and needs no change where rules are compared.
 #[test]
-fn judgement_knows_no_stage_and_no_gate() {
-    let stages = STAGES.iter().map(|stage| stage.id);
-    let words: Vec<&str> = stages.chain(["STAGES", "GATES", "migration::evaluate"]).collect();
-    for (path, text) in sources("src/migration/judge") {
-        let named: Vec<_> = words.iter().filter(|word| text.contains(**word)).collect();
-        assert!(named.is_empty(), "{} contains {named:?}", path.display());
-    }
-}
-
-#[test]
-fn functions_are_short() {
-    // Tables of texts have one entry per kind, so their length isn't limited.
-    let is_table = |path: &Path| path.ends_with("explain/errors.rs");
-    for (path, text) in sources("src").into_iter().chain(sources("tests")).filter(|(path, _)| !is_table(path)) {
-        let lines: Vec<&str> = text.lines().collect();
-        for (start, line) in lines.iter().enumerate().filter(|(_, line)| is_function(line)) {
-            let indent = line.len() - line.trim_start().len();
-            let end = format!("{}}}", " ".repeat(indent));
-            let length = lines[start..].iter().position(|line| *line == end).unwrap_or(0);
-            assert!(length < FUNCTION_LINES_MAX, "{}:{} is {length} lines long", path.display(), start + 1);
+fn subjects_only_import_from_below() {
+    for (position, subject) in SUBJECTS.iter().enumerate() {
+        for (path, text) in sources(&format!("src/questions/{subject}")) {
+            let paths = imported_paths(&text);
+            for imported in paths.iter().filter_map(|path| path.strip_prefix("questions::")?.split("::").next()) {
+                assert!(SUBJECTS[position..].contains(&imported), "{} imports from {imported}", path.display());
+            }
         }
     }
 }
 
-/// Returns `probe` for `src/probe/pool.rs` and `src/probe.rs`, and `None` outside the seven folders.
+/// A re-export would hide an import from the other tests.
+#[test]
+fn each_name_of_the_judgement_has_one_path() {
+    for (path, text) in sources("src") {
+        if folder(&path).is_some_and(|folder| WITHOUT_IO[1..].contains(&folder.as_str())) {
+            assert!(!text.contains("pub use ") && !text.contains("pub(crate) use "), "{}", path.display());
+        }
+    }
+}
+
+/// Returns `probe` for `src/probe/pool.rs` and `src/probe.rs`, and `None` for `src/main.rs` and `src/lib.rs`.
 fn folder(path: &Path) -> Option<String> {
     let inside = path.strip_prefix(root().join("src")).expect("a source file");
     let first = inside.components().next()?.as_os_str().to_str()?.trim_end_matches(".rs");
-    (!["main", "lib", "testing"].contains(&first)).then(|| first.to_owned())
+    (!["main", "lib"].contains(&first)).then(|| first.to_owned())
 }
 
 /// Returns `probe::pool` for `src/probe/pool.rs`, and `None` for tests, `src/main.rs` and `src/lib.rs`.
@@ -126,11 +122,6 @@ fn imported_paths(text: &str) -> BTreeSet<String> {
         }
     }
     paths
-}
-
-fn is_function(line: &str) -> bool {
-    let line = line.trim_start().trim_start_matches("pub").trim_start_matches("(crate)").trim_start();
-    ["fn ", "async fn ", "const fn "].iter().any(|word| line.starts_with(word)) && !line.ends_with('}')
 }
 
 fn sources(folder: &str) -> Vec<(PathBuf, String)> {

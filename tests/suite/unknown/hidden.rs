@@ -38,15 +38,20 @@ const TARGET: &str = "4.4";
 /// How many things are hidden for one complete answer.
 const THINGS: usize = 12;
 
-pub(super) struct Question {
+pub(crate) struct Question {
     /// The command without its program.
-    pub(super) command: String,
-    pub(super) ask: Box<dyn Fn(&Snapshot) -> Report>,
+    pub(crate) command: String,
+    pub(crate) ask: Box<dyn Fn(&Snapshot) -> Report>,
 }
 
 impl Question {
     fn new(command: String, ask: impl Fn(&Snapshot) -> Report + 'static) -> Self {
         Self { command, ask: Box::new(ask) }
+    }
+
+    pub(crate) fn has_node(&self) -> bool {
+        let is_member = |gate: &&Gate| gate.parameter.is_member() && self.command.contains(gate.name());
+        self.command.contains("--only") || GATES.iter().any(is_member)
     }
 }
 
@@ -101,7 +106,7 @@ fn of_gate(gate: &'static Gate) -> Vec<Question> {
     }
 }
 
-pub(super) fn questions() -> Vec<Question> {
+pub(crate) fn questions() -> Vec<Question> {
     let status = Question::new("status".to_owned(), |snapshot| status(snapshot, None));
     let health = Question::new("health".to_owned(), health);
     [status, health]
@@ -111,7 +116,7 @@ pub(super) fn questions() -> Vec<Question> {
         .collect()
 }
 
-pub(super) struct Answer {
+pub(crate) struct Answer {
     code: u8,
     summary: String,
     /// The actions that delete data or can't be undone.
@@ -119,7 +124,7 @@ pub(super) struct Answer {
 }
 
 impl Answer {
-    pub(super) fn of(report: &Report) -> Self {
+    pub(crate) fn of(report: &Report) -> Self {
         let dangerous = report.actions.iter().filter(|action| action.deletes_data || action.irreversible);
         Self {
             code: for_report(report).code,
@@ -128,14 +133,14 @@ impl Answer {
         }
     }
 
-    pub(super) fn is_green(&self) -> bool {
+    pub(crate) fn is_green(&self) -> bool {
         [COMPLETE.code, DONE.code].contains(&self.code)
     }
 }
 
 /// How kraft-check learns about the nodes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Addresses {
+pub(crate) enum Addresses {
     /// All addresses and `--expect-brokers`.
     All,
     /// Two brokers. Their responses lead to the other nodes.
@@ -159,7 +164,7 @@ fn plan_and_expected(addresses: Addresses, hidden: Option<Hidden>) -> (Plan, Exp
 }
 
 /// Returns `None` if kraft-check doesn't ask for what is hidden.
-pub(super) async fn snapshot(cluster: &Cluster, addresses: Addresses, hidden: Option<Hidden>) -> Option<Snapshot> {
+pub(crate) async fn snapshot(cluster: &Cluster, addresses: Addresses, hidden: Option<Hidden>) -> Option<Snapshot> {
     let mut cluster = cluster.clone();
     let is_prepared = hidden.is_none_or(|hidden| hidden.prepare(&mut cluster));
     let has_hidden = Arc::new(AtomicBool::new(is_prepared));
@@ -208,11 +213,11 @@ fn hidden_things() -> Vec<Hidden> {
 }
 
 /// A phase of the rehearsal, and what is wrong then.
-pub(super) type Situation = (&'static str, &'static [(NodeId, Fault)]);
+pub(crate) type Situation = (&'static str, &'static [(NodeId, Fault)]);
 
 /// In each, a complete answer forbids a step or reports a problem. The leader is random, so some faults are on every
 /// controller.
-pub(super) const SITUATIONS: [Situation; 17] = [
+pub(crate) const SITUATIONS: [Situation; 17] = [
     ("quorum-up", &[(3001, Fault::FlagOff)]),
     ("quorum-up", &[(2, Fault::UnderReplicated)]),
     ("metadata-copied", &[(3001, Fault::FlagOff)]),
@@ -263,7 +268,7 @@ fn every_fault() -> Vec<(NodeId, Fault)> {
 }
 
 /// The cluster at the end of each phase of a rehearsal.
-pub(super) fn clusters() -> Vec<(String, Cluster)> {
+pub(crate) fn clusters() -> Vec<(String, Cluster)> {
     let mut cluster = cluster(Version::V3_9, 3, 3, 1);
     let enter = |phase: &Phase| {
         phase.enter(&mut cluster);
@@ -272,7 +277,7 @@ pub(super) fn clusters() -> Vec<(String, Cluster)> {
     phases(&BROKERS, &CONTROLLERS).iter().map(enter).collect()
 }
 
-pub(super) fn happen(faults: &[(NodeId, Fault)], cluster: &Cluster) -> Cluster {
+pub(crate) fn happen(faults: &[(NodeId, Fault)], cluster: &Cluster) -> Cluster {
     let mut cluster = cluster.clone();
     for (node, fault) in faults {
         if *fault == Fault::Down {
@@ -325,7 +330,7 @@ fn selected_cases(phases: &[(String, Cluster)]) -> Vec<Case<'_>> {
 }
 
 /// Why the second answer is wrong.
-pub(super) fn difference(before: &Answer, after: &Answer) -> Option<String> {
+pub(crate) fn difference(before: &Answer, after: &Answer) -> Option<String> {
     let new: Vec<_> = after.dangerous.difference(&before.dangerous).copied().collect();
     let actions = if new.is_empty() { String::new() } else { format!(" New actions: {}.", new.join(", ")) };
     let is_wrong = !before.is_green() && after.is_green() || !new.is_empty();

@@ -7,17 +7,17 @@ use kraft_check::kafka::ErrorKind;
 use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Error, Expected, Node, NodeId, Response, Snapshot};
-use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::status::status;
 use kraft_check::render::{Format, Style, render};
-use kraft_check::report::{Report, Verdict};
+use kraft_check::report::Verdict;
 use kraft_check::simulator::{Cluster, Fault, FaultTarget, NodeFault, SharedCluster, Version, phases};
 use support::random::sample;
 
 use crate::harness::gates::{gate, rollback};
 use crate::harness::simulated::{BEGIN_MS, Fate, Simulated, content_plan, endpoint, two_probes};
+use crate::unknown::hidden::{Question, questions};
 
 const BROKERS: [NodeId; 2] = [1, 2];
 const CONTROLLERS: [NodeId; 3] = [3001, 3002, 3003];
@@ -40,20 +40,10 @@ pub(crate) const SIMILAR: [&str; 9] = [
     "closes-after-first",
 ];
 
-type Question = (&'static str, fn(&Snapshot) -> Report);
-const QUESTIONS: [Question; 11] = [
-    ("stage quorum-provisioned", |it| evaluate(STAGES[0], it)),
-    ("stage brokers-in-migration", |it| evaluate(STAGES[1], it)),
-    ("stage brokers-migrated", |it| evaluate(STAGES[2], it)),
-    ("stage finalized", |it| evaluate(STAGES[3], it)),
-    ("gate quorum-provisioned", |it| gate(STAGES[0], None, it)),
-    ("gate brokers-in-migration", |it| gate(STAGES[1], None, it)),
-    ("gate brokers-migrated", |it| gate(STAGES[2], None, it)),
-    ("gate finalized", |it| gate(STAGES[3], None, it)),
-    ("gate rollback", |it| rollback(None, it)),
-    ("health", |it| health(it)),
-    ("status", |it| status(it, None)),
-];
+/// Removing a node that is down is the purpose of some gates, so these are only the questions about the whole cluster.
+fn cluster_questions() -> Vec<Question> {
+    questions().into_iter().filter(|question| !question.has_node()).collect()
+}
 
 /// Removes a response. Returns false if there is none.
 type Loss = fn(&mut Node) -> bool;
@@ -163,18 +153,19 @@ async fn observe_with(silence: Silence, cluster: &SharedCluster, plan: &Plan, be
 }
 
 fn verdicts(snapshot: &Snapshot) -> Vec<Verdict> {
-    QUESTIONS.iter().map(|(_, ask)| ask(snapshot).verdict).collect()
+    cluster_questions().iter().map(|question| (question.ask)(snapshot).verdict).collect()
 }
 
 /// The questions whose answer is better than before.
-fn improved(before: &[Verdict], after: &Snapshot) -> Vec<&'static str> {
-    let open_questions = QUESTIONS.iter().zip(before).filter(|(_, before)| **before != Verdict::Complete);
-    let is_better = |((_, ask), before): &(&Question, &Verdict)| match ask(after).verdict {
+fn improved(before: &[Verdict], after: &Snapshot) -> Vec<String> {
+    let open_questions =
+        cluster_questions().into_iter().zip(before).filter(|(_, before)| **before != Verdict::Complete);
+    let is_better = |(question, before): &(Question, &Verdict)| match (question.ask)(after).verdict {
         Verdict::Complete => true,
         Verdict::Done => **before != Verdict::Done,
         Verdict::NotYet | Verdict::Blocked | Verdict::Unknown => false,
     };
-    open_questions.filter(is_better).map(|((question, _), _)| *question).collect()
+    open_questions.filter(is_better).map(|(question, _)| question.command).collect()
 }
 
 /// Every fault that isn't a kind of silence, once for each type of node that can have it.
@@ -212,7 +203,7 @@ async fn silence_never_improves_an_answer() {
             let own = Silence::Of(fault.node, SILENT[number % SILENT.len()]);
             for silence in [own, silences[number % silences.len()]] {
                 let Some(after) = observe_with(silence, &cluster, &plan, &before).await else { continue };
-                let is_excused = |question: &&str| EXCEPTIONS.iter().any(|it| (it.covers)(*fault, silence, question));
+                let is_excused = |question: &String| EXCEPTIONS.iter().any(|it| (it.covers)(*fault, silence, question));
                 let questions = improved(&verdicts, &after).into_iter().filter(|question| !is_excused(question));
                 wrong.extend(questions.map(|question| format!("{question}: {fault:?}, {}, {silence:?}", phase.id)));
             }
@@ -239,7 +230,10 @@ async fn every_exception_still_occurs() {
         let cluster = in_phase(phase, Version::V3_9, &[fault]);
         let before = observe(&cluster, &plan(true)).await;
         let after = observe_with(silence, &cluster, &plan(true), &before).await.expect("a response to lose");
-        assert!(improved(&verdicts(&before), &after).contains(&question), "remove this exception: {reason}");
+        assert!(
+            improved(&verdicts(&before), &after).iter().any(|it| it == question),
+            "remove this exception: {reason}"
+        );
         assert!(covers(fault, silence, question), "{reason}");
     }
 }
@@ -250,7 +244,10 @@ async fn controller_without_flag_is_never_overlooked() {
     // Controllers register their migration flag from 3.7 on.
     for (version, verdict) in [(Version::V3_6, Verdict::Unknown), (Version::V3_9, Verdict::Blocked)] {
         let cluster = in_phase("metadata-copied", version, &[of(3003, Fault::FlagOff)]);
-        let verdicts = |snapshot: &Snapshot| [1, 5, 8].map(|index| QUESTIONS[index].1(snapshot).verdict);
+        let verdicts = |snapshot: &Snapshot| {
+            [evaluate(STAGES[1], snapshot), gate(STAGES[1], None, snapshot), rollback(None, snapshot)]
+                .map(|it| it.verdict)
+        };
         let before = observe(&cluster, &plan(true)).await;
         assert_eq!(verdicts(&before), [Verdict::Blocked; 3]);
         for fault in [Fault::Refuse, Fault::Silent] {

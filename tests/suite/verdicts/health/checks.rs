@@ -159,7 +159,7 @@ const CASES: [(&str, Option<Change>, Change, FindingStatus); 37] = [
     })), |_| (), FindingStatus::Skipped),
     ("no-offline-partition", Some(|it| report_partition(it, &partition(-1, &[1, 2]), None)),
         |it| both(it, |probe| probe.nodes[OTHER_BROKER].topics = silent()), FindingStatus::Unknown),
-    // `tests/suite/verdicts/stops.rs` has a metadata log, without which the check is skipped.
+    // `verdicts/restart/several_nodes.rs` has a metadata log, without which the check is skipped.
     ("no-replica-on-removed-broker", None, |_| (), FindingStatus::Skipped),
     ("no-under-replicated", Some(|it| report_partition(it, &partition(1, &[1]), Some(1))),
         |it| both(it, |probe| probe.nodes[BROKER].topics = silent()), FindingStatus::Unknown),

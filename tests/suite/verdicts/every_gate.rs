@@ -1,0 +1,90 @@
+//! What holds for every gate, also for one that its author wrote without knowing the others.
+
+use kraft_check::checks::Failure;
+use kraft_check::checks::step::Step;
+use kraft_check::judge::question::{Arguments, Gate, Steps};
+use kraft_check::probe::snapshot::Snapshot;
+use kraft_check::questions::ask;
+use kraft_check::questions::health::cluster::health;
+use kraft_check::questions::migration::complete::evaluate;
+use kraft_check::questions::migration::stages::STAGES;
+use kraft_check::questions::migration::stages::finalized::FINALIZED;
+use kraft_check::report::{Report, Verdict};
+use support::recordings::snapshots;
+
+use crate::harness::gates::gate;
+use crate::unknown::hidden::{Addresses, clusters, questions, snapshot};
+
+/// The ids of the steps that come after the first stage that isn't complete.
+fn premature_actions(snapshot: &Snapshot) -> Vec<&'static str> {
+    let due = STAGES.iter().position(|stage| evaluate(stage, snapshot).verdict != Verdict::Complete);
+    let later = STAGES.iter().skip(due.map_or(STAGES.len(), |due| due + 1));
+    let steps = later.flat_map(|stage| &stage.milestone).flat_map(|milestone| milestone.step.done);
+    steps.filter(|check| check.failure == Failure::StepDue).map(|check| check.remedy.id).collect()
+}
+
+fn assert_closed_safely(report: &Report, premature: &[&str], context: &str) {
+    assert!(!report.summary.clause.text.is_empty(), "{context}: no reason");
+    for action in &report.actions {
+        assert!(!premature.contains(&action.id), "{context}: {}", action.text);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn closed_gates_name_a_reason_and_no_step_of_a_later_stage() {
+    let mut closed = 0;
+    for (name, cluster) in clusters() {
+        let snapshot = snapshot(&cluster, Addresses::All, None).await.expect("a snapshot");
+        let premature = premature_actions(&snapshot);
+        for question in questions().iter().filter(|question| question.command.starts_with("gate ")) {
+            let report = (question.ask)(&snapshot);
+            if report.verdict > Verdict::Complete {
+                assert_closed_safely(&report, &premature, &format!("{name}: {}", question.command));
+                closed += 1;
+            }
+        }
+    }
+    assert!(closed > 100, "only {closed} closed gates");
+}
+
+static ORDERLY: Gate = Gate::new("gate:orderly", Steps::One(&AFTER_FINALIZED), |_| Vec::new());
+static AFTER_FINALIZED: Step = Step { after: Some(&FINALIZED), ..Step::new("stop ZooKeeper") };
+/// Takes the checks of a stage, without saying that it follows this stage.
+static CARELESS: Gate = Gate::new("gate:careless", Steps::One(&WITH_ITS_CHECKS), |_| Vec::new());
+static WITH_ITS_CHECKS: Step = Step { checks: FINALIZED.checks, ..Step::new("stop ZooKeeper") };
+
+#[tokio::test(start_paused = true)]
+async fn new_gate_is_safe_without_further_code() {
+    let mut open = 0;
+    for (name, cluster) in clusters() {
+        let snapshot = snapshot(&cluster, Addresses::All, None).await.expect("a snapshot");
+        let is_ready =
+            [evaluate(&FINALIZED, &snapshot), health(&snapshot)].iter().all(|it| it.verdict == Verdict::Complete);
+        for gate in [&ORDERLY, &CARELESS] {
+            let (report, context) = (ask(gate, &Arguments::default(), &snapshot), format!("{name}: {}", gate.id));
+            assert_eq!(report.verdict == Verdict::Complete, is_ready, "{context}: {}", report.summary);
+            assert_closed_safely(&report, &premature_actions(&snapshot), &context);
+        }
+        open += usize::from(is_ready);
+    }
+    assert!(open > 0, "the gates never opened");
+}
+
+#[test]
+fn failed_log_directory_closes_the_gate() {
+    let (_, mut snapshot) = snapshots()
+        .iter()
+        .find(|(name, it)| {
+            let has_log_dirs = it.probes.iter().flat_map(|probe| &probe.nodes).any(|node| node.log_dirs.result.is_ok());
+            name.starts_with("3.9.2") && has_log_dirs && gate(STAGES[2], None, it).verdict == Verdict::Complete
+        })
+        .expect("a recording with an open gate")
+        .clone();
+    for log_dirs in
+        snapshot.probes.iter_mut().flat_map(|probe| &mut probe.nodes).flat_map(|node| &mut node.log_dirs.result)
+    {
+        log_dirs.failed.push("/data/2".into());
+    }
+    let report = gate(STAGES[2], None, &snapshot);
+    assert_eq!((report.verdict, report.problems[0].id), (Verdict::NotYet, "no-failed-disk"));
+}
