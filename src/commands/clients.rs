@@ -6,7 +6,9 @@ use tokio::time::Instant;
 
 use crate::cli::args::ClientsArgs;
 use crate::cli::config::{self, CliError, Input, Live};
-use crate::commands::{CommandOutput, RunResult, recorded, remark, with_runtime};
+use crate::commands::observe::{recorded, remark};
+use crate::commands::runtime::with_runtime;
+use crate::commands::{CommandOutput, RunResult};
 use crate::probe::network::TcpNetwork;
 use crate::probe::pool::ConnectionPool;
 use crate::probe::snapshot::{Depth, Snapshot, recording};

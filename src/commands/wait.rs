@@ -10,9 +10,10 @@ use tokio::time::{Instant, interval, sleep};
 use crate::cli::config::{self, CliError, Live, Waiting};
 use crate::cli::waiting::WaitArgs;
 use crate::commands::hooks::Hooks;
-use crate::commands::{
-    CommandOutput, Goal, RunResult, block_on, interrupted_error, pause, remark, snapshot_for, with_connection,
-};
+use crate::commands::observe::{remark, snapshot_for};
+use crate::commands::one_shot::with_connection;
+use crate::commands::runtime::{block_on, interrupted_error};
+use crate::commands::{CommandOutput, Goal, RunResult, pause};
 use crate::probe::network::{Network, TcpNetwork};
 use crate::probe::pool::ConnectionPool;
 use crate::probe::snapshot::{Depth, Snapshot, recording};
