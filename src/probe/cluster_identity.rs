@@ -5,13 +5,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use crate::probe::collector::store_updates;
 use crate::probe::network::Network;
 use crate::probe::node::configs;
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::{
     ApiVersions, Configs, Depth, Endpoint, ErrorKind, Generation, Node, NodeId, NodeKind, Role,
 };
-use crate::probe::{Nodes, Plan, store_updates};
+use crate::probe::{Nodes, Plan};
 
 pub(crate) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nodes) {
     let plan = &context.plan;

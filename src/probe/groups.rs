@@ -3,10 +3,11 @@
 use std::sync::Arc;
 
 use crate::kafka::connection::{ByteStream, Connection};
+use crate::probe::collector::store_updates;
 use crate::probe::network::Network;
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::{Error, GroupMember, Node, NodeKind};
-use crate::probe::{Nodes, Stopwatch, store_updates};
+use crate::probe::{Nodes, Stopwatch};
 
 /// Limits the load on a broker that coordinates many groups.
 const GROUPS_MAX: usize = 2_000;

@@ -5,10 +5,11 @@ use std::sync::Arc;
 
 use crate::kafka::connection::{ByteStream, Connection};
 use crate::kafka::protocol::DEGRADED_MAX;
+use crate::probe::collector::store_updates;
 use crate::probe::network::Network;
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::{EligibleLeaders, Error, ErrorKind, Node, NodeId, Partition, Role};
-use crate::probe::{Nodes, Stopwatch, store_updates};
+use crate::probe::{Nodes, Stopwatch};
 
 /// With the longest names, the response stays below its limit.
 const TOPICS_PER_REQUEST: usize = 500;

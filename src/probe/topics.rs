@@ -5,10 +5,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::kafka::connection::{ByteStream, Connection};
+use crate::probe::collector::store_updates;
 use crate::probe::network::Network;
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::{BrokerLists, Depth, Endpoint, Error, ErrorKind, Metadata, Node, NodeId, NodeKind, Role};
-use crate::probe::{NodeKey, Nodes, Stopwatch, log_dirs, store_updates};
+use crate::probe::{NodeKey, Nodes, Stopwatch, log_dirs};
 
 /// The metadata of a single broker can be stale.
 const BROKERS_MAX: usize = 2;

@@ -5,11 +5,12 @@ use std::sync::Arc;
 
 use crate::kafka::connection::{ByteStream, Connection};
 use crate::kafka::model::topics::{HighestTimestamp, LedPartitions};
+use crate::probe::collector::store_updates;
 use crate::probe::network::Network;
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::{Error, Node, NodeKind, UpgradeResponses};
 use crate::probe::topic_configs::TopicConfigs;
-use crate::probe::{Nodes, Stopwatch, store_updates};
+use crate::probe::{Nodes, Stopwatch};
 
 // From `TopicConfig.java`.
 pub const SEGMENT_BYTES: &str = "segment.bytes";

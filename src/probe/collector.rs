@@ -1,0 +1,298 @@
+//! Schedules one task for each node and each metrics endpoint, and collects the results.
+
+use std::collections::{BTreeSet, HashMap, HashSet, VecDeque};
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::task::{self, JoinSet};
+use tokio::time::{Instant, timeout, timeout_at};
+
+use crate::kafka::connection::Limits;
+use crate::kafka::model::SharedLists;
+use crate::kafka::security::secret::redact_url;
+use crate::probe::metrics::{self, Requests};
+use crate::probe::network::Network;
+use crate::probe::node::probe_node;
+use crate::probe::pool::ProbeContext;
+use crate::probe::rejections::Audience;
+use crate::probe::snapshot::{
+    BrokerLists, Depth, DiscoveredVia, Endpoint, Error, ErrorKind, MetricsPage, Node, NodeId, NodeKind, Page,
+    PageOwner, Response,
+};
+use crate::probe::{Address, NodeKey, Nodes, Stopwatch};
+
+/// Limits how many brokers and metrics endpoints a faulty or malicious peer can make a probe contact.
+const LISTED_BROKERS_MAX: usize = 5_000;
+/// Several times the size of any quorum.
+const DISCOVERED_CONTROLLERS_MAX: usize = 50;
+/// For a node that has just used up a whole timeout. Otherwise, a frozen node would delay each of its ports in each probe.
+const SECOND_CHANCE: Duration = Duration::from_millis(250);
+
+#[derive(Debug, Clone)]
+pub(super) enum Target {
+    Node(NodeKind, Address, Option<DiscoveredVia>),
+    Page(PageOwner, String),
+}
+
+enum TargetResult {
+    Node(Box<Node>),
+    Page(MetricsPage),
+}
+
+pub(super) struct Collector<'a, N: Network> {
+    pub(super) context: &'a Arc<ProbeContext<N>>,
+    waiting: VecDeque<Target>,
+    running: JoinSet<TargetResult>,
+    running_targets: HashMap<task::Id, Target>,
+    requested_pages: BTreeSet<PageOwner>,
+    requested_nodes: HashSet<NodeKey>,
+    /// For these ids, the configured address takes precedence over the one that other nodes list.
+    configured_ids: BTreeSet<NodeId>,
+    /// The id under which each address was configured or listed.
+    ids: HashMap<Endpoint, NodeId>,
+    pub(super) lists: BrokerLists,
+    api_lists: SharedLists<(i16, i16, i16)>,
+    listed_brokers: usize,
+    discovered_controllers: usize,
+    pub(super) nodes: Nodes,
+    pub(super) pages: Vec<MetricsPage>,
+}
+
+impl<'a, N: Network> Collector<'a, N> {
+    pub(super) fn new(context: &'a Arc<ProbeContext<N>>) -> Self {
+        Self {
+            context,
+            waiting: VecDeque::new(),
+            running: JoinSet::new(),
+            running_targets: HashMap::new(),
+            requested_pages: BTreeSet::new(),
+            requested_nodes: HashSet::new(),
+            configured_ids: context.plan.brokers.iter().filter_map(|address| address.id).collect(),
+            ids: HashMap::new(),
+            lists: BrokerLists::default(),
+            api_lists: SharedLists::default(),
+            listed_brokers: 0,
+            discovered_controllers: 0,
+            nodes: Nodes::new(),
+            pages: Vec::new(),
+        }
+    }
+
+    pub(super) fn add(&mut self, target: Target) {
+        if let Target::Node(kind, address, _) = &target {
+            self.requested_nodes.insert((*kind, address.endpoint.clone()));
+            self.ids.extend(address.id.map(|id| (address.endpoint.clone(), id)));
+        }
+        self.waiting.push_back(target);
+    }
+
+    pub(super) fn add_broker(&mut self, id: NodeId, endpoint: Endpoint, discovered_via: DiscoveredVia) {
+        if let Some(template) = self.context.plan.broker_pages.as_ref()
+            && (self.context.plan.depth >= Depth::Health || self.context.plan.clients)
+            && self.requested_pages.len() < LISTED_BROKERS_MAX
+        {
+            self.add_page(PageOwner::Id(id), template.of(Some(id), &endpoint));
+        }
+        self.note_id(&endpoint, id);
+        let is_new = || !self.requested_nodes.contains(&(NodeKind::Broker, endpoint.clone()));
+        if self.listed_brokers < LISTED_BROKERS_MAX && !self.configured_ids.contains(&id) && is_new() {
+            self.listed_brokers += 1;
+            self.add(Target::Node(NodeKind::Broker, Address { id: None, endpoint }, Some(discovered_via)));
+        }
+    }
+
+    pub(super) fn add_controller(&mut self, Address { id, endpoint }: Address, discovered_via: DiscoveredVia) {
+        if self.discovered_controllers >= DISCOVERED_CONTROLLERS_MAX
+            || self.requested_nodes.contains(&(NodeKind::Controller, endpoint.clone()))
+        {
+            return;
+        }
+        self.discovered_controllers += 1;
+        if let Some(id) = id {
+            self.note_id(&endpoint, id);
+        }
+        let url = self.context.plan.controller_pages.as_ref().map(|template| template.of(id, &endpoint));
+        // Skip a URL whose `{id}` could not be replaced.
+        if let Some(url) = url.filter(|url| !url.contains("{id}")) {
+            self.add_page(id.map_or_else(|| PageOwner::Endpoint(endpoint.clone()), PageOwner::Id), url);
+        }
+        self.add(Target::Node(NodeKind::Controller, Address { id: None, endpoint }, Some(discovered_via)));
+    }
+
+    fn note_id(&mut self, endpoint: &Endpoint, id: NodeId) {
+        if self.ids.len() < LISTED_BROKERS_MAX && !self.ids.contains_key(endpoint) {
+            self.ids.insert(endpoint.clone(), id);
+        }
+    }
+
+    pub(super) fn add_page(&mut self, owner: PageOwner, url: String) {
+        if self.requested_pages.insert(owner.clone()) {
+            self.add(Target::Page(owner, url));
+        }
+    }
+
+    /// Probes all added targets, and the brokers that their responses list.
+    pub(super) async fn collect(&mut self) {
+        loop {
+            while self.running.len() < self.context.running_max()
+                && let Some(target) = self.waiting.pop_front()
+            {
+                self.start(target);
+            }
+            let has_leader = || self.nodes.values().any(|node| node.quorum_info().is_some());
+            let plan = &self.context.plan;
+            if plan.first_response_timeout.is_some() && self.can_skip_pages() || plan.alone && has_leader() {
+                self.running.abort_all();
+            }
+            let Some(result) = self.running.join_next_with_id().await else { return };
+            match result {
+                Ok((id, outcome)) => {
+                    self.running_targets.remove(&id);
+                    self.store(outcome);
+                }
+                // A panic in one task must not discard the results of the others.
+                Err(reason) => {
+                    if let Some(target) = self.running_targets.remove(&reason.id()) {
+                        let error = if reason.is_cancelled() {
+                            Error::new(ErrorKind::NotAsked, "the response was no longer needed")
+                        } else {
+                            Error::new(ErrorKind::Internal, "internal error in kraft-check")
+                        };
+                        self.store(skipped(target, &error));
+                    }
+                }
+            }
+        }
+    }
+
+    /// Whether no node has responded, and only metrics endpoints are left. They decide nothing then, except for `clients`.
+    fn can_skip_pages(&self) -> bool {
+        let mut targets = self.waiting.iter().chain(self.running_targets.values());
+        !self.context.plan.clients
+            && self.nodes.values().all(|node| node.api_versions.result.is_err())
+            && targets.all(|target| matches!(target, Target::Page(..)))
+    }
+
+    fn start(&mut self, target: Target) {
+        if Instant::now() >= self.context.limits.deadline {
+            let error = Error::new(ErrorKind::TimedOut, "the probe timed out before this request");
+            return self.store(skipped(target, &error));
+        }
+        let context = Arc::clone(self.context);
+        let handle = match target.clone() {
+            Target::Node(kind, address, discovered_via) => {
+                let silence = context.pool.history.silence(self.ids.get(&address.endpoint).copied(), &address.endpoint);
+                self.running.spawn(async move {
+                    TargetResult::Node(Box::new(
+                        probe_unless_silent(&context, kind, address, discovered_via, silence).await,
+                    ))
+                })
+            }
+            Target::Page(owner, url) => self.running.spawn(async move {
+                let page = read_page(&context, &url).await;
+                TargetResult::Page(MetricsPage { owner, url: redact_url(&url), page })
+            }),
+        };
+        self.running_targets.insert(handle.id(), target);
+    }
+
+    fn store(&mut self, outcome: TargetResult) {
+        let mut node = match outcome {
+            TargetResult::Node(node) => *node,
+            TargetResult::Page(page) => return self.pages.push(page),
+        };
+        // A timeout that the deadline of the probe has cut short proves nothing.
+        if let Err(error) = &node.api_versions.result
+            && error.kind.is_timeout()
+            && u128::from(node.api_versions.latency_us) >= self.context.plan.request_timeout.as_micros()
+        {
+            self.context.pool.history.add_silence(self.ids.get(&node.endpoint).copied(), &node.endpoint, error);
+        }
+        if let Ok(api_versions) = &mut node.api_versions.result {
+            self.api_lists.share(&mut api_versions.apis);
+        }
+        // Every broker returns the same list. Without sharing, N brokers would hold N² endpoints.
+        if let Ok(metadata) = &mut node.metadata.result
+            && self.lists.share(&mut metadata.brokers)
+            && !self.context.plan.alone
+        {
+            for (id, endpoint) in &*metadata.brokers {
+                self.add_broker(*id, endpoint.clone(), DiscoveredVia::Metadata);
+            }
+        }
+        self.nodes.insert((node.node_kind, node.endpoint.clone()), node);
+    }
+}
+
+/// `silence` is the error of a node that has just used up a whole timeout. It stays unless the node responds at once.
+async fn probe_unless_silent<N: Network>(
+    context: &ProbeContext<N>,
+    kind: NodeKind,
+    address: Address,
+    found: Option<DiscoveredVia>,
+    silence: Option<Error>,
+) -> Node {
+    let Some(error) = silence else { return probe_node(context, kind, address, found).await };
+    let stopwatch = Stopwatch::start();
+    let node = timeout(SECOND_CHANCE, Box::pin(probe_node(context, kind, address.clone(), found))).await;
+    node.unwrap_or_else(|_| Node {
+        node_kind: kind,
+        configured_id: address.id,
+        endpoint: address.endpoint,
+        found,
+        api_versions: stopwatch.error(error),
+        ..Node::default()
+    })
+}
+
+async fn read_page<N: Network>(context: &ProbeContext<N>, url: &str) -> Response<Page> {
+    let ProbeContext { pool, plan, limits } = context;
+    let requests = match plan.depth {
+        _ if plan.clients => Requests::Required,
+        Depth::Upgrade => Requests::IfPossible,
+        Depth::Stage | Depth::Health => Requests::No,
+    };
+    let stopwatch = Stopwatch::start();
+    let limits = Limits { request_timeout: plan.page_timeout, ..*limits };
+    let page = Box::pin(async {
+        let page = metrics::read(&pool.network, url, &plan.metric_names, requests);
+        let timed_out = |_| Err(Error::new(ErrorKind::TimedOut, limits.timeout_reason("answer")));
+        timeout_at(limits.request_deadline(), page).await.unwrap_or_else(timed_out)
+    });
+    let Some(credentials) = pool.network.page_credentials() else { return stopwatch.finish(0, page.await) };
+    let (key, is_rejection) = ((Audience::MetricsEndpoints, credentials), |it: &Error| *it == metrics::unauthorized());
+    stopwatch.finish(0, pool.history.rejections.attempt(key, url, limits.request_deadline(), is_rejection, page).await)
+}
+
+/// Stores the nodes that these tasks return. If a task panics, its node stays unchanged.
+pub(crate) async fn store_updates<N: Network>(
+    context: &ProbeContext<N>,
+    nodes: &mut Nodes,
+    tasks: Vec<impl Future<Output = Node> + Send + 'static>,
+) {
+    let (mut waiting, mut running) = (tasks.into_iter(), JoinSet::new());
+    loop {
+        while running.len() < context.running_max()
+            && let Some(task) = waiting.next()
+        {
+            running.spawn(task);
+        }
+        match running.join_next().await {
+            Some(Ok(node)) => _ = nodes.insert((node.node_kind, node.endpoint.clone()), node),
+            Some(Err(_)) => {}
+            None => return,
+        }
+    }
+}
+
+fn skipped(target: Target, reason: &Error) -> TargetResult {
+    match target {
+        Target::Node(kind, address, discovered_via) => {
+            TargetResult::Node(Box::new(Node::skipped(kind, address, discovered_via, reason)))
+        }
+        Target::Page(owner, url) => {
+            let page = Stopwatch::start().error(reason.clone());
+            TargetResult::Page(MetricsPage { owner, url: redact_url(&url), page })
+        }
+    }
+}
