@@ -3,6 +3,7 @@
 
 pub mod client;
 pub mod file;
+mod keys;
 pub mod layers;
 pub mod metrics_endpoints;
 

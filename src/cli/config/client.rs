@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use crate::cli::args::ProbeArgs;
 use crate::cli::config::client::trust::Logins;
-use crate::cli::config::file::scope;
+use crate::cli::config::file::local::scope;
 use crate::cli::config::{CliError, config_error, error_at};
 use crate::cli::values::{InvalidValue, ListedAddress, merge_duplicates};
 use crate::kafka::client_properties::config_providers::Scope;

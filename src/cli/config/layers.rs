@@ -8,9 +8,9 @@ use std::path::PathBuf;
 use clap::ArgAction;
 
 use crate::cli::args::FileArgs;
-use crate::cli::config::file::{
-    self, ADDRESS, CONTROLLER_ADDRESS, ConfigCache, FOR_ONE_RUN, FOR_REHEARSE, PAUSES, PROOF, Selection, Values,
-};
+use crate::cli::config::file::selection::Selection;
+use crate::cli::config::file::{self, ConfigCache, Values};
+use crate::cli::config::keys::{ADDRESS, CONTROLLER_ADDRESS, FOR_ONE_RUN, FOR_REHEARSE, PAUSES, PROOF, is_key};
 use crate::cli::config::{CliError, config_error, error_at, usage_error};
 use crate::cli::earlier_names::{self, KEY};
 use crate::cli::flags::{self, Flag};
@@ -63,7 +63,7 @@ pub fn load(
         let (mut selection, all): (Vec<_>, Vec<_>) = flags
             .into_iter()
             .map(|flag| flag.setting)
-            .filter(|setting| SELECTION.contains(&setting.key.as_str()) || file::is_key(&setting.key))
+            .filter(|setting| SELECTION.contains(&setting.key.as_str()) || is_key(&setting.key))
             .partition(|setting| SELECTION.contains(&setting.key.as_str()));
         if let Some(name) = cluster
             && let Some(setting) = selection.iter_mut().find(|setting| setting.key == "cluster")

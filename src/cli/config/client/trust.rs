@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use crate::cli::config::client::{ConfigMessages, find};
-use crate::cli::config::file::{LOCAL_FILE, ignored_keys, scope};
+use crate::cli::config::file::local::{LOCAL_FILE, ignored_keys, scope};
 use crate::cli::config::{CliError, config_error, metrics_endpoints};
 use crate::kafka::client_properties::config_providers::Scope;
 use crate::kafka::client_properties::notes::{PropertiesError, PropertiesResult, PropertyNotes};

@@ -1,0 +1,133 @@
+//! Selects clusters of the config file by name or by pattern.
+
+use std::collections::BTreeSet;
+
+use crate::cli::config::CliError;
+use crate::cli::config::file::local::{drop_unsafe, ignored_keys};
+use crate::cli::config::file::{ConfigFile, DEFAULT_CLUSTER, Values, refuse};
+use crate::cli::config::keys::{ADDRESS, CONTROLLER_ADDRESS, FOR_REPORTS, OUTPUT};
+use crate::cli::values::did_you_mean;
+use crate::kafka::shell;
+use crate::report::Warning;
+use crate::report::settings::Settings;
+use crate::report::text::sentence;
+use crate::report::warning::SettingsWarning;
+
+/// The clusters that a command is about.
+pub(crate) enum Selection {
+    Default,
+    All,
+    /// A name, or a pattern for several.
+    Pattern(String),
+    /// One of several that the command checks.
+    One(String),
+}
+
+impl Selection {
+    pub(crate) fn text(&self) -> Option<&str> {
+        match self {
+            Self::Default => None,
+            Self::All => Some("*"),
+            Self::Pattern(text) | Self::One(text) => Some(text),
+        }
+    }
+}
+
+impl ConfigFile {
+    /// Whether the cluster's table has `output`.
+    pub(crate) fn has_own_output(&self, cluster: &str) -> bool {
+        self.clusters.get(cluster).is_some_and(|own| own.contains_key(OUTPUT))
+    }
+
+    /// If `probes` is true and the file has several clusters, one must be selected.
+    /// [`Settings::cluster`] is only set if the addresses come from that cluster's table.
+    /// The values are those of the selected cluster. Top-level settings are its defaults.
+    pub(crate) fn select(&self, selection: &Selection, probes: bool) -> Result<(Settings, Values), CliError> {
+        let selected = match selection {
+            Selection::All => self.clusters.keys().cloned().collect(),
+            Selection::Pattern(patterns) => self.matching(patterns)?,
+            Selection::Default | Selection::One(_) => Vec::new(),
+        };
+        let cluster = selection.text();
+        let mut values = self.values.clone();
+        let cluster = if selected.is_empty() {
+            self.choose(cluster, probes)?
+        } else {
+            values.retain(|key, _| FOR_REPORTS.contains(&key.as_str()));
+            None
+        };
+        let own = cluster.and_then(|name| self.clusters.get(name)).cloned().unwrap_or_default();
+        // The name would be wrong for an address at the top of the file, which belongs to no cluster.
+        let address =
+            [ADDRESS, CONTROLLER_ADDRESS].into_iter().find(|key| own.contains_key(*key) || values.contains_key(*key));
+        let cluster = cluster.filter(|_| address.is_none_or(|key| own.contains_key(key))).map(ToOwned::to_owned);
+        values.extend(own);
+        let ignored = if self.is_local { drop_unsafe(&mut values) } else { Vec::new() };
+        let (file, has_several_clusters) = (Some(self.path.clone()), self.clusters.len() > 1);
+        let mut settings = Settings { cluster, clusters: selected, file, has_several_clusters, ..Settings::default() };
+        if !ignored.is_empty() {
+            let message = sentence(ignored_keys(&ignored));
+            settings.warnings.push(Warning { id: SettingsWarning::KeyIgnored.id(), subject: None, message });
+        }
+        Ok((settings, values))
+    }
+
+    /// The clusters in a list of names and patterns such as `prod-*`. Empty if the text is the name of one cluster.
+    fn matching(&self, patterns: &str) -> Result<Vec<String>, CliError> {
+        if self.clusters.contains_key(patterns) || !patterns.contains([',', '*']) {
+            return Ok(Vec::new());
+        }
+        let mut names = BTreeSet::new();
+        for pattern in patterns.split(',').map(str::trim).filter(|pattern| !pattern.is_empty()) {
+            let known = names.len();
+            names.extend(self.clusters.keys().filter(|name| *name == pattern || matches(name, pattern)).cloned());
+            if names.len() == known {
+                // Reports a name that the file doesn't have.
+                self.choose(Some(pattern), true)?;
+            }
+        }
+        Ok(names.into_iter().collect())
+    }
+
+    /// Commands that don't probe a cluster need no selection.
+    fn choose<'a>(&'a self, cluster: Option<&'a str>, probes: bool) -> Result<Option<&'a str>, CliError> {
+        let default = self.default.as_deref();
+        let names = || self.clusters.keys().map(String::as_str);
+        for (key, name) in [(DEFAULT_CLUSTER, default), ("--cluster", cluster)] {
+            if let Some(name) = name.filter(|name| !self.clusters.contains_key(*name)) {
+                let available = if self.clusters.is_empty() {
+                    "The file has no clusters".to_owned()
+                } else {
+                    format!("The file has {}", names().collect::<Vec<_>>().join(", "))
+                };
+                let suggestion = did_you_mean(name, names()).unwrap_or(available);
+                return Err(refuse(&self.path, &format!("{key}: unknown cluster '{name}'. {suggestion}")));
+            }
+        }
+        let selected = cluster.or(default.filter(|_| probes));
+        if selected.is_some() || !probes || self.clusters.len() < 2 {
+            return Ok(selected.or_else(|| names().next().filter(|_| probes)));
+        }
+        let names: Vec<String> = names().map(shell::quote).collect();
+        Err(refuse(
+            &self.path,
+            &format!(
+                "several clusters. kraft-check status --all checks all. Select one with --cluster: {}",
+                names.join(", ")
+            ),
+        ))
+    }
+}
+
+/// Whether the name matches a pattern such as `prod-*`.
+fn matches(name: &str, pattern: &str) -> bool {
+    let Some((start, rest)) = pattern.split_once('*') else { return false };
+    let Some(mut name) = name.strip_prefix(start) else { return false };
+    let parts: Vec<&str> = rest.split('*').collect();
+    let (last, inner) = parts.split_last().map_or(("", &[][..]), |(last, inner)| (*last, inner));
+    for part in inner {
+        let Some((_, after)) = name.split_once(part) else { return false };
+        name = after;
+    }
+    name.ends_with(last)
+}

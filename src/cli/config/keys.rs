@@ -1,0 +1,38 @@
+//! The flags that the config file and the environment treat specially.
+
+pub(crate) const ADDRESS: &str = "bootstrap-server";
+pub(crate) const CONTROLLER_ADDRESS: &str = "bootstrap-controller";
+pub(crate) const OUTPUT: &str = "output";
+pub(crate) const PROOF: &str = "soak-proof";
+/// Days long, so a number without a unit hardly means seconds.
+pub(crate) const PAUSES: [&str; 2] = ["soak", "observed"];
+pub(crate) const NODE_IDS: [&str; 2] = ["expect-brokers", "expect-controllers"];
+
+/// Only the command line sets them. A leftover value would silently change later runs.
+pub(crate) const FOR_ONE_RUN: [&str; 14] = [
+    "all",
+    "watch",
+    "from",
+    "only",
+    "to",
+    "observed",
+    "snapshot",
+    "since",
+    "controllers-stopped",
+    "without-interruption",
+    "restarted-since",
+    "ignore-topic",
+    "quiet",
+    "no-hooks",
+];
+
+/// The top of the file sets them for the report of several clusters.
+pub(crate) const FOR_REPORTS: [&str; 2] = [OUTPUT, "findings"];
+
+pub(crate) const FOR_REHEARSE: [&str; 6] = ["hold", "kafka", "brokers", "controllers", "fault", "first-port"];
+
+/// Returns false for flags that the config file can't set.
+pub(crate) fn is_key(flag: &str) -> bool {
+    let for_environment = ["config", "cluster", "health", "verbose"];
+    ![&FOR_ONE_RUN[..], &for_environment, &FOR_REHEARSE].concat().contains(&flag)
+}
