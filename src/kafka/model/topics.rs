@@ -120,7 +120,7 @@ fn is_zero(value: &u32) -> bool {
 }
 
 /// Index −1 without replicas reports an error of the whole topic.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Partition {
     pub topic: Arc<str>,

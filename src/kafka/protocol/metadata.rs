@@ -3,14 +3,14 @@
 mod summary;
 
 use std::borrow::Cow;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use kafka_protocol::messages::MetadataRequest;
 
 use crate::kafka::model::topics::{LedPartitions, Partition, Topics};
 use crate::kafka::model::{BrokerList, Metadata};
-use crate::kafka::protocol::metadata::summary::topic;
+use crate::kafka::protocol::metadata::summary::Summary;
 use crate::kafka::protocol::reader::{Malformed, Reader};
 use crate::kafka::protocol::{ApiRequest, TOPIC_AUTHORIZATION_FAILED};
 use crate::kafka::{Endpoint, Error, ErrorKind, NodeId};
@@ -139,16 +139,20 @@ fn topics_after_controller_id(
     version: i16,
     existing: &mut BTreeSet<Arc<str>>,
 ) -> Result<Topics, Error> {
-    let mut topics = Topics { assigned: Some(BTreeMap::new()), loads: Some(BTreeMap::new()), ..Topics::default() };
-    let (mut examples, mut placement) = (0, Vec::new());
-    topics.topics = each_topic(reader, version, |reader| {
-        let name = topic(reader, version, &mut topics, &mut placement, &mut examples)?;
+    let mut summary = Summary::default();
+    let count = each_topic(reader, version, |reader| {
+        let (error_code, name) = topic_start(reader, version)?;
+        let mut topic = summary.begin_topic(name, error_code);
+        for _ in 0..reader.count()? {
+            summary.add_partition(&mut topic, partition(reader, version)?);
+        }
+        summary.end_topic(topic);
         if !existing.is_empty() {
             existing.remove(&*topic_text(name));
         }
         Ok(())
     })?;
-    Ok(Topics { placement: Some(placement.into()), ..topics })
+    Ok(summary.into_topics(count))
 }
 
 /// Returns the number of topics. `read` reads the fields of one topic up to its partitions.

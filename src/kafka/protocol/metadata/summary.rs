@@ -8,8 +8,7 @@ use std::sync::Arc;
 use crate::kafka::NodeId;
 use crate::kafka::model::topics::{Load, Partition, Placement, Topics};
 use crate::kafka::protocol::NO_ERROR;
-use crate::kafka::protocol::metadata::{DEGRADED_MAX, REPLICAS_MAX, partition, topic_name, topic_start};
-use crate::kafka::protocol::reader::{Malformed, Reader};
+use crate::kafka::protocol::metadata::{DEGRADED_MAX, REPLICAS_MAX, topic_name};
 
 /// Maximum number of brokers in [`Topics::assigned`], more than any cluster has.
 const ASSIGNED_MAX: usize = 10_000;
@@ -18,121 +17,136 @@ const EXAMPLES: usize = 3;
 /// Maximum number of example topics in total. Bounds memory if a malicious peer sends many long names.
 const NAMES_MAX: usize = 10_000;
 
-/// Returns the name. `examples` counts the topics in [`Topics::assigned`].
-pub(super) fn topic<'a>(
-    reader: &mut Reader<'a>,
-    version: i16,
-    topics: &mut Topics,
-    placement: &mut Vec<Placement>,
-    examples: &mut usize,
-) -> Result<Option<&'a [u8]>, Malformed> {
-    let (error_code, raw_name) = topic_start(reader, version)?;
-    // Allocate the name only if needed, and share it between partitions.
-    let mut shared_name: Option<Arc<str>> = None;
-    let mut name = || Arc::clone(shared_name.get_or_insert_with(|| topic_name(raw_name)));
-    if error_code != NO_ERROR {
-        topics.add_degraded(|| Partition {
-            topic: name(),
-            index: -1,
-            error_code,
-            leader: -1,
-            replicas: Vec::new(),
-            isr: Vec::new(),
-            offline: Vec::new(),
-        });
+/// The topics that have been decoded so far.
+#[derive(Default)]
+pub(super) struct Summary {
+    topics: Topics,
+    placement: Vec<Placement>,
+    /// The number of topic names in [`Topics::assigned`].
+    examples: usize,
+}
+
+/// The topic whose partitions are being decoded.
+pub(super) struct Topic<'a> {
+    name: LazyName<'a>,
+    /// The distinct sets of replicas of healthy partitions, ordered by their size.
+    replica_sets: BTreeSet<(usize, Vec<NodeId>)>,
+    /// For each broker, the largest number of replicas among its partitions.
+    widths: BTreeMap<NodeId, usize>,
+}
+
+/// A topic name that is allocated only if it is needed, and then shared between partitions.
+struct LazyName<'a> {
+    raw: Option<&'a [u8]>,
+    shared: Option<Arc<str>>,
+}
+
+impl LazyName<'_> {
+    fn get(&mut self) -> Arc<str> {
+        Arc::clone(self.shared.get_or_insert_with(|| topic_name(self.raw)))
     }
-    let mut healthy: BTreeSet<(usize, Vec<NodeId>)> = BTreeSet::new();
-    let mut on_brokers: BTreeMap<NodeId, usize> = BTreeMap::new();
-    for _ in 0..reader.count()? {
-        let mut partition = partition(reader, version)?;
-        topics.partitions += 1;
-        if let Some(first) = partition.replicas.first()
-            && partition.leader >= 0
-            && partition.leader != *first
-            && partition.isr.contains(first)
-            && (topics.led_by_others.len() < ASSIGNED_MAX || topics.led_by_others.contains_key(first))
+}
+
+impl Summary {
+    /// An error of the whole topic counts as one degraded partition with the index −1.
+    pub(super) fn begin_topic<'a>(&mut self, name: Option<&'a [u8]>, error_code: i16) -> Topic<'a> {
+        let mut name = LazyName { raw: name, shared: None };
+        if error_code != NO_ERROR {
+            self.add_degraded(&mut name, Partition { index: -1, error_code, leader: -1, ..Partition::default() });
+        }
+        Topic { name, replica_sets: BTreeSet::new(), widths: BTreeMap::new() }
+    }
+
+    pub(super) fn add_partition(&mut self, topic: &mut Topic<'_>, mut partition: Partition) {
+        self.topics.partitions += 1;
+        if let Some(id) = displaced_leader(&partition)
+            && let Some(count) = bounded_entry(&mut self.topics.led_by_others, id)
         {
-            *topics.led_by_others.entry(*first).or_default() += 1;
+            *count.or_default() += 1;
         }
-        topics.assign(&partition.replicas, &mut name, examples);
+        for id in &partition.replicas {
+            self.assign(&mut topic.name, *id);
+        }
         for id in partition.replicas.iter().take(ASSIGNED_MAX) {
-            let most = on_brokers.entry(*id).or_default();
-            *most = partition.replicas.len().max(*most);
+            let width = topic.widths.entry(*id).or_default();
+            *width = partition.replicas.len().max(*width);
         }
-        if partition.is_healthy() {
+        if is_healthy(&partition) {
             partition.replicas.sort_unstable();
-            healthy.insert((partition.replicas.len(), partition.replicas));
+            topic.replica_sets.insert((partition.replicas.len(), partition.replicas));
         } else {
-            topics.add_degraded(|| Partition { topic: name(), ..partition });
-        }
-    }
-    topics.add_loads(on_brokers, &mut name);
-    let healthy: Vec<(usize, Vec<NodeId>)> = healthy.into_iter().collect();
-    for sets in healthy.chunk_by(|(one, _), (other, _)| one == other) {
-        let brokers: Box<[NodeId]> = sets.iter().flat_map(|(_, replicas)| replicas).copied().collect();
-        placement.push(Placement { topic: name(), width: brokers.len() / sets.len(), brokers });
-    }
-    Ok(raw_name)
-}
-
-impl Topics {
-    fn assign(&mut self, replicas: &[NodeId], mut topic_name: impl FnMut() -> Arc<str>, examples: &mut usize) {
-        let assigned = self.assigned.get_or_insert_default();
-        for id in replicas {
-            let is_full = assigned.len() >= ASSIGNED_MAX;
-            let topics = match assigned.entry(*id) {
-                Entry::Occupied(entry) => entry.into_mut(),
-                Entry::Vacant(_) if is_full => continue,
-                Entry::Vacant(entry) => entry.insert(Vec::new()),
-            };
-            if topics.len() >= EXAMPLES || *examples >= NAMES_MAX {
-                continue;
-            }
-            let name = topic_name();
-            // The partitions of a topic are consecutive.
-            if topics.last().is_none_or(|last| !Arc::ptr_eq(last, &name)) {
-                topics.push(name);
-                *examples += 1;
-            }
+            self.add_degraded(&mut topic.name, partition);
         }
     }
 
-    /// `on_brokers` has the number of replicas of a partition.
-    fn add_loads(&mut self, on_brokers: BTreeMap<NodeId, usize>, mut topic_name: impl FnMut() -> Arc<str>) {
-        let loads = self.loads.get_or_insert_default();
-        for (id, replicas) in on_brokers {
-            let replicas = u32::try_from(replicas).unwrap_or(u32::MAX);
-            let is_full = loads.len() >= ASSIGNED_MAX;
-            match loads.entry(id) {
-                Entry::Occupied(entry) => {
-                    let load = entry.into_mut();
-                    load.topics = load.topics.saturating_add(1);
-                    if replicas > load.replicas {
-                        (load.widest, load.replicas) = (topic_name(), replicas);
-                    }
-                }
-                Entry::Vacant(_) if is_full => {}
-                Entry::Vacant(entry) => _ = entry.insert(Load { topics: 1, widest: topic_name(), replicas }),
-            }
+    pub(super) fn end_topic(&mut self, Topic { mut name, replica_sets, widths }: Topic<'_>) {
+        for (id, width) in widths {
+            self.add_load(&mut name, id, u32::try_from(width).unwrap_or(u32::MAX));
+        }
+        let replica_sets: Vec<(usize, Vec<NodeId>)> = replica_sets.into_iter().collect();
+        for sets in replica_sets.chunk_by(|(one, _), (other, _)| one == other) {
+            let brokers: Box<[NodeId]> = sets.iter().flat_map(|(_, replicas)| replicas).copied().collect();
+            self.placement.push(Placement { topic: name.get(), width: brokers.len() / sets.len(), brokers });
         }
     }
 
-    fn add_degraded(&mut self, partition: impl FnOnce() -> Partition) {
-        if self.degraded.len() < DEGRADED_MAX {
-            self.degraded.push(partition());
+    pub(super) fn into_topics(mut self, count: u32) -> Topics {
+        // `None` would stand for an older recording, and not for a cluster without topics.
+        self.topics.assigned.get_or_insert_default();
+        self.topics.loads.get_or_insert_default();
+        Topics { topics: count, placement: Some(self.placement.into()), ..self.topics }
+    }
+
+    /// Notes that the broker has a replica, and keeps the topic as an example while there is room.
+    fn assign(&mut self, name: &mut LazyName<'_>, id: NodeId) {
+        let Some(entry) = bounded_entry(self.topics.assigned.get_or_insert_default(), id) else { return };
+        let examples = entry.or_default();
+        if examples.len() >= EXAMPLES || self.examples >= NAMES_MAX {
+            return;
+        }
+        let name = name.get();
+        // The partitions of a topic are consecutive, so only the last example can be the same topic.
+        if examples.last().is_none_or(|last| !Arc::ptr_eq(last, &name)) {
+            examples.push(name);
+            self.examples += 1;
+        }
+    }
+
+    /// Counts the topic for the broker, and keeps it if it has more replicas per partition than the earlier topics.
+    fn add_load(&mut self, name: &mut LazyName<'_>, id: NodeId, replicas: u32) {
+        let Some(entry) = bounded_entry(self.topics.loads.get_or_insert_default(), id) else { return };
+        let load = entry.or_insert_with(|| Load { topics: 0, widest: name.get(), replicas });
+        load.topics = load.topics.saturating_add(1);
+        if replicas > load.replicas {
+            (load.widest, load.replicas) = (name.get(), replicas);
+        }
+    }
+
+    fn add_degraded(&mut self, name: &mut LazyName<'_>, partition: Partition) {
+        if self.topics.degraded.len() < DEGRADED_MAX {
+            self.topics.degraded.push(Partition { topic: name.get(), ..partition });
         } else {
-            self.degraded_omitted = self.degraded_omitted.saturating_add(1);
+            self.topics.degraded_omitted = self.topics.degraded_omitted.saturating_add(1);
         }
     }
 }
 
-impl Partition {
-    fn is_healthy(&self) -> bool {
-        self.error_code == NO_ERROR
-            && self.isr.contains(&self.leader)
-            && self.offline.is_empty()
-            && self.isr.len() == self.replicas.len()
-            && self.replicas.len() <= REPLICAS_MAX
-            && self.replicas.iter().all(|id| self.isr.contains(id))
-    }
+/// Returns `None` for a new broker if the map already has [`ASSIGNED_MAX`] brokers.
+fn bounded_entry<T>(map: &mut BTreeMap<NodeId, T>, id: NodeId) -> Option<Entry<'_, NodeId, T>> {
+    (map.len() < ASSIGNED_MAX || map.contains_key(&id)).then(|| map.entry(id))
+}
+
+/// The preferred leader, if it is in sync but another broker leads the partition.
+fn displaced_leader(partition: &Partition) -> Option<NodeId> {
+    let preferred = *partition.replicas.first()?;
+    (partition.leader >= 0 && partition.leader != preferred && partition.isr.contains(&preferred)).then_some(preferred)
+}
+
+fn is_healthy(partition: &Partition) -> bool {
+    partition.error_code == NO_ERROR
+        && partition.isr.contains(&partition.leader)
+        && partition.offline.is_empty()
+        && partition.isr.len() == partition.replicas.len()
+        && partition.replicas.len() <= REPLICAS_MAX
+        && partition.replicas.iter().all(|id| partition.isr.contains(id))
 }
