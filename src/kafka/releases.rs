@@ -1,11 +1,11 @@
 //! What changed from release to release of Kafka. `releases/generate.sh` reads it from the classes of each release.
 
 pub mod changed_settings;
+#[expect(clippy::unreadable_literal, reason = "generated")]
 mod data;
 pub mod metadata_version;
 pub mod target;
 
-#[expect(clippy::unreadable_literal, reason = "generated")]
 pub use data::{ADDED, LEVELS, REFUSED, REMOVED, REMOVED_CLASSES};
 
 /// Major and minor version.
