@@ -101,20 +101,20 @@ pub struct HealthArgs {
 impl Command {
     /// The subcommand and its positional arguments, which every document repeats.
     pub fn words(&self) -> Vec<String> {
-        let controller = match self {
-            Self::Gate(args) => args.controller.as_ref(),
+        let member = match self {
+            Self::Gate(args) => args.member.as_ref(),
             Self::Wait(args) => args.controller.as_ref(),
             _ => None,
         };
         let argument = match self {
             Self::Stage(args) => Some(args.stage.clone()),
-            Self::Gate(args) => Some(args.stage.clone()),
+            Self::Gate(args) => Some(args.gate.clone()),
             Self::Wait(args) => Some(args.goal.clone()),
             Self::Explain { topic } => topic.clone(),
             Self::Completions { shell } => Some(shell.to_string()),
             _ => None,
         };
-        once(<&str>::from(self).to_owned()).chain(argument).chain(controller.map(ToString::to_string)).collect()
+        once(<&str>::from(self).to_owned()).chain(argument).chain(member.map(ToString::to_string)).collect()
     }
 }
 

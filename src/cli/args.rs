@@ -51,16 +51,17 @@ pub struct StageArgs {
     pub probe: ProbeArgs,
 }
 
+// The completions for zsh show the ids of positional arguments, so the ids don't follow the names of the fields.
 #[derive(Debug, Args)]
 pub struct GateArgs {
     #[arg(
-        value_name = "STAGE|rollback|upgrade", value_parser = PossibleValuesParser::new(gate_names()),
+        id = "stage", value_name = "STAGE|rollback|upgrade", value_parser = PossibleValuesParser::new(gate_names()),
         hide_possible_values = true, help = STEP, long_help = step_help(),
     )]
-    pub stage: String,
+    pub gate: String,
     /// Controller to add, remove or replace, or broker to remove
-    #[arg(value_name = "ID[@HOST:PORT]", value_parser = member)]
-    pub controller: Option<Member>,
+    #[arg(id = "controller", value_name = "ID[@HOST:PORT]", value_parser = member)]
+    pub member: Option<Member>,
     /// Check whether this node may be stopped now, such as broker/7 or 7. For restart, 2,5 or rack/b means down together
     #[arg(long, value_name = "NODE", value_delimiter = ',', value_parser = node)]
     pub only: Vec<Selector>,
@@ -84,8 +85,8 @@ const STEP: &str = "Stage that the next steps lead to, or another step";
 
 /// `-h` lists only the names, below the examples.
 fn step_help() -> String {
-    let purposes = GATES.iter().map(|gate| format!("\n{}: {}", gate.name(), gate.purpose())).collect::<String>();
-    format!("{STEP}\n{purposes}\n\n[possible values: {}]", gate_names().collect::<Vec<_>>().join(", "))
+    let purposes: Vec<String> = GATES.iter().map(|gate| format!("{}: {}", gate.name(), gate.purpose())).collect();
+    format!("{STEP}\n\n{}\n\n[possible values: {}]", purposes.join("\n"), gate_names().collect::<Vec<_>>().join(", "))
 }
 
 fn stage_names() -> impl Iterator<Item = &'static str> {

@@ -28,10 +28,10 @@ pub(super) fn run_status(args: &StatusArgs, settings: &Settings, listener: &mut 
 }
 
 pub(super) fn run_gate(args: &GateArgs, settings: &Settings, listener: &mut dyn Listener) -> RunResult {
-    let goal = Goal::gate(&args.stage, args.to, args.controller.as_ref())?.only(&args.only)?;
+    let goal = Goal::gate(&args.gate, args.to, args.member.as_ref())?.only(&args.only)?;
     let since = recorded(args.since.as_deref())?;
     let goal = goal.after(pause::required(&args.probe, since.as_ref(), settings)?).named(settings);
-    if args.controllers_stopped && args.stage != gate::GATE.name() {
+    if args.controllers_stopped && args.gate != gate::GATE.name() {
         return Err(config::usage_error("--controllers-stopped is only for gate rollback".to_owned()));
     }
     goal.allow_without_interruption(args.without_interruption)?;
