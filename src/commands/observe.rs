@@ -2,7 +2,6 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::Duration;
 
 use tokio::time::{Instant, sleep_until};
 
@@ -44,8 +43,8 @@ pub(super) fn observe_or_load(
             remark(&notices, listener);
             let plan = Plan { registration_time: status.is_some_and(|status| status.slow_after.is_some()), ..plan };
             let history = if status.is_some_and(|status| status.watch) { watch::history() } else { Arc::default() };
-            let pool = ConnectionPool::new(TcpNetwork::new(access.clone())).with_history(history);
-            let snapshot = observe(goal, &plan, expected, timeout, &Arc::new(pool))?;
+            let pool = Arc::new(ConnectionPool::new(TcpNetwork::new(access.clone())).with_history(history));
+            let snapshot = with_runtime(snapshot_for(goal, &pool, &plan, expected, Instant::now() + timeout))??;
             (snapshot, notices.all_warnings(), Some(access))
         }
     };
@@ -63,31 +62,16 @@ pub(super) fn remark(notices: &ConfigMessages, listener: &mut dyn Listener) {
     }
 }
 
-fn observe(
-    goal: Option<&Goal>,
-    plan: &Plan,
-    expected: Expected,
-    timeout: Duration,
-    network: &Arc<ConnectionPool<TcpNetwork>>,
-) -> Result<Snapshot, CliError> {
-    let deadline = Instant::now() + timeout;
-    with_runtime(async {
-        match goal {
-            Some(goal) => snapshot_for(goal, network, plan, expected, deadline).await,
-            // Health decides whether `status` needs a second probe.
-            None => Ok(take_snapshot(network, plan, expected, deadline, false).await),
-        }
-    })?
-}
-
 /// Reads only as much as the goal needs.
 pub(super) async fn snapshot_for<N: Network>(
-    goal: &Goal,
+    goal: Option<&Goal>,
     network: &Arc<ConnectionPool<N>>,
     plan: &Plan,
     expected: Expected,
     deadline: Instant,
 ) -> Result<Snapshot, CliError> {
+    // Without a goal, the health of the cluster decides whether a second probe is needed.
+    let Some(goal) = goal else { return Ok(take_snapshot(network, plan, expected, deadline, false).await) };
     if let Some(plan) = goal.plan_of_node(plan)? {
         let probes = vec![probe(network, &plan, deadline).await];
         return Ok(Snapshot { depth: plan.depth, expected, metric_names: plan.metric_names, probes });

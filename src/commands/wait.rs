@@ -141,7 +141,7 @@ impl Waiter {
         let Waiting { live: Live { plan, expected, timeout, .. }, rules, .. } = &self.waiting;
         let deadline = self.began + rules.timeout.min(began + *timeout);
         network.history.forget_silence();
-        let probe = snapshot_for(&self.goal, network, plan, expected.clone(), deadline);
+        let probe = snapshot_for(Some(&self.goal), network, plan, expected.clone(), deadline);
         let (snapshot, suspended) = self.drive(probe, hooks, listener).await;
         let snapshot = snapshot?;
         // ZooKeeper can be reached from here, so a lost response matters from now on.

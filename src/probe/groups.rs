@@ -23,14 +23,7 @@ pub(crate) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut
 
 async fn read_broker<N: Network>(context: Arc<ProbeContext<N>>, mut node: Node) -> Node {
     let stopwatch = Stopwatch::start();
-    let members = match context.connection(&node).await {
-        Ok(mut pooled) => {
-            let members = old_members(&mut pooled.connection).await;
-            context.release(&node, pooled);
-            members
-        }
-        Err(error) => Err(error),
-    };
+    let members = context.with_connection(&node, async |connection| old_members(connection).await).await.flatten();
     node.old_members = stopwatch.finish(0, members);
     node
 }

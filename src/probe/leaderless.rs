@@ -56,15 +56,9 @@ async fn read_eligible_leaders<N: Network>(context: &ProbeContext<N>, broker: &m
         return;
     }
     let stopwatch = Stopwatch::start();
-    let result = match context.connection(broker).await {
-        Ok(mut pooled) => {
-            let result = eligible_leaders(&mut pooled.connection, &Vec::from_iter(topics)).await;
-            context.release(broker, pooled);
-            result
-        }
-        Err(error) => Err(error),
-    };
-    broker.eligible_leaders = stopwatch.finish(0, result);
+    let topics = Vec::from_iter(topics);
+    let result = context.with_connection(broker, async |connection| eligible_leaders(connection, &topics).await).await;
+    broker.eligible_leaders = stopwatch.finish(0, result.flatten());
 }
 
 async fn eligible_leaders<S: ByteStream>(
@@ -97,13 +91,7 @@ async fn read_log_ends<N: Network>(
     partitions: Vec<(Arc<str>, i32)>,
 ) -> Node {
     let stopwatch = Stopwatch::start();
-    broker.log_ends = match context.connection(&broker).await {
-        Ok(mut pooled) => {
-            let response = pooled.connection.log_ends(&partitions).await;
-            context.release(&broker, pooled);
-            response
-        }
-        Err(error) => stopwatch.error(error),
-    };
+    let response = context.with_connection(&broker, async |connection| connection.log_ends(&partitions).await).await;
+    broker.log_ends = response.unwrap_or_else(|error| stopwatch.error(error));
     broker
 }

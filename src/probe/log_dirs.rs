@@ -24,13 +24,7 @@ pub(crate) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut
 
 async fn read_node<N: Network>(context: Arc<ProbeContext<N>>, mut node: Node, all_topics: bool) -> Node {
     let stopwatch = Stopwatch::start();
-    node.log_dirs = match context.connection(&node).await {
-        Ok(mut pooled) => {
-            let response = pooled.connection.log_dirs(all_topics).await;
-            context.release(&node, pooled);
-            response
-        }
-        Err(error) => stopwatch.error(error),
-    };
+    let response = context.with_connection(&node, async |connection| connection.log_dirs(all_topics).await).await;
+    node.log_dirs = response.unwrap_or_else(|error| stopwatch.error(error));
     node
 }

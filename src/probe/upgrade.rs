@@ -71,15 +71,9 @@ async fn highest_timestamps<S: ByteStream>(
 
 async fn read_timestamps<N: Network>(context: Arc<ProbeContext<N>>, mut node: Node, led: Vec<(Arc<str>, i32)>) -> Node {
     let stopwatch = Stopwatch::start();
-    let response = match context.connection(&node).await {
-        Ok(mut pooled) => {
-            let result = highest_timestamps(&mut pooled.connection, &led).await;
-            context.release(&node, pooled);
-            match result {
-                Ok((version, timestamps)) => stopwatch.finish(version, Ok(timestamps)),
-                Err(error) => stopwatch.error(error),
-            }
-        }
+    let result = context.with_connection(&node, async |connection| highest_timestamps(connection, &led).await).await;
+    let response = match result.flatten() {
+        Ok((version, timestamps)) => stopwatch.finish(version, Ok(timestamps)),
         Err(error) => stopwatch.error(error),
     };
     let at = i64::try_from(response.at.0).unwrap_or(i64::MAX);
