@@ -76,7 +76,6 @@ pub struct Plan {
 
 impl Plan {
     /// Limits the probe to one node. `None` unless a single address can belong to it.
-    #[must_use]
     pub fn of_node(&self, kind: Option<NodeKind>, id: NodeId) -> Option<Self> {
         let of_kind = |other: NodeKind, addresses: &'_ [Address]| -> Vec<(NodeKind, Address)> {
             let is_possible = |address: &&Address| {

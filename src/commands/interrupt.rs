@@ -1,7 +1,7 @@
 //! Handles SIGHUP, SIGINT and SIGTERM during a probe, so that a last document can be written.
 //! At other times they end the process. Signals that were ignored at startup, as with `nohup`, stay ignored.
 
-use std::future::{Future, pending};
+use std::future::pending;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, LazyLock};
 use std::{fs, io};
@@ -10,8 +10,7 @@ use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 use signal_hook::flag;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
-use crate::report::exit;
-use crate::report::exit::Exit;
+use crate::report::exit::{self, Exit};
 
 /// Signals that weren't ignored at startup.
 static OURS: LazyLock<Vec<i32>> = LazyLock::new(|| {
@@ -69,9 +68,7 @@ fn register_signal(number: i32) -> io::Result<Option<Signal>> {
 /// Never returns if the signal is ignored.
 async fn next(signal: &mut Option<Signal>) {
     match signal {
-        Some(signal) => {
-            signal.recv().await;
-        }
+        Some(signal) => _ = signal.recv().await,
         None => pending().await,
     }
 }

@@ -83,8 +83,7 @@ pub(super) fn run_doctor(probe: &ProbeArgs, settings: Settings, listener: &mut d
     let Observation { snapshot, recording, warnings, access } =
         observe_or_load(probe, Depth::Health, None, None, &settings, listener)?;
     let Some(access) = access else {
-        let message = "--from: doctor needs a live cluster";
-        return Err(config::usage_error(message.to_owned()));
+        return Err(config::usage_error("--from: doctor needs a live cluster".to_owned()));
     };
     let label = settings.label().map(ToOwned::to_owned);
     let diagnosis = Diagnosis { cluster_name: settings.cluster, label, warnings, ..examine(&snapshot, &access) };

@@ -1,6 +1,5 @@
 //! The network interface of a probe. Tests replace it.
 
-use std::future::Future;
 use std::net::SocketAddr;
 use std::sync::LazyLock;
 use std::time::Duration;

@@ -218,7 +218,7 @@ fn ignored_variables(flags: &[Flag]) -> impl Iterator<Item = Warning> {
     let variables =
         env::vars_os().filter(|(_, value)| !value.is_empty()).filter_map(|(name, _)| name.into_string().ok());
     let mut names: Vec<String> = variables.filter(|name| name.starts_with(VARIABLE_PREFIX)).collect();
-    names.sort_by(Ord::cmp);
+    names.sort();
     let is_other = |flag: &&str| flags.iter().all(|known| known.setting.key != **flag);
     let of_rehearse: Vec<String> = FOR_REHEARSE.into_iter().filter(is_other).filter_map(variable).collect();
     let (of_rehearse, mut unknown): (Vec<_>, Vec<_>) = names.into_iter().partition(|name| of_rehearse.contains(name));

@@ -92,7 +92,7 @@ impl<'a> Reply<'a> {
 fn keys(bean: &str) -> (&str, Vec<&str>) {
     let (domain, keys) = bean.split_once(':').unwrap_or((bean, ""));
     let mut keys: Vec<&str> = keys.split(',').collect();
-    keys.sort_by(Ord::cmp);
+    keys.sort_unstable();
     (domain, keys)
 }
 

@@ -74,7 +74,7 @@ impl<'a> Logins<'a> {
 
     fn warning(&self) -> Option<String> {
         let mut keys = self.ignored.clone();
-        keys.sort_by(Ord::cmp);
+        keys.sort();
         keys.dedup();
         (!keys.is_empty()).then(|| ignored_keys(&keys))
     }

@@ -240,7 +240,7 @@ fn files_in(directory: &Path) -> Vec<PathBuf> {
     };
     let entries = fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.path());
     let mut files: Vec<PathBuf> = entries.filter(|path| is_allowed(path) && !path.is_dir()).collect();
-    files.sort_by(Ord::cmp);
+    files.sort();
     files
 }
 
