@@ -62,7 +62,7 @@ pub(super) fn remark(notices: &ConfigMessages, listener: &mut dyn Listener) {
     }
 }
 
-/// Reads only as much as the goal needs.
+/// Takes a snapshot with only as much data as the goal needs.
 pub(super) async fn snapshot_for<N: Network>(
     goal: Option<&Goal>,
     network: &Arc<ConnectionPool<N>>,
@@ -84,7 +84,7 @@ pub(super) async fn snapshot_for<N: Network>(
         }
     }
     let plan = Plan { interruptions: goal.is_about_stop(), ..plan.clone() };
-    // Somebody acts on the answer of a gate, and nodes notice a restart of the last second only in the second probe.
+    // A gate always probes twice, because the operator acts on it, and the first probe can miss a very recent restart.
     Ok(take_snapshot(network, &plan, expected, deadline, goal.is_gate()).await)
 }
 

@@ -61,7 +61,7 @@ pub(super) fn run_evaluation(
     Ok(finish(report, observation, settings))
 }
 
-/// Adds what only the command line knows.
+/// Adds the connection flags, the warnings about settings and the file of `--snapshot` to the report.
 fn finish(report: Report, observation: Observation, settings: &Settings) -> CommandOutput {
     let Observation { snapshot, recording, warnings, access } = observation;
     let mut report = with_connection(report, &snapshot.expected, settings);

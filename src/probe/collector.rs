@@ -25,7 +25,7 @@ use crate::probe::{Address, NodeKey, Nodes, Stopwatch};
 const LISTED_BROKERS_MAX: usize = 5_000;
 /// Several times the size of any quorum.
 const DISCOVERED_CONTROLLERS_MAX: usize = 50;
-/// For a node that has just used up a whole timeout. Otherwise, a frozen node would delay each of its ports in each probe.
+/// The timeout for a node that has just timed out. Otherwise, a frozen node would delay each probe at each of its ports.
 const SECOND_CHANCE: Duration = Duration::from_millis(250);
 
 #[derive(Debug, Clone)]
@@ -201,7 +201,7 @@ impl<'a, N: Network> Collector<'a, N> {
             TargetResult::Node(node) => *node,
             TargetResult::Page(page) => return self.pages.push(page),
         };
-        // A timeout that the deadline of the probe has cut short proves nothing.
+        // A node only counts as silent after a whole timeout, not if the deadline of the probe cut the request short.
         if let Err(error) = &node.api_versions.result
             && error.kind.is_timeout()
             && u128::from(node.api_versions.latency_us) >= self.context.plan.request_timeout.as_micros()

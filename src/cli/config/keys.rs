@@ -4,11 +4,11 @@ pub(crate) const ADDRESS: &str = "bootstrap-server";
 pub(crate) const CONTROLLER_ADDRESS: &str = "bootstrap-controller";
 pub(crate) const OUTPUT: &str = "output";
 pub(crate) const PROOF: &str = "soak-proof";
-/// Days long, so a number without a unit hardly means seconds.
+/// These durations are usually days, so a number without a unit is unlikely to mean seconds.
 pub(crate) const PAUSES: [&str; 2] = ["soak", "observed"];
 pub(crate) const NODE_IDS: [&str; 2] = ["expect-brokers", "expect-controllers"];
 
-/// Only the command line sets them. A leftover value would silently change later runs.
+/// Only the command line sets these flags, because a leftover value would silently change later runs.
 pub(crate) const FOR_ONE_RUN: [&str; 14] = [
     "all",
     "watch",
@@ -26,7 +26,7 @@ pub(crate) const FOR_ONE_RUN: [&str; 14] = [
     "no-hooks",
 ];
 
-/// The top of the file sets them for the report of several clusters.
+/// If several clusters are selected, only these top-level keys apply to their combined report.
 pub(crate) const FOR_REPORTS: [&str; 2] = [OUTPUT, "findings"];
 
 pub(crate) const FOR_REHEARSE: [&str; 6] = ["hold", "kafka", "brokers", "controllers", "fault", "first-port"];

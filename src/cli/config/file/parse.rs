@@ -51,7 +51,7 @@ impl ConfigFile {
         file.refuse_shared_proof().map(|()| file)
     }
 
-    /// A recording proves the pause of one cluster.
+    /// A snapshot proves the soak period of only one cluster, so two clusters can't share it.
     fn refuse_shared_proof(&self) -> Result<(), CliError> {
         let mut clusters: BTreeMap<&str, &str> = BTreeMap::new();
         for (name, own) in &self.clusters {
@@ -79,7 +79,7 @@ fn keys(flags: impl IntoIterator<Item = (String, ArgAction)>) -> Keys {
 struct Source {
     path: PathBuf,
     keys_of_command: Keys,
-    /// Of all commands. Building every flag takes longer than reading the file, and few files need it.
+    /// The keys of all commands. They are built on demand, because that takes longer than reading the file.
     keys: LazyLock<Keys>,
 }
 
@@ -140,7 +140,7 @@ impl Source {
         if key == DEFAULT_CLUSTER {
             return "Move the key above the first table".to_owned();
         }
-        // `[cluster.east]` is a misspelled word.
+        // `[cluster.east]` is a misspelling of `clusters`, so it gets the suggestion for a key below.
         if value.is_table() && !["cluster", CLUSTERS].contains(&key.to_lowercase().as_str()) {
             let name = cluster.into_iter().chain([key]).chain(only_tables(value)).collect::<Vec<_>>().join(".");
             return format!("For a cluster called {name}, write {}", table_of(&name));
