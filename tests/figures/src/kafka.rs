@@ -48,7 +48,7 @@ pub(crate) fn table(places: &Places) -> String {
 }
 
 /// The command, what it reports, and how to start it.
-type RawRequest<'a> = (&'a str, &'a str, Box<dyn Fn() -> Command + 'a>);
+type Tool<'a> = (&'a str, &'a str, Box<dyn Fn() -> Command + 'a>);
 
 fn ask(places: &Places, cluster: &HashMap<&str, &str>) -> String {
     let result = |key: &str| cluster.get(key).copied().unwrap_or_else(|| panic!("no {key}"));
@@ -79,7 +79,7 @@ fn ask(places: &Places, cluster: &HashMap<&str, &str>) -> String {
         command.args(["-L", "-b", broker]);
         command
     };
-    let asked: [RawRequest; 6] = [
+    let asked: [Tool; 6] = [
         ("`kraft-check stage brokers-migrated`", "the verdict", Box::new(|| ours(&["stage", "brokers-migrated"]))),
         ("`kraft-check health`", "the verdict", Box::new(|| ours(&["health"]))),
         ("`kcat -L`", "metadata of one broker", Box::new(kcat)),
@@ -90,7 +90,7 @@ fn ask(places: &Places, cluster: &HashMap<&str, &str>) -> String {
     let mut runs: [Vec<Spent>; 6] = Default::default();
     for round in 0..=ROUNDS {
         for ((_, _, command), runs) in asked.iter().zip(&mut runs) {
-            let spent = run(command(), 0);
+            let spent = run(command());
             // The first run warms the page cache.
             if round > 0 {
                 runs.push(spent);

@@ -20,17 +20,14 @@ pub(crate) struct Spent {
 #[derive(Debug, Clone)]
 pub(crate) struct Summary {
     pub(crate) wall_ms: f64,
-    pub(crate) wall_quartiles: (f64, f64),
     pub(crate) cpu_ms: f64,
     pub(crate) peak_mb: f64,
 }
 
 impl Summary {
     pub(crate) fn of(runs: &[Spent]) -> Self {
-        let walls = sorted(runs.iter().map(|run| run.wall_ms));
         Self {
             wall_ms: median(runs.iter().map(|run| run.wall_ms)),
-            wall_quartiles: (walls[walls.len() / 4], walls[walls.len() * 3 / 4]),
             cpu_ms: median(runs.iter().map(|run| run.cpu_ms)),
             peak_mb: median(runs.iter().map(|run| run.peak_mb)),
         }
@@ -38,19 +35,14 @@ impl Summary {
 }
 
 /// The median of the ratios per round, which cancels noise that affects both.
-pub(crate) fn ratio(ours: &[Spent], floor: &[Spent], of: fn(&Spent) -> f64) -> f64 {
-    median(ours.iter().zip(floor).map(|(ours, floor)| of(ours) / of(floor)))
+pub(crate) fn ratio(runs: &[Spent], baseline: &[Spent], of: fn(&Spent) -> f64) -> f64 {
+    median(runs.iter().zip(baseline).map(|(run, baseline)| of(run) / of(baseline)))
 }
 
 fn median(values: impl Iterator<Item = f64>) -> f64 {
-    let values = sorted(values);
-    values[values.len() / 2]
-}
-
-fn sorted(values: impl Iterator<Item = f64>) -> Vec<f64> {
     let mut values: Vec<f64> = values.collect();
     values.sort_by(f64::total_cmp);
-    values
+    values[values.len() / 2]
 }
 
 /// Inherits only PATH from the environment.
@@ -61,13 +53,13 @@ pub(crate) fn program(path: &Path, folder: &Path) -> Command {
     command
 }
 
-/// Panics if the exit code differs.
-pub(crate) fn run(mut command: Command, code: i32) -> Spent {
+/// Panics unless the exit code is 0.
+pub(crate) fn run(mut command: Command) -> Spent {
     let began = Instant::now();
     let child = command.spawn().unwrap_or_else(|error| panic!("{command:?}: {error}"));
     let ended = child.wait4().expect("a child can be waited for");
     let wall = began.elapsed();
-    assert_eq!(ended.status.code(), Some(code), "{command:?}");
+    assert_eq!(ended.status.code(), Some(0), "{command:?}");
     let ms = 1e3;
     Spent {
         wall_ms: wall.as_secs_f64() * ms,

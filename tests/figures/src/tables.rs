@@ -1,37 +1,24 @@
-//! Replaces the generated tables in documents and keeps the text around them.
+//! Replaces the generated tables in `docs/performance.md` and keeps the text around them.
 
 use std::fs;
 use std::process::Command;
 
-#[derive(Default)]
-pub(crate) struct Tables(Vec<(&'static str, String)>);
+const DOCUMENT: &str = "docs/performance.md";
 
-impl Tables {
-    pub(crate) fn add(&mut self, name: &'static str, table: String) {
+/// Replaces the text between `<!-- NAME -->` and `<!-- /NAME -->` with the table of that name.
+pub(crate) fn write(tables: &[(&str, String)]) {
+    let mut text = fs::read_to_string(DOCUMENT).expect("the document");
+    for (name, table) in tables {
         println!("{table}");
-        self.0.push((name, table));
+        let (begin, end) = (format!("<!-- {name} -->\n"), format!("<!-- /{name} -->"));
+        let (before, rest) = text.split_once(&begin).unwrap_or_else(|| panic!("no {begin}"));
+        let (_, after) = rest.split_once(&end).unwrap_or_else(|| panic!("no {end}"));
+        text = format!("{before}{begin}\n{table}\n{end}{after}");
     }
-
-    /// Replaces the text between `<!-- NAME -->` and `<!-- /NAME -->` in the documents that have these lines.
-    pub(crate) fn write(mut self, documents: [&str; 2]) {
-        self.add("machine", machine());
-        let mut texts = documents.map(|document| fs::read_to_string(document).expect("the document"));
-        for (name, table) in &self.0 {
-            let (begin, end) = (format!("<!-- {name} -->\n"), format!("<!-- /{name} -->"));
-            assert!(texts.iter().any(|text| text.contains(&begin)), "no {begin}");
-            for text in &mut texts {
-                let Some((before, rest)) = text.split_once(&begin) else { continue };
-                let (_, after) = rest.split_once(&end).unwrap_or_else(|| panic!("no {end}"));
-                *text = format!("{before}{begin}\n{table}\n{end}{after}");
-            }
-        }
-        for (document, text) in documents.iter().zip(texts) {
-            fs::write(document, text).expect("the document can be written");
-        }
-    }
+    fs::write(DOCUMENT, text).expect("the document can be written");
 }
 
-fn machine() -> String {
+pub(crate) fn machine() -> String {
     let result = |program: &str, word: &str| {
         let output = Command::new(program).arg(word).output().expect("a standard program");
         String::from_utf8_lossy(&output.stdout).trim().to_owned()

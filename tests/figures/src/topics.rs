@@ -4,7 +4,6 @@ use std::fmt::Write as _;
 
 use crate::Places;
 use crate::spent::{Spent, Summary, ratio, run};
-use crate::verdict::{cluster_with, question};
 
 const BROKERS: u16 = 12;
 
@@ -14,11 +13,11 @@ pub(crate) struct Restarts {
 }
 
 pub(crate) fn measure(places: &Places, topics: u32, rounds: usize) -> Restarts {
-    let (_server, config) = cluster_with(places, BROKERS, Some(topics));
+    let _cluster = places.start_cluster(BROKERS, Some(topics));
     // Exit code 0 with this flag proves that every topic was checked.
-    let gate = || question(&places.program, "gate restart --only 2 --without-interruption", places, &config);
-    run(question(&places.program, "wait health", places, &config), 0);
-    Restarts { topics, runs: (0..rounds).map(|_| run(gate(), 0)).collect() }
+    let gate = || places.command("gate restart --only 2 --without-interruption");
+    run(places.command("wait health"));
+    Restarts { topics, runs: (0..rounds).map(|_| run(gate())).collect() }
 }
 
 pub(crate) fn table(measured: &[Restarts]) -> String {

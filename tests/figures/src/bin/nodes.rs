@@ -1,22 +1,21 @@
-//! `nodes BROKERS FILE PORTS [TOPICS]`: simulates a cluster in which every broker runs KRaft and no controller is finalized.
-//! Writes a config file and the ports of the brokers, then prints `ready`. Each topic has ten partitions with three
-//! replicas.
+//! `nodes BROKERS FILE [TOPICS]`: simulates a cluster in which every broker runs KRaft and no controller is finalized.
+//! Writes a config file, then prints `ready`. Each topic has ten partitions with three replicas.
 
 use std::env;
 use std::fmt::Write as _;
 use std::fs;
-use std::io;
+use std::io::{self, Read};
 use std::sync::Arc;
+use std::thread;
 use std::time::Duration;
 
 use kraft_check::simulator::{Partition, Rehearsal, Topic, Version, phases};
-use kraft_check_figures::end_with_standard_input;
 
 const CONTROLLERS: u16 = 3;
 
 fn main() -> io::Result<()> {
     let words: Vec<String> = env::args().skip(1).collect();
-    let [brokers, file, ports, topics @ ..] = words.as_slice() else { panic!("nodes BROKERS FILE PORTS [TOPICS]") };
+    let [brokers, file, topics @ ..] = words.as_slice() else { panic!("nodes BROKERS FILE [TOPICS]") };
     let brokers: u16 = brokers.parse().expect("a number of brokers");
     end_with_standard_input();
     tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(async {
@@ -29,8 +28,6 @@ fn main() -> io::Result<()> {
             rehearsal.with(|cluster| cluster.topics = Arc::new(topics.collect()));
         }
         fs::write(file, config(&rehearsal, brokers))?;
-        let listened: Vec<_> = rehearsal.brokers().iter().map(|(_, address)| address.port().to_string()).collect();
-        fs::write(ports, listened.join("\n"))?;
         println!("ready");
         loop {
             // The simulation only advances on access. Without this loop the first response would have to catch up.
@@ -38,6 +35,15 @@ fn main() -> io::Result<()> {
             tokio::time::sleep(Duration::from_millis(500)).await;
         }
     })
+}
+
+/// Exits when standard input closes, which happens when the parent process ends.
+fn end_with_standard_input() {
+    thread::spawn(|| {
+        // A read error also means that the parent has ended.
+        let _ = io::stdin().read_to_end(&mut Vec::new());
+        std::process::exit(0);
+    });
 }
 
 fn topic(number: i32, brokers: i32) -> Topic {
@@ -55,17 +61,17 @@ fn topic(number: i32, brokers: i32) -> Topic {
 /// Lists every broker, because kraft-check probes at most 5,000 discovered ones.
 fn config(rehearsal: &Rehearsal, brokers: u16) -> String {
     let quoted = |places: Vec<String>| places.iter().map(|place| format!("\"{place}\"")).collect::<Vec<_>>().join(", ");
-    let parse_api_versions = rehearsal.brokers().iter().map(|(id, address)| format!("{id}@{address}")).collect();
+    let servers = rehearsal.brokers().iter().map(|(id, address)| format!("{id}@{address}")).collect();
     let controllers = rehearsal.controllers();
     let voters = controllers.iter().map(|(id, address, _)| format!("{id}@{address}")).collect();
     let pages = controllers.iter().map(|(id, _, page)| format!("{id}=http://{page}/metrics")).collect();
     let mut text = String::new();
-    let _ = writeln!(text, "bootstrap-server = [{}]", quoted(parse_api_versions));
+    let _ = writeln!(text, "bootstrap-server = [{}]", quoted(servers));
     let _ = writeln!(text, "bootstrap-controller = [{}]", quoted(voters));
     let _ = writeln!(text, "metrics = [{}]", quoted(pages));
     let _ = writeln!(text, "broker-metrics = \"{}\"", rehearsal.broker_pages());
     let _ = writeln!(text, "expect-brokers = \"1-{brokers}\"");
-    // Long timeouts, because kraft-check is slow under valgrind.
+    // Long timeouts, so that a busy machine makes a run slow instead of ending the measurement.
     let _ = writeln!(text, "timeout = \"30m\"\nrequest-timeout = \"5m\"\npage-timeout = \"5m\"");
     text
 }
