@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use crate::probe::collector::store_updates;
 use crate::probe::network::Network;
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::{Node, NodeKind};
-use crate::probe::{Nodes, Stopwatch, store_updates};
+use crate::probe::{Nodes, Stopwatch};
 
 /// Returns the topics that exist. `None` if the brokers have no authorizer, because they hide nothing then.
 pub(crate) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nodes) -> Option<BTreeSet<Arc<str>>> {
@@ -23,13 +24,7 @@ pub(crate) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut
 
 async fn read_node<N: Network>(context: Arc<ProbeContext<N>>, mut node: Node, all_topics: bool) -> Node {
     let stopwatch = Stopwatch::start();
-    node.log_dirs = match context.connection(&node).await {
-        Ok(mut pooled) => {
-            let response = pooled.connection.log_dirs(all_topics).await;
-            context.release(&node, pooled);
-            response
-        }
-        Err(error) => stopwatch.error(error),
-    };
+    let response = context.with_connection(&node, async |connection| connection.log_dirs(all_topics).await).await;
+    node.log_dirs = response.unwrap_or_else(|error| stopwatch.error(error));
     node
 }

@@ -8,9 +8,9 @@ use std::path::PathBuf;
 use clap::ArgAction;
 
 use crate::cli::args::FileArgs;
-use crate::cli::config::file::{
-    self, ADDRESS, CONTROLLER_ADDRESS, ConfigCache, FOR_ONE_RUN, FOR_REHEARSE, PAUSES, PROOF, Selection, Values,
-};
+use crate::cli::config::file::selection::Selection;
+use crate::cli::config::file::{self, ConfigCache, Values};
+use crate::cli::config::keys::{ADDRESS, CONTROLLER_ADDRESS, FOR_ONE_RUN, FOR_REHEARSE, PAUSES, PROOF, is_key};
 use crate::cli::config::{CliError, config_error, error_at, usage_error};
 use crate::cli::earlier_names::{self, KEY};
 use crate::cli::flags::{self, Flag};
@@ -63,7 +63,7 @@ pub fn load(
         let (mut selection, all): (Vec<_>, Vec<_>) = flags
             .into_iter()
             .map(|flag| flag.setting)
-            .filter(|setting| SELECTION.contains(&setting.key.as_str()) || file::is_key(&setting.key))
+            .filter(|setting| SELECTION.contains(&setting.key.as_str()) || is_key(&setting.key))
             .partition(|setting| SELECTION.contains(&setting.key.as_str()));
         if let Some(name) = cluster
             && let Some(setting) = selection.iter_mut().find(|setting| setting.key == "cluster")
@@ -218,7 +218,7 @@ fn ignored_variables(flags: &[Flag]) -> impl Iterator<Item = Warning> {
     let variables =
         env::vars_os().filter(|(_, value)| !value.is_empty()).filter_map(|(name, _)| name.into_string().ok());
     let mut names: Vec<String> = variables.filter(|name| name.starts_with(VARIABLE_PREFIX)).collect();
-    names.sort_by(Ord::cmp);
+    names.sort();
     let is_other = |flag: &&str| flags.iter().all(|known| known.setting.key != **flag);
     let of_rehearse: Vec<String> = FOR_REHEARSE.into_iter().filter(is_other).filter_map(variable).collect();
     let (of_rehearse, mut unknown): (Vec<_>, Vec<_>) = names.into_iter().partition(|name| of_rehearse.contains(name));

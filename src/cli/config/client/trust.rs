@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use crate::cli::config::client::{ConfigMessages, find};
-use crate::cli::config::file::{LOCAL_FILE, ignored_keys, scope};
+use crate::cli::config::file::local::{LOCAL_FILE, ignored_keys, scope};
 use crate::cli::config::{CliError, config_error, metrics_endpoints};
 use crate::kafka::client_properties::config_providers::Scope;
 use crate::kafka::client_properties::notes::{PropertiesError, PropertiesResult, PropertyNotes};
@@ -74,7 +74,7 @@ impl<'a> Logins<'a> {
 
     fn warning(&self) -> Option<String> {
         let mut keys = self.ignored.clone();
-        keys.sort_by(Ord::cmp);
+        keys.sort();
         keys.dedup();
         (!keys.is_empty()).then(|| ignored_keys(&keys))
     }
