@@ -6,6 +6,7 @@ pub mod membership;
 pub mod migration;
 pub mod restart;
 pub mod rollback;
+pub mod rounds;
 pub mod second_probe;
 pub mod since;
 #[cfg(test)]
@@ -30,6 +31,7 @@ use crate::questions::membership::dynamic_quorum::QUORUM_DYNAMIC;
 use crate::questions::migration::position::stage_status;
 use crate::questions::migration::stages::STAGES;
 use crate::questions::migration::status_checks::STATUS_CHECKS;
+use crate::questions::rounds::{beside_restarts, with_rounds};
 use crate::questions::since::RECORDED_TOPICS_KEPT;
 use crate::report::Report;
 
@@ -51,12 +53,19 @@ pub static GATES: &[&Gate] = &[
 
 /// Whether the step of this gate may be taken now.
 pub fn ask(gate: &'static Gate, arguments: &Arguments, snapshot: &Snapshot) -> Report {
+    let answer = |query: &GateQuery<'_>| {
+        let coverage = gate.stage.map(|stage| Coverage {
+            stage: stage_status(stage, &query.evaluator),
+            ..health_coverage().after(stage.checks)
+        });
+        answer(query, coverage.unwrap_or_default())
+    };
     let query = GateQuery::new(gate, arguments, snapshot);
-    let coverage = gate.stage.map(|stage| Coverage {
-        stage: stage_status(stage, &query.evaluator),
-        ..health_coverage().after(stage.checks)
-    });
-    answer(&query, coverage.unwrap_or_default())
+    let report = answer(&query);
+    match query.node() {
+        None => with_rounds(report, &query),
+        Some(node) => beside_restarts(report, node, &query, |rest| answer(&GateQuery::new(gate, arguments, rest))),
+    }
 }
 
 /// The stages of the migration, and then the others.

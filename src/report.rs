@@ -200,6 +200,8 @@ pub struct NodeStatus {
     /// `None` for brokers without the controller role, and if unknown.
     pub role: Option<ControllerRole>,
     pub kafka_version: Option<String>,
+    /// `None` without `broker.rack`, and if it wasn't read.
+    pub rack: Option<String>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, IntoStaticStr)]
@@ -248,6 +250,8 @@ pub struct StageStatus {
 pub struct Report {
     /// Only if a gate that stops nodes is open.
     pub interrupted: Option<InterruptedTopics>,
+    /// The nodes that restart together. Only with `--at-once`, if the gate is open for the whole cluster.
+    pub rounds: Option<Vec<Vec<Subject>>>,
     pub kind: ReportKind,
     /// `None` for health, and if the stage is unknown.
     pub stage: Option<StageStatus>,

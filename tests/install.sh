@@ -5,7 +5,7 @@
 #   sh tests/install.sh            for `sh tests/run.sh`: Java, Maven, OpenSSL, Kafka's jars
 #   sh tests/install.sh full       for `sh tests/run.sh full`: also ShellCheck, jq, Ansible, Nagios, Prometheus, MCP, cargo-deny, old Kafka clients,
 #                                  a Kerberos server
-#   sh tests/install.sh release    for `sh tests/run.sh release`: also Valgrind, Samba and what builds packages
+#   sh tests/install.sh release    for `sh tests/run.sh release`: also Samba and what builds packages
 set -eu
 cd "$(dirname "$0")/.."
 
@@ -53,7 +53,6 @@ if [ "$tier" != default ]; then
     need libmonitoring-plugin-perl perl -e 'use Monitoring::Plugin::Performance'
 fi
 if [ "$tier" = release ]; then
-    need valgrind command -v valgrind
     need kcat command -v kcat
     # An Active Directory. The test starts its own server, so the packages must not start theirs.
     if ! test -e /usr/sbin/samba && command -v systemctl >/dev/null; then

@@ -6,9 +6,11 @@ use crate::checks::notice::Notice;
 use crate::checks::remedy::Remedy;
 use crate::checks::scope::Scope;
 use crate::checks::{Check, Definition, Failure, check, unique};
-use crate::signals::Signal;
 use crate::signals::assertion::Assertion;
+use crate::signals::turn::Queue;
 use crate::signals::values::{BrokerMode, ZkMigrationState};
+use crate::signals::view::ClusterView;
+use crate::signals::{Known, Signal};
 
 /// A state that the cluster can reach, such as a stage of the migration.
 #[derive(Debug)]
@@ -80,6 +82,7 @@ pub struct Turn {
     pub done: Signal<bool>,
     /// Whether it is the turn of the node. The first check that fails decides.
     pub next: &'static [Check],
+    pub queue: fn(&ClusterView<'_>) -> Known<Queue>,
 }
 
 impl Step {

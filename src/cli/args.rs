@@ -195,6 +195,10 @@ pub struct ProbeArgs {
     /// although old clients stop working
     #[arg(long, help_heading = ADVANCED, hide_short_help = true)]
     pub accept_known_defects: bool,
+    /// Let up to N brokers that share no partition restart at the same time. All hosts must use the same N
+    #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..))]
+    #[arg(help_heading = ADVANCED, hide_short_help = true)]
+    pub at_once: u16,
     /// Don't check the partitions of this topic, although the next step can take it offline
     #[arg(long, value_name = "NAME", value_delimiter = ',', help_heading = ADVANCED, hide_short_help = true)]
     pub ignore_topic: Vec<String>,

@@ -90,6 +90,10 @@ pub fn stage(name: &str) -> Result<&'static Stage, CliError> {
     stage.ok_or_else(|| usage_error(format!("unknown stage '{name}'")))
 }
 
+fn at_once(args: &ProbeArgs) -> Option<usize> {
+    (args.at_once > 1).then_some(args.at_once.into())
+}
+
 /// Exit code 64 for invalid values.
 /// Exit code 78 for contradictory settings, an invalid config file or an invalid recording.
 pub fn resolve(args: &ProbeArgs, depth: Depth, settings: &Settings) -> Result<Input, CliError> {
@@ -97,6 +101,7 @@ pub fn resolve(args: &ProbeArgs, depth: Depth, settings: &Settings) -> Result<In
         Some(file) => {
             let mut snapshot = recording("--from", file, depth)?;
             snapshot.expected.accepts_defects = args.accept_known_defects;
+            snapshot.expected.at_once = at_once(args);
             snapshot.expected.ignored_topics = args.ignore_topic.iter().cloned().collect();
             Ok(Input::Recorded(snapshot))
         }
@@ -157,6 +162,7 @@ fn live(args: &ProbeArgs, depth: Depth, timeout: (&str, Duration), settings: &Se
         cluster_id: args.expect_cluster_id.clone(),
         zookeeper: args.zookeeper.is_some(),
         accepts_defects: args.accept_known_defects,
+        at_once: at_once(args),
         ignored_topics: args.ignore_topic.iter().cloned().collect(),
         ..Expected::default()
     };

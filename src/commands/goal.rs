@@ -10,13 +10,14 @@ use crate::commands::pause::Pause;
 use crate::judge::question::{Arguments, Gate, Parameter};
 use crate::kafka::TargetRelease;
 use crate::probe::Plan;
-use crate::probe::snapshot::{Depth, Incarnation, NodeId, NodeKind, Snapshot};
+use crate::probe::snapshot::{Depth, Error, Incarnation, NodeId, NodeKind, Snapshot};
 use crate::questions::health::cluster::{health, health_with};
 use crate::questions::health::node::node_health;
 use crate::questions::health::restarted::{RESTARTED_CHECKS, former_processes};
 use crate::questions::migration::complete::{Options, evaluate_with};
 use crate::questions::migration::gates::needs_health;
 use crate::questions::migration::stages::STAGES;
+use crate::questions::rounds::restart_in_rounds;
 use crate::questions::{GATES, ask};
 use crate::report::settings::Settings;
 use crate::report::{Report, Verdict, exit};
@@ -47,6 +48,8 @@ enum Question {
     Health,
     /// Whether the cluster is healthy, and the nodes in `--restarted-since` run new processes.
     HealthAfterRestart,
+    /// The plan of an everyday restart, with up to this many brokers in a round.
+    Rounds(usize),
     /// Whether the next step may be taken. `--only` is added to the arguments once a snapshot has identified its nodes.
     Gate(&'static Gate, Arguments),
 }
@@ -89,9 +92,21 @@ impl Goal {
         }
     }
 
+    /// With `--at-once` and without `--only`, `gate restart` plans the restart of all nodes.
+    pub(crate) fn only_or_rounds(self, only: &[Selector], at_once: u16) -> Result<Self, CliError> {
+        if only.is_empty() && at_once > 1 && self.is_restart() {
+            return Ok(Self { question: Question::Rounds(at_once.into()), ..self });
+        }
+        self.only(only)
+    }
+
+    fn is_restart(&self) -> bool {
+        matches!(self.question, Question::Gate(Gate { parameter: Parameter::Nodes, .. }, _))
+    }
+
     /// Limits the question to one node, or that of a restart to some.
     pub(crate) fn only(self, only: &[Selector]) -> Result<Self, CliError> {
-        let is_restart = matches!(self.question, Question::Gate(Gate { parameter: Parameter::Nodes, .. }, _));
+        let is_restart = self.is_restart();
         match only {
             [] if is_restart => Err(usage_error(
                 "gate restart needs the node, such as --only broker/7 or --only controller/3001".to_owned(),
@@ -162,20 +177,20 @@ impl Goal {
     fn heading(&self) -> Option<&'static Stage> {
         match &self.question {
             Question::Stage { stage, .. } => Some(stage),
-            Question::Health | Question::HealthAfterRestart => None,
+            Question::Health | Question::HealthAfterRestart | Question::Rounds(_) => None,
             Question::Gate(gate, _) => gate.stage,
         }
     }
 
     pub(crate) fn is_gate(&self) -> bool {
-        matches!(self.question, Question::Gate(..))
+        matches!(self.question, Question::Gate(..) | Question::Rounds(_))
     }
 
     /// Whether somebody stops a node if the answer is yes, or has just done so.
     pub(crate) fn is_about_stop(&self) -> bool {
         match &self.question {
             Question::Gate(_, arguments) => arguments.member.is_some() || !self.only.is_empty(),
-            Question::HealthAfterRestart => true,
+            Question::HealthAfterRestart | Question::Rounds(_) => true,
             Question::Stage { .. } | Question::Health => false,
         }
     }
@@ -187,7 +202,9 @@ impl Goal {
     pub(crate) fn depth(&self) -> Depth {
         match &self.question {
             Question::Stage { stage, with_health: false } if stage.milestone.is_some() => Depth::Stage,
-            Question::Stage { .. } | Question::Health | Question::HealthAfterRestart => Depth::Health,
+            Question::Stage { .. } | Question::Health | Question::HealthAfterRestart | Question::Rounds(_) => {
+                Depth::Health
+            }
             Question::Gate(gate, _) => gate.depth,
         }
     }
@@ -213,6 +230,8 @@ impl Goal {
             &Question::Stage { stage, with_health } => evaluate_with(stage, Options { only, with_health }, snapshot),
             Question::Health => only.map_or_else(|| health(snapshot), |node| node_health(node, snapshot)),
             Question::HealthAfterRestart => health_with(RESTARTED_CHECKS, snapshot),
+            Question::Rounds(at_once) => restart_in_rounds(*at_once, snapshot)
+                .map_err(|failure| unreadable("--at-once: can't plan the rounds", &failure.error))?,
             Question::Gate(gate, arguments) => ask(gate, &Arguments { nodes, ..arguments.clone() }, snapshot),
         };
         let is_yes = matches!(report.verdict, Verdict::Complete | Verdict::Done);
@@ -255,7 +274,7 @@ impl Goal {
     fn has_checks(&self, node: Subject) -> bool {
         match &self.question {
             Question::Stage { stage, .. } => stage.checks.iter().any(|check| check.scope.includes(node)),
-            Question::Health | Question::HealthAfterRestart => node.id().is_some(),
+            Question::Health | Question::HealthAfterRestart | Question::Rounds(_) => node.id().is_some(),
             Question::Gate(gate, _) => gate.parameter.accepts_only(node),
         }
     }
@@ -305,12 +324,15 @@ fn rack_members(rack: &str, snapshot: &Snapshot) -> Result<Vec<Subject>, CliErro
     let Some(view) = snapshot.probes.last().map(|probe| ClusterView::new(snapshot, probe)) else {
         return Ok(Vec::new());
     };
-    let brokers = brokers_in_rack(&view, rack).map_err(|failure| CliError {
-        exit: if failure.error.kind.is_access_denied() { &exit::DENIED } else { &exit::UNKNOWN },
-        message: format!("--only rack/{rack}: can't read broker.rack: {}", failure.error.message),
-    })?;
+    let brokers = brokers_in_rack(&view, rack)
+        .map_err(|failure| unreadable(&format!("--only rack/{rack}: can't read broker.rack"), &failure.error))?;
     if brokers.is_empty() && view.any_response() {
         return Err(usage_error(format!("--only: no running broker has broker.rack={rack}")));
     }
     Ok(brokers)
+}
+
+fn unreadable(what: &str, error: &Error) -> CliError {
+    let exit = if error.kind.is_access_denied() { &exit::DENIED } else { &exit::UNKNOWN };
+    CliError { exit, message: format!("{what}: {}", error.message) }
 }

@@ -28,7 +28,7 @@ pub(super) fn run_status(args: &StatusArgs, settings: &Settings, listener: &mut 
 }
 
 pub(super) fn run_gate(args: &GateArgs, settings: &Settings, listener: &mut dyn Listener) -> RunResult {
-    let goal = Goal::gate(&args.gate, args.to, args.member.as_ref())?.only(&args.only)?;
+    let goal = Goal::gate(&args.gate, args.to, args.member.as_ref())?.only_or_rounds(&args.only, args.probe.at_once)?;
     let since = recorded(args.since.as_deref())?;
     let goal = goal.after(pause::required(&args.probe, since.as_ref(), settings)?).named(settings);
     if args.controllers_stopped && args.gate != gate::GATE.name() {

@@ -35,7 +35,7 @@ pub(crate) fn run(args: &WaitArgs, settings: &Settings, listener: &mut dyn Liste
     let goal = Goal::parse(&args.goal, args.to, args.controller.as_ref(), args.health)?;
     let (goal, former_processes) = match &args.restarted_since {
         Some(file) => goal.after_restart(&args.only, &config::recording("--restarted-since", file, Depth::Stage)?)?,
-        None => (goal.only(&args.only)?, BTreeMap::new()),
+        None => (goal.only_or_rounds(&args.only, args.probe.at_once)?, BTreeMap::new()),
     };
     let goal = goal.after(pause).named(settings);
     goal.allow_without_interruption(args.without_interruption)?;

@@ -75,6 +75,7 @@ pub(crate) fn build_report(
         stages: stage.iter().map(|stage| (stage.id, stage.verdict)).collect(),
         only: if let [node] = nodes { Some(*node) } else { None },
         interrupted: None,
+        rounds: None,
         verdict,
         access_denied: verdict == Verdict::Unknown
             && results.iter().any(|it| it.error_kind().is_some_and(ErrorKind::is_access_denied)),

@@ -6,6 +6,7 @@ use crate::probe::snapshot::{Node, NodeId, NodeKind};
 use crate::report::{ControllerRole, NodeStatus};
 use crate::signals::brokers::BROKER_MODE;
 use crate::signals::cluster::kafka_versions;
+use crate::signals::process::rack;
 use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;
 
@@ -30,6 +31,7 @@ pub(crate) fn nodes(view: &ClusterView<'_>) -> Vec<NodeStatus> {
             mode: BROKER_MODE.read(view, subject).ok().filter(|mode| mode.upper.is_none()).map(|mode| mode.value),
             role: if view.is_combined(*id) { role(view, *id) } else { None },
             kafka_version: version(subject),
+            rack: rack(view, *id).ok().flatten().map(ToOwned::to_owned),
         }
     };
     let controller = |id: NodeId| {
@@ -43,6 +45,7 @@ pub(crate) fn nodes(view: &ClusterView<'_>) -> Vec<NodeStatus> {
             mode: None,
             role: role(view, id),
             kafka_version: version(Subject::Controller(id)),
+            rack: None,
         }
     };
     let unidentified = |(node, _): &(&Node, BTreeSet<NodeId>)| NodeStatus {
@@ -53,6 +56,7 @@ pub(crate) fn nodes(view: &ClusterView<'_>) -> Vec<NodeStatus> {
         mode: None,
         role: None,
         kafka_version: None,
+        rack: None,
     };
     let controllers: BTreeSet<NodeId> = view.known_controllers.union(&view.expected_controllers).copied().collect();
     let only_controllers = controllers.into_iter().filter(|id| !view.known_brokers.contains(id));

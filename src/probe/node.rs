@@ -27,8 +27,9 @@ const CONTROLLER_ID_REQUESTS: usize = 24;
 const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Kafka omits properties that the release doesn't know, and the values of secrets.
-const PROPERTIES: [&str; 16] = [
+const PROPERTIES: [&str; 17] = [
     "node.id",
+    BROKER_RACK,
     "process.roles",
     "controller.quorum.voters",
     "controller.quorum.bootstrap.servers",
@@ -75,8 +76,7 @@ pub const ZOOKEEPER_PROPERTIES: [&str; 16] = [
 fn properties(depth: Depth) -> &'static [&'static str] {
     static ALL: LazyLock<Vec<&str>> = LazyLock::new(|| {
         let settings = CONTROLLER_SETTINGS.iter().flat_map(|setting| [Some(setting.name), setting.former_name]);
-        let others =
-            ZOOKEEPER_PROPERTIES.into_iter().chain([ADVERTISED_LISTENERS, BROKER_RACK]).chain(settings.flatten());
+        let others = ZOOKEEPER_PROPERTIES.into_iter().chain([ADVERTISED_LISTENERS]).chain(settings.flatten());
         PROPERTIES.into_iter().chain(others.filter(|name| !PROPERTIES.contains(name))).collect()
     });
     if depth == Depth::Stage { &PROPERTIES } else { &ALL }

@@ -4,10 +4,10 @@
 
 pub mod log;
 pub mod metrics;
+mod partial;
 pub mod recording;
 pub mod requests;
 
-use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 
@@ -36,28 +36,6 @@ pub struct Snapshot {
     /// Oldest first. There are two at health depth, or if a guard had to be confirmed. The last one is evaluated.
     #[serde(rename = "looks")]
     pub probes: Vec<Probe>,
-}
-
-impl Snapshot {
-    /// The snapshot as if the partitions of the ignored topics didn't exist. A broker still counts them as its replicas.
-    pub fn without_ignored_topics(&self) -> Cow<'_, Self> {
-        if self.expected.ignored_topics.is_empty() {
-            return Cow::Borrowed(self);
-        }
-        let is_kept = |topic: &str| !self.expected.ignored_topics.contains(topic);
-        let mut snapshot = self.clone();
-        for node in snapshot.probes.iter_mut().flat_map(|probe| &mut probe.nodes) {
-            if let Ok(topics) = &mut node.topics.result {
-                topics.degraded.retain(|partition| is_kept(&partition.topic));
-                let placement = topics.placement.take();
-                topics.placement = placement.map(|all| all.iter().filter(|it| is_kept(&it.topic)).cloned().collect());
-            }
-            if let Ok(reassignments) = &mut node.reassignments.result {
-                reassignments.retain(|reassignment| is_kept(&reassignment.topic));
-            }
-        }
-        Cow::Owned(snapshot)
-    }
 }
 
 /// How much a probe reads. All stages use the same depth, so one recording can be evaluated for every stage.
@@ -93,6 +71,9 @@ pub struct Expected {
     /// Whether clients must be able to use every topic during a restart.
     #[serde(skip)]
     pub without_interruption: bool,
+    /// `--at-once`, if it is more than 1.
+    #[serde(skip)]
+    pub at_once: Option<usize>,
     /// `--ignore-topic`.
     #[serde(skip)]
     pub ignored_topics: BTreeSet<String>,

@@ -18,6 +18,7 @@ use crate::report::{
 };
 use crate::signals::quorum::UpgradeLimit;
 use crate::signals::rollback_step::Rollback;
+use crate::signals::subject;
 use crate::signals::subject::{Subject, list as list_nodes};
 use crate::signals::values::BrokerMode;
 
@@ -57,6 +58,9 @@ pub(crate) fn report(report: &Report, style: Style) -> String {
     let messages =
         |warnings: Vec<&Warning>| warnings.into_iter().map(|warning| warning.message.clone()).collect::<Vec<_>>();
     text.list("Warning: ", &messages(important), LINES_MAX);
+    for (number, round) in (1..).zip(report.rounds.iter().flatten()) {
+        text.line("", &format!("Round {number}: {}", subject::list(round)));
+    }
     let has_problem = !report.problems.is_empty();
     if has_problem {
         next(&mut text, report);

@@ -103,6 +103,7 @@ pub(crate) fn report(report: &Report, exit: &Exit, with_findings: bool) -> impl 
         },
         only: report.only,
         interrupted_topics: report.interrupted.as_ref(),
+        rounds: &report.rounds,
         stage: report.stage.map(stage),
         rollback: report.rollback.map(<&str>::from),
         problems: report.problems.iter().map(problem).collect::<Vec<_>>(),
@@ -144,6 +145,7 @@ fn node(node: &NodeStatus) -> impl Serialize {
         mode: node.mode.map(<&str>::from),
         role: node.role.map(<&str>::from),
         kafka_version: &node.kafka_version,
+        rack: node.rack.as_deref().map(sanitize),
     }
 }
 

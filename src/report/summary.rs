@@ -41,6 +41,11 @@ impl Summary {
         Self { cluster: None, label, clause }
     }
 
+    /// Adds a sentence, which has no final period yet.
+    pub(crate) fn append(&mut self, sentence: &str) {
+        self.clause.text = format!("{}. {sentence}", self.clause.text);
+    }
+
     /// Begins a line about this cluster.
     pub(crate) fn name(&self) -> String {
         self.cluster.as_ref().map_or_else(String::new, |name| format!("{name}: "))

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use crate::kafka::releases::metadata_version::level;
 use crate::probe::snapshot::{BrokerList, Error, ErrorKind, Generation, Node, NodeId, Role};
+use crate::signals::subject::Subject;
 use crate::signals::values::{BrokerMode, ReportedController};
 use crate::signals::view::ClusterView;
 use crate::signals::{
@@ -246,3 +247,13 @@ pub const LISTED_BY_ALL_BROKERS: Signal<bool> =
     signal("entry in the broker list of every responding broker", |view, subject| {
         brokers::listed(view, broker_id(subject)?)
     });
+
+/// The broker that is the active controller. `None` once the KRaft controllers have taken over.
+pub(crate) fn zookeeper_controller(view: &ClusterView<'_>) -> Option<NodeId> {
+    let (broker, reported) = view.known_brokers.iter().find_map(|id| {
+        let broker = Subject::Broker(*id);
+        Some((broker, REPORTED_CONTROLLER.read(view, broker).ok()?.value))
+    })?;
+    let metadata = view.node(broker).ok()?.metadata.result.as_ref().ok()?;
+    metadata.controller_ids.first().copied().filter(|_| reported == ReportedController::OneBroker)
+}

@@ -69,12 +69,16 @@ pub const NOT_RESTARTED: Signal<u64> = signal("number of nodes that haven't rest
     Ok(Measurement::count(&unchanged, None))
 });
 
+pub(crate) fn rack<'a>(view: &ClusterView<'a>, broker: NodeId) -> Known<Option<&'a str>> {
+    Ok(configs(view, Subject::Broker(broker))?.0.value(BROKER_RACK))
+}
+
 /// The brokers with this `broker.rack`. A broker that is down closes the gate for the others anyway.
-pub(crate) fn brokers_in_rack(view: &ClusterView<'_>, rack: &str) -> Known<Vec<Subject>> {
+pub(crate) fn brokers_in_rack(view: &ClusterView<'_>, name: &str) -> Known<Vec<Subject>> {
     let mut brokers = Vec::new();
-    for broker in view.known_brokers.iter().filter(|id| view.broker(**id).is_ok()).map(|id| Subject::Broker(*id)) {
-        if configs(view, broker)?.0.value(BROKER_RACK) == Some(rack) {
-            brokers.push(broker);
+    for id in view.known_brokers.iter().copied().filter(|id| view.broker(*id).is_ok()) {
+        if rack(view, id)? == Some(name) {
+            brokers.push(Subject::Broker(id));
         }
     }
     Ok(brokers)

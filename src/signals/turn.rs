@@ -1,24 +1,31 @@
-//! Whose turn it is in a rolling restart: the node with the lowest id that has not taken the step.
+//! Whose turn it is in a rolling restart: the first node that has not taken the step, or with `--at-once` several.
 //!
 //! All nodes read the same registrations, so they agree without a coordinator.
+
+pub mod rounds;
 
 use std::collections::BTreeSet;
 
 use crate::probe::snapshot::{ErrorKind, NodeId};
 use crate::signals::brokers::BROKER_MODE;
+use crate::signals::leader::Leader;
 use crate::signals::subject::{Subject, ranges};
-use crate::signals::values::BrokerMode;
+use crate::signals::turn::rounds::Line;
+use crate::signals::values::{BrokerMode, Phase};
 use crate::signals::view::ClusterView;
-use crate::signals::{Known, Measurement, SignalResult, measured, unknown};
+use crate::signals::{Known, Measurement, SignalResult, unknown};
 
 /// How far a node is with a step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Progress {
+pub enum Progress {
     NotTaken,
     /// Stopping, down or starting.
     Restarting,
     Taken,
 }
+
+/// The nodes of a rolling restart, in the order in which they restart one at a time.
+pub type Queue = Vec<(Subject, Progress)>;
 
 pub(crate) type HasTaken = fn(BrokerMode) -> bool;
 
@@ -43,32 +50,46 @@ pub(crate) fn registered_brokers(view: &ClusterView<'_>) -> Known<Vec<Subject>> 
     Ok(brokers.into_iter().map(Subject::Broker).collect())
 }
 
-/// `nodes` are in the order of the restarts.
-pub(crate) fn turn(
-    subject: Subject,
+pub(crate) fn queue(
     nodes: impl IntoIterator<Item = Subject>,
     progress: impl Fn(Subject) -> Known<Progress>,
-) -> SignalResult<bool> {
-    let (mut first, mut restarting, mut is_known) = (None, None, false);
-    for node in nodes {
-        is_known |= node == subject;
-        match progress(node)? {
-            Progress::Taken => {}
-            Progress::NotTaken => _ = first.get_or_insert(node),
-            Progress::Restarting => _ = restarting.get_or_insert(node),
-        }
-    }
-    if !is_known {
+) -> Known<Queue> {
+    nodes.into_iter().map(|node| Ok((node, progress(node)?))).collect()
+}
+
+/// The controllers before the brokers. The leader is the last of the controllers, so that there is a single election.
+pub(crate) fn all_nodes(view: &ClusterView<'_>) -> Vec<Subject> {
+    let leader = view.live_leader().ok().map(Leader::id);
+    // Before the migration, the addresses in `-C` can belong to controllers that don't exist yet.
+    let mut controllers: Vec<NodeId> =
+        view.known_controllers.iter().copied().filter(|_| view.phase() != Phase::OnZookeeper).collect();
+    controllers.sort_by_key(|id| (Some(*id) == leader, *id));
+    let brokers = view.known_brokers.iter().copied().filter(|id| !controllers.contains(id)).map(Subject::Broker);
+    controllers.iter().copied().map(Subject::Controller).chain(brokers).collect()
+}
+
+/// If it isn't the turn of the node, the reason is the example.
+pub(crate) fn turn(view: &ClusterView<'_>, subject: Subject, queue: &Queue) -> SignalResult<bool> {
+    if queue.iter().all(|(node, _)| *node != subject) {
         return unknown(ErrorKind::NoExpectation, format!("{subject} isn't one of the expected nodes"), None);
     }
-    let reason = match (restarting, first) {
-        (Some(node), _) => format!("{node} is down or starting"),
-        (None, Some(node)) if node == subject => return measured(true, None),
-        (None, Some(node)) => format!("{node} comes first"),
-        (None, None) => "no restart is due".to_owned(),
+    let obstacle = match view.declared.at_once {
+        Some(at_once) => Line::new(view, queue, at_once)?.obstacle(view, subject)?,
+        None => obstacle_in_single_file(subject, queue),
     };
-    Ok(Measurement::new(false, None).with_examples([reason]))
+    Ok(Measurement::new(obstacle.is_none(), None).with_examples(obstacle))
 }
+
+fn obstacle_in_single_file(subject: Subject, queue: &Queue) -> Option<String> {
+    let first = |wanted| queue.iter().find(|(_, progress)| *progress == wanted).map(|(node, _)| *node);
+    match (first(Progress::Restarting), first(Progress::NotTaken)) {
+        (Some(node), _) => Some(format!("{node} is down or starting")),
+        (None, Some(node)) => (node != subject).then(|| format!("{node} comes first")),
+        (None, None) => Some(NOTHING_DUE.to_owned()),
+    }
+}
+
+const NOTHING_DUE: &str = "no restart is due";
 
 /// A broker counts only with its current registration, because the controllers fence it until it has caught up.
 pub(crate) fn broker_progress(view: &ClusterView<'_>, id: NodeId, has_taken: HasTaken) -> Known<Progress> {

@@ -44,6 +44,7 @@ pub struct Broker {
     pub mode: Mode,
     pub up: bool,
     pub endpoint: Endpoint,
+    pub rack: Option<String>,
     /// `None` until the first update after a start.
     pub metadata_cache: Option<Arc<MetadataCache>>,
     /// Until this time, a stopped broker still counts as alive.
@@ -61,6 +62,7 @@ impl Broker {
             mode,
             up: true,
             endpoint,
+            rack: None,
             metadata_cache: None,
             session_expiry: 0,
             in_sync_from: None,
@@ -192,8 +194,8 @@ impl Cluster {
 
     pub fn restart_broker(&mut self, id: NodeId, mode: Mode) {
         if let Some(broker) = self.brokers.get_mut(&id) {
-            let endpoint = broker.endpoint.clone();
-            *broker = Broker { restarts: broker.restarts + 1, ..Broker::new(mode, endpoint, self.now) };
+            let (endpoint, rack) = (broker.endpoint.clone(), broker.rack.take());
+            *broker = Broker { rack, restarts: broker.restarts + 1, ..Broker::new(mode, endpoint, self.now) };
         }
         self.zookeeper_controller.take_if(|controller| *controller == id);
     }

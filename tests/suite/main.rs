@@ -62,6 +62,7 @@ mod signals {
 mod verdicts {
     mod confirmation;
     mod every_gate;
+    mod rounds;
     pub(crate) mod health {
         mod checks;
         pub(crate) mod cluster;

@@ -44,6 +44,11 @@ pub struct Topics {
 }
 
 impl Topics {
+    /// Whether [`Topics::replica_sets`] is complete.
+    pub fn has_all_replicas(&self) -> bool {
+        self.placement.is_some() && self.few_replicas.is_none() && self.degraded_omitted == 0
+    }
+
     /// The replicas of every partition, except for the omitted ones. Equal sets of one topic can be a single item.
     pub fn replica_sets(&self) -> impl Iterator<Item = ReplicaSet<'_>> {
         let healthy = self.placement.iter().flat_map(|placement| placement.iter()).flat_map(Placement::replica_sets);

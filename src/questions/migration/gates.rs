@@ -4,6 +4,7 @@ use crate::checks::health::Health;
 use crate::checks::scope::Scope;
 use crate::checks::step::{Omission, Stage, Step};
 use crate::judge::answer::Coverage;
+use crate::judge::check_result::CheckResult;
 use crate::judge::gate::evaluation::evaluate_turn;
 use crate::judge::question::{Gate, GateQuery, Parameter, Steps};
 use crate::probe::snapshot::Snapshot;
@@ -69,5 +70,8 @@ fn restarts(query: &GateQuery<'_>) -> Vec<Action> {
 /// Whether a probe at health depth must follow. Only the answer for the next node depends on the cluster's health.
 pub fn needs_health(stage: &'static Stage, only: Subject, snapshot: &Snapshot) -> bool {
     let view = &ClusterView::latest(snapshot);
-    stage.milestone.as_ref().is_some_and(|it| evaluate_turn(it.step, only, view).is_none_or(|turn| turn.has_passed()))
+    // With `--at-once`, the turn of the first nodes depends on the partitions, which the cheaper probe doesn't read.
+    let needs_partitions = |turn: &CheckResult| view.declared.at_once.is_some() && turn.error_kind().is_some();
+    let is_next = |turn: CheckResult| turn.has_passed() || needs_partitions(&turn);
+    stage.milestone.as_ref().is_some_and(|it| evaluate_turn(it.step, only, view).is_none_or(is_next))
 }

@@ -8,7 +8,9 @@ use crate::signals::evidence::Evidence;
 use crate::signals::quorum::is_caught_up;
 use crate::signals::releases::metadata_version;
 use crate::signals::subject::Subject;
-use crate::signals::turn::{HasTaken, Progress, broker_progress, declared_brokers, registered_brokers, turn};
+use crate::signals::turn::{
+    HasTaken, Progress, Queue, broker_progress, declared_brokers, queue, registered_brokers, turn,
+};
 use crate::signals::values::BrokerMode;
 use crate::signals::view::ClusterView;
 use crate::signals::{
@@ -124,23 +126,31 @@ pub const WITHOUT_MIGRATION_FLAG: Signal<bool> = signal("no migration flag, and 
     has_taken(controller_progress(view, controller_id(subject)?)?)
 });
 
-pub const TURN_TO_ENTER_MIGRATION: Signal<bool> = signal("turn to restart in migration mode", |view, subject| {
-    turn(subject, declared_brokers(view)?, |node| broker_progress(view, broker_id(node)?, HAS_LEFT_ZOOKEEPER))
+pub const TURN_TO_ENTER_MIGRATION: Signal<bool> =
+    signal("turn to restart in migration mode", |view, subject| turn(view, subject, &queue_to_enter_migration(view)?));
+
+pub const TURN_TO_RUN_KRAFT: Signal<bool> =
+    signal("turn to restart in KRaft mode", |view, subject| turn(view, subject, &queue_to_run_kraft(view)?));
+
+pub const TURN_TO_FINALIZE: Signal<bool> = signal("turn to restart without the migration flag", |view, subject| {
+    turn(view, subject, &queue_to_finalize(view)?)
 });
 
-pub const TURN_TO_RUN_KRAFT: Signal<bool> = signal("turn to restart in KRaft mode", |view, subject| {
-    turn(subject, registered_brokers(view)?, |node| broker_progress(view, broker_id(node)?, RUNS_KRAFT))
-});
+pub(crate) fn queue_to_enter_migration(view: &ClusterView<'_>) -> Known<Queue> {
+    queue(declared_brokers(view)?, |node| broker_progress(view, broker_id(node)?, HAS_LEFT_ZOOKEEPER))
+}
+
+pub(crate) fn queue_to_run_kraft(view: &ClusterView<'_>) -> Known<Queue> {
+    queue(registered_brokers(view)?, |node| broker_progress(view, broker_id(node)?, RUNS_KRAFT))
+}
 
 /// The leader comes last: its restart causes an election, which finalizes the migration.
-pub const TURN_TO_FINALIZE: Signal<bool> = signal("turn to restart without the migration flag", |view, subject| {
+pub(crate) fn queue_to_finalize(view: &ClusterView<'_>) -> Known<Queue> {
     let leader = view.live_leader()?.id();
     let mut controllers: Vec<NodeId> = view.voters.union(&view.expected_controllers).copied().collect();
     controllers.sort_by_key(|id| (*id == leader, *id));
-    turn(subject, controllers.into_iter().map(Subject::Controller), |node| {
-        controller_progress(view, controller_id(node)?)
-    })
-});
+    queue(controllers.into_iter().map(Subject::Controller), |node| controller_progress(view, controller_id(node)?))
+}
 
 const HAS_LEFT_ZOOKEEPER: HasTaken = |mode| mode >= BrokerMode::Migration;
 

@@ -20,7 +20,7 @@ use crate::questions::rollback::changes::{
 };
 use crate::questions::rollback::signals::{
     CONTROLLERS_STOPPED, MIGRATION_ZNODE_UNCHANGED, MISSING_IN_ZOOKEEPER, ON_PLAIN_ZOOKEEPER, ROLLBACK_STEP_KNOWN,
-    STOPPED_ON_PURPOSE, TURN_TO_GO_BACK, WITHOUT_KRAFT_CONTROLLER,
+    STOPPED_ON_PURPOSE, TURN_TO_GO_BACK, WITHOUT_KRAFT_CONTROLLER, queue_to_go_back,
 };
 use crate::report::action::Action;
 use crate::report::text::sentence;
@@ -282,6 +282,7 @@ static LEAVE_MIGRATION: Step = Step {
 
 const TURN: Turn = Turn {
     done: ON_PLAIN_ZOOKEEPER,
+    queue: queue_to_go_back,
     next: &[turn(
         "turn-to-go-back",
         ExpectedBrokers,

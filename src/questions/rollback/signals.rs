@@ -5,11 +5,13 @@ use std::time::Duration;
 use crate::probe::snapshot::ErrorKind;
 use crate::signals::brokers::BROKER_MODE;
 use crate::signals::rollback_step::{RollbackStep, belongs_to_controllers, controllers_stopped, rollback_step};
-use crate::signals::turn::{HasTaken, Progress, broker_progress, declared_brokers, registered_brokers, turn};
+use crate::signals::turn::{
+    HasTaken, Progress, Queue, broker_progress, declared_brokers, queue, registered_brokers, turn,
+};
 use crate::signals::values::BrokerMode;
-use crate::signals::view::earlier;
+use crate::signals::view::{ClusterView, earlier};
 use crate::signals::zookeeper::znodes;
-use crate::signals::{Measurement, Signal, broker_id, measured, signal, unknown};
+use crate::signals::{Known, Measurement, Signal, broker_id, measured, signal, unknown};
 
 pub const ROLLBACK_STEP_KNOWN: Signal<bool> = signal("next step on the way back", |view, _| {
     rollback_step(view)?;
@@ -61,22 +63,28 @@ pub const ON_PLAIN_ZOOKEEPER: Signal<bool> = signal("ZooKeeper mode without the 
 });
 
 /// On the way back to ZooKeeper, in the rolling restart that is due.
-pub const TURN_TO_GO_BACK: Signal<bool> =
-    signal("turn to restart on the way back", |view, subject| match rollback_step(view)? {
+pub const TURN_TO_GO_BACK: Signal<bool> = signal("turn to restart on the way back", |view, subject| {
+    if matches!(rollback_step(view)?, RollbackStep::StopControllers | RollbackStep::DeleteZnodes) {
+        let reason = "the controllers and their znodes come first".to_owned();
+        return Ok(Measurement::new(false, None).with_examples([reason]));
+    }
+    turn(view, subject, &queue_to_go_back(view)?)
+});
+
+pub(crate) fn queue_to_go_back(view: &ClusterView<'_>) -> Known<Queue> {
+    match rollback_step(view)? {
         RollbackStep::LeaveKraft => {
-            turn(subject, registered_brokers(view)?, |node| broker_progress(view, broker_id(node)?, HAS_LEFT_KRAFT))
+            queue(registered_brokers(view)?, |node| broker_progress(view, broker_id(node)?, HAS_LEFT_KRAFT))
         }
-        RollbackStep::StopControllers | RollbackStep::DeleteZnodes => {
-            let reason = "the controllers and their znodes come first".to_owned();
-            Ok(Measurement::new(false, None).with_examples([reason]))
-        }
-        RollbackStep::LeaveMigration | RollbackStep::Done => turn(subject, declared_brokers(view)?, |node| {
+        RollbackStep::StopControllers | RollbackStep::DeleteZnodes => Ok(Queue::new()),
+        RollbackStep::LeaveMigration | RollbackStep::Done => queue(declared_brokers(view)?, |node| {
             Ok(match ON_PLAIN_ZOOKEEPER.read(view, node) {
                 Ok(is_done) if is_done.value => Progress::Taken,
                 Ok(_) => Progress::NotTaken,
                 Err(_) => Progress::Restarting,
             })
         }),
-    });
+    }
+}
 
 const HAS_LEFT_KRAFT: HasTaken = |mode| mode <= BrokerMode::Migration;

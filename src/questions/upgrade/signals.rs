@@ -16,7 +16,7 @@ use crate::signals::quorum::is_caught_up;
 use crate::signals::releases::{metadata_version, newest_level, running, target};
 use crate::signals::subject::Subject;
 use crate::signals::truth::{all, not};
-use crate::signals::turn::{Progress, turn};
+use crate::signals::turn::{Progress, Queue, all_nodes, queue, turn};
 use crate::signals::values::{Phase, ZkMigrationState};
 use crate::signals::view::ClusterView;
 use crate::signals::{
@@ -213,22 +213,17 @@ pub const HAS_JAVA_17: Signal<bool> = signal("Java 17 or later", |view, subject|
     Ok(Measurement::new(is_new_enough, None).with_examples([format!("Java {version}")]))
 });
 
-/// In the order of the printed steps: controllers before brokers. The leader is the last of the controllers, so that there is
-/// a single election.
 pub const TURN_TO_UPGRADE: Signal<bool> = signal("turn to get the new release", |view, subject| {
-    let leader = view.live_leader().ok().map(Leader::id);
-    // Before the migration, the addresses in `-C` can belong to controllers that don't exist yet.
-    let mut controllers: Vec<NodeId> =
-        view.known_controllers.iter().copied().filter(|_| view.phase() != Phase::OnZookeeper).collect();
-    controllers.sort_by_key(|id| (Some(*id) == leader, *id));
-    let brokers = view.known_brokers.iter().copied().filter(|id| !controllers.contains(id)).map(Subject::Broker);
-    let nodes: Vec<Subject> = controllers.iter().copied().map(Subject::Controller).chain(brokers).collect();
-    let own = match subject {
-        Subject::Broker(id) if controllers.contains(&id) => Subject::Controller(id),
-        subject => subject,
-    };
-    turn(own, nodes, |node| upgrade_progress(view, node))
+    let queue = queue_to_upgrade(view)?;
+    let as_controller =
+        queue.iter().map(|(node, _)| *node).find(|node| Some(*node) == subject.id().map(Subject::Controller));
+    turn(view, as_controller.unwrap_or(subject), &queue)
 });
+
+/// In the order of the printed steps.
+pub(crate) fn queue_to_upgrade(view: &ClusterView<'_>) -> Known<Queue> {
+    queue(all_nodes(view), |node| upgrade_progress(view, node))
+}
 
 /// A node that responds with the new release must also have caught up.
 fn upgrade_progress(view: &ClusterView<'_>, node: Subject) -> Known<Progress> {

@@ -16,6 +16,7 @@ use crate::questions::health::releases::UPGRADES_LIMITED;
 use crate::questions::upgrade::changes::correct_settings;
 use crate::questions::upgrade::notices::METRICS_LOST;
 use crate::questions::upgrade::signals::RUNS_TARGET;
+use crate::questions::upgrade::signals::queue_to_upgrade;
 use crate::questions::upgrade::to_kafka_4::TURN;
 use crate::signals::configuration::configs;
 use crate::signals::inter_broker_protocol::{
@@ -34,7 +35,7 @@ pub static UPGRADE_TO_3_9: Step = Step {
     checks: &[PROTOCOL_FITS],
     notices: &[UPGRADES_LIMITED, METRICS_LOST],
     omits: &[Omission { groups: &[Health::DualWrite], because: "the newer release can be their repair" }],
-    turn: Some(Turn { done: RUNS_TARGET, next: &[MAY_RESTART, TURN] }),
+    turn: Some(Turn { done: RUNS_TARGET, queue: queue_to_upgrade, next: &[MAY_RESTART, TURN] }),
     ..Step::new("start the nodes with the new release")
 };
 

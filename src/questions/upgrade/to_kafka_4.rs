@@ -18,6 +18,7 @@ use crate::questions::upgrade::changes::{
     accept_future_timestamps, correct_settings, enlarge_segments, raise_features, runs_kafka_3, unregister_controllers,
 };
 use crate::questions::upgrade::notices::METRICS_LOST;
+use crate::questions::upgrade::signals::queue_to_upgrade;
 use crate::questions::upgrade::signals::{
     FUTURE_TOPICS, HAS_JAVA_17, IGNORED_SETTINGS, LEFT_ZOOKEEPER, LEVEL_ALLOWS_UPGRADE, LIMITING_CONTROLLERS,
     MIN_ISR_KEPT, REFUSED_SETTINGS, RUNS_TARGET, SMALL_SEGMENTS, TARGET_IS_SOUND, TURN_TO_UPGRADE,
@@ -188,7 +189,11 @@ pub static UPGRADE_TO_4: Step = Step {
         .optional(),
     ],
     notices: &[UPGRADES_LIMITED, METRICS_LOST],
-    turn: Some(Turn { done: RUNS_TARGET, next: &[MAJORITY_REMAINS, REPLICAS_CAN_RETURN, MAY_RESTART, TURN] }),
+    turn: Some(Turn {
+        done: RUNS_TARGET,
+        queue: queue_to_upgrade,
+        next: &[MAJORITY_REMAINS, REPLICAS_CAN_RETURN, MAY_RESTART, TURN],
+    }),
     ..Step::new("start the nodes with the new release")
 };
 

@@ -99,8 +99,7 @@ pub const SHARED_TOPICS: Signal<u64> = signal("topics with several replicas on t
     let shared: BTreeSet<&str> = shared.map(|set| &**set.topic).collect();
     let known =
         Measurement::count(&Vec::from_iter(shared), response_evidence(node, &node.topics, "Metadata", "ReplicaNodes"));
-    let is_partial = topics.few_replicas.is_some() || topics.placement.is_none() || topics.degraded_omitted > 0;
-    Ok(Measurement { upper: is_partial.then_some((u64::MAX, WITHOUT_PLACEMENT)), ..known })
+    Ok(Measurement { upper: (!topics.has_all_replicas()).then_some((u64::MAX, WITHOUT_PLACEMENT)), ..known })
 });
 
 /// Never false. Unknown if the request was lost, which a missing permission or a firewall doesn't explain.

@@ -207,7 +207,7 @@ fn earlier_config_files_and_variables_still_work() {
     let defaults = shown["settings"].as_array().expect("settings").iter().filter(|one| one["origin"] == "default");
     assert_eq!(
         defaults.map(|one| &one["key"]).collect::<Vec<_>>(),
-        ["soak", "accept-known-defects", "zookeeper", "soak-proof"]
+        ["soak", "accept-known-defects", "at-once", "zookeeper", "soak-proof"]
     );
     let variables = [("KRAFT_CHECK_LOOK_TIMEOUT", "8s"), ("KRAFT_CHECK_FINDINGS", "failing")];
     let shown = host.show(&variables, "--config kraft-check.toml");

@@ -13,7 +13,7 @@ use crate::harness::host::{Host, setting};
 use crate::simulator::rehearsed::HeldRehearsal;
 
 /// Key, whether it is a list, default, and the values for file, environment and flag.
-const KEYS: [(&str, bool, Option<&str>, [&str; 3]); 31] = [
+const KEYS: [(&str, bool, Option<&str>, [&str; 3]); 32] = [
     ("bootstrap-server", true, None, ["f:1", "e:1", "t:1"]),
     ("bootstrap-controller", true, None, ["1@f:1", "2@e:1", "3@t:1"]),
     ("metrics", true, None, ["http://f/m", "http://e/m", "http://t/m"]),
@@ -27,6 +27,7 @@ const KEYS: [(&str, bool, Option<&str>, [&str; 3]); 31] = [
     ("controller-command-config", false, None, ["f.properties", "e.properties", "t.properties"]),
     ("property", true, None, ["client.id=f", "client.id=e", "client.id=t"]),
     ("metrics-config", false, None, ["f.properties", "e.properties", "t.properties"]),
+    ("at-once", false, Some("1"), ["2", "3", "4"]),
     ("soak", false, None, ["1h", "2h", "3h"]),
     ("soak-proof", false, None, ["f.json", "e.json", "t.json"]),
     ("timeout", false, Some("30s"), ["1s", "2s", "3"]),

@@ -1,5 +1,5 @@
 //! A SASL listener in front of simulated nodes, with the server side of SCRAM. Like Kafka, it answers only
-//! `ApiVersions` before authentication. `tests/figures` also uses this file.
+//! `ApiVersions` before authentication.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;

@@ -22,16 +22,25 @@ fn commands(value: &Value) -> Vec<&str> {
 fn words_from_a_snapshot_are_quoted() {
     const HOST: &str = "\"host\":\"127.0.0.1\"";
     const DIRECTORY: &str = "AAALugAAAAAAAAAAAAAAAA";
-    for (phase, faults, question, edits) in [
-        ("finalized", "--fault 1=old-clients", "clients --to 4.4", vec![]),
-        ("upgrade-finalized", "", "gate remove-broker 2", vec![]),
-        ("upgrade-finalized", "", "gate replace-controller 3002", vec![(DIRECTORY, "a;true", "id='a;true'")]),
+    for (phase, faults, question, flag, edits) in [
+        ("finalized", "--fault 1=old-clients", "clients --to 4.4", "server", vec![]),
+        ("upgrade-finalized", "", "gate remove-broker 2", "server", vec![]),
+        (
+            "upgrade-finalized",
+            "",
+            "gate replace-controller 3002",
+            "controller",
+            vec![(DIRECTORY, "a;true", "id='a;true'")],
+        ),
     ] {
         let held = HeldRehearsal::at(phase, &format!("--brokers 4 {faults}"));
         held.ask(&format!("{question} --snapshot saved.json"));
         let saved = fs::read_to_string(held.host.path("work/saved.json")).expect("a snapshot");
-        let hosts =
-            [(HOST, "\"host\":\"n$(true) x\"", "server 'n$(true) x:"), (HOST, "\"host\":\"::1\"", "server '[::1]:")];
+        let hosts = [
+            (HOST, "\"host\":\"n$(true) x\"", format!("{flag} 'n$(true) x:")),
+            (HOST, "\"host\":\"::1\"", format!("{flag} '[::1]:")),
+        ];
+        let edits = edits.into_iter().map(|(old, new, quoted): (_, _, &str)| (old, new, quoted.to_owned()));
         for (old, new, quoted) in hosts.into_iter().chain(edits) {
             held.host.write("work/edited.json", saved.replace(old, new));
             let document = held.ask(&format!("{question} --from edited.json"));
@@ -39,7 +48,7 @@ fn words_from_a_snapshot_are_quoted() {
             let mut commands = commands(&document);
             commands.retain(|command| command.contains(option));
             assert!(!commands.is_empty(), "{question}: {document:#}");
-            assert!(commands.iter().all(|command| command.contains(quoted)), "{question}: {commands:#?}");
+            assert!(commands.iter().all(|command| command.contains(&quoted)), "{question}: {commands:#?}");
         }
     }
 }

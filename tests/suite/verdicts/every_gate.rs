@@ -10,7 +10,6 @@ use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::stages::finalized::FINALIZED;
 use kraft_check::report::{Report, Verdict};
-use support::recordings::snapshots;
 
 use crate::harness::gates::gate;
 use crate::unknown::hidden::{Addresses, clusters, questions, snapshot};
@@ -70,16 +69,14 @@ async fn new_gate_is_safe_without_further_code() {
     assert!(open > 0, "the gates never opened");
 }
 
-#[test]
-fn failed_log_directory_closes_the_gate() {
-    let (_, mut snapshot) = snapshots()
-        .iter()
-        .find(|(name, it)| {
-            let has_log_dirs = it.probes.iter().flat_map(|probe| &probe.nodes).any(|node| node.log_dirs.result.is_ok());
-            name.starts_with("3.9.2") && has_log_dirs && gate(STAGES[2], None, it).verdict == Verdict::Complete
-        })
-        .expect("a recording with an open gate")
-        .clone();
+#[tokio::test(start_paused = true)]
+async fn failed_log_directory_closes_the_gate() {
+    let mut open = None;
+    for (_, cluster) in clusters() {
+        let snapshot = snapshot(&cluster, Addresses::All, None).await.expect("a snapshot");
+        open = open.or((gate(STAGES[2], None, &snapshot).verdict == Verdict::Complete).then_some(snapshot));
+    }
+    let mut snapshot = open.expect("a cluster with an open gate");
     for log_dirs in
         snapshot.probes.iter_mut().flat_map(|probe| &mut probe.nodes).flat_map(|node| &mut node.log_dirs.result)
     {

@@ -29,7 +29,7 @@ use crate::questions::migration::driver::CONNECT_TO_ZOOKEEPER;
 use crate::questions::migration::notices::{CONTROLLERS_NOT_CHECKED, SECRET_NOT_COMPARED};
 use crate::questions::migration::signals::{
     HAS_AUTHORIZER_OF_BROKERS, IN_MIGRATION_MODE, INTER_BROKER_LISTENER_MATCHES, PROTOCOL_MATCHES_CONTROLLERS,
-    TURN_TO_ENTER_MIGRATION,
+    TURN_TO_ENTER_MIGRATION, queue_to_enter_migration,
 };
 use crate::questions::migration::stages::quorum_provisioned::QUORUM_PROVISIONED;
 use crate::signals::brokers::{BROKER_MODE, REPORTED_CONTROLLER};
@@ -220,6 +220,7 @@ pub static ENTER_MIGRATION: Step = Step {
     omits: &[Omission { groups: &[Health::DualWrite], because: "these begin after the last restart of this step" }],
     turn: Some(Turn {
         done: IN_MIGRATION_MODE,
+        queue: queue_to_enter_migration,
         next: &[turn(
             "turn-to-enter-migration",
             ExpectedBrokers,

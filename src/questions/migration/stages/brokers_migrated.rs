@@ -8,7 +8,7 @@ use crate::checks::shared::{
 use crate::checks::step::{Milestone, Stage, Step, Turn, turn};
 use crate::checks::zookeeper::MIGRATION_ZNODE_NOT_CHECKED;
 use crate::questions::migration::checks::{BROKER_FLAG_OFF, BROKER_RUNS_KRAFT, METADATA_MIGRATED, NO_BROKER_LEFT_OUT};
-use crate::questions::migration::signals::{IN_KRAFT_MODE, TURN_TO_RUN_KRAFT};
+use crate::questions::migration::signals::{IN_KRAFT_MODE, TURN_TO_RUN_KRAFT, queue_to_run_kraft};
 use crate::questions::migration::stages::brokers_in_migration::BROKERS_IN_MIGRATION;
 use crate::signals::values::{BrokerMode, ZkMigrationState};
 
@@ -41,6 +41,7 @@ pub static RUN_KRAFT: Step = Step {
     notices: &[MIGRATION_ZNODE_NOT_CHECKED],
     turn: Some(Turn {
         done: IN_KRAFT_MODE,
+        queue: queue_to_run_kraft,
         next: &[turn(
             "turn-to-run-kraft",
             ExpectedBrokers,

@@ -180,9 +180,9 @@ const LEADERLESS_BEFORE: &[&str] = &[
     "unknown controller-votes controller 3001",
     "unknown controller-votes controller 3002",
     "unknown controller-votes controller 3003",
-    "unknown voter-caught-up quorum",
     "unknown voter-has-disk quorum",
     "unknown no-unexpected-voter quorum",
+    "unknown voter-caught-up quorum",
     "unknown leader-unchanged quorum",
     "unknown voter-fetches quorum",
 ];
@@ -192,9 +192,9 @@ const LEADERLESS: &[&str] = &[
     "unknown controller-votes controller 3001",
     "unknown controller-votes controller 3002",
     "unknown controller-votes controller 3003",
-    "unknown voter-caught-up quorum",
     "unknown voter-has-disk quorum",
     "unknown no-unexpected-voter quorum",
+    "unknown voter-caught-up quorum",
     "unknown leader-unchanged quorum",
     "unknown voter-fetches quorum",
 ];

@@ -1,10 +1,12 @@
 //! `docs/recipes/sidecar.sh` as a model, on every broker of a simulated cluster. The scripts are delayed, crash at any
-//! point, and run twice on a node. They never take two brokers down at once, and always finish.
+//! point, and run twice on a node. They never take two brokers with a common partition down at once, and always
+//! finish.
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use kraft_check::checks::step::Stage;
@@ -15,6 +17,7 @@ use kraft_check::questions::migration::gates::needs_health;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::report::Verdict;
 use kraft_check::signals::subject::Subject;
+use kraft_check::simulator::topics::{Partition, Topic};
 use kraft_check::simulator::{Mode, SharedCluster, Version};
 use support::random::number;
 use tokio::task::LocalSet;
@@ -28,13 +31,20 @@ use crate::verdicts::migration::histories::try_random;
 const ROLLS: u32 = 1_000;
 /// Each migration has two rolling restarts.
 const ROLLS_PER_MIGRATION: u32 = 2;
-const BROKERS: NodeId = 3;
 /// The longest pause between two runs. With shorter ones, the test mostly waits for other nodes.
 const PAUSE_MS: u64 = 200_000;
 /// In simulated time. Without delays and crashes, a migration takes some minutes.
 const PATIENCE: Duration = Duration::from_hours(12);
 
+#[derive(Clone, Copy)]
+struct Fleet {
+    brokers: NodeId,
+    scripts_per_broker: usize,
+    at_once: Option<usize>,
+}
+
 struct World {
+    fleet: Fleet,
     cluster: SharedCluster,
     network: Arc<ConnectionPool<Simulated>>,
     plan: Plan,
@@ -46,31 +56,41 @@ struct World {
     /// In percent, for each step of a script.
     crashes: u8,
     has_ended: Cell<bool>,
+    /// After a broker has crashed or a topic was created, an earlier answer can be outdated.
+    is_disturbed: Cell<bool>,
+    /// Whether a gate has opened while another broker was down.
+    has_overlapped: Cell<bool>,
 }
 
 /// Ends a run of the script.
 struct Crash;
 
 impl World {
-    fn new(seed: u64) -> Self {
+    fn new(fleet: Fleet, seed: u64) -> Self {
         let mut random = fastrand::Rng::with_seed(seed);
         let versions: Vec<Version> = Version::ALL.into_iter().filter(|version| *version >= Version::V3_7).collect();
         let version = versions[random.usize(0..versions.len())];
-        let mut cluster = cluster(version, BROKERS, 3, random.u64(..));
+        let mut cluster = cluster(version, fleet.brokers, 3, random.u64(..));
+        for (id, broker) in &mut cluster.brokers {
+            broker.rack = Some(format!("rack-{}", id % 3));
+        }
         cluster.start_controllers();
         let cluster = SharedCluster::new(cluster);
         let network = Simulated::new(cluster.clone(), Box::new(|| Fate::Calm));
-        let (brokers, controllers) = ((1..=BROKERS).collect(), (3001..=3003).collect());
+        let (brokers, controllers) = ((1..=fleet.brokers).collect(), (3001..=3003).collect());
         Self {
+            fleet,
             cluster,
             network: Arc::new(ConnectionPool::new(network)),
             plan: content_plan(&brokers, &controllers, false),
             files: RefCell::new(brokers.iter().map(|id| (*id, Mode::Zookeeper)).collect()),
-            expected: Expected { brokers: Some(brokers), ..Expected::default() },
+            expected: Expected { brokers: Some(brokers), at_once: fleet.at_once, ..Expected::default() },
             locked: RefCell::default(),
             crashes: [0, 1, 10][random.usize(0..3)],
             random: RefCell::new(random),
             has_ended: Cell::new(false),
+            is_disturbed: Cell::new(false),
+            has_overlapped: Cell::new(false),
         }
     }
 
@@ -93,7 +113,10 @@ impl World {
         for (stage, mode) in [(STAGES[1], Mode::Migration), (STAGES[2], Mode::Kraft)] {
             match self.ask(stage, id).await {
                 Verdict::Done => continue,
-                Verdict::Complete => {}
+                Verdict::Complete => {
+                    self.assert_may_stop(id);
+                    self.has_overlapped.set(self.has_overlapped.get() || !self.others_down(id).is_empty());
+                }
                 _ => return Ok(()),
             }
             self.step().await?;
@@ -134,13 +157,42 @@ impl World {
         sleep(Duration::from_millis(ms)).await;
     }
 
-    fn stop(&self, id: NodeId) {
+    /// A broker crashes, and later a topic gets replicas on any two brokers.
+    async fn disturb(self: Rc<Self>) {
+        let any_broker = || self.random.borrow_mut().i32(1..=self.fleet.brokers);
+        self.delay(1_000_000).await;
+        self.is_disturbed.set(true);
+        self.cluster.with(|cluster| cluster.stop(any_broker()));
+        self.delay(1_000_000).await;
+        let replicas = Vec::from_iter(BTreeSet::from([any_broker(), any_broker()]));
+        let partition =
+            Partition { leader: Some(replicas[0]), in_sync: replicas.clone(), replicas, ..Partition::default() };
         self.cluster.with(|cluster| {
-            let others: Vec<NodeId> =
-                cluster.brokers.iter().filter(|(other, it)| **other != id && !it.up).map(|(id, _)| *id).collect();
-            assert!(others.is_empty(), "broker {id} stops while {others:?} are down");
-            cluster.stop(id);
+            Arc::make_mut(&mut cluster.topics).push(Topic { name: "late", min_in_sync: 1, partitions: vec![partition] })
         });
+    }
+
+    fn others_down(&self, id: NodeId) -> Vec<NodeId> {
+        self.cluster.with(|cluster| {
+            cluster.brokers.iter().filter(|(other, it)| **other != id && !it.up).map(|(id, _)| *id).collect()
+        })
+    }
+
+    fn assert_may_stop(&self, id: NodeId) {
+        let down = self.others_down(id);
+        let shares_partition = self.cluster.with(|cluster| {
+            let mut replicas = cluster.topics.iter().flat_map(|topic| &topic.partitions).map(|it| &it.replicas);
+            replicas.any(|replicas| replicas.contains(&id) && down.iter().any(|other| replicas.contains(other)))
+        });
+        let has_room = down.len() < self.fleet.at_once.unwrap_or(1);
+        assert!(has_room && !shares_partition, "broker {id} may stop while {down:?} are down");
+    }
+
+    fn stop(&self, id: NodeId) {
+        if !self.is_disturbed.get() {
+            self.assert_may_stop(id);
+        }
+        self.cluster.with(|cluster| cluster.stop(id));
     }
 
     fn start(&self, id: NodeId) {
@@ -150,17 +202,21 @@ impl World {
 
     fn is_migrated(&self) -> bool {
         self.cluster.with(|cluster| {
-            (1..=BROKERS).all(|id| cluster.brokers[&id].mode == Mode::Kraft && cluster.is_listening(id))
+            (1..=self.fleet.brokers).all(|id| cluster.brokers[&id].mode == Mode::Kraft && cluster.is_listening(id))
         })
     }
 }
 
-fn run(seed: u64) {
+/// Returns whether a gate has opened while another broker was down.
+fn run(fleet: Fleet, seed: u64) -> bool {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build();
     LocalSet::new().block_on(&runtime.expect("a runtime"), async {
-        let world = Rc::new(World::new(seed));
-        // Two scripts on each node, all at the same time, while no broker is registered yet.
-        for id in (1..=BROKERS).chain(1..=BROKERS) {
+        let world = Rc::new(World::new(fleet, seed));
+        if fleet.at_once.is_some() && seed.is_multiple_of(2) {
+            tokio::task::spawn_local(Rc::clone(&world).disturb());
+        }
+        // All scripts start at the same time, while no broker is registered yet.
+        for id in (0..fleet.scripts_per_broker).flat_map(|_| 1..=fleet.brokers) {
             tokio::task::spawn_local(Rc::clone(&world).sidecar(id));
         }
         let began = Instant::now();
@@ -169,13 +225,29 @@ fn run(seed: u64) {
             sleep(Duration::from_secs(5)).await;
         }
         world.has_ended.set(true);
-    });
+        world.has_overlapped.get()
+    })
+}
+
+/// Returns the number of migrations in which restarts have overlapped.
+fn migrate(fleet: Fleet) -> u32 {
+    let overlaps = AtomicU32::new(0);
+    let count = |seed| _ = overlaps.fetch_add(run(fleet, seed).into(), Ordering::Relaxed);
+    match number("KRAFT_CHECK_ROLL") {
+        Some(seed) => count(seed),
+        None => try_random(ROLLS / ROLLS_PER_MIGRATION, count),
+    }
+    overlaps.into_inner()
 }
 
 #[test]
 fn sidecars_restart_one_broker_at_a_time_and_finish() {
-    if let Some(seed) = number("KRAFT_CHECK_ROLL") {
-        return run(seed);
-    }
-    try_random(ROLLS / ROLLS_PER_MIGRATION, run);
+    assert_eq!(migrate(Fleet { brokers: 3, scripts_per_broker: 2, at_once: None }), 0);
+}
+
+#[test]
+fn sidecars_restart_only_brokers_without_a_common_partition_together() {
+    let overlaps = migrate(Fleet { brokers: 6, scripts_per_broker: 1, at_once: Some(3) });
+    println!("restarts overlapped in {overlaps} migrations");
+    assert!(overlaps > 0, "no gate opened while another broker was down");
 }

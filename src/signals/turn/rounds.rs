@@ -1,0 +1,161 @@
+//! Which brokers may restart at the same time (`--at-once N`).
+//!
+//! The unfinished nodes form a line: those that are restarting, and then the others by rack and id. A broker has its turn
+//! if it is among the first N, and shares no partition with one before it. Of two brokers with a common partition, the
+//! later one therefore waits until the earlier one has finished, however late that one acts on its answer. Filling a
+//! round with brokers from further back would need a lock.
+
+use std::collections::{BTreeSet, HashMap};
+
+use crate::probe::snapshot::{ErrorKind, NodeId};
+use crate::signals::brokers::zookeeper_controller;
+use crate::signals::process::rack;
+use crate::signals::subject::Subject;
+use crate::signals::topics::{ALL_TOPICS_SHOWN, reported_topics};
+use crate::signals::turn::{NOTHING_DUE, Progress, Queue};
+use crate::signals::view::ClusterView;
+use crate::signals::{Known, unknown};
+
+pub(crate) struct Line<'a> {
+    pub(crate) places: Vec<Place<'a>>,
+    at_once: usize,
+    /// Until then, a broker restarts alone, because a wrong file is the most frequent failure.
+    any_broker_has_finished: bool,
+}
+
+#[derive(Clone, Copy)]
+pub(crate) struct Place<'a> {
+    pub(crate) node: Subject,
+    pub(crate) rack: Option<&'a str>,
+    /// Stopping, down, starting, or not in sync yet.
+    pub(crate) is_restarting: bool,
+    /// A controller of KRaft or of ZooKeeper.
+    pub(crate) restarts_alone: bool,
+}
+
+impl<'a> Line<'a> {
+    pub(crate) fn new(view: &ClusterView<'a>, queue: &Queue, at_once: usize) -> Known<Self> {
+        let (out_of_sync, controller) = (out_of_sync(view), zookeeper_controller(view));
+        let mut line = Self { places: Vec::new(), at_once, any_broker_has_finished: false };
+        for &(node, progress) in queue {
+            let broker = if let Subject::Broker(id) = node { Some(id) } else { None };
+            let is_restarting = progress == Progress::Restarting || broker.is_some_and(|id| out_of_sync.contains(&id));
+            if progress == Progress::Taken && !is_restarting {
+                line.any_broker_has_finished |= broker.is_some();
+                continue;
+            }
+            let running = broker.filter(|id| !is_restarting && view.broker(*id).is_ok());
+            line.places.push(Place {
+                node,
+                rack: running.map(|id| rack(view, id)).transpose()?.flatten(),
+                is_restarting,
+                restarts_alone: broker.is_none_or(|id| view.is_combined(id) || Some(id) == controller),
+            });
+        }
+        // The sort is stable, so the controllers keep their order, and the brokers of a rack stay sorted by id.
+        line.places.sort_by_key(|place| {
+            (!place.is_restarting, matches!(place.node, Subject::Broker(_)), place.restarts_alone, place.rack)
+        });
+        Ok(line)
+    }
+
+    /// Why this node must wait. The partitions are only needed if its place in the line doesn't decide.
+    pub(super) fn obstacle(&self, view: &ClusterView<'_>, node: Subject) -> Known<Option<String>> {
+        let Some(position) = self.places.iter().position(|place| place.node == node) else {
+            return Ok(Some(NOTHING_DUE.to_owned()));
+        };
+        let (own, before) = (self.places[position], &self.places[..position]);
+        let reason = match before {
+            _ if own.is_restarting => format!("{node} {}", own.state()),
+            [] => return Ok(None),
+            [first, ..] if own.restarts_alone || first.restarts_alone => format!("{} {}", first.node, first.state()),
+            [first, ..] if !self.any_broker_has_finished => {
+                format!("{} {}, and the first broker restarts alone", first.node, first.state())
+            }
+            _ if position >= self.window().len() => format!("{position} other nodes come first"),
+            _ => {
+                let neighbours = Neighbours::of(view, &self.places[..=position])?;
+                let Some(other) = before.iter().find(|other| neighbours.are(node, other.node)) else { return Ok(None) };
+                format!("it shares partitions with {}, which {}", other.node, other.state())
+            }
+        };
+        Ok(Some(reason))
+    }
+
+    /// The nodes that can be down at the same time, as far as their places decide.
+    fn window(&self) -> &[Place<'a>] {
+        let together = self.places.iter().take(self.at_once).take_while(|place| !place.restarts_alone).count();
+        let length = if self.any_broker_has_finished { together.max(1) } else { 1 };
+        self.places.get(..length).unwrap_or_default()
+    }
+
+    /// The rounds that remain, if the nodes of each round finish together. Nodes that are restarting are listed too.
+    pub(crate) fn into_rounds(mut self, view: &ClusterView<'_>) -> Known<Vec<Vec<Place<'a>>>> {
+        let neighbours = Neighbours::of(view, &self.places)?;
+        let mut rounds = Vec::new();
+        while !self.places.is_empty() {
+            let window = self.window();
+            let has_turn = |(position, own): &(usize, &Place<'_>)| {
+                !window[..*position].iter().any(|other| neighbours.are(own.node, other.node))
+            };
+            let round: Vec<Place<'a>> = window.iter().enumerate().filter(has_turn).map(|(_, place)| *place).collect();
+            self.places.retain(|place| round.iter().all(|other| other.node != place.node));
+            self.any_broker_has_finished |= round.iter().any(|place| matches!(place.node, Subject::Broker(_)));
+            rounds.push(round);
+        }
+        Ok(rounds)
+    }
+}
+
+impl Place<'_> {
+    fn state(self) -> &'static str {
+        if self.is_restarting { "is down, starting or catching up" } else { "comes first" }
+    }
+}
+
+fn out_of_sync(view: &ClusterView<'_>) -> BTreeSet<NodeId> {
+    let partitions = reported_topics(view).0.into_iter().flat_map(|(_, topics)| &topics.degraded);
+    partitions.flat_map(|it| it.replicas.iter().copied().filter(|id| !it.isr.contains(id))).collect()
+}
+
+/// Which brokers have a partition in common. Racks only set the order, because Kafka doesn't enforce them.
+struct Neighbours {
+    rows: HashMap<NodeId, usize>,
+    /// A square with one row and one column for each broker.
+    shares: Vec<bool>,
+}
+
+impl Neighbours {
+    fn of(view: &ClusterView<'_>, places: &[Place<'_>]) -> Known<Self> {
+        let brokers = places.iter().filter(|place| !place.restarts_alone).filter_map(|place| place.node.id());
+        let rows: HashMap<NodeId, usize> = brokers.zip(0..).collect();
+        let mut shares = vec![false; rows.len() * rows.len()];
+        if rows.len() < 2 {
+            return Ok(Self { rows, shares });
+        }
+        view.topics()?;
+        ALL_TOPICS_SHOWN.read(view, Subject::Cluster)?;
+        let (mut members, mut previous) = (Vec::new(), None);
+        for (_, topics) in reported_topics(view).0 {
+            if !topics.has_all_replicas() {
+                return unknown(ErrorKind::NotShown, "the snapshot doesn't have the replicas of all topics", None);
+            }
+            if previous.replace(topics) == Some(topics) {
+                continue;
+            }
+            for set in topics.replica_sets() {
+                members.clear();
+                members.extend(set.replicas.iter().filter_map(|id| rows.get(id).copied()));
+                for row in &members {
+                    members.iter().for_each(|column| shares[row * rows.len() + column] = true);
+                }
+            }
+        }
+        Ok(Self { rows, shares })
+    }
+
+    fn are(&self, one: Subject, other: Subject) -> bool {
+        let row = |node: Subject| self.rows.get(&node.id()?);
+        row(one).zip(row(other)).is_none_or(|(row, column)| self.shares[row * self.rows.len() + column])
+    }
+}
