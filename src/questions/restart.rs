@@ -10,9 +10,8 @@ use crate::checks::step::{Omission, Step};
 use crate::checks::stop::{MAJORITY_REMAINS, NO_SHARED_PARTITION, REPLICAS_CAN_RETURN};
 use crate::checks::zookeeper::ZOOKEEPER_NOT_REACHED;
 use crate::judge::question::{Gate, Parameter, Steps};
-use crate::signals::brokers::REPORTED_CONTROLLER;
+use crate::signals::brokers::zookeeper_controller;
 use crate::signals::subject::{Subject, list};
-use crate::signals::values::ReportedController;
 
 /// The operator knows what the restart is for, so an open gate has no actions.
 pub static GATE: Gate =
@@ -63,13 +62,8 @@ const LEADERS_NOT_BACK: Notice = Notice {
 const ACTIVE_CONTROLLER: Notice = Notice {
     id: "active-controller",
     find: |view, occasion| {
-        let is_active = |node: &&Subject| {
-            let is_broker =
-                REPORTED_CONTROLLER.read(view, **node).is_ok_and(|it| it.value == ReportedController::OneBroker);
-            let metadata = view.node(**node).ok().and_then(|node| node.metadata.result.as_ref().ok());
-            is_broker && metadata.is_some_and(|metadata| metadata.controller_ids.first().copied() == node.id())
-        };
-        let active = occasion.nodes.iter().filter(|_| view.known_brokers.len() > 1).filter(is_active);
+        let controller = zookeeper_controller(view).filter(|_| view.known_brokers.len() > 1);
+        let active = occasion.nodes.iter().filter(|node| controller.is_some() && node.id() == controller);
         active
             .map(|node| WarningText::new(Some(*node), format!("{node} is the active controller, so restart it last")))
             .collect()

@@ -248,12 +248,13 @@ pub const LISTED_BY_ALL_BROKERS: Signal<bool> =
         brokers::listed(view, broker_id(subject)?)
     });
 
-/// The broker that is the active controller. `None` once the KRaft controllers have taken over.
+/// The broker that is the active controller. `None` once the KRaft controllers have taken over, because the brokers then
+/// report a random one. A broker without the migration flag never does that, so it is asked only once.
 pub(crate) fn zookeeper_controller(view: &ClusterView<'_>) -> Option<NodeId> {
-    let (broker, reported) = view.known_brokers.iter().find_map(|id| {
-        let broker = Subject::Broker(*id);
-        Some((broker, REPORTED_CONTROLLER.read(view, broker).ok()?.value))
-    })?;
-    let metadata = view.node(broker).ok()?.metadata.result.as_ref().ok()?;
-    metadata.controller_ids.first().copied().filter(|_| reported == ReportedController::OneBroker)
+    view.known_brokers.iter().find_map(|id| {
+        let (node, _) = view.broker(*id).ok()?;
+        let is_constant = || named_controller(node).is_ok_and(|it| it.value == ReportedController::OneBroker);
+        let reported = node.metadata.result.as_ref().ok()?.controller_ids.first().copied();
+        reported.filter(|controller| *controller >= 0 && (uses_plain_zookeeper(view, *id) || is_constant()))
+    })
 }

@@ -9,7 +9,6 @@ use crate::probe::upgrade::{SEGMENT_BYTES, TIMESTAMP_AFTER_MAX, TIMESTAMP_TYPE};
 use crate::signals::brokers::BROKER_ON_ZOOKEEPER;
 use crate::signals::configuration::{configs, min_isr_change, upgrade_responses};
 use crate::signals::evidence::Evidence;
-use crate::signals::leader::Leader;
 use crate::signals::log::LeaderLog;
 use crate::signals::migration_state::MIGRATION_STATE;
 use crate::signals::quorum::is_caught_up;
@@ -17,7 +16,7 @@ use crate::signals::releases::{metadata_version, newest_level, running, target};
 use crate::signals::subject::Subject;
 use crate::signals::truth::{all, not};
 use crate::signals::turn::{Progress, Queue, all_nodes, queue, turn};
-use crate::signals::values::{Phase, ZkMigrationState};
+use crate::signals::values::ZkMigrationState;
 use crate::signals::view::ClusterView;
 use crate::signals::{
     Known, Measurement, Signal, SignalResult, api_versions_evidence, measured, read_response, response_evidence,

@@ -15,7 +15,7 @@ use kraft_check::probe::{PageTemplate, Plan};
 use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::complete::{Options, evaluate_with};
 use kraft_check::questions::migration::status::status;
-use kraft_check::questions::{self, GATES, ask, every_stage};
+use kraft_check::questions::{GATES, ask, every_stage};
 use kraft_check::report::Report;
 use kraft_check::report::exit::{BLOCKED, COMPLETE, DONE, UNKNOWN, for_report};
 use kraft_check::signals::subject::{Member, Subject};

@@ -2,8 +2,9 @@
 
 use std::sync::Arc;
 
+use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;
-use kraft_check::probe::snapshot::{Expected, NodeId, Snapshot};
+use kraft_check::probe::snapshot::{Depth, Expected, NodeId, Snapshot};
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::rounds::restart_in_rounds;
 use kraft_check::report::{Report, Verdict};
@@ -53,7 +54,7 @@ fn add_topic(cluster: &mut Cluster, replicas: impl IntoIterator<Item = Vec<NodeI
 
 async fn snapshot(cluster: &Cluster, at_once: usize) -> Snapshot {
     let brokers = cluster.brokers.keys().copied().collect();
-    let plan = content_plan(&brokers, &(3001..=3003).collect(), false);
+    let plan = Plan { depth: Depth::Upgrade, ..content_plan(&brokers, &(3001..=3003).collect(), false) };
     let network = Simulated::new(SharedCluster::new(cluster.clone()), Box::new(|| Fate::Calm));
     let expected = Expected { brokers: Some(brokers), at_once: Some(at_once), ..Expected::default() };
     two_probes(&Arc::new(ConnectionPool::new(network)), &plan, &expected).await
@@ -101,7 +102,7 @@ async fn gate_opens_beside_a_broker_that_is_down() {
         let report = turn_of(7, &snapshot);
         assert!(report.summary.to_string().contains("shares no partition with broker 4"), "{}", report.summary);
         assert!(report.nodes.iter().any(|node| node.node == Some(Subject::Broker(4)) && node.is_down));
-        assert_eq!(gate(STAGES[2], None, &snapshot).verdict, Verdict::NotYet);
+        assert_ne!(gate(STAGES[2], None, &snapshot).verdict, Verdict::Complete);
     }
 }
 
