@@ -57,12 +57,13 @@ pub(crate) struct Definition {
 }
 
 /// What every guard must state. A guard finds a state in which waiting doesn't help, and blocks every stage.
+#[derive(Clone, Copy)]
 pub(crate) struct Danger {
     pub(crate) id: &'static str,
     pub(crate) scope: Scope,
     /// The danger exists if all of these hold for one subject, in two probes.
     pub(crate) conditions: &'static [Assertion],
-    pub(crate) danger: &'static str,
+    pub(crate) message: &'static str,
     pub(crate) because: &'static str,
     pub(crate) source: &'static str,
     pub(crate) manual_steps: &'static [&'static ManualStep],
@@ -114,6 +115,7 @@ pub enum Severity {
     Critical,
 }
 
+#[expect(clippy::needless_pass_by_value, reason = "runs at compile time")]
 pub(crate) const fn check(definition: Definition) -> Check {
     Check {
         id: definition.id,
@@ -144,7 +146,7 @@ pub(crate) const fn guard(danger: Danger) -> Check {
         failure: Failure::Blocker(Severity::Critical),
         predicate: "aren't affected",
         passed: "no node is affected",
-        failed: danger.danger,
+        failed: danger.message,
         unknown: "can't complete the safety check for {node}",
         because: danger.because,
         source: danger.source,

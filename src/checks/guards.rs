@@ -23,7 +23,7 @@ pub static GUARDS: &[Check] = &[
         id: "finalized-over-zookeeper",
         scope: KnownBrokers,
         conditions: &[LAST_KNOWN_BROKER_MODE.at_most(BrokerMode::Migration), POST_MIGRATION_OBSERVED.is(true)],
-        danger: "{node} still uses ZooKeeper, but the migration is finalized, so it gets no more metadata",
+        message: "{node} still uses ZooKeeper, but the migration is finalized, so it gets no more metadata",
         because: "Kafka finalizes the migration without checking the brokers. The cluster is now split in two.",
         source: "ActivationRecordsGenerator.java; observed on 3.9.1: no broker serves topics that are created \
             afterwards",
@@ -45,7 +45,7 @@ pub static GUARDS: &[Check] = &[
             LAST_KNOWN_BROKER_MODE.is(BrokerMode::Zookeeper),
             MIGRATION_STATE.lower_bound_is(ZkMigrationState::Migration),
         ],
-        danger: "{node} doesn't have the migration flag, although Kafka has migrated the metadata",
+        message: "{node} doesn't have the migration flag, although Kafka has migrated the metadata",
         because: "The broker lost the migration flag, or the controllers are left over from an earlier attempt and \
             have outdated metadata.",
         source: "KIP-866; observed on 3.9.1: such controllers never migrate the metadata again, and newer topics are \
@@ -67,7 +67,7 @@ pub static GUARDS: &[Check] = &[
             MIGRATION_STATE.lower_bound_is(ZkMigrationState::Migration),
             BROKER_ON_ZOOKEEPER.is(true),
         ],
-        danger: "{node} doesn't have the migration flag, so its election would finalize the migration while a broker \
+        message: "{node} doesn't have the migration flag, so its election would finalize the migration while a broker \
             uses ZooKeeper",
         because: "The first elected controller without the migration flag finalizes the migration. Brokers aren't \
             checked.",
@@ -83,7 +83,7 @@ pub static GUARDS: &[Check] = &[
             LAST_KNOWN_BROKER_MODE.at_most(BrokerMode::Migration),
             MIGRATION_STATE.lower_bound_is(ZkMigrationState::None),
         ],
-        danger: "{node} uses ZooKeeper, but the controller quorum was first started without the migration flag",
+        message: "{node} uses ZooKeeper, but the controller quorum was first started without the migration flag",
         because: "These controllers reject ZooKeeper brokers, and can never migrate the metadata.",
         source: "ActivationRecordsGenerator.java; observed on 3.9.1: BROKER_ID_NOT_REGISTERED, then a fatal fault",
         manual_steps: &[STATE, STATE_RECORDS],
@@ -94,7 +94,7 @@ pub static GUARDS: &[Check] = &[
         id: "two-leaders",
         scope: Quorum,
         conditions: &[TWO_LEADERS.is(true)],
-        danger: "two controllers lead in the same epoch, so the addresses in -C belong to different quorums",
+        message: "two controllers lead in the same epoch, so the addresses in -C belong to different quorums",
         because: "A quorum has only one leader in an epoch, because a majority elects it.",
         source: "KIP-595",
         manual_steps: &[STATUS, CLUSTER_ID_OF_CONTROLLERS],
@@ -105,7 +105,7 @@ pub static GUARDS: &[Check] = &[
         id: "zookeeper-beside-kafka-4",
         scope: KnownBrokers,
         conditions: &[LAST_KNOWN_BROKER_MODE.at_most(BrokerMode::Migration), KAFKA_4_CONTROLLER.is(true)],
-        danger: "{node} still uses ZooKeeper and gets no more metadata, because a controller runs Kafka 4",
+        message: "{node} still uses ZooKeeper and gets no more metadata, because a controller runs Kafka 4",
         because: "Kafka 4 doesn't support ZooKeeper brokers. Its controllers start without a warning, and ignore them.",
         source: "KIP-896, Kafka 4.0 upgrade notes; observed on 4.0.2: no broker serves topics that are created \
             afterwards",
@@ -121,7 +121,7 @@ pub static GUARDS: &[Check] = &[
         id: "kafka-4-before-the-end",
         scope: Controllers,
         conditions: &[RUNS_KAFKA_4.is(true), UNFINISHED_MIGRATION_OBSERVED.is(true)],
-        danger: "{node} runs Kafka 4, but the migration isn't finalized",
+        message: "{node} runs Kafka 4, but the migration isn't finalized",
         because: "If a controller with Kafka 4 is elected, the migration ends at once, even if brokers still use \
             ZooKeeper.",
         source: "ActivationRecordsGenerator.java of 4.0; observed on 4.0.2",
@@ -141,7 +141,7 @@ pub(crate) const OTHER_CLUSTER: Check = guard(Danger {
     id: "other-cluster",
     scope: Quorum,
     conditions: &[CLUSTER_MATCH.is(ClusterMatch::Other)],
-    danger: "not all nodes belong to the expected cluster{examples}",
+    message: "not all nodes belong to the expected cluster{examples}",
     because: "The state of one cluster must not decide about another cluster.",
     source: "Metadata: ClusterId; KIP-919: DescribeCluster of controllers; KIP-595: one leader in an epoch",
     manual_steps: &[CLUSTER_ID_OF_BROKERS, CLUSTER_ID_OF_CONTROLLERS, CLUSTER_ID_ON_DISK],

@@ -44,7 +44,9 @@ pub(super) fn with_rounds(mut report: Report, query: &GateQuery<'_>) -> Report {
     let rounds = (turn.queue)(view).and_then(|queue| {
         let mut rounds = Line::new(view, &queue, at_once)?.into_rounds(view)?;
         let is_due = |place: &Place<'_>| queue.contains(&(place.node, Progress::NotTaken));
-        rounds.iter_mut().for_each(|round| round.retain(is_due));
+        for round in &mut rounds {
+            round.retain(is_due);
+        }
         rounds.retain(|round| !round.is_empty());
         Ok(rounds)
     });

@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use crate::kafka::releases::metadata_version::level;
 use crate::probe::snapshot::{BrokerList, Error, ErrorKind, Generation, Node, NodeId, Role};
-use crate::signals::subject::Subject;
 use crate::signals::values::{BrokerMode, ReportedController};
 use crate::signals::view::ClusterView;
 use crate::signals::{

@@ -141,6 +141,7 @@ mod output {
     mod outputs;
     mod quoted_words;
     mod schema;
+    mod secrets;
     mod status_line;
     mod verify_page;
     pub(crate) mod wait_output;

@@ -26,6 +26,7 @@ pub static UPGRADE: Gate = Gate {
 };
 
 /// The last step, which can't be undone. It is about the newest release that any node runs.
+#[expect(clippy::redundant_closure_for_method_calls, reason = "the method alone is bound to one lifetime")]
 pub static FINALIZE_UPGRADE: Gate = Gate {
     depth: Depth::Upgrade,
     ..Gate::new("gate:finalize-upgrade", Steps::One(&RAISE_FEATURES), |query| query.remaining_actions())

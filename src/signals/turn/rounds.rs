@@ -61,10 +61,10 @@ impl<'a> Line<'a> {
 
     /// Why this node must wait. The partitions are only needed if its place in the line doesn't decide.
     pub(super) fn obstacle(&self, view: &ClusterView<'_>, node: Subject) -> Known<Option<String>> {
-        let Some(position) = self.places.iter().position(|place| place.node == node) else {
+        let position = self.places.iter().take_while(|place| place.node != node).count();
+        let Some(places @ [before @ .., own]) = self.places.get(..=position) else {
             return Ok(Some(NOTHING_DUE.to_owned()));
         };
-        let (own, before) = (self.places[position], &self.places[..position]);
         let reason = match before {
             _ if own.is_restarting => format!("{node} {}", own.state()),
             [] => return Ok(None),
@@ -74,7 +74,7 @@ impl<'a> Line<'a> {
             }
             _ if position >= self.window().len() => format!("{position} other nodes come first"),
             _ => {
-                let neighbours = Neighbours::of(view, &self.places[..=position])?;
+                let neighbours = Neighbours::of(view, places)?;
                 let Some(other) = before.iter().find(|other| neighbours.are(node, other.node)) else { return Ok(None) };
                 format!("it shares partitions with {}, which {}", other.node, other.state())
             }
@@ -96,7 +96,7 @@ impl<'a> Line<'a> {
         while !self.places.is_empty() {
             let window = self.window();
             let has_turn = |(position, own): &(usize, &Place<'_>)| {
-                !window[..*position].iter().any(|other| neighbours.are(own.node, other.node))
+                !window.iter().take(*position).any(|other| neighbours.are(own.node, other.node))
             };
             let round: Vec<Place<'a>> = window.iter().enumerate().filter(has_turn).map(|(_, place)| *place).collect();
             self.places.retain(|place| round.iter().all(|other| other.node != place.node));
@@ -146,8 +146,10 @@ impl Neighbours {
             for set in topics.replica_sets() {
                 members.clear();
                 members.extend(set.replicas.iter().filter_map(|id| rows.get(id).copied()));
-                for row in &members {
-                    members.iter().for_each(|column| shares[row * rows.len() + column] = true);
+                for cell in members.iter().flat_map(|row| members.iter().map(|column| *row * rows.len() + column)) {
+                    if let Some(cell) = shares.get_mut(cell) {
+                        *cell = true;
+                    }
                 }
             }
         }
@@ -156,6 +158,7 @@ impl Neighbours {
 
     fn are(&self, one: Subject, other: Subject) -> bool {
         let row = |node: Subject| self.rows.get(&node.id()?);
-        row(one).zip(row(other)).is_none_or(|(row, column)| self.shares[row * self.rows.len() + column])
+        let cell = row(one).zip(row(other)).and_then(|(row, column)| self.shares.get(row * self.rows.len() + column));
+        cell != Some(&false)
     }
 }

@@ -2,6 +2,7 @@
 
 mod brokers;
 mod kafka;
+mod rounds;
 mod spent;
 mod tables;
 mod topics;
@@ -14,6 +15,7 @@ use spent::{Server, program};
 
 /// The config file of the simulated cluster, in the scratch directory.
 const CONFIG: &str = "kraft-check.toml";
+const FLEETS: [u16; 3] = [50, 200, 1_000];
 const TOPICS: [u32; 3] = [2_000, 10_000, 20_000];
 
 struct Places {
@@ -42,18 +44,23 @@ impl Places {
 fn main() {
     let words: Vec<String> = env::args().skip(1).collect();
     let [program, scratch, sizes] = words.as_slice() else {
-        panic!("kraft-check-figures PROGRAM SCRATCH smoke|BROKERS,BROKERS")
+        panic!("kraft-check-figures PROGRAM SCRATCH smoke|rounds|BROKERS,BROKERS")
     };
     let places = Places { program: absolute(program), scratch: absolute(scratch) };
     if sizes == "smoke" {
         println!("{}", brokers::table(&places, &[10], 1));
         println!("{}", topics::table(&[topics::measure(&places, 100, 1)]));
+        println!("{}", rounds::table(&places, &[10], 1));
         return;
+    }
+    if sizes == "rounds" {
+        return tables::write(&[("rounds", rounds::table(&places, &FLEETS, 5))]);
     }
     let sizes: Vec<u16> = sizes.split(',').map(|size| size.parse().expect("a number of brokers")).collect();
     tables::write(&[
         ("kafka", kafka::table(&places)),
         ("topics", topics::table(&TOPICS.map(|count| topics::measure(&places, count, 5)))),
+        ("rounds", rounds::table(&places, &FLEETS, 5)),
         ("users", brokers::table(&places, &sizes, 41)),
         ("machine", tables::machine()),
     ]);

@@ -1,9 +1,10 @@
 //! `nodes BROKERS FILE [TOPICS]`: simulates a cluster in which every broker runs KRaft and no controller is finalized.
-//! Writes a config file, then prints `ready`. Each topic has ten partitions with three replicas.
+//! Writes a config file, then prints `ready`. Each topic has ten partitions with a replica in each of three racks.
 
 use std::env;
 use std::fmt::Write as _;
 use std::fs;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::io::{self, Read};
 use std::sync::Arc;
 use std::thread;
@@ -12,6 +13,7 @@ use std::time::Duration;
 use kraft_check::simulator::{Partition, Rehearsal, Topic, Version, phases};
 
 const CONTROLLERS: u16 = 3;
+const RACKS: i32 = 3;
 
 fn main() -> io::Result<()> {
     let words: Vec<String> = env::args().skip(1).collect();
@@ -27,6 +29,11 @@ fn main() -> io::Result<()> {
             let topics = (0..count.parse().expect("a number of topics")).map(|number| topic(number, brokers.into()));
             rehearsal.with(|cluster| cluster.topics = Arc::new(topics.collect()));
         }
+        rehearsal.with(|cluster| {
+            for (id, broker) in &mut cluster.brokers {
+                broker.rack = Some(format!("rack-{}", (id - 1) % RACKS));
+            }
+        });
         fs::write(file, config(&rehearsal, brokers))?;
         println!("ready");
         loop {
@@ -46,9 +53,15 @@ fn end_with_standard_input() {
     });
 }
 
+/// As KRaft places replicas: it starts at a random broker of each rack, and takes the next one for each partition.
 fn topic(number: i32, brokers: i32) -> Topic {
+    let in_rack = |rack: i32, index: i32| {
+        let size = (brokers - rack + RACKS - 1) / RACKS;
+        let start = BuildHasherDefault::<DefaultHasher>::default().hash_one((number, rack)) % 1_000_000;
+        (i32::try_from(start).expect("a small number") + index) % size * RACKS + rack + 1
+    };
     let partition = |index: i32| {
-        let replicas: Vec<i32> = (0..3).map(|replica| (number + index + replica) % brokers + 1).collect();
+        let replicas: Vec<i32> = (0..RACKS).map(|replica| in_rack((number + index + replica) % RACKS, index)).collect();
         Partition { leader: Some(replicas[0]), in_sync: replicas.clone(), replicas, ..Partition::default() }
     };
     Topic {

@@ -168,7 +168,11 @@ impl World {
         let partition =
             Partition { leader: Some(replicas[0]), in_sync: replicas.clone(), replicas, ..Partition::default() };
         self.cluster.with(|cluster| {
-            Arc::make_mut(&mut cluster.topics).push(Topic { name: "late", min_in_sync: 1, partitions: vec![partition] })
+            Arc::make_mut(&mut cluster.topics).push(Topic {
+                name: "late",
+                min_in_sync: 1,
+                partitions: vec![partition],
+            });
         });
     }
 
