@@ -2,10 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use crate::checks::scope::Scope;
 use crate::judge::answer::Coverage;
 use crate::judge::check_result::evaluate_subject;
 use crate::judge::gate::answer;
-use crate::judge::question::{Arguments, GateQuery};
+use crate::judge::question::{Arguments, GateQuery, Parameter};
 use crate::probe::snapshot::{Endpoint, NodeId, Snapshot};
 use crate::questions::restart;
 use crate::report::action::Action;
@@ -41,6 +42,10 @@ pub(super) fn with_rounds(mut report: Report, query: &GateQuery<'_>) -> Report {
     else {
         return report;
     };
+    if query.gate.parameter == Parameter::Turn(Scope::Voters) {
+        // Controllers restart one at a time anyway.
+        return report;
+    }
     let rounds = (turn.queue)(view).and_then(|queue| {
         let mut rounds = Line::new(view, &queue, at_once)?.into_rounds(view)?;
         let is_due = |place: &Place<'_>| queue.contains(&(place.node, Progress::NotTaken));
@@ -53,8 +58,8 @@ pub(super) fn with_rounds(mut report: Report, query: &GateQuery<'_>) -> Report {
     match rounds.as_deref() {
         Ok([]) => {}
         Ok(rounds @ [first, ..]) => {
-            let step = query.step.text.trim_end_matches(", one at a time");
-            report.summary.clause.text = format!("you can {step}. The next round has {}", describe(first));
+            report.summary.clause.text = report.summary.clause.text.replace(", one at a time", "");
+            report.summary.append(&format!("The next round has {}", describe(first)));
             add_plan(&mut report, rounds);
             let order: Vec<Subject> = rounds.iter().flat_map(|round| nodes(round)).collect();
             report.actions.iter_mut().for_each(|action| follow_order(action, &order, at_once));

@@ -43,6 +43,8 @@ pub fn compared(mut report: Report, recorded: &Snapshot, current: &Snapshot) -> 
         access_denied: false,
         summary,
         actions: merge_remedies(lost.iter(), view),
+        interrupted: None,
+        rounds: None,
         ..report
     }
 }
