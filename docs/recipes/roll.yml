@@ -3,6 +3,8 @@
 #   ansible-playbook -i inventory.yml roll.yml -e kraft_stage=brokers-in-migration
 #   ansible-playbook -i inventory.yml roll.yml -e kraft_stage=brokers-migrated
 #
+# With -e kraft_at_once=5, up to five brokers that share no partition restart in each round. Set --forks to at least this number.
+#
 # For an everyday rolling restart, use kraft_stage=restart. The play prints the topics that each restart interrupts. To stop it
 # before such a restart, add -e kraft_without_interruption=true.
 #
@@ -10,7 +12,8 @@
 #
 #   ansible-galaxy collection install ./packaging/ansible
 #
-# kraft-check runs on the Ansible controller. List the brokers in the inventory in the order of their ids, each with its node:
+# kraft-check runs on the Ansible controller, and reads the addresses and the expected brokers from its config file: see README.md.
+# List the brokers in the inventory in the order of their ids, each with its node:
 #
 #   kafka_brokers:
 #     hosts:
@@ -20,16 +23,16 @@
 #
 # If Kafka's file isn't /etc/kafka/server.properties, or its service isn't kafka, also set kraft_properties and kraft_restart there.
 #
-# To finalize the migration, use the controllers with kraft_stage=finalized. This can't be undone. Set soak and soak-proof in the
-# config file of kraft-check first, so that the gate stays closed for a pause of some days.
+# To finalize the migration, use the controllers with kraft_stage=finalized, and without kraft_at_once. This can't be undone. Set
+# soak and soak-proof in the config file of kraft-check first, so that the gate stays closed for a soak period of some days.
 ---
 - name: Take each broker to the next stage
   hosts: kafka_brokers
-  serial: 1
+  serial: "{{ 1 if kraft_at_once | default(1) | int == 1 else '100%' }}"
   max_fail_percentage: 0
   gather_facts: false
   become: true
   vars:
-    kraft_args: [-b, b1.example:9092, -C, c1.example:9093, --expect-brokers, 1-3]
+    kraft_args: [] # such as [--cluster, production]
   roles:
     - kraft_check.migration.roll

@@ -19,6 +19,9 @@ options:
   only:
     description: Only this node, such as C(broker/7).
     type: str
+  at_once:
+    description: How many brokers may restart at the same time, if they share no partition. See RV(rounds).
+    type: int
   args:
     description: Further flags, such as C(-b b1:9092) or C(--cluster production).
     type: list
@@ -54,6 +57,14 @@ retryable:
   description: Whether the same check can succeed later.
   returned: always
   type: bool
+rounds:
+  description:
+    - The nodes that remain, grouped by round. The nodes of the first round may restart now.
+    - Empty unless a gate is open, O(at_once) is above 1 and O(only) isn't set.
+  returned: if kraft-check has run
+  type: list
+  elements: list
+  sample: [[broker/1], [broker/4, broker/7]]
 """
 
 import json
@@ -79,6 +90,7 @@ def main() -> None:
         argument_spec={
             "command": {"type": "str", "required": True},
             "only": {"type": "str"},
+            "at_once": {"type": "int"},
             "args": {"type": "list", "elements": "str", "default": []},
             "executable": {"type": "path", "default": "kraft-check"},
         },
@@ -91,12 +103,19 @@ def main() -> None:
     command = [executable, *module.params["command"].split()]
     if module.params["only"]:
         command += ["--only", module.params["only"]]
+    if module.params["at_once"] is not None:
+        command += ["--at-once", str(module.params["at_once"])]
     code, stdout, stderr = module.run_command([*command, *module.params["args"], "-o", "json"])
     try:
         report = json.loads(stdout)
     except ValueError:
         module.fail_json(msg=stderr or f"kraft-check returned no report (exit code {code})", retryable=False, verdict=None)
-    result = {"report": report, "verdict": report.get("verdict"), "retryable": bool(report.get("retryable"))}
+    result = {
+        "report": report,
+        "verdict": report.get("verdict"),
+        "retryable": bool(report.get("retryable")),
+        "rounds": report.get("rounds") or [],
+    }
     if code not in (0, 4):
         module.fail_json(msg=explain(report), **result)
     module.exit_json(changed=False, **result)

@@ -2,6 +2,10 @@
 kraft_stage: brokers-migrated
 # Only this node, such as broker/7.
 kraft_node: null
+# Nodes that are down together during an everyday restart, such as [broker/4, broker/7]. Replaces kraft_node.
+kraft_together: []
+# How many brokers may restart at the same time. Replaces at-once in the config file of kraft-check.
+kraft_at_once: 1
 # How kraft-check reaches the cluster.
 kraft_args: []
 # Where kraft-check is installed.

@@ -2,7 +2,8 @@
 - name: Ask whether the next steps may be taken
   kraft_check.migration.kraft_check:
     command: gate {{ kraft_stage }}
-    only: "{{ kraft_node or omit }}"
+    only: "{{ kraft_together | join(',') or kraft_node or omit }}"
+    at_once: "{{ kraft_at_once }}"
     args: >-
       {{ kraft_args + (['--without-interruption'] if kraft_without_interruption | bool else [])
          + (['--snapshot', kraft_snapshot] if kraft_snapshot else []) }}

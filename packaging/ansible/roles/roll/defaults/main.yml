@@ -3,7 +3,13 @@
 kraft_stage: brokers-migrated
 # The node of this host, such as broker/7. Required.
 kraft_node: null
+# How many brokers may restart at the same time, if they share no partition. With 1, the play needs serial: 1. With more, it
+# needs all hosts in one batch, and the default strategy (linear).
+kraft_at_once: 1
 kraft_args: []
+kraft_retries: 60
+kraft_delay: 15
+kraft_without_interruption: false
 kraft_check_host: localhost
 kraft_check_executable: kraft-check
 # The properties file of Kafka.

@@ -1,6 +1,6 @@
 galaxy_info:
   author: kraft-check contributors
-  description: Takes one broker or controller to the next stage of the migration. The play needs serial 1.
+  description: Takes brokers or controllers to the next stage of the migration, one at a time or round by round.
   license: Apache-2.0
   min_ansible_version: "2.15"
 dependencies: []

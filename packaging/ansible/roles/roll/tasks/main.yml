@@ -3,6 +3,14 @@
     that: [kraft_node is not none, ansible_play_batch | length == 1]
     fail_msg: Set kraft_node for each host, and serial to 1 for the play.
     quiet: true
+  when: kraft_at_once | int == 1
+
+- name: Require all hosts in one batch
+  ansible.builtin.assert:
+    that: [kraft_node is not none, ansible_play_batch | length == ansible_play_hosts_all | length]
+    fail_msg: Set kraft_node for each host. With kraft_at_once above 1, remove serial from the play.
+    quiet: true
+  when: kraft_at_once | int != 1
 
 # Kafka's data directory has the id, too, even if Kafka generated it.
 - name: Read the id of this host's node
@@ -24,84 +32,18 @@
       Correct kraft_node or kraft_properties of this host.
     quiet: true
 
-# The restart command can return before the node has stopped, so an everyday restart is compared with a snapshot.
-- name: Create a file for the state before the restart
-  ansible.builtin.tempfile:
-    prefix: kraft-check-
-  register: kraft_before
-  delegate_to: "{{ kraft_check_host }}"
-  become: false
-  changed_when: false
-  when: kraft_stage == 'restart'
+- name: Restart this node
+  ansible.builtin.include_tasks: node.yml
+  when: kraft_at_once | int == 1
 
-- name: Wait for the turn of this node
-  ansible.builtin.include_role:
-    name: kraft_check.migration.gate
-  vars:
-    kraft_snapshot: "{{ kraft_before.path | default(none) }}"
-
-- name: Take the node to the next stage
-  when: kraft_gate.verdict == 'open'
-  vars:
-    kraft_config: >-
-      {{ (kraft_gate.report.next_actions | map(attribute='config') | select | list + [{'set': {}, 'rename': {}, 'remove': []}]) | first }}
+- name: Restart the nodes round by round
+  when: kraft_at_once | int != 1
   block:
-    - name: Require a value for each property
-      ansible.builtin.assert:
-        that: kraft_config.set.values() | select('none') | list | length == 0
-        fail_msg: "kraft-check doesn't know all values, so change the file by hand: {{ kraft_config.set }}"
-        quiet: true
+    - name: Mark this node as pending
+      ansible.builtin.set_fact:
+        kraft_progress: {id: "{{ kraft_node.split('/') | last }}", pending: true}
+        kraft_rounds_left: 1
+        kraft_idle_rounds: 0
 
-    - name: Rename properties
-      ansible.builtin.replace:
-        path: "{{ kraft_properties }}"
-        regexp: '^[ \t]*{{ item.key | regex_escape }}[ \t]*[=:]'
-        replace: "{{ item.value }}="
-      loop: "{{ kraft_config.rename | dict2items }}"
-
-    - name: Remove properties
-      ansible.builtin.lineinfile:
-        path: "{{ kraft_properties }}"
-        regexp: '^\s*{{ item | regex_escape }}\s*[=:]'
-        state: absent
-      loop: "{{ kraft_config.remove }}"
-
-    - name: Set properties
-      ansible.builtin.lineinfile:
-        path: "{{ kraft_properties }}"
-        regexp: '^\s*{{ item.key | regex_escape }}\s*[=:]'
-        line: "{{ item.key }}={{ item.value }}"
-      loop: "{{ kraft_config.set | dict2items }}"
-
-    - name: Restart Kafka
-      ansible.builtin.command: "{{ kraft_restart }}"
-      changed_when: true
-
-    - name: Wait until the node has taken the step
-      kraft_check.migration.kraft_check:
-        command: wait {{ kraft_stage }}
-        only: "{{ kraft_node }}"
-        args: "{{ kraft_args + ['--timeout', kraft_timeout] }}"
-        executable: "{{ kraft_check_executable }}"
-      delegate_to: "{{ kraft_check_host }}"
-      become: false
-      when: not ansible_check_mode and kraft_stage != 'restart'
-
-    - name: Wait until the node has restarted, and the cluster is healthy
-      kraft_check.migration.kraft_check:
-        command: wait health
-        only: "{{ kraft_node }}"
-        args: "{{ kraft_args + ['--timeout', kraft_timeout, '--stable-for', kraft_stable_for, '--restarted-since', kraft_before.path] }}"
-        executable: "{{ kraft_check_executable }}"
-      delegate_to: "{{ kraft_check_host }}"
-      become: false
-      when: not ansible_check_mode and kraft_stage == 'restart'
-
-- name: Delete the state before the restart
-  ansible.builtin.file:
-    path: "{{ kraft_before.path }}"
-    state: absent
-  delegate_to: "{{ kraft_check_host }}"
-  become: false
-  changed_when: false
-  when: kraft_before.path is defined
+    - name: Start the rounds
+      ansible.builtin.include_tasks: rounds.yml
