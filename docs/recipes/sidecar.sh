@@ -1,8 +1,8 @@
 #!/bin/sh
-# Takes one node through the migration. Run it every minute on every host: README.md has the lines for cron. Only one node
-# restarts at a time, because each asks the cluster first. Every run prints why it stopped. Needs flock and jq.
+# Takes one node through the migration. Run it every minute on every host: README.md has the lines for cron. Each node
+# restarts in its turn, because it asks the cluster first. Every run prints why it stopped. Needs flock and jq.
 #
-#   sidecar.sh broker/1 /etc/kafka/server.properties 'service kafka' -b b1:9092 -C c1:9093 --expect-brokers 1-3
+#   sidecar.sh broker/1 /etc/kafka/server.properties 'service kafka' --cluster production
 set -eu
 node=$1 service=$3 folder=$(dirname "$2") file=$(realpath "$2")
 shift 3
@@ -27,7 +27,13 @@ if ! $service status >/dev/null 2>&1 9>&-; then
     touch "$file.started"
     echo "$node: Starting Kafka, because it is down."
     $service start 9>&-
+elif [ -e "$file.done" ]; then
+    rm -f "$file.started"
 fi
+
+# Further probes would load the cluster during the soak period, and the next step would undo a rollback.
+finished="Done. To take this node through the migration again, delete $file.done."
+[ ! -e "$file.done" ] || stop 0 "$finished"
 
 # A wrong password in every minute would lock the account.
 [ ! -e "$file.rejected" ] || stop 77 "The login was rejected. Correct it, and delete $file.rejected."
@@ -76,3 +82,5 @@ for stage in $stages; do
     answer="Restarted for $stage."
 done
 echo "$node: $answer"
+touch "$file.done"
+stop 0 "$finished"
