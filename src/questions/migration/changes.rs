@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 
 use crate::checks::config_changes::{
-    ACL_AUTHORIZER, AUTHORIZER, CONTROL_PLANE_LISTENER, CONTROLLER_LISTENER, CONTROLLER_LISTENERS, ENCODER_SECRET,
-    EXIT_WITH_OTHER_SECRET, MIGRATION_FLAG, PROTOCOL_MAP, STANDARD_AUTHORIZER, ZOOKEEPER, cluster_id_option,
-    is_listener, own_configs, own_value, replace_unknown_authorizer, with_entry, zookeeper_properties,
+    ACL_AUTHORIZER, AUTHORIZER, BOOTSTRAP_SERVERS, CONTROL_PLANE_LISTENER, CONTROLLER_LISTENER, CONTROLLER_LISTENERS,
+    ENCODER_SECRET, EXIT_WITH_OTHER_SECRET, MIGRATION_FLAG, PROTOCOL_MAP, STANDARD_AUTHORIZER, ZOOKEEPER,
+    cluster_id_option, is_listener, own_configs, own_value, replace_unknown_authorizer, with_entry,
+    zookeeper_properties,
 };
 use crate::checks::remedy::ConfigChange;
 use crate::kafka::endpoint::is_local;
@@ -106,6 +107,20 @@ pub fn format_command(view: &ClusterView<'_>) -> String {
     let is_release = |release: &&str| release.bytes().all(|it| it.is_ascii_digit() || it == b'.');
     let release = release.filter(is_release).unwrap_or("<release of the brokers>");
     format!("kafka-storage.sh format {} -c NEW_FILE --release-version {release}", cluster_id_option(view))
+}
+
+/// What differs for a dynamic quorum (KIP-853), which needs Kafka 3.9. `controllers` are those with a known address.
+pub(crate) fn dynamic_quorum_option(view: &ClusterView<'_>, controllers: &[(NodeId, &Endpoint)]) -> Option<String> {
+    let version = broker_configs(view).ok()?.value("inter.broker.protocol.version")?;
+    if version.split(['.', '-']).take(2).ne(["3", "9"]) {
+        return None;
+    }
+    let servers = controllers.iter().map(|(_, endpoint)| endpoint.to_string()).collect::<Vec<_>>().join(",");
+    let servers = if servers.is_empty() { "<host>:9093,..." } else { &servers };
+    Some(format!(
+        "For a dynamic quorum instead, replace {VOTERS} with {BOOTSTRAP_SERVERS}={servers} in the file. Then add \
+         --standalone to the format command of one controller only, and --no-initial-controllers for all others."
+    ))
 }
 
 /// For a broker in migration mode that moves to KRaft.

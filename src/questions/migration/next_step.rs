@@ -7,7 +7,7 @@ use crate::judge::evaluator::Evaluator;
 use crate::judge::outages::Outage;
 use crate::judge::stage_order::{EARLIER_STAGE_FIRST, advise_in_order};
 use crate::probe::snapshot::{Endpoint, NodeId, NodeKind};
-use crate::questions::migration::changes::{format_command, new_controller};
+use crate::questions::migration::changes::{dynamic_quorum_option, format_command, new_controller};
 use crate::report::action::Action;
 use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;
@@ -41,13 +41,15 @@ pub(crate) fn provision(view: &ClusterView<'_>) -> Vec<Action> {
     let mut controllers: Vec<(NodeId, &Endpoint)> =
         configured.filter_map(|node| Some((node.configured_id?, &node.endpoint))).collect();
     controllers.sort_by(Ord::cmp);
+    let option = dynamic_quorum_option(view, &controllers).map(|option| format!(" {option}")).unwrap_or_default();
     let action = |own: Option<(NodeId, &Endpoint)>| {
         let controller = own.map_or_else(|| "each controller".to_owned(), |(id, _)| format!("controller {id}"));
         let config = new_controller(view, own, &controllers);
         let note = config.note.iter().fold(String::new(), |text, note| format!("{text} {note}"));
         let format = format_command(view);
-        let text =
-            format!("Create this properties file for {controller}.{note} Then run {format}, and start the controller.");
+        let text = format!(
+            "Create this properties file for {controller}.{note} Then run {format}, and start the controller.{option}"
+        );
         let nodes = own.map(|(id, _)| Subject::Controller(id)).into_iter().collect();
         Action { nodes, text, config: Some(config), ..Action::advise(&PROVISION_CONTROLLERS) }
     };
