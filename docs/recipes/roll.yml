@@ -33,6 +33,6 @@
   gather_facts: false
   become: true
   vars:
-    kraft_args: [] # such as [--cluster, production]
+    kraft_args: [--cluster, production]
   roles:
     - kraft_check.migration.roll
