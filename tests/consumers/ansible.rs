@@ -1,11 +1,12 @@
 //! Runs `docs/recipes/ansible.yml` with real Ansible and checks when the task after the gate runs.
 //! `unsafe.yml` is a counterexample: it runs the task as soon as the retries are used up.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 use support::programs::{ansible, example, on_path, python};
 use support::project;
 
@@ -106,6 +107,48 @@ fn collection_example_reports_that_kraft_check_is_missing() {
     let ran = play_example("packaging/ansible/README.md", &Recorded::absent());
     assert!(ran.code != 0 && ran.stdout.contains("Failed to find required executable"), "{ran:?}");
     assert!(ran.stdout.contains(r#""retryable": false"#), "the module always returns it: {ran:?}");
+}
+
+/// Runs `roll.yml` on five hosts with `rounds.py`. Returns whether it succeeded, and the events of each round.
+fn roll(stage: &str, args: &[&str]) -> (bool, Vec<String>) {
+    let (folder, script) = (Recorded::absent(), project("tests/consumers/rounds.py"));
+    let host = |id: i32| {
+        let file = folder.file(&format!("{id}.properties"));
+        fs::write(&file, format!("broker.id={id}\n")).expect("a file");
+        let restart = format!("{} restart broker/{id}", script.display());
+        let variables =
+            json!({ "kraft_node": format!("broker/{id}"), "kraft_properties": file, "kraft_restart": restart });
+        (format!("b{id}"), variables)
+    };
+    let hosts: serde_json::Map<_, _> = (1..=5).map(host).collect();
+    let inventory = folder.file("inventory.json");
+    fs::write(&inventory, json!({ "kafka_brokers": { "hosts": hosts } }).to_string()).expect("a file");
+    let variables = json!({
+        "kraft_stage": stage,
+        "kraft_at_once": "2",
+        "kraft_args": args,
+        "kraft_check_executable": script,
+        "ansible_become": false,
+        "ansible_connection": "local",
+        "ansible_python_interpreter": ansible("python"),
+    });
+    let more = ["-i", inventory.to_str().expect("a plain path"), "-e", &variables.to_string()];
+    let ran = play("docs/recipes/roll.yml", &folder, &more);
+    println!("{}{}", ran.stdout, ran.stderr);
+    let events = fs::read_to_string(folder.file("events")).unwrap_or_default().replace("broker/", "");
+    let rounds = events.split("plan\n").skip(1).map(|round| round.lines().collect::<BTreeSet<_>>());
+    (ran.code == 0, rounds.map(|events| Vec::from_iter(events).join(", ")).collect())
+}
+
+#[test]
+#[ignore = "takes a minute, so only the release tier runs it"]
+fn role_follows_a_changed_plan_and_stops_at_the_first_failure() {
+    let (succeeded, rounds) = roll("brokers-migrated", &[]);
+    assert_eq!(rounds, ["restart 1", "restart 3", "restart 2", "restart 4, restart 5"]);
+    assert!(succeeded);
+    let (succeeded, rounds) = roll("restart", &["--dead=broker/3"]);
+    assert_eq!(rounds, ["restart 1, together 1", "restart 2, restart 3, together 2,3"]);
+    assert!(!succeeded);
 }
 
 /// `ansible-test` downloads pip for these tests. The first one is the most important, so it runs without `ansible-test`.

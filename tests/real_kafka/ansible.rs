@@ -1,7 +1,7 @@
 //! `docs/recipes/roll.yml` with real Ansible, on a real cluster.
 
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::{Child, Command, Stdio};
 use std::thread::sleep;
 use std::time::Duration;
 use std::{env, fs};
@@ -24,9 +24,7 @@ fn playbook_migrates_to_kraft_and_stops_if_a_broker_stays_down() {
     cluster.provision_controllers();
     let nodes = nodes(&cluster);
     prepare(&nodes);
-    let collections = cluster.folder().join("ansible_collections/kraft_check");
-    fs::create_dir_all(&collections).expect("a folder");
-    std::os::unix::fs::symlink(project("packaging/ansible"), collections.join("migration")).expect("a link");
+    install_collection(&cluster);
     let (brokers, controllers) = nodes.split_at(2);
     let owners_before = owners(&nodes);
 
@@ -57,7 +55,7 @@ fn playbook_migrates_to_kraft_and_stops_if_a_broker_stays_down() {
         "solo needs broker 2"
     );
     assert_eq!(play(&mut cluster, brokers, "restart", None), (true, vec![1, 2]));
-    let log = fs::read_to_string(cluster.folder().join("ansible.log")).expect("the output of the play");
+    let log = output(&cluster);
     assert!(log.contains("While broker 2 is down, clients can't read or write solo"), "{log}");
 }
 
@@ -73,32 +71,12 @@ fn play_with(
     dead: Option<i32>,
     without_interruption: bool,
 ) -> (bool, Vec<i32>) {
-    let inventory = cluster.folder().join("inventory.json");
-    fs::write(&inventory, hosts(nodes)).expect("the inventory");
-    let timeout = if dead.is_some() { "15s" } else { "2m" };
     let variables = serde_json::json!({
         "kraft_stage": stage,
-        "kraft_args": without(&whole(cluster), "--metrics"),
-        "kraft_check_executable": env!("CARGO_BIN_EXE_kraft-check"),
-        "kraft_delay": 1,
-        "kraft_stable_for": "1s",
         "kraft_without_interruption": without_interruption,
-        "kraft_timeout": timeout,
-        "ansible_become": false,
-        "ansible_python_interpreter": ansible("python"),
+        "kraft_timeout": if dead.is_some() { "15s" } else { "2m" },
     });
-    let log = cluster.folder().join("ansible.log");
-    let mut playbook = Command::new(ansible("ansible-playbook"))
-        .arg("-i")
-        .arg(&inventory)
-        .arg(project("docs/recipes/roll.yml"))
-        .args(["-e", &variables.to_string()])
-        .env("ANSIBLE_COLLECTIONS_PATH", cluster.folder())
-        .env("LC_ALL", "C.UTF-8")
-        .stdout(fs::File::create(&log).expect("a log"))
-        .stderr(Stdio::inherit())
-        .spawn()
-        .expect("ansible-playbook starts");
+    let mut playbook = start_playbook(cluster, nodes, &variables);
     let mut restarted = Vec::new();
     let status = loop {
         if let Some(status) = playbook.try_wait().expect("a child can be waited for") {
@@ -115,8 +93,43 @@ fn play_with(
         }
         sleep(POLL);
     };
-    println!("{}", fs::read_to_string(log).unwrap_or_default());
+    println!("{}", output(cluster));
     (status.success(), restarted)
+}
+
+pub(crate) fn install_collection(cluster: &Cluster) {
+    let collections = cluster.folder().join("ansible_collections/kraft_check");
+    fs::create_dir_all(&collections).expect("a folder");
+    std::os::unix::fs::symlink(project("packaging/ansible"), collections.join("migration")).expect("a link");
+}
+
+pub(crate) fn start_playbook(cluster: &Cluster, nodes: &[(i32, PathBuf)], variables: &serde_json::Value) -> Child {
+    let inventory = cluster.folder().join("inventory.json");
+    fs::write(&inventory, hosts(nodes)).expect("the inventory");
+    let defaults = serde_json::json!({
+        "kraft_args": without(&whole(cluster), "--metrics"),
+        "kraft_check_executable": env!("CARGO_BIN_EXE_kraft-check"),
+        "kraft_delay": 1,
+        "kraft_stable_for": "1s",
+        "ansible_become": false,
+        "ansible_python_interpreter": ansible("python"),
+    });
+    Command::new(ansible("ansible-playbook"))
+        .arg("-i")
+        .arg(&inventory)
+        .arg(project("docs/recipes/roll.yml"))
+        .args(["-e", &defaults.to_string(), "-e", &variables.to_string()])
+        .env("ANSIBLE_COLLECTIONS_PATH", cluster.folder())
+        .env("LC_ALL", "C.UTF-8")
+        .stdout(fs::File::create(cluster.folder().join("ansible.log")).expect("a log"))
+        .stderr(Stdio::inherit())
+        .spawn()
+        .expect("ansible-playbook starts")
+}
+
+/// The output of the last play.
+pub(crate) fn output(cluster: &Cluster) -> String {
+    fs::read_to_string(cluster.folder().join("ansible.log")).unwrap_or_default()
 }
 
 fn hosts(nodes: &[(i32, PathBuf)]) -> String {

@@ -3,6 +3,7 @@
 #![forbid(unsafe_code)]
 
 mod ansible;
+mod at_once;
 mod authentication;
 mod back;
 mod by_actions;
@@ -25,6 +26,7 @@ mod lost_disks;
 mod lost_metadata;
 mod membership;
 mod misconfigured;
+mod new_brokers;
 mod node_identity;
 mod quorum_health;
 mod record;
@@ -58,6 +60,7 @@ mod harness {
     pub(crate) mod settings;
     pub(crate) mod tools;
     pub(crate) mod waiter;
+    pub(crate) mod writer;
     pub(crate) mod zookeeper;
 }
 

@@ -78,7 +78,7 @@ fn sidecars_finish_the_migration_on_every_node() {
     });
     let reasons = reasons.into_inner().expect("no panic");
     println!("{reasons:#?}");
-    for part in ["HOLD exists", "isn't the file of this node", "Kafka doesn't start", "is down", "create "] {
+    for part in ["HOLD exists", "isn't the file of this node", "Kafka doesn't start", "is down", "create ", "Done. "] {
         assert!(reasons.iter().any(|reason| reason.contains(part)), "no run has printed: {part}");
     }
     assert_eq!(owners(&nodes), owners_before, "the properties files have another owner, mode or place");
@@ -86,7 +86,7 @@ fn sidecars_finish_the_migration_on_every_node() {
 }
 
 /// A panic must end the threads, too.
-struct EndOnDrop<'a>(&'a AtomicBool);
+pub(crate) struct EndOnDrop<'a>(pub(crate) &'a AtomicBool);
 
 impl Drop for EndOnDrop<'_> {
     fn drop(&mut self) {
@@ -130,7 +130,7 @@ pub(crate) fn nodes(cluster: &Cluster) -> Vec<(i32, PathBuf)> {
     brokers.chain(cluster.controller_ids().map(|id| folder("controller", id))).collect()
 }
 
-fn sidecar(id: i32, folder: &Path, flags: &[String]) -> Output {
+pub(crate) fn sidecar(id: i32, folder: &Path, flags: &[String]) -> Output {
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/recipes/sidecar.sh");
     let own = Path::new(env!("CARGO_BIN_EXE_kraft-check")).parent().expect("a folder").display();
     let kind = if id < 3001 { "broker" } else { "controller" };

@@ -17,19 +17,20 @@ use kafka_protocol::messages::create_topics_request::{
 use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
 use kafka_protocol::messages::describe_quorum_request::{PartitionData, TopicData};
 pub(crate) use kafka_protocol::messages::describe_quorum_response::PartitionData as Quorum;
+use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use kafka_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use kafka_protocol::messages::metadata_response::MetadataResponsePartition;
 use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use kafka_protocol::messages::{
     AddRaftVoterRequest, ApiVersionsRequest, ApiVersionsResponse, BrokerId, CreateAclsRequest, CreateTopicsRequest,
-    DeleteTopicsRequest, DescribeClusterRequest, DescribeConfigsRequest, DescribeQuorumRequest, ListOffsetsRequest,
-    MetadataRequest, MetadataResponse, ProduceRequest, RemoveRaftVoterRequest, RequestHeader, ResponseHeader,
-    TopicName,
+    DeleteTopicsRequest, DescribeClusterRequest, DescribeConfigsRequest, DescribeQuorumRequest, FetchRequest,
+    ListOffsetsRequest, MetadataRequest, MetadataResponse, ProduceRequest, RemoveRaftVoterRequest, RequestHeader,
+    ResponseHeader, TopicName,
 };
 use kafka_protocol::protocol::{Decodable, Encodable, HeaderVersion, Request, StrBytes};
 use kafka_protocol::records::{
-    Compression, NO_PRODUCER_EPOCH, NO_PRODUCER_ID, NO_SEQUENCE, Record, RecordBatchEncoder, RecordEncodeOptions,
-    TimestampType,
+    Compression, NO_PRODUCER_EPOCH, NO_PRODUCER_ID, NO_SEQUENCE, Record, RecordBatchDecoder, RecordBatchEncoder,
+    RecordEncodeOptions, TimestampType,
 };
 
 /// A topic with the replicas of each partition, and its own `min.insync.replicas`.
@@ -197,6 +198,10 @@ pub(crate) fn high_watermark(leader: SocketAddr, topic: &str) -> io::Result<i64>
 
 /// Writes a record with `acks=all`. Returns the error code.
 pub(crate) fn produce(leader: SocketAddr, topic: &str, partition: i32) -> io::Result<i16> {
+    produce_value(leader, topic, partition, Bytes::from_static(b"record"))
+}
+
+pub(crate) fn produce_value(leader: SocketAddr, topic: &str, partition: i32, value: Bytes) -> io::Result<i16> {
     let record = Record {
         transactional: false,
         control: false,
@@ -209,7 +214,7 @@ pub(crate) fn produce(leader: SocketAddr, topic: &str, partition: i32) -> io::Re
         sequence: NO_SEQUENCE,
         timestamp: 0,
         key: None,
-        value: Some(Bytes::from_static(b"record")),
+        value: Some(value),
         headers: [].into_iter().collect(),
     };
     let mut records = BytesMut::new();
@@ -223,6 +228,20 @@ pub(crate) fn produce(leader: SocketAddr, topic: &str, partition: i32) -> io::Re
     let answer = ask(leader, 8, &question)?;
     let partition = answer.responses.into_iter().flat_map(|topic| topic.partition_responses).next();
     partition.map(|partition| partition.error_code).ok_or_else(|| io::Error::other("no partition in the response"))
+}
+
+/// The values of all committed records of a partition that is smaller than 16 MB.
+pub(crate) fn values(leader: SocketAddr, topic: &str, partition: i32) -> io::Result<Vec<Bytes>> {
+    let partition = FetchPartition::default().with_partition(partition).with_partition_max_bytes(16 << 20);
+    let topic = FetchTopic::default()
+        .with_topic(TopicName(StrBytes::from_string(topic.to_owned())))
+        .with_partitions(vec![partition]);
+    let answer = ask(leader, 11, &FetchRequest::default().with_topics(vec![topic]))?;
+    let partition = answer.responses.into_iter().flat_map(|topic| topic.partitions).next();
+    let partition = partition.filter(|it| it.error_code == 0).ok_or_else(|| io::Error::other("Fetch failed"))?;
+    let batches =
+        RecordBatchDecoder::decode_all(&mut partition.records.unwrap_or_default()).map_err(io::Error::other)?;
+    Ok(batches.into_iter().flat_map(|batch| batch.records).filter_map(|record| record.value).collect())
 }
 
 /// The broker must be the active controller.

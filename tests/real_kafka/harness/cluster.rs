@@ -32,6 +32,8 @@ pub(crate) struct Shape {
     pub(crate) brokers: i32,
     pub(crate) controllers: i32,
     pub(crate) topics: bool,
+    /// Values of `broker.rack`, assigned to the brokers in turn.
+    pub(crate) racks: &'static [&'static str],
     /// The other controllers have the following ids.
     pub(crate) first_controller: i32,
     pub(crate) voters: Voters,
@@ -58,6 +60,7 @@ pub(crate) const SMALLEST: Shape = Shape {
     brokers: 1,
     controllers: 1,
     topics: false,
+    racks: &[],
     first_controller: 3001,
     voters: Voters::Fixed,
     pages: Flavour::USUAL,
@@ -91,7 +94,13 @@ pub(crate) struct Cluster {
 impl Cluster {
     /// Starts ZooKeeper and the brokers. The controllers aren't started yet.
     pub(crate) fn start(kafka: &Distribution, shape: Shape) -> Self {
-        let mut cluster = Self::laid_out(kafka, shape);
+        Self::start_with_spares(kafka, shape, 0)
+    }
+
+    /// Also reserves ports for brokers that `add_broker` starts later.
+    pub(crate) fn start_with_spares(kafka: &Distribution, shape: Shape, spares: i32) -> Self {
+        let mut cluster = Self::laid_out(kafka, Shape { brokers: shape.brokers + spares, ..shape });
+        cluster.shape = shape;
         cluster.launch(ZOOKEEPER);
         cluster.await_zookeeper();
         if shape.secured {
@@ -172,6 +181,21 @@ impl Cluster {
         }
         self.format_and_launch(self.controller_ids(), &self.cluster_id());
         self.await_quorum_begun();
+    }
+
+    /// Starts a spare broker with an empty disk. Only a KRaft broker is formatted.
+    pub(crate) fn add_broker(&mut self, mode: BrokerMode) -> i32 {
+        let cluster_id = self.cluster_id();
+        self.shape.brokers += 1;
+        let id = self.shape.brokers;
+        self.set_role(id, Role::Broker(mode));
+        if mode.is_on_zookeeper() {
+            self.launch(id);
+        } else {
+            self.format_and_launch(std::iter::once(id), &cluster_id);
+        }
+        self.await_brokers();
+        id
     }
 
     pub(crate) fn add_voter(&mut self, id: i32) {

@@ -65,6 +65,8 @@ pub(crate) struct Neighbours {
     pub(crate) zookeeper_access: Access,
     /// The line with `controller.quorum.voters` or `controller.quorum.bootstrap.servers`.
     pub(crate) quorum: String,
+    /// See [`crate::harness::cluster::Shape`].
+    pub(crate) racks: &'static [&'static str],
     pub(crate) replication_factor: i32,
     pub(crate) protocol_version: String,
     pub(crate) authorizer: bool,

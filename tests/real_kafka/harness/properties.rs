@@ -50,7 +50,8 @@ fn broker(node: &Node, mode: BrokerMode, neighbours: &Neighbours) -> String {
          group.initial.rebalance.delay.ms=0\n\
          controlled.shutdown.retry.backoff.ms=500\n",
         replicas = neighbours.replication_factor,
-    ) + &broker_listeners(node, mode, neighbours);
+    ) + &broker_listeners(node, mode, neighbours)
+        + &rack(node, neighbours);
     let on_zookeeper =
         format!("broker.id={}\ninter.broker.protocol.version={}\n", node.id, neighbours.protocol_version)
             + &zookeeper(neighbours)
@@ -66,6 +67,11 @@ fn broker(node: &Node, mode: BrokerMode, neighbours: &Neighbours) -> String {
         }
         BrokerMode::Kraft => common + &on_kraft + &quorum(neighbours) + &authorizer(neighbours, STANDARD_AUTHORIZER),
     }
+}
+
+fn rack(node: &Node, neighbours: &Neighbours) -> String {
+    let index = usize::try_from(node.id - 1).expect("a positive id");
+    neighbours.racks.iter().cycle().nth(index).map(|rack| format!("broker.rack={rack}\n")).unwrap_or_default()
 }
 
 fn broker_listeners(node: &Node, mode: BrokerMode, neighbours: &Neighbours) -> String {

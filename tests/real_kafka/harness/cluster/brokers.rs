@@ -117,18 +117,22 @@ impl Cluster {
     ///
     /// A broker closes its connection to the old controller and loses the response to a pending ISR change. Kafka 3.9
     /// then sends no further ISR change until the broker restarts.
-    pub(super) fn free_stuck_leaders(&mut self) {
+    /// Returns whether a leader was restarted.
+    pub(crate) fn free_stuck_leaders(&mut self) -> bool {
+        let mut has_restarted = false;
         for _each_may_be_stuck in self.broker_ids() {
             self.wait_for("all running brokers listed", Self::brokers_listed);
             let in_sync = self.attempt(PATIENCE_WITH_LEADERS, "in sync", Self::brokers_in_sync);
             let Some(stuck) = in_sync.err().and_then(|_| self.stuck_leader()) else {
-                return;
+                break;
             };
             println!("broker {stuck} is restarted: it takes no replica back into an ISR");
             self.stop(stuck);
             self.await_deregistration(stuck);
             self.launch(stuck);
+            has_restarted = true;
         }
+        has_restarted
     }
 
     fn stuck_leader(&self) -> Option<i32> {

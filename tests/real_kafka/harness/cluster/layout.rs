@@ -75,6 +75,7 @@ impl Cluster {
                 },
                 zookeeper_access: shape.zookeeper,
                 quorum,
+                racks: shape.racks,
                 replication_factor: shape.brokers.min(3),
                 protocol_version: kafka.minor().to_owned(),
                 authorizer: shape.authorizer,
