@@ -5,10 +5,11 @@ use std::sync::Arc;
 
 use crate::kafka::connection::{ByteStream, Connection};
 use crate::kafka::protocol::DEGRADED_MAX;
+use crate::probe::collector::store_updates;
 use crate::probe::network::Network;
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::{EligibleLeaders, Error, ErrorKind, Node, NodeId, Partition, Role};
-use crate::probe::{Nodes, Stopwatch, store_updates};
+use crate::probe::{Nodes, Stopwatch};
 
 /// With the longest names, the response stays below its limit.
 const TOPICS_PER_REQUEST: usize = 500;
@@ -55,15 +56,9 @@ async fn read_eligible_leaders<N: Network>(context: &ProbeContext<N>, broker: &m
         return;
     }
     let stopwatch = Stopwatch::start();
-    let result = match context.connection(broker).await {
-        Ok(mut pooled) => {
-            let result = eligible_leaders(&mut pooled.connection, &Vec::from_iter(topics)).await;
-            context.release(broker, pooled);
-            result
-        }
-        Err(error) => Err(error),
-    };
-    broker.eligible_leaders = stopwatch.finish(0, result);
+    let topics = Vec::from_iter(topics);
+    let result = context.with_connection(broker, async |connection| eligible_leaders(connection, &topics).await).await;
+    broker.eligible_leaders = stopwatch.finish(0, result.flatten());
 }
 
 async fn eligible_leaders<S: ByteStream>(
@@ -96,13 +91,7 @@ async fn read_log_ends<N: Network>(
     partitions: Vec<(Arc<str>, i32)>,
 ) -> Node {
     let stopwatch = Stopwatch::start();
-    broker.log_ends = match context.connection(&broker).await {
-        Ok(mut pooled) => {
-            let response = pooled.connection.log_ends(&partitions).await;
-            context.release(&broker, pooled);
-            response
-        }
-        Err(error) => stopwatch.error(error),
-    };
+    let response = context.with_connection(&broker, async |connection| connection.log_ends(&partitions).await).await;
+    broker.log_ends = response.unwrap_or_else(|error| stopwatch.error(error));
     broker
 }
