@@ -6,7 +6,7 @@ pub(crate) mod log;
 use std::collections::BTreeSet;
 use std::io::{self, Read, Write};
 use std::net::{SocketAddr, TcpStream};
-use std::time::Duration;
+use std::time::{Duration, UNIX_EPOCH};
 
 use bytes::{Bytes, BytesMut};
 use kafka_protocol::messages::add_raft_voter_request::Listener;
@@ -212,7 +212,8 @@ pub(crate) fn produce_value(leader: SocketAddr, topic: &str, partition: i32, val
         timestamp_type: TimestampType::Creation,
         offset: 0,
         sequence: NO_SEQUENCE,
-        timestamp: 0,
+        // Retention would delete a record from 1970.
+        timestamp: UNIX_EPOCH.elapsed().map_err(io::Error::other)?.as_millis().try_into().map_err(io::Error::other)?,
         key: None,
         value: Some(value),
         headers: [].into_iter().collect(),
@@ -238,7 +239,10 @@ pub(crate) fn values(leader: SocketAddr, topic: &str, partition: i32) -> io::Res
         .with_partitions(vec![partition]);
     let answer = ask(leader, 11, &FetchRequest::default().with_topics(vec![topic]))?;
     let partition = answer.responses.into_iter().flat_map(|topic| topic.partitions).next();
-    let partition = partition.filter(|it| it.error_code == 0).ok_or_else(|| io::Error::other("Fetch failed"))?;
+    let partition = partition.ok_or_else(|| io::Error::other("no partition in the response"))?;
+    if partition.error_code != 0 {
+        return Err(io::Error::other(format!("Fetch error {}", partition.error_code)));
+    }
     let batches =
         RecordBatchDecoder::decode_all(&mut partition.records.unwrap_or_default()).map_err(io::Error::other)?;
     Ok(batches.into_iter().flat_map(|batch| batch.records).filter_map(|record| record.value).collect())
