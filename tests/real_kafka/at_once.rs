@@ -33,7 +33,7 @@ const PAUSE: Duration = Duration::from_secs(2);
 const POLL: Duration = Duration::from_millis(50);
 
 #[test]
-#[ignore = "takes five minutes, so only the release tier runs it"]
+#[ignore = "takes three minutes, so only the release tier runs it"]
 fn sidecars_migrate_two_brokers_at_once() {
     migrate_under_load(|hosts| {
         let config = hosts.cluster.folder().join("config.toml");
@@ -74,7 +74,7 @@ fn sidecars_migrate_two_brokers_at_once() {
 }
 
 #[test]
-#[ignore = "takes six minutes, so only the release tier runs it"]
+#[ignore = "takes five minutes, so only the release tier runs it"]
 fn playbook_migrates_two_brokers_at_once() {
     migrate_under_load(|hosts| {
         install_collection(hosts.cluster);
