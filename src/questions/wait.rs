@@ -16,7 +16,7 @@ use crate::report::{Report, Verdict, exit};
 
 /// The default pause between two probes.
 pub const INTERVAL: Duration = Duration::from_secs(1);
-/// The default pause in clusters with more than [`SMALL_CLUSTER_MAX`] nodes.
+/// The default pause in clusters with more than `SMALL_CLUSTER_MAX` nodes.
 pub const LARGE_CLUSTER_INTERVAL: Duration = Duration::from_secs(5);
 const SMALL_CLUSTER_MAX: usize = 20;
 /// The default pause while the next probe can be the first complete one.

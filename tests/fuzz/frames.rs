@@ -9,9 +9,9 @@ use std::path::PathBuf;
 use std::sync::LazyLock;
 use std::{env, fs};
 
-use apis::{Api, CORRELATION_ID, all};
 use bytes::{BufMut, BytesMut};
 use libfuzzer_sys::{Corpus, fuzz_target};
+use support::apis::{Api, CORRELATION_ID, all};
 
 /// By the first two bytes of the input.
 static RESPONSES: LazyLock<Vec<([u8; 2], Api)>> = LazyLock::new(|| {
