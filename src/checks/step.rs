@@ -63,7 +63,7 @@ pub struct Step {
     pub omits: &'static [Omission],
     /// Set if the step is a rolling restart.
     pub turn: Option<Turn>,
-    /// Set if the controllers were stopped before this step. Then they aren't reported as down, and nobody starts them.
+    /// Set if the controllers were stopped before this step. Then they aren't reported as down, and no action starts them.
     pub controllers_stay_down: bool,
 }
 

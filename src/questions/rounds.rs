@@ -89,7 +89,7 @@ fn why_no_batches(rounds: &[Vec<Place<'_>>]) -> Option<&'static str> {
     } else if brokers.iter().all(|place| place.rack.is_none()) {
         Some("No brokers can restart together, because they share partitions. They have no broker.rack")
     } else {
-        Some("No brokers can restart together, because they share partitions, or each has a rack of its own")
+        Some("No brokers can restart together, because they share partitions, or are all in different racks")
     }
 }
 

@@ -121,7 +121,7 @@ fn evaluate_stop(query: &GateQuery<'_>) -> GateEvaluation {
     GateEvaluation { results, outages: Vec::new(), done: None, is_next: true, stopping: None }
 }
 
-/// The first check of the turn that doesn't pass, or else the last one. `None` if the step is no rolling restart.
+/// The first check of the turn that doesn't pass, or else the last one. `None` if the step isn't a rolling restart.
 pub(crate) fn evaluate_turn(step: &'static Step, node: Subject, view: &ClusterView<'_>) -> Option<CheckResult> {
     let (last, others) = step.turn.as_ref()?.next.split_last()?;
     let failed = others.iter().map(|check| evaluate_subject(check, view, node)).find(|it| !it.has_passed());

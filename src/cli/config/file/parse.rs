@@ -79,7 +79,7 @@ fn keys(flags: impl IntoIterator<Item = (String, ArgAction)>) -> Keys {
 struct Source {
     path: PathBuf,
     keys_of_command: Keys,
-    /// The keys of all commands. They are built on demand, because that takes longer than reading the file.
+    /// The keys of all commands. They are only built when needed, because that takes longer than reading the file.
     keys: LazyLock<Keys>,
 }
 
