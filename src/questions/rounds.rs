@@ -93,7 +93,7 @@ fn why_no_batches(rounds: &[Vec<Place<'_>>]) -> Option<&'static str> {
     }
 }
 
-/// The gate for a single node opens in the order of the rounds, so the action must have that order too.
+/// Somebody who follows the action must get the same order as from the gate.
 fn follow_order(action: &mut Action, order: &[Subject], at_once: usize) {
     let position = |node: &Subject| order.iter().position(|other| other.id() == node.id());
     let is_planned = action.one_at_a_time && action.nodes.iter().all(|node| position(node).is_some());
@@ -101,7 +101,9 @@ fn follow_order(action: &mut Action, order: &[Subject], at_once: usize) {
     only_if.push(format!("--at-once={at_once}"));
     action.nodes.sort_by_cached_key(position);
     if action.nodes.len() > 1 {
-        action.text.push_str(" Follow the order of the rounds. The nodes of one round can restart together.");
+        action
+            .text
+            .push_str(" With --at-once, a round counts as one restart: restart the nodes of the next round together.");
     }
 }
 
