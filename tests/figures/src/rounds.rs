@@ -4,12 +4,12 @@ use std::fmt::Write as _;
 use std::process::Stdio;
 
 use crate::Places;
-use crate::spent::{Spent, Summary, ratio, run};
+use crate::spent::{Spent, ratio, run};
 
 const TOPICS_PER_BROKER: u32 = 10;
 
 pub(crate) fn table(places: &Places, sizes: &[u16], repetitions: usize) -> String {
-    let mut text = "| brokers | at once | rounds | CPU ms | CPU ratio |\n|---:|---:|---:|---:|---:|\n".to_owned();
+    let mut text = "| brokers | at once | rounds | CPU ratio |\n|---:|---:|---:|---:|\n".to_owned();
     for &brokers in sizes {
         let _cluster = places.start_cluster(brokers, Some(u32::from(brokers) * TOPICS_PER_BROKER));
         let at_once = (brokers / 10).max(2);
@@ -19,8 +19,8 @@ pub(crate) fn table(places: &Places, sizes: &[u16], repetitions: usize) -> Strin
         let rounds = printed.lines().filter(|line| line.starts_with("Round ") && line.contains(": broker")).count();
         let (plans, single): (Vec<Spent>, Vec<Spent>) =
             (0..repetitions).map(|_| (run(plan()), run(places.command("gate restart --only 2")))).unzip();
-        let (cpu_ms, ratio) = (Summary::of(&plans).cpu_ms, ratio(&plans, &single, |spent| spent.cpu_ms));
-        let _ = writeln!(text, "| {brokers} | {at_once} | {rounds} | {cpu_ms:.0} | {ratio:.2} |");
+        let ratio = ratio(&plans, &single, |spent| spent.cpu_ms);
+        let _ = writeln!(text, "| {brokers} | {at_once} | {rounds} | {ratio:.2} |");
     }
     text
 }
