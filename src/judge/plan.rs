@@ -39,7 +39,7 @@ pub(crate) fn urgent_actions(
     Some(actions)
 }
 
-/// The topic of `outages_explain`.
+/// The topic of `explain`.
 const LOST_DISK: &str = "lost-disk";
 
 fn repairs(results: &[CheckResult], outages: &[Outage], view: &ClusterView<'_>) -> Option<Vec<Action>> {
