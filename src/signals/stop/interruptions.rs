@@ -11,7 +11,7 @@ use crate::signals::values::MinIsrs;
 use crate::signals::view::ClusterView;
 use crate::signals::{Measurement, Signal, measured, response_evidence, signal, unavailable};
 
-const WITHOUT_PLACEMENT: Error =
+pub(crate) const WITHOUT_PLACEMENT: Error =
     Error { kind: ErrorKind::NotShown, message: Cow::Borrowed("the snapshot doesn't have the replicas of all topics") };
 
 /// Each set contains names of topics.

@@ -7,14 +7,15 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use crate::probe::snapshot::{ErrorKind, NodeId};
+use crate::probe::snapshot::NodeId;
 use crate::signals::brokers::zookeeper_controller;
 use crate::signals::process::rack;
+use crate::signals::stop::interruptions::WITHOUT_PLACEMENT;
 use crate::signals::subject::Subject;
 use crate::signals::topics::{ALL_TOPICS_SHOWN, reported_topics};
 use crate::signals::turn::{NOTHING_DUE, Progress, Queue};
 use crate::signals::view::ClusterView;
-use crate::signals::{Known, unknown};
+use crate::signals::{Known, unavailable};
 
 pub(crate) struct Line<'a> {
     pub(crate) places: Vec<Place<'a>>,
@@ -138,7 +139,7 @@ impl Neighbours {
         let (mut members, mut previous) = (Vec::new(), None);
         for (_, topics) in reported_topics(view).0 {
             if !topics.has_all_replicas() {
-                return unknown(ErrorKind::NotShown, "the snapshot doesn't have the replicas of all topics", None);
+                return unavailable(WITHOUT_PLACEMENT, None);
             }
             if previous.replace(topics) == Some(topics) {
                 continue;
