@@ -4,6 +4,7 @@
 
 pub mod cluster_identity;
 mod collector;
+mod content;
 pub mod controller_settings;
 pub mod discovery;
 pub mod groups;
@@ -59,6 +60,7 @@ pub struct Plan {
     pub registration_time: bool,
     /// Reads `min.insync.replicas` of all topics, so that those can be named which a restart interrupts.
     pub interruptions: bool,
+    pub content: ContentPlan,
     /// Reads the request metrics of all brokers, as at upgrade depth, and old members of consumer groups.
     pub clients: bool,
     /// Probes only the configured addresses and the leader that they name, and reads neither topics nor the metadata log.
@@ -72,6 +74,16 @@ pub struct Plan {
     /// so that a silent one doesn't delay the report.
     pub first_response_timeout: Option<Duration>,
     pub concurrency: usize,
+}
+
+/// When a probe reads all topics, settings, ACLs, quotas and users.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum ContentPlan {
+    Never,
+    /// To compare ZooKeeper with KRaft.
+    DuringDualWrite,
+    /// To compare two snapshots.
+    Always,
 }
 
 impl Plan {

@@ -33,7 +33,12 @@ use crate::questions::migration::stages::STAGES;
 use crate::questions::migration::status_checks::STATUS_CHECKS;
 use crate::questions::rounds::{beside_restarts, with_rounds};
 use crate::questions::since::RECORDED_TOPICS_KEPT;
-use crate::report::Report;
+use crate::report::comparison::{Comparison, Counterpart};
+use crate::report::{Report, Verdict};
+use crate::signals::content::with_zookeeper;
+use crate::signals::migration_state::MIGRATION_STATE;
+use crate::signals::subject::Subject;
+use crate::signals::values::ZkMigrationState;
 
 /// In the order of the help.
 pub static GATES: &[&Gate] = &[
@@ -62,10 +67,22 @@ pub fn ask(gate: &'static Gate, arguments: &Arguments, snapshot: &Snapshot) -> R
     };
     let query = GateQuery::new(gate, arguments, snapshot);
     let report = answer(&query);
-    match query.node() {
+    let report = match query.node() {
         None => with_rounds(report, &query),
         Some(node) => beside_restarts(report, node, &query, |rest| answer(&GateQuery::new(gate, arguments, rest))),
+    };
+    Report { comparisons: comparison_with_zookeeper(report.verdict, &query).into_iter().collect(), ..report }
+}
+
+/// Only an open gate says why it has compared nothing. A closed one has more urgent things to say.
+fn comparison_with_zookeeper(verdict: Verdict, query: &GateQuery<'_>) -> Option<Comparison> {
+    let view = query.view();
+    let is_dual_write = MIGRATION_STATE.is(ZkMigrationState::Migration).holds(view, Subject::Quorum).ok()?.value;
+    if !query.gate.compares_content || !is_dual_write || verdict == Verdict::Done {
+        return None;
     }
+    let result = with_zookeeper(view);
+    (result.is_ok() || verdict == Verdict::Complete).then(|| Comparison::new(Counterpart::Zookeeper, result))
 }
 
 /// The stages of the migration, and then the others.

@@ -3,6 +3,7 @@
 //! Renderers read only this and add no judgement.
 
 pub mod action;
+pub mod comparison;
 pub mod diagnosis;
 pub mod exit;
 pub mod settings;
@@ -252,6 +253,7 @@ pub struct Report {
     pub interrupted: Option<InterruptedTopics>,
     /// The nodes that restart together. Only with `--at-once`, if the gate is open for the whole cluster.
     pub rounds: Option<Vec<Vec<Subject>>>,
+    pub comparisons: Vec<comparison::Comparison>,
     pub kind: ReportKind,
     /// `None` for health, and if the stage is unknown.
     pub stage: Option<StageStatus>,

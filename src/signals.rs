@@ -6,6 +6,7 @@ pub mod assertion;
 pub mod brokers;
 pub mod cluster;
 pub mod configuration;
+pub mod content;
 pub mod controller_settings;
 pub mod deltas;
 pub mod evidence;

@@ -3,6 +3,7 @@
 
 pub mod clients;
 pub mod cluster;
+pub mod content;
 pub mod fault;
 pub mod fetch;
 pub mod log;

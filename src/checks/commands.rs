@@ -1,6 +1,6 @@
 //! Parts of the commands for Kafka's own tools that several remedies print.
 
-use crate::probe::snapshot::{Node, NodeId};
+use crate::probe::snapshot::{Node, NodeId, Role};
 use crate::probe::upgrade::MIN_ISR;
 use crate::signals::configuration::{min_isr_change, replaced_min_isr};
 use crate::signals::subject::Subject;
@@ -9,6 +9,12 @@ use crate::signals::view::ClusterView;
 /// The address of the first broker that responds, in the order of their ids. Quoted for a shell.
 pub(crate) fn bootstrap_server(view: &ClusterView<'_>) -> String {
     first_address(view.index.brokers.values().flatten().copied())
+}
+
+/// For a command about what only KRaft has. Any broker, if none runs KRaft.
+pub(crate) fn kraft_bootstrap_server(view: &ClusterView<'_>) -> String {
+    let brokers = || view.index.brokers.values().flatten().copied();
+    first_address(brokers().filter(|node| node.role() == Some(Role::KraftBroker)).chain(brokers()))
 }
 
 /// For a command that runs after this node has stopped.

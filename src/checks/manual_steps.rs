@@ -94,6 +94,26 @@ pub(crate) const ZOOKEEPER_BROKERS: &ManualStep = &manual_step(
     "Shows the running brokers that still use ZooKeeper.",
 );
 
+pub(crate) const TOPIC_ZNODES: &ManualStep = &manual_step(
+    "zookeeper-shell.sh $ZOOKEEPER ls /brokers/topics",
+    "Shows the topics in ZooKeeper. Compare them with the output of kafka-topics.sh --list.",
+);
+
+pub(crate) const PARTITION_ZNODES: &ManualStep = &manual_step(
+    "zookeeper-shell.sh $ZOOKEEPER ls /brokers/topics/$TOPIC/partitions",
+    "Shows the partitions of a topic that have a znode. Compare them with the output of kafka-topics.sh --describe.",
+);
+
+pub(crate) const ACLS_LISTED: &ManualStep = &manual_step(
+    "kafka-acls.sh --bootstrap-server $BROKER --list",
+    "Shows the ACLs. A KRaft broker shows those of KRaft, and any other broker those of ZooKeeper.",
+);
+
+pub(crate) const SUBSCRIPTIONS_LISTED: &ManualStep = &manual_step(
+    "kafka-client-metrics.sh --bootstrap-server $BROKER --list",
+    "Shows the subscriptions to client metrics.",
+);
+
 pub(crate) const CONTROLLER_ZNODE: &ManualStep = &manual_step(
     "zookeeper-shell.sh $ZOOKEEPER get /controller",
     "If kraftControllerEpoch is -1, a ZooKeeper broker is the active controller. Otherwise a KRaft controller is \

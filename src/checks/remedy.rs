@@ -24,6 +24,8 @@ pub struct Remedy {
     pub config: Option<fn(&ClusterView<'_>, Subject) -> ConfigChange>,
     /// Commands for Kafka's own tools, in the order in which they must run.
     pub commands: Option<fn(&ClusterView<'_>, Subject) -> Vec<String>>,
+    /// The first of these that applies replaces this remedy, which wouldn't help before.
+    pub unless: &'static [Alternative],
 }
 
 impl Remedy {
@@ -38,6 +40,7 @@ impl Remedy {
             irreversible: false,
             config: None,
             commands: None,
+            unless: &[],
         }
     }
 
@@ -47,6 +50,10 @@ impl Remedy {
 
     pub(crate) const fn after_soak(self, soak: Soak) -> Self {
         Self { soak: Some(soak), ..self }
+    }
+
+    pub(crate) const fn unless(self, unless: &'static [Alternative]) -> Self {
+        Self { unless, ..self }
     }
 
     pub(crate) const fn one_at_a_time(self) -> Self {

@@ -1,5 +1,8 @@
 //! Notices about ZooKeeper, and about the changes that the controllers write to it.
 
+pub mod content;
+pub mod obstacles;
+
 use crate::checks::manual_steps::{CONTROLLER_ZNODE, MIGRATION_ZNODE, ZOOKEEPER_BROKERS};
 use crate::checks::notice::{Notice, Occasion, WarningText, warn};
 use crate::checks::scope::Scope::Quorum;
@@ -95,7 +98,7 @@ pub(crate) const DUAL_WRITE_STOPPED: Notice = Notice {
     meaning: "The controllers no longer write changes to ZooKeeper. The brokers don't need them, but going back to \
         ZooKeeper would lose the missing changes.",
     manual_steps: &[CONTROLLER_ZNODE, MIGRATION_ZNODE],
-    advice: "Restart the leading controller without changing its configuration, if you might go back to ZooKeeper.",
+    advice: "If you might go back to ZooKeeper, run kraft-check status, which names the cause and the repair.",
     documentation: documentation::MIGRATION,
 };
 

@@ -23,7 +23,7 @@ use crate::kafka::endpoint::is_local;
 use crate::kafka::text;
 use crate::probe::security::ClientSecurity;
 use crate::probe::snapshot::{Depth, Expected, Snapshot, recording};
-use crate::probe::{Address, Plan};
+use crate::probe::{Address, ContentPlan, Plan};
 use crate::questions::every_stage;
 use crate::questions::wait::event::Trigger;
 use crate::questions::wait::{INTERVAL, Rules};
@@ -141,6 +141,7 @@ fn live(args: &ProbeArgs, depth: Depth, timeout: (&str, Duration), settings: &Se
         prove_cluster_id: args.expect_cluster_id.is_some(),
         registration_time: false,
         interruptions: false,
+        content: ContentPlan::Never,
         alone: false,
         clients: false,
         zookeeper: args.zookeeper.clone(),

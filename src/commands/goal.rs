@@ -9,8 +9,8 @@ use crate::cli::values::Selector;
 use crate::commands::pause::Pause;
 use crate::judge::question::{Arguments, Gate, Parameter};
 use crate::kafka::TargetRelease;
-use crate::probe::Plan;
 use crate::probe::snapshot::{Depth, Error, Incarnation, NodeId, NodeKind, Snapshot};
+use crate::probe::{ContentPlan, Plan};
 use crate::questions::health::cluster::{health, health_with};
 use crate::questions::health::node::node_health;
 use crate::questions::health::restarted::{RESTARTED_CHECKS, former_processes};
@@ -192,6 +192,13 @@ impl Goal {
             Question::Gate(_, arguments) => arguments.member.is_some() || !self.only.is_empty(),
             Question::HealthAfterRestart | Question::Rounds(_) => true,
             Question::Stage { .. } | Question::Health => false,
+        }
+    }
+
+    pub(crate) fn content(&self) -> ContentPlan {
+        match &self.question {
+            Question::Gate(gate, _) if gate.compares_content => ContentPlan::DuringDualWrite,
+            _ => ContentPlan::Never,
         }
     }
 

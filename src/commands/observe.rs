@@ -14,7 +14,7 @@ use crate::probe::network::{Network, TcpNetwork};
 use crate::probe::pool::ConnectionPool;
 use crate::probe::security::ClientSecurity;
 use crate::probe::snapshot::{Depth, Expected, Snapshot, recording};
-use crate::probe::{Plan, probe};
+use crate::probe::{ContentPlan, Plan, probe};
 use crate::questions::second_probe::{early_probe_delay, is_dual_write_settled, second_probe_delay};
 use crate::questions::wait::event::Listener;
 use crate::report::Warning;
@@ -30,7 +30,7 @@ pub(super) struct Observation {
 
 pub(super) fn observe_or_load(
     args: &ProbeArgs,
-    depth: Depth,
+    (depth, content): (Depth, ContentPlan),
     status: Option<&StatusArgs>,
     goal: Option<&Goal>,
     settings: &Settings,
@@ -41,7 +41,8 @@ pub(super) fn observe_or_load(
         Input::Recorded(snapshot) => (snapshot, Vec::new(), None),
         Input::Live(Live { plan, expected, timeout, access, notices }) => {
             remark(&notices, listener);
-            let plan = Plan { registration_time: status.is_some_and(|status| status.slow_after.is_some()), ..plan };
+            let registration_time = status.is_some_and(|status| status.slow_after.is_some());
+            let plan = Plan { registration_time, content, ..plan };
             let history = if status.is_some_and(|status| status.watch) { watch::history() } else { Arc::default() };
             let pool = Arc::new(ConnectionPool::new(TcpNetwork::new(access.clone())).with_history(history));
             let snapshot = with_runtime(snapshot_for(goal, &pool, &plan, expected, Instant::now() + timeout))??;
@@ -77,7 +78,7 @@ pub(super) async fn snapshot_for<N: Network>(
         return Ok(Snapshot { depth: plan.depth, expected, metric_names: plan.metric_names, probes });
     }
     if goal.begins_with_turn() {
-        let plan = Plan { depth: Depth::Stage, ..plan.clone() };
+        let plan = Plan { depth: Depth::Stage, content: ContentPlan::Never, ..plan.clone() };
         let snapshot = take_snapshot(network, &plan, expected.clone(), deadline, false).await;
         if !goal.needs_health(&snapshot)? {
             return Ok(snapshot);
@@ -111,6 +112,9 @@ pub(super) async fn take_snapshot<N: Network>(
         snapshot.probes.pop();
     }
     sleep_until(due).await;
-    snapshot.probes.push(probe(network, plan, deadline).await);
+    // The writes to ZooKeeper seem to have stopped, and its content can show why.
+    let needs_cause = early.is_some() && plan.depth >= Depth::Health;
+    let content = if needs_cause { plan.content.max(ContentPlan::DuringDualWrite) } else { plan.content };
+    snapshot.probes.push(probe(network, &Plan { content, ..plan.clone() }, deadline).await);
     snapshot
 }

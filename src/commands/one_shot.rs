@@ -4,6 +4,7 @@ use crate::cli::args::{GateArgs, ProbeArgs, StatusArgs};
 use crate::cli::config::{self, CliError};
 use crate::commands::observe::{Observation, observe_or_load, recorded};
 use crate::commands::{CommandOutput, Goal, RunResult, pause};
+use crate::probe::ContentPlan;
 use crate::probe::snapshot::{Depth, Expected, Snapshot};
 use crate::questions::doctor::examine;
 use crate::questions::migration::status::status;
@@ -18,7 +19,9 @@ pub(super) fn run_status(args: &StatusArgs, settings: &Settings, listener: &mut 
     // A recording without data for health checks still shows the stage.
     let depth = if args.probe.from.is_some() { Depth::Stage } else { Depth::Health };
     let since = recorded(args.since.as_deref())?;
-    let observation = observe_or_load(&args.probe, depth, Some(args), None, settings, listener)?;
+    let is_compared = since.is_some() || args.probe.snapshot.is_some();
+    let content = if is_compared { ContentPlan::Always } else { ContentPlan::Never };
+    let observation = observe_or_load(&args.probe, (depth, content), Some(args), None, settings, listener)?;
     let mut report = status(&observation.snapshot.without_ignored_topics(), args.slow_after);
     if let Some(pause) = pause::required(&args.probe, None, settings)? {
         report = pause.enforce(report)?;
@@ -35,7 +38,8 @@ pub(super) fn run_gate(args: &GateArgs, settings: &Settings, listener: &mut dyn 
         return Err(config::usage_error("--controllers-stopped is only for gate rollback".to_owned()));
     }
     goal.allow_without_interruption(args.without_interruption)?;
-    let mut observation = observe_or_load(&args.probe, goal.depth(), None, Some(&goal), settings, listener)?;
+    let content = if since.is_some() { ContentPlan::Always } else { goal.content() };
+    let mut observation = observe_or_load(&args.probe, (goal.depth(), content), None, Some(&goal), settings, listener)?;
     observation.snapshot.expected.controllers_stopped = args.controllers_stopped;
     observation.snapshot.expected.without_interruption = args.without_interruption;
     let report = goal.judge(&observation.snapshot)?;
@@ -56,7 +60,7 @@ pub(super) fn run_evaluation(
     settings: &Settings,
     listener: &mut dyn Listener,
 ) -> RunResult {
-    let observation = observe_or_load(probe, goal.depth(), None, Some(goal), settings, listener)?;
+    let observation = observe_or_load(probe, (goal.depth(), goal.content()), None, Some(goal), settings, listener)?;
     let report = goal.judge(&observation.snapshot)?;
     Ok(finish(report, observation, settings))
 }
@@ -81,7 +85,7 @@ pub(crate) fn with_connection(mut report: Report, expected: &Expected, settings:
 
 pub(super) fn run_doctor(probe: &ProbeArgs, settings: Settings, listener: &mut dyn Listener) -> RunResult {
     let Observation { snapshot, recording, warnings, access } =
-        observe_or_load(probe, Depth::Health, None, None, &settings, listener)?;
+        observe_or_load(probe, (Depth::Health, ContentPlan::Never), None, None, &settings, listener)?;
     let Some(access) = access else {
         return Err(config::usage_error("--from: doctor needs a live cluster".to_owned()));
     };

@@ -17,6 +17,7 @@ use crate::commands::{CommandOutput, Goal, RunResult, pause};
 use crate::probe::network::{Network, TcpNetwork};
 use crate::probe::pool::ConnectionPool;
 use crate::probe::snapshot::{Depth, Snapshot, recording};
+use crate::probe::{ContentPlan, Plan};
 use crate::questions::wait::addresses::AddressCheck;
 use crate::questions::wait::event::{Event, EventKind, Listener};
 use crate::questions::wait::{Next, ProbeTaken, WAKES_LATE_MAX, Wait};
@@ -24,7 +25,7 @@ use crate::render::json;
 use crate::report::exit::Exit;
 use crate::report::settings::{Origin, Settings};
 use crate::report::wait::WaitEnd;
-use crate::report::{Report, exit};
+use crate::report::{Report, Verdict, exit};
 
 /// Interval of progress updates.
 const TICK: Duration = Duration::from_millis(250);
@@ -138,16 +139,12 @@ impl Waiter {
         listener: &mut dyn Listener,
     ) -> Result<(Next, Vec<Event>), CliError> {
         let began = self.began.elapsed();
-        let Waiting { live: Live { plan, expected, timeout, .. }, rules, .. } = &self.waiting;
-        let deadline = self.began + rules.timeout.min(began + *timeout);
         network.history.forget_silence();
-        let probe = snapshot_for(Some(&self.goal), network, plan, expected.clone(), deadline);
-        let (snapshot, suspended) = self.drive(probe, hooks, listener).await;
-        let snapshot = snapshot?;
+        let (judged, suspended) = self.drive(self.judge(network), hooks, listener).await;
+        let (mut report, snapshot) = judged?;
         // ZooKeeper can be reached from here, so a lost response matters from now on.
         let has_znodes = snapshot.probes.last().is_some_and(|probe| probe.zookeeper.result.is_ok());
         self.waiting.live.expected.zookeeper |= has_znodes;
-        let mut report = self.goal.judge(&snapshot)?;
         // Nothing lists a controller that somebody wants to add.
         let listed = report.only.filter(|_| !self.goal.is_membership());
         for problem in self.addresses.after(&snapshot, listed) {
@@ -167,6 +164,22 @@ impl Waiter {
             self.last = Some((report, snapshot));
         }
         Ok(decision)
+    }
+
+    /// Comparing ZooKeeper with KRaft reads all metadata, so it only happens once the gate is open without it.
+    async fn judge<N: Network>(&self, network: &Arc<ConnectionPool<N>>) -> Result<(Report, Snapshot), CliError> {
+        let Waiting { live: Live { plan, expected, timeout, .. }, rules, .. } = &self.waiting;
+        let judge_with = async |content| {
+            let deadline = self.began + rules.timeout.min(self.began.elapsed() + *timeout);
+            let plan = Plan { content, ..plan.clone() };
+            let snapshot = snapshot_for(Some(&self.goal), network, &plan, expected.clone(), deadline).await?;
+            Ok((self.goal.judge(&snapshot)?, snapshot))
+        };
+        let (report, snapshot) = judge_with(ContentPlan::Never).await?;
+        if report.verdict == Verdict::Complete && !report.comparisons.is_empty() {
+            return judge_with(self.goal.content()).await;
+        }
+        Ok((report, snapshot))
     }
 
     /// Runs `work`, and passes hook results and ticks to the listener. Also returns how long the process was suspended.

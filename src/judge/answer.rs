@@ -76,6 +76,7 @@ pub(crate) fn build_report(
         only: if let [node] = nodes { Some(*node) } else { None },
         interrupted: None,
         rounds: None,
+        comparisons: Vec::new(),
         verdict,
         access_denied: verdict == Verdict::Unknown
             && results.iter().any(|it| it.error_kind().is_some_and(ErrorKind::is_access_denied)),

@@ -272,6 +272,7 @@ pub(crate) fn safe_advice(result: &CheckResult, view: &ClusterView<'_>) -> (&'st
     let CheckResult { finding, check, .. } = result;
     let cheaper = check.cheaper.as_ref().filter(|cheaper| (cheaper.only_where)(view));
     let remedy = cheaper.map_or(&check.remedy, |cheaper| &cheaper.remedy);
+    let remedy = remedy.unless.iter().find(|it| (it.only_where)(view)).map_or(remedy, |it| &it.remedy);
     if !remedy.deletes_data || !has_kraft_broker(view) && is_one_cluster(view) {
         (remedy, finding.id, finding.subject)
     } else {

@@ -24,6 +24,8 @@ pub struct Gate {
     pub(crate) actions: fn(&GateQuery<'_>) -> Vec<Action>,
     pub parameter: Parameter,
     pub depth: Depth,
+    /// Whether the gate compares ZooKeeper with KRaft, while the controllers write to ZooKeeper.
+    pub compares_content: bool,
     /// The stage that the step leads to. Reports show how far it is.
     pub stage: Option<&'static Stage>,
     /// Adds to the finished report what no check can express.
@@ -90,7 +92,17 @@ impl Gate {
     /// A gate for the whole cluster.
     pub const fn new(id: &'static str, steps: Steps, actions: fn(&GateQuery<'_>) -> Vec<Action>) -> Self {
         let (parameter, depth) = (Parameter::None, Depth::Health);
-        Self { id, steps, actions, parameter, depth, stage: None, amend: None, for_combined_node: None }
+        Self {
+            id,
+            steps,
+            actions,
+            parameter,
+            depth,
+            compares_content: false,
+            stage: None,
+            amend: None,
+            for_combined_node: None,
+        }
     }
 
     /// The name for `gate`.

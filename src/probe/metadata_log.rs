@@ -2,6 +2,7 @@
 //!
 //! Fetches without a replica id, so the leader doesn't count the reader as an observer (`LeaderState.java`).
 
+mod content;
 pub mod cursor;
 pub mod replay;
 
@@ -14,10 +15,11 @@ use tokio::time::Instant;
 use crate::kafka::connection::{ByteStream, Connection, common_version};
 use crate::kafka::protocol::{self, ApiRequest, FetchPartitionBody, Leader, SnapshotId};
 use crate::probe::metadata_log::cursor::LogCursor;
-use crate::probe::metadata_log::replay::{Replay, malformed, next_batch};
+use crate::probe::metadata_log::replay::{malformed, next_batch};
 use crate::probe::network::Network;
 use crate::probe::pool::{PooledConnection, ProbeContext};
-use crate::probe::snapshot::{ClusterCheck, Error, ErrorKind, Node, NodeId, NodeKind, Role};
+use crate::probe::snapshot::content::KraftContent;
+use crate::probe::snapshot::{ClusterCheck, Error, ErrorKind, Node, NodeId, NodeKind, Response, Role};
 use crate::probe::{NodeKey, Nodes, Stopwatch};
 
 /// Kafka honors this limit for `FetchSnapshot`, but not for `Fetch`.
@@ -97,6 +99,34 @@ pub(crate) async fn read<N: Network>(context: &ProbeContext<N>, nodes: &mut Node
     if cluster_id.is_some() && !nodes.values().any(is_denied) {
         check_controllers(context, nodes, cluster_id.as_ref()).await;
     }
+}
+
+/// Reads the log that [`read`] has found, with all content. ZooKeeper has got the records up to the offset `written`.
+/// The first call on a connection starts again from the first record, and the next probe continues from there.
+pub(crate) async fn read_content<N: Network>(
+    context: &ProbeContext<N>,
+    nodes: &Nodes,
+    written: i64,
+) -> Response<KraftContent> {
+    let stopwatch = Stopwatch::start();
+    let Some(node) = nodes.values().find(|node| !node.log.was_skipped()) else { return Response::default() };
+    let read = async {
+        let log = node.log.result.as_ref().map_err(Clone::clone)?;
+        let mut pooled = context.connection(node).await?;
+        pooled.log.take_if(|cursor| cursor.replay.content_written.is_none_or(|earlier| earlier > written));
+        let mut cursor = start(&mut pooled, cluster_id(nodes).as_ref());
+        cursor.replay.content_written = Some(written);
+        let leader = Leader { id: log.leader, epoch: log.epoch };
+        let mut reader = LogReader { connection: &mut pooled.connection, cursor: &mut cursor, leader };
+        if let ReadOutcome::LeaderChanged(_) = reader.read().await? {
+            return Err(Error::new(ErrorKind::ErrorCode, "the quorum leader changed while the metadata log was read"));
+        }
+        let replayed = cursor.replay.to_content();
+        pooled.log = Some(cursor);
+        context.release(node, pooled);
+        Ok(replayed)
+    };
+    stopwatch.finish(node.log.version, read.await)
 }
 
 fn no_log() -> Error {
@@ -327,7 +357,7 @@ impl<S: ByteStream> LogReader<'_, S> {
                 }
                 // Every other error is −1 (tested with 3.4 to 4.4). The next `Fetch` returns the current snapshot.
                 _ => {
-                    self.cursor.replay = Replay::default();
+                    self.cursor.replay.clear();
                     return Ok(());
                 }
             };

@@ -2,6 +2,7 @@
 //!
 //! It contains responses and errors but no conclusions, so new checks also work with old recordings.
 
+pub mod content;
 pub mod log;
 pub mod metrics;
 mod partial;
@@ -102,6 +103,9 @@ pub struct Probe {
     /// Requested while the controllers write to ZooKeeper, and before the migration at health depth.
     #[serde(default, skip_serializing_if = "Response::was_skipped")]
     pub zookeeper: Response<Znodes>,
+    /// Requested as [`crate::probe::ContentPlan`] says.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub content: Option<content::Contents>,
 }
 
 /// The znodes of the migration.

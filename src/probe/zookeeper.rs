@@ -1,7 +1,8 @@
-//! Reads the znodes of the migration, and the registration of a broker.
+//! Reads the znodes of the migration, the registration of a broker, and the content.
 //!
 //! Opening and closing a session is its only effect.
 
+mod content;
 pub mod session;
 
 use std::sync::Arc;
@@ -14,21 +15,19 @@ use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tokio::time::{timeout, timeout_at};
 
-use crate::kafka::connection::ByteStream;
 use crate::kafka::endpoint::is_local;
 use crate::probe::network::Network;
 use crate::probe::pool::ProbeContext;
+use crate::probe::snapshot::content::ZookeeperContent;
 use crate::probe::snapshot::{
     ApiVersions, ControllerZnode, Depth, Endpoint, Error, ErrorKind, MigrationZnode, Node, NodeId, NodeKind,
     Reassignment, Response, Role, Znodes,
 };
-use crate::probe::zookeeper::session::{Session, malformed};
+use crate::probe::zookeeper::session::{REQUESTS_AT_ONCE, Session, malformed};
 use crate::probe::{Nodes, Plan, Stopwatch};
 
 /// How long one server may be silent before the others get a session, too. Each session is a write for the ensemble.
 const NEXT_SERVER_AFTER: Duration = Duration::from_millis(500);
-/// Far below `globalOutstandingLimit`. One request after the other would take seconds for a large, distant cluster.
-const REQUESTS_AT_ONCE: usize = 50;
 /// More servers than any ensemble has.
 const SERVERS_MAX: usize = 9;
 /// In characters. Kafka generates 22.
@@ -152,6 +151,20 @@ pub(crate) async fn registration<N: Network>(
     Ok(data.into_iter().next().flatten())
 }
 
+/// `server` must have just responded.
+pub(crate) async fn content<N: Network>(
+    context: &ProbeContext<N>,
+    server: &Endpoint,
+    target: &Target,
+) -> Result<ZookeeperContent, Error> {
+    let stream = connect(context, server, target).await?;
+    let (mut session, _) = within_limit(context, open(context, server, stream, target, "/cluster/id")).await?;
+    let stored = content::read(&mut session, &target.address.chroot, context.limits).await?;
+    // If closing fails, the session expires.
+    let _ = timeout_at(context.limits.request_deadline(), session.close()).await;
+    Ok(stored)
+}
+
 /// The server that connects first gets the first session.
 async fn read_server<N: Network>(
     context: &ProbeContext<N>,
@@ -221,8 +234,7 @@ pub(crate) fn as_zookeeper_error(error: &Error) -> Error {
     Error::new(kind, error.message.clone())
 }
 
-/// Returns the data of each znode, in one session. Logs in with Kerberos if ZooKeeper requires it. Without SASL,
-/// ZooKeeper would reject the login.
+/// Returns the data of each znode, in one session.
 async fn get<N: Network>(
     context: &ProbeContext<N>,
     server: &Endpoint,
@@ -230,38 +242,48 @@ async fn get<N: Network>(
     target: &Target,
     paths: &[&str],
 ) -> Result<Vec<Option<Bytes>>, Error> {
-    let (network, deadline) = (&context.pool.network, context.limits.request_deadline());
+    let Some((first, others)) = paths.split_first() else { return Ok(Vec::new()) };
     let read = async {
-        let result = get_all(Session::open(stream).await?, target, paths).await;
-        let login = network.security(NodeKind::Broker).login.as_ref().filter(|login| login.is_kerberos());
-        match (result, login) {
-            (Err(error), Some(login)) if error.kind == ErrorKind::Denied => {
-                // ZooKeeper has closed the first session.
-                let mut session = Session::open(network.zookeeper(server, target.uses_tls).await?).await?;
-                session.log_in(login.begin_at_zookeeper(&server.host, deadline).await?).await?;
-                get_all(session, target, paths).await
-            }
-            (result, _) => result,
+        let (mut session, mut data) = open(context, server, stream, target, first).await?;
+        for paths in others.chunks(REQUESTS_AT_ONCE) {
+            let paths: Vec<String> = paths.iter().map(|path| format!("{}{path}", target.address.chroot)).collect();
+            data.extend(session.get(&paths).await?);
         }
+        session.close().await;
+        Ok(data)
     };
-    let result = timeout_at(deadline, Box::pin(read)).await;
+    within_limit(context, read).await
+}
+
+async fn within_limit<N: Network, T>(
+    context: &ProbeContext<N>,
+    requests: impl Future<Output = Result<T, Error>>,
+) -> Result<T, Error> {
+    let result = timeout_at(context.limits.request_deadline(), Box::pin(requests)).await;
     result.map_err(|_| Error::new(ErrorKind::TimedOut, context.limits.timeout_reason("answer")))?
 }
 
-async fn get_all<S: ByteStream>(
-    mut session: Session<S>,
+/// Opens a session and reads the first znode alone, because ZooKeeper closes the connection after it has asked for a
+/// login. Only then, logs in with Kerberos. Without SASL, ZooKeeper would reject the login.
+async fn open<N: Network>(
+    context: &ProbeContext<N>,
+    server: &Endpoint,
+    stream: N::Stream,
     target: &Target,
-    paths: &[&str],
-) -> Result<Vec<Option<Bytes>>, Error> {
-    let mut data = Vec::new();
-    // The first request goes alone, because ZooKeeper closes the connection after it has asked for a login.
-    let (first, others) = paths.split_at(paths.len().min(1));
-    for paths in [first].into_iter().chain(others.chunks(REQUESTS_AT_ONCE)) {
-        let paths: Vec<String> = paths.iter().map(|path| format!("{}{path}", target.address.chroot)).collect();
-        data.extend(session.get(&paths).await?);
-    }
-    session.close().await;
-    Ok(data)
+    path: &str,
+) -> Result<(Session<N::Stream>, Vec<Option<Bytes>>), Error> {
+    let (network, paths) = (&context.pool.network, [format!("{}{path}", target.address.chroot)]);
+    let mut session = Session::open(stream).await?;
+    let login = network.security(NodeKind::Broker).login.as_ref().filter(|login| login.is_kerberos());
+    let data = match (session.get(&paths).await, login) {
+        (Err(error), Some(login)) if error.kind == ErrorKind::Denied => {
+            session = Session::open(network.zookeeper(server, target.uses_tls).await?).await?;
+            session.log_in(login.begin_at_zookeeper(&server.host, context.limits.request_deadline()).await?).await?;
+            session.get(&paths).await
+        }
+        (data, _) => data,
+    };
+    Ok((session, data?))
 }
 
 /// `data` has the order of the paths in [`read_server`].

@@ -14,10 +14,12 @@ use crate::judge::failed_requests::cluster_id;
 use crate::judge::problems::{dangers, find_problems};
 use crate::judge::summary::{first_clause, summarize};
 use crate::probe::snapshot::Snapshot;
+use crate::report::comparison::{Comparison, Counterpart};
 use crate::report::summary::Summary;
 use crate::report::text::format_age;
 use crate::report::{Report, Verdict};
 use crate::signals::brokers::any_in_mode;
+use crate::signals::content::with_recording;
 use crate::signals::subject::{Subject, list};
 use crate::signals::values::BrokerMode;
 use crate::signals::view::{ClusterView, earlier};
@@ -28,6 +30,8 @@ pub(crate) static NOTICES: &[Notice] = &[METADATA_LOST, NODES_NOT_COMPARED, NODE
 /// Adds what has changed since the recording. Lost topics outweigh every other answer.
 pub fn compared(mut report: Report, recorded: &Snapshot, current: &Snapshot) -> Report {
     let view = &ClusterView { earlier: Some(Box::new(ClusterView::latest(recorded))), ..ClusterView::latest(current) };
+    let content = earlier(view).and_then(|recorded| with_recording(recorded, view));
+    report.comparisons.push(Comparison::new(Counterpart::Snapshot, content));
     let lost = evaluate_scope(&RECORDED_TOPICS_KEPT, view);
     if dangers(&lost).next().is_none() {
         // Only the worst notice counts.

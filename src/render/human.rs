@@ -1,5 +1,6 @@
 //! Text output. The first line is the answer.
 
+mod comparison;
 pub mod event;
 pub mod nodes;
 
@@ -90,6 +91,7 @@ pub(crate) fn report(report: &Report, style: Style) -> String {
     way_back(&mut text, report);
     upgrades(&mut text, report);
     text.list("Warning: ", &messages(warnings), if style.times { usize::MAX } else { LINES_MAX });
+    report.comparisons.iter().for_each(|it| comparison::write(&mut text, it));
     details(&mut text, report, style);
     if style.coloured { coloured(&text.text, report) } else { text.text }
 }

@@ -104,6 +104,7 @@ pub(crate) fn report(report: &Report, exit: &Exit, with_findings: bool) -> impl 
         only: report.only,
         interrupted_topics: report.interrupted.as_ref(),
         rounds: &report.rounds,
+        comparisons: &report.comparisons,
         stage: report.stage.map(stage),
         rollback: report.rollback.map(<&str>::from),
         problems: report.problems.iter().map(problem).collect::<Vec<_>>(),

@@ -6,6 +6,7 @@ use strum::IntoStaticStr;
 
 use crate::probe::snapshot::{Configs, Error, ErrorKind, Node, NodeId, NodeKind, Znodes};
 use crate::signals::brokers::{self, BROKER_MODE};
+use crate::signals::content::{LACKING_IN_ZOOKEEPER, unstorable};
 use crate::signals::migration_state::{MIGRATION_STATE, POST_MIGRATION_OBSERVED};
 use crate::signals::subject::Subject;
 use crate::signals::values::{BrokerMode, ZkMigrationState};
@@ -87,7 +88,9 @@ pub fn rollback(view: &ClusterView<'_>) -> Option<Rollback> {
         (ZkMigrationState::PreMigration, ZkMigrationState::PreMigration) => Some(Rollback::Possible),
         (ZkMigrationState::Migration, ZkMigrationState::Migration) => {
             let is_active = DUAL_WRITE_ACTIVE.read(view, Subject::Quorum).ok()?.value;
-            Some(if is_active { Rollback::Possible } else { Rollback::Lossy })
+            let lacks_content = LACKING_IN_ZOOKEEPER.read(view, Subject::Quorum).is_ok_and(|count| count.value > 0);
+            let cannot_store = unstorable(view).is_some_and(|items| !items.is_empty());
+            Some(if is_active && !lacks_content && !cannot_store { Rollback::Possible } else { Rollback::Lossy })
         }
         (ZkMigrationState::None | ZkMigrationState::PreMigration | ZkMigrationState::Migration, _) => None,
         (ZkMigrationState::PostMigration | ZkMigrationState::BornInKraft | ZkMigrationState::Kafka4, _) => {

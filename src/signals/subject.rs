@@ -77,13 +77,18 @@ pub fn ranges<'a>(ids: impl IntoIterator<Item = &'a NodeId>) -> Vec<String> {
 
 /// Joins items with commas and `and`.
 pub fn join(items: &[String]) -> String {
+    join_first(items, NAMES_MAX)
+}
+
+/// Only counts the items after the first `limit`.
+pub(crate) fn join_first(items: &[String], limit: usize) -> String {
     match items {
         [] => String::new(),
         [item] => item.clone(),
-        [first @ .., last] if items.len() <= NAMES_MAX => format!("{} and {last}", first.join(", ")),
+        [first @ .., last] if items.len() <= limit => format!("{} and {last}", first.join(", ")),
         _ => {
-            let first = items.iter().take(NAMES_MAX).map(String::as_str).collect::<Vec<_>>().join(", ");
-            format!("{first} and {} more", items.len() - NAMES_MAX)
+            let first = items.iter().take(limit).map(String::as_str).collect::<Vec<_>>().join(", ");
+            format!("{first} and {} more", items.len() - limit)
         }
     }
 }

@@ -9,6 +9,7 @@ use kafka_protocol::protocol::StrBytes;
 
 use crate::kafka::protocol;
 use crate::probe::snapshot::{Endpoint, NodeId};
+use crate::simulator::content::{self, Znodes};
 use crate::simulator::fault::{Fault, Faults};
 use crate::simulator::quorum::Quorum;
 use crate::simulator::topics::{Partition, Topic, initial_topics};
@@ -87,6 +88,8 @@ pub struct Cluster {
     /// Includes stopped brokers.
     pub brokers: BTreeMap<NodeId, Broker>,
     pub topics: Arc<Vec<Topic>>,
+    /// The topics in ZooKeeper. Like those in the metadata log, they don't follow changes after the metadata migration.
+    pub znodes: Arc<Znodes>,
     pub quorum: Quorum,
     /// `None` once the KRaft controllers have taken over.
     pub zookeeper_controller: Option<NodeId>,
@@ -129,6 +132,7 @@ impl Cluster {
             zookeeper_connect: "zookeeper.example:2181".to_owned(),
             now,
             topics: Arc::default(),
+            znodes: Arc::default(),
             brokers: brokers.into_iter().map(broker).collect(),
             quorum: Quorum::new(controllers),
             zookeeper_controller: None,
@@ -177,6 +181,7 @@ impl Cluster {
         }
         let ids: Vec<NodeId> = self.brokers.keys().copied().collect();
         self.topics = Arc::new(initial_topics(&ids));
+        self.znodes = Arc::new(content::znodes(&self.topics));
     }
 
     pub fn stop(&mut self, id: NodeId) {
@@ -410,6 +415,7 @@ impl Cluster {
         self.ready_since = all_ready.then_some(self.ready_since.unwrap_or(self.now));
         if self.ready_since.is_some_and(|since| since + MIGRATION_MS <= self.now) && !self.migration_delayed {
             self.quorum.migrate_metadata(&self.topics);
+            self.znodes = Arc::new(content::znodes(&self.topics));
         }
     }
 

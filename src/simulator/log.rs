@@ -32,7 +32,7 @@ pub(crate) struct Image {
     pub(crate) state: Option<MigrationState>,
     pub(crate) brokers: BTreeMap<NodeId, RegisterBroker>,
     pub(crate) controllers: BTreeMap<NodeId, RegisterController>,
-    /// Records of topics and partitions, which are never decoded.
+    /// Records of topics, partitions and settings.
     others: Vec<Record>,
     last_append: u64,
 }
@@ -130,7 +130,7 @@ impl Image {
                         broker.in_controlled_shutdown |= change.in_controlled_shutdown.unwrap_or_default();
                     }
                 }
-                Record::Other(_) => self.others.push(record.clone()),
+                Record::Content(..) => self.others.push(record.clone()),
                 _ => {}
             }
         }

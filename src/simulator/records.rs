@@ -3,14 +3,12 @@
 
 use crate::kafka::protocol::{Record, RecordEndpoint};
 use crate::probe::snapshot::{Endpoint, NodeId};
+use crate::simulator::content;
 use crate::simulator::topics::Topic;
 use crate::simulator::types::{METADATA_VERSION, MigrationState};
 
 /// `metadata.version` 3.6-IV1, which introduced transactions (KIP-868).
 const WITH_TRANSACTIONS: i16 = 13;
-/// API keys of `TopicRecord` and `PartitionRecord`.
-const TOPIC_RECORD: u32 = 2;
-const PARTITION_RECORD: u32 = 3;
 
 /// The batches of a new active controller. `state` is the migration state in the log, `None` if the log is empty.
 /// `level` is the `metadata.version` of a new log.
@@ -37,16 +35,19 @@ pub(crate) fn activation(leader: NodeId, flag: bool, state: Option<MigrationStat
 
 /// The batches of the metadata migration, in a transaction if the metadata version supports it.
 pub(crate) fn migration(topics: &[Topic], level: i16) -> Vec<Vec<Record>> {
-    let mut records = Vec::new();
-    for topic in topics {
-        records.push(Record::Other(TOPIC_RECORD));
-        records.extend(topic.partitions.iter().map(|_| Record::Other(PARTITION_RECORD)));
-    }
+    /// Keeps a batch far below its size limit.
+    const BATCH_RECORDS: usize = 1_000;
+    let records: Vec<Record> = topics.iter().enumerate().flat_map(|(index, it)| content::records(index, it)).collect();
+    let batches = records.chunks(BATCH_RECORDS).map(<[Record]>::to_vec);
     let state = Record::ZkMigrationState(MigrationState::Migration as i8);
     if level >= WITH_TRANSACTIONS {
-        vec![vec![Record::BeginTransaction], records, vec![state, Record::EndTransaction]]
+        [vec![Record::BeginTransaction]]
+            .into_iter()
+            .chain(batches)
+            .chain([vec![state, Record::EndTransaction]])
+            .collect()
     } else {
-        vec![records, vec![state]]
+        batches.chain([vec![state]]).collect()
     }
 }
 

@@ -111,7 +111,7 @@ pub async fn serve_connection<S: ByteStream>(mut stream: S, cluster: SharedClust
 
 /// Serves the znodes of the cluster, like one ZooKeeper server.
 pub async fn serve_zookeeper<S: ByteStream>(stream: S, shared: SharedCluster) -> io::Result<()> {
-    zookeeper::serve(stream, |path| shared.with(|cluster| zookeeper::znode(cluster, path))).await
+    zookeeper::serve(stream, |operation, path| shared.with(|cluster| zookeeper::reply(cluster, operation, path))).await
 }
 
 /// The first four bytes are the length, the next four the correlation id.

@@ -1,9 +1,9 @@
-//! Serves the znodes of the migration with ZooKeeper's protocol.
+//! Serves the znodes of the cluster with ZooKeeper's protocol.
 
 use std::io;
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
 
 use crate::kafka::connection::ByteStream;
 use crate::kafka::protocol::REQUEST_LIMIT;
@@ -13,13 +13,18 @@ use crate::simulator::types::{MigrationState, Mode};
 
 // From `ZooDefs.OpCode` and `KeeperException.Code`.
 const GET_DATA: i32 = 4;
+const GET_CHILDREN: i32 = 8;
 const UNIMPLEMENTED: i32 = -6;
 const NO_NODE: i32 = -101;
 /// In bytes. The client ignores the statistics of a znode.
 const STAT_SIZE: usize = 68;
 
-/// `data` returns the data of a znode, or `None` if there is no such znode.
-pub(crate) async fn serve<S: ByteStream>(mut stream: S, data: impl Fn(&str) -> Option<String>) -> io::Result<()> {
+/// `reply` returns the response to an operation on a path, or an error code.
+pub(crate) async fn serve<S: ByteStream>(
+    stream: S,
+    reply: impl Fn(i32, &str) -> Result<BytesMut, i32>,
+) -> io::Result<()> {
+    let mut stream = BufReader::new(stream);
     let mut request = receive(&mut stream).await?;
     let session_timeout = request.split_off(request.len().min(12)).try_get_i32()?;
     let mut response = BytesMut::new();
@@ -33,24 +38,42 @@ pub(crate) async fn serve<S: ByteStream>(mut stream: S, data: impl Fn(&str) -> O
     loop {
         let mut request = receive(&mut stream).await?;
         let (request_id, operation) = (request.try_get_i32()?, request.try_get_i32()?);
-        let data = if operation == GET_DATA {
-            let length = usize::try_from(request.try_get_i32()?).unwrap_or(0).min(request.len());
-            let path = request.split_to(length);
-            data(&String::from_utf8_lossy(&path)).ok_or(NO_NODE)
-        } else {
-            Err(UNIMPLEMENTED)
-        };
+        let length = usize::try_from(request.try_get_i32().unwrap_or(0)).unwrap_or(0).min(request.len());
+        let body = reply(operation, &String::from_utf8_lossy(&request.split_to(length)));
         let mut response = BytesMut::new();
         response.put_i32(request_id);
         response.put_i64(1); // Transaction
-        response.put_i32(data.as_ref().err().copied().unwrap_or_default());
-        if let Ok(data) = data {
-            response.put_i32(i32::try_from(data.len()).unwrap_or(i32::MAX));
-            response.put_slice(data.as_bytes());
-            response.put_bytes(0, STAT_SIZE);
-        }
+        response.put_i32(body.as_ref().err().copied().unwrap_or_default());
+        response.put(body.unwrap_or_default());
         send(&mut stream, &response).await?;
     }
+}
+
+pub(crate) fn reply(cluster: &Cluster, operation: i32, path: &str) -> Result<BytesMut, i32> {
+    let mut body = BytesMut::new();
+    match operation {
+        GET_DATA => {
+            let data = cluster.znodes.get(path).cloned().or_else(|| znode(cluster, path)).ok_or(NO_NODE)?;
+            put_text(&mut body, &data);
+            body.put_bytes(0, STAT_SIZE);
+        }
+        GET_CHILDREN => {
+            let prefix = format!("{path}/");
+            let below = cluster.znodes.range(prefix.clone()..).map_while(|(path, _)| path.strip_prefix(&prefix));
+            let children: Vec<&str> = below.filter(|name| !name.contains('/')).collect();
+            body.put_i32(i32::try_from(children.len()).ok().filter(|count| *count > 0).ok_or(NO_NODE)?);
+            for name in children {
+                put_text(&mut body, name);
+            }
+        }
+        _ => return Err(UNIMPLEMENTED),
+    }
+    Ok(body)
+}
+
+fn put_text(buffer: &mut BytesMut, text: &str) {
+    buffer.put_u32(u32::try_from(text.len()).unwrap_or(u32::MAX));
+    buffer.put_slice(text.as_bytes());
 }
 
 /// The number of changes that ZooKeeper doesn't have with [`Fault::WriteBehind`]. It gets one of three.
@@ -58,8 +81,8 @@ pub(crate) fn write_behind(last_offset: i64) -> i64 {
     last_offset * 2 / 3
 }
 
-/// `None` if the znode doesn't exist.
-pub(crate) fn znode(cluster: &Cluster, path: &str) -> Option<String> {
+/// The znodes of the migration. `None` if the znode doesn't exist.
+fn znode(cluster: &Cluster, path: &str) -> Option<String> {
     let quorum = &cluster.quorum;
     let leader = quorum.active_id().filter(|_| cluster.is_kraft_controlled());
     // Nothing deletes the znodes of controllers that are stopped.
@@ -109,7 +132,7 @@ pub(crate) async fn receive<S: AsyncRead + Unpin>(stream: &mut S) -> io::Result<
 }
 
 async fn send<S: AsyncWrite + Unpin>(stream: &mut S, response: &[u8]) -> io::Result<()> {
-    stream.write_u32(u32::try_from(response.len()).unwrap_or(u32::MAX)).await?;
-    stream.write_all(response).await?;
+    let length = u32::try_from(response.len()).unwrap_or(u32::MAX);
+    stream.write_all(&[&length.to_be_bytes(), response].concat()).await?;
     stream.flush().await
 }

@@ -17,7 +17,7 @@ use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{
     Depth, Endpoint, Error, Gauge, MetricName, MetricsPage, NodeKind, PageOwner, Response, Snapshot, recording,
 };
-use kraft_check::probe::{Plan, probe};
+use kraft_check::probe::{ContentPlan, Plan, probe};
 use libfuzzer_sys::{Corpus, fuzz_target};
 use tokio::io::Empty;
 use tokio::runtime::{Builder, Runtime};
@@ -76,6 +76,7 @@ fn read(text: &str, metric_names: &[MetricName]) -> Vec<MetricsPage> {
         prove_cluster_id: false,
         registration_time: false,
         interruptions: false,
+        content: ContentPlan::Never,
         alone: false,
         clients: false,
         zookeeper: None,

@@ -8,6 +8,7 @@ mod authentication;
 mod back;
 mod by_actions;
 mod clients;
+mod content;
 mod copy_blocked;
 mod everyday;
 mod figures;

@@ -9,6 +9,7 @@ use crate::checks::manual_steps::{
 use crate::checks::notice::{Notice, Occasion, WarningText, warn};
 use crate::checks::scope::Scope;
 use crate::checks::shared::NO_REGISTRATION_LEFT;
+use crate::checks::zookeeper::obstacles::UNSTORABLE_METADATA;
 use crate::checks::zookeeper::{DUAL_WRITE_NOT_CHECKED, DUAL_WRITE_STOPPED};
 use crate::kafka::releases;
 use crate::probe::snapshot::{Endpoint, ErrorKind, Gauge, NodeId, NodeKind};
@@ -35,6 +36,7 @@ pub static NOTICES: &[Notice] = &[
     CLUSTER_NOT_PROVED,
     DUAL_WRITE_NOT_CHECKED,
     DUAL_WRITE_STOPPED,
+    UNSTORABLE_METADATA,
     RELEASE_UNKNOWN,
     TOPICS_IGNORED,
 ];

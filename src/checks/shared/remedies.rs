@@ -3,6 +3,7 @@
 use crate::checks::commands::keep_min_isr;
 use crate::checks::config_changes::{enter_migration_mode, restore_migration_flag};
 use crate::checks::remedy::{Remedy, Targets};
+use crate::checks::zookeeper::obstacles::OBSTACLES;
 
 pub(crate) const CHECK_ADDRESSES: Remedy =
     Remedy::new("check-addresses", "Make sure that -b, -C and --expect-cluster-id belong to the same cluster.");
@@ -54,10 +55,11 @@ pub(crate) const RESTORE_METADATA: Remedy = Remedy::new(
 pub(crate) const RESTART_LEADER: Remedy = Remedy::new(
     "restart-leader",
     "Restart {leader} without changing its configuration. The next leading controller writes the missing changes to \
-     ZooKeeper.",
+     ZooKeeper. If that doesn't help, run kraft-check status.",
 )
 .one_at_a_time()
-.on(Targets::Leader);
+.on(Targets::Leader)
+.unless(OBSTACLES);
 
 pub(crate) const RESTART_WITH_FLAG: Remedy = Remedy::new(
     "restart-with-flag",

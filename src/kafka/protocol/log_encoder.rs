@@ -106,6 +106,7 @@ fn encode_record(record: &Record, metadata_version: i16) -> (Option<ControlKey>,
         Record::AbortTransaction => encode_data(25, 0, &[0]),
         Record::RegisterController(registration) => encode_data(27, 0, &register_controller(registration)),
         Record::UnregisterController(id) => encode_data(29, 0, &[&id.to_be_bytes()[..], &[0]].concat()),
+        Record::Content(key, fields) => encode_data(*key, 0, fields),
         Record::Other(key) => encode_data(*key, 0, &[0]),
         // The lists of voters are empty, because the parser ignores them.
         Record::LeaderChange { leader } => encode_control(2, &[&leader.to_be_bytes()[..], &[1, 1]].concat()),
@@ -194,14 +195,14 @@ fn tags(fields: &mut Vec<u8>, tagged_fields: &[(u64, Option<Vec<u8>>)]) {
     }
 }
 
-fn list<T>(fields: &mut Vec<u8>, elements: &[T], write: impl Fn(&mut Vec<u8>, &T)) {
+pub(crate) fn list<T>(fields: &mut Vec<u8>, elements: &[T], write: impl Fn(&mut Vec<u8>, &T)) {
     varint(fields, elements.len() as u64 + 1);
     for element in elements {
         write(fields, element);
     }
 }
 
-fn text(fields: &mut Vec<u8>, text: &str) {
+pub(crate) fn text(fields: &mut Vec<u8>, text: &str) {
     varint(fields, text.len() as u64 + 1);
     fields.extend(text.as_bytes());
 }

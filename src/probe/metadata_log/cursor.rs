@@ -37,7 +37,7 @@ impl LogCursor {
 
     pub(crate) fn restart(&mut self) -> Result<(), Error> {
         self.restarts += 1;
-        self.replay = Replay::default();
+        self.replay.clear();
         if self.restarts > RESTARTS_MAX {
             let message = "the snapshot of the metadata log changed repeatedly while it was read";
             return Err(Error::new(ErrorKind::ErrorCode, message));

@@ -6,7 +6,11 @@ use std::collections::BTreeMap;
 use std::fmt::Display;
 
 use crate::kafka::protocol;
+use crate::kafka::protocol::records::content::{ACL, CONFIG, ContentRecord, REMOVE_ACL};
 use crate::kafka::protocol::{Batch, RawRecord, Record, RecordEndpoint, SnapshotId};
+use crate::probe::metadata_log::content::{ContentImage, concerns_unstorable};
+use crate::probe::snapshot::content::{KraftContent, check_size};
+use crate::probe::snapshot::log::MIGRATION;
 use crate::probe::snapshot::{
     ControllerRegistration, Endpoint, Error, ErrorKind, Listener, MetadataLog, NodeId, Registration, StateRecord,
 };
@@ -21,6 +25,8 @@ const STATES_MAX: usize = 16;
 
 #[derive(Debug, Default)]
 pub(crate) struct Replay {
+    /// Set if all content is replayed. ZooKeeper has got the records up to this offset.
+    pub(crate) content_written: Option<i64>,
     image: Image,
     /// First offset of the open transaction, and the image before it.
     open: Option<(i64, Box<Image>)>,
@@ -46,11 +52,18 @@ struct Image {
     features: BTreeMap<String, i16>,
     brokers: BTreeMap<NodeId, Registration>,
     controllers: BTreeMap<NodeId, ControllerRegistration>,
+    /// Unless all content is replayed, only what ZooKeeper can't store.
+    content: ContentImage,
     /// Size of `features`, `brokers` and `controllers`, in bytes.
     memory_bytes: usize,
 }
 
 impl Replay {
+    /// Starts again from the first record.
+    pub(crate) fn clear(&mut self) {
+        *self = Self { content_written: self.content_written, ..Self::default() };
+    }
+
     pub(crate) fn next(&self) -> i64 {
         self.next
     }
@@ -60,8 +73,16 @@ impl Replay {
     }
 
     /// Excludes the records of an open transaction.
+    fn committed(&self) -> &Image {
+        self.open.as_ref().map_or(&self.image, |(_, previous)| previous)
+    }
+
+    pub(crate) fn to_content(&self) -> KraftContent {
+        self.committed().content.to_content(self.content_written.unwrap_or(i64::MAX))
+    }
+
     pub(crate) fn to_metadata_log(&self) -> MetadataLog {
-        let image = self.open.as_ref().map_or(&self.image, |(_, previous)| previous);
+        let image = self.committed();
         MetadataLog {
             high_watermark: self.next,
             snapshot_end: self.snapshot_end,
@@ -74,6 +95,7 @@ impl Replay {
             brokers: image.brokers.values().cloned().collect(),
             controllers: image.controllers.values().cloned().collect(),
             newest_registration: self.newest_registration,
+            unstorable: image.is_dual_write().then(|| image.content.unstorable()),
             ..MetadataLog::default()
         }
     }
@@ -182,7 +204,9 @@ impl Replay {
                 (self.last_append, self.last_change) = (last_contained, Some(last_contained));
             }
             Record::SnapshotFooter => self.snapshot_footer = true,
+            Record::Other(key) if !batch.is_control => self.take_content(key, raw, offset)?,
             Record::NoOp
+            | Record::Content(..)
             | Record::LeaderChange { .. }
             | Record::KraftVersion(_)
             | Record::Voters(_)
@@ -190,9 +214,24 @@ impl Replay {
         }
         self.image.check_limits()
     }
+
+    /// A snapshot has the migration state before all content (`MetadataImage.write`).
+    fn take_content(&mut self, key: u32, raw: &RawRecord<'_>, offset: Option<i64>) -> Result<(), Error> {
+        let is_all = self.content_written.is_some();
+        let is_needed = is_all || [CONFIG, ACL, REMOVE_ACL].contains(&key) && self.image.is_dual_write();
+        let record = if is_needed { ContentRecord::read(raw).map_err(malformed)? } else { None };
+        let Some(record) = record.filter(|record| is_all || concerns_unstorable(record)) else { return Ok(()) };
+        let pending_at = offset.filter(|offset| self.content_written.is_some_and(|written| *offset > written));
+        self.image.content.apply(record, pending_at);
+        check_size(self.image.content.memory_bytes)
+    }
 }
 
 impl Image {
+    fn is_dual_write(&self) -> bool {
+        self.states.last().is_some_and(|record| record.state == MIGRATION)
+    }
+
     fn change(&mut self, id: NodeId, fenced: Option<bool>, in_controlled_shutdown: Option<bool>) {
         if let Some(broker) = self.brokers.get_mut(&id) {
             broker.fenced = fenced.unwrap_or(broker.fenced);

@@ -1,9 +1,10 @@
 //! The records of the metadata log (`__cluster_metadata`) that matter for a migration.
 //!
-//! Topics, partitions and ACLs are skipped.
+//! Topics, settings and ACLs are in [`crate::probe::snapshot::content`].
 
 use serde::{Deserialize, Serialize};
 
+use crate::kafka::content::Item;
 use crate::probe::snapshot::{Endpoint, NodeId};
 
 /// Read from the leading controller, up to its high watermark. Times are in milliseconds since the epoch, by the
@@ -41,6 +42,10 @@ pub struct MetadataLog {
     /// of the oldest remaining one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub newest_registration: Option<i64>,
+    /// The ACLs and subscriptions that ZooKeeper can't store. `None` unless the last state is [`MIGRATION`], and in
+    /// older recordings.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unstorable: Option<Vec<Item>>,
 }
 
 /// Values of `ZkMigrationState` in Kafka 3.5 to 3.9 (`ZkMigrationState.java`). The migration goes 2, 1, 3. Kafka 3.4
@@ -54,6 +59,11 @@ impl MetadataLog {
     /// Whether the metadata has not been migrated yet.
     pub fn awaits_migration(&self) -> bool {
         self.states.last().is_some_and(|record| record.state == PRE_MIGRATION)
+    }
+
+    /// Whether the controllers must write every change to ZooKeeper.
+    pub fn is_dual_write(&self) -> bool {
+        self.states.last().is_some_and(|record| record.state == MIGRATION)
     }
 
     /// When the newest broker registered, or a later time. `None` if unknown, and without a broker.

@@ -1,7 +1,10 @@
 //! A read-only ZooKeeper session.
 
+use std::ops::Range;
+use std::sync::Arc;
+
 use bytes::{Buf, BufMut, Bytes, BytesMut};
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
 
 use crate::kafka::io_errors::from_io_error;
 use crate::kafka::security::SaslExchange;
@@ -9,11 +12,14 @@ use crate::kafka::{Error, ErrorKind};
 
 /// ZooKeeper drops the session after this time if closing it fails.
 const SESSION_TIMEOUT_MS: i32 = 6_000;
-/// In bytes. The znodes have about 100.
+/// In bytes. The znodes of the migration have about 100.
 const RESPONSE_MAX: usize = 64 * 1024;
+/// Far below `globalOutstandingLimit`. One request after the other would take seconds for a large, distant cluster.
+pub(crate) const REQUESTS_AT_ONCE: usize = 50;
+/// More than a cluster with the most topics has.
+const CHILDREN_MAX: usize = 1_000_000;
 
 // From `ZooDefs.OpCode` and `KeeperException.Code`.
-const GET_DATA: i32 = 4;
 const SASL: i32 = 102;
 const CLOSE_SESSION: i32 = -11;
 const OK: i32 = 0;
@@ -25,14 +31,49 @@ pub(crate) fn malformed() -> Error {
     Error::new(ErrorKind::Malformed, "the response isn't valid for a Kafka cluster in ZooKeeper")
 }
 
+/// `getData` and `getChildren` of `ZooDefs.OpCode`.
+#[derive(Clone, Copy)]
+pub(crate) enum Operation {
+    Data = 4,
+    Children = 8,
+}
+
+pub(crate) enum Znode {
+    /// The response after its header.
+    Found(Bytes),
+    Missing,
+    /// Its ACL requires a login.
+    Denied,
+}
+
+impl Znode {
+    /// For [`Operation::Data`].
+    pub(crate) fn data(self) -> Result<Option<Bytes>, Error> {
+        if let Self::Found(mut body) = self { buffer(&mut body).map(Some) } else { Ok(None) }
+    }
+
+    /// For [`Operation::Children`].
+    pub(crate) fn children(self) -> Result<Option<Vec<Arc<str>>>, Error> {
+        let Self::Found(mut body) = self else { return Ok(None) };
+        let count = usize::try_from(number(&mut body)?).unwrap_or(0);
+        if count > CHILDREN_MAX {
+            return Err(malformed());
+        }
+        let name = |_| Ok(str::from_utf8(&buffer(&mut body)?).map_err(|_| malformed())?.into());
+        (0..count).map(name).collect::<Result<_, _>>().map(Some)
+    }
+}
+
 pub(crate) struct Session<S> {
-    stream: S,
+    stream: BufReader<S>,
     request_id: i32,
+    /// In bytes.
+    pub(crate) response_max: usize,
 }
 
 impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
     pub(crate) async fn open(stream: S) -> Result<Self, Error> {
-        let mut session = Self { stream, request_id: 0 };
+        let mut session = Self { stream: BufReader::new(stream), request_id: 0, response_max: RESPONSE_MAX };
         let mut request = BytesMut::new();
         request.put_i32(0); // Protocol version
         request.put_i64(0); // Last transaction
@@ -54,12 +95,13 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
         let rejected = || Error::new(ErrorKind::Denied, "ZooKeeper rejects the Kerberos login");
         let mut message = exchange.first();
         loop {
-            let id = self.request(SASL, &message, &[]).await?;
-            let (code, response) = self.response(id).await?;
+            let request = self.request(SASL, &message);
+            self.send(&request).await?;
+            let (code, mut response) = self.response(self.request_id).await?;
             if code != OK {
                 return Err(rejected());
             }
-            match exchange.next(&response).map_err(|_| rejected())? {
+            match exchange.next(&buffer(&mut response)?).map_err(|_| rejected())? {
                 Some(next) => message = next,
                 None => return Ok(()),
             }
@@ -68,55 +110,55 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
 
     /// Sends all requests before it reads a response. An item is `None` if there is no such znode.
     pub(crate) async fn get(&mut self, paths: &[String]) -> Result<Vec<Option<Bytes>>, Error> {
-        const NO_WATCH: u8 = 0;
-        let mut ids = Vec::new();
-        for path in paths {
-            ids.push(self.request(GET_DATA, path.as_bytes(), &[NO_WATCH]).await?);
-        }
         let mut data = Vec::new();
-        for (id, path) in ids.into_iter().zip(paths) {
-            data.push(self.data(id, path).await?);
+        for (id, path) in self.request_all(Operation::Data, paths).await?.zip(paths) {
+            data.push(match self.znode(id, path).await? {
+                Znode::Denied => Err(Error::new(ErrorKind::Denied, format!("ZooKeeper requires a login for {path}"))),
+                znode => znode.data(),
+            }?);
         }
         Ok(data)
     }
 
-    async fn data(&mut self, request_id: i32, path: &str) -> Result<Option<Bytes>, Error> {
+    /// Returns the ids of the requests, for [`Session::znode`].
+    pub(crate) async fn request_all(&mut self, operation: Operation, paths: &[String]) -> Result<Range<i32>, Error> {
+        const NO_WATCH: u8 = 0;
+        let (first, mut frames) = (self.request_id + 1, BytesMut::new());
+        for path in paths {
+            let mut request = self.request(operation as i32, path.as_bytes());
+            request.put_u8(NO_WATCH);
+            put_frame(&mut frames, &request);
+        }
+        self.write(&frames).await?;
+        Ok(first..self.request_id + 1)
+    }
+
+    pub(crate) async fn znode(&mut self, request_id: i32, path: &str) -> Result<Znode, Error> {
         match self.response(request_id).await? {
-            (OK, data) => Ok(Some(data)),
-            (NO_NODE, _) => Ok(None),
-            (NO_AUTH, _) => Err(Error::new(ErrorKind::Denied, format!("ZooKeeper requires a login for {path}"))),
+            (OK, body) => Ok(Znode::Found(body)),
+            (NO_NODE, _) => Ok(Znode::Missing),
+            (NO_AUTH, _) => Ok(Znode::Denied),
             (LOGIN_REQUIRED, _) => Err(Error::new(ErrorKind::Denied, "ZooKeeper requires a login")),
             (code, _) => Err(Error::new(ErrorKind::ErrorCode, format!("reading {path} failed with error {code}"))),
         }
     }
 
-    /// Returns the id of the request.
-    async fn request(&mut self, operation: i32, data: &[u8], rest: &[u8]) -> Result<i32, Error> {
+    /// Encodes a request with the next id.
+    fn request(&mut self, operation: i32, data: &[u8]) -> BytesMut {
         let mut request = BytesMut::new();
         self.request_id += 1;
         request.put_i32(self.request_id);
         request.put_i32(operation);
-        request.put_i32(i32::try_from(data.len()).unwrap_or(i32::MAX));
-        request.put_slice(data);
-        request.put_slice(rest);
-        self.send(&request).await?;
-        Ok(self.request_id)
+        put_frame(&mut request, data);
+        request
     }
 
-    /// Returns the error code, and the data if there is any.
+    /// Returns the error code, and what follows it.
     async fn response(&mut self, expected_id: i32) -> Result<(i32, Bytes), Error> {
         let mut response = self.receive().await?;
         let request_id = number(&mut response)?;
         response.try_get_i64().map_err(|_| malformed())?; // Transaction
-        match number(&mut response)? {
-            _ if request_id != expected_id => Err(malformed()),
-            OK => {
-                // −1 means no data.
-                let length = usize::try_from(number(&mut response)?).unwrap_or(0);
-                if length > response.len() { Err(malformed()) } else { Ok((OK, response.split_to(length))) }
-            }
-            code => Ok((code, Bytes::new())),
-        }
+        if request_id == expected_id { Ok((number(&mut response)?, response)) } else { Err(malformed()) }
     }
 
     pub(crate) async fn close(mut self) {
@@ -131,15 +173,18 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
 
     async fn send(&mut self, request: &[u8]) -> Result<(), Error> {
         let mut frame = BytesMut::with_capacity(4 + request.len());
-        frame.put_u32(u32::try_from(request.len()).unwrap_or(u32::MAX));
-        frame.put_slice(request);
-        self.stream.write_all(&frame).await.map_err(|error| from_io_error(&error))?;
+        put_frame(&mut frame, request);
+        self.write(&frame).await
+    }
+
+    async fn write(&mut self, frames: &[u8]) -> Result<(), Error> {
+        self.stream.write_all(frames).await.map_err(|error| from_io_error(&error))?;
         self.stream.flush().await.map_err(|error| from_io_error(&error))
     }
 
     async fn receive(&mut self) -> Result<Bytes, Error> {
         let length = self.stream.read_u32().await.map_err(|error| from_io_error(&error))? as usize;
-        if length > RESPONSE_MAX {
+        if length > self.response_max {
             return Err(malformed());
         }
         let mut response = BytesMut::zeroed(length);
@@ -150,4 +195,15 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
 
 fn number(response: &mut Bytes) -> Result<i32, Error> {
     response.try_get_i32().map_err(|_| malformed())
+}
+
+/// Reads a length and the bytes that follow. The length −1 means no data.
+fn buffer(response: &mut Bytes) -> Result<Bytes, Error> {
+    let length = usize::try_from(number(response)?).unwrap_or(0);
+    if length > response.len() { Err(malformed()) } else { Ok(response.split_to(length)) }
+}
+
+fn put_frame(buffer: &mut BytesMut, bytes: &[u8]) {
+    buffer.put_u32(u32::try_from(bytes.len()).unwrap_or(u32::MAX));
+    buffer.put_slice(bytes);
 }

@@ -109,8 +109,8 @@ pub static PERMISSIONS: [Permission; 6] = [
         resource: Resource::Cluster,
         apis: &[LOG, "FetchSnapshot"],
         depth: Depth::Stage,
-        when: "for `gate --only`. Otherwise, a metrics endpoint of the leading controller is enough",
-        shows: "the metadata log, with the migration state and the registered brokers",
+        when: "for `gate --only`, `gate rollback` and `--since`. Otherwise, a metrics endpoint of the leading controller is enough",
+        shows: "the metadata log, with the migration state, the registered brokers, and what ZooKeeper must have",
         without: "set `--metrics`. Without both, the migration state is only known as a range, and the exit code is 77 \
                   after the metadata migration",
         attempts: |node| vec![attempt(&node.log.result)],

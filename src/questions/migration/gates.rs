@@ -49,12 +49,14 @@ pub static BROKERS_IN_MIGRATION: Gate = Gate {
 pub static BROKERS_MIGRATED: Gate = Gate {
     parameter: Parameter::Turn(Scope::ExpectedBrokers),
     stage: Some(&brokers_migrated::BROKERS_MIGRATED),
+    compares_content: true,
     ..Gate::new("gate:brokers-migrated", Steps::One(&RUN_KRAFT), restarts)
 };
 
 pub static FINALIZED: Gate = Gate {
     parameter: Parameter::Turn(Scope::Voters),
     stage: Some(&finalized::FINALIZED),
+    compares_content: true,
     ..Gate::new("gate:finalized", Steps::One(&FINALIZE), restarts)
 };
 

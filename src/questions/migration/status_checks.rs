@@ -8,6 +8,7 @@ use crate::checks::manual_steps::{CONTROLLER_FLAG, CONTROLLER_ZNODE};
 use crate::checks::scope::Scope::{Controllers, Quorum};
 use crate::checks::shared::remedies::{RESTART_WITH_FLAG, START_ZOOKEEPER};
 use crate::checks::zookeeper::ZOOKEEPER_GETS_CHANGES;
+use crate::checks::zookeeper::obstacles::{ZOOKEEPER_CAN_STORE, ZOOKEEPER_HAS_PARTITIONS};
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::questions::migration::conditions::CONTROLLER_NEEDS_ZOOKEEPER;
 use crate::questions::upgrade::to_kafka_3_9::PROTOCOL_FITS;
@@ -20,6 +21,8 @@ use crate::signals::zookeeper::{ZOOKEEPER_REFUSES, is_readable};
 
 pub static STATUS_CHECKS: &[Check] = &[
     CONTROLLER_KEEPS_FLAG.when(&WAY_BACK_OPEN),
+    ZOOKEEPER_CAN_STORE,
+    ZOOKEEPER_HAS_PARTITIONS,
     ZOOKEEPER_GETS_CHANGES.when(&WAY_BACK_CHECKED),
     CONTROLLER_HAS_CRITICAL_SETTINGS,
     PROTOCOL_FITS.optional(),

@@ -10,6 +10,8 @@ use crate::checks::remedy::{Remedy, Targets};
 use crate::checks::scope::Scope::{ExpectedBrokers, Quorum};
 use crate::checks::step::{Omission, Step, Turn, turn};
 use crate::checks::zookeeper::ZOOKEEPER_GETS_CHANGES;
+use crate::checks::zookeeper::content::{DELETED_COMES_BACK, ZOOKEEPER_HAS_CONTENT};
+use crate::checks::zookeeper::obstacles::{ZOOKEEPER_CAN_STORE, ZOOKEEPER_HAS_PARTITIONS};
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
 use crate::judge::actions::gate_for;
 use crate::judge::question::{Gate, GateQuery, Parameter, Steps};
@@ -36,6 +38,7 @@ use crate::signals::zookeeper::{commands_by_hand, requires_login};
 
 pub static GATE: Gate = Gate {
     parameter: Parameter::Turn(ExpectedBrokers),
+    compares_content: true,
     amend: Some(amend),
     ..Gate::new(
         "gate:rollback",
@@ -156,10 +159,13 @@ static LEAVE_KRAFT: Step = Step {
         })
         .never("Don't restart a broker in migration mode, because it would know no topic."),
         CONTROLLER_KEEPS_FLAG.when(&NOT_FINALIZED),
+        CAN_STORE,
+        HAS_PARTITIONS,
         DUAL_WRITE_CONTINUES,
         ZOOKEEPER_HAS_CHANGES,
+        ZOOKEEPER_HAS_CONTENT,
     ],
-    notices: &[FORMATTED_DIRECTORIES],
+    notices: &[DELETED_COMES_BACK, FORMATTED_DIRECTORIES],
     omits: &[OWN_DUAL_WRITE_CHECKS],
     turn: Some(TURN),
     ..Step::new("take step 1 of 4 back to ZooKeeper: restart the KRaft brokers in migration mode")
@@ -167,8 +173,8 @@ static LEAVE_KRAFT: Step = Step {
 
 static STOP_CONTROLLERS: Step = Step {
     done: &[ALL_CONTROLLERS_STOPPED],
-    checks: &[DUAL_WRITE_CONTINUES, ZOOKEEPER_HAS_CHANGES],
-    notices: &[FORMATTED_DIRECTORIES],
+    checks: &[CAN_STORE, HAS_PARTITIONS, DUAL_WRITE_CONTINUES, ZOOKEEPER_HAS_CHANGES, ZOOKEEPER_HAS_CONTENT],
+    notices: &[DELETED_COMES_BACK, FORMATTED_DIRECTORIES],
     omits: &[
         OWN_DUAL_WRITE_CHECKS,
         Omission {
@@ -349,8 +355,11 @@ const ALL_CONTROLLERS_STOPPED: Check = check(Definition {
 })
 .never("Don't delete /controller while a controller is running, because the cluster would have two.");
 
-const DUAL_WRITE_CONTINUES: Check =
-    Check { failure: Failure::Blocker(Severity::Error), ..ZOOKEEPER_GETS_CHANGES.when(&MIGRATED).optional() };
+// In `status`, these are only problems, because the migration can continue.
+const BLOCKS: Failure = Failure::Blocker(Severity::Error);
+const CAN_STORE: Check = Check { failure: BLOCKS, ..ZOOKEEPER_CAN_STORE };
+const HAS_PARTITIONS: Check = Check { failure: BLOCKS, ..ZOOKEEPER_HAS_PARTITIONS };
+const DUAL_WRITE_CONTINUES: Check = Check { failure: BLOCKS, ..ZOOKEEPER_GETS_CHANGES.when(&MIGRATED).optional() };
 
 const ZOOKEEPER_HAS_CHANGES: Check = check(Definition {
     id: "zookeeper-has-changes",

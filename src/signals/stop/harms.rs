@@ -7,6 +7,7 @@ use crate::signals::brokers::{
 };
 use crate::signals::cluster::CLUSTER_MATCH;
 use crate::signals::configuration::{KNOWS_VOTERS, configs};
+use crate::signals::content::unstorable;
 use crate::signals::deltas::{LEADER_UNCHANGED, LOST_RECORDS, METADATA_EXISTS};
 use crate::signals::migration_state::{IN_DUAL_WRITE, MIGRATION_STATE, POST_MIGRATION_OBSERVED};
 use crate::signals::process::is_shutting_down;
@@ -48,7 +49,7 @@ const BROKER_HARMS: &[Harm] = &[
     replicas_are_needed,
 ];
 const CONTROLLER_HARMS: &[Harm] =
-    &[controller_needs_zookeeper, voters_are_missing, election_finalizes, majority_is_lost];
+    &[controller_needs_zookeeper, voters_are_missing, election_finalizes, election_stops_writes, majority_is_lost];
 
 /// If the fact is true, the restart does harm for this reason.
 fn harmful_if(fact: SignalResult<bool>, reason: &str) -> SignalResult<bool> {
@@ -258,6 +259,15 @@ fn election_finalizes(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> 
         all([IN_DUAL_WRITE.read(view, Subject::Quorum), any_lacks_flag]),
         "an election would finalize the migration",
     )
+}
+
+/// Brokers that use ZooKeeper get no new partition leaders from a controller that can't write to ZooKeeper.
+fn election_stops_writes(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
+    let Some([item, ..]) = unstorable(view).filter(|_| can_cause_election(view, id)) else {
+        return measured(false, None);
+    };
+    let reason = format!("the next active controller would write nothing to ZooKeeper, which can't store {item}");
+    harmful_if(BROKER_ON_ZOOKEEPER.read(view, Subject::Quorum), &reason)
 }
 
 /// Only the stop of the leader causes an election, but without a known leader any restart can decide one. A leader with

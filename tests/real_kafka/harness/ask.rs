@@ -1,6 +1,7 @@
 //! A minimal blocking Kafka client that is independent of the code under test.
 //! The tests use it to verify the state of a cluster. It supports only PLAINTEXT and uses one connection per request.
 
+pub(crate) mod content;
 pub(crate) mod log;
 
 use std::collections::BTreeSet;

@@ -97,10 +97,11 @@ pub(crate) fn grants(kafka: &Distribution, cluster: &Cluster, line: &str, admin:
 }
 
 /// Kafka's scripts, and the classes that they start.
-fn scripts(kafka: &Distribution) -> [(&'static str, &'static str); 8] {
+fn scripts(kafka: &Distribution) -> [(&'static str, &'static str); 9] {
     let configs =
         if kafka.minor() == "4.4" { "org.apache.kafka.tools.ConfigCommand" } else { "kafka.admin.ConfigCommand" };
     [
+        ("kafka-acls.sh", "kafka.admin.AclCommand"),
         ("kafka-cluster.sh", "org.apache.kafka.tools.ClusterTool"),
         ("kafka-configs.sh", configs),
         ("kafka-features.sh", "org.apache.kafka.tools.FeatureCommand"),

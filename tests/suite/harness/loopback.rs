@@ -10,7 +10,7 @@ use kraft_check::probe::network::TcpNetwork;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::security::ClientSecurity;
 use kraft_check::probe::snapshot::{Depth, Error, ErrorKind, Page, PageOwner, Probe, Snapshot};
-use kraft_check::probe::{Plan, probe};
+use kraft_check::probe::{ContentPlan, Plan, probe};
 use kraft_check::report::Report;
 use kraft_check::signals::migration_state::MIGRATION_STATE;
 use kraft_check::signals::subject::Subject;
@@ -126,6 +126,7 @@ pub(crate) fn probe_at(url: &str, access: ClientSecurity) -> Probe {
         prove_cluster_id: false,
         registration_time: false,
         interruptions: false,
+        content: ContentPlan::Never,
         alone: false,
         clients: false,
         zookeeper: None,

@@ -8,7 +8,7 @@ use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{
     Depth, Endpoint, Error, Expected, NodeId, NodeKind, PageOwner, Probe, Snapshot, Timestamp,
 };
-use kraft_check::probe::{Address, PageTemplate, Plan, probe};
+use kraft_check::probe::{Address, ContentPlan, PageTemplate, Plan, probe};
 use kraft_check::questions::second_probe::confirmation_delay;
 use kraft_check::simulator::{Cluster, Fault, SharedCluster, Version, page, serve_connection, serve_zookeeper};
 use std::collections::{BTreeMap, BTreeSet};
@@ -201,6 +201,7 @@ pub(crate) fn plan(brokers: &BTreeSet<NodeId>, controllers: &BTreeSet<NodeId>, w
         prove_cluster_id: false,
         registration_time: false,
         interruptions: false,
+        content: ContentPlan::Never,
         alone: false,
         clients: false,
         zookeeper: None,

@@ -9,7 +9,7 @@ use kraft_check::probe::network::{HttpRequest, HttpResponse, Network, TcpNetwork
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::security::ClientSecurity;
 use kraft_check::probe::snapshot::{Depth, Endpoint, ErrorKind, Probe};
-use kraft_check::probe::{Address, Plan, probe};
+use kraft_check::probe::{Address, ContentPlan, Plan, probe};
 use rustls::crypto::{CryptoProvider, ring};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::{ClientConfig, RootCertStore, ServerConfig};
@@ -63,6 +63,7 @@ async fn probe_with_tls(tls: Option<ClientConfig>, port: u16) -> Probe {
 async fn probe_with_pool(network: &Arc<ConnectionPool<TcpNetwork>>, port: u16) -> Probe {
     let endpoint = Endpoint { host: "127.0.0.1".to_owned(), port };
     let plan = Plan {
+        content: ContentPlan::Never,
         alone: false,
         depth: Depth::Stage,
         broker_pages: None,

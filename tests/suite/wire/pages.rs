@@ -6,7 +6,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Depth, Error, ErrorKind, PageOwner, Snapshot};
-use kraft_check::probe::{Plan, probe};
+use kraft_check::probe::{ContentPlan, Plan, probe};
 use kraft_check::signals::migration_state::{MIGRATING_BROKERS, MIGRATION_STATE};
 use kraft_check::signals::subject::Subject;
 use kraft_check::signals::values::ZkMigrationState;
@@ -36,6 +36,7 @@ fn why(page: &str) -> (ErrorKind, String) {
 /// A snapshot of a live leader whose metrics endpoint returns `page`.
 fn snapshot(page: &str) -> Snapshot {
     let plan = Plan {
+        content: ContentPlan::Never,
         alone: false,
         depth: Depth::Stage,
         broker_pages: None,

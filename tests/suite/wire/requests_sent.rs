@@ -12,7 +12,7 @@ use kraft_check::kafka::protocol::RawRequest as Request;
 use kraft_check::probe::network::{HttpRequest, HttpResponse, Network};
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Depth, Endpoint, Error, ErrorKind, NodeId, NodeKind, Probe};
-use kraft_check::probe::{Address, Plan, probe};
+use kraft_check::probe::{Address, ContentPlan, Plan, probe};
 use kraft_check::simulator::{Cluster, Fault, Mode, SharedCluster, answer};
 use support::recordings::{Frames, recorded_frames};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
@@ -108,6 +108,7 @@ fn probe_phase(case: &Case) -> (Probe, RequestCounts) {
         nodes.values().map(|node| node.0).filter(move |id| range.contains(id))
     };
     let plan = Plan {
+        content: ContentPlan::Never,
         alone: false,
         depth: Depth::Stage,
         broker_pages: None,

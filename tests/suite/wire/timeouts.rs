@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Depth, ErrorKind, Node, PageOwner, Probe};
-use kraft_check::probe::{Address, Plan, probe};
+use kraft_check::probe::{Address, ContentPlan, Plan, probe};
 use tokio::time::Instant;
 
 use crate::harness::in_memory_network::{Behavior, Memory, SILENT_PAGE, address, endpoint, total_response_size};
@@ -25,6 +25,7 @@ fn plan(brokers: Vec<Address>) -> Plan {
         prove_cluster_id: false,
         registration_time: false,
         interruptions: false,
+        content: ContentPlan::Never,
         alone: false,
         clients: false,
         zookeeper: None,

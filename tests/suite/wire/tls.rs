@@ -10,7 +10,7 @@ use kraft_check::probe::network::{Network, TcpNetwork};
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::security::{ClientSecurity, ZookeeperSecurity};
 use kraft_check::probe::snapshot::{ApiVersions, Depth, Endpoint, Error, ErrorKind, Response};
-use kraft_check::probe::{Address, Plan, probe};
+use kraft_check::probe::{Address, ContentPlan, Plan, probe};
 use rcgen::{BasicConstraints, ExtendedKeyUsagePurpose, IsCa, date_time_ymd};
 use rustls::version::{TLS12, TLS13};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -30,6 +30,7 @@ async fn ask(settings: &TlsSettings, port: u16) -> [Response<ApiVersions>; 2] {
     let network = Arc::new(ConnectionPool::new(TcpNetwork::new(access)));
     let address = |id| Address { id: Some(id), endpoint: Endpoint { host: HOST.to_owned(), port } };
     let plan = Plan {
+        content: ContentPlan::Never,
         alone: false,
         depth: Depth::Stage,
         broker_pages: None,

@@ -156,7 +156,7 @@ fn describe_record(record: &Record) -> (String, Map<String, Value>) {
         Record::SnapshotFooter => ("SnapshotFooter", json!({})),
         Record::KraftVersion(version) => ("KRaftVersion", json!({ "kRaftVersion": version })),
         Record::Voters(_) => ("KRaftVoters", json!({})),
-        Record::Other(key) => {
+        Record::Other(key) | Record::Content(key, _) => {
             let known = OTHERS.iter().find(|(known, _)| known == key);
             (known.unwrap_or_else(|| panic!("a record of key {key}")).1, json!({}))
         }

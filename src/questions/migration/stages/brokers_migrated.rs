@@ -7,6 +7,7 @@ use crate::checks::shared::{
 };
 use crate::checks::step::{Milestone, Stage, Step, Turn, turn};
 use crate::checks::zookeeper::MIGRATION_ZNODE_NOT_CHECKED;
+use crate::checks::zookeeper::content::{ONLY_IN_ZOOKEEPER, ZOOKEEPER_BROKERS_MISS};
 use crate::questions::migration::checks::{BROKER_FLAG_OFF, BROKER_RUNS_KRAFT, METADATA_MIGRATED, NO_BROKER_LEFT_OUT};
 use crate::questions::migration::signals::{IN_KRAFT_MODE, TURN_TO_RUN_KRAFT, queue_to_run_kraft};
 use crate::questions::migration::stages::brokers_in_migration::BROKERS_IN_MIGRATION;
@@ -38,7 +39,7 @@ pub static BROKERS_MIGRATED: Stage = Stage {
 pub static RUN_KRAFT: Step = Step {
     after: Some(&BROKERS_IN_MIGRATION),
     done: &[BROKER_RUNS_KRAFT, NO_UNEXPECTED_BROKER, BROKER_LISTS_OTHERS, BROKERS_KNOWN, NO_BROKER_FORGOTTEN],
-    notices: &[MIGRATION_ZNODE_NOT_CHECKED],
+    notices: &[MIGRATION_ZNODE_NOT_CHECKED, ONLY_IN_ZOOKEEPER, ZOOKEEPER_BROKERS_MISS],
     turn: Some(Turn {
         done: IN_KRAFT_MODE,
         queue: queue_to_run_kraft,

@@ -10,6 +10,7 @@ use crate::checks::shared::{
 };
 use crate::checks::step::{Milestone, Omission, Stage, Step, Turn, turn};
 use crate::checks::zookeeper::MIGRATION_ZNODE_NOT_CHECKED;
+use crate::checks::zookeeper::content::ONLY_IN_ZOOKEEPER;
 use crate::checks::{Check, Definition, Failure, check};
 use crate::questions::migration::changes::leave_zookeeper;
 use crate::questions::migration::checks::{BROKER_FLAG_OFF, BROKER_RUNS_KRAFT, NO_BROKER_LEFT_OUT};
@@ -118,7 +119,7 @@ pub static FINALIZED: Stage = Stage {
 pub static FINALIZE: Step = Step {
     after: Some(&BROKERS_MIGRATED),
     done: &[CONTROLLER_FLAG_OFF, MIGRATION_FINALIZED, SAME_CLUSTER, NO_BROKER_FORGOTTEN],
-    notices: &[MIGRATION_ZNODE_NOT_CHECKED],
+    notices: &[MIGRATION_ZNODE_NOT_CHECKED, ONLY_IN_ZOOKEEPER],
     omits: &[Omission { groups: &[Health::DualWrite], because: "finalizing is the way out if ZooKeeper is broken" }],
     turn: Some(Turn {
         done: WITHOUT_MIGRATION_FLAG,

@@ -1,0 +1,143 @@
+//! Parses the metadata records with topics, settings, ACLs, quotas and users. Credentials and the values of secrets
+//! are skipped here, so nothing else can keep them.
+
+use std::sync::Arc;
+
+use crate::kafka::NodeId;
+use crate::kafka::content::{Acl, DEFAULT_ENTITY, Item, OPERATIONS, PERMISSIONS, RESOURCE_TYPES, Value};
+use crate::kafka::protocol::batches::RawRecord;
+use crate::kafka::protocol::reader::{Malformed, Reader};
+
+// The API keys of the records.
+pub(crate) const TOPIC: u32 = 2;
+pub(crate) const PARTITION: u32 = 3;
+pub(crate) const CONFIG: u32 = 4;
+const PARTITION_CHANGE: u32 = 5;
+const REMOVE_TOPIC: u32 = 9;
+const SCRAM_CREDENTIAL: u32 = 11;
+const CLIENT_QUOTA: u32 = 14;
+pub(crate) const ACL: u32 = 18;
+pub(crate) const REMOVE_ACL: u32 = 19;
+const REMOVE_SCRAM_CREDENTIAL: u32 = 22;
+
+// `ConfigResource.Type`
+pub(crate) const TOPIC_RESOURCE: i8 = 2;
+const BROKER_RESOURCE: i8 = 4;
+const CLIENT_METRICS_RESOURCE: i8 = 16;
+/// `PatternType.PREFIXED`
+const PREFIXED: i8 = 4;
+/// The tag of `Replicas` in `PartitionChangeRecord`.
+const REPLICAS_TAG: u32 = 2;
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum ContentRecord {
+    Topic {
+        id: [u8; 16],
+        name: Arc<str>,
+    },
+    /// Also removes the settings of the topic.
+    RemoveTopic([u8; 16]),
+    Replicas {
+        topic: [u8; 16],
+        partition: i32,
+        replicas: Vec<NodeId>,
+    },
+    /// `None` removes the item.
+    Set(Item, Option<Value>),
+    Acl([u8; 16], Item),
+    RemoveAcl([u8; 16]),
+}
+
+impl ContentRecord {
+    /// `None` for any other record. `raw` must not be a control record. Later fields of a record aren't read.
+    pub fn read(raw: &RawRecord<'_>) -> Result<Option<Self>, Malformed> {
+        let fields = &mut Reader::flexible(raw.value.unwrap_or_default());
+        let (_, key, version) = (fields.varint()?, fields.varint()?, fields.varint()?);
+        let (newest, read): (u32, ReadFields) = match key {
+            TOPIC => (0, topic),
+            PARTITION => (2, partition),
+            CONFIG => (0, config),
+            PARTITION_CHANGE => (2, partition_change),
+            REMOVE_TOPIC => (0, |fields| Ok(Some(Self::RemoveTopic(fields.uuid()?)))),
+            SCRAM_CREDENTIAL => (0, |fields| Ok(Some(Self::Set(scram_user(fields)?, Some(Value::Present))))),
+            CLIENT_QUOTA => (0, quota),
+            ACL => (0, acl),
+            REMOVE_ACL => (0, |fields| Ok(Some(Self::RemoveAcl(fields.uuid()?)))),
+            REMOVE_SCRAM_CREDENTIAL => (0, |fields| Ok(Some(Self::Set(scram_user(fields)?, None)))),
+            _ => return Ok(None),
+        };
+        if version > newest {
+            return Err(fields.wrong(format!("version {version} of record {key}, which kraft-check doesn't support")));
+        }
+        read(fields)
+    }
+}
+
+type Parsed = Result<Option<ContentRecord>, Malformed>;
+type ReadFields = fn(&mut Reader<'_>) -> Parsed;
+
+fn topic(fields: &mut Reader<'_>) -> Parsed {
+    Ok(Some(ContentRecord::Topic { name: fields.text()?.into(), id: fields.uuid()? }))
+}
+
+fn partition(fields: &mut Reader<'_>) -> Parsed {
+    Ok(Some(ContentRecord::Replicas { partition: fields.int()?, topic: fields.uuid()?, replicas: fields.ints()? }))
+}
+
+/// Most changes are about the leader and the in-sync replicas.
+fn partition_change(fields: &mut Reader<'_>) -> Parsed {
+    let (partition, topic) = (fields.int()?, fields.uuid()?);
+    let [replicas] = fields.tagged([REPLICAS_TAG])?;
+    Ok(Reader::field(replicas, Reader::ints)?.map(|replicas| ContentRecord::Replicas { topic, partition, replicas }))
+}
+
+fn config(fields: &mut Reader<'_>) -> Parsed {
+    let (kind, resource, name) = (fields.byte()?, fields.text()?, fields.text()?.into());
+    let item = match kind {
+        TOPIC_RESOURCE => Item::TopicSetting { topic: resource.into(), name },
+        BROKER_RESOURCE if resource.is_empty() => Item::BrokerSetting { broker: DEFAULT_ENTITY.into(), name },
+        BROKER_RESOURCE => Item::BrokerSetting { broker: resource.into(), name },
+        CLIENT_METRICS_RESOURCE => Item::Subscription { subscription: resource.into(), name },
+        // The settings of groups came with Kafka 4.
+        _ => return Ok(None),
+    };
+    let value = fields.nullable_text()?.map(|text| item.setting_value(text));
+    Ok(Some(ContentRecord::Set(item, value)))
+}
+
+fn scram_user(fields: &mut Reader<'_>) -> Result<Item, Malformed> {
+    let user = fields.text()?.into();
+    let mechanism = match fields.byte()? {
+        1 => "SCRAM-SHA-256",
+        2 => "SCRAM-SHA-512",
+        other => return Err(fields.wrong(format!("the SCRAM mechanism {other}"))),
+    };
+    Ok(Item::ScramUser { user, mechanism: mechanism.into() })
+}
+
+fn quota(fields: &mut Reader<'_>) -> Parsed {
+    let entity = fields.array(|part| Ok((part.text()?, part.nullable_text()?)))?;
+    let (name, limit, is_removed) = (fields.text()?, f64::from_bits(fields.long()?.cast_unsigned()), fields.bool()?);
+    Ok(Some(ContentRecord::Set(Item::quota(&entity, name), (!is_removed).then(|| Value::quota(limit)))))
+}
+
+fn acl(fields: &mut Reader<'_>) -> Parsed {
+    let id = fields.uuid()?;
+    let acl = Acl {
+        resource_type: word(fields, &RESOURCE_TYPES)?,
+        resource: fields.text()?.to_owned(),
+        is_prefix: fields.byte()? == PREFIXED,
+        principal: fields.text()?.to_owned(),
+        host: fields.text()?.to_owned(),
+        operation: word(fields, &OPERATIONS)?,
+        permission: word(fields, &PERMISSIONS)?,
+    };
+    Ok(Some(ContentRecord::Acl(id, Item::Acl(Arc::new(acl)))))
+}
+
+/// A code that a later release has added stays a number.
+fn word(fields: &mut Reader<'_>, words: &[&str]) -> Result<String, Malformed> {
+    let code = fields.byte()?;
+    let word = usize::try_from(code).ok().and_then(|code| words.get(code.checked_sub(2)?));
+    Ok(word.map_or_else(|| code.to_string(), ToString::to_string))
+}

@@ -1,0 +1,69 @@
+//! The topics, settings, ACLs, quotas and users that KRaft and ZooKeeper have.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+pub use crate::kafka::content::{Acl, Item, Kind, Value};
+use crate::kafka::response::Response;
+use crate::kafka::{Error, ErrorKind};
+
+/// For each side, in bytes. About 500,000 topics, settings and ACLs.
+const MEMORY_MAX: usize = 128 * 1024 * 1024;
+
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Contents {
+    /// Read first, so that KRaft's side has every change that happened meanwhile.
+    pub zookeeper: Response<ZookeeperContent>,
+    /// From the metadata log. Not requested before the metadata migration.
+    pub kraft: Response<KraftContent>,
+}
+
+/// Sorted by item.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Items(pub Arc<[(Item, Value)]>);
+
+impl Items {
+    pub fn get(&self, item: &Item) -> Option<&Value> {
+        let index = self.0.binary_search_by(|(other, _)| other.cmp(item)).ok()?;
+        self.0.get(index).map(|(_, value)| value)
+    }
+}
+
+impl FromIterator<(Item, Value)> for Items {
+    fn from_iter<I: IntoIterator<Item = (Item, Value)>>(items: I) -> Self {
+        let mut items: Vec<_> = items.into_iter().collect();
+        items.sort_unstable_by(|(one, _), (other, _)| one.cmp(other));
+        items.dedup_by(|(one, _), (other, _)| one == other);
+        Self(items.into())
+    }
+}
+
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ZookeeperContent {
+    pub items: Items,
+    /// The kinds with a znode that requires a login. Their items are incomplete.
+    pub denied: BTreeSet<Kind>,
+    /// The children of `/brokers/topics/TOPIC/partitions`, if they aren't exactly the partitions of the topic's znode.
+    /// `None` if there is no such znode.
+    pub partition_znodes: BTreeMap<Arc<str>, Option<BTreeSet<u32>>>,
+}
+
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct KraftContent {
+    pub items: Items,
+    /// What was created, changed or deleted after the offset in `/migration`, so ZooKeeper might still get it.
+    pub pending: BTreeSet<Item>,
+}
+
+pub(crate) fn check_size(memory_bytes: usize) -> Result<(), Error> {
+    if memory_bytes <= MEMORY_MAX {
+        return Ok(());
+    }
+    let message = format!("the topics, settings and ACLs are larger than {} MiB", MEMORY_MAX >> 20);
+    Err(Error::new(ErrorKind::TooLarge, message))
+}

@@ -1,0 +1,276 @@
+//! Reads topics, settings, ACLs, quotas and users from their znodes (`ZkData.scala`).
+
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+use tokio::time::timeout_at;
+
+use crate::kafka::connection::{ByteStream, Limits};
+use crate::kafka::content::{DEFAULT_ENTITY, OPERATIONS, PERMISSIONS, RESOURCE_TYPES, replicas_checksum};
+use crate::probe::snapshot::content::{Acl, Item, Kind, Value, ZookeeperContent, check_size};
+use crate::probe::snapshot::{Error, ErrorKind, NodeId};
+use crate::probe::zookeeper::session::{Operation, REQUESTS_AT_ONCE, Session, Znode};
+
+/// In bytes. The names of 100,000 topics need 4 MB.
+const RESPONSE_MAX: usize = 16 * 1024 * 1024;
+/// For a name in memory, in addition to its bytes.
+const NAME_BYTES: usize = 48;
+
+pub(crate) async fn read<S: ByteStream>(
+    session: &mut Session<S>,
+    chroot: &str,
+    limits: Limits,
+) -> Result<ZookeeperContent, Error> {
+    session.response_max = RESPONSE_MAX;
+    let mut reader = ContentReader { session, chroot, limits, found: Found::default() };
+    reader.topics().await?;
+    reader.broker_settings().await?;
+    reader.acls().await?;
+    reader.quotas().await?;
+    let Found { items, denied, partition_znodes, .. } = reader.found;
+    Ok(ZookeeperContent { items: items.into_iter().collect(), denied, partition_znodes })
+}
+
+struct ContentReader<'a, S> {
+    session: &'a mut Session<S>,
+    chroot: &'a str,
+    limits: Limits,
+    found: Found,
+}
+
+#[derive(Default)]
+struct Found {
+    items: Vec<(Item, Value)>,
+    denied: BTreeSet<Kind>,
+    partition_znodes: BTreeMap<Arc<str>, Option<BTreeSet<u32>>>,
+    memory_bytes: usize,
+}
+
+impl Found {
+    fn add(&mut self, item: Item, value: Value) -> Result<(), Error> {
+        self.count(item.memory_bytes(&value))?;
+        self.items.push((item, value));
+        Ok(())
+    }
+
+    fn count(&mut self, bytes: usize) -> Result<(), Error> {
+        self.memory_bytes += bytes;
+        check_size(self.memory_bytes)
+    }
+
+    fn add_settings(&mut self, data: ConfigData, item: impl Fn(Arc<str>) -> Item) -> Result<(), Error> {
+        data.settings().try_for_each(|(name, text)| {
+            let item = item(name.into());
+            let value = item.setting_value(&text);
+            self.add(item, value)
+        })
+    }
+
+    /// The znode of a user has its quotas, and a credential under the name of each SCRAM mechanism.
+    fn add_quotas(&mut self, entity: &[(&str, &str)], data: ConfigData) -> Result<(), Error> {
+        let names: Vec<_> = entity.iter().map(|(kind, znode)| (*kind, entity_name(znode))).collect();
+        let entity: Vec<_> = names.iter().map(|(kind, name)| (*kind, name.as_deref())).collect();
+        data.settings().try_for_each(|(name, text)| match entity.as_slice() {
+            [("user", user)] if name.starts_with("SCRAM-") => {
+                let user = user.unwrap_or(DEFAULT_ENTITY).into();
+                self.add(Item::ScramUser { user, mechanism: name.into() }, Value::Present)
+            }
+            _ => self.add(Item::quota(&entity, &name), text.trim().parse().map_or(Value::Present, Value::quota)),
+        })
+    }
+}
+
+impl<S: ByteStream> ContentReader<'_, S> {
+    async fn topics(&mut self) -> Result<(), Error> {
+        let kinds = &[Kind::Topics, Kind::TopicSettings];
+        let mut counts: BTreeMap<Arc<str>, u32> = BTreeMap::new();
+        let names = self.children("/brokers/topics", kinds).await?;
+        self.parse_each("/brokers/topics", &names, kinds, |found, name, data: TopicData| {
+            let partitions = u32::try_from(data.partitions.len()).unwrap_or(u32::MAX);
+            let checksums = data.partitions.iter().map(|(index, replicas)| replicas_checksum(*index, replicas));
+            let replicas = checksums.fold(0, u32::wrapping_add);
+            counts.insert(Arc::clone(name), partitions);
+            found.add(Item::Topic(Arc::clone(name)), Value::Topic { id: data.topic_id, partitions, replicas })
+        })
+        .await?;
+        let names: Vec<Arc<str>> = counts.keys().cloned().collect();
+        let path = |name: &str| format!("/brokers/topics/{name}/partitions");
+        self.request_each(Operation::Children, &names, path, kinds, |found, name, znode| {
+            let indexes: Option<BTreeSet<u32>> =
+                znode.children()?.map(|names| names.iter().filter_map(|name| name.parse().ok()).collect());
+            let count = counts.get(name).copied().unwrap_or_default();
+            if !indexes.as_ref().is_some_and(|indexes| indexes.iter().copied().eq(0..count)) {
+                found.count(NAME_BYTES * (1 + indexes.as_ref().map_or(0, BTreeSet::len)))?;
+                found.partition_znodes.insert(Arc::clone(name), indexes);
+            }
+            Ok(())
+        })
+        .await?;
+        self.parse_each("/config/topics", &names, &[Kind::TopicSettings], |found, topic, data| {
+            found.add_settings(data, |name| Item::TopicSetting { topic: Arc::clone(topic), name })
+        })
+        .await
+    }
+
+    async fn broker_settings(&mut self) -> Result<(), Error> {
+        let kinds = &[Kind::BrokerSettings];
+        let brokers = self.children("/config/brokers", kinds).await?;
+        self.parse_each("/config/brokers", &brokers, kinds, |found, broker, data| {
+            found.add_settings(data, |name| Item::BrokerSetting { broker: Arc::clone(broker), name })
+        })
+        .await
+    }
+
+    async fn acls(&mut self) -> Result<(), Error> {
+        for (root, is_prefix) in [("/kafka-acl", false), ("/kafka-acl-extended/prefixed", true)] {
+            for resource_type in RESOURCE_TYPES {
+                let parent = format!("{root}/{resource_type}");
+                let resources = self.children(&parent, &[Kind::Acls]).await?;
+                self.parse_each(&parent, &resources, &[Kind::Acls], |found, resource, data: AclData| {
+                    data.acls.into_iter().try_for_each(|entry| {
+                        let acl = Acl {
+                            resource_type: resource_type.to_owned(),
+                            resource: resource.to_string(),
+                            is_prefix,
+                            principal: entry.principal,
+                            host: entry.host,
+                            operation: usual_spelling(&entry.operation, &OPERATIONS),
+                            permission: usual_spelling(&entry.permission_type, &PERMISSIONS),
+                        };
+                        found.add(Item::Acl(Arc::new(acl)), Value::Present)
+                    })
+                })
+                .await?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn quotas(&mut self) -> Result<(), Error> {
+        for (parent, kind) in [("/config/clients", "client-id"), ("/config/ips", "ip")] {
+            let kinds = &[Kind::ClientQuotas];
+            let names = self.children(parent, kinds).await?;
+            self.parse_each(parent, &names, kinds, |found, name, data| found.add_quotas(&[(kind, name)], data)).await?;
+        }
+        let (parent, kinds) = ("/config/users", &[Kind::UserQuotas, Kind::ScramUsers]);
+        let users = self.children(parent, kinds).await?;
+        self.parse_each(parent, &users, kinds, |found, user, data| found.add_quotas(&[("user", user)], data)).await?;
+        let mut pairs: Vec<Arc<str>> = Vec::new();
+        let path = |user: &str| format!("{parent}/{user}/clients");
+        self.request_each(Operation::Children, &users, path, kinds, |found, user, znode| {
+            znode.children()?.into_iter().flatten().try_for_each(|client| {
+                pairs.push(format!("{user}/clients/{client}").into());
+                found.count(NAME_BYTES + user.len() + client.len())
+            })
+        })
+        .await?;
+        self.parse_each(parent, &pairs, kinds, |found, pair, data| {
+            let (user, client) = pair.split_once("/clients/").unwrap_or_default();
+            found.add_quotas(&[("user", user), ("client-id", client)], data)
+        })
+        .await
+    }
+
+    /// Empty if the znode doesn't exist, or requires a login.
+    async fn children(&mut self, path: &str, kinds: &[Kind]) -> Result<Vec<Arc<str>>, Error> {
+        let mut children = Vec::new();
+        self.request_each(Operation::Children, &[path.into()], ToOwned::to_owned, kinds, |found, _, znode| {
+            children = znode.children()?.unwrap_or_default();
+            found.count(children.iter().map(|name| NAME_BYTES + name.len()).sum())
+        })
+        .await?;
+        Ok(children)
+    }
+
+    /// Skips the znodes without data, and those that were deleted in between.
+    async fn parse_each<T: DeserializeOwned>(
+        &mut self,
+        parent: &str,
+        names: &[Arc<str>],
+        kinds: &[Kind],
+        mut add: impl FnMut(&mut Found, &Arc<str>, T) -> Result<(), Error>,
+    ) -> Result<(), Error> {
+        let path = |name: &str| format!("{parent}/{name}");
+        self.request_each(Operation::Data, names, path, kinds, |found, name, znode| {
+            let Some(data) = znode.data()?.filter(|data| !data.is_empty()) else { return Ok(()) };
+            // The parser's message could quote a credential.
+            let invalid = |_| Error::new(ErrorKind::Malformed, format!("{} has invalid data", path(name)));
+            add(found, name, serde_json::from_slice(&data).map_err(invalid)?)
+        })
+        .await
+    }
+
+    /// A znode that requires a login marks `kinds` as denied. Only one response is in memory at a time.
+    async fn request_each(
+        &mut self,
+        operation: Operation,
+        names: &[Arc<str>],
+        path: impl Fn(&str) -> String,
+        kinds: &[Kind],
+        mut handle: impl FnMut(&mut Found, &Arc<str>, Znode) -> Result<(), Error>,
+    ) -> Result<(), Error> {
+        let Self { session, chroot, limits, found } = self;
+        for names in names.chunks(REQUESTS_AT_ONCE) {
+            let paths: Vec<String> = names.iter().map(|name| format!("{chroot}{}", path(name))).collect();
+            let batch = async {
+                let ids = session.request_all(operation, &paths).await?;
+                for ((id, path), name) in ids.zip(&paths).zip(names) {
+                    match session.znode(id, path).await? {
+                        Znode::Denied => found.denied.extend(kinds),
+                        znode => handle(found, name, znode)?,
+                    }
+                }
+                Ok::<(), Error>(())
+            };
+            let result = timeout_at(limits.request_deadline(), batch).await;
+            result.map_err(|_| Error::new(ErrorKind::TimedOut, limits.timeout_reason("answer")))??;
+        }
+        Ok(())
+    }
+}
+
+/// `None` for the default. Other names are URL-encoded (`Sanitizer.java`).
+fn entity_name(znode: &str) -> Option<Cow<'_, str>> {
+    form_urlencoded::parse(znode.as_bytes()).next().map(|(name, _)| name).filter(|_| znode != DEFAULT_ENTITY)
+}
+
+/// Kafka also accepts these words in upper case (`SecurityUtils.java`).
+fn usual_spelling(word: &str, words: &[&str]) -> String {
+    words.iter().copied().find(|usual| usual.eq_ignore_ascii_case(word)).unwrap_or(word).to_owned()
+}
+
+#[derive(Deserialize)]
+struct TopicData {
+    topic_id: Option<Arc<str>>,
+    #[serde(default)]
+    partitions: BTreeMap<i32, Vec<NodeId>>,
+}
+
+#[derive(Deserialize)]
+struct ConfigData {
+    #[serde(default)]
+    config: BTreeMap<String, Option<String>>,
+}
+
+impl ConfigData {
+    fn settings(self) -> impl Iterator<Item = (String, String)> {
+        self.config.into_iter().filter_map(|(name, value)| Some((name, value?)))
+    }
+}
+
+#[derive(Deserialize)]
+struct AclData {
+    acls: Vec<AclEntry>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct AclEntry {
+    principal: String,
+    host: String,
+    operation: String,
+    permission_type: String,
+}

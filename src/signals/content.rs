@@ -1,0 +1,237 @@
+//! Compares two sets of topics, settings, ACLs, quotas and users: ZooKeeper with KRaft, or a cluster with its snapshot.
+
+use std::collections::BTreeSet;
+use std::fmt;
+use std::sync::Arc;
+
+use serde::Serialize;
+
+use crate::probe::snapshot::content::{Item, Items, Kind, KraftContent, Value, ZookeeperContent};
+use crate::probe::snapshot::{Error, ErrorKind};
+use crate::probe::zookeeper::as_zookeeper_error;
+use crate::signals::evidence::Evidence;
+use crate::signals::subject::Subject;
+use crate::signals::view::{ClusterView, earlier};
+use crate::signals::zookeeper::{DUAL_WRITE_ACTIVE, znodes};
+use crate::signals::{Known, Measurement, Signal, signal, unavailable, unknown};
+
+/// How an item differs from the reference, which is KRaft or the earlier snapshot.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum State {
+    Missing,
+    Different,
+    /// The reference doesn't have the item.
+    Extra,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Difference<'a> {
+    pub(crate) item: &'a Item,
+    pub(crate) state: State,
+}
+
+impl fmt::Display for Difference<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let change = if self.state == State::Different { "the last change of " } else { "" };
+        write!(f, "{change}{}", self.item)
+    }
+}
+
+pub(crate) struct Comparison<'a> {
+    pub(crate) reference: &'a Items,
+    /// The kinds that ZooKeeper didn't return without a login.
+    pub(crate) denied: BTreeSet<Kind>,
+    /// Sorted.
+    pub(crate) differences: Vec<Difference<'a>>,
+    /// Differences that only the last probe shows.
+    pub(crate) unconfirmed: Vec<Difference<'a>>,
+}
+
+/// What ZooKeeper doesn't have, or has in an older version.
+pub(crate) fn lacking<'a>(differences: &[Difference<'a>]) -> Vec<Difference<'a>> {
+    differences.iter().filter(|it| it.state != State::Extra).copied().collect()
+}
+
+pub(crate) fn extra<'a>(differences: &[Difference<'a>]) -> Vec<Difference<'a>> {
+    differences.iter().filter(|it| it.state == State::Extra).copied().collect()
+}
+
+/// Leaves out what ZooKeeper can't store, because [`UNSTORABLE`] counts that.
+pub const LACKING_IN_ZOOKEEPER: Signal<u64> = signal("number of items that ZooKeeper lacks", |view, _| {
+    let Comparison { differences, unconfirmed, .. } = with_zookeeper(view)?;
+    let evidence = Sides::of(view)?.evidence;
+    let mut lacking_items = lacking(&differences);
+    lacking_items.retain(|it| it.item.fits_in_zookeeper());
+    match lacking(&unconfirmed).first() {
+        Some(first) if lacking_items.is_empty() => {
+            unknown(ErrorKind::NotConfirmed, format!("only one probe shows that ZooKeeper lacks {first}"), evidence)
+        }
+        _ => Ok(Measurement::count(&lacking_items, evidence)),
+    }
+});
+
+pub const UNSTORABLE: Signal<u64> = signal("number of items that ZooKeeper can't store", |view, _| {
+    let Some(items) = unstorable(view) else {
+        return unknown(ErrorKind::NotAsked, "the metadata log wasn't read during the writes to ZooKeeper", None);
+    };
+    // A subscription has several settings.
+    let mut names: Vec<String> = items.iter().map(ToString::to_string).collect();
+    names.dedup();
+    Ok(Measurement::count(&names, view.log()?.evidence("Records")))
+});
+
+pub(crate) fn unstorable<'a>(view: &ClusterView<'a>) -> Option<&'a [Item]> {
+    view.log().ok()?.records.unstorable.as_deref()
+}
+
+pub const TOPICS_WITHOUT_ZNODES: Signal<u64> = signal("number of topics with missing partition znodes", |view, _| {
+    let Ok(Sides { evidence, .. }) = Sides::of(view) else {
+        return unknown(ErrorKind::NotAsked, "ZooKeeper wasn't compared with KRaft", None);
+    };
+    let topics: Vec<String> = missing_znodes(view).iter().map(|it| format!("topic {}", it.topic)).collect();
+    Ok(Measurement::count(&topics, evidence))
+});
+
+/// The partitions of a topic that have no znode.
+pub(crate) struct MissingZnodes<'a> {
+    pub(crate) topic: &'a str,
+    /// Whether `/brokers/topics/TOPIC/partitions` is missing too.
+    pub(crate) lacks_parent: bool,
+    pub(crate) partitions: Vec<u32>,
+}
+
+/// A new active controller only updates the partitions of a topic that ZooKeeper knows, and never creates their znodes
+/// (KAFKA-21142).
+pub(crate) fn missing_znodes<'a>(view: &ClusterView<'a>) -> Vec<MissingZnodes<'a>> {
+    /// More than Kafka allows, so that a damaged snapshot can't take all memory.
+    const PARTITIONS_MAX: u32 = 1_000_000;
+    let Ok(sides) = Sides::of(view) else { return Vec::new() };
+    let (zookeeper, has_stopped) = (sides.zookeeper, have_writes_stopped(view));
+    let missing = |(item, value): &'a (Item, Value)| {
+        let (Item::Topic(topic), Value::Topic { id, partitions, .. }) = (item, value) else { return None };
+        let Value::Topic { id: stored_id, partitions: assigned, .. } = zookeeper.items.get(item)? else { return None };
+        let unusual = zookeeper.partition_znodes.get(topic);
+        let has_znode = |index: &u32| unusual.map_or(index < assigned, |it| it.iter().any(|all| all.contains(index)));
+        let partitions: Vec<u32> = (0..PARTITIONS_MAX.min(*partitions)).filter(|index| !has_znode(index)).collect();
+        let is_missing = id == stored_id && !partitions.is_empty() && (has_stopped || !sides.is_pending(item));
+        is_missing.then(|| MissingZnodes { topic, lacks_parent: matches!(unusual, Some(None)), partitions })
+    };
+    sides.kraft.items.0.iter().filter_map(missing).collect()
+}
+
+fn have_writes_stopped(view: &ClusterView<'_>) -> bool {
+    DUAL_WRITE_ACTIVE.read(view, Subject::Quorum).is_ok_and(|active| !active.value)
+}
+
+/// KRaft is the reference. A difference counts if both probes show it, and if no write to ZooKeeper is pending for it.
+pub(crate) fn with_zookeeper<'a>(view: &ClusterView<'a>) -> Known<Comparison<'a>> {
+    let (sides, has_stopped) = (Sides::of(view)?, have_writes_stopped(view));
+    let previous = earlier(view).and_then(Sides::of).map(|sides| sides.differences(has_stopped)).unwrap_or_default();
+    let (differences, unconfirmed) =
+        sides.differences(has_stopped).into_iter().partition(|it| previous.binary_search(it).is_ok());
+    Ok(Comparison { reference: &sides.kraft.items, denied: sides.zookeeper.denied.clone(), differences, unconfirmed })
+}
+
+/// The recorded cluster is the reference. What was added since then isn't a difference.
+pub(crate) fn with_recording<'a>(recorded: &ClusterView<'a>, current: &ClusterView<'a>) -> Known<Comparison<'a>> {
+    let in_snapshot = |error: &Error| Error::new(error.kind, format!("in the snapshot, {}", error.message));
+    let (reference, mut denied) = served(recorded).or_else(|failure| unavailable(in_snapshot(&failure.error), None))?;
+    let (items, denied_now) = served(current)?;
+    denied.extend(denied_now);
+    let mut differences = lacking(&differences(reference, items));
+    differences.retain(|it| !denied.contains(&it.item.kind()));
+    Ok(Comparison { reference, denied, differences, unconfirmed: Vec::new() })
+}
+
+/// The content of KRaft from the metadata migration on, and otherwise that of ZooKeeper.
+fn served<'a>(view: &ClusterView<'a>) -> Known<(&'a Items, BTreeSet<Kind>)> {
+    match &view.probe.content {
+        Some(content) if !content.kraft.was_skipped() => Ok((&kraft_content(view)?.items, BTreeSet::new())),
+        Some(content) if content.zookeeper.was_skipped() => {
+            unknown(ErrorKind::NotLoaded, "no controller has returned the metadata log", None)
+        }
+        _ => zookeeper_content(view).map(|(content, _)| (&content.items, content.denied.clone())),
+    }
+}
+
+/// Both contents of one probe.
+struct Sides<'a> {
+    kraft: &'a KraftContent,
+    zookeeper: &'a ZookeeperContent,
+    evidence: Evidence,
+}
+
+impl<'a> Sides<'a> {
+    fn of(view: &ClusterView<'a>) -> Known<Self> {
+        let (zookeeper, evidence) = zookeeper_content(view)?;
+        Ok(Self { kraft: kraft_content(view)?, zookeeper, evidence })
+    }
+
+    fn differences(&self, with_pending: bool) -> Vec<Difference<'a>> {
+        let mut differences = differences(&self.kraft.items, &self.zookeeper.items);
+        differences.retain(|it| !self.zookeeper.denied.contains(&it.item.kind()));
+        differences.retain(|it| with_pending || !self.is_pending(it.item));
+        differences
+    }
+
+    /// The deletion of a topic also deletes its settings.
+    fn is_pending(&self, item: &Item) -> bool {
+        let pending = &self.kraft.pending;
+        pending.contains(item) || topic_of_setting(item).is_some_and(|topic| pending.contains(&topic))
+    }
+}
+
+const NOT_READ: &str = "topics, settings, ACLs and quotas weren't read (kraft-check status --snapshot saves them)";
+
+fn zookeeper_content<'a>(view: &ClusterView<'a>) -> Known<(&'a ZookeeperContent, Evidence)> {
+    let Some(content) = &view.probe.content else { return unknown(ErrorKind::NotAsked, NOT_READ, None) };
+    let (_, evidence) = znodes(view, "/brokers/topics")?;
+    let evidence = Evidence { at: content.zookeeper.at, latency_us: content.zookeeper.latency_us, ..evidence };
+    match &content.zookeeper.result {
+        Ok(content) => Ok((content, evidence)),
+        Err(error) if matches!(error.kind, ErrorKind::Malformed | ErrorKind::TooLarge | ErrorKind::ErrorCode) => {
+            unavailable(error.clone(), evidence)
+        }
+        Err(error) => unavailable(as_zookeeper_error(error), evidence),
+    }
+}
+
+/// The content only counts if it comes from the log of the live leader.
+fn kraft_content<'a>(view: &ClusterView<'a>) -> Known<&'a KraftContent> {
+    let Some(content) = &view.probe.content else { return unknown(ErrorKind::NotAsked, NOT_READ, None) };
+    view.log()?;
+    content.kraft.result.as_ref().or_else(|error| unavailable(error.clone(), None))
+}
+
+/// Sorted. A topic that only one side has stands for its settings.
+fn differences<'a>(reference: &'a Items, other: &'a Items) -> Vec<Difference<'a>> {
+    if Arc::ptr_eq(&reference.0, &other.0) {
+        return Vec::new();
+    }
+    let of_reference = reference.0.iter().filter_map(|(item, value)| match other.get(item) {
+        None => Some(Difference { item, state: State::Missing }),
+        Some(other) => (!is_same(value, other)).then_some(Difference { item, state: State::Different }),
+    });
+    let extra = other.0.iter().filter(|(item, _)| reference.get(item).is_none());
+    let extra = extra.map(|(item, _)| Difference { item, state: State::Extra });
+    let is_on_both_sides = |topic: Item| reference.get(&topic).is_some() && other.get(&topic).is_some();
+    let mut differences: Vec<_> =
+        of_reference.chain(extra).filter(|it| topic_of_setting(it.item).is_none_or(is_on_both_sides)).collect();
+    differences.sort();
+    differences
+}
+
+/// A topic gets its id when the cluster is upgraded to Kafka 2.8.
+fn is_same(reference: &Value, other: &Value) -> bool {
+    match (reference, other) {
+        (Value::Topic { id: None, .. }, Value::Topic { partitions, replicas, .. }) => {
+            *reference == Value::Topic { id: None, partitions: *partitions, replicas: *replicas }
+        }
+        _ => reference == other,
+    }
+}
+
+fn topic_of_setting(item: &Item) -> Option<Item> {
+    if let Item::TopicSetting { topic, .. } = item { Some(Item::Topic(Arc::clone(topic))) } else { None }
+}

@@ -1,0 +1,70 @@
+//! The topics of a simulated cluster and their `min.insync.replicas`, as metadata records and as znodes.
+
+use std::collections::BTreeMap;
+
+use serde_json::json;
+
+use crate::kafka::protocol::log_encoder::{list, text};
+use crate::kafka::protocol::records::content::{CONFIG, PARTITION, TOPIC, TOPIC_RESOURCE};
+use crate::kafka::protocol::{self, Record};
+use crate::probe::upgrade::MIN_ISR;
+use crate::simulator::topics::Topic;
+
+/// The data of each znode by its path. A parent needn't exist to have children.
+pub type Znodes = BTreeMap<String, String>;
+
+fn topic_id(index: usize) -> [u8; 16] {
+    (index as u128 + 2).to_be_bytes()
+}
+
+/// In the order of `TopicRecord.json`, `PartitionRecord.json` and `ConfigRecord.json`, in version 0.
+pub(crate) fn records(index: usize, topic: &Topic) -> Vec<Record> {
+    let record = |key, write: &dyn Fn(&mut Vec<u8>)| {
+        let mut fields = Vec::new();
+        write(&mut fields);
+        fields.push(0); // Tagged fields
+        Record::Content(key, fields)
+    };
+    let mut records = vec![record(TOPIC, &|fields| {
+        text(fields, topic.name);
+        fields.extend(topic_id(index));
+    })];
+    records.extend((0_i32..).zip(&topic.partitions).map(|(number, partition)| {
+        record(PARTITION, &|fields| {
+            fields.extend(number.to_be_bytes());
+            fields.extend(topic_id(index));
+            for ids in [&partition.replicas, &partition.in_sync, &partition.removing, &partition.adding] {
+                list(fields, ids, |fields, id| fields.extend(id.to_be_bytes()));
+            }
+            fields.extend([partition.leader.unwrap_or(-1), partition.epoch, 0].map(i32::to_be_bytes).as_flattened());
+        })
+    }));
+    records.extend(own_min_isr(topic).map(|value| {
+        record(CONFIG, &|fields| {
+            fields.push(TOPIC_RESOURCE.cast_unsigned());
+            for word in [topic.name, MIN_ISR, &value] {
+                text(fields, word);
+            }
+        })
+    }));
+    records
+}
+
+pub(crate) fn znodes(topics: &[Topic]) -> Znodes {
+    let mut znodes = Znodes::new();
+    for (index, topic) in topics.iter().enumerate() {
+        let path = format!("/brokers/topics/{}", topic.name);
+        let partitions: BTreeMap<usize, _> = topic.partitions.iter().map(|it| &it.replicas).enumerate().collect();
+        znodes.extend(partitions.keys().map(|number| (format!("{path}/partitions/{number}"), String::new())));
+        let id = protocol::uuid(topic_id(index));
+        znodes.insert(path, json!({ "version": 3, "topic_id": id, "partitions": partitions }).to_string());
+        let config: BTreeMap<_, _> = own_min_isr(topic).map(|value| (MIN_ISR, value)).into_iter().collect();
+        znodes.insert(format!("/config/topics/{}", topic.name), json!({ "version": 1, "config": config }).to_string());
+    }
+    znodes
+}
+
+/// `None` for Kafka's default.
+fn own_min_isr(topic: &Topic) -> Option<String> {
+    (topic.min_in_sync > 1).then(|| topic.min_in_sync.to_string())
+}
