@@ -23,7 +23,7 @@ use crate::signals::subject::Member;
 
 #[derive(Debug, Args)]
 pub struct StatusArgs {
-    /// Name the nodes that have changed since this recording from --snapshot
+    /// Name the nodes, topics, settings, ACLs and quotas that have changed since this file from status --snapshot
     #[arg(long, value_name = "FILE", hide_short_help = true)]
     pub since: Option<PathBuf>,
     /// Check again every 5 seconds until Ctrl+C, and print the report whenever it changes
@@ -68,7 +68,7 @@ pub struct GateArgs {
     /// Release that gate upgrade is about, 3.9, or 4.0 and later
     #[arg(long, value_name = "RELEASE")]
     pub to: Option<TargetRelease>,
-    /// Name the nodes that have changed since this recording from --snapshot
+    /// Name the nodes, topics, settings, ACLs and quotas that have changed since this file from status --snapshot
     #[arg(long, value_name = "FILE", hide_short_help = true)]
     pub since: Option<PathBuf>,
     /// Confirm that you stopped the controllers on purpose, after step 2 of gate rollback was open

@@ -68,8 +68,12 @@ impl Goal {
         let gate = gate.ok_or_else(|| usage_error(format!("unknown stage '{name}'")))?;
         match member_error(gate, member).or_else(|| release_error(gate, to)) {
             Some(error) => Err(usage_error(error)),
-            None => Ok(Self::about(Question::Gate(gate, Arguments { nodes: Vec::new(), member: member.cloned(), to }))),
+            None => Ok(Self::of_gate(gate, Arguments { nodes: Vec::new(), member: member.cloned(), to })),
         }
+    }
+
+    pub fn of_gate(gate: &'static Gate, arguments: Arguments) -> Self {
+        Self::about(Question::Gate(gate, arguments))
     }
 
     pub fn healthy() -> Self {

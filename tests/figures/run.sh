@@ -4,6 +4,7 @@
 #   sh tests/figures/run.sh              updates all tables, and keeps the text around them
 #   sh tests/figures/run.sh 10,100       the same with 10 and 100 brokers
 #   sh tests/figures/run.sh rounds       updates only the table of --at-once
+#   sh tests/figures/run.sh content      updates only the table of the comparison with ZooKeeper
 #   sh tests/figures/run.sh smoke        tests the measurement with a debug build and 10 brokers; updates nothing
 set -eu
 cd "$(dirname "$0")/../.."

@@ -187,9 +187,13 @@ fn lost_writes_and_unstorable_metadata_are_named_and_cured() {
         "may-restart",
         "can't store ACL Allow User:app Describe on Group team/app",
     );
+    let answer = soak.expect("status", 1, "zookeeper-can-store", "team/app");
+    soak.follow(&answer, "delete-unstorable");
+    soak.until("gate restart --only 3001", |answer| answer["exit_code"] == 0);
     soak.cluster.restart_brokers(BrokerMode::Kraft);
 
     // The repair of the lost ACL needs an election, which would stop all writes now.
+    ask::allow(broker, "User:app", GROUP, "team/app", DESCRIBE).expect("an ACL");
     set(broker, OF_SUBSCRIPTION, "all", "interval.ms", "60000");
     let answer = soak.expect("status", 1, "zookeeper-can-store", "team/app, client metrics subscription all");
     soak.expect_recorded("01 unstorable", 2, "zookeeper-can-store", "team/app");
@@ -255,10 +259,17 @@ fn topics_that_an_outage_loses_are_repaired_before_the_rollback() {
     let answer = soak.expect_recorded("04 topic missing", 2, "zookeeper-has-content", "(topic jobs)");
     assert_eq!(soak.ask("wait gate:rollback -t 1m")["exit_code"], 2);
     soak.follow(&answer, "restart-leader");
-    soak.await_equal();
+    // A controller that reads the log in one piece keeps the settings of the deleted topic, and writes them to ZooKeeper.
+    // Then the next controller creates the topic, but fails on this znode, and needs another restart.
+    let answer = soak.until("gate rollback", |answer| answer["exit_code"] == 0 || answer["exit_code"] == 2);
+    if answer["exit_code"] == 2 {
+        soak.follow(&answer, "restart-leader");
+    }
 
     set_quota(broker, &[("client-id", Some("batch"))], RATE, None);
-    soak.expect("gate rollback", 0, "deleted-comes-back", "client id batch");
+    let named = differences(&soak.expect("gate rollback", 0, "deleted-comes-back", "client id batch"));
+    let has_old_setting = named.contains(&"extra setting retention.ms of topic jobs".to_owned());
+    assert_eq!(named.len(), 1 + usize::from(has_old_setting), "{named:?}");
     let before = soak.listed();
     while let Some(action) = next_step_back(&soak.cluster) {
         match action["id"].as_str() {
@@ -268,7 +279,8 @@ fn topics_that_an_outage_loses_are_repaired_before_the_rollback() {
         }
     }
     let after = soak.listed();
-    let changed: Vec<_> = before.symmetric_difference(&after).collect();
+    let is_old_setting = |line: &&String| has_old_setting && line.contains("Configs:") && line.contains(" jobs");
+    let changed: Vec<_> = before.symmetric_difference(&after).filter(|line| !is_old_setting(line)).collect();
     assert!(
         before.len() > 20 && matches!(changed[..], [line] if line.contains("'batch'")),
         "{changed:#?}\n{before:#?}"

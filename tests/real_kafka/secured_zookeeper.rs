@@ -59,6 +59,11 @@ fn there_and_back(kafka: &Distribution, cluster: &mut Cluster) -> Vec<String> {
     while let Some(action) = next_restart(cluster).filter(|action| action["id"] != "finalize") {
         restart(cluster, &action);
     }
+    let gate = asked(cluster, &["wait", "gate:finalized", "-t", "1m"]);
+    let text = String::from_utf8_lossy(&gate.stdout);
+    let hidden =
+        "No difference. Not compared: broker settings, user quotas and SCRAM users (ZooKeeper requires a login)";
+    assert!(text.contains(if cluster.zookeeper_login().is_some() { hidden } else { "No difference" }), "{text}");
     let mut commands = Vec::new();
     while let Some(action) = next_step_back(cluster) {
         if action["id"] == "stop-controllers" {

@@ -61,6 +61,7 @@ mod signals {
 /// The answers are right, for recordings and for random clusters. The folders are those of `src/questions`.
 mod verdicts {
     mod confirmation;
+    mod content;
     mod every_gate;
     mod rounds;
     pub(crate) mod health {

@@ -48,7 +48,7 @@ pub(crate) const ZOOKEEPER_CAN_STORE: Check = check(Definition {
 const DELETE_UNSTORABLE: Remedy = Remedy::new(
     "delete-unstorable",
     "Delete what ZooKeeper can't store, and add it again after you have finalized the migration. A restart doesn't help. \
-     Deleting an ACL changes what its user may do, so first replace it, such as by a prefix without the slash.",
+     Deleting an ACL changes what its user may do, so ask the owner of the application first.",
 )
 .on(Targets::Nobody)
 .commands(delete_commands);

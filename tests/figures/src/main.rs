@@ -18,6 +18,14 @@ const CONFIG: &str = "kraft-check.toml";
 const FLEETS: [u16; 3] = [50, 200, 1_000];
 const TOPICS: [u32; 3] = [2_000, 10_000, 20_000];
 
+/// The number of topics with ten partitions each.
+#[derive(Clone, Copy)]
+enum Topics {
+    OnBrokers(u32),
+    /// They are also in the metadata log and in ZooKeeper.
+    Migrated(u32),
+}
+
 struct Places {
     /// The kraft-check binary that is measured.
     program: PathBuf,
@@ -26,10 +34,15 @@ struct Places {
 
 impl Places {
     /// Starts a simulated cluster, which runs until the result is dropped.
-    fn start_cluster(&self, brokers: u16, topics: Option<u32>) -> Server {
+    fn start_cluster(&self, brokers: u16, topics: Option<Topics>) -> Server {
         let own_path = env::current_exe().expect("this program's own path");
         let mut nodes = program(&own_path.with_file_name("nodes"), &self.scratch);
-        nodes.arg(brokers.to_string()).arg(self.scratch.join(CONFIG)).args(topics.map(|count| count.to_string()));
+        nodes.arg(brokers.to_string()).arg(self.scratch.join(CONFIG));
+        match topics {
+            Some(Topics::OnBrokers(count)) => nodes.arg(count.to_string()),
+            Some(Topics::Migrated(count)) => nodes.arg(count.to_string()).arg("migrated"),
+            None => &mut nodes,
+        };
         Server::start(nodes)
     }
 
@@ -44,22 +57,27 @@ impl Places {
 fn main() {
     let words: Vec<String> = env::args().skip(1).collect();
     let [program, scratch, sizes] = words.as_slice() else {
-        panic!("kraft-check-figures PROGRAM SCRATCH smoke|rounds|BROKERS,BROKERS")
+        panic!("kraft-check-figures PROGRAM SCRATCH smoke|rounds|content|BROKERS,BROKERS")
     };
     let places = Places { program: absolute(program), scratch: absolute(scratch) };
     if sizes == "smoke" {
         println!("{}", brokers::table(&places, &[10], 1));
-        println!("{}", topics::table(&[topics::measure(&places, 100, 1)]));
+        println!("{}", topics::restart_table(&places, &[100], 1));
+        println!("{}", topics::content_table(&places, &[100], 1));
         println!("{}", rounds::table(&places, &[10], 1));
         return;
     }
     if sizes == "rounds" {
         return tables::write(&[("rounds", rounds::table(&places, &FLEETS, 5))]);
     }
+    if sizes == "content" {
+        return tables::write(&[("content", topics::content_table(&places, &TOPICS, 5))]);
+    }
     let sizes: Vec<u16> = sizes.split(',').map(|size| size.parse().expect("a number of brokers")).collect();
     tables::write(&[
         ("kafka", kafka::table(&places)),
-        ("topics", topics::table(&TOPICS.map(|count| topics::measure(&places, count, 5)))),
+        ("topics", topics::restart_table(&places, &TOPICS, 5)),
+        ("content", topics::content_table(&places, &TOPICS, 5)),
         ("rounds", rounds::table(&places, &FLEETS, 5)),
         ("users", brokers::table(&places, &sizes, 41)),
         ("machine", tables::machine()),

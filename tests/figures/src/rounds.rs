@@ -3,15 +3,15 @@
 use std::fmt::Write as _;
 use std::process::Stdio;
 
-use crate::Places;
 use crate::spent::{Spent, ratio, run};
+use crate::{Places, Topics};
 
 const TOPICS_PER_BROKER: u32 = 10;
 
 pub(crate) fn table(places: &Places, sizes: &[u16], repetitions: usize) -> String {
     let mut text = "| brokers | at once | rounds | CPU ratio |\n|---:|---:|---:|---:|\n".to_owned();
     for &brokers in sizes {
-        let _cluster = places.start_cluster(brokers, Some(u32::from(brokers) * TOPICS_PER_BROKER));
+        let _cluster = places.start_cluster(brokers, Some(Topics::OnBrokers(u32::from(brokers) * TOPICS_PER_BROKER)));
         let at_once = (brokers / 10).max(2);
         let plan = || places.command(&format!("gate restart --at-once {at_once}"));
         run(places.command("wait health"));

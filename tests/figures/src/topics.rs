@@ -1,31 +1,34 @@
-//! Measures `gate restart` with many topics, which it reads all: their replicas, and `min.insync.replicas`.
+//! Measures the gates that read all topics: `gate restart`, and `gate rollback`, which compares them with ZooKeeper.
 
 use std::fmt::Write as _;
 
-use crate::Places;
 use crate::spent::{Spent, Summary, ratio, run};
+use crate::{Places, Topics};
 
 const BROKERS: u16 = 12;
 
-pub(crate) struct Restarts {
-    topics: u32,
-    runs: Vec<Spent>,
-}
-
-pub(crate) fn measure(places: &Places, topics: u32, rounds: usize) -> Restarts {
-    let _cluster = places.start_cluster(BROKERS, Some(topics));
+pub(crate) fn restart_table(places: &Places, counts: &[u32], rounds: usize) -> String {
     // Exit code 0 with this flag proves that every topic was checked.
-    let gate = || places.command("gate restart --only 2 --without-interruption");
-    run(places.command("wait health"));
-    Restarts { topics, runs: (0..rounds).map(|_| run(gate())).collect() }
+    table(places, "gate restart --only 2 --without-interruption", Topics::OnBrokers, counts, rounds)
 }
 
-pub(crate) fn table(measured: &[Restarts]) -> String {
-    let mut text = "| topics | partitions | CPU ms | peak MB | CPU ratio |\n|---:|---:|---:|---:|---:|\n".to_owned();
-    for Restarts { topics, runs } in measured {
-        let Summary { cpu_ms, peak_mb, .. } = Summary::of(runs);
-        let ratio = ratio(runs, &measured[0].runs, |spent| spent.cpu_ms);
-        let _ = writeln!(text, "| {topics} | {} | {cpu_ms:.0} | {peak_mb:.0} | {ratio:.1} |", topics * 10);
+pub(crate) fn content_table(places: &Places, counts: &[u32], rounds: usize) -> String {
+    table(places, "gate rollback", Topics::Migrated, counts, rounds)
+}
+
+fn table(places: &Places, gate: &str, topics: fn(u32) -> Topics, counts: &[u32], rounds: usize) -> String {
+    let measure = |count: &u32| -> Vec<Spent> {
+        let _cluster = places.start_cluster(BROKERS, Some(topics(*count)));
+        run(places.command("wait health"));
+        (0..rounds).map(|_| run(places.command(gate))).collect()
+    };
+    let measured: Vec<Vec<Spent>> = counts.iter().map(measure).collect();
+    let mut text = "| topics | partitions | wall ms | CPU ms | peak MB | CPU ratio |\n".to_owned();
+    text += "|---:|---:|---:|---:|---:|---:|\n";
+    for (count, runs) in counts.iter().zip(&measured) {
+        let Summary { wall_ms, cpu_ms, peak_mb } = Summary::of(runs);
+        let (partitions, ratio) = (count * 10, ratio(runs, &measured[0], |spent| spent.cpu_ms));
+        let _ = writeln!(text, "| {count} | {partitions} | {wall_ms:.0} | {cpu_ms:.0} | {peak_mb:.0} | {ratio:.1} |");
     }
     text
 }

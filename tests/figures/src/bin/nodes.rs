@@ -1,4 +1,4 @@
-//! `nodes BROKERS FILE [TOPICS]`: simulates a cluster in which every broker runs KRaft and no controller is finalized.
+//! `nodes BROKERS FILE [TOPICS [migrated]]`: simulates a cluster in the soak period, in which every broker runs KRaft.
 //! Writes a config file, then prints `ready`. Each topic has ten partitions with a replica in each of three racks.
 
 use std::env;
@@ -10,14 +10,14 @@ use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
 
-use kraft_check::simulator::{Partition, Rehearsal, Topic, Version, phases};
+use kraft_check::simulator::{Cluster, Mode, Partition, Rehearsal, Topic, Version, phases};
 
 const CONTROLLERS: u16 = 3;
 const RACKS: i32 = 3;
 
 fn main() -> io::Result<()> {
     let words: Vec<String> = env::args().skip(1).collect();
-    let [brokers, file, topics @ ..] = words.as_slice() else { panic!("nodes BROKERS FILE [TOPICS]") };
+    let [brokers, file, topics @ ..] = words.as_slice() else { panic!("nodes BROKERS FILE [TOPICS [migrated]]") };
     let brokers: u16 = brokers.parse().expect("a number of brokers");
     end_with_standard_input();
     tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(async {
@@ -25,9 +25,14 @@ fn main() -> io::Result<()> {
         // Reachable from any phase in a few steps, however many brokers there are.
         let phase = phases(&[], &[]).into_iter().find(|phase| phase.id == "again-all-on-kraft").expect("the phase");
         rehearsal.act(|cluster| phase.enter(cluster)).await?;
-        if let [count] = topics {
+        if let [count, migrated @ ..] = topics {
             let topics = (0..count.parse().expect("a number of topics")).map(|number| topic(number, brokers.into()));
-            rehearsal.with(|cluster| cluster.topics = Arc::new(topics.collect()));
+            let topics = Arc::new(topics.collect());
+            if migrated.is_empty() {
+                rehearsal.with(|cluster| cluster.topics = topics);
+            } else {
+                rehearsal.act(|cluster| migrate_again(cluster, topics)).await?;
+            }
         }
         rehearsal.with(|cluster| {
             for (id, broker) in &mut cluster.brokers {
@@ -42,6 +47,21 @@ fn main() -> io::Result<()> {
             tokio::time::sleep(Duration::from_millis(500)).await;
         }
     })
+}
+
+/// Only the metadata migration writes topics to the simulated log.
+fn migrate_again(cluster: &mut Cluster, topics: Arc<Vec<Topic>>) {
+    const SETTLE_MS: u64 = 5_000;
+    cluster.reset();
+    cluster.topics = topics;
+    // The simulator would encode a snapshot again for each of its parts.
+    cluster.quorum.snapshot_every = i32::MAX.into();
+    cluster.start_controllers();
+    for mode in [Mode::Migration, Mode::Kraft] {
+        cluster.advance(SETTLE_MS);
+        cluster.restart_brokers(mode);
+    }
+    cluster.advance(SETTLE_MS);
 }
 
 /// Exits when standard input closes, which happens when the parent process ends.
