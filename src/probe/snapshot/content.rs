@@ -15,7 +15,7 @@ const MEMORY_MAX: usize = 128 * 1024 * 1024;
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Contents {
-    /// Read first, so that KRaft's side has every change that happened meanwhile.
+    /// Read first, so that KRaft's side has every change that ZooKeeper's side has.
     pub zookeeper: Response<ZookeeperContent>,
     /// From the metadata log. Not requested before the metadata migration.
     pub kraft: Response<KraftContent>,

@@ -1,5 +1,5 @@
 //! Parses the metadata records with topics, settings, ACLs, quotas and users. Credentials and the values of secrets
-//! are skipped here, so nothing else can keep them.
+//! are skipped here, so they never reach a snapshot.
 
 use std::sync::Arc;
 
