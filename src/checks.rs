@@ -6,6 +6,7 @@ pub mod conditions;
 pub mod config_changes;
 pub mod controller_settings;
 pub mod documentation;
+pub mod dynamic_settings;
 pub mod guards;
 pub mod health;
 pub mod known_defects;

@@ -2,6 +2,7 @@
 
 pub mod client_properties;
 pub mod connection;
+pub mod dynamic_settings;
 pub mod endpoint;
 pub mod error;
 pub mod files;

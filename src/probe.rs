@@ -8,6 +8,7 @@ pub mod controller_settings;
 pub mod discovery;
 pub mod groups;
 pub mod history;
+pub mod internal_topics;
 pub mod leaderless;
 pub mod log_dirs;
 pub mod metadata_log;
@@ -59,6 +60,8 @@ pub struct Plan {
     pub registration_time: bool,
     /// Reads `min.insync.replicas` of all topics, so that those can be named which a restart interrupts.
     pub interruptions: bool,
+    /// Reads the whole configuration of each broker, because any dynamic setting can be lost in a restart.
+    pub all_settings: bool,
     /// Reads the request metrics of all brokers, as at upgrade depth, and old members of consumer groups.
     pub clients: bool,
     /// Probes only the configured addresses and the leader that they name, and reads neither topics nor the metadata log.

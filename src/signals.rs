@@ -8,6 +8,7 @@ pub mod cluster;
 pub mod configuration;
 pub mod controller_settings;
 pub mod deltas;
+pub mod dynamic_settings;
 pub mod evidence;
 pub mod gauge;
 pub mod identity;

@@ -4,6 +4,9 @@ pub(crate) const MIGRATION: Option<&str> = Some("https://kafka.apache.org/39/doc
 pub(crate) const KRAFT_TOOLS: Option<&str> = Some("https://kafka.apache.org/39/documentation/#kraft_debug");
 pub(crate) const MONITORING: Option<&str> = Some("https://kafka.apache.org/39/documentation/#monitoring");
 pub(crate) const UPGRADE: Option<&str> = Some("https://kafka.apache.org/39/documentation/#upgrade");
+pub(crate) const BROKER_SETTINGS: Option<&str> = Some("https://kafka.apache.org/39/documentation/#brokerconfigs");
+pub(crate) const DYNAMIC_SETTINGS: Option<&str> =
+    Some("https://kafka.apache.org/39/documentation/#dynamicbrokerconfigs");
 pub(crate) const LISTENERS: Option<&str> = Some("https://kafka.apache.org/39/documentation/#listener_configuration");
 pub(crate) const TLS: Option<&str> = Some("https://kafka.apache.org/39/documentation/#security_ssl");
 pub(crate) const SASL: Option<&str> = Some("https://kafka.apache.org/39/documentation/#security_sasl");

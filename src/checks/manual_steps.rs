@@ -94,6 +94,11 @@ pub(crate) const ZOOKEEPER_BROKERS: &ManualStep = &manual_step(
     "Shows the running brokers that still use ZooKeeper.",
 );
 
+pub(crate) const ZOOKEEPER_RELEASE: &ManualStep = &manual_step(
+    "zookeeper-shell.sh $ZOOKEEPER ls /zookeeper",
+    "Lists config from ZooKeeper 3.5 on. Leave out the chroot, if the address has one.",
+);
+
 pub(crate) const CONTROLLER_ZNODE: &ManualStep = &manual_step(
     "zookeeper-shell.sh $ZOOKEEPER get /controller",
     "If kraftControllerEpoch is -1, a ZooKeeper broker is the active controller. Otherwise a KRaft controller is \
@@ -161,6 +166,25 @@ pub(crate) const NODE_SETTINGS: &ManualStep = &manual_step(
     "kafka-configs.sh --bootstrap-server $BROKER --describe --all \\\n  --entity-type brokers --entity-name $ID \
      | grep -v DEFAULT_CONFIG:",
     "Lists the settings that differ from Kafka's defaults. Compare them with the upgrade notes of the new release.",
+);
+
+pub(crate) const REMOVED_TOPIC_SETTINGS: &ManualStep = &manual_step(
+    "kafka-configs.sh --bootstrap-server $BROKER --describe \\\n  --entity-type topics \\\n  \
+     | grep -e '^Dynamic' -e format.version -e downconversion -e difference.max",
+    "Shows the settings that Kafka 4 has removed below the name of each topic that has one.",
+);
+
+pub(crate) const DYNAMIC_SETTINGS: &ManualStep = &manual_step(
+    "kafka-configs.sh --bootstrap-server $BROKER --describe --all \\\n  --entity-type brokers --entity-name $ID \
+     | grep DYNAMIC_",
+    "Shows the value that the broker uses, which must equal its first synonym. The first synonym that isn't dynamic is \
+     the value with which the broker starts.",
+);
+
+pub(crate) const REPLICATION_FACTORS: &ManualStep = &manual_step(
+    "kafka-configs.sh --bootstrap-server $BROKER --describe --all \\\n  --entity-type brokers --entity-name $ID \
+     | grep replication.factor",
+    "Shows how many replicas new topics get. In KRaft mode, default.replication.factor of the controllers counts, too.",
 );
 
 pub(crate) const CLUSTER_DEFAULTS: &ManualStep = &manual_step(

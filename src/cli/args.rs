@@ -192,7 +192,7 @@ pub struct ProbeArgs {
     #[arg(long, value_name = "FILE", help_heading = OUTPUT, hide_short_help = true)]
     pub snapshot: Option<PathBuf>,
     /// Open gate quorum-provisioned although the migration of this Kafka release damages ACLs or quotas, and gate upgrade
-    /// although old clients stop working
+    /// although old clients stop working. Also confirms changes of a file that a running broker can't report
     #[arg(long, help_heading = ADVANCED, hide_short_help = true)]
     pub accept_known_defects: bool,
     /// Let up to N brokers that share no partition restart at the same time. All hosts must use the same N

@@ -2,6 +2,7 @@
 
 use std::rc::Rc;
 
+use crate::checks::dynamic_settings::{DYNAMIC_SETTINGS_UNCONFIRMED, RESTORE_SETTINGS};
 use crate::checks::notice::{self, Notice, Occasion, WarningText};
 use crate::checks::shared::notices::NOTICES;
 use crate::checks::{Check, unique};
@@ -51,7 +52,7 @@ impl Coverage {
 
 /// `nodes` are those in the question, and empty for the whole cluster.
 pub(crate) fn build_report(
-    ReportParts { kind, verdict, summary, problems, actions }: ReportParts,
+    ReportParts { kind, verdict, summary, problems, mut actions }: ReportParts,
     Coverage { stage, checks, notices, has_health }: Coverage,
     nodes: &[Subject],
     results: Vec<CheckResult>,
@@ -67,6 +68,7 @@ pub(crate) fn build_report(
     }
     warnings.extend(find_warnings(notice::unique(notices), occasion, view));
     let leader = view.live_leader().ok();
+    confirm_lines(&mut actions, &warnings);
     Report {
         kind,
         stage,
@@ -99,6 +101,16 @@ pub(crate) fn build_report(
         ended: view.probe.ended,
         recorded: None,
         wait: None,
+    }
+}
+
+/// A precondition must not stay closed for lines that a person has confirmed, or that its action adds to the file.
+fn confirm_lines(actions: &mut [Action], warnings: &[Warning]) {
+    let flag = "--accept-known-defects".to_owned();
+    let are_confirmed = warnings.iter().any(|warning| warning.id == DYNAMIC_SETTINGS_UNCONFIRMED.id);
+    let actions = actions.iter_mut().filter(|action| are_confirmed || action.id == RESTORE_SETTINGS.id);
+    for command in actions.filter_map(|action| action.only_if.as_mut()).filter(|command| !command.contains(&flag)) {
+        command.push(flag.clone());
     }
 }
 

@@ -9,6 +9,7 @@ use std::sync::{Arc, LazyLock};
 use serde::{Deserialize, Serialize};
 use strum::Display;
 
+use crate::kafka::dynamic_settings::DynamicSetting;
 use crate::kafka::releases::{self, Minor, metadata_version};
 use crate::kafka::{Endpoint, NodeId};
 
@@ -372,11 +373,15 @@ pub struct Configs {
     /// `min.insync.replicas` in the properties file, which a dynamic setting can replace. Also `None` in older recordings.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub min_isr_in_file: Option<u32>,
+    /// The properties with a value from `kafka-configs.sh`. Also empty in older recordings.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub dynamic: Vec<DynamicSetting>,
 }
 
 // From `DescribeConfigsResponse.ConfigSource`.
 pub const TOPIC_CONFIG: i8 = 1;
 pub const DYNAMIC_BROKER_CONFIG: i8 = 2;
+pub const DYNAMIC_DEFAULT_BROKER_CONFIG: i8 = 3;
 pub const STATIC_BROKER_CONFIG: i8 = 4;
 pub const DEFAULT_CONFIG: i8 = 5;
 

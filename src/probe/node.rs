@@ -1,5 +1,6 @@
 //! The requests that a probe sends to every node.
 
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::sync::{LazyLock, Mutex};
 use std::time::Duration;
@@ -7,10 +8,12 @@ use std::time::Duration;
 use tokio::time::{Instant, interval_at, timeout};
 
 use crate::kafka::connection::{ByteStream, Connection};
+use crate::kafka::dynamic_settings::{CLEANER_ENABLE, LISTENERS, RETENTION, THREAD_COUNTS};
 use crate::kafka::io_errors::with_client_cert_hint;
 use crate::kafka::protocol::LastBrokers;
 use crate::kafka::releases::changed_settings;
 use crate::probe::controller_settings::CONTROLLER_SETTINGS;
+use crate::probe::internal_topics::{self, INTERNAL_TOPICS};
 use crate::probe::network::Network;
 use crate::probe::pool::{PooledConnection, ProbeContext};
 use crate::probe::snapshot::{
@@ -77,7 +80,10 @@ fn properties(depth: Depth) -> &'static [&'static str] {
     static ALL: LazyLock<Vec<&str>> = LazyLock::new(|| {
         let settings = CONTROLLER_SETTINGS.iter().flat_map(|setting| [Some(setting.name), setting.former_name]);
         let others = ZOOKEEPER_PROPERTIES.into_iter().chain([ADVERTISED_LISTENERS]).chain(settings.flatten());
-        PROPERTIES.into_iter().chain(others.filter(|name| !PROPERTIES.contains(name))).collect()
+        let dynamic = THREAD_COUNTS.into_iter().chain(LISTENERS).chain(RETENTION).chain([CLEANER_ENABLE]);
+        let of_topics = INTERNAL_TOPICS.iter().flat_map(|topic| [Some(topic.factor), topic.min_isr]).flatten();
+        let names = PROPERTIES.into_iter().chain(others).chain(dynamic).chain(of_topics);
+        Vec::from_iter(names.collect::<BTreeSet<_>>())
     });
     if depth == Depth::Stage { &PROPERTIES } else { &ALL }
 }
@@ -88,10 +94,17 @@ pub(crate) async fn configs<S: ByteStream>(
     ids: impl IntoIterator<Item = NodeId>,
     depth: Depth,
 ) -> Response<Configs> {
-    let names = properties(depth);
     if depth < Depth::Upgrade {
-        return connection.configs(ids, names).await;
+        return connection.configs(ids, properties(depth)).await;
     }
+    whole_configs(connection, ids).await
+}
+
+async fn whole_configs<S: ByteStream>(
+    connection: &mut Connection<S>,
+    ids: impl IntoIterator<Item = NodeId>,
+) -> Response<Configs> {
+    let names = properties(Depth::Upgrade);
     let response = connection.configs(ids, &[]).await;
     let result = response.result.map(|configs| configs.with_changes_only(names, changed_settings::needs_value));
     Response { result, ..response }
@@ -191,8 +204,13 @@ pub(crate) async fn probe_node<N: Network>(
                 && let Some(id) = node.own_id()
             {
                 let stopwatch = Stopwatch::start();
-                let configs = configs(&mut pooled.connection, [id], context.plan.depth).await;
+                let configs = if context.plan.all_settings {
+                    whole_configs(&mut pooled.connection, [id]).await
+                } else {
+                    configs(&mut pooled.connection, [id], context.plan.depth).await
+                };
                 node.configs = stopwatch.answer(configs);
+                node.missing_topics = internal_topics::read_missing(&mut pooled.connection, &node).await;
             }
         }
         Ok(()) => node.quorum = stopwatch.answer(pooled.connection.quorum().await),

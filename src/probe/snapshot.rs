@@ -211,6 +211,9 @@ pub struct Node {
     /// migration waits. A dead broker that has replicas blocks the migration.
     #[serde(default, skip_serializing_if = "Response::was_skipped")]
     pub topics: Response<Topics>,
+    /// Requested at health depth, for Kafka's own topics that need more brokers than this broker lists.
+    #[serde(default, skip_serializing_if = "Response::was_skipped")]
+    pub missing_topics: Response<Vec<Arc<str>>>,
     /// Requested from one broker at health depth, for under-replicated topics. Before a stop, for all replicated topics.
     #[serde(default, skip_serializing_if = "Response::was_skipped")]
     pub min_isr: Response<Vec<MinIsr>>,
@@ -247,6 +250,9 @@ pub struct UpgradeResponses {
     /// Of the partitions that this broker leads, those with a timestamp after the request.
     #[serde(default, skip_serializing_if = "Response::was_skipped")]
     pub future_timestamps: Response<Vec<HighestTimestamp>>,
+    /// Whether ZooKeeper has `/zookeeper/config`, as every release from 3.5 on does. Stored with the settings of topics.
+    #[serde(default, skip_serializing_if = "Response::was_skipped")]
+    pub zookeeper_has_config: Response<bool>,
 }
 
 impl Node {

@@ -10,13 +10,29 @@ use crate::probe::network::Network;
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::{Error, Node, NodeKind, UpgradeResponses};
 use crate::probe::topic_configs::TopicConfigs;
-use crate::probe::{Nodes, Stopwatch};
+use crate::probe::{Nodes, Stopwatch, zookeeper};
 
 // From `TopicConfig.java`.
 pub const SEGMENT_BYTES: &str = "segment.bytes";
 pub const TIMESTAMP_AFTER_MAX: &str = "message.timestamp.after.max.ms";
 pub const TIMESTAMP_TYPE: &str = "message.timestamp.type";
 pub const MIN_ISR: &str = "min.insync.replicas";
+pub const TIMESTAMP_BEFORE_MAX: &str = "message.timestamp.before.max.ms";
+pub const TIMESTAMP_DIFFERENCE_MAX: &str = "message.timestamp.difference.max.ms";
+const FORMAT_VERSION: &str = "message.format.version";
+const DOWNCONVERSION: &str = "message.downconversion.enable";
+/// What `LogConfig.configNames` has in Kafka 3.9, but not in 4.0 to 4.4.
+pub const REMOVED_IN_4: [&str; 3] = [FORMAT_VERSION, DOWNCONVERSION, TIMESTAMP_DIFFERENCE_MAX];
+
+const TOPIC_SETTINGS: &[&str] = &[
+    SEGMENT_BYTES,
+    TIMESTAMP_TYPE,
+    TIMESTAMP_AFTER_MAX,
+    TIMESTAMP_BEFORE_MAX,
+    TIMESTAMP_DIFFERENCE_MAX,
+    FORMAT_VERSION,
+    DOWNCONVERSION,
+];
 
 /// The leader reads one batch of each partition from disk, while it holds a request thread.
 const PARTITIONS_PER_REQUEST: usize = 250;
@@ -38,6 +54,11 @@ async fn read_settings<N: Network>(
     node: &Node,
 ) -> (UpgradeResponses, LedPartitions) {
     let mut responses = UpgradeResponses::default();
+    if let (Some(target), Ok(znodes)) = (configs.zookeeper, &configs.znodes.result) {
+        let stopwatch = Stopwatch::start();
+        let has_config = zookeeper::has_config(configs.context, &znodes.server, target).await;
+        responses.zookeeper_has_config = stopwatch.finish(0, has_config);
+    }
     let stopwatch = Stopwatch::start();
     let Ok(mut pooled) = configs.context.connection(node).await else { return (responses, LedPartitions::new()) };
     responses.cluster_defaults = pooled.connection.cluster_defaults(&[MIN_ISR]).await;
@@ -46,9 +67,7 @@ async fn read_settings<N: Network>(
     let settings = match &led {
         Ok(led) => {
             let topics: BTreeSet<Arc<str>> = led.values().flatten().map(|(topic, _)| Arc::clone(topic)).collect();
-            configs
-                .settings(nodes, &Vec::from_iter(topics), &[SEGMENT_BYTES, TIMESTAMP_AFTER_MAX, TIMESTAMP_TYPE])
-                .await
+            configs.settings(nodes, &Vec::from_iter(topics), TOPIC_SETTINGS).await
         }
         Err(error) => Err(error.clone()),
     };

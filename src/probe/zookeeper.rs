@@ -152,6 +152,19 @@ pub(crate) async fn registration<N: Network>(
     Ok(data.into_iter().next().flatten())
 }
 
+/// Whether `/zookeeper/config` exists, which is outside the chroot. The command `srvr` would name the release, but many
+/// servers don't allow it.
+pub(crate) async fn has_config<N: Network>(
+    context: &ProbeContext<N>,
+    server: &Endpoint,
+    target: &Target,
+) -> Result<bool, Error> {
+    let mut root = target.clone();
+    root.address.chroot.clear();
+    let stream = connect(context, server, &root).await?;
+    Ok(get(context, server, stream, &root, &["/zookeeper/config"]).await?.iter().any(Option::is_some))
+}
+
 /// The server that connects first gets the first session.
 async fn read_server<N: Network>(
     context: &ProbeContext<N>,

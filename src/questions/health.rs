@@ -1,5 +1,6 @@
 //! Whether the cluster, or a single node, is healthy.
 
+pub mod clients;
 pub mod cluster;
 pub mod node;
 pub mod quorum;

@@ -1,6 +1,7 @@
 //! Whether a node may restart now, whatever the restart is for. A danger that the restart cures doesn't matter.
 
 use crate::checks::documentation;
+use crate::checks::dynamic_settings::{DYNAMIC_SETTINGS_KEPT, DYNAMIC_SETTINGS_UNCONFIRMED};
 use crate::checks::health::Health;
 use crate::checks::manual_steps::{CONTROLLER_ZNODE, REPLICATION, TOPIC_REPLICAS};
 use crate::checks::notice::{Notice, WarningText, warn};
@@ -18,8 +19,14 @@ pub static GATE: Gate =
     Gate { parameter: Parameter::Nodes, ..Gate::new("gate:restart", Steps::One(&RESTART), |_| Vec::new()) };
 
 static RESTART: Step = Step {
-    checks: &[MAY_RESTART, REPLICAS_CAN_RETURN, NO_SHARED_PARTITION, MAJORITY_REMAINS],
-    notices: &[ONLY_METADATA_COPY, LEADERS_NOT_BACK, ACTIVE_CONTROLLER, ZOOKEEPER_NOT_REACHED],
+    checks: &[MAY_RESTART, REPLICAS_CAN_RETURN, DYNAMIC_SETTINGS_KEPT, NO_SHARED_PARTITION, MAJORITY_REMAINS],
+    notices: &[
+        ONLY_METADATA_COPY,
+        LEADERS_NOT_BACK,
+        ACTIVE_CONTROLLER,
+        ZOOKEEPER_NOT_REACHED,
+        DYNAMIC_SETTINGS_UNCONFIRMED,
+    ],
     omits: &[Omission { groups: Health::ALL, because: "a restart is often the repair of an unhealthy cluster" }],
     ..Step::new("restart a node")
 };

@@ -9,3 +9,4 @@ pub mod old_clients;
 pub mod signals;
 pub mod to_kafka_3_9;
 pub mod to_kafka_4;
+pub mod topic_settings;

@@ -89,6 +89,7 @@ pub(crate) fn znode(cluster: &Cluster, path: &str) -> Option<String> {
                 quorum.epoch
             ))
         }
+        "/zookeeper/config" => Some(String::new()),
         "/controller_epoch" => Some(quorum.epoch.saturating_add(1).to_string()),
         _ => {
             let broker = cluster.brokers.get(&path.strip_prefix("/brokers/ids/")?.parse().ok()?)?;

@@ -6,6 +6,7 @@ mod ansible;
 mod at_once;
 mod authentication;
 mod back;
+mod broker_settings;
 mod by_actions;
 mod clients;
 mod copy_blocked;

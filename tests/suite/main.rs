@@ -60,6 +60,7 @@ mod signals {
 
 /// The answers are right, for recordings and for random clusters. The folders are those of `src/questions`.
 mod verdicts {
+    mod broker_settings;
     mod confirmation;
     mod every_gate;
     mod rounds;

@@ -1,6 +1,7 @@
 //! The brokers and the controllers have the same metadata.
 
 use crate::checks::conditions::{BROKER_ANSWERS, CONTROLLERS_EXPECTED, USES_QUORUM};
+use crate::checks::dynamic_settings::DYNAMIC_SETTINGS_APPLIED;
 use crate::checks::manual_steps::{BROKERS, GAUGES, REPLICATION, STATUS, TOPICS_LISTED};
 use crate::checks::remedy::Remedy;
 use crate::checks::scope::Scope::{Cluster, ExpectedBrokers, Quorum};
@@ -107,4 +108,5 @@ pub(super) static METADATA: &[Check] = &[
     .optional()
     .when(&USES_QUORUM)
     .never("Don't format another controller, and don't delete any data."),
+    DYNAMIC_SETTINGS_APPLIED,
 ];

@@ -8,9 +8,11 @@ use kafka_protocol::messages::{
     ListPartitionReassignmentsRequest,
 };
 
+use crate::kafka::dynamic_settings::DynamicSetting;
 use crate::kafka::model::topics::{LogDirs, MinIsr, Reassignment, TopicSetting};
 use crate::kafka::model::{
-    ApiVersions, Cluster, Configs, Features, Quorum, QuorumInfo, Replica, STATIC_BROKER_CONFIG, TOPIC_CONFIG,
+    ApiVersions, Cluster, Configs, DEFAULT_CONFIG, DYNAMIC_BROKER_CONFIG, DYNAMIC_DEFAULT_BROKER_CONFIG, Features,
+    Quorum, QuorumInfo, Replica, STATIC_BROKER_CONFIG, TOPIC_CONFIG,
 };
 use crate::kafka::protocol::metadata::{endpoints, topic_name};
 use crate::kafka::protocol::reader::{Malformed, Reader};
@@ -153,8 +155,34 @@ struct Property<'a> {
     name: &'a str,
     value: Option<&'a str>,
     source: i8,
-    /// The value in the properties file, if the request asked for synonyms.
+    synonyms: Synonyms<'a>,
+}
+
+/// The first value from each source, if the request asked for synonyms.
+#[derive(Default)]
+struct Synonyms<'a> {
+    for_broker: Option<&'a str>,
+    for_cluster: Option<&'a str>,
     in_file: Option<&'a str>,
+    default: Option<&'a str>,
+}
+
+impl Property<'_> {
+    fn dynamic(&self) -> Option<DynamicSetting> {
+        let Synonyms { for_broker, for_cluster, in_file, default } = self.synonyms;
+        let value = match self.source {
+            DYNAMIC_BROKER_CONFIG => for_broker?,
+            DYNAMIC_DEFAULT_BROKER_CONFIG => for_cluster?,
+            _ => return None,
+        };
+        Some(DynamicSetting {
+            name: self.name.to_owned(),
+            value: value.to_owned(),
+            applied: self.value.map(ToOwned::to_owned),
+            cluster_default: for_cluster.map(ToOwned::to_owned),
+            at_start: in_file.or(default).map(ToOwned::to_owned),
+        })
+    }
 }
 
 fn resources<'a>(reader: &mut Reader<'a>, version: i16) -> Result<Vec<Resource<'a>>, Malformed> {
@@ -174,20 +202,25 @@ fn property<'a>(reader: &mut Reader<'a>, version: i16) -> Result<Property<'a>, M
     reader.take(1)?; // ReadOnly
     let source = reader.byte()?;
     reader.take(1)?; // IsSensitive
-    let mut in_file = None;
+    let mut synonyms = Synonyms::default();
     reader.array(|synonym| {
         synonym.raw_text()?; // Name
         let value = synonym.nullable_text()?;
-        if synonym.byte()? == STATIC_BROKER_CONFIG {
-            in_file = in_file.or(value);
-        }
+        let first = match synonym.byte()? {
+            DYNAMIC_BROKER_CONFIG => &mut synonyms.for_broker,
+            DYNAMIC_DEFAULT_BROKER_CONFIG => &mut synonyms.for_cluster,
+            STATIC_BROKER_CONFIG => &mut synonyms.in_file,
+            DEFAULT_CONFIG => &mut synonyms.default,
+            _ => return Ok(()),
+        };
+        *first = first.or(value);
         Ok(())
     })?;
     if version >= 3 {
         reader.take(1)?; // ConfigType
         reader.raw_text()?; // Documentation
     }
-    Ok(Property { name, value, source, in_file })
+    Ok(Property { name, value, source, synonyms })
 }
 
 /// The request can contain several ids, but a node responds only for its own.
@@ -203,7 +236,11 @@ pub fn configs(reader: &mut Reader<'_>, version: i16) -> Result<Configs, Error> 
             properties: properties.iter().map(|it| (it.name.to_owned(), it.value.map(ToOwned::to_owned))).collect(),
             sources: properties.iter().map(|property| property.source).collect(),
             is_whole: false,
-            min_isr_in_file: properties.iter().find(|it| it.name == MIN_ISR).and_then(|it| it.in_file?.parse().ok()),
+            min_isr_in_file: properties
+                .iter()
+                .find(|it| it.name == MIN_ISR)
+                .and_then(|it| it.synonyms.in_file?.parse().ok()),
+            dynamic: properties.iter().filter_map(Property::dynamic).collect(),
         }),
         (Some(_), Some(_)) => Err(Error::new(ErrorKind::Malformed, "DescribeConfigs returned several node ids")),
         (None, _) => {

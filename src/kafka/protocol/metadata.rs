@@ -12,7 +12,7 @@ use crate::kafka::model::topics::{LedPartitions, Partition, Topics};
 use crate::kafka::model::{BrokerList, Metadata};
 use crate::kafka::protocol::metadata::summary::Summary;
 use crate::kafka::protocol::reader::{Malformed, Reader};
-use crate::kafka::protocol::{ApiRequest, TOPIC_AUTHORIZATION_FAILED};
+use crate::kafka::protocol::{ApiRequest, TOPIC_AUTHORIZATION_FAILED, UNKNOWN_TOPIC_OR_PARTITION};
 use crate::kafka::{Endpoint, Error, ErrorKind, NodeId};
 
 /// More than any cluster has. Bounds the size of reports if a peer is faulty or malicious.
@@ -114,16 +114,24 @@ pub fn led_partitions(reader: &mut Reader<'_>, version: i16) -> Result<LedPartit
 /// Of the requested topics, returns those that this user isn't allowed to describe. Kafka checks the permission first,
 /// so they might not exist.
 pub fn denied_topics(reader: &mut Reader<'_>, version: i16) -> Result<Vec<Arc<str>>, Error> {
+    topics_with_error(reader, version, TOPIC_AUTHORIZATION_FAILED)
+}
+
+pub fn missing_topics(reader: &mut Reader<'_>, version: i16) -> Result<Vec<Arc<str>>, Error> {
+    topics_with_error(reader, version, UNKNOWN_TOPIC_OR_PARTITION)
+}
+
+fn topics_with_error(reader: &mut Reader<'_>, version: i16, code: i16) -> Result<Vec<Arc<str>>, Error> {
     skip_to_topics(reader)?;
-    let mut denied = Vec::new();
+    let mut topics = Vec::new();
     each_topic(reader, version, |reader| {
         let (error_code, name) = topic_start(reader, version)?;
-        if error_code == TOPIC_AUTHORIZATION_FAILED {
-            denied.push(topic_name(name));
+        if error_code == code {
+            topics.push(topic_name(name));
         }
         (0..reader.count()?).try_for_each(|_| partition(reader, version).map(drop))
     })?;
-    Ok(denied)
+    Ok(topics)
 }
 
 fn skip_to_topics(reader: &mut Reader<'_>) -> Result<(), Malformed> {

@@ -313,6 +313,33 @@ pub fn reporters_with_jmx(configs: &Configs, running: Minor, target: Minor) -> O
     is_lost.then(|| others.chain([JMX_REPORTER]).collect::<Vec<_>>().join(","))
 }
 
+/// Settings whose values are classes, although their names don't say so.
+const CLASS_LISTS: [&str; 5] = [
+    METRIC_REPORTERS,
+    "kafka.metrics.reporters",
+    "security.providers",
+    "group.consumer.assignors",
+    "group.share.assignors",
+];
+
+fn names_classes(base: &str) -> bool {
+    CLASS_LISTS.contains(&base) || base.split('.').any(|part| part.starts_with("class"))
+}
+
+pub fn is_from_kafka(class: &str) -> bool {
+    class.starts_with("org.apache.kafka.") || class.starts_with("kafka.")
+}
+
+/// The classes in the settings that aren't part of Kafka.
+pub fn plugins(configs: &Configs) -> impl Iterator<Item = &str> {
+    // The value of a setting with `class.path` is a list of files.
+    let settings =
+        set_properties(configs).filter(|(name, _)| names_classes(split(name).1) && !name.contains("class.path"));
+    let entries = settings.filter_map(|(_, value)| value).flat_map(|value| value.split(',')).map(str::trim);
+    // An assignor can also be the name of a built-in one.
+    entries.filter(|entry| entry.contains('.') && !is_from_kafka(entry))
+}
+
 /// The name as in the tables, for settings without the prefix of a listener.
 pub fn known_name(name: &str) -> Option<&'static str> {
     let tables = REFUSED.iter().map(|(_, name, _)| *name).chain(ADDED.iter().chain(REMOVED).map(|(_, name)| *name));
@@ -326,7 +353,7 @@ pub fn known_name(name: &str) -> Option<&'static str> {
 /// Whether a recording keeps the value. Values of other settings could be secrets of plugins.
 pub(crate) fn needs_value(name: &str) -> bool {
     let (_, base) = split(name);
-    known_name(base).is_some() || base.split('.').any(|part| part.starts_with("class"))
+    names_classes(base) || known_name(base).is_some()
 }
 
 #[cfg(test)]

@@ -14,6 +14,7 @@ use crate::judge::problems::find_problems;
 use crate::judge::stage_order::advise_in_order;
 use crate::judge::summary::{first_clause, no_response, summarize_health};
 use crate::probe::snapshot::Snapshot;
+use crate::questions::health::clients::{SAME_ADVERTISED_ADDRESS, TOO_FEW_BROKERS};
 use crate::questions::health::quorum::{EVEN_VOTERS, QUORUM_STILL_STATIC, STATIC_LIST_LEFT};
 use crate::questions::health::releases::{MIXED_VERSIONS, RELEASE_WITH_DEFECTS, UPGRADE_UNFINISHED, UPGRADES_LIMITED};
 use crate::questions::health::settings::{MIN_ISR_DIFFERS, SETTINGS_DIFFER, TOPICS_WITH_ONE_REPLICA};
@@ -28,6 +29,8 @@ pub const COMPLETE_WHEN: &str = "all expected nodes respond, all replicas are in
     deleted, and the quorum is stable";
 
 static NOTICES: &[Notice] = &[
+    TOO_FEW_BROKERS,
+    SAME_ADVERTISED_ADDRESS,
     SETTINGS_DIFFER,
     MIN_ISR_DIFFERS,
     TOPICS_WITH_ONE_REPLICA,

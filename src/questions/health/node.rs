@@ -15,6 +15,7 @@ use crate::judge::plan::next_actions;
 use crate::judge::problems::find_problems;
 use crate::judge::summary::{first_clause, summarize_health};
 use crate::probe::snapshot::{ClusterCheck, ErrorKind, Node, NodeKind, Snapshot};
+use crate::questions::health::clients::TOO_FEW_BROKERS;
 use crate::report::summary::Clause;
 use crate::report::{FindingStatus, Report, ReportKind, Verdict};
 use crate::signals::brokers::LISTED_BY_ALL_BROKERS;
@@ -135,13 +136,14 @@ pub fn node_health(node: Subject, snapshot: &Snapshot) -> Report {
     let summary = summarize_health(verdict, clause.unwrap_or_default());
     let actions = next_actions(&results, &outages, view);
     let parts = ReportParts { kind: ReportKind::Health, verdict, summary, problems, actions };
-    build_report(parts, Coverage::default().after(NODE_CHECKS), &[node], results, evaluator)
+    let coverage = Coverage { notices: vec![&TOO_FEW_BROKERS], ..Coverage::default() };
+    build_report(parts, coverage.after(NODE_CHECKS), &[node], results, evaluator)
 }
 
 fn describe(node: Subject, view: &ClusterView<'_>) -> String {
     match node {
         Subject::Controller(id) if view.live_leader().is_ok_and(|leader| leader.id() == id) => format!("{node} leads"),
         Subject::Controller(_) => format!("{node} knows the leader"),
-        _ => format!("{node} responds, and clients can use it"),
+        _ => format!("{node} responds, and lists itself as an active broker"),
     }
 }

@@ -8,9 +8,11 @@ use crate::checks::config_changes::{
     cluster_id_option, is_listener, own_configs, own_value, replace_unknown_authorizer, with_entry,
     zookeeper_properties,
 };
+use crate::checks::dynamic_settings::add_lines;
 use crate::checks::remedy::ConfigChange;
 use crate::kafka::endpoint::is_local;
 use crate::kafka::model::DYNAMIC_BROKER_CONFIG;
+use crate::kafka::releases::changed_settings;
 use crate::probe::node::ADVERTISED_LISTENERS;
 use crate::probe::snapshot::{Endpoint, NodeId};
 use crate::signals::configuration::{broker_configs, inter_broker_listener};
@@ -133,6 +135,7 @@ pub fn move_to_kraft(view: &ClusterView<'_>, broker: Subject) -> ConfigChange {
     if own_value(view, broker, CONTROL_PLANE_LISTENER) != Some("") {
         change.remove.push(CONTROL_PLANE_LISTENER);
     }
+    change.set.extend(add_lines(view, broker).set);
     let configs = own_configs(view, broker);
     if let Some(configs) = configs.filter(|it| it.source(ADVERTISED_LISTENERS) == Some(DYNAMIC_BROKER_CONFIG)) {
         change.set.insert(ADVERTISED_LISTENERS, configs.value(ADVERTISED_LISTENERS).map(ToOwned::to_owned));
@@ -190,7 +193,7 @@ pub(crate) fn add_login(listener: &str, set: &mut BTreeMap<&'static str, Option<
 }
 
 pub(crate) fn is_from_kafka(class: Option<&str>) -> bool {
-    class.is_none_or(|class| class.starts_with("org.apache.kafka.") || class.starts_with("kafka."))
+    class.is_none_or(changed_settings::is_from_kafka)
 }
 
 /// The controllers open their own connection to ZooKeeper, with the properties and the login of the brokers.

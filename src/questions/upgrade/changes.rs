@@ -18,15 +18,19 @@ use crate::signals::view::ClusterView;
 /// Accepts every timestamp, like Kafka 3.
 const NO_LIMIT: i64 = i64::MAX;
 
-/// One command for each topic. Names that could contain shell syntax are left out.
+/// Other names could contain shell syntax, so no command has them.
+pub(crate) fn is_legal_topic(name: &str) -> bool {
+    name.chars().all(|c| c.is_ascii_alphanumeric() || "._-".contains(c))
+}
+
+/// One command for each topic.
 fn configure_topics<'a>(
     view: &ClusterView<'_>,
     topics: impl IntoIterator<Item = &'a str>,
     setting: &str,
     value: i64,
 ) -> Vec<String> {
-    let is_legal = |name: &&str| name.chars().all(|c| c.is_ascii_alphanumeric() || "._-".contains(c));
-    let topics = topics.into_iter().filter(is_legal);
+    let topics = topics.into_iter().filter(|topic| is_legal_topic(topic));
     topics
         .map(|topic| configure(view, &format!("--entity-type topics --entity-name {topic}"), setting, value))
         .collect()

@@ -183,7 +183,7 @@ pub(crate) fn runs_release_before_3_6(view: &ClusterView<'_>) -> bool {
     releases.any(|(oldest, _)| oldest.minor() < (3, 6))
 }
 
-fn topic_settings<'a>(view: &ClusterView<'a>) -> Known<(&'a Vec<TopicSetting>, Evidence)> {
+pub(crate) fn topic_settings<'a>(view: &ClusterView<'a>) -> Known<(&'a Vec<TopicSetting>, Evidence)> {
     let (node, responses) = upgrade_responses(view)?;
     read_response(node, &responses.topic_settings, "DescribeConfigs", "Configs")
 }

@@ -4,6 +4,7 @@
 //! loads it.
 
 use crate::checks::conditions::{Condition, applies};
+use crate::checks::dynamic_settings::{DYNAMIC_SETTINGS_KEPT, DYNAMIC_SETTINGS_UNCONFIRMED};
 use crate::checks::health::Health;
 use crate::checks::manual_steps::{BROKER_CONFIGURATION, KAFKA_VERSION};
 use crate::checks::remedy::{ConfigChange, Remedy};
@@ -14,7 +15,7 @@ use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::kafka::releases::changed_settings::is_set;
 use crate::questions::health::releases::UPGRADES_LIMITED;
 use crate::questions::upgrade::changes::correct_settings;
-use crate::questions::upgrade::notices::METRICS_LOST;
+use crate::questions::upgrade::notices::{METRICS_LOST, OLD_ZOOKEEPER, PLUGINS};
 use crate::questions::upgrade::signals::RUNS_TARGET;
 use crate::questions::upgrade::signals::queue_to_upgrade;
 use crate::questions::upgrade::to_kafka_4::TURN;
@@ -32,8 +33,8 @@ pub(crate) const INSTALL_3_9: &str = "install-3-9";
 
 pub static UPGRADE_TO_3_9: Step = Step {
     done: &[RUNS_3_9, PROTOCOL_RAISED, NO_BROKER_FORGOTTEN],
-    checks: &[PROTOCOL_FITS],
-    notices: &[UPGRADES_LIMITED, METRICS_LOST],
+    checks: &[PROTOCOL_FITS, DYNAMIC_SETTINGS_KEPT],
+    notices: &[UPGRADES_LIMITED, METRICS_LOST, PLUGINS, OLD_ZOOKEEPER, DYNAMIC_SETTINGS_UNCONFIRMED],
     omits: &[Omission { groups: &[Health::DualWrite], because: "the newer release can be their repair" }],
     turn: Some(Turn { done: RUNS_TARGET, queue: queue_to_upgrade, next: &[MAY_RESTART, TURN] }),
     ..Step::new("start the nodes with the new release")

@@ -1,6 +1,7 @@
 //! What must be right before the first node gets Kafka 4, and before `metadata.version` is raised.
 
 use crate::checks::conditions::{Condition, applies};
+use crate::checks::dynamic_settings::{DYNAMIC_SETTINGS_KEPT, DYNAMIC_SETTINGS_UNCONFIRMED};
 use crate::checks::manual_steps::{
     CLUSTER_DEFAULTS, FEATURES, JAVA_VERSION, KAFKA_VERSION, NODE_SETTINGS, STATE, TIMESTAMPS, TOPIC_SETTINGS,
 };
@@ -17,13 +18,14 @@ use crate::questions::membership::dynamic_quorum::ADDRESS_ADVERTISED;
 use crate::questions::upgrade::changes::{
     accept_future_timestamps, correct_settings, enlarge_segments, raise_features, runs_kafka_3, unregister_controllers,
 };
-use crate::questions::upgrade::notices::METRICS_LOST;
+use crate::questions::upgrade::notices::{METRICS_LOST, PLUGINS};
 use crate::questions::upgrade::signals::queue_to_upgrade;
 use crate::questions::upgrade::signals::{
     FUTURE_TOPICS, HAS_JAVA_17, IGNORED_SETTINGS, LEFT_ZOOKEEPER, LEVEL_ALLOWS_UPGRADE, LIMITING_CONTROLLERS,
     MIN_ISR_KEPT, REFUSED_SETTINGS, RUNS_TARGET, SMALL_SEGMENTS, TARGET_IS_SOUND, TURN_TO_UPGRADE,
     UNCONFIRMED_SETTINGS, can_unregister_controllers, runs_only_kafka_4, runs_release_before_3_6,
 };
+use crate::questions::upgrade::topic_settings::TOPIC_SETTINGS_KNOWN;
 use crate::signals::releases::{NEWEST_LEVEL_FINALIZED, SUPPORTS_NEWEST_LEVEL, target};
 use crate::signals::{measured, unknown};
 
@@ -84,6 +86,8 @@ pub static UPGRADE_TO_4: Step = Step {
                 .commands(enlarge_segments),
         })
         .never(CURE_FIRST),
+        TOPIC_SETTINGS_KNOWN,
+        DYNAMIC_SETTINGS_KEPT,
         min_isr_check(),
         check(Definition {
             id: "timestamps-accepted",
@@ -188,7 +192,7 @@ pub static UPGRADE_TO_4: Step = Step {
         })
         .optional(),
     ],
-    notices: &[UPGRADES_LIMITED, METRICS_LOST],
+    notices: &[UPGRADES_LIMITED, METRICS_LOST, PLUGINS, DYNAMIC_SETTINGS_UNCONFIRMED],
     turn: Some(Turn {
         done: RUNS_TARGET,
         queue: queue_to_upgrade,

@@ -52,6 +52,7 @@ fn node(kind: NodeKind, given: Option<NodeId>, port: u16, keys: &[i16], flag: bo
         cluster_check: Response::default(),
         log: Response::default(),
         topics: Response::default(),
+        missing_topics: Response::default(),
         min_isr: Response::default(),
         eligible_leaders: Response::default(),
         log_ends: Response::default(),

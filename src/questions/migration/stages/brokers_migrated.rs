@@ -1,5 +1,6 @@
 //! The brokers run KRaft.
 
+use crate::checks::dynamic_settings::{DYNAMIC_SETTINGS_KEPT_IN_KRAFT, DYNAMIC_SETTINGS_UNCONFIRMED};
 use crate::checks::scope::Scope::ExpectedBrokers;
 use crate::checks::shared::{
     BROKER_IN_EXPECTED_CLUSTER, BROKER_LISTS_OTHERS, BROKERS_KNOWN, NO_BROKER_FORGOTTEN, NO_REGISTRATION_LEFT,
@@ -38,7 +39,8 @@ pub static BROKERS_MIGRATED: Stage = Stage {
 pub static RUN_KRAFT: Step = Step {
     after: Some(&BROKERS_IN_MIGRATION),
     done: &[BROKER_RUNS_KRAFT, NO_UNEXPECTED_BROKER, BROKER_LISTS_OTHERS, BROKERS_KNOWN, NO_BROKER_FORGOTTEN],
-    notices: &[MIGRATION_ZNODE_NOT_CHECKED],
+    checks: &[DYNAMIC_SETTINGS_KEPT_IN_KRAFT],
+    notices: &[MIGRATION_ZNODE_NOT_CHECKED, DYNAMIC_SETTINGS_UNCONFIRMED],
     turn: Some(Turn {
         done: IN_KRAFT_MODE,
         queue: queue_to_run_kraft,

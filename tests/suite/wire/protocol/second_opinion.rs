@@ -5,6 +5,7 @@ use std::fmt::Debug;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use kafka_protocol::messages::describe_configs_response::DescribeConfigsResourceResult;
 use kafka_protocol::messages::describe_quorum_response::{DescribeQuorumResponse, ReplicaState};
 use kafka_protocol::messages::fetch_response::PartitionData;
 use kafka_protocol::messages::metadata_response::{MetadataResponsePartition, MetadataResponseTopic};
@@ -17,6 +18,7 @@ use kafka_protocol::messages::{
     MetadataResponse, SaslAuthenticateRequest, SaslHandshakeRequest,
 };
 use kafka_protocol::protocol::Request;
+use kraft_check::kafka::dynamic_settings::DynamicSetting;
 
 use kraft_check::kafka::model::topics::{
     EligibleLeaders, HighestTimestamp, LedPartitions, LogDirs, LogEnd, MinIsr, Reassignment, TopicSetting, Topics,
@@ -247,7 +249,22 @@ fn configs(response: &DescribeConfigsResponse) -> Option<Configs> {
             let in_file = it.synonyms.iter().find(|synonym| synonym.source == STATIC_BROKER_CONFIG)?;
             in_file.value.as_ref()?.parse().ok()
         }),
+        dynamic: own.configs.iter().filter_map(dynamic_setting).collect(),
         ..Configs::default()
+    })
+}
+
+fn dynamic_setting(config: &DescribeConfigsResourceResult) -> Option<DynamicSetting> {
+    let from = |source: i8| {
+        let mut synonyms = config.synonyms.iter().filter(|synonym| synonym.source == source);
+        synonyms.find_map(|synonym| synonym.value.as_ref().map(ToString::to_string))
+    };
+    Some(DynamicSetting {
+        name: config.name.to_string(),
+        value: from(config.config_source).filter(|_| [2, 3].contains(&config.config_source))?,
+        applied: config.value.as_ref().map(ToString::to_string),
+        cluster_default: from(3),
+        at_start: from(STATIC_BROKER_CONFIG).or_else(|| from(5)),
     })
 }
 

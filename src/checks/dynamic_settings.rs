@@ -1,0 +1,130 @@
+//! The brokers use the settings from `kafka-configs.sh`, and come back with them.
+
+use crate::checks::conditions::{Condition, applies, reports_configuration};
+use crate::checks::manual_steps::DYNAMIC_SETTINGS;
+use crate::checks::notice::{Notice, WarningText};
+use crate::checks::remedy::{ConfigChange, Remedy};
+use crate::checks::scope::Scope::{ExpectedBrokers, Nodes};
+use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
+use crate::kafka::dynamic_settings::{LISTENERS, THREAD_COUNTS};
+use crate::probe::snapshot::Role;
+use crate::signals::dynamic_settings::{DROPPED_SETTINGS, MISSING_LINES, missing_lines, role};
+use crate::signals::subject::{Subject, join, list};
+use crate::signals::view::ClusterView;
+use crate::signals::{SignalResult, measured};
+
+pub(crate) const DYNAMIC_SETTINGS_APPLIED: Check = check(Definition {
+    id: "dynamic-settings-applied",
+    scope: ExpectedBrokers,
+    assertion: DROPPED_SETTINGS.at_most(0),
+    failure: Failure::Problem(Severity::Error),
+    predicate: "use their dynamic settings",
+    passed: "{node} uses its dynamic settings",
+    failed: "{node} ignores its dynamic settings{examples}",
+    unknown: "can't tell whether {node} uses its dynamic settings",
+    because: "A broker that refuses one dynamic setting drops the others, too. With the retention of its file, it can \
+        delete records.",
+    source: "KAFKA-20890; DescribeConfigs: Synonyms; observed on 3.9.2 and 4.4.0",
+    manual_steps: &[DYNAMIC_SETTINGS],
+    remedy: Remedy::new(
+        "find-refused-setting",
+        "Search the log of {nodes} for \"configs could not be applied\". Write the setting that it names into the \
+         properties file, and restart one broker at a time. Until then, the retention of the file applies.",
+    ),
+})
+.when(&SETTINGS_REPORTED)
+.or_cheaper(are_causes_known, RESTORE_SETTINGS);
+
+pub(crate) const RESTORE_SETTINGS: Remedy = Remedy::new(
+    "restore-dynamic-settings",
+    "Add the settings below to the properties file of {nodes}, and restart one broker at a time. Until then, the \
+     retention of the file applies, which can delete records.",
+)
+.config(add_lines)
+.one_at_a_time();
+
+/// For a step after which each broker has the mode that it has now.
+pub(crate) const DYNAMIC_SETTINGS_KEPT: Check = KEPT.when(&RUNS_KRAFT);
+/// For the step from ZooKeeper to KRaft.
+pub(crate) const DYNAMIC_SETTINGS_KEPT_IN_KRAFT: Check = KEPT.when(&USES_ZOOKEEPER);
+
+const KEPT: Check = check(Definition {
+    id: "dynamic-settings-kept",
+    scope: ExpectedBrokers,
+    assertion: MISSING_LINES.at_most(0),
+    failure: Failure::Blocker(Severity::Error),
+    predicate: "keep their dynamic settings",
+    passed: "{node} keeps its dynamic settings when it starts",
+    failed: "{node} can lose all its dynamic settings when it starts, because its file lacks some of them{examples}",
+    unknown: "can't tell whether {node} keeps its dynamic settings when it starts",
+    because: "A KRaft broker that starts refuses more than twice or less than half the threads of its file, and other \
+        advertised listeners. It then drops its other dynamic settings, too, such as the retention.",
+    source: "KAFKA-20890; DynamicBrokerConfig.scala; observed on 3.9.2 and 4.4.0",
+    manual_steps: &[DYNAMIC_SETTINGS],
+    remedy: Remedy::new(
+        "add-dynamic-settings",
+        "Add the settings below to the properties file of {nodes}. Then ask again with --accept-known-defects, because \
+         a running broker doesn't report changes of its file.",
+    )
+    .config(add_lines),
+});
+
+/// Someone might have given `--accept-known-defects` for another reason.
+pub(crate) const DYNAMIC_SETTINGS_UNCONFIRMED: Notice = Notice {
+    id: "dynamic-settings-unconfirmed",
+    find: |view, occasion| {
+        let nodes = if occasion.nodes.is_empty() { Nodes.resolve(view) } else { occasion.nodes.to_vec() };
+        let mut groups: Vec<(Vec<String>, Vec<Subject>)> = Vec::new();
+        for node in nodes.into_iter().filter(|_| view.declared.accepts_defects) {
+            let lines = missing_lines(view, node).iter().map(|(name, value)| format!("{name}={value}")).collect();
+            match groups.iter_mut().find(|(known, _)| *known == lines) {
+                Some((_, nodes)) => nodes.push(node),
+                None => groups.push((lines, vec![node])),
+            }
+        }
+        let describe = |(lines, nodes): &(Vec<String>, Vec<Subject>)| {
+            let (nodes, lines) = (list(nodes), join(lines));
+            WarningText::new(None, format!("before a start in KRaft mode, the file of {nodes} must have {lines}"))
+        };
+        groups.iter().filter(|(lines, _)| !lines.is_empty()).map(describe).collect()
+    },
+    meaning: "With --accept-known-defects, kraft-check assumes that the properties file has these lines. Without them, \
+        the broker can lose all its dynamic settings when it starts.",
+    manual_steps: &[DYNAMIC_SETTINGS],
+    advice: "Make sure that the properties file has the lines before you restart the broker.",
+    documentation: documentation::DYNAMIC_SETTINGS,
+};
+
+static SETTINGS_REPORTED: Condition = applies("to brokers that respond", reports_configuration);
+
+/// A ZooKeeper broker loads its dynamic settings before it starts any thread.
+static RUNS_KRAFT: Condition =
+    applies("to KRaft brokers that respond", |view, node| reports_as(Role::KraftBroker, view, node));
+
+static USES_ZOOKEEPER: Condition =
+    applies("to ZooKeeper brokers that respond", |view, node| reports_as(Role::ZookeeperBroker, view, node));
+
+fn reports_as(expected: Role, view: &ClusterView<'_>, node: Subject) -> SignalResult<bool> {
+    match node.id() {
+        Some(id) if role(view, node) == Some(expected) => reports_configuration(view, Subject::Broker(id)),
+        _ => measured(false, None),
+    }
+}
+
+fn are_causes_known(view: &ClusterView<'_>) -> bool {
+    let has_dropped = |node: &Subject| DROPPED_SETTINGS.read(view, *node).is_ok_and(|dropped| dropped.value > 0);
+    let has_cause = |node| role(view, node) == Some(Role::KraftBroker) && !missing_lines(view, node).is_empty();
+    ExpectedBrokers.resolve(view).into_iter().filter(has_dropped).all(has_cause)
+}
+
+pub(crate) fn add_lines(view: &ClusterView<'_>, node: Subject) -> ConfigChange {
+    let (mut change, mut of_listeners) = (ConfigChange::default(), Vec::new());
+    for (name, value) in missing_lines(view, node) {
+        match THREAD_COUNTS.into_iter().chain(LISTENERS).find(|known| *known == name) {
+            Some(name) => _ = change.set.insert(name, Some(value)),
+            None => of_listeners.push(format!("{name}={value}")),
+        }
+    }
+    change.note = (!of_listeners.is_empty()).then(|| format!("Also set {}.", join(&of_listeners)));
+    change
+}

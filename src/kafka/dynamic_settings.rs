@@ -1,0 +1,141 @@
+//! Settings of a broker from `kafka-configs.sh`, and whether a KRaft broker accepts them when it starts.
+//!
+//! It starts with its file, and validates them like a change. If one fails, it drops all (KAFKA-20890).
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+pub const CLEANER_THREADS: &str = "log.cleaner.threads";
+/// Without a cleaner, Kafka doesn't validate [`CLEANER_THREADS`].
+pub const CLEANER_ENABLE: &str = "log.cleaner.enable";
+const NETWORK_THREADS: &str = "num.network.threads";
+
+/// One change may at most double or halve these. The sources are `validateReconfiguration` of `DynamicThreadPool`,
+/// `DataPlaneAcceptor`, `LogCleaner` and `DynamicRemoteLogConfig`, in Kafka 3.9 to 4.4.
+pub const THREAD_COUNTS: [&str; 10] = [
+    "num.io.threads",
+    "num.replica.fetchers",
+    "num.recovery.threads.per.data.dir",
+    "background.threads",
+    NETWORK_THREADS,
+    CLEANER_THREADS,
+    "remote.log.reader.threads",
+    "remote.log.manager.copier.thread.pool.size",
+    "remote.log.manager.expiration.thread.pool.size",
+    "remote.log.manager.follower.thread.pool.size",
+];
+
+/// Only a ZooKeeper broker can advertise other listeners than those in its file (`DynamicListenerConfig`).
+pub const LISTENERS: [&str; 3] = ["listeners", "advertised.listeners", "listener.security.protocol.map"];
+
+/// A broker that drops these deletes records.
+pub const RETENTION: [&str; 3] = ["log.retention.ms", "log.retention.bytes", "log.cleanup.policy"];
+
+/// From the synonyms in `DescribeConfigs`. Secrets are left out, because Kafka hides their values.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct DynamicSetting {
+    pub name: String,
+    /// The value for this broker, or else that for all brokers.
+    pub value: String,
+    /// The value that the broker uses. `None` if it has none.
+    pub applied: Option<String>,
+    /// The value for all brokers.
+    pub cluster_default: Option<String>,
+    /// The value in the file with which the broker started, or else Kafka's default.
+    pub at_start: Option<String>,
+}
+
+impl DynamicSetting {
+    /// A reference to a config provider counts as applied, because only the broker can resolve it.
+    pub fn is_applied(&self) -> bool {
+        self.value.contains("${") || is_same(&self.value, self.applied.as_deref().unwrap_or_default())
+    }
+
+    /// For a thread count that the broker can refuse at its start, the value that its file needs.
+    pub fn threads_for_file(&self) -> Option<i64> {
+        let of_listener = self.name.starts_with("listener.name.") && self.name.ends_with(NETWORK_THREADS);
+        if !of_listener && !THREAD_COUNTS.contains(&self.name.as_str()) {
+            return None;
+        }
+        let number = |text: Option<&str>| text?.trim().parse::<i32>().ok().map(i64::from);
+        let threads = number(Some(&self.value)).or_else(|| number(self.applied.as_deref()))?;
+        let cluster_default = number(self.cluster_default.as_deref());
+        let is_accepted = |at_start: i64| starts_with_threads(at_start, cluster_default, threads);
+        if is_accepted(number(self.at_start.as_deref())?) {
+            return None;
+        }
+        // Kafka rounds down, so it accepts a cluster default of 2 after 5, but not 5 after 2.
+        Some(if is_accepted(threads) { threads } else { threads + 1 })
+    }
+
+    pub fn changes_listeners(&self) -> bool {
+        LISTENERS.contains(&self.name.as_str()) && !is_same(&self.value, self.at_start.as_deref().unwrap_or_default())
+    }
+}
+
+/// The broker applies the cluster defaults and its own settings in an undefined order (`DynamicConfigPublisher.scala`).
+fn starts_with_threads(at_start: i64, cluster_default: Option<i64>, threads: i64) -> bool {
+    let may_change = |old: i64, new: i64| (old / 2..=old * 2).contains(&new);
+    let intermediate = cluster_default.filter(|value| may_change(at_start, *value));
+    may_change(at_start, threads) && intermediate.is_none_or(|value| may_change(value, threads))
+}
+
+/// Kafka reports a dynamic value as it was typed, and the applied one as it was parsed.
+fn is_same(one: &str, other: &str) -> bool {
+    let entries = |text: &str| -> BTreeSet<String> {
+        let entries = text.split(',').map(str::trim).filter(|entry| !entry.is_empty());
+        entries.map(|it| it.parse::<f64>().map_or_else(|_| it.to_lowercase(), |number| number.to_string())).collect()
+    };
+    one == other || entries(one) == entries(other)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn for_file(name: &str, at_start: i32, cluster_default: Option<i32>, value: i32) -> Option<i64> {
+        let setting = DynamicSetting {
+            name: name.to_owned(),
+            value: value.to_string(),
+            cluster_default: cluster_default.map(|value| value.to_string()),
+            at_start: Some(at_start.to_string()),
+            applied: None,
+        };
+        setting.threads_for_file()
+    }
+
+    #[test]
+    fn threads_may_double_or_halve() {
+        let needed = [3, 4, 16, 17].map(|threads| for_file("num.io.threads", 8, None, threads));
+        assert_eq!(needed, [Some(3), None, None, Some(17)]);
+        assert_eq!(for_file("listener.name.out.num.network.threads", 3, None, 12), Some(12));
+        assert_eq!(for_file("log.retention.ms", 1, None, 100), None);
+    }
+
+    #[test]
+    fn cluster_default_can_come_first() {
+        assert_eq!(for_file("num.io.threads", 8, Some(4), 16), Some(16));
+        assert_eq!(for_file("num.io.threads", 8, Some(64), 16), None);
+    }
+
+    #[test]
+    fn value_for_the_file_is_always_accepted() {
+        for (at_start, value) in (1..20).flat_map(|at_start| (1..20).map(move |value| (at_start, value))) {
+            for cluster_default in (1..20).map(Some).chain([None]) {
+                let Some(needed) = for_file("num.io.threads", at_start, cluster_default, value) else { continue };
+                let needed = i32::try_from(needed).expect("a small number");
+                assert_eq!(for_file("num.io.threads", needed, cluster_default, value), None);
+            }
+        }
+    }
+
+    #[test]
+    fn spelling_is_no_difference() {
+        for (typed, parsed) in [("TRUE", "true"), ("compact, delete", "compact,delete"), (" 1e6", "1000000.0")] {
+            assert!(is_same(typed, parsed), "{typed}");
+        }
+        assert!(!is_same("compact,delete", "delete") && !is_same("4", ""));
+    }
+}

@@ -1,0 +1,52 @@
+//! Whether a broker uses its dynamic settings, and keeps them when it starts in KRaft mode.
+
+use crate::kafka::dynamic_settings::{CLEANER_ENABLE, CLEANER_THREADS, DynamicSetting};
+use crate::probe::snapshot::{Configs, Role};
+use crate::signals::configuration::configs;
+use crate::signals::evidence::Evidence;
+use crate::signals::subject::Subject;
+use crate::signals::view::ClusterView;
+use crate::signals::{Known, Measurement, Signal, node_id, signal};
+
+pub const DROPPED_SETTINGS: Signal<u64> = signal("number of dynamic settings that aren't in effect", |view, node| {
+    let (configs, evidence) = broker_configs(view, node)?;
+    let describe = |DynamicSetting { name, value, applied, .. }: &DynamicSetting| match applied {
+        Some(applied) => format!("{name} is {applied} instead of {value}"),
+        None => format!("{name} isn't {value}"),
+    };
+    let dropped: Vec<String> = configs.dynamic.iter().filter(|it| !it.is_applied()).map(describe).collect();
+    Ok(Measurement::count(&dropped, evidence))
+});
+
+/// Zero with `--accept-known-defects`, because a running broker doesn't report changes of its file.
+pub const MISSING_LINES: Signal<u64> = signal("number of dynamic settings that the file needs", |view, node| {
+    let (_, evidence) = broker_configs(view, node)?;
+    let lines = if view.declared.accepts_defects { Vec::new() } else { missing_lines(view, node) };
+    let lines: Vec<String> = lines.iter().map(|(name, value)| format!("{name}={value}")).collect();
+    Ok(Measurement::count(&lines, evidence))
+});
+
+/// What the file needs for a start in KRaft mode. Empty if the broker doesn't report its settings.
+pub(crate) fn missing_lines<'a>(view: &ClusterView<'a>, node: Subject) -> Vec<(&'a str, String)> {
+    let Ok((configs, _)) = broker_configs(view, node) else { return Vec::new() };
+    let needed_value = |setting: &DynamicSetting| {
+        if setting.name == CLEANER_THREADS && configs.value(CLEANER_ENABLE) == Some("false") {
+            return None;
+        }
+        // A KRaft broker has already accepted the listeners that it uses.
+        if setting.changes_listeners() && (role(view, node) != Some(Role::KraftBroker) || !setting.is_applied()) {
+            return Some(setting.value.clone());
+        }
+        setting.threads_for_file().map(|threads| threads.to_string())
+    };
+    configs.dynamic.iter().filter_map(|setting| Some((setting.name.as_str(), needed_value(setting)?))).collect()
+}
+
+/// The role of the broker in this process, if it responds. A combined node can be named as a controller.
+pub(crate) fn role(view: &ClusterView<'_>, node: Subject) -> Option<Role> {
+    view.broker(node.id()?).ok().map(|(_, role)| role)
+}
+
+fn broker_configs<'a>(view: &ClusterView<'a>, node: Subject) -> Known<(&'a Configs, Evidence)> {
+    configs(view, Subject::Broker(node_id(node)?))
+}
