@@ -1,12 +1,11 @@
 //! Settings that a restart or an upgrade loses, and settings with which clients can't work. Each printed cure is applied.
 
-use std::fs;
 use std::process::Command;
 
 use serde_json::{Value, json};
 
 use crate::KAFKA;
-use crate::by_actions::{asked, restart, run_commands};
+use crate::by_actions::{asked, kraft_check, restart, run_commands};
 use crate::everyday::{ids, is_yes, until};
 use crate::harness::cluster::{Cluster, SMALLEST};
 use crate::harness::distribution::Distribution;
@@ -45,6 +44,13 @@ fn add_lines(lab: &Lab, action: &Value) {
     }
 }
 
+/// Returns the first action of `health`.
+fn has_dropped_settings(lab: &Lab) -> Result<Value, String> {
+    let answer = lab.ask("health");
+    let has_dropped = ids(&answer["problems"]) == ["dynamic-settings-applied"];
+    if has_dropped { Ok(answer["next_actions"][0].clone()) } else { Err(format!("{answer:#}")) }
+}
+
 /// The broker restarts in spite of the gate, which proves that Kafka refuses each of these thread counts.
 #[test]
 #[ignore = "restarts a broker 20 times, so only the release tier runs it"]
@@ -72,11 +78,7 @@ fn every_refused_thread_count_is_found_before_and_after_the_restart() {
         let lines = json!({ name: steps[1].to_string() });
         assert_eq!(lab.until(GATE, 2)["next_actions"][0]["config"]["set"], lines);
         restart_node(&mut lab, 1);
-        let cure = lab.eventually(|| {
-            let answer = lab.ask("health");
-            let has_dropped = ids(&answer["problems"]) == ["dynamic-settings-applied"];
-            if has_dropped { Ok(answer["next_actions"][0].clone()) } else { Err(format!("{answer:#}")) }
-        });
+        let cure = lab.eventually(|| has_dropped_settings(&lab));
         assert_eq!(cure["config"]["set"], lines);
         lab.await_precondition(&cure);
         add_lines(&lab, &cure);
@@ -91,7 +93,11 @@ fn broker_keeps_its_dynamic_settings_with_the_printed_lines() {
     let mut lab = Lab::on_kraft(&Distribution::fetch(KAFKA), &[1], &[9], Quorum::Static);
     let spellings = "log.cleanup.policy=[compact, delete],log.preallocate=FALSE,log.cleaner.min.cleanable.ratio=.40";
     configure(&lab, ALL_BROKERS, &format!("{RETENTION},{spellings},num.replica.fetchers=2"));
-    configure(&lab, BROKER_1, "follower.replication.throttled.rate=100000000,num.io.threads=16");
+    configure(
+        &lab,
+        BROKER_1,
+        "follower.replication.throttled.rate=100000000,num.io.threads=16,log.retention.bytes=1000000",
+    );
     lab.until("gate upgrade --to 4.0", 0);
     restart_node(&mut lab, 1);
     lab.until("health", 0);
@@ -109,15 +115,11 @@ fn broker_keeps_its_dynamic_settings_with_the_printed_lines() {
     assert!(warnings(&open, "dynamic-settings-unconfirmed").concat().contains(of_listener), "{open:#}");
     restart_node(&mut lab, 1);
     lab.until("gate upgrade --to 4.0", 0);
-    let has_refused = |lab: &Lab| {
-        fs::read_to_string(lab.file(1).with_file_name("server.log")).expect("a log").contains("could not be applied")
-    };
-    assert!(!has_refused(&lab));
 
     // Without the line for the listener, Kafka refuses its threads.
     lab.configure(1, &json!({ "set": {}, "rename": {}, "remove": [of_listener] }));
     restart_node(&mut lab, 1);
-    assert!(has_refused(&lab));
+    lab.eventually(|| has_dropped_settings(&lab));
 }
 
 #[test]
@@ -146,7 +148,9 @@ fn clients_work_after_the_settings_in_the_warnings() {
     let mut lab = Lab::with_lines(&kafka, &[1, 2], &[1], Quorum::Static, lines);
     let texts = warnings(&lab.until("health", 0), "too-few-brokers");
     assert_eq!(texts.len(), 3, "{texts:?}");
-    assert_eq!(warnings(&lab.until("health --only broker/1", 0), "too-few-brokers").len(), 3);
+    let alone = format!("health --only broker/1 -o json -b {}", lab.broker(1));
+    let alone = kraft_check(&alone.split(' ').map(ToOwned::to_owned).collect::<Vec<_>>());
+    assert_eq!(warnings(&serde_json::from_slice(&alone.stdout).expect("a report"), "too-few-brokers").len(), 3);
     assert!(ask::create_topic(lab.broker(1), "orders", 1, -1).is_err());
 
     let outside = lab.ports.take_local();

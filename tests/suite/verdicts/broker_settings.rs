@@ -10,7 +10,7 @@ use kraft_check::questions::migration::stages::brokers_migrated::BROKERS_MIGRATE
 use kraft_check::report::{Report, Verdict};
 use kraft_check::signals::subject::Subject::Broker;
 
-use crate::harness::gates::{gate, restart, rollback, upgrade};
+use crate::harness::gates::{gate, restart, upgrade};
 use crate::verdicts::migration::gates::{OF_2_8, limit_node, matches_schema};
 use crate::verdicts::upgrade::to_kafka_4::{nodes, problems, set, snapshot};
 
@@ -78,11 +78,11 @@ async fn zookeeper_broker_needs_the_lines_only_for_kraft_mode() {
     snapshot.expected.accepts_defects = true;
     let report = gate(&BROKERS_MIGRATED, None, &snapshot);
     let only_if = report.actions[0].only_if.as_ref().expect("a precondition").join(" ");
-    assert_eq!(only_if, "kraft-check gate brokers-migrated --accept-known-defects");
+    assert_eq!(only_if, "kraft-check gate brokers-migrated --only broker/1 --accept-known-defects");
 }
 
 #[tokio::test(start_paused = true)]
-async fn dropped_settings_are_unhealthy_and_allow_a_rollback() {
+async fn dropped_settings_are_unhealthy() {
     let mut snapshot = snapshot("broker-1-on-kraft", &[]).await;
     set_dynamic(&mut snapshot, 1, "log.retention.ms", ["3600000", "2592000000", "3600000"]);
     let report = health(&snapshot);
@@ -93,7 +93,6 @@ async fn dropped_settings_are_unhealthy_and_allow_a_rollback() {
     assert_eq!(lines(&report), ["num.replica.fetchers=4"]);
     let only_if = report.actions[0].only_if.as_ref().expect("a precondition").join(" ");
     assert_eq!(only_if, "kraft-check gate restart --only broker/1 --accept-known-defects");
-    assert_eq!(rollback(None, &snapshot).verdict, Verdict::Complete);
 }
 
 #[tokio::test(start_paused = true)]

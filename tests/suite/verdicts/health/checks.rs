@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use kraft_check::checks::health::health_checks;
 use kraft_check::checks::scope::Scope;
+use kraft_check::kafka::dynamic_settings::DynamicSetting;
 use kraft_check::probe::snapshot::{
     Configs, Depth, Expected, LogDirs, MetricsPage, MinIsr, Node, PageOwner, Partition, Probe, Quorum, QuorumInfo,
     Reassignment, Replica, Response, Sample, Snapshot, Topics,
@@ -28,6 +29,7 @@ fn healthy_probe(second: bool) -> Probe {
     for broker in &mut brokers {
         broker.metadata = lists(&listed);
         broker.topics = shows(Vec::new());
+        broker.configs = Response::default();
         broker.api_versions.result.as_mut().expect("it answers").features.epoch = Some(7);
     }
     let mut leader = leader(3001, &[(3002, Some(400))]);
@@ -120,7 +122,7 @@ type Change = fn(&mut Snapshot);
 /// A check, a change that makes it fail, a change that hides its signal, and its status then.
 /// Checks that can't fail have no first change.
 #[rustfmt::skip]
-const CASES: [(&str, Option<Change>, Change, FindingStatus); 37] = [
+const CASES: [(&str, Option<Change>, Change, FindingStatus); 38] = [
     ("no-lost-topics", None, |it| both(it, |probe| if let Ok(Quorum::Leader(quorum)) = &mut probe.nodes[LEADER].quorum.result {
         quorum.observers.clear();
     }), FindingStatus::Skipped),
@@ -157,6 +159,10 @@ const CASES: [(&str, Option<Change>, Change, FindingStatus); 37] = [
         let properties = vec![("min.insync.replicas".to_owned(), Some("1".to_owned()))];
         probe.nodes[BROKER].configs = probe_response(Ok(Configs { id: 1, properties, min_isr_in_file: Some(2), ..Configs::default() }));
     })), |_| (), FindingStatus::Skipped),
+    ("dynamic-settings-applied", Some(|it| both(it, |probe| {
+        let dropped = DynamicSetting { name: "log.retention.ms".to_owned(), value: "-1".to_owned(), ..DynamicSetting::default() };
+        probe.nodes[BROKER].configs = probe_response(Ok(Configs { id: 1, dynamic: vec![dropped], ..Configs::default() }));
+    })), |it| both(it, |probe| probe.nodes[BROKER].configs = silent()), FindingStatus::Unknown),
     ("no-offline-partition", Some(|it| report_partition(it, &partition(-1, &[1, 2]), None)),
         |it| both(it, |probe| probe.nodes[OTHER_BROKER].topics = silent()), FindingStatus::Unknown),
     // `verdicts/restart/several_nodes.rs` has a metadata log, without which the check is skipped.
@@ -284,6 +290,7 @@ fn silent_cluster_has_unknown_health() {
             // but no cluster id. Without a leader there is nothing to compare the brokers with.
             "dual-write-active"
             | "zookeeper-runs"
+            | "dynamic-settings-applied"
             | "controller-knows-voters"
             | "broker-lists-others"
             | "broker-addresses-known"

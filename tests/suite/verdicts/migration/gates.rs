@@ -157,7 +157,8 @@ async fn each_failed_requirement_closes_its_gate() {
         assert_eq!(report.problems.iter().map(|problem| problem.id).collect::<Vec<_>>(), [id]);
         matches_schema(&report, STAGES[index].id);
     }
-    let tried: BTreeSet<&str> = CASES.iter().map(|(_, id, _)| *id).collect();
+    // `verdicts/broker_settings.rs` has the case of the third gate.
+    let tried: BTreeSet<&str> = CASES.iter().map(|(_, id, _)| *id).chain(["dynamic-settings-kept"]).collect();
     assert_eq!(
         tried,
         STAGES.iter().flat_map(|stage| &stage.milestone).flat_map(|it| it.step.checks).map(|check| check.id).collect()
