@@ -1,5 +1,6 @@
 //! Settings that a restart or an upgrade loses, and settings with which clients can't work. Each printed cure is applied.
 
+use std::fs;
 use std::process::Command;
 
 use serde_json::{Value, json};
@@ -9,6 +10,7 @@ use crate::by_actions::{asked, kraft_check, restart, run_commands};
 use crate::everyday::{ids, is_yes, until};
 use crate::harness::cluster::{Cluster, SMALLEST};
 use crate::harness::distribution::Distribution;
+use crate::harness::jvm::Jvm;
 use crate::harness::lab::{Lab, Quorum};
 use crate::harness::{ask, tools};
 
@@ -217,15 +219,30 @@ fn topics_can_be_changed_after_the_upgrade() {
 }
 
 #[test]
-#[ignore = "needs Kafka 2.0, so only the release tier runs it"]
+#[ignore = "needs the jars of Kafka 2.0, so only the release tier runs it"]
 fn old_zookeeper_and_plugins_are_named_before_the_upgrade() {
-    for (release, expected) in [("2.0.1", 1), ("2.8.2", 0)] {
-        // The broker never loads this class, because it has no listener with SASL.
-        let lab = Lab::on_zookeeper(&Distribution::fetch(release), 1, &[1], "sasl.login.class=java.lang.Object\n");
-        let open = lab.until("gate upgrade --to 3.9", 0);
-        let texts = warnings(&open, "old-zookeeper");
-        assert_eq!(texts.len(), expected, "{open:#}");
-        assert!(texts.iter().all(|text| text.starts_with("ZooKeeper is older than 3.5")), "{texts:?}");
-        assert!(warnings(&open, "third-party-plugins").concat().contains("java.lang.Object"), "{open:#}");
-    }
+    let kafka = Distribution::fetch("2.8.2");
+    // The broker never uses this class, because it has no listener with SASL.
+    let mut lab = Lab::on_zookeeper(&kafka, 1, &[1], "sasl.login.class=java.lang.Object\n");
+    let open = lab.until("gate upgrade --to 3.9", 0);
+    assert_eq!(warnings(&open, "old-zookeeper"), [""; 0]);
+    assert!(warnings(&open, "third-party-plugins").concat().contains("java.lang.Object"), "{open:#}");
+
+    // Kafka 2.0 comes with ZooKeeper 3.4.
+    let download = Command::new("sh").current_dir(env!("CARGO_MANIFEST_DIR")).args(["tests/jars.sh", "2.0.1"]).status();
+    assert!(download.expect("a shell").success());
+    let (address, file) = (lab.ports.take_local(), lab.file(1).with_file_name("zookeeper.properties"));
+    let data = file.with_extension("data").display().to_string();
+    let lines = format!("dataDir={data}\nclientPortAddress=127.0.0.1\nclientPort={}\ntickTime=1000\n", address.port());
+    fs::write(&file, lines).expect("a written file");
+    let mut java = kafka.java(128);
+    java.arg("-cp").arg(kafka.class_path().display().to_string().replace("jars-2.8.2", "jars-2.0.1"));
+    java.arg("org.apache.zookeeper.server.ZooKeeperServerMain").arg(&file);
+    let _zookeeper = Jvm::start(java, &file.with_extension("log"));
+    lab.lose_disk(1);
+    lab.append(1, &format!("zookeeper.connect={address}/kafka"));
+    lab.start(1);
+    lab.await_brokers();
+    let texts = warnings(&lab.until("gate upgrade --to 3.9", 0), "old-zookeeper");
+    assert!(texts.concat().starts_with("ZooKeeper is older than 3.5"), "{texts:?}");
 }
