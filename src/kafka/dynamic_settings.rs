@@ -82,7 +82,7 @@ fn starts_with_threads(at_start: i64, cluster_default: Option<i64>, threads: i64
     may_change(at_start, threads) && intermediate.is_none_or(|value| may_change(value, threads))
 }
 
-/// Kafka reports a dynamic value as it was typed, and the applied one as it was parsed.
+/// Kafka reports the raw text of a dynamic value, but normalizes the applied one.
 fn is_same(one: &str, other: &str) -> bool {
     let entries = |text: &str| -> BTreeSet<String> {
         let entries = text.split(',').map(str::trim).filter(|entry| !entry.is_empty());
