@@ -237,7 +237,7 @@ fn old_zookeeper_and_plugins_are_named_before_the_upgrade() {
     fs::write(&file, lines).expect("a written file");
     let mut java = kafka.java(128);
     java.arg("-cp").arg(kafka.class_path().display().to_string().replace("jars-2.8.2", "jars-2.0.1"));
-    java.arg("org.apache.zookeeper.server.ZooKeeperServerMain").arg(&file);
+    java.args(["-Dzookeeper.jmx.log4j.disable=true", "org.apache.zookeeper.server.ZooKeeperServerMain"]).arg(&file);
     let _zookeeper = Jvm::start(java, &file.with_extension("log"));
     lab.lose_disk(1);
     lab.append(1, &format!("zookeeper.connect={address}/kafka"));
