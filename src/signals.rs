@@ -9,6 +9,7 @@ pub mod configuration;
 pub mod content;
 pub mod controller_settings;
 pub mod deltas;
+pub mod dynamic_settings;
 pub mod evidence;
 pub mod gauge;
 pub mod identity;

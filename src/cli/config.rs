@@ -142,6 +142,7 @@ fn live(args: &ProbeArgs, depth: Depth, timeout: (&str, Duration), settings: &Se
         registration_time: false,
         interruptions: false,
         content: ContentPlan::Never,
+        all_settings: false,
         alone: false,
         clients: false,
         zookeeper: args.zookeeper.clone(),

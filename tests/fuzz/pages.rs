@@ -77,6 +77,7 @@ fn read(text: &str, metric_names: &[MetricName]) -> Vec<MetricsPage> {
         registration_time: false,
         interruptions: false,
         content: ContentPlan::Never,
+        all_settings: false,
         alone: false,
         clients: false,
         zookeeper: None,

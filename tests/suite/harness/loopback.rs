@@ -127,6 +127,7 @@ pub(crate) fn probe_at(url: &str, access: ClientSecurity) -> Probe {
         registration_time: false,
         interruptions: false,
         content: ContentPlan::Never,
+        all_settings: false,
         alone: false,
         clients: false,
         zookeeper: None,

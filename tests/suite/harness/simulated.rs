@@ -202,6 +202,7 @@ pub(crate) fn plan(brokers: &BTreeSet<NodeId>, controllers: &BTreeSet<NodeId>, w
         registration_time: false,
         interruptions: false,
         content: ContentPlan::Never,
+        all_settings: false,
         alone: false,
         clients: false,
         zookeeper: None,

@@ -26,6 +26,7 @@ fn plan(brokers: Vec<Address>) -> Plan {
         registration_time: false,
         interruptions: false,
         content: ContentPlan::Never,
+        all_settings: false,
         alone: false,
         clients: false,
         zookeeper: None,
