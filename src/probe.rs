@@ -9,6 +9,7 @@ pub mod discovery;
 pub mod groups;
 pub mod history;
 pub mod leaderless;
+mod leaving;
 pub mod log_dirs;
 pub mod metadata_log;
 pub mod metrics;
@@ -19,6 +20,7 @@ pub mod rejections;
 pub mod security;
 mod sequence;
 pub mod snapshot;
+pub mod throttles;
 pub mod topic_configs;
 pub mod topics;
 pub mod upgrade;
@@ -59,6 +61,8 @@ pub struct Plan {
     pub registration_time: bool,
     /// Reads `min.insync.replicas` of all topics, so that those can be named which a restart interrupts.
     pub interruptions: bool,
+    /// Reads the partitions of this broker and their sizes, to plan its removal.
+    pub leaving: Option<NodeId>,
     /// Reads the request metrics of all brokers, as at upgrade depth, and old members of consumer groups.
     pub clients: bool,
     /// Probes only the configured addresses and the leader that they name, and reads neither topics nor the metadata log.

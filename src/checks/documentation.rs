@@ -3,6 +3,8 @@
 pub(crate) const MIGRATION: Option<&str> = Some("https://kafka.apache.org/39/documentation/#kraft_zk_migration");
 pub(crate) const KRAFT_TOOLS: Option<&str> = Some("https://kafka.apache.org/39/documentation/#kraft_debug");
 pub(crate) const MONITORING: Option<&str> = Some("https://kafka.apache.org/39/documentation/#monitoring");
+pub(crate) const THROTTLES: Option<&str> = Some("https://kafka.apache.org/39/documentation/#rep-throttle");
+pub(crate) const RACKS: Option<&str> = Some("https://kafka.apache.org/39/documentation/#basic_ops_racks");
 pub(crate) const UPGRADE: Option<&str> = Some("https://kafka.apache.org/39/documentation/#upgrade");
 pub(crate) const LISTENERS: Option<&str> = Some("https://kafka.apache.org/39/documentation/#listener_configuration");
 pub(crate) const TLS: Option<&str> = Some("https://kafka.apache.org/39/documentation/#security_ssl");

@@ -141,6 +141,7 @@ fn live(args: &ProbeArgs, depth: Depth, timeout: (&str, Duration), settings: &Se
         prove_cluster_id: args.expect_cluster_id.is_some(),
         registration_time: false,
         interruptions: false,
+        leaving: None,
         alone: false,
         clients: false,
         zookeeper: args.zookeeper.clone(),

@@ -195,6 +195,13 @@ impl Goal {
         }
     }
 
+    /// A controller can be a broker, too.
+    pub(crate) fn leaving_broker(&self) -> Option<NodeId> {
+        let Question::Gate(gate, arguments) = &self.question else { return None };
+        let removes_broker = gate.for_combined_node.unwrap_or(gate).parameter == Parameter::Broker;
+        arguments.member.as_ref().filter(|_| removes_broker).map(|member| member.id)
+    }
+
     pub(crate) fn is_membership(&self) -> bool {
         matches!(self.question, Question::Gate(_, Arguments { member: Some(_), .. }))
     }

@@ -83,7 +83,7 @@ pub(super) async fn snapshot_for<N: Network>(
             return Ok(snapshot);
         }
     }
-    let plan = Plan { interruptions: goal.is_about_stop(), ..plan.clone() };
+    let plan = Plan { interruptions: goal.is_about_stop(), leaving: goal.leaving_broker(), ..plan.clone() };
     // A gate always probes twice, because the operator acts on it, and the first probe can miss a very recent restart.
     Ok(take_snapshot(network, &plan, expected, deadline, goal.is_gate()).await)
 }

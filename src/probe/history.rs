@@ -8,7 +8,7 @@ use bytes::Bytes;
 use tokio::time::Instant;
 
 use crate::probe::rejections::Rejections;
-use crate::probe::snapshot::{Endpoint, Error, MinIsr, NodeId};
+use crate::probe::snapshot::{Endpoint, Error, MinIsr, NodeId, TopicSetting};
 
 /// Covers the other port of a combined node, and the second probe.
 const SILENCE_LIFETIME: Duration = Duration::from_secs(3);
@@ -18,6 +18,7 @@ pub(crate) struct History {
     pub(crate) rejections: Rejections,
     timed_out: Mutex<BTreeMap<Endpoint, Bytes>>,
     min_isr: Mutex<Option<(Instant, Vec<MinIsr>)>>,
+    throttled_replicas: Mutex<Option<(Instant, Vec<TopicSetting>)>>,
     silent: Mutex<BTreeMap<Endpoint, Silence>>,
 }
 
@@ -52,6 +53,11 @@ impl History {
     /// request thread might still be blocked.
     pub(crate) fn timed_out(&self) -> MutexGuard<'_, BTreeMap<Endpoint, Bytes>> {
         self.timed_out.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Like [`History::min_isr`].
+    pub(crate) fn throttled_replicas(&self) -> MutexGuard<'_, Option<(Instant, Vec<TopicSetting>)>> {
+        self.throttled_replicas.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// `min.insync.replicas` of all topics, and until when the values are reused.

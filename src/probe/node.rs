@@ -17,6 +17,7 @@ use crate::probe::snapshot::{
     ApiVersions, Configs, Depth, DiscoveredVia, Endpoint, Error, ErrorKind, Metadata, Node, NodeId, NodeKind, Peer,
     Response, Role,
 };
+use crate::probe::throttles::{FOLLOWER, LEADER};
 use crate::probe::{Address, Stopwatch};
 
 /// A ZooKeeper broker in migration mode reports a random live broker as the controller. With 24 requests, two live
@@ -50,6 +51,14 @@ const PROPERTIES: [&str; 17] = [
 /// KRaft refuses a dynamic value.
 pub const ADVERTISED_LISTENERS: &str = "advertised.listeners";
 pub const BROKER_RACK: &str = "broker.rack";
+/// Kafka 4.3 and newer.
+pub const CORDONED_LOG_DIRS: &str = "cordoned.log.dirs";
+pub const OFFSETS_FACTOR: &str = "offsets.topic.replication.factor";
+pub const TRANSACTIONS_FACTOR: &str = "transaction.state.log.replication.factor";
+
+/// What decides where replicas can go, and how fast.
+const REPLICA_PROPERTIES: [&str; 5] =
+    [LEADER.rate, FOLLOWER.rate, CORDONED_LOG_DIRS, OFFSETS_FACTOR, TRANSACTIONS_FACTOR];
 
 /// What a controller needs to connect to a secured ZooKeeper, and to read passwords there. The names
 /// of the TLS settings are those of Kafka, with the prefix `zookeeper.`.
@@ -77,6 +86,7 @@ fn properties(depth: Depth) -> &'static [&'static str] {
     static ALL: LazyLock<Vec<&str>> = LazyLock::new(|| {
         let settings = CONTROLLER_SETTINGS.iter().flat_map(|setting| [Some(setting.name), setting.former_name]);
         let others = ZOOKEEPER_PROPERTIES.into_iter().chain([ADVERTISED_LISTENERS]).chain(settings.flatten());
+        let others = others.chain(REPLICA_PROPERTIES);
         PROPERTIES.into_iter().chain(others.filter(|name| !PROPERTIES.contains(name))).collect()
     });
     if depth == Depth::Stage { &PROPERTIES } else { &ALL }

@@ -10,7 +10,9 @@ use crate::probe::network::Network;
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::{Depth, DiscoveredVia, NodeKind, Probe, Timestamp};
 use crate::probe::topic_configs::TopicConfigs;
-use crate::probe::{cluster_identity, discovery, groups, leaderless, metadata_log, topics, upgrade, zookeeper};
+use crate::probe::{
+    cluster_identity, discovery, groups, leaderless, leaving, metadata_log, topics, upgrade, zookeeper,
+};
 
 /// A silent node delays the rest of the probe. ZooKeeper then seems to have more records than the leader, because an idle
 /// quorum writes two per second.
@@ -61,7 +63,11 @@ pub(super) async fn run<N: Network>(context: &Arc<ProbeContext<N>>) -> Probe {
     let configs = TopicConfigs { context, zookeeper: target.iter().flatten().next(), znodes: &zookeeper };
     if plan.depth >= Depth::Health {
         configs.read_min_isr(&mut nodes).await;
+        configs.read_throttled_replicas(&mut nodes).await;
         leaderless::read(context, &mut nodes).await;
+    }
+    if let Some(id) = plan.leaving {
+        leaving::read(context, &mut nodes, id).await;
     }
     if plan.depth == Depth::Upgrade {
         upgrade::read(context, &configs, &mut nodes).await;

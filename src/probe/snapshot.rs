@@ -14,8 +14,8 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 pub use crate::kafka::model::topics::{
-    EligibleLeaders, HighestTimestamp, Load, LogDirs, LogEnd, MinIsr, Partition, Placement, Reassignment, ReplicaSet,
-    TopicSetting, Topics,
+    Disk, EligibleLeaders, HighestTimestamp, LeavingBroker, Load, LogDirs, LogEnd, MinIsr, Partition, Placement,
+    Reassignment, ReplicaSet, TopicSetting, Topics,
 };
 pub use crate::kafka::model::{
     ApiVersions, BrokerList, BrokerLists, Cluster, ClusterCheck, Configs, Features, Generation, GroupMember, Metadata,
@@ -226,6 +226,12 @@ pub struct Node {
     /// Requested from brokers at health depth.
     #[serde(default, skip_serializing_if = "Response::was_skipped")]
     pub log_dirs: Response<LogDirs>,
+    /// Requested from one broker like `min_isr`, if a broker has a throttle and no partition is being reassigned.
+    #[serde(default, skip_serializing_if = "Response::was_skipped")]
+    pub throttled_replicas: Response<Vec<TopicSetting>>,
+    /// Requested from one broker, for [`crate::probe::Plan::leaving`].
+    #[serde(default, skip_serializing_if = "Response::was_skipped")]
+    pub leaving: Response<LeavingBroker>,
     /// Requested from brokers at upgrade depth.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub upgrade: Option<Box<UpgradeResponses>>,

@@ -13,6 +13,8 @@ use crate::kafka::protocol::{ApiRequest, TOPIC_AUTHORIZATION_FAILED};
 use crate::probe::network::Network;
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::{Error, ErrorKind, MinIsr, Node, Response, Role, TopicSetting, Topics, Znodes};
+use crate::probe::throttles::{FOLLOWER, LEADER, has_rate};
+use crate::probe::topics::has_reassignment;
 use crate::probe::zookeeper::{self, Target, as_zookeeper_error};
 use crate::probe::{NodeKey, Nodes, Stopwatch};
 
@@ -71,6 +73,33 @@ impl<N: Network> TopicConfigs<'_, N> {
         if let Some(node) = nodes.get_mut(&key) {
             node.min_isr =
                 Response { result, at: response.at, latency_us: response.latency_us, version: response.version };
+        }
+    }
+
+    /// For topics with a replica out of sync. Before a stop, for all topics. Without a rate, no request is sent.
+    pub(crate) async fn read_throttled_replicas(&self, nodes: &mut Nodes) {
+        if has_reassignment(nodes) || !nodes.values().flat_map(|node| &node.configs.result).any(has_rate) {
+            return;
+        }
+        let (history, are_all) = (&self.context.pool.history, self.context.plan.interruptions);
+        let sets = nodes.values().flat_map(|node| &node.topics.result).flat_map(Topics::replica_sets);
+        let sets = sets.filter(|set| are_all || set.in_sync.len() < set.replicas.len());
+        let topics = Vec::from_iter(sets.map(|set| Arc::clone(set.topic)).collect::<BTreeSet<_>>());
+        if topics.is_empty() {
+            return;
+        }
+        let (stopwatch, began) = (Stopwatch::start(), Instant::now());
+        let reusable = history.throttled_replicas().clone().filter(|(until, _)| began < *until);
+        let result = if let Some((_, settings)) = reusable {
+            Ok(settings)
+        } else {
+            let result = self.settings(nodes, &topics, &[LEADER.replicas, FOLLOWER.replicas]).await;
+            let until = Instant::now() + began.elapsed() * REUSE_FACTOR;
+            *history.throttled_replicas() = result.clone().ok().filter(|_| are_all).map(|settings| (until, settings));
+            result
+        };
+        if let Some(node) = nodes.values_mut().find(|node| node.topics.result.is_ok()) {
+            node.throttled_replicas = stopwatch.finish(0, result);
         }
     }
 

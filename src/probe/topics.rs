@@ -39,6 +39,10 @@ pub(crate) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut
     store_updates(context, nodes, tasks).await;
 }
 
+pub(crate) fn has_reassignment(nodes: &Nodes) -> bool {
+    nodes.values().flat_map(|node| &node.reassignments.result).any(|reassignments| !reassignments.is_empty())
+}
+
 /// While the metadata migration waits for brokers, a ZooKeeper broker reports which of them have replicas.
 fn plan_for_stage(nodes: &Nodes) -> BTreeMap<NodeKey, RequestPlan> {
     let on_zookeeper = |node: &Node| node.role() == Some(Role::ZookeeperBroker);

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::checks::catching_up::DISK_WAS_ALMOST_FULL;
 use crate::checks::manual_steps::{REPLICATION, TOPICS_LISTED};
 use crate::checks::notice::{Notice, Occasion, warn};
 use crate::checks::scope::Scope;
@@ -23,7 +24,7 @@ use crate::signals::values::BrokerMode;
 use crate::signals::view::{ClusterView, earlier};
 use crate::signals::{Signal, Unavailable, measured, signal};
 
-pub(crate) static NOTICES: &[Notice] = &[METADATA_LOST, NODES_NOT_COMPARED, NODES_CHANGED];
+pub(crate) static NOTICES: &[Notice] = &[METADATA_LOST, DISK_WAS_ALMOST_FULL, NODES_NOT_COMPARED, NODES_CHANGED];
 
 /// Adds what has changed since the recording. Lost topics outweigh every other answer.
 pub fn compared(mut report: Report, recorded: &Snapshot, current: &Snapshot) -> Report {

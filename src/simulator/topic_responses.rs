@@ -32,6 +32,8 @@ use crate::simulator::types::{MetadataSource, Mode, NO_NODE};
 const LEADER_NOT_AVAILABLE: i16 = 5;
 const KAFKA_STORAGE_ERROR: i16 = 56;
 const LOG_DIR: StrBytes = StrBytes::from_static_str("/var/lib/kafka");
+const DISK_BYTES: i64 = 1_000_000_000_000;
+const REPLICA_BYTES: i64 = 2_000_000_000;
 /// How far a wrong clock is ahead.
 const AHEAD_MS: u64 = 48 * 3_600_000;
 /// How long a broker in migration mode tries to forward a request to the controller.
@@ -151,17 +153,24 @@ pub(crate) fn log_dirs(cluster: &Cluster, id: NodeId, request: &DescribeLogDirsR
         let failed = DescribeLogDirsResult::default().with_error_code(KAFKA_STORAGE_ERROR).with_log_dir(LOG_DIR);
         return DescribeLogDirsResponse::default().with_results(vec![failed]);
     }
-    let is_here = |(_, partition): &(usize, &Partition)| partition.replicas.contains(&id);
+    let is_requested = |name: &str, index: &i32| {
+        let requested = request.topics.as_ref();
+        requested
+            .is_none_or(|topics| topics.iter().any(|it| it.topic.as_str() == name && it.partitions.contains(index)))
+    };
     let topic = |topic: &Topic| {
-        let here = topic.partitions.iter().enumerate().filter(is_here);
-        let partition =
-            |index| DescribeLogDirsPartition::default().with_partition_index(i32::try_from(index).unwrap_or(i32::MAX));
-        let partitions: Vec<_> = here.map(|(index, _)| partition(index)).collect();
+        let here = (0..).zip(&topic.partitions).filter(|(_, partition)| partition.replicas.contains(&id));
+        let partition = |(index, _)| {
+            DescribeLogDirsPartition::default().with_partition_index(index).with_partition_size(REPLICA_BYTES)
+        };
+        let partitions: Vec<_> = here.filter(|(index, _)| is_requested(topic.name, index)).map(partition).collect();
         let found = DescribeLogDirsTopic::default().with_name(TopicName(topic.name.into()));
         (!partitions.is_empty()).then(|| found.with_partitions(partitions))
     };
-    let topics = if request.topics.is_none() { cluster.topics.iter().filter_map(topic).collect() } else { Vec::new() };
+    let has_request = request.topics.as_ref().is_none_or(|topics| !topics.is_empty());
+    let topics = if has_request { cluster.topics.iter().filter_map(topic).collect() } else { Vec::new() };
     let directory = DescribeLogDirsResult::default().with_log_dir(LOG_DIR).with_topics(topics);
+    let directory = directory.with_total_bytes(DISK_BYTES).with_usable_bytes(DISK_BYTES / 2);
     DescribeLogDirsResponse::default().with_results(vec![directory])
 }
 

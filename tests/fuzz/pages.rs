@@ -76,6 +76,7 @@ fn read(text: &str, metric_names: &[MetricName]) -> Vec<MetricsPage> {
         prove_cluster_id: false,
         registration_time: false,
         interruptions: false,
+        leaving: None,
         alone: false,
         clients: false,
         zookeeper: None,

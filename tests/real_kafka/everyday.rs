@@ -89,12 +89,13 @@ fn remove_broker(kafka: &Distribution, cluster: &mut Cluster) {
     assert_eq!((code, ids(&document["next_actions"])), (1, vec!["move-replicas"]), "{document:#}");
     run_commands(kafka, cluster, &document["next_actions"][0]);
     let document = until(cluster, &question, is_yes);
-    assert_eq!(ids(&document["next_actions"]), ["stop-broker", "unregister-broker"]);
+    assert_eq!(ids(&document["next_actions"]), ["remove-throttle", "stop-broker", "unregister-broker"]);
+    run_commands(kafka, cluster, &document["next_actions"][0]);
     cluster.stop(4);
     let (_, status) = ask(cluster, &["status"]);
     assert!(status["next_actions"][0]["text"].to_string().contains("gate remove-broker 4"), "{status:#}");
     until(cluster, &["gate", "restart", "--only", "broker/1"], is_yes);
-    run_commands(kafka, cluster, &document["next_actions"][1]);
+    run_commands(kafka, cluster, &document["next_actions"][2]);
     until(cluster, &question, |document| document["exit_code"] == 4);
     let health = kraft_check(&["wait", "health", "-t", "1m", "-b", &cluster.endpoint(1).to_string()].map(String::from));
     assert!(health.status.success(), "{health:?}");
@@ -136,7 +137,10 @@ fn stopped_broker_on_zookeeper_is_found_by_its_replicas() {
         (output.status.code(), String::from_utf8_lossy(&output.stdout).into_owned())
     };
     let (code, status) = run("status");
-    assert!(code == Some(1) && status.contains("Next: start broker 2 before you restart another node.\n"), "{status}");
+    assert!(
+        code == Some(1) && status.contains("Next: start broker 2 before you restart another node. If it exits"),
+        "{status}"
+    );
     assert_eq!([run("gate restart --only broker/1").0, run("gate restart --only broker/2").0], [Some(1), Some(0)]);
 }
 

@@ -72,7 +72,7 @@ fn add_replace_and_remove(lab: &mut Lab) {
     assert_eq!(ids(&closed["next_actions"]), ["move-replicas"]);
     follow(lab, 2, &closed);
     let open = lab.until("gate remove-broker controller/2", 0);
-    assert_eq!(ids(&open["next_actions"]), ["stop-broker", "remove-voter", "unregister-broker"]);
+    assert_eq!(ids(&open["next_actions"]), ["remove-throttle", "stop-broker", "remove-voter", "unregister-broker"]);
     follow(lab, 2, &open);
     for question in ["gate remove-broker 2", "gate remove-controller 2"] {
         lab.until(question, 4);

@@ -9,6 +9,7 @@ mod back;
 mod by_actions;
 mod clients;
 mod copy_blocked;
+mod emptying;
 mod everyday;
 mod figures;
 mod forward;

@@ -64,15 +64,16 @@ mod verdicts {
     mod every_gate;
     mod rounds;
     pub(crate) mod health {
+        pub(crate) mod catching_up;
         mod checks;
         pub(crate) mod cluster;
         mod everyday;
         mod histories;
         mod lost_disks;
     }
-    mod membership {
+    pub(crate) mod membership {
         mod controllers;
-        mod remove_broker;
+        pub(crate) mod remove_broker;
     }
     pub(crate) mod migration {
         mod checks;

@@ -1,5 +1,6 @@
 //! Every partition is online, in sync and at rest.
 
+use crate::checks::catching_up::NO_THROTTLED_REPLICA;
 use crate::checks::conditions::TOPICS_COMPARED;
 use crate::checks::manual_steps::{
     CLUSTER_DEFAULTS, GAUGES, LOG_DIRS, REASSIGNMENTS_LISTED, REPLICATION, TOPICS, TOPICS_LISTED,
@@ -89,9 +90,9 @@ pub(super) static PARTITIONS: &[Check] = &[
         manual_steps: &[LOG_DIRS],
         remedy: Remedy::new(
             "replace-disk",
-            "Check the disk and the owner of the directory. If the directory works again, restart the broker. \
-             Replace the disk only while other brokers have in-sync replicas of all its partitions, because they \
-             would delete their copies otherwise (kraft-check explain lost-disk).",
+            "Check whether the disk is full or broken, and the owner of the directory. If the directory works again, \
+             restart the broker. Replace the disk only while other brokers have in-sync replicas of all its partitions, \
+             because they would delete their copies otherwise (kraft-check explain lost-disk).",
         ),
     })
     .optional(),
@@ -148,6 +149,7 @@ pub(super) static PARTITIONS: &[Check] = &[
         remedy: REPLACE_REMOVED_REPLICA,
     })
     .optional(),
+    NO_THROTTLED_REPLICA,
     check(Definition {
         id: "no-under-replicated",
         scope: Cluster,

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::checks::catching_up::{DISK_ALMOST_FULL, THROTTLE_LEFT};
 use crate::checks::documentation;
 use crate::checks::manual_steps::{
     ADVERTISED, BROKERS, CLUSTER_ID_ON_DISK, KAFKA_VERSION, METRICS, STATE, STATUS, TOPICS,
@@ -37,6 +38,8 @@ pub static NOTICES: &[Notice] = &[
     DUAL_WRITE_STOPPED,
     RELEASE_UNKNOWN,
     TOPICS_IGNORED,
+    DISK_ALMOST_FULL,
+    THROTTLE_LEFT,
 ];
 
 const TOPICS_IGNORED: Notice = Notice {

@@ -100,9 +100,39 @@ pub struct Load {
 pub struct LogDirs {
     /// Log directories with an error, such as those on a failed disk.
     pub failed: Vec<String>,
+    /// The other directories. Empty before Kafka 3.3, and in older recordings.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub disks: Vec<Disk>,
     /// Topics with a replica on this broker. Not recorded, because [`Topics::hidden`] has what matters.
     #[serde(skip)]
     pub topics: BTreeSet<Arc<str>>,
+}
+
+/// The file system of a log directory, in bytes.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Disk {
+    pub path: String,
+    pub total: u64,
+    pub usable: u64,
+}
+
+/// The replicas of a broker that is to be removed.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct LeavingBroker {
+    pub id: NodeId,
+    pub partitions: Vec<Partition>,
+    /// Each from an in-sync replica.
+    pub sizes: Vec<ReplicaSize>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ReplicaSize {
+    pub topic: Arc<str>,
+    pub index: i32,
+    pub bytes: u64,
 }
 
 /// A topic that a single broker can make unavailable, in recordings up to format 7.

@@ -4,11 +4,11 @@
 use std::sync::Arc;
 
 use kafka_protocol::messages::{
-    ApiVersionsRequest, DescribeClusterRequest, DescribeConfigsRequest, DescribeLogDirsRequest, DescribeQuorumRequest,
+    ApiVersionsRequest, DescribeClusterRequest, DescribeConfigsRequest, DescribeQuorumRequest,
     ListPartitionReassignmentsRequest,
 };
 
-use crate::kafka::model::topics::{LogDirs, MinIsr, Reassignment, TopicSetting};
+use crate::kafka::model::topics::{MinIsr, Reassignment, TopicSetting};
 use crate::kafka::model::{
     ApiVersions, Cluster, Configs, Features, Quorum, QuorumInfo, Replica, STATIC_BROKER_CONFIG, TOPIC_CONFIG,
 };
@@ -255,46 +255,6 @@ pub fn cluster_defaults(reader: &mut Reader<'_>, version: i16) -> Result<Vec<(St
     resources.iter().try_for_each(|resource| DescribeConfigsRequest::check(resource.error_code))?;
     let properties = resources.iter().flat_map(|resource| &resource.properties);
     Ok(properties.filter_map(|it| Some((it.name.to_owned(), it.value?.to_owned()))).collect())
-}
-
-/// Bounds memory.
-const TOPICS_ON_BROKER_MAX: usize = 100_000;
-
-/// Before version 3, a user without the permission gets an empty response.
-pub fn log_dirs(reader: &mut Reader<'_>, version: i16) -> Result<LogDirs, Error> {
-    reader.take(4)?; // ThrottleTimeMs
-    if version >= 3 {
-        DescribeLogDirsRequest::check(reader.short()?)?;
-    }
-    let mut log_dirs = LogDirs::default();
-    let directories = reader.array(|directory| {
-        let (error_code, path) = (directory.short()?, directory.text()?);
-        if error_code != protocol::NO_ERROR {
-            log_dirs.failed.push(path.to_owned());
-        }
-        directory.array(|topic| {
-            let name = topic_name(topic.raw_text()?);
-            // PartitionIndex, PartitionSize, OffsetLag, IsFutureKey
-            topic.array(|partition| partition.take(21).map(drop))?;
-            if log_dirs.topics.len() <= TOPICS_ON_BROKER_MAX {
-                log_dirs.topics.insert(name);
-            }
-            Ok(())
-        })?;
-        if version >= 4 {
-            directory.take(16)?; // TotalBytes, UsableBytes
-        }
-        Ok(())
-    })?;
-    reader.tags()?;
-    if log_dirs.topics.len() > TOPICS_ON_BROKER_MAX {
-        let message = format!("the broker has more than {TOPICS_ON_BROKER_MAX} topics");
-        return Err(Error::new(ErrorKind::TooLarge, message));
-    }
-    if directories.is_empty() {
-        return Err(DescribeLogDirsRequest::error(protocol::CLUSTER_AUTHORIZATION_FAILED));
-    }
-    Ok(log_dirs)
 }
 
 pub fn reassignments(reader: &mut Reader<'_>, _: i16) -> Result<Vec<Reassignment>, Error> {

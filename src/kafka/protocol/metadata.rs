@@ -23,6 +23,8 @@ pub const TOPICS_LIMIT: usize = 12 * 1024 * 1024;
 /// Maximum number of degraded partitions kept per response. In memory, a partition takes more than ten times its size
 /// on the wire.
 pub const DEGRADED_MAX: usize = 10_000;
+/// Bounds memory.
+const PARTITIONS_ON_BROKER_MAX: usize = 50_000;
 /// Maximum length of a topic name in bytes (`Topic.java`). Longer names are truncated.
 pub const TOPIC_NAME_MAX: usize = 249;
 /// More replicas than any partition has. Bounds the search for each replica in the ISR. Partitions with more replicas
@@ -109,6 +111,27 @@ pub fn led_partitions(reader: &mut Reader<'_>, version: i16) -> Result<LedPartit
         Ok(())
     })?;
     Ok(led)
+}
+
+/// Reads the same response as [`topics`], and returns the partitions with a replica on this broker.
+pub fn partitions_of(reader: &mut Reader<'_>, version: i16, broker: NodeId) -> Result<Vec<Partition>, Error> {
+    skip_to_topics(reader)?;
+    let mut partitions = Vec::new();
+    each_topic(reader, version, |reader| {
+        let topic = topic_name(topic_start(reader, version)?.1);
+        for _ in 0..reader.count()? {
+            let partition = partition(reader, version)?;
+            if partition.replicas.contains(&broker) && partitions.len() <= PARTITIONS_ON_BROKER_MAX {
+                partitions.push(Partition { topic: Arc::clone(&topic), ..partition });
+            }
+        }
+        Ok(())
+    })?;
+    if partitions.len() > PARTITIONS_ON_BROKER_MAX {
+        let message = format!("broker {broker} has more than {PARTITIONS_ON_BROKER_MAX} replicas");
+        return Err(Error::new(ErrorKind::TooLarge, message));
+    }
+    Ok(partitions)
 }
 
 /// Of the requested topics, returns those that this user isn't allowed to describe. Kafka checks the permission first,

@@ -1,9 +1,14 @@
 //! Whether a broker may be removed for good. A combined node leaves the quorum in the same list of steps.
 
-use crate::checks::commands::{bootstrap_server, other_bootstrap_server};
+mod commands;
+mod notices;
+mod plan;
+
+use crate::checks::catching_up::{FREE_SPACE, REMOVE_THROTTLE};
 use crate::checks::conditions::{Condition, applies};
 use crate::checks::health::partitions::NO_REASSIGNMENT;
-use crate::checks::manual_steps::{REPLICATION, STATUS, TOPICS};
+use crate::checks::manual_steps::{BROKER_APIS, REPLICATION, STATUS, TOPICS};
+use crate::checks::notice::Occasion;
 use crate::checks::remedy::Remedy;
 use crate::checks::scope::Scope;
 use crate::checks::shared::remedies::{START_NODE, WAIT_FOR_REASSIGNMENT};
@@ -11,27 +16,32 @@ use crate::checks::shared::{MAY_RESTART, QUORUM_HAS_LEADER};
 use crate::checks::step::Step;
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::judge::actions::apply_remedy;
+use crate::judge::answer::find_warnings;
 use crate::judge::question::{Gate, GateQuery, Parameter, Steps};
-use crate::kafka::releases::metadata_version::level;
-use crate::probe::snapshot::{ErrorKind, NodeId};
+use crate::probe::snapshot::{ErrorKind, NodeId, Role};
 use crate::questions::membership::removal::{
     CAN_CHANGE, DEAD_NODES_MAY_LEAVE, LEFT_QUORUM, NO_ONLY_REPLICA, NOT_THE_ONLY_VOTER, REMOVE_VOTER, STOPS_FIRST,
     is_one_of_two_voters,
 };
+use crate::questions::membership::remove_broker::commands::{move_replicas, other_brokers, remove_own_throttle};
+use crate::questions::membership::remove_broker::notices::NOTICES;
+use crate::questions::membership::remove_broker::plan::{
+    Outcome, cordoned_brokers, is_reassigning, plan, remaining_brokers,
+};
 use crate::report::Report;
 use crate::report::action::Action;
+use crate::signals::brokers::uses_plain_zookeeper;
 use crate::signals::process::has_both_roles;
-use crate::signals::releases::metadata_version;
-use crate::signals::subject::Subject;
+use crate::signals::subject::{Subject, list};
 use crate::signals::topics::{HAS_REPLICAS, IS_REGISTERED, REASSIGNMENTS, reported_topics};
-use crate::signals::truth::{all, not};
+use crate::signals::truth::{all, any, not};
 use crate::signals::values::Phase;
 use crate::signals::view::ClusterView;
-use crate::signals::{Measurement, Signal, broker_id, measured, signal, unknown};
+use crate::signals::{Measurement, Signal, SignalResult, broker_id, measured, signal, unknown};
 
 pub static GATE: Gate = Gate {
     parameter: Parameter::Broker,
-    amend: Some(without_impossible_move),
+    amend: Some(with_plan),
     ..Gate::new(
         "gate:remove-broker",
         Steps::Variants {
@@ -44,7 +54,17 @@ pub static GATE: Gate = Gate {
 
 static REMOVE_BROKER: Step = Step {
     done: &[UNREGISTERED, EMPTY, NOT_A_CONTROLLER],
-    checks: &[NOT_A_CONTROLLER, EXISTS, NO_ONLY_REPLICA.when(&IS_DOWN), REPLACEABLE, EMPTY, MAY_RESTART],
+    checks: &[
+        NOT_A_CONTROLLER,
+        EXISTS,
+        NO_ONLY_REPLICA.when(&IS_DOWN),
+        CAN_UNREGISTER,
+        REPLACEABLE,
+        FITS,
+        EMPTY,
+        MAY_RESTART,
+    ],
+    notices: NOTICES,
     omits: &[DEAD_NODES_MAY_LEAVE],
     ..Step::new("remove {node}")
 };
@@ -58,9 +78,11 @@ static REMOVE_NODE: Step = Step {
         NOT_THE_ONLY_VOTER,
         NO_ONLY_REPLICA.when(&IS_DOWN),
         REPLACEABLE,
+        FITS,
         EMPTY,
         MAY_RESTART.when(&STOPS_FIRST),
     ],
+    notices: NOTICES,
     omits: &[DEAD_NODES_MAY_LEAVE],
     ..Step::new("remove {node}")
 };
@@ -129,14 +151,19 @@ const OTHERS_SUFFICE: Signal<bool> = signal("enough other brokers for the replic
     if let Some(failure) = failure.filter(|_| responses.is_empty()) {
         return Err(failure);
     }
-    let remaining = others(view, id).count();
+    let remaining = remaining_brokers(view, id).len();
+    let cordoned: Vec<Subject> = cordoned_brokers(view).filter(|other| *other != id).map(Subject::Broker).collect();
+    let apart =
+        if cordoned.is_empty() { String::new() } else { format!(" apart from the cordoned {}", list(&cordoned)) };
     all(responses.into_iter().map(|(_, topics)| {
         let Some(loads) = &topics.loads else { return unknown(ErrorKind::NotAsked, "not in this recording", None) };
         let is_too_wide = |replicas: u32| usize::try_from(replicas).is_ok_and(|replicas| replicas > remaining);
         match loads.get(&id).filter(|load| is_too_wide(load.replicas)) {
             Some(load) => {
                 let (topic, needed) = (&load.widest, load.replicas);
-                let reason = format!("{topic} needs {needed} replicas, but only {remaining} brokers would remain");
+                let brokers = if remaining == 1 { "broker" } else { "brokers" };
+                let reason =
+                    format!("{topic} needs {needed} replicas, but only {remaining} {brokers} would remain{apart}");
                 Ok(Measurement::new(false, None).with_examples([reason]))
             }
             None => measured(true, None),
@@ -159,14 +186,87 @@ const REPLACEABLE: Check = check(Definition {
     manual_steps: &[TOPICS],
     remedy: Remedy::new(
         "add-broker",
-        "Add a broker first. Or reassign these topics to fewer brokers, which makes them less safe \
-         (kafka-reassign-partitions.sh).",
+        "Add a broker first, or delete cordoned.log.dirs of a broker that stays. Or reassign these topics to fewer \
+         brokers, which makes them less safe (kafka-reassign-partitions.sh).",
     ),
 })
 .optional()
 .when(&applies("while no partition is being reassigned", |view, _| {
     not(REASSIGNMENTS.at_least(1).holds(view, Subject::Cluster))
 }));
+
+const HAS_ROOM: Signal<bool> = signal("disk space for the replicas", |view, subject| {
+    if !HAS_REPLICAS.read(view, subject)?.value {
+        return measured(true, None);
+    }
+    match plan(view, broker_id(subject)?)? {
+        Outcome::Fits(plan) if plan.is_space_checked => measured(true, None),
+        Outcome::Fits(_) => {
+            unknown(ErrorKind::NotShown, "brokers only report their free space from Kafka 3.3 on", None)
+        }
+        Outcome::TooLarge(reason) => Ok(Measurement::new(false, None).with_examples([reason])),
+    }
+});
+
+const FITS: Check = check(Definition {
+    id: "replicas-fit",
+    scope: Scope::KnownBrokers,
+    assertion: HAS_ROOM.is(true),
+    failure: Failure::Blocker(Severity::Error),
+    predicate: "have replicas that fit on the other brokers",
+    passed: "the replicas of {node} fit on the other brokers",
+    failed: "the replicas of {node} don't fit on the other brokers{examples}",
+    unknown: "can't tell whether the replicas of {node} fit on the other brokers",
+    because: "A broker exits if its disk fills up. Only brokers count that keep the racks apart, and log directories \
+        with the same size and free space count as one disk.",
+    source: "KIP-827: DescribeLogDirs UsableBytes, PartitionSize",
+    manual_steps: &[FREE_SPACE],
+    remedy: Remedy::new(
+        "make-room",
+        "Add a broker in the rack of {nodes}, enlarge the other disks, or lower the retention of large topics. Then ask \
+         again.",
+    ),
+})
+.optional();
+
+/// Whether the registration will outlive the broker. It doesn't in ZooKeeper.
+fn is_registered_in_kraft(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
+    match view.log() {
+        _ if view.phase() == Phase::OnZookeeper => measured(false, None),
+        Ok(log) => measured(log.broker(id).is_some(), log.evidence("RegisterBrokerRecord")),
+        Err(_) if uses_plain_zookeeper(view, id) => measured(false, None),
+        Err(_) if view.broker(id).is_ok() => measured(true, None),
+        Err(failure) => Err(failure),
+    }
+}
+
+/// Kafka's tool sends the request to any broker. A broker that is already down can't wait for all others, because the
+/// migration waits for it.
+const IS_UNREGISTERING_POSSIBLE: Signal<bool> = signal("brokers that accept UnregisterBroker", |view, subject| {
+    let id = broker_id(subject)?;
+    let has_other = |role| other_brokers(view, id, role).next().is_some();
+    let is_accepted = has_other(Role::KraftBroker) && (view.broker(id).is_err() || !has_other(Role::ZookeeperBroker));
+    any([measured(is_accepted || view.phase().is_without_zookeeper(), None), not(is_registered_in_kraft(view, id))])
+});
+
+const CAN_UNREGISTER: Check = check(Definition {
+    id: "broker-can-unregister",
+    scope: Scope::KnownBrokers,
+    assertion: IS_UNREGISTERING_POSSIBLE.is(true),
+    failure: Failure::Problem(Severity::Error),
+    predicate: "can be unregistered",
+    passed: "{node} can be unregistered",
+    failed: "{node} can't be unregistered while the other brokers use ZooKeeper",
+    unknown: "can't tell whether {node} can be unregistered",
+    because: "Only KRaft brokers accept the command, and the migration waits for a stopped broker that is registered.",
+    source: "UnregisterBrokerRequest.json has no listener zkBroker; observed on 3.9.2",
+    manual_steps: &[BROKER_APIS],
+    remedy: Remedy::new(
+        "migrate-brokers-first",
+        "Keep {nodes} running, or start it again. Continue with the migration until the other brokers run KRaft \
+         (kraft-check status), and then ask again.",
+    ),
+});
 
 /// Without its registration, the broker is removed or down.
 const EXISTS: Check = check(Definition {
@@ -184,16 +284,13 @@ const EXISTS: Check = check(Definition {
     remedy: START_NODE,
 });
 
-const MOVE_REPLICAS: Remedy = Remedy::new(
-    "move-replicas",
-    "Move the replicas of {nodes} to other brokers with the commands below. Before the last one, read plan.json, and \
-     make sure that these brokers have enough free disk space.",
-)
-.commands(move_replicas);
+/// [`with_plan`] adds the commands.
+const MOVE_REPLICAS: Remedy = Remedy::new("move-replicas", "Move the replicas of {nodes} to other brokers.");
 const STOP: Remedy = Remedy::new("stop-broker", "Stop {nodes}, and leave it stopped.");
 const UNREGISTER: Remedy =
-    Remedy::new("unregister-broker", "Once {nodes} is stopped, remove its registration with the command below.")
-        .commands(unregister);
+    Remedy::new("unregister-broker", "Once {nodes} is stopped, remove its registration with the commands below.")
+        .commands(commands::unregister);
+const REPEAT: &str = " Repeat the command until it succeeds, because the tool can pick a broker that uses ZooKeeper.";
 
 fn votes(view: &ClusterView<'_>, node: Subject) -> bool {
     node.id().is_some_and(|id| view.voters.contains(&id) && has_both_roles(view, id))
@@ -205,54 +302,48 @@ fn steps(query: &GateQuery<'_>) -> Vec<Action> {
     let Some(node @ Subject::Broker(id)) = query.node() else { return Vec::new() };
     let stop = view.broker(id).is_ok().then_some(&STOP);
     let leave = votes(view, node).then_some(&REMOVE_VOTER);
-    let is_registered = view.phase() != Phase::OnZookeeper && IS_REGISTERED.read(view, node).is_ok_and(|it| it.value);
+    let is_registered = is_registered_in_kraft(view, id).is_ok_and(|it| it.value);
     let first = if is_one_of_two_voters(view, node) { [leave, stop] } else { [stop, leave] };
     let remedies = first.into_iter().flatten().chain(is_registered.then_some(&UNREGISTER));
-    remedies.map(|remedy| apply_remedy(remedy, UNREGISTERED.id, node, view)).collect()
+    let mut actions: Vec<Action> = remedies.map(|remedy| apply_remedy(remedy, UNREGISTERED.id, node, view)).collect();
+    if let Some(last) = actions.last_mut().filter(|last| last.id == UNREGISTER.id)
+        && other_brokers(view, id, Role::ZookeeperBroker).next().is_some()
+    {
+        last.text += REPEAT;
+    }
+    let commands = remove_own_throttle(view, id);
+    if !commands.is_empty() {
+        actions.insert(0, Action { commands, ..Action::advise(&REMOVE_THROTTLE) });
+    }
+    actions
 }
 
-/// Replicas can't be moved while a reassignment is running, or while too few other brokers exist.
-fn without_impossible_move(mut report: Report, query: &GateQuery<'_>) -> Report {
-    let Some(node) = query.node() else { return report };
-    if REASSIGNMENTS.at_least(1).holds(query.view(), node).is_ok_and(|is_moving| is_moving.value) {
-        for action in report.actions.iter_mut().filter(|action| action.id == MOVE_REPLICAS.id) {
-            *action = apply_remedy(&WAIT_FOR_REASSIGNMENT, NO_REASSIGNMENT.id, node, query.view());
-        }
-    } else if report.actions.iter().any(|action| action.id == REPLACEABLE.remedy.id) {
+/// Adds the commands that move the replicas. The warnings matter before that move, so a closed gate has them too.
+fn with_plan(mut report: Report, query: &GateQuery<'_>) -> Report {
+    let view = query.view();
+    let Some(node @ Subject::Broker(id)) = query.node() else { return report };
+    let has_action = |id: &str| report.actions.iter().any(|action| action.id == id);
+    if !has_action(MOVE_REPLICAS.id) {
+        return report;
+    }
+    // The partitions of a broker that is down need their replicas back at once.
+    let must_wait = has_action(CAN_UNREGISTER.remedy.id) && view.broker(id).is_ok();
+    if must_wait || has_action(REPLACEABLE.remedy.id) {
         report.actions.retain(|action| action.id != MOVE_REPLICAS.id);
     }
+    for action in report.actions.iter_mut().filter(|action| action.id == MOVE_REPLICAS.id) {
+        match plan(view, id) {
+            _ if is_reassigning(view) => *action = apply_remedy(&WAIT_FOR_REASSIGNMENT, NO_REASSIGNMENT.id, node, view),
+            Ok(Outcome::Fits(plan)) => {
+                let (commands, notes) = move_replicas(view, id, &plan);
+                (action.commands, action.text) = (commands, format!("{} {}", action.text, notes.join(" ")));
+            }
+            Ok(Outcome::TooLarge(_)) => {}
+            Err(failure) => {
+                action.text = format!("{} kraft-check has no plan: {}.", action.text, failure.error.message);
+            }
+        }
+    }
+    report.warnings.extend(find_warnings(NOTICES, Occasion { nodes: &query.nodes, ..Occasion::default() }, view));
     report
-}
-
-/// Those that can get the replicas.
-fn others<'a>(view: &'a ClusterView<'_>, id: NodeId) -> impl Iterator<Item = NodeId> + 'a {
-    let is_listed = |id: &NodeId| view.broker_lists.iter().any(|list| list.iter().any(|(listed, _)| listed == id));
-    view.known_brokers.iter().copied().filter(move |other| *other != id && is_listed(other))
-}
-
-/// Kafka 4.3 and newer can keep new replicas away from the broker.
-fn move_replicas(view: &ClusterView<'_>, broker: Subject) -> Vec<String> {
-    let (Ok(id), server) = (broker_id(broker), bootstrap_server(view)) else { return Vec::new() };
-    let can_cordon = metadata_version(view) >= level("4.3");
-    let cordon = format!(
-        "kafka-configs.sh --bootstrap-server {server} --alter --entity-type brokers --entity-name {id} --add-config \
-         'cordoned.log.dirs=*'"
-    );
-    let topics = format!(
-        "kafka-topics.sh --bootstrap-server {server} --describe | sed -nE 's/.*Topic: ([^[:space:]]+).*Replicas: \
-         ([0-9]+,)*{id}[^0-9].*/{{\"topic\":\"\\1\"}}/p' | sort -u | paste -sd, | sed 's/.*/{{\"version\":1,\"topics\":[&]}}/' \
-         >topics.json"
-    );
-    let others = others(view, id).map(|other| other.to_string()).collect::<Vec<_>>().join(",");
-    let reassign = format!("kafka-reassign-partitions.sh --bootstrap-server {server}");
-    let plan = format!(
-        "{reassign} --generate --topics-to-move-json-file topics.json --broker-list {others} | tee /dev/stderr | tail -n 1 >plan.json"
-    );
-    let execute = format!("{reassign} --execute --reassignment-json-file plan.json");
-    can_cordon.then_some(cordon).into_iter().chain([topics, plan, execute]).collect()
-}
-
-fn unregister(view: &ClusterView<'_>, broker: Subject) -> Vec<String> {
-    let Ok(id) = broker_id(broker) else { return Vec::new() };
-    vec![format!("kafka-cluster.sh unregister --bootstrap-server {} --id {id}", other_bootstrap_server(view, id))]
 }

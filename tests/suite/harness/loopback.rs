@@ -126,6 +126,7 @@ pub(crate) fn probe_at(url: &str, access: ClientSecurity) -> Probe {
         prove_cluster_id: false,
         registration_time: false,
         interruptions: false,
+        leaving: None,
         alone: false,
         clients: false,
         zookeeper: None,

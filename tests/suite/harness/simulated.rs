@@ -201,6 +201,7 @@ pub(crate) fn plan(brokers: &BTreeSet<NodeId>, controllers: &BTreeSet<NodeId>, w
         prove_cluster_id: false,
         registration_time: false,
         interruptions: false,
+        leaving: None,
         alone: false,
         clients: false,
         zookeeper: None,

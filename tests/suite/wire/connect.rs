@@ -74,6 +74,7 @@ async fn probe_with_pool(network: &Arc<ConnectionPool<TcpNetwork>>, port: u16) -
         prove_cluster_id: false,
         registration_time: false,
         interruptions: false,
+        leaving: None,
         clients: false,
         zookeeper: None,
         request_timeout: Duration::from_secs(5),

@@ -47,6 +47,7 @@ fn snapshot(page: &str) -> Snapshot {
         prove_cluster_id: false,
         registration_time: false,
         interruptions: false,
+        leaving: None,
         clients: false,
         zookeeper: None,
         request_timeout: Duration::from_secs(5),

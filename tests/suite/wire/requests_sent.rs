@@ -119,6 +119,7 @@ fn probe_phase(case: &Case) -> (Probe, RequestCounts) {
         prove_cluster_id: case.prove_cluster_id,
         registration_time: false,
         interruptions: false,
+        leaving: None,
         clients: false,
         zookeeper: None,
         request_timeout: Duration::from_secs(5),

@@ -25,6 +25,7 @@ fn plan(brokers: Vec<Address>) -> Plan {
         prove_cluster_id: false,
         registration_time: false,
         interruptions: false,
+        leaving: None,
         alone: false,
         clients: false,
         zookeeper: None,

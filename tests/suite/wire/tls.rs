@@ -41,6 +41,7 @@ async fn ask(settings: &TlsSettings, port: u16) -> [Response<ApiVersions>; 2] {
         prove_cluster_id: false,
         registration_time: false,
         interruptions: false,
+        leaving: None,
         clients: false,
         zookeeper: None,
         request_timeout: Duration::from_secs(5),

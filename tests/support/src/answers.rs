@@ -59,6 +59,8 @@ fn node(kind: NodeKind, given: Option<NodeId>, port: u16, keys: &[i16], flag: bo
         log_dirs: Response::default(),
         upgrade: None,
         old_members: Response::default(),
+        throttled_replicas: Response::default(),
+        leaving: Response::default(),
     }
 }
 

@@ -174,13 +174,17 @@ fn make_reassignments(n: &[u8], version: i16) -> Bytes {
 }
 
 fn make_log_dirs(n: &[u8], version: i16) -> Bytes {
-    let partition = |index: &u8| DescribeLogDirsPartition::default().with_partition_index(i32::from(*index));
+    let partition = |index: &u8| {
+        let partition = DescribeLogDirsPartition::default().with_partition_index(i32::from(*index));
+        partition.with_partition_size(i64::from(*index) - 1).with_is_future_key(index % 5 == 4)
+    };
     let topic = |number: &u8| {
         let topic = DescribeLogDirsTopic::default().with_name(TopicName(text(&[*number])));
         topic.with_partitions(n.iter().take(2).map(partition).collect())
     };
     let directory = |number: &u8| {
         let directory = DescribeLogDirsResult::default().with_log_dir(text(n)).with_error_code(i16::from(number % 3));
+        let directory = directory.with_total_bytes(i64::from(*number) - 1).with_usable_bytes(i64::from(number / 4) - 1);
         directory.with_topics(n.iter().take(4).map(topic).collect())
     };
     let response = DescribeLogDirsResponse::default().with_results(n.iter().take(3).map(directory).collect());
@@ -336,7 +340,10 @@ pub fn all() -> Vec<Api> {
             make_reassignments,
             read!(ListPartitionReassignmentsRequest, decode::reassignments),
         ),
-        in_all_versions::<DescribeLogDirsRequest>(make_log_dirs, read!(DescribeLogDirsRequest, decode::log_dirs)),
+        in_all_versions::<DescribeLogDirsRequest>(
+            make_log_dirs,
+            read!(DescribeLogDirsRequest, kraft_check::kafka::protocol::log_dirs::log_dirs),
+        ),
         in_all_versions::<ListOffsetsRequest>(make_offsets, read!(ListOffsetsRequest, partitions::highest_timestamps)),
         in_all_versions::<DescribeTopicPartitionsRequest>(
             make_partitions,

@@ -19,7 +19,8 @@ use kafka_protocol::messages::{
 use kafka_protocol::protocol::Request;
 
 use kraft_check::kafka::model::topics::{
-    EligibleLeaders, HighestTimestamp, LedPartitions, LogDirs, LogEnd, MinIsr, Reassignment, TopicSetting, Topics,
+    Disk, EligibleLeaders, HighestTimestamp, LedPartitions, LogDirs, LogEnd, MinIsr, Reassignment, ReplicaSize,
+    TopicSetting, Topics,
 };
 use kraft_check::kafka::model::{
     ApiVersions, Cluster, Configs, Features, GroupMember, Quorum, QuorumInfo, Replica, STATIC_BROKER_CONFIG,
@@ -66,7 +67,8 @@ pub(crate) fn assert_same_values(api: &Api, frame: &Bytes) {
             compare::<ListPartitionReassignmentsRequest, _>(frame, version, decode::reassignments, reassignments);
         }
         DescribeLogDirsRequest::KEY => {
-            compare::<DescribeLogDirsRequest, _>(frame, version, decode::log_dirs, log_dirs);
+            compare::<DescribeLogDirsRequest, _>(frame, version, protocol::log_dirs::log_dirs, log_dirs);
+            compare::<DescribeLogDirsRequest, _>(frame, version, protocol::log_dirs::replica_sizes, replica_sizes);
         }
         ListOffsetsRequest::KEY => {
             compare::<ListOffsetsRequest, _>(frame, version, partitions::highest_timestamps, highest_timestamps);
@@ -328,7 +330,21 @@ fn log_dirs(response: &DescribeLogDirsResponse) -> Option<LogDirs> {
     let failed = response.results.iter().filter(|it| it.error_code != NO_ERROR).map(|it| it.log_dir.to_string());
     let topics = response.results.iter().flat_map(|it| &it.topics).map(|topic| topic.name.as_str().into());
     let is_allowed = response.error_code == NO_ERROR && !response.results.is_empty();
-    is_allowed.then(|| LogDirs { failed: failed.collect(), topics: topics.collect() })
+    let disks = response.results.iter().filter(|it| it.error_code == NO_ERROR && it.total_bytes > 0).filter_map(|it| {
+        let (total, usable) = (it.total_bytes.unsigned_abs(), it.usable_bytes.try_into().ok()?);
+        Some(Disk { path: it.log_dir.to_string(), total, usable })
+    });
+    is_allowed.then(|| LogDirs { failed: failed.collect(), disks: disks.collect(), topics: topics.collect() })
+}
+
+fn replica_sizes(response: &DescribeLogDirsResponse) -> Option<Vec<ReplicaSize>> {
+    let topics = response.results.iter().flat_map(|it| &it.topics);
+    let partitions = topics.flat_map(|topic| topic.partitions.iter().map(move |it| (topic, it)));
+    let sizes = partitions.filter(|(_, it)| !it.is_future_key).filter_map(|(topic, it)| {
+        let bytes = it.partition_size.try_into().ok()?;
+        Some(ReplicaSize { topic: topic.name.as_str().into(), index: it.partition_index, bytes })
+    });
+    log_dirs(response).map(|_| sizes.collect())
 }
 
 fn reassignments(response: &ListPartitionReassignmentsResponse) -> Option<Vec<Reassignment>> {

@@ -1,0 +1,79 @@
+//! Decodes `DescribeLogDirs`.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use kafka_protocol::messages::DescribeLogDirsRequest;
+
+use crate::kafka::model::topics::{Disk, LogDirs, ReplicaSize};
+use crate::kafka::protocol::metadata::topic_name;
+use crate::kafka::protocol::reader::{Malformed, Reader};
+use crate::kafka::protocol::{self, ApiRequest};
+use crate::kafka::{Error, ErrorKind};
+
+/// Bounds memory.
+const TOPICS_ON_BROKER_MAX: usize = 100_000;
+
+pub fn log_dirs(reader: &mut Reader<'_>, version: i16) -> Result<LogDirs, Error> {
+    let mut topics = BTreeSet::new();
+    let log_dirs = directories(reader, version, |name, partitions| {
+        // PartitionIndex, PartitionSize, OffsetLag, IsFutureKey
+        partitions.array(|partition| partition.take(21).map(drop))?;
+        if topics.len() <= TOPICS_ON_BROKER_MAX {
+            topics.insert(name);
+        }
+        Ok(())
+    })?;
+    if topics.len() > TOPICS_ON_BROKER_MAX {
+        let message = format!("the broker has more than {TOPICS_ON_BROKER_MAX} topics");
+        return Err(Error::new(ErrorKind::TooLarge, message));
+    }
+    Ok(LogDirs { topics, ..log_dirs })
+}
+
+/// Skips the incomplete copy of a replica that is moving to another directory.
+pub fn replica_sizes(reader: &mut Reader<'_>, version: i16) -> Result<Vec<ReplicaSize>, Error> {
+    let mut sizes = Vec::new();
+    directories(reader, version, |topic, partitions| {
+        let read = |partition: &mut Reader<'_>| {
+            let (index, bytes) = (partition.int()?, partition.long()?);
+            partition.take(8)?; // OffsetLag
+            if let (0, Ok(bytes)) = (partition.byte()?, u64::try_from(bytes)) {
+                sizes.push(ReplicaSize { topic: Arc::clone(&topic), index, bytes });
+            }
+            Ok(())
+        };
+        partitions.array(read).map(drop)
+    })?;
+    Ok(sizes)
+}
+
+/// `read` gets the name of each topic, and reads its partitions. Before version 3, a user without the permission gets
+/// an empty response.
+fn directories<'a>(
+    reader: &mut Reader<'a>,
+    version: i16,
+    mut read: impl FnMut(Arc<str>, &mut Reader<'a>) -> Result<(), Malformed>,
+) -> Result<LogDirs, Error> {
+    reader.take(4)?; // ThrottleTimeMs
+    if version >= 3 {
+        DescribeLogDirsRequest::check(reader.short()?)?;
+    }
+    let mut log_dirs = LogDirs::default();
+    let directories = reader.array(|directory| {
+        let (error_code, path) = (directory.short()?, directory.text()?);
+        directory.array(|topic| read(topic_name(topic.raw_text()?), topic))?;
+        let (total, usable) = if version >= 4 { (directory.long()?, directory.long()?) } else { (-1, -1) };
+        if error_code != protocol::NO_ERROR {
+            log_dirs.failed.push(path.to_owned());
+        } else if let (Ok(total @ 1..), Ok(usable)) = (u64::try_from(total), u64::try_from(usable)) {
+            log_dirs.disks.push(Disk { path: path.to_owned(), total, usable });
+        }
+        Ok(())
+    })?;
+    reader.tags()?;
+    if directories.is_empty() {
+        return Err(DescribeLogDirsRequest::error(protocol::CLUSTER_AUTHORIZATION_FAILED));
+    }
+    Ok(log_dirs)
+}
