@@ -8,14 +8,14 @@ use bytes::Bytes;
 use serde_json::Value;
 
 use crate::KAFKA;
-use crate::by_actions::run_commands;
+use crate::by_actions::{kraft_check, run_commands};
 use crate::everyday::{ids, is_yes, until};
-use crate::harness::ask;
 use crate::harness::cluster::{Cluster, SMALLEST, Shape, new_folder};
 use crate::harness::distribution::Distribution;
 use crate::harness::jvm::{launch, mortal};
 use crate::harness::lab::{Lab, Quorum};
 use crate::harness::node::BrokerMode;
+use crate::harness::{ask, tools};
 
 const MB: usize = 1_000_000;
 /// Set for the test process that has its own mounts.
@@ -37,7 +37,10 @@ fn with_own_mounts(test: fn(&Path)) {
     let status = launch(unshare).and_then(|mut child| child.wait()).expect("unshare starts");
     let has_mounted = fs::read_dir(&folder).expect("a folder").next().is_some();
     fs::remove_dir_all(folder).expect("the folder can be deleted");
-    assert!(status.success() && has_mounted, "{status}. This test needs unshare --map-root-user --mount");
+    assert!(
+        status.success() && has_mounted,
+        "{status}: see the output above. The test needs unshare --map-root-user --mount"
+    );
 }
 
 /// Returns a log directory on a new disk of 100 MB.
@@ -136,6 +139,9 @@ fn replicas_only_move_to_disks_with_room() {
         let full = if used == &first { &second } else { &first };
         occupy(used, 0);
         occupy(full, 96);
+        mentions(&lab.until("gate remove-broker 1", 2)["summary"], "broker 2 might choose its fullest directory");
+        let alter = format!("kafka-configs.sh --bootstrap-server {} --alter --entity-type brokers", lab.broker(2));
+        lab.paste(2, &format!("{alter} --entity-name 2 --add-config cordoned.log.dirs={}", full.display()));
         let closed = advised(&lab, "gate remove-broker 1", "move-replicas");
         mentions(&closed["warnings"], "share a rack: orders in rack a");
         mentions(&closed["warnings"], "consumer groups (offsets.topic.replication.factor=3)");
@@ -143,7 +149,7 @@ fn replicas_only_move_to_disks_with_room() {
         lab.run_commands(1, &closed["next_actions"][0]);
         lab.until("gate remove-broker 1", 0);
         assert_eq!(replicas(&lab, "orders"), [[2, 3], [3, 2]]);
-        lab.eventually(|| if used.join("orders-0").exists() { Ok(()) } else { Err("another directory".to_owned()) });
+        assert!(used.join("orders-0").exists());
         assert_eq!(lab.records("orders"), 61);
 
         mentions(&advised(&lab, "gate remove-broker 2", "add-broker")["summary"], "apart from the cordoned broker 1");
@@ -198,7 +204,8 @@ fn two_brokers_leave_although_one_is_dead() {
 #[test]
 #[ignore = "waits for a throttled replica, so only the release tier runs it"]
 fn leftover_throttle_is_named_before_and_after_a_restart() {
-    let mut lab = Lab::on_kraft(&Distribution::fetch(KAFKA), &[1, 2, 3, 4], &[1], Quorum::Static);
+    let rack = |id| format!("broker.rack={}\n", id % 2);
+    let mut lab = Lab::with_lines(&Distribution::fetch(KAFKA), &[1, 2, 3, 4], &[1], Quorum::Static, rack);
     create(&lab, "orders", &[&[1, 4], &[2, 3]]);
     let closed = advised(&lab, "gate remove-broker 4", "move-replicas");
     let command = closed["next_actions"][0]["commands"][0].as_str().expect("a command");
@@ -225,15 +232,34 @@ fn leftover_throttle_is_named_before_and_after_a_restart() {
 #[ignore = "a further migration, so only the release tier runs it"]
 fn broker_leaves_once_the_others_run_kraft() {
     let kafka = Distribution::fetch(KAFKA);
-    let mut cluster = Cluster::migrating(&kafka, Shape { brokers: 2, ..SMALLEST });
-    let question = ["gate", "remove-broker", "1"];
-    until(&cluster, &question, |it| it["exit_code"] == 1 && ids(&it["next_actions"]) == ["migrate-brokers-first"]);
-    cluster.restart_broker(2, BrokerMode::Kraft);
-    let open = until(&cluster, &question, is_yes);
-    assert_eq!(ids(&open["next_actions"]), ["stop-broker", "unregister-broker"]);
-    cluster.stop(1);
+    let mut cluster = Cluster::migrating(&kafka, Shape { brokers: 3, ..SMALLEST });
+    let first = ["gate", "remove-broker", "1"];
+    let is_closed = |it: &Value| it["exit_code"] == 1 && ids(&it["next_actions"]) == ["migrate-brokers-first"];
+    until(&cluster, &first, is_closed);
+    cluster.restart_broker(3, BrokerMode::Kraft);
+    until(&cluster, &first, is_closed);
+
+    // A broker that has died can't wait for broker 2.
+    cluster.kill(1);
+    let open = until(&cluster, &first, is_yes);
+    mentions(&open["next_actions"][0]["text"], "Repeat the command until it succeeds");
+    let command = open["next_actions"][0]["commands"][0].as_str().expect("a command");
+    let has_succeeded = (0..20).any(|_| {
+        tools::run(&kafka, &cluster, &format!("{command} || true"));
+        tools::log(&cluster).contains("Broker 1 is no longer registered")
+    });
+    println!("{}", tools::log(&cluster));
+    assert!(has_succeeded);
+    until(&cluster, &first, |it| it["exit_code"] == 4);
+
+    let question =
+        ["gate", "remove-broker", "2", "-o", "json", "-b", &cluster.endpoint(3).to_string()].map(String::from);
+    let open: Value = serde_json::from_slice(&kraft_check(&question).stdout).expect("one document");
+    assert_eq!(ids(&open["next_actions"]), ["stop-broker", "unregister-broker"], "{open:#}");
+    cluster.stop(2);
+    cluster.await_fenced(2);
     run_commands(&kafka, &cluster, &open["next_actions"][1]);
-    until(&cluster, &question, |it| it["exit_code"] == 4);
+    assert_eq!(kraft_check(&question).status.code(), Some(4));
 }
 
 #[test]

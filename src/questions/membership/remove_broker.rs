@@ -217,14 +217,13 @@ const FITS: Check = check(Definition {
     passed: "the replicas of {node} fit on the other brokers",
     failed: "the replicas of {node} don't fit on the other brokers{examples}",
     unknown: "can't tell whether the replicas of {node} fit on the other brokers",
-    because: "A broker exits if its disk fills up. Only brokers count that keep the racks apart, and log directories \
-        with the same size and free space count as one disk.",
+    because: "A broker exits if its disk fills up. Only those brokers count that keep the racks apart.",
     source: "KIP-827: DescribeLogDirs UsableBytes, PartitionSize",
     manual_steps: &[FREE_SPACE],
     remedy: Remedy::new(
         "make-room",
-        "Add a broker in the rack of {nodes}, enlarge the other disks, or lower the retention of large topics. Then ask \
-         again.",
+        "Add a broker in the rack of {nodes}, enlarge the other disks, or lower the retention of large topics. From \
+         Kafka 4.3 on, you can also exclude a full directory with cordoned.log.dirs. Then ask again.",
     ),
 })
 .optional();

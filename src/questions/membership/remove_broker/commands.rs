@@ -26,12 +26,13 @@ const PLAN_BYTES_MAX: usize = 60_000;
 pub(super) fn move_replicas(view: &ClusterView<'_>, id: NodeId, plan: &Plan<'_>) -> (Vec<String>, Vec<String>) {
     let (server, is_running) = (other_bootstrap_server(view, id), view.broker(id).is_ok());
     let mut length = 0;
-    let entries = plan.moves.iter().map(|it| entry(it, id)).take_while(|entry| {
-        length += entry.to_string().len();
+    let moves = plan.moves.iter().filter(|it| it.is_safe_now).take_while(|it| {
+        length += entry(it, id).to_string().len();
         length <= PLAN_BYTES_MAX
     });
-    let entries: Vec<Value> = entries.collect();
-    let notes = describe(plan, entries.len(), id, is_running);
+    let moves: Vec<&Move<'_>> = moves.collect();
+    let entries: Vec<Value> = moves.iter().map(|it| entry(it, id)).collect();
+    let notes = describe(plan, &moves, id, is_running);
     let file = shell::quote(&json!({"version": 1, "partitions": entries}).to_string());
     let cluster = zookeeper_option(view).unwrap_or_else(|| format!("--bootstrap-server {server}"));
     // The tool sends both settings to the broker itself, and fails if it is down (KAFKA-13392).
@@ -50,24 +51,17 @@ pub(super) fn move_replicas(view: &ClusterView<'_>, id: NodeId, plan: &Plan<'_>)
 }
 
 /// The new replica takes the position of the old one, so other brokers keep their preferred leaders.
-fn entry(Move { partition, to, directory, .. }: &Move<'_>, id: NodeId) -> Value {
+fn entry(Move { partition, to, .. }: &Move<'_>, id: NodeId) -> Value {
     let replicas: Vec<NodeId> = partition.replicas.iter().map(|it| if *it == id { *to } else { *it }).collect();
-    let (topic, index) = (&*partition.topic, partition.index);
-    match directory {
-        None => json!({"topic": topic, "partition": index, "replicas": replicas}),
-        Some(path) => {
-            let log_dirs: Vec<&str> = replicas.iter().map(|it| if it == to { path } else { "any" }).collect();
-            json!({"topic": topic, "partition": index, "replicas": replicas, "log_dirs": log_dirs})
-        }
-    }
+    json!({"topic": &*partition.topic, "partition": partition.index, "replicas": replicas})
 }
 
-/// The command has the first `count` moves.
-fn describe(plan: &Plan<'_>, count: usize, id: NodeId, is_running: bool) -> Vec<String> {
+/// `moves` are those in the command.
+fn describe(plan: &Plan<'_>, moves: &[&Move<'_>], id: NodeId, is_running: bool) -> Vec<String> {
     let brokers = |ids: &BTreeSet<NodeId>| list(&ids.iter().copied().map(Subject::Broker).collect::<Vec<_>>());
-    let moves = || plan.moves.iter().take(count);
-    let size = Size(moves().fold(0, |sum, it| sum.saturating_add(it.bytes)));
-    let targets: BTreeSet<NodeId> = moves().map(|it| it.to).collect();
+    let count = moves.len();
+    let size = Size(moves.iter().fold(0, |sum, it| sum.saturating_add(it.bytes)));
+    let targets: BTreeSet<NodeId> = moves.iter().map(|it| it.to).collect();
     let mut notes = vec![format!("The plan copies {size} to {}.", brokers(&targets))];
     if count < plan.moves.len() {
         notes.push(format!("It covers {count} of {} replicas, so ask again afterwards.", plan.moves.len()));

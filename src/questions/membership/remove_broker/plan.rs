@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::probe::node::CORDONED_LOG_DIRS;
 use crate::probe::snapshot::{Disk, ErrorKind, LeavingBroker, NodeId, Partition};
 use crate::signals::configuration::configs;
-use crate::signals::disks::{Size, reserve};
+use crate::signals::disks::{Size, free_space, reserve};
 use crate::signals::process::{is_shutting_down, rack};
 use crate::signals::subject::{Subject, list};
 use crate::signals::topics::{REASSIGNMENTS, assigned};
@@ -31,8 +31,8 @@ pub(super) struct Move<'a> {
     pub(super) partition: &'a Partition,
     pub(super) bytes: u64,
     pub(super) to: NodeId,
-    /// Set if the broker has several. Kafka would choose the one with the fewest partitions, even if it is full.
-    pub(super) directory: Option<&'a str>,
+    /// False if the replica only fits in case Kafka spreads the earlier ones over the directories of the broker.
+    pub(super) is_safe_now: bool,
     /// Set if the partition ends up in fewer racks: the one that gets a further replica.
     pub(super) shared_rack: Option<&'a str>,
 }
@@ -41,10 +41,13 @@ pub(super) struct Move<'a> {
 struct Target<'a> {
     rack: Option<&'a str>,
     is_empty: bool,
-    has_several_directories: bool,
+    /// Without the cordoned ones. Empty if the broker doesn't report them.
     disks: Vec<&'a Disk>,
-    /// The bytes that still fit into each directory. Empty if the broker doesn't report them.
-    room: BTreeMap<&'a str, u64>,
+    /// The bytes that still fit into all directories together.
+    room: u64,
+    /// The same for the fullest one. Kafka chooses the directory with the fewest partitions, even if it is full. A
+    /// directory in the plan doesn't prevent that, because the tool sends it after the copying has begun.
+    safe_room: u64,
     planned: usize,
 }
 
@@ -52,26 +55,24 @@ impl<'a> Target<'a> {
     fn read(view: &ClusterView<'a>, id: NodeId, is_empty: bool) -> Known<Self> {
         let (node, _) = view.broker(id)?;
         let (log_dirs, _) = read_response(node, &node.log_dirs, "DescribeLogDirs", "UsableBytes")?;
-        let open = log_dirs.disks.iter().filter(|disk| !is_cordoned_directory(view, id, &disk.path));
-        // Directories with the same numbers might share one file system, whose space only counts once.
-        let disks: BTreeMap<(u64, u64), &Disk> = open.map(|disk| ((disk.total, disk.usable), disk)).collect();
-        let disks: Vec<&Disk> = disks.into_values().collect();
-        let room = disks.iter().map(|disk| (disk.path.as_str(), disk.usable.saturating_sub(reserve(disk)))).collect();
-        let has_several_directories = log_dirs.disks.len() > 1;
-        Ok(Self { rack: rack(view, id)?, is_empty, has_several_directories, disks, room, planned: 0 })
+        let disks: Vec<&Disk> = log_dirs.disks.iter().filter(|it| !is_cordoned_directory(view, id, &it.path)).collect();
+        let rooms = || disks.iter().copied().map(room);
+        let (room, safe_room) = rooms().reduce(u64::saturating_add).zip(rooms().min()).unwrap_or((u64::MAX, u64::MAX));
+        Ok(Self { rack: rack(view, id)?, is_empty, disks, room, safe_room, planned: 0 })
     }
 
-    fn most_room(&self) -> u64 {
-        self.room.values().copied().max().unwrap_or(u64::MAX)
-    }
-
-    /// Returns the directory that the plan must name.
-    fn take(&mut self, bytes: u64) -> Option<&'a str> {
+    /// Returns whether the replica fits, whichever directory Kafka chooses.
+    fn take(&mut self, bytes: u64) -> bool {
+        let is_safe = self.safe_room > bytes;
         self.planned += 1;
-        let (path, room) = self.room.iter_mut().max_by_key(|(_, room)| **room)?;
-        *room = room.saturating_sub(bytes);
-        self.has_several_directories.then_some(path)
+        self.room -= bytes;
+        self.safe_room -= if is_safe { bytes } else { 0 };
+        is_safe
     }
+}
+
+fn room(disk: &Disk) -> u64 {
+    disk.usable.saturating_sub(reserve(disk))
 }
 
 type Targets<'a> = BTreeMap<NodeId, Target<'a>>;
@@ -98,8 +99,9 @@ pub(super) fn plan<'a>(view: &ClusterView<'a>, id: NodeId) -> Known<Outcome<'a>>
     replicas.sort_by_key(|(_, bytes, candidates)| (candidates.len(), Reverse(*bytes)));
     let mut moves = Vec::new();
     for (partition, bytes, candidates) in &replicas {
-        let with_room = targets.iter_mut().filter(|(id, it)| candidates.contains(id) && it.most_room() > *bytes);
-        let Some((to, target)) = with_room.min_by_key(|(_, it)| (it.is_empty, it.planned, Reverse(it.most_room())))
+        let with_room = targets.iter_mut().filter(|(id, it)| candidates.contains(id) && it.room > *bytes);
+        let Some((to, target)) =
+            with_room.min_by_key(|(_, it)| (it.is_empty, it.safe_room <= *bytes, it.planned, Reverse(it.room)))
         else {
             if candidates.is_empty() {
                 return unknown(ErrorKind::NotShown, format!("no other broker can take {partition}"), None);
@@ -111,13 +113,16 @@ pub(super) fn plan<'a>(view: &ClusterView<'a>, id: NodeId) -> Known<Outcome<'a>>
         let has_replica_in = |name: &str| others(partition, id).any(|other| rack_of(view, other) == Some(name));
         let was_shared = rack_of(view, id).is_some_and(has_replica_in);
         let shared_rack = target.rack.filter(|name| !was_shared && has_replica_in(name));
-        moves.push(Move { partition, bytes: *bytes, to: *to, directory: target.take(*bytes), shared_rack });
+        moves.push(Move { partition, bytes: *bytes, to: *to, is_safe_now: target.take(*bytes), shared_rack });
+    }
+    if let Some(smallest) = moves.iter().min_by_key(|it| it.bytes).filter(|_| moves.iter().all(|it| !it.is_safe_now)) {
+        return Ok(Outcome::TooLarge(full_directory(smallest, &targets)));
     }
     moves.sort_by_key(|it| (&it.partition.topic, it.partition.index));
     Ok(Outcome::Fits(Plan {
         moves,
         empty_brokers: targets.iter().filter(|(_, it)| it.is_empty).map(|(id, _)| *id).collect(),
-        is_space_checked: targets.values().all(|it| it.planned == 0 || !it.room.is_empty()),
+        is_space_checked: targets.values().all(|it| it.planned == 0 || !it.disks.is_empty()),
     }))
 }
 
@@ -172,10 +177,16 @@ fn shortage(partition: &Partition, needed: u64, candidates: &BTreeSet<NodeId>, t
     let reserved = disks().fold(0_u64, |sum, disk| sum.saturating_add(reserve(disk)));
     let brokers = list(&candidates.iter().copied().map(Subject::Broker).collect::<Vec<_>>());
     if needed < free.saturating_sub(reserved) {
-        return format!("{partition} must move to {brokers}, but is too large for the rest of each disk there");
+        return format!("{partition} must move to {brokers}, but is too large for the rest of each broker's disks");
     }
     let (needed, free, reserved) = (Size(needed), Size(free), Size(reserved));
     format!("{needed} must move to {brokers}, where {free} are free and {reserved} must stay free")
+}
+
+fn full_directory(Move { partition, bytes, to, .. }: &Move<'_>, targets: &Targets<'_>) -> String {
+    let fullest = targets.get(to).and_then(|target| target.disks.iter().min_by_key(|disk| room(disk)));
+    let (size, free) = (Size(*bytes), fullest.map(|disk| free_space(disk)).unwrap_or_default());
+    format!("{partition} has {size}, and broker {to} might choose its fullest directory, with {free}")
 }
 
 fn listed_brokers(view: &ClusterView<'_>) -> BTreeSet<NodeId> {

@@ -56,7 +56,7 @@ fn answer(id: NodeId, snapshot: &Snapshot) -> (Verdict, Vec<&'static str>) {
 }
 
 fn broker(snapshot: &mut Snapshot, id: NodeId) -> impl Iterator<Item = &mut Node> {
-    snapshot.probes.iter_mut().flat_map(|probe| &mut probe.nodes).filter(move |node| node.configured_id == Some(id))
+    snapshot.probes.iter_mut().flat_map(|probe| &mut probe.nodes).filter(move |node| node.endpoint == endpoint(id))
 }
 
 /// As with `kafka-configs.sh`.
@@ -201,12 +201,24 @@ async fn replicas_only_go_where_they_fit() {
     let reason = "6 GB must move to broker 4, where 10 GB are free and 5 GB must stay free";
     let summary = format!("Blocked: the replicas of broker 3 don't fit on the other brokers ({reason}).");
     assert_eq!((report.summary.to_string(), report.actions.len()), (summary, 1));
-    let split = ask(3, &with_disks(few.clone(), 4, &[(100 * GB, 10 * GB), (100 * GB, 8 * GB), (100 * GB, GB)]));
-    let directories = plan(&split).iter().map(|entry| entry["log_dirs"].to_string()).collect::<String>();
-    assert_eq!(["/disk0", "/disk1", "/disk2"].map(|path| directories.matches(path).count()), [2, 1, 0]);
-    // They might be one file system.
-    assert_eq!(ask(3, &with_disks(few.clone(), 4, &[(100 * GB, 10 * GB); 2])).verdict, Verdict::Blocked);
+    // Kafka can put all new replicas into one directory.
+    let split = ask(3, &with_disks(few.clone(), 4, &[(100 * GB, 10 * GB); 2]));
+    assert!(split.actions[0].text.contains("It covers 8 of 9 replicas, so ask again afterwards."), "{split:?}");
+    assert_eq!(plan(&split).len(), 8);
     assert!(ask(3, &with_disks(few, 4, &[])).actions[0].text.contains("First check the free disk space"));
+
+    let mut uneven = snapshot(6, 1, |_| ()).await;
+    for id in 2..=6 {
+        uneven = with_disks(uneven, id, &[(100 * GB, 90 * GB), (100 * GB, 6 * GB)]);
+    }
+    let blocked = ask(1, &uneven);
+    assert_eq!(blocked.verdict, Verdict::Blocked);
+    assert!(
+        blocked.summary.to_string().contains("fullest directory, with 6 GB of 100 GB free in /disk1"),
+        "{blocked:?}"
+    );
+    set(&mut uneven, 4, "cordoned.log.dirs", "/disk1");
+    assert!(planned(&ask(1, &uneven)).iter().all(|replicas| replicas.contains(&4)));
 
     let many = snapshot(6, 1, |_| ()).await;
     assert_eq!(
