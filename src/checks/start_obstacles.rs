@@ -1,4 +1,4 @@
-//! Why a node that is down might not start. Only the node's own log shows the reason.
+//! Why a KRaft node that is down might not start. Only the node's own log shows the reason.
 
 use std::collections::BTreeSet;
 
@@ -28,11 +28,11 @@ pub(crate) fn obstacles(nodes: &[Subject], view: &ClusterView<'_>) -> String {
         last_replicas(nodes, view).or_else(|| new_disk(single?, view))
     };
     let release = single.and_then(|_| older_release(view));
-    let space = single.filter(|id| view.has_broker_role(*id)).map(|_| FULL_DISK.to_owned());
+    let space = single.filter(|id| disk.is_some() && view.has_broker_role(*id)).map(|_| FULL_DISK.to_owned());
     disk.into_iter().chain(release).chain(space).fold(String::new(), |text, sentence| text + " " + &sentence)
 }
 
-/// A broker that is down doesn't report its free space.
+/// Follows the advice for a new disk, because a broker that is down doesn't report its free space.
 const FULL_DISK: &str = "If it exits again, check whether its disk is full.";
 
 /// With formatted controllers, the brokers drop all their replicas.

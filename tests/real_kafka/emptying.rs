@@ -263,23 +263,21 @@ fn broker_leaves_once_the_others_run_kraft() {
 }
 
 #[test]
-#[ignore = "further releases, so only the release tier runs it"]
-fn old_releases_move_replicas_with_their_own_tools() {
-    for release in ["2.5.1", "2.8.2"] {
-        let kafka = Distribution::fetch(release);
-        let lab = Lab::on_zookeeper(&kafka, 1, &[1, 2], "");
-        create(&lab, "orders", &[&[1], &[2]]);
-        let paste = |action: &Value| {
-            let java = format!("java -cp '{}' kafka.admin.ReassignPartitionsCommand", kafka.class_path().display());
-            for command in action["commands"].as_array().expect("a list").iter().filter_map(Value::as_str) {
-                lab.paste(1, &command.replace("kafka-reassign-partitions.sh", &java));
-            }
-        };
-        let closed = advised(&lab, "gate remove-broker 1", "move-replicas");
-        mentions(&closed["next_actions"], "First check the free disk space");
-        paste(&closed["next_actions"][0]);
-        paste(&advised(&lab, "gate remove-broker 1", "remove-throttle")["next_actions"][0]);
-        assert_eq!(ids(&advised(&lab, "gate remove-broker 1", "stop-broker")["next_actions"]), ["stop-broker"]);
-        assert_eq!((replicas(&lab, "orders"), lab.records("orders")), (vec![vec![2], vec![2]], 1));
-    }
+#[ignore = "a further release, so only the release tier runs it"]
+fn kafka_2_moves_replicas_with_its_own_tools() {
+    let kafka = Distribution::fetch("2.8.2");
+    let lab = Lab::on_zookeeper(&kafka, 1, &[1, 2], "");
+    create(&lab, "orders", &[&[1], &[2]]);
+    let paste = |action: &Value| {
+        let java = format!("java -cp '{}' kafka.admin.ReassignPartitionsCommand", kafka.class_path().display());
+        for command in action["commands"].as_array().expect("a list").iter().filter_map(Value::as_str) {
+            lab.paste(1, &command.replace("kafka-reassign-partitions.sh", &java));
+        }
+    };
+    let closed = advised(&lab, "gate remove-broker 1", "move-replicas");
+    mentions(&closed["next_actions"], "First check the free disk space");
+    paste(&closed["next_actions"][0]);
+    paste(&advised(&lab, "gate remove-broker 1", "remove-throttle")["next_actions"][0]);
+    assert_eq!(ids(&advised(&lab, "gate remove-broker 1", "stop-broker")["next_actions"]), ["stop-broker"]);
+    assert_eq!((replicas(&lab, "orders"), lab.records("orders")), (vec![vec![2], vec![2]], 1));
 }

@@ -137,10 +137,7 @@ fn stopped_broker_on_zookeeper_is_found_by_its_replicas() {
         (output.status.code(), String::from_utf8_lossy(&output.stdout).into_owned())
     };
     let (code, status) = run("status");
-    assert!(
-        code == Some(1) && status.contains("Next: start broker 2 before you restart another node. If it exits"),
-        "{status}"
-    );
+    assert!(code == Some(1) && status.contains("Next: start broker 2 before you restart another node.\n"), "{status}");
     assert_eq!([run("gate restart --only broker/1").0, run("gate restart --only broker/2").0], [Some(1), Some(0)]);
 }
 

@@ -16,10 +16,6 @@ const PATIENCE: Duration = Duration::from_mins(1);
 
 /// Starts a combined broker and controller. The JVM writes the archive on exit.
 pub(crate) fn create(kafka: &Distribution, folder: &Path) -> io::Result<()> {
-    if kafka.minor() < "2.8" {
-        // These releases have no KRaft mode, and start without an archive.
-        return Ok(());
-    }
     let mut ports = Ports::claim();
     let [broker, controller] = [ports.take_local(), ports.take_local()];
     let (data, configuration, log) = (folder.join("data"), folder.join("server.properties"), folder.join("server.log"));

@@ -164,7 +164,7 @@ async fn advice_names_what_keeps_a_kraft_node_from_starting() {
     let advice = async |phase, id| status(&snapshot(phase, &[(id, Fault::Down)]).await, None).actions.remove(0).text;
     let broker = advice("finalized", 2).await;
     assert!(broker.contains("first run kafka-storage.sh format -t simulated-"), "{broker}");
-    assert!(broker.ends_with("before Kafka 3.9 can't start with metadata.version 3.9-IV0 (21)."), "{broker}");
+    assert!(broker.contains("before Kafka 3.9 can't start with metadata.version 3.9-IV0 (21)."), "{broker}");
     let controller = advice("broker-1-on-kraft", 3003).await;
     assert!(controller.ends_with("follow kraft-check gate replace-controller 3003."), "{controller}");
     let upgrading = advice("kafka-4-installed", 2).await;
