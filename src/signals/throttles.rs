@@ -9,7 +9,7 @@ use crate::signals::configuration::configs;
 use crate::signals::disks::Size;
 use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;
-use crate::signals::{Known, Measurement, Signal, measured, read_response, signal, unknown};
+use crate::signals::{Known, Measurement, Signal, read_response, signal, unknown};
 
 /// In bytes per second. `None` if the broker hides the value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -115,7 +115,7 @@ pub(crate) fn brokers_with_rate(view: &ClusterView<'_>) -> Vec<Subject> {
 
 pub const THROTTLED_REPLICAS: Signal<u64> = signal("number of throttled replicas that are out of sync", |view, _| {
     if !view.topics()?.1.degraded.iter().any(|partition| catching_up(view, partition).next().is_some()) {
-        return measured(0, None);
+        return unknown(ErrorKind::NotAsked, "no replica is catching up", None);
     }
     let slowed = Throttles::of(view)?.slowed_replicas().into_iter();
     let slowed: Vec<String> =

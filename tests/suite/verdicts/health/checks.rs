@@ -161,6 +161,8 @@ const CASES: [(&str, Option<Change>, Change, FindingStatus); 37] = [
         |it| both(it, |probe| probe.nodes[OTHER_BROKER].topics = silent()), FindingStatus::Unknown),
     // `verdicts/restart/several_nodes.rs` has a metadata log, without which the check is skipped.
     ("no-replica-on-removed-broker", None, |_| (), FindingStatus::Skipped),
+    // It never fails alone. `catching_up.rs` has its cases.
+    ("no-throttled-replica", None, |_| (), FindingStatus::Skipped),
     ("no-under-replicated", Some(|it| report_partition(it, &partition(1, &[1]), Some(1))),
         |it| both(it, |probe| probe.nodes[BROKER].topics = silent()), FindingStatus::Unknown),
     ("no-under-min-isr", Some(|it| report_partition(it, &partition(1, &[1]), Some(2))), |it| report_partition(it, &partition(1, &[1]), None), FindingStatus::Unknown),
@@ -397,5 +399,5 @@ fn health_does_not_require_expected_nodes() {
     let undeclared = after(|it| it.expected = Expected::default());
     assert_eq!(undeclared.verdict, Verdict::Complete, "{}", undeclared.summary);
     let whole = health_checks().filter(|check| check.scope == Scope::Cluster).count();
-    assert_eq!(whole, 12, "checks for the entire cluster");
+    assert_eq!(whole, 13, "checks for the entire cluster");
 }
