@@ -11,6 +11,7 @@ pub mod groups;
 pub mod history;
 pub mod internal_topics;
 pub mod leaderless;
+mod leaving;
 pub mod log_dirs;
 pub mod metadata_log;
 pub mod metrics;
@@ -21,6 +22,7 @@ pub mod rejections;
 pub mod security;
 mod sequence;
 pub mod snapshot;
+pub mod throttles;
 pub mod topic_configs;
 pub mod topics;
 pub mod upgrade;
@@ -64,6 +66,8 @@ pub struct Plan {
     pub content: ContentPlan,
     /// Reads the whole configuration of each broker, because any dynamic setting can be lost in a restart.
     pub all_settings: bool,
+    /// Reads the partitions of this broker and their sizes, to plan its removal.
+    pub leaving: Option<NodeId>,
     /// Reads the request metrics of all brokers, as at upgrade depth, and old members of consumer groups.
     pub clients: bool,
     /// Probes only the configured addresses and the leader that they name, and reads neither topics nor the metadata log.

@@ -143,6 +143,7 @@ fn live(args: &ProbeArgs, depth: Depth, timeout: (&str, Duration), settings: &Se
         interruptions: false,
         content: ContentPlan::Never,
         all_settings: false,
+        leaving: None,
         alone: false,
         clients: false,
         zookeeper: args.zookeeper.clone(),

@@ -78,6 +78,7 @@ fn read(text: &str, metric_names: &[MetricName]) -> Vec<MetricsPage> {
         interruptions: false,
         content: ContentPlan::Never,
         all_settings: false,
+        leaving: None,
         alone: false,
         clients: false,
         zookeeper: None,

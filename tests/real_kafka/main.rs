@@ -11,6 +11,7 @@ mod by_actions;
 mod clients;
 mod content;
 mod copy_blocked;
+mod emptying;
 mod everyday;
 mod figures;
 mod forward;

@@ -128,6 +128,7 @@ pub(crate) fn probe_at(url: &str, access: ClientSecurity) -> Probe {
         interruptions: false,
         content: ContentPlan::Never,
         all_settings: false,
+        leaving: None,
         alone: false,
         clients: false,
         zookeeper: None,

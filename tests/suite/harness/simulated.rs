@@ -203,6 +203,7 @@ pub(crate) fn plan(brokers: &BTreeSet<NodeId>, controllers: &BTreeSet<NodeId>, w
         interruptions: false,
         content: ContentPlan::Never,
         all_settings: false,
+        leaving: None,
         alone: false,
         clients: false,
         zookeeper: None,

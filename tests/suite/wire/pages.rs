@@ -49,6 +49,7 @@ fn snapshot(page: &str) -> Snapshot {
         registration_time: false,
         interruptions: false,
         all_settings: false,
+        leaving: None,
         clients: false,
         zookeeper: None,
         request_timeout: Duration::from_secs(5),

@@ -121,6 +121,7 @@ fn probe_phase(case: &Case) -> (Probe, RequestCounts) {
         registration_time: false,
         interruptions: false,
         all_settings: false,
+        leaving: None,
         clients: false,
         zookeeper: None,
         request_timeout: Duration::from_secs(5),

@@ -43,6 +43,7 @@ async fn ask(settings: &TlsSettings, port: u16) -> [Response<ApiVersions>; 2] {
         registration_time: false,
         interruptions: false,
         all_settings: false,
+        leaving: None,
         clients: false,
         zookeeper: None,
         request_timeout: Duration::from_secs(5),
