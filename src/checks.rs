@@ -1,9 +1,11 @@
 //! What a check consists of. The submodules have its parts, the guards, and the checks that several subjects share.
 
 pub mod cause;
+pub mod certificates;
 pub mod commands;
 pub mod conditions;
 pub mod config_changes;
+pub mod controller_lists;
 pub mod controller_settings;
 pub mod documentation;
 pub mod guards;

@@ -6,6 +6,7 @@ pub mod goal;
 pub mod hooks;
 pub mod interrupt;
 pub mod invoke;
+mod kafka_login;
 pub mod mcp;
 mod observe;
 mod one_shot;

@@ -2,6 +2,7 @@
 //!
 //! A probe never fails as a whole: each value is either a response or the error that prevented it.
 
+pub mod certificates;
 pub mod cluster_identity;
 mod collector;
 pub mod controller_settings;
@@ -57,7 +58,8 @@ pub struct Plan {
     /// Reads when the newest broker registered, even if the metadata log starts with a snapshot. The response can have
     /// 8 MiB.
     pub registration_time: bool,
-    /// Reads `min.insync.replicas` of all topics, so that those can be named which a restart interrupts.
+    /// Reads `min.insync.replicas` of all topics, so that those can be named which a restart interrupts. Also
+    /// reads the certificates of all brokers.
     pub interruptions: bool,
     /// Reads the request metrics of all brokers, as at upgrade depth, and old members of consumer groups.
     pub clients: bool,

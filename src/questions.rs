@@ -14,11 +14,12 @@ mod tests;
 pub mod upgrade;
 pub mod wait;
 
+use crate::checks::controller_lists::{KNOWS_OTHER_CONTROLLER, KNOWS_RUNNING_CONTROLLER};
 use crate::checks::health::health_checks;
 use crate::checks::notice::{self, Notice};
 use crate::checks::shared::notices::NOTICES;
 use crate::checks::step::{Stage, Step};
-use crate::checks::stop::{INTERRUPTIONS_CHECKED, NO_TOPIC_INTERRUPTED, TOPICS_UNAVAILABLE};
+use crate::checks::stop::{INTERRUPTIONS_CHECKED, NO_TOPIC_INTERRUPTED, STOP_NOTICES};
 use crate::checks::{Check, unique};
 use crate::judge::answer::Coverage;
 use crate::judge::gate::answer;
@@ -79,13 +80,14 @@ pub fn every_check() -> Vec<&'static Check> {
     let of_steps = every_step()
         .flat_map(|step| step.done.iter().chain(step.checks).chain(step.turn.iter().flat_map(|turn| turn.next)));
     let others = [&RECORDED_TOPICS_KEPT, &NO_TOPIC_INTERRUPTED, &INTERRUPTIONS_CHECKED];
+    let others = others.into_iter().chain([&KNOWS_OTHER_CONTROLLER, &KNOWS_RUNNING_CONTROLLER]);
     unique(of_stages.chain(NODE_CHECKS).chain(RESTARTED_CHECKS).chain(of_steps).chain(others).chain(STATUS_CHECKS))
 }
 
 /// Every notice, once.
 pub fn every_notice() -> Vec<&'static Notice> {
     let of_questions = health_coverage().notices.into_iter().chain(every_step().flat_map(|step| step.notices));
-    notice::unique(NOTICES.iter().chain(of_questions).chain([&TOPICS_UNAVAILABLE]).chain(since::NOTICES))
+    notice::unique(NOTICES.iter().chain(of_questions).chain(STOP_NOTICES).chain(since::NOTICES))
 }
 
 fn every_step() -> impl Iterator<Item = &'static Step> {

@@ -4,6 +4,7 @@
 
 pub mod assertion;
 pub mod brokers;
+pub mod certificates;
 pub mod cluster;
 pub mod configuration;
 pub mod controller_settings;
@@ -21,6 +22,7 @@ pub mod process;
 pub mod quorum;
 pub mod releases;
 pub mod rollback_step;
+pub mod split_quorum;
 pub mod stop;
 pub mod subject;
 pub mod topics;

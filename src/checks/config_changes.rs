@@ -10,6 +10,7 @@ use crate::probe::node::ZOOKEEPER_PROPERTIES;
 use crate::probe::snapshot::{Configs, Endpoint};
 use crate::signals::cluster::cluster_ids;
 use crate::signals::controller_settings::differences;
+pub(crate) use crate::signals::quorum::BOOTSTRAP_SERVERS;
 use crate::signals::quorum::VOTERS;
 use crate::signals::subject::{Subject, join};
 use crate::signals::values::BrokerSetting;
@@ -17,7 +18,6 @@ use crate::signals::view::ClusterView;
 
 pub(crate) const MIGRATION_FLAG: &str = "zookeeper.metadata.migration.enable";
 pub(crate) const ZOOKEEPER: &str = "zookeeper.connect";
-pub(crate) const BOOTSTRAP_SERVERS: &str = "controller.quorum.bootstrap.servers";
 pub(crate) const CONTROLLER_LISTENERS: &str = "controller.listener.names";
 pub(crate) const PROTOCOL_MAP: &str = "listener.security.protocol.map";
 pub(crate) const AUTHORIZER: &str = "authorizer.class.name";

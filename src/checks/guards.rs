@@ -16,6 +16,7 @@ use crate::signals::brokers::{BROKER_ON_ZOOKEEPER, LAST_KNOWN_BROKER_MODE};
 use crate::signals::cluster::CLUSTER_MATCH;
 use crate::signals::migration_state::{MIGRATION_STATE, POST_MIGRATION_OBSERVED, UNFINISHED_MIGRATION_OBSERVED};
 use crate::signals::quorum::{KAFKA_4_CONTROLLER, REGISTERED_MIGRATION_FLAG, RUNS_KAFKA_4, TWO_LEADERS};
+use crate::signals::split_quorum::STANDALONE_LEADERS;
 use crate::signals::values::{BrokerMode, ClusterMatch, ZkMigrationState};
 
 pub static GUARDS: &[Check] = &[
@@ -94,13 +95,14 @@ pub static GUARDS: &[Check] = &[
         id: "two-leaders",
         scope: Quorum,
         conditions: &[TWO_LEADERS.is(true)],
-        message: "two controllers lead in the same epoch, so the addresses in -C belong to different quorums",
+        message: "two controllers lead in the same epoch, so they belong to different quorums",
         because: "A quorum has only one leader in an epoch, because a majority elects it.",
         source: "KIP-595",
         manual_steps: &[STATUS, CLUSTER_ID_OF_CONTROLLERS],
         remedy: CHECK_ADDRESSES,
     }),
     OTHER_CLUSTER,
+    SEPARATE_QUORUMS,
     guard(Danger {
         id: "zookeeper-beside-kafka-4",
         scope: KnownBrokers,
@@ -148,3 +150,19 @@ pub(crate) const OTHER_CLUSTER: Check = guard(Danger {
     remedy: CHECK_ADDRESSES,
 })
 .never("Don't use any result for these addresses.");
+
+pub(crate) const SEPARATE_QUORUMS: Check = guard(Danger {
+    id: "separate-quorums",
+    scope: Quorum,
+    conditions: &[STANDALONE_LEADERS.is(true)],
+    message: "several controllers lead their own quorum{examples}, because more than one was formatted with --standalone",
+    because: "Each of them has its own topics, although the cluster id is the same. They never merge.",
+    source: "KIP-853; KAFKA-19489; observed on 4.4.0",
+    manual_steps: &[STATUS],
+    remedy: Remedy::new(
+        "keep-one-quorum",
+        "Stop the clients, and choose the controller whose topics you keep. Then set up the others again, as \
+         kraft-check explain controllers describes. Topics that only they have are lost.",
+    ),
+})
+.never("Don't format more than the first controller with --standalone.");

@@ -59,6 +59,17 @@ pub(crate) const CONTROLLER_CONFIGURATION: &ManualStep = &manual_step(
     "Shows the configuration of the running controller. Before Kafka 3.7, check its properties file.",
 );
 
+pub(crate) const CERTIFICATE_DATES: &ManualStep = &manual_step(
+    "openssl s_client -connect $HOST:$PORT </dev/null 2>/dev/null \\\n  | openssl x509 -noout -dates",
+    "Shows when the certificate becomes valid and when it expires.",
+);
+
+pub(crate) const CONTROLLER_LIST: &ManualStep = &manual_step(
+    "kafka-configs.sh --bootstrap-server $BROKER --describe --all \\\n  --entity-type brokers --entity-name $ID \\\n  \
+     | grep -e quorum.bootstrap -e quorum.voters",
+    "Shows the controllers that the running broker knows.",
+);
+
 pub(crate) const CONTROLLER_SETTINGS: &ManualStep = &manual_step(
     "kafka-configs.sh --bootstrap-controller $CONTROLLER --describe --all \\\n  --entity-type brokers --entity-name $ID \
      | grep STATIC_BROKER_CONFIG",

@@ -16,8 +16,8 @@ use crate::checks::remedy::Remedy;
 use crate::checks::scope::Scope::{Cluster, ExpectedBrokers, ExpectedControllers, KnownBrokers, Quorum, Voters};
 use crate::checks::shared::causes::{NO_VOTE, REGISTRATION_REMAINS, any_broker_uses_quorum};
 use crate::checks::shared::remedies::{
-    CHECK_ADDRESSES, CHECK_BROKER, CHECK_QUORUM, CHECK_VOTER, FORMAT_CONTROLLERS, RESTART_LEADER, START_NODE,
-    START_ZOOKEEPER,
+    CHECK_ADDRESSES, CHECK_BROKER, CHECK_QUORUM, CHECK_VOTER, CONNECT_CONTROLLERS, FORMAT_CONTROLLERS, RESTART_LEADER,
+    START_NODE, START_ZOOKEEPER,
 };
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::probe::snapshot::Znodes;
@@ -28,6 +28,7 @@ use crate::signals::migration_state::MIGRATING_BROKERS;
 use crate::signals::quorum::{
     ANSWERS_AS_CONTROLLER, BOOTSTRAP_CONTROLLERS_IDENTIFIED, HAS_NEW_DISK, LIVE_LEADER, QUORUM_ROLE, VOTER_LAG,
 };
+use crate::signals::split_quorum::all_controllers_respond;
 use crate::signals::stop::harms::MAY_STOP;
 use crate::signals::topics::EVERY_BROKER_FOUND;
 use crate::signals::values::{ClusterMatch, QuorumRole};
@@ -247,6 +248,7 @@ pub(crate) const QUORUM_HAS_LEADER: Check = check(Definition {
     manual_steps: &[STATUS, REPLICATION],
     remedy: CHECK_QUORUM,
 })
+.or_cheaper(all_controllers_respond, CONNECT_CONTROLLERS)
 .never("Don't format a controller to repair the quorum, because the metadata can be lost.");
 
 /// If a broker is still the active controller, the controllers are left over from an earlier attempt.
@@ -327,7 +329,7 @@ pub(crate) const NO_REGISTRATION_LEFT: Check = check(Definition {
     manual_steps: &[STATE, ZOOKEEPER_BROKERS],
     remedy: Remedy::new(
         "move-or-unregister",
-        "Start the registered broker in KRaft mode. If you have removed this broker, run kafka-cluster.sh unregister.",
+        "Start the registered broker in KRaft mode. If you have removed this broker, follow kraft-check gate remove-broker ID.",
     ),
 })
 .optional()

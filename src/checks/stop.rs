@@ -1,5 +1,7 @@
 //! The checks and notices that every gate gets if it stops a node.
 
+use crate::checks::certificates::CERTIFICATE_NOT_CHECKED;
+use crate::checks::controller_lists::CONTROLLER_LIST_NOT_CHECKED;
 use crate::checks::manual_steps::{REPLICATION, TOPIC_REPLICAS, TOPICS};
 use crate::checks::notice::{Notice, WarningText};
 use crate::checks::remedy::Remedy;
@@ -106,7 +108,11 @@ pub(crate) const INTERRUPTIONS_CHECKED: Check = check(Definition {
     ),
 });
 
-pub(crate) static TOPICS_UNAVAILABLE: Notice = Notice {
+/// What every open gate warns about if it stops a node.
+pub(crate) static STOP_NOTICES: [&Notice; 3] =
+    [&TOPICS_UNAVAILABLE, &CERTIFICATE_NOT_CHECKED, &CONTROLLER_LIST_NOT_CHECKED];
+
+static TOPICS_UNAVAILABLE: Notice = Notice {
     id: "topics-unavailable",
     find: |view, occasion| {
         let Some(first) = occasion.nodes.first() else { return Vec::new() };

@@ -96,7 +96,7 @@ pub(crate) fn node(text: &str) -> Result<Selector, InvalidValue> {
 
 /// The controller that a gate is about: `3004@HOST:PORT`, or `3004` if it has an address already.
 pub(crate) fn member(text: &str) -> Result<Member, InvalidValue> {
-    let invalid = || InvalidValue(format!("'{text}' is not a controller, such as 3004 or 3004@HOST:PORT"));
+    let invalid = || InvalidValue(format!("'{text}' is not a node, such as 4 or 3004@HOST:PORT"));
     if text.contains([':', '@']) {
         let Address { id, endpoint } = text.parse()?;
         return Ok(Member { id: id.ok_or_else(invalid)?, endpoint: Some(endpoint) });

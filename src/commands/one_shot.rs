@@ -2,6 +2,7 @@
 
 use crate::cli::args::{GateArgs, ProbeArgs, StatusArgs};
 use crate::cli::config::{self, CliError};
+use crate::commands::kafka_login::add_login;
 use crate::commands::observe::{Observation, observe_or_load, recorded};
 use crate::commands::{CommandOutput, Goal, RunResult, pause};
 use crate::probe::snapshot::{Depth, Expected, Snapshot};
@@ -76,6 +77,7 @@ pub(crate) fn with_connection(mut report: Report, expected: &Expected, settings:
         command.extend(expected.ignored_topics.iter().map(|topic| format!("--ignore-topic={topic}")));
         command.extend(settings.connection_args());
     }
+    add_login(&mut report, settings);
     Report { cluster_name: settings.cluster.clone(), ..report }
 }
 
@@ -86,6 +88,7 @@ pub(super) fn run_doctor(probe: &ProbeArgs, settings: Settings, listener: &mut d
         return Err(config::usage_error("--from: doctor needs a live cluster".to_owned()));
     };
     let label = settings.label().map(ToOwned::to_owned);
-    let diagnosis = Diagnosis { cluster_name: settings.cluster, label, warnings, ..examine(&snapshot, &access) };
+    let mut diagnosis = Diagnosis { cluster_name: settings.cluster, label, ..examine(&snapshot, &access) };
+    diagnosis.warnings.extend(warnings);
     Ok(CommandOutput { document: Box::new(diagnosis), files: recording.into_iter().collect() })
 }

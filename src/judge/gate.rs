@@ -3,7 +3,7 @@
 pub mod evaluation;
 
 use crate::checks::step::Stage;
-use crate::checks::stop::TOPICS_UNAVAILABLE;
+use crate::checks::stop::STOP_NOTICES;
 use crate::checks::{Check, Failure};
 use crate::judge::actions::merge_remedies;
 use crate::judge::answer::{Coverage, ReportParts, build_report};
@@ -30,7 +30,7 @@ pub(crate) fn answer(query: &GateQuery<'_>, mut coverage: Coverage) -> Report {
         (summarize_done(done, query, coverage.stage), Vec::new())
     } else if verdict == Verdict::Complete {
         interruptions = evaluation.stopping.map(|node| Interruptions::of(view, node));
-        coverage.notices.extend(interruptions.is_some().then_some(&TOPICS_UNAVAILABLE));
+        coverage.notices.extend(STOP_NOTICES.into_iter().filter(|_| interruptions.is_some()));
         coverage.notices.extend(query.step.notices);
         (summarize_open(query, interruptions.as_ref()), (query.gate.actions)(query))
     } else {

@@ -2,7 +2,7 @@
 
 use crate::checks::scope::Scope;
 use crate::checks::{Check, Failure};
-use crate::kafka::error::is_connection_error;
+use crate::kafka::error::{is_connection_error, is_network_error};
 use crate::probe::snapshot::{Endpoint, Error, ErrorKind, NodeId, NodeKind};
 use crate::signals::identity::{node_error, wrong_id};
 use crate::signals::subject::Subject;
@@ -37,8 +37,9 @@ impl Outage {
         self.sign_of_life.is_none() && (self.error.kind == ErrorKind::NoAddress || is_connection_error(self.error.kind))
     }
 
+    /// Whether only the route to its controller port fails. An error of TLS or of the login has its own advice.
     pub(crate) fn responds_as_broker(&self) -> bool {
-        self.sign_of_life == Some(SignOfLife::BrokerPort)
+        self.sign_of_life == Some(SignOfLife::BrokerPort) && is_network_error(self.error.kind)
     }
 
     /// Whether the node accepts connections, but doesn't respond.
@@ -114,7 +115,7 @@ fn controller_outage(view: &ClusterView<'_>, id: NodeId) -> Option<Outage> {
     if let Some(controller) = view.index.controllers.get(&id) {
         let (endpoint, error) = (Some(controller.endpoint.clone()), node_error(controller)?);
         let sign_of_life = view.broker(id).is_ok().then_some(SignOfLife::BrokerPort);
-        if sign_of_life.is_none() && view.leads_out_of_reach(id) {
+        if sign_of_life.is_none() && is_network_error(error.kind) && view.leads_out_of_reach(id) {
             let message = format!("{}, but the brokers follow it", error.message);
             let error = Error::new(ErrorKind::Unreachable, message);
             return Some(Outage { node, kind, endpoint, error, sign_of_life: Some(SignOfLife::Followers) });

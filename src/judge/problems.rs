@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 
 use crate::checks::Severity;
-use crate::checks::guards::OTHER_CLUSTER;
+use crate::checks::certificates::CERTIFICATES_VALID;
+use crate::checks::guards::{OTHER_CLUSTER, SEPARATE_QUORUMS};
 use crate::checks::remedy::Remedy;
 use crate::checks::shared::SAME_CLUSTER;
 use crate::judge::check_result::CheckResult;
@@ -49,9 +50,16 @@ pub(crate) fn find_problems(
     problems
 }
 
+/// Every other finding then mixes the facts of several clusters. The last one is the more precise cause.
+const MIXED_CLUSTERS: [&str; 2] = [OTHER_CLUSTER.id, SEPARATE_QUORUMS.id];
+
 fn keep_root_causes(problems: &mut Vec<Problem>) {
-    if problems.iter().any(|problem| problem.id == OTHER_CLUSTER.id) {
-        problems.retain(|problem| problem.id == OTHER_CLUSTER.id);
+    if problems.iter().any(|problem| problem.id == CERTIFICATES_VALID.id) {
+        let is_controller = |node: &Subject| matches!(node, Subject::Controller(_));
+        problems.retain(|problem| problem.id != ErrorKind::TlsExpired.id() || !problem.nodes.iter().any(is_controller));
+    }
+    if let Some(cause) = problems.iter().map(|problem| problem.id).find(|id| MIXED_CLUSTERS.contains(id)) {
+        problems.retain(|problem| problem.id == cause);
     } else if problems.len() > 1 {
         // If no node responds, no node is expected either. That is a consequence of the other problem.
         problems.retain(|problem| problem.id != ErrorKind::NoExpectation.id());
@@ -72,7 +80,7 @@ const CONTROLLER_PORT: &str = "Run kraft-check where the controller port can be 
 
 /// What blocks the next step. Guards outweigh checks, and nodes of two clusters outweigh every other danger.
 pub(crate) fn dangers(results: &[CheckResult]) -> impl Iterator<Item = &CheckResult> {
-    let weight = |it: &CheckResult| (it.finding.id == OTHER_CLUSTER.id, it.check.is_guard());
+    let weight = |it: &CheckResult| (MIXED_CLUSTERS.iter().position(|id| *id == it.finding.id), it.check.is_guard());
     let blocked = || results.iter().filter(|it| it.finding.status == FindingStatus::Blocked);
     let heaviest = blocked().map(weight).max();
     blocked().filter(move |it| Some(weight(it)) == heaviest)

@@ -148,8 +148,10 @@ impl<'a> GateQuery<'a> {
         dedup_nodes(&mut nodes);
         view.upgrade_to = arguments.to;
         view.new_address = member.and_then(|member| member.endpoint.clone());
+        view.in_question = nodes.iter().filter_map(|node| node.id()).collect();
+        view.is_leaving = member.is_some();
         if nodes.len() > 1 {
-            view.stopping_together = nodes.iter().filter_map(|node| node.id()).collect();
+            view.stopping_together = view.in_question.clone();
         }
         let step = match gate.steps {
             Steps::One(step) => step,

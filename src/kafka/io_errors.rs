@@ -64,7 +64,7 @@ pub(crate) fn find_tls_error(error: &io::Error) -> Option<&rustls::Error> {
     None
 }
 
-fn from_tls_error(error: &rustls::Error) -> Error {
+pub(crate) fn from_tls_error(error: &rustls::Error) -> Error {
     match error {
         rustls::Error::InvalidCertificate(error) => from_certificate_error(error),
         rustls::Error::AlertReceived(alert) => from_alert(*alert),

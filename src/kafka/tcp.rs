@@ -14,10 +14,16 @@ use tokio_rustls::client::TlsStream;
 use crate::kafka::io_errors::{from_io_error, not_tls, with_client_cert_hint};
 use crate::kafka::read_tracker::ReadTracker;
 use crate::kafka::security::Security;
+use crate::kafka::security::expiry::Expiry;
 use crate::kafka::{Endpoint, Error, ErrorKind};
 
 pub trait Stream: AsyncRead + AsyncWrite + Unpin + Send {
     fn peer(&self) -> Option<SocketAddr>;
+
+    /// Of the peer's certificates. `None` without TLS.
+    fn expiry(&self) -> Option<Expiry> {
+        None
+    }
 }
 
 impl Stream for TcpStream {
@@ -29,6 +35,10 @@ impl Stream for TcpStream {
 impl Stream for TlsStream<ReadTracker> {
     fn peer(&self) -> Option<SocketAddr> {
         self.get_ref().0.tcp.peer_addr().ok()
+    }
+
+    fn expiry(&self) -> Option<Expiry> {
+        Expiry::of(self.get_ref().1.peer_certificates()?)
     }
 }
 

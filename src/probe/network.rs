@@ -5,9 +5,11 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::net::TcpStream;
 use tokio::time::timeout;
 
 use crate::kafka::security::Security;
+use crate::kafka::security::expiry::{self, Expiry};
 use crate::kafka::security::refused::Fingerprint;
 use crate::kafka::tcp::{self, Stream};
 use crate::probe::metrics::http::Http;
@@ -15,8 +17,8 @@ pub use crate::probe::metrics::http::{HttpRequest, HttpResponse};
 use crate::probe::security::{ClientSecurity, ZookeeperSecurity};
 use crate::probe::snapshot::{Endpoint, Error, ErrorKind, NodeKind};
 
-/// Short, because most clusters close this port to other hosts, and every probe waits for it.
-const ZOOKEEPER_CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
+/// Short, because most clusters close the ports between their nodes to other hosts, and every probe waits for them.
+const INNER_CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 const ZOOKEEPER_HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(3);
 
 pub trait Network: Send + Sync + 'static {
@@ -38,6 +40,11 @@ pub trait Network: Send + Sync + 'static {
         std::future::ready(Err(Error::new(ErrorKind::Refused, "connection refused")))
     }
 
+    /// Reads the certificates of a TLS listener, without trusting them and without a login.
+    fn certificate(&self, _listener: &Endpoint) -> impl Future<Output = Result<Expiry, Error>> + Send {
+        std::future::ready(Err(Error::new(ErrorKind::Refused, "connection refused")))
+    }
+
     /// Returns responses with any HTTP status. The body has at most `PAGE_LIMIT` bytes.
     fn page(&self, request: &HttpRequest) -> impl Future<Output = Result<HttpResponse, Error>> + Send;
 
@@ -47,6 +54,10 @@ pub trait Network: Send + Sync + 'static {
     }
 
     fn peer(_: &Self::Stream) -> Option<SocketAddr> {
+        None
+    }
+
+    fn expiry(_: &Self::Stream) -> Option<Expiry> {
         None
     }
 
@@ -83,11 +94,18 @@ impl Network for TcpNetwork {
             return Err(Error::new(ErrorKind::TlsExpected, message));
         }
         // A firewall drops the connection, while a server that hangs accepts it. So the two timeouts differ.
-        let tcp = timeout(ZOOKEEPER_CONNECT_TIMEOUT, tcp::connect_tcp(server)).await;
-        let tcp = tcp.map_err(|_| Error::new(ErrorKind::ConnectTimedOut, "no connection within 1 s"))??;
+        let tcp = connect_inner(server).await?;
         let security = Security { tls, ..Security::default() };
         let stream = timeout(ZOOKEEPER_HANDSHAKE_TIMEOUT, tcp::secure(tcp, server, &security)).await;
         stream.map_err(|_| Error::new(ErrorKind::TimedOut, "no TLS handshake within 3 s"))?
+    }
+
+    async fn certificate(&self, listener: &Endpoint) -> Result<Expiry, Error> {
+        expiry::read(connect_inner(listener).await?, &listener.host).await
+    }
+
+    fn expiry(stream: &Self::Stream) -> Option<Expiry> {
+        stream.expiry()
     }
 
     fn peer(stream: &Self::Stream) -> Option<SocketAddr> {
@@ -105,4 +123,9 @@ impl Network for TcpNetwork {
     async fn page(&self, request: &HttpRequest) -> Result<HttpResponse, Error> {
         self.http.send(request).await
     }
+}
+
+async fn connect_inner(endpoint: &Endpoint) -> Result<TcpStream, Error> {
+    let tcp = timeout(INNER_CONNECT_TIMEOUT, tcp::connect_tcp(endpoint)).await;
+    tcp.map_err(|_| Error::new(ErrorKind::ConnectTimedOut, "no connection within 1 s"))?
 }

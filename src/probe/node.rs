@@ -49,6 +49,7 @@ const PROPERTIES: [&str; 17] = [
 
 /// KRaft refuses a dynamic value.
 pub const ADVERTISED_LISTENERS: &str = "advertised.listeners";
+pub const LISTENERS: &str = "listeners";
 pub const BROKER_RACK: &str = "broker.rack";
 
 /// What a controller needs to connect to a secured ZooKeeper, and to read passwords there. The names
@@ -76,7 +77,8 @@ pub const ZOOKEEPER_PROPERTIES: [&str; 16] = [
 fn properties(depth: Depth) -> &'static [&'static str] {
     static ALL: LazyLock<Vec<&str>> = LazyLock::new(|| {
         let settings = CONTROLLER_SETTINGS.iter().flat_map(|setting| [Some(setting.name), setting.former_name]);
-        let others = ZOOKEEPER_PROPERTIES.into_iter().chain([ADVERTISED_LISTENERS]).chain(settings.flatten());
+        let others =
+            ZOOKEEPER_PROPERTIES.into_iter().chain([ADVERTISED_LISTENERS, LISTENERS]).chain(settings.flatten());
         PROPERTIES.into_iter().chain(others.filter(|name| !PROPERTIES.contains(name))).collect()
     });
     if depth == Depth::Stage { &PROPERTIES } else { &ALL }
@@ -171,6 +173,7 @@ pub(crate) async fn probe_node<N: Network>(
         let has_name = security.tls.is_some() && node.endpoint.host.parse::<IpAddr>().is_err();
         Peer { address: address.to_string(), server_name: has_name.then(|| node.endpoint.host.clone()) }
     });
+    node.certificate = N::expiry(pooled.connection.stream());
     let is_broker = match (kind, versions.role()) {
         (NodeKind::Broker, Some(Role::ZookeeperBroker | Role::KraftBroker)) => true,
         (NodeKind::Controller, Some(Role::Controller)) => false,

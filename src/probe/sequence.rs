@@ -10,7 +10,9 @@ use crate::probe::network::Network;
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::{Depth, DiscoveredVia, NodeKind, Probe, Timestamp};
 use crate::probe::topic_configs::TopicConfigs;
-use crate::probe::{cluster_identity, discovery, groups, leaderless, metadata_log, topics, upgrade, zookeeper};
+use crate::probe::{
+    certificates, cluster_identity, discovery, groups, leaderless, metadata_log, topics, upgrade, zookeeper,
+};
 
 /// A silent node delays the rest of the probe. ZooKeeper then seems to have more records than the leader, because an idle
 /// quorum writes two per second.
@@ -68,6 +70,9 @@ pub(super) async fn run<N: Network>(context: &Arc<ProbeContext<N>>) -> Probe {
     }
     if plan.clients {
         groups::read(context, &mut nodes).await;
+    }
+    if plan.depth >= Depth::Health {
+        certificates::read(context, &mut nodes).await;
     }
     pages.sort_by(|a, b| a.owner.cmp(&b.owner));
     Probe { began, ended: Timestamp::now(), nodes: nodes.into_values().collect(), pages, zookeeper }

@@ -22,6 +22,7 @@ pub use crate::kafka::model::{
     Quorum, QuorumInfo, Release, Replica, Role,
 };
 pub use crate::kafka::response::{Response, Timestamp};
+pub use crate::kafka::security::expiry::Expiry;
 pub use crate::kafka::{Endpoint, Error, ErrorKind, NodeId};
 pub use crate::probe::snapshot::log::{ControllerRegistration, Listener, MetadataLog, Registration, StateRecord};
 pub use crate::probe::snapshot::metrics::{Gauge, MetricName, Page, Sample};
@@ -188,6 +189,12 @@ pub struct Node {
     pub endpoint: Endpoint,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub peer: Option<Peer>,
+    /// Of the listener at `endpoint`. `None` without TLS.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub certificate: Option<Expiry>,
+    /// Read at health depth if the listener uses TLS. Of many brokers, only from some.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub inner_listener: Option<Box<InnerListener>>,
     /// `None` for configured addresses.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub found: Option<DiscoveredVia>,
@@ -273,6 +280,14 @@ impl Node {
             _ => None,
         }
     }
+}
+
+/// The listener to which the other nodes connect.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct InnerListener {
+    pub endpoint: Endpoint,
+    pub expiry: Response<Expiry>,
 }
 
 /// The remote end of a connection. Different endpoints can lead to the same peer.

@@ -7,6 +7,9 @@ pub mod permissions;
 use std::net::IpAddr;
 use std::str::FromStr;
 
+use crate::checks::certificates::CERTIFICATE_EXPIRES;
+use crate::checks::notice::Occasion;
+use crate::judge::answer::find_warnings;
 use crate::kafka::security::{Login, Security};
 use crate::kafka::shell;
 use crate::probe::security::ClientSecurity;
@@ -44,6 +47,7 @@ pub fn examine(snapshot: &Snapshot, access: &ClientSecurity) -> Diagnosis {
     };
     let Some(probe) = snapshot.probes.last() else { return diagnosis };
     let view = ClusterView::new(snapshot, probe);
+    diagnosis.warnings = find_warnings([&CERTIFICATE_EXPIRES], Occasion::default(), &view);
     // ACLs apply to the whole cluster, so any broker that responds can be used in the grant commands.
     let broker = view.nodes().find(|(_, node)| node.node_kind == NodeKind::Broker && node.versions().is_some());
     let bootstrap_server = broker.map_or_else(|| "HOST:PORT".to_owned(), |(_, node)| node.endpoint.quoted());

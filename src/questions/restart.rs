@@ -2,7 +2,7 @@
 
 use crate::checks::documentation;
 use crate::checks::health::Health;
-use crate::checks::manual_steps::{CONTROLLER_ZNODE, REPLICATION, TOPIC_REPLICAS};
+use crate::checks::manual_steps::{CONTROLLER_ZNODE, ManualStep, REPLICATION, TOPIC_REPLICAS};
 use crate::checks::notice::{Notice, WarningText, warn};
 use crate::checks::scope::Scope::Voters;
 use crate::checks::shared::MAY_RESTART;
@@ -53,10 +53,15 @@ const LEADERS_NOT_BACK: Notice = Notice {
         warn(format!("other brokers still lead {count} partitions of {} since the last restart", list(&brokers)))
     },
     meaning: "After a restart, other brokers still lead the partitions of this broker, and have its load.",
-    manual_steps: &[TOPIC_REPLICAS],
+    manual_steps: &[TOPIC_REPLICAS, ELECT_PREFERRED],
     advice: "Wait 5 minutes, after which Kafka moves the leaders back unless auto.leader.rebalance.enable is false. Or \
-        run kafka-leader-election.sh --election-type preferred --all-topic-partitions.",
+        move them with kafka-leader-election.sh.",
     documentation: documentation::MIGRATION,
+};
+
+const ELECT_PREFERRED: &ManualStep = &ManualStep {
+    command: "kafka-leader-election.sh --bootstrap-server $BROKER \\\n  --election-type preferred --all-topic-partitions",
+    shows: "Moves the leaders back now. If Kafka requires a login, add --admin.config FILE.",
 };
 
 const ACTIVE_CONTROLLER: Notice = Notice {

@@ -1,5 +1,6 @@
 //! Signals from the configuration of the nodes, for steps that Kafka would refuse.
 
+pub(crate) use crate::probe::certificates::inter_broker_listener;
 use crate::probe::snapshot::{Configs, Error, ErrorKind, Node, NodeId, NodeKind, Role, UpgradeResponses};
 use crate::probe::upgrade::MIN_ISR;
 use crate::signals::brokers::{BROKER_MODE, uses_plain_zookeeper};
@@ -16,12 +17,6 @@ pub const KNOWS_VOTERS: Signal<bool> = signal("controller.quorum.voters in a sta
     let is_dynamic = view.live_leader()?.quorum_info.is_dynamic();
     measured(is_dynamic || configs.value("controller.quorum.voters").is_some(), evidence)
 });
-
-/// The name of the listener, or else its security protocol.
-pub(crate) fn inter_broker_listener(configs: &Configs) -> &str {
-    let name = configs.value("inter.broker.listener.name").or_else(|| configs.value("security.inter.broker.protocol"));
-    name.unwrap_or("PLAINTEXT")
-}
 
 /// The configuration of any broker that uses ZooKeeper.
 pub(crate) fn broker_configs<'a>(view: &ClusterView<'a>) -> Known<&'a Configs> {

@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 
 use crate::probe::snapshot::log::{MIGRATION, POST_MIGRATION};
 use crate::probe::snapshot::{
-    ApiVersions, Error, ErrorKind, Generation, Node, NodeId, NodeKind, Probe, QuorumInfo, Replica, Role,
+    ApiVersions, Configs, DiscoveredVia, Endpoint, Error, ErrorKind, Generation, Node, NodeId, NodeKind, Probe,
+    QuorumInfo, Replica, Role,
 };
 use crate::signals::evidence::Evidence;
 use crate::signals::gauge::Gauges;
@@ -76,7 +77,8 @@ impl<'a> LeaderSearch<'_, 'a> {
         let controllers = &self.index.controllers;
         let ids: BTreeSet<&NodeId> = self.declared.iter().flatten().chain(controllers.keys()).collect();
         let nodes = || self.probe.nodes_of(NodeKind::Controller);
-        let total = ids.len().max(nodes().count());
+        let former = former_addresses(self.probe);
+        let total = ids.len().max(nodes().count() - former).max(former);
         if total == 0 {
             let message = "no controller address is known, so add one with -C";
             return Err(Error::new(ErrorKind::NoAddress, message));
@@ -130,6 +132,16 @@ impl<'a> LeaderSearch<'_, 'a> {
             responses.map(ApiVersions::role).eq([Some(Role::KraftBroker)])
         })
     }
+}
+
+/// The number of addresses in the brokers' lists, if none of them responds. Controllers that respond elsewhere are then
+/// the same ones with new addresses, and not further voters.
+pub(crate) fn former_addresses(probe: &Probe) -> usize {
+    let brokers = probe.nodes_of(NodeKind::Broker).flat_map(|node| &node.configs.result);
+    let listed: BTreeSet<Endpoint> = brokers.flat_map(Configs::controllers).map(|(_, endpoint)| endpoint).collect();
+    let probed = || probe.nodes_of(NodeKind::Controller).filter(|node| listed.contains(&node.endpoint));
+    let is_former = |node: &Node| node.found == Some(DiscoveredVia::Configuration) && node.versions().is_none();
+    if probed().all(is_former) { probed().count() } else { 0 }
 }
 
 /// Controllers that claim to lead in the newest reported epoch.

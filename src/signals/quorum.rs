@@ -204,6 +204,7 @@ pub(crate) fn is_caught_up(view: &ClusterView<'_>, voter: NodeId) -> bool {
 }
 
 pub(crate) const VOTERS: &str = "controller.quorum.voters";
+pub(crate) const BOOTSTRAP_SERVERS: &str = "controller.quorum.bootstrap.servers";
 
 /// Only voters of a dynamic quorum have directory ids. The finalized `kraft.version` proves nothing, because Kafka 3.9
 /// accepts 1 without an effect.

@@ -1,6 +1,7 @@
 //! What happens if a set of processes stops now, and starts again. Every gate that stops a node, and all advice, reads
 //! the answer here. A combined node is one process, so the set has node ids without roles.
 
+pub mod controller_lists;
 pub mod harms;
 pub mod interruptions;
 pub mod last_copy;

@@ -43,6 +43,10 @@ pub struct ClusterView<'a> {
     pub(crate) new_address: Option<Endpoint>,
     /// The nodes that a gate stops at the same time. Empty for a single node.
     pub(crate) stopping_together: BTreeSet<NodeId>,
+    /// All nodes that a gate is about.
+    pub(crate) in_question: BTreeSet<NodeId>,
+    /// Whether these are removed or replaced, so that they don't start again as they are.
+    pub(crate) is_leaving: bool,
     pub(crate) once: Once<'a>,
 }
 
@@ -109,6 +113,8 @@ impl<'a> ClusterView<'a> {
             upgrade_to: None,
             new_address: None,
             stopping_together: BTreeSet::new(),
+            in_question: BTreeSet::new(),
+            is_leaving: false,
             once: Once::default(),
         }
     }

@@ -12,6 +12,7 @@ mod wire {
     mod connection_reuse;
     mod doctor_logins;
     mod early_certificates;
+    mod expiry;
     mod heavy_logs;
     pub(crate) mod hostile_peers;
     mod https;
@@ -89,6 +90,7 @@ mod verdicts {
     }
     mod operator;
     mod restart {
+        mod connections;
         mod one_node;
         mod several_nodes;
     }

@@ -1,5 +1,6 @@
 //! The brokers run, and know each other.
 
+use crate::checks::certificates::CERTIFICATES_VALID;
 use crate::checks::manual_steps::BROKERS;
 use crate::checks::scope::Scope::ExpectedBrokers;
 use crate::checks::shared::remedies::{CHECK_BROKER, START_NODE};
@@ -42,4 +43,5 @@ pub(super) static CHECKS: &[Check] = &[
     BROKER_LISTS_OTHERS,
     BROKERS_KNOWN,
     BROKER_IN_EXPECTED_CLUSTER,
+    CERTIFICATES_VALID,
 ];

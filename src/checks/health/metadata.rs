@@ -26,8 +26,7 @@ pub(super) static METADATA: &[Check] = &[
         remedy: Remedy::new(
             "find-fenced-broker",
             "Start fenced brokers that are down, and restore the connection of the others to the controllers. If \
-             you have removed a broker, move its replicas, and run kafka-cluster.sh unregister --bootstrap-server \
-             HOST:PORT --id ID.",
+             you have removed a broker, follow kraft-check gate remove-broker ID.",
         ),
     })
     .optional()

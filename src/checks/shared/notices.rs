@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::checks::certificates::CERTIFICATE_EXPIRES;
 use crate::checks::documentation;
 use crate::checks::manual_steps::{
     ADVERTISED, BROKERS, CLUSTER_ID_ON_DISK, KAFKA_VERSION, METRICS, STATE, STATUS, TOPICS,
@@ -37,6 +38,7 @@ pub static NOTICES: &[Notice] = &[
     DUAL_WRITE_STOPPED,
     RELEASE_UNKNOWN,
     TOPICS_IGNORED,
+    CERTIFICATE_EXPIRES,
 ];
 
 const TOPICS_IGNORED: Notice = Notice {

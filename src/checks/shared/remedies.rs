@@ -45,6 +45,13 @@ pub(crate) const CHECK_QUORUM: Remedy = Remedy::new(
     "Start the controllers that are down, and make sure that all controllers can reach each other.",
 );
 
+pub(crate) const CONNECT_CONTROLLERS: Remedy = Remedy::new(
+    "connect-controllers",
+    "Make sure that the controllers can reach each other, because all of them are running. If their addresses have \
+     changed, make the former ones work again, and then move one controller at a time. A dynamic quorum keeps the \
+     addresses in its log, whatever the files say.",
+);
+
 pub(crate) const RESTORE_METADATA: Remedy = Remedy::new(
     "restore-metadata",
     "Stop all automation, and don't restart any broker. Restore the controllers from the most recent metadata log \

@@ -1,6 +1,10 @@
 //! Evaluates the checks that decide whether a gate is open.
 
+use std::rc::Rc;
+
 use crate::checks::Check;
+use crate::checks::certificates::CERTIFICATES_VALID;
+use crate::checks::controller_lists::{KNOWS_OTHER_CONTROLLER, KNOWS_RUNNING_CONTROLLER};
 use crate::checks::scope::Scope;
 use crate::checks::shared::MAY_RESTART;
 use crate::checks::step::Step;
@@ -13,6 +17,7 @@ use crate::probe::snapshot::NodeKind;
 use crate::report::text::clause;
 use crate::report::{FindingStatus, Verdict};
 use crate::signals::process::has_both_roles;
+use crate::signals::stop::controller_lists::{dependent_brokers, stops_controller};
 use crate::signals::stop::stopping;
 use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;
@@ -43,6 +48,12 @@ impl GateEvaluation {
         let is_due = evaluation.is_next && evaluation.done.is_none();
         evaluation.stopping = query.node().filter(|_| is_due && stops_node(query.step));
         evaluation.results.extend(evaluation.stopping.into_iter().flat_map(|node| check_interruptions(node, view)));
+        if let Some(node) = evaluation.stopping {
+            let mut failures = check_connections(node, view);
+            // Health can have found the same.
+            failures.retain(|new| !evaluation.results.iter().any(|it| it.closes_gate() && it.check.id == new.check.id));
+            evaluation.results.extend(failures);
+        }
         worst_first(&mut evaluation.results);
         evaluation
     }
@@ -189,4 +200,16 @@ fn check_interruptions(node: Subject, view: &ClusterView<'_>) -> Vec<CheckResult
     let are_absent = view.declared.without_interruption.then_some(&NO_TOPIC_INTERRUPTED);
     let results = are_known.into_iter().chain(are_absent).map(|check| evaluate_subject(check, view, node));
     results.filter(|it| !it.has_passed()).collect()
+}
+
+/// Every gate that stops a node must know that the nodes can connect again afterwards.
+fn check_connections(node: Subject, view: &ClusterView<'_>) -> Vec<CheckResult> {
+    let lists = [Some(&KNOWS_RUNNING_CONTROLLER), stops_controller(view).then_some(&KNOWS_OTHER_CONTROLLER)];
+    let of_brokers = dependent_brokers(view)
+        .into_iter()
+        .flat_map(|broker| lists.into_iter().flatten().map(move |check| evaluate_subject(check, view, broker)));
+    let mut certificates = evaluate_subject(&CERTIFICATES_VALID, view, node);
+    // The finding names the nodes with an expired certificate, which can be others than this one.
+    Rc::make_mut(&mut certificates.finding).subject = Subject::Cluster;
+    of_brokers.chain([certificates]).filter(CheckResult::closes_gate).collect()
 }

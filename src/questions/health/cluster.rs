@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::checks::Check;
+use crate::checks::controller_lists::CONTROLLER_LIST_OUTDATED;
 use crate::checks::health::health_checks;
 use crate::checks::notice::Notice;
 use crate::checks::zookeeper::ZOOKEEPER_NOT_REACHED;
@@ -36,6 +37,7 @@ static NOTICES: &[Notice] = &[
     UPGRADES_LIMITED,
     UPGRADE_UNFINISHED,
     STATIC_LIST_LEFT,
+    CONTROLLER_LIST_OUTDATED,
     EVEN_VOTERS,
     QUORUM_STILL_STATIC,
     ZOOKEEPER_NOT_REACHED,

@@ -142,6 +142,6 @@ fn describe(node: Subject, view: &ClusterView<'_>) -> String {
     match node {
         Subject::Controller(id) if view.live_leader().is_ok_and(|leader| leader.id() == id) => format!("{node} leads"),
         Subject::Controller(_) => format!("{node} knows the leader"),
-        _ => format!("{node} responds, and clients can use it"),
+        _ => format!("{node} responds, and lists itself as a live broker"),
     }
 }

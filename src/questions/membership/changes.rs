@@ -15,6 +15,7 @@ use crate::questions::membership::signals::listed_address;
 use crate::signals::configuration::{HAS_STATIC_LIST, configs};
 use crate::signals::controller_id;
 use crate::signals::quorum::{VOTERS, is_dynamic};
+use crate::signals::stop::controller_lists::{Contact, complete_list, controller_list};
 use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;
 
@@ -105,6 +106,9 @@ pub(crate) fn new_member(view: &ClusterView<'_>, controller: Subject) -> ConfigC
     let has_static_list = |node: &Subject| HAS_STATIC_LIST.read(view, *node).is_ok_and(|has_list| has_list.value);
     let template = Scope::Controllers.resolve(view).into_iter().find(has_static_list);
     let mut change = template.map(|template| replace_static_list(view, template)).unwrap_or_default();
+    if Scope::Controllers.resolve(view).into_iter().any(|template| lacks_other_controller(view, template)) {
+        change.set.extend([complete_list(view)]);
+    }
     let Ok(id) = controller_id(controller) else { return change };
     let listeners = view.new_address.as_ref().and_then(|endpoint| {
         let mut listeners = broker_listeners(view, id, Some(&endpoint.host))?;
@@ -127,6 +131,12 @@ pub(crate) fn new_member(view: &ClusterView<'_>, controller: Subject) -> ConfigC
         change.note = Some(note.to_owned());
     }
     change
+}
+
+/// With an empty directory, a controller finds the quorum only through the list in its file.
+pub(crate) fn lacks_other_controller(view: &ClusterView<'_>, controller: Subject) -> bool {
+    is_dynamic(view)
+        && controller_list(view, controller).is_ok_and(|list| list.is_some_and(|it| it.best <= Contact::Stopping))
 }
 
 pub(crate) fn format_observer(view: &ClusterView<'_>, _: Subject) -> Vec<String> {

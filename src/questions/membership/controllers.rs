@@ -1,5 +1,6 @@
 //! Whether a controller may be added, removed or replaced now (KIP-853).
 
+use crate::checks::controller_lists::list_all_voters;
 use crate::checks::health::Health;
 use crate::checks::manual_steps::{REPLICATION, STATUS, TOPICS};
 use crate::checks::remedy::Remedy;
@@ -11,7 +12,9 @@ use crate::checks::stop::MAJORITY_REMAINS;
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::judge::actions::{apply_remedy, gate_command, gate_restart};
 use crate::judge::question::{Gate, GateQuery, Parameter, Steps};
-use crate::questions::membership::changes::{add_voter, format_again, format_observer, new_member};
+use crate::questions::membership::changes::{
+    add_voter, format_again, format_observer, lacks_other_controller, new_member,
+};
 use crate::questions::membership::removal::{
     CAN_CHANGE, DEAD_NODES_MAY_LEAVE, LEFT_QUORUM, NO_ONLY_REPLICA, NOT_THE_ONLY_VOTER, REMOVE_VOTER, STOPS_FIRST,
 };
@@ -65,6 +68,9 @@ fn replacement_steps(query: &GateQuery<'_>) -> Vec<Action> {
     };
     for action in &mut actions {
         action.only_if = precondition(action, &Member { id, endpoint: view.new_address.clone() }, view);
+        if action.id == FORMAT_AGAIN.id && is_dynamic(view) {
+            add_other_controllers(action, node, view);
+        }
         if action.id == STOP_CONTROLLER.id && votes {
             let text = lowercase_first(&action.text);
             action.text =
@@ -72,6 +78,14 @@ fn replacement_steps(query: &GateQuery<'_>) -> Vec<Action> {
         }
     }
     number(actions)
+}
+
+/// The first controller of a quorum often lists only itself. The file of a controller that is down is unknown.
+fn add_other_controllers(action: &mut Action, node: Subject, view: &ClusterView<'_>) {
+    if view.node(node).is_err() || lacks_other_controller(view, node) {
+        action.config = Some(list_all_voters(view, node));
+        action.text += " Its file must list the other controllers, as below.";
+    }
 }
 
 fn is_true(signal: Signal<bool>, query: &GateQuery<'_>) -> bool {

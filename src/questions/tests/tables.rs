@@ -77,6 +77,7 @@ fn finding_ids_are_pinned() {
         "quorum-without-migration",
         "two-leaders",
         "other-cluster",
+        "separate-quorums",
         "zookeeper-beside-kafka-4",
         "kafka-4-before-the-end",
     ];

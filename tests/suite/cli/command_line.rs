@@ -27,7 +27,7 @@ const BAD: &[(&str, i32, &[&str])] = &[
         &["Use quorum-provisioned, brokers-in-migration, brokers-migrated, finalized or quorum-dynamic"],
     ),
     ("gate add-controller -b h:1", 64, &["gate add-controller needs the controller, such as 3004@HOST:PORT"]),
-    ("gate add-controller rack/a -b h:1", 64, &["'rack/a' is not a controller, such as 3004 or 3004@HOST:PORT"]),
+    ("gate add-controller rack/a -b h:1", 64, &["'rack/a' is not a node, such as 4 or 3004@HOST:PORT"]),
     ("gate finalized 3001 -b h:1", 64, &["gate finalized needs --only 3001"]),
     (
         "gate remove-controller 3001 --only 3001 -b h:1",

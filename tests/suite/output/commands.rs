@@ -107,3 +107,19 @@ fn scripts_find_every_cluster_by_its_name() {
         assert!(metrics.contains(&format!("kraft_check_fleet_exit_code{label}")), "{label}: {metrics}");
     }
 }
+
+#[test]
+fn commands_for_kafka_have_the_login() {
+    let recording = concat!(env!("CARGO_MANIFEST_DIR"), "/protocol-fixtures/4.4.0/born-in-kraft/01-born-in-kraft.json");
+    let host = Host::new();
+    host.write("work/my login.properties", "security.protocol=SSL\n");
+    for (login, file) in [
+        (["--command-config", "my login.properties"], "'my login.properties'"),
+        (["-X", "security.protocol=SSL"], "admin.properties"),
+    ] {
+        let words = [&["stage", "quorum-dynamic", "-o", "json", "--from", recording][..], &login].concat();
+        let report = run_in(&host.path("work"), &[], &words).json();
+        let command = report["next_actions"][0]["commands"][0].as_str().unwrap_or_else(|| panic!("{report:#}"));
+        assert!(command.contains(&format!(" --command-config {file} upgrade ")), "{command}");
+    }
+}

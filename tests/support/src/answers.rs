@@ -39,6 +39,8 @@ fn node(kind: NodeKind, given: Option<NodeId>, port: u16, keys: &[i16], flag: bo
         configured_id: given,
         endpoint: place(port),
         peer: None,
+        certificate: None,
+        inner_listener: None,
         found: None,
         api_versions: probe_response(Ok(ApiVersions {
             apis,

@@ -28,6 +28,8 @@ impl<'a> Name<'a> {
 pub(crate) struct Names<'a> {
     pub(crate) issuer: Name<'a>,
     pub(crate) subject: Name<'a>,
+    /// The dates between both names, with their tag and length.
+    pub(crate) validity: &'a [u8],
 }
 
 impl<'a> Names<'a> {
@@ -40,9 +42,15 @@ impl<'a> Names<'a> {
         let (_serial_number, rest) = der::read(content, INTEGER)?;
         let (_signature, rest) = der::read(rest, SEQUENCE)?;
         let (issuer, rest) = Name::read(rest)?;
-        let (_validity, rest) = der::read(rest, SEQUENCE)?;
-        Some(Self { issuer, subject: Name::read(rest)?.0 })
+        let (_, after) = der::read(rest, SEQUENCE)?;
+        Some(Self { issuer, subject: Name::read(after)?.0, validity: rest.get(..rest.len() - after.len())? })
     }
+}
+
+/// An authority can also issue a certificate with its own name, for another key.
+pub(crate) fn is_self_signed(certificate: &[u8]) -> bool {
+    Names::of(certificate).is_some_and(|names| names.issuer == names.subject)
+        && issuer_key_id(certificate).is_none_or(|id| key_id(certificate) == Some(id))
 }
 
 pub(crate) struct Issuers<'a>(Vec<(&'a CertificateDer<'static>, Names<'a>)>);

@@ -7,8 +7,8 @@ use std::sync::Arc;
 use kraft_check::checks::health::health_checks;
 use kraft_check::checks::scope::Scope;
 use kraft_check::probe::snapshot::{
-    Configs, Depth, Expected, LogDirs, MetricsPage, MinIsr, Node, PageOwner, Partition, Probe, Quorum, QuorumInfo,
-    Reassignment, Replica, Response, Sample, Snapshot, Topics,
+    Configs, Depth, Expected, Expiry, InnerListener, LogDirs, MetricsPage, MinIsr, Node, PageOwner, Partition, Probe,
+    Quorum, QuorumInfo, Reassignment, Replica, Response, Sample, Snapshot, Timestamp, Topics,
 };
 use kraft_check::questions::health::cluster::health;
 use kraft_check::report::{FindingStatus, Report, Verdict};
@@ -120,7 +120,11 @@ type Change = fn(&mut Snapshot);
 /// A check, a change that makes it fail, a change that hides its signal, and its status then.
 /// Checks that can't fail have no first change.
 #[rustfmt::skip]
-const CASES: [(&str, Option<Change>, Change, FindingStatus); 37] = [
+const CASES: [(&str, Option<Change>, Change, FindingStatus); 38] = [
+    ("certificates-valid", Some(|it| both(it, |probe| {
+        let (endpoint, expiry) = (probe.nodes[BROKER].endpoint.clone(), probe_response(Ok(Expiry::At(Timestamp(0)))));
+        (probe.nodes[BROKER].inner_listener, probe.ended) = (Some(Box::new(InnerListener { endpoint, expiry })), Timestamp(1));
+    })), |_| (), FindingStatus::Skipped),
     ("no-lost-topics", None, |it| both(it, |probe| if let Ok(Quorum::Leader(quorum)) = &mut probe.nodes[LEADER].quorum.result {
         quorum.observers.clear();
     }), FindingStatus::Skipped),
@@ -397,5 +401,5 @@ fn health_does_not_require_expected_nodes() {
     let undeclared = after(|it| it.expected = Expected::default());
     assert_eq!(undeclared.verdict, Verdict::Complete, "{}", undeclared.summary);
     let whole = health_checks().filter(|check| check.scope == Scope::Cluster).count();
-    assert_eq!(whole, 12, "checks for the entire cluster");
+    assert_eq!(whole, 13, "checks for the entire cluster");
 }

@@ -1,0 +1,141 @@
+//! Reads the certificates that the nodes show each other. kraft-check often uses another listener than they do.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::time::{Instant, timeout_at};
+
+use crate::kafka::endpoint::is_local;
+use crate::kafka::error::is_network_error;
+use crate::kafka::security::expiry::WARNING_DAYS;
+use crate::probe::collector::store_updates;
+use crate::probe::network::Network;
+use crate::probe::node::{ADVERTISED_LISTENERS, LISTENERS};
+use crate::probe::pool::ProbeContext;
+use crate::probe::snapshot::{Configs, Endpoint, Error, ErrorKind, Expiry, InnerListener, Node, NodeKind, Timestamp};
+use crate::probe::{NodeKey, Nodes, Stopwatch};
+
+/// Includes the connection, which has a shorter timeout of its own.
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(3);
+const CONTROLLER_LISTENERS: &str = "controller.listener.names";
+
+/// A handshake costs more CPU than all requests to a broker. So unless a node is about to stop, only the first and the
+/// last broker get one. The others follow if one of these two certificates expires soon.
+pub(super) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nodes) {
+    let (mut sample, mut others) = (Vec::new(), Vec::new());
+    let controller_listener = controller_listener(nodes);
+    for (key, node) in nodes.iter_mut() {
+        let endpoint = match node.node_kind {
+            NodeKind::Broker => of_broker(node),
+            NodeKind::Controller => controller_listener.as_deref().map(|name| of_controller(node, name)),
+        };
+        let Some(endpoint) = endpoint else { continue };
+        match without_handshake(node, &endpoint) {
+            Some(result) => {
+                let expiry = Stopwatch::start().finish(0, result);
+                node.inner_listener = Some(Box::new(InnerListener { endpoint, expiry }));
+            }
+            None if node.node_kind == NodeKind::Controller => sample.push((key.clone(), endpoint)),
+            None => others.push((key.clone(), endpoint)),
+        }
+    }
+    sample.extend(others.pop());
+    others.reverse();
+    sample.extend(others.pop());
+    shake_hands(context, nodes, &sample).await;
+    let brokers = sample.iter().filter(|((kind, _), _)| *kind == NodeKind::Broker);
+    let mut results = brokers.filter_map(|(key, _)| Some(&nodes.get(key)?.inner_listener.as_ref()?.expiry.result));
+    // Behind a firewall, each further broker would take a whole timeout.
+    let is_worthwhile = results.any(|result| match result {
+        Ok(expiry) => context.plan.interruptions || expiry.within(WARNING_DAYS, Timestamp::now()).is_some(),
+        Err(error) => context.plan.interruptions && !error.kind.is_timeout(),
+    });
+    if is_worthwhile {
+        shake_hands(context, nodes, &others).await;
+    }
+}
+
+async fn shake_hands<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nodes, targets: &[(NodeKey, Endpoint)]) {
+    let tasks = targets.iter().filter_map(|(key, endpoint)| {
+        let (context, mut node, endpoint) = (Arc::clone(context), nodes.get(key)?.clone(), endpoint.clone());
+        Some(async move {
+            let stopwatch = Stopwatch::start();
+            let deadline = context.limits.request_deadline().min(Instant::now() + HANDSHAKE_TIMEOUT);
+            let result = timeout_at(deadline, context.pool.network.certificate(&endpoint)).await;
+            let result = result.unwrap_or_else(|_| Err(Error::new(ErrorKind::TimedOut, "the TLS handshake timed out")));
+            node.inner_listener = Some(Box::new(InnerListener { endpoint, expiry: stopwatch.finish(0, result) }));
+            node
+        })
+    });
+    let tasks = tasks.collect();
+    store_updates(context, nodes, tasks).await;
+}
+
+/// What the connection of this probe already shows about the listener.
+fn without_handshake(node: &Node, listener: &Endpoint) -> Option<Result<Expiry, Error>> {
+    if !is_connected_to(node, listener) {
+        let is_other_machine = is_local(&listener.host) && !is_local(&node.endpoint.host);
+        return is_other_machine.then(|| Err(Error::new(ErrorKind::Unreachable, "only its own host can connect")));
+    }
+    match (&node.api_versions.result, node.certificate) {
+        (Err(error), _) if is_network_error(error.kind) => Some(Err(error.clone())),
+        // A connection from an earlier probe can be older than a renewal.
+        (_, Some(expiry)) if expiry.within(0, Timestamp::now()).is_none() => Some(Ok(expiry)),
+        _ => None,
+    }
+}
+
+/// A broker lists itself with the listener that received the request, also behind a tunnel.
+fn is_connected_to(node: &Node, listener: &Endpoint) -> bool {
+    let mut listed = node.metadata.result.iter().flat_map(|metadata| &*metadata.brokers);
+    node.endpoint == *listener || node.configured_id.is_some() && listed.any(|(_, endpoint)| endpoint == listener)
+}
+
+/// `None` unless the brokers use TLS between them.
+fn of_broker(node: &Node) -> Option<Endpoint> {
+    let configs = node.configs.result.as_ref().ok()?;
+    let name = inter_broker_listener(configs);
+    uses_tls(configs, name).then(|| address(node, configs, name))?
+}
+
+fn of_controller(node: &Node, listener: &str) -> Endpoint {
+    let has_several = |configs: &&Configs| configs.value(CONTROLLER_LISTENERS).is_some_and(|names| names.contains(','));
+    let configs = node.configs.result.as_ref().ok().filter(has_several);
+    configs.and_then(|configs| address(node, configs, listener)).unwrap_or_else(|| node.endpoint.clone())
+}
+
+/// Nodes connect to the first listener in the list. `None` unless it uses TLS.
+fn controller_listener(nodes: &Nodes) -> Option<String> {
+    let mut configurations = nodes.values().flat_map(|node| &node.configs.result);
+    let (configs, names) = configurations.find_map(|configs| Some((configs, configs.value(CONTROLLER_LISTENERS)?)))?;
+    let name = names.split(',').next()?.trim();
+    uses_tls(configs, name).then(|| name.to_owned())
+}
+
+/// The name of the listener, or else its security protocol.
+pub(crate) fn inter_broker_listener(configs: &Configs) -> &str {
+    let name = configs.value("inter.broker.listener.name").or_else(|| configs.value("security.inter.broker.protocol"));
+    name.unwrap_or("PLAINTEXT")
+}
+
+fn uses_tls(configs: &Configs, listener: &str) -> bool {
+    let protocol = entry(configs, "listener.security.protocol.map", ":", listener).unwrap_or(listener);
+    ["SSL", "SASL_SSL"].iter().any(|with_tls| protocol.eq_ignore_ascii_case(with_tls))
+}
+
+/// A listener without a host accepts connections at every address of the node.
+fn address(node: &Node, configs: &Configs, listener: &str) -> Option<Endpoint> {
+    let address = [ADVERTISED_LISTENERS, LISTENERS].iter().find_map(|name| entry(configs, name, "://", listener))?;
+    let (host, port) = address.rsplit_once(':')?;
+    let host = match host.trim_matches(['[', ']']) {
+        "" | "0.0.0.0" | "::" => &node.endpoint.host,
+        host => host,
+    };
+    Endpoint::of_peer(host, port.parse().ok()?)
+}
+
+/// What follows the name of this listener in a property that has an entry for each listener.
+fn entry<'a>(configs: &'a Configs, property: &str, separator: &str, listener: &str) -> Option<&'a str> {
+    let mut entries = configs.value(property)?.split(',').filter_map(|entry| entry.split_once(separator));
+    entries.find(|(name, _)| name.trim().eq_ignore_ascii_case(listener)).map(|(_, value)| value.trim())
+}

@@ -1,0 +1,76 @@
+//! The certificates that nodes show each other. Open connections outlive them, so only a restart reveals their end.
+
+use std::time::{Duration, UNIX_EPOCH};
+
+use crate::kafka::security::expiry::WARNING_DAYS;
+use crate::probe::snapshot::{ErrorKind, InnerListener, Node, NodeId, Timestamp};
+use crate::signals::brokers::{BROKER_ON_ZOOKEEPER, uses_plain_zookeeper};
+use crate::signals::subject::{Subject, dedup_nodes, list};
+use crate::signals::view::ClusterView;
+use crate::signals::{Measurement, Signal, measured, signal, unknown};
+
+/// For the cluster, all certificates count. For a node, those that matter if the nodes in the question stop.
+pub const CERTIFICATE_EXPIRED: Signal<bool> = signal("expired certificate between the nodes", |view, subject| {
+    let listeners = if subject.id().is_some() { needed_listeners(view) } else { inner_listeners(view).collect() };
+    let expired: Vec<(Subject, &InnerListener)> =
+        listeners.iter().filter(|(_, node, it)| has_expired(view, node, it)).map(|(id, _, it)| (*id, *it)).collect();
+    let Some((_, first)) = expired.first() else {
+        let is_any_known = listeners.iter().any(|(.., listener)| listener.expiry.result.is_ok());
+        return if is_any_known { measured(false, None) } else { unknown(ErrorKind::NotAsked, "none was read", None) };
+    };
+    let mut nodes: Vec<Subject> = expired.iter().map(|(node, _)| *node).collect();
+    dedup_nodes(&mut nodes);
+    let place = if nodes.len() == 1 { "at" } else { "such as" };
+    let since = end(view, first).map_or_else(String::new, |end| format!(", since {}", date(end)));
+    Ok(Measurement::new(true, None).with_examples([format!("{}, {place} {}{since}", list(&nodes), first.endpoint)]))
+});
+
+fn end(view: &ClusterView<'_>, listener: &InnerListener) -> Option<Timestamp> {
+    listener.expiry.result.as_ref().ok()?.within(0, view.probe.ended)
+}
+
+/// If the dates weren't read, a rejected handshake with the same listener decides.
+fn has_expired(view: &ClusterView<'_>, node: &Node, listener: &InnerListener) -> bool {
+    let is_rejected = node.api_versions.result.as_ref().is_err_and(|error| error.kind == ErrorKind::TlsExpired);
+    end(view, listener).is_some()
+        || listener.expiry.result.is_err() && node.endpoint == listener.endpoint && is_rejected
+}
+
+type Listener<'a> = (Subject, &'a Node, &'a InnerListener);
+
+fn inner_listeners<'a>(view: &ClusterView<'a>) -> impl Iterator<Item = Listener<'a>> {
+    let listeners = view.nodes().filter_map(|(id, node)| Some((id?, node, node.inner_listener.as_deref()?)));
+    listeners.filter(|(node, ..)| !matches!(node, Subject::Controller(id) if !view.known_controllers.contains(id)))
+}
+
+/// A stop moves leaders, so the other nodes also open new connections. A node that leaves needs no valid certificate.
+pub(crate) fn needed_listeners<'a>(view: &ClusterView<'a>) -> Vec<Listener<'a>> {
+    let any_stopping = |is_match: &dyn Fn(NodeId) -> bool| view.in_question.iter().copied().any(is_match);
+    // During the migration, the controllers connect to the brokers.
+    let is_migrating = BROKER_ON_ZOOKEEPER.read(view, Subject::Quorum).is_ok_and(|it| it.value);
+    let needs_brokers = is_migrating || any_stopping(&|id| view.has_broker_role(id));
+    let needs_controllers = any_stopping(&|id| !uses_plain_zookeeper(view, id));
+    let is_needed = |node: Subject| {
+        let leaves = view.is_leaving && node.id().is_some_and(|id| view.in_question.contains(&id));
+        !leaves && if matches!(node, Subject::Broker(_)) { needs_brokers } else { needs_controllers }
+    };
+    inner_listeners(view).filter(|(node, ..)| is_needed(*node)).collect()
+}
+
+/// The nodes with any certificate that ends within [`WARNING_DAYS`] or has ended, the earliest first.
+pub(crate) fn expiring(view: &ClusterView<'_>) -> Vec<(Timestamp, Subject)> {
+    let mut ends = Vec::new();
+    for (subject, node) in view.nodes() {
+        let inner = node.inner_listener.iter().flat_map(|listener| &listener.expiry.result);
+        let end = node.certificate.iter().chain(inner).filter_map(|it| it.within(WARNING_DAYS, view.probe.ended)).min();
+        ends.extend(end.zip(subject));
+    }
+    ends.sort_unstable();
+    ends
+}
+
+/// Such as `2026-03-01T12:00:00Z`. A certificate can't end after the year 9999, but an edited snapshot can say so.
+pub(crate) fn date(at: Timestamp) -> String {
+    const LAST_MS: u64 = 253_402_300_799_000;
+    humantime::format_rfc3339_seconds(UNIX_EPOCH + Duration::from_millis(at.0.min(LAST_MS))).to_string()
+}

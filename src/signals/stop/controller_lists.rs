@@ -1,0 +1,142 @@
+//! A broker finds the leader only through the controllers in its own list: at its start, and after each election
+//! (`KafkaRaftClient.maybeSendAnyVoterFetch`). Voters need no list, because a new leader connects to them.
+
+use crate::kafka::error::is_network_error;
+use crate::probe::snapshot::{Configs, Endpoint, ErrorKind, NodeId, NodeKind};
+use crate::signals::brokers::uses_plain_zookeeper;
+use crate::signals::configuration::configs;
+use crate::signals::identity::is_one_name;
+use crate::signals::leader::Leader;
+use crate::signals::quorum::{BOOTSTRAP_SERVERS, VOTERS};
+use crate::signals::subject::{Subject, join};
+use crate::signals::view::ClusterView;
+use crate::signals::{Known, Measurement, Signal, is_hidden, measured, signal};
+
+/// What is behind an entry of a list. The best entry decides, which is the last one in this order.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Contact {
+    /// A controller that is down, was removed, or has another address now.
+    Gone,
+    /// A controller that the question stops.
+    Stopping,
+    /// No controller advertises this address. It can belong to a load balancer.
+    Unidentified,
+    Running,
+}
+
+/// The list of a node.
+pub(crate) struct ControllerList {
+    pub(crate) best: Contact,
+    /// Such as `controller 3001 and c4:9093`.
+    pub(crate) names: String,
+}
+
+/// `None` if the node has no list, or while the quorum has no leader, which other checks report.
+pub(crate) fn controller_list(view: &ClusterView<'_>, node: Subject) -> Known<Option<ControllerList>> {
+    let Ok(leader) = view.live_leader() else { return Ok(None) };
+    if view.node(node).is_err() || node.id().is_some_and(|id| uses_plain_zookeeper(view, id)) {
+        return Ok(None);
+    }
+    let configs = match configs(view, node) {
+        Err(failure) if !is_hidden(failure.error.kind) => return Ok(None),
+        configs => configs?.0,
+    };
+    let (mut best, mut names) = (None, Vec::new());
+    for (id, address) in entries(configs) {
+        // A dynamic quorum ignores the ids in the list.
+        let id = id.filter(|_| !leader.quorum_info.is_dynamic()).or_else(|| advertised_by(view, leader, &address));
+        best = best.max(Some(id.map_or_else(|| of_address(view, leader, &address), |id| of_id(view, leader, id))));
+        if best == Some(Contact::Running) {
+            break;
+        }
+        names.push(id.map_or_else(|| address.to_string(), |id| Subject::Controller(id).to_string()));
+    }
+    Ok(best.map(|best| ControllerList { best, names: join(&names) }))
+}
+
+/// Kafka prefers `controller.quorum.bootstrap.servers`, whose entries have no id.
+fn entries(configs: &Configs) -> impl Iterator<Item = (Option<NodeId>, Endpoint)> {
+    let has_servers = configs.value(BOOTSTRAP_SERVERS).is_some();
+    configs.controllers().filter(move |(id, _)| id.is_none() == has_servers)
+}
+
+/// Voters come first, because a registration outlives its controller.
+fn advertised_by(view: &ClusterView<'_>, leader: &Leader<'_>, address: &Endpoint) -> Option<NodeId> {
+    let voters = leader.quorum_info.nodes.iter().map(|(id, endpoint)| (*id, endpoint));
+    let registrations = view.log().into_iter().flat_map(|log| &log.records.controllers);
+    let registered = registrations.flat_map(|it| it.listeners.iter().map(|listener| (it.id, &listener.endpoint)));
+    let is_same = |other: &Endpoint| other.port == address.port && is_one_name(&other.host, &address.host);
+    voters.chain(registered).find(|(_, endpoint)| is_same(endpoint)).map(|(id, _)| id)
+}
+
+/// A controller that doesn't vote also names the leader.
+fn of_id(view: &ClusterView<'_>, leader: &Leader<'_>, id: NodeId) -> Contact {
+    let is_refused = view.controller(id).is_err_and(|it| it.error.kind == ErrorKind::Refused);
+    let votes = view.voters.contains(&id) && !leader.has_lost(id);
+    let observes = leader.is_live_observer(id) && view.known_controllers.contains(&id) && !is_refused;
+    if !votes && !observes {
+        Contact::Gone
+    } else if view.in_question.contains(&id) {
+        Contact::Stopping
+    } else {
+        Contact::Running
+    }
+}
+
+/// A refused connection only proves something if this host reaches the leader at the address that the nodes use.
+fn of_address(view: &ClusterView<'_>, leader: &Leader<'_>, address: &Endpoint) -> Contact {
+    let is_in_same_network = !view.is_leader_hidden() && advertised_by(view, leader, &leader.node.endpoint).is_some();
+    let is_absent = |kind| matches!(kind, ErrorKind::Refused | ErrorKind::UnknownHost);
+    if is_in_same_network && error_at(view, address).is_some_and(is_absent) {
+        Contact::Gone
+    } else {
+        Contact::Unidentified
+    }
+}
+
+fn error_at(view: &ClusterView<'_>, address: &Endpoint) -> Option<ErrorKind> {
+    let node = view.probe.nodes_of(NodeKind::Controller).find(|node| node.endpoint == *address)?;
+    node.api_versions.result.as_ref().err().map(|error| error.kind).filter(|kind| is_network_error(*kind))
+}
+
+/// The brokers whose list matters for the question: all if a running controller stops, or else those that restart.
+/// Nothing helps a broker while the only voter restarts.
+pub(crate) fn dependent_brokers(view: &ClusterView<'_>) -> Vec<Subject> {
+    let stops_controller = stops_controller(view);
+    let restarts = |id: &NodeId| view.in_question.contains(id) && !view.is_leaving;
+    let remains = |id: &NodeId| !view.in_question.contains(id) || !view.is_leaving;
+    let brokers = view.known_brokers.iter().filter(|id| !view.voters.contains(id));
+    brokers.filter(|id| restarts(id) || stops_controller && remains(id)).copied().map(Subject::Broker).collect()
+}
+
+pub(crate) fn stops_controller(view: &ClusterView<'_>) -> bool {
+    let Ok(leader) = view.live_leader() else { return false };
+    let is_only_voter = view.voters.len() == 1 && view.voters.is_subset(&view.in_question);
+    !is_only_voter && view.in_question.iter().any(|id| of_id(view, leader, *id) == Contact::Stopping)
+}
+
+/// The example names the entries.
+pub const LISTS_ONLY_STOPPING: Signal<bool> =
+    signal("list with only controllers that stop", |view, node| has_best(view, node, Contact::Stopping));
+
+pub const LISTS_ONLY_GONE: Signal<bool> =
+    signal("list without a running controller", |view, node| has_best(view, node, Contact::Gone));
+
+fn has_best(view: &ClusterView<'_>, node: Subject, best: Contact) -> Known<Measurement<bool>> {
+    match controller_list(view, node)? {
+        Some(list) if list.best == best => Ok(Measurement::new(true, None).with_examples([list.names])),
+        _ => measured(false, None),
+    }
+}
+
+/// The property for the list of a node, and a value with all voters.
+pub(crate) fn complete_list(view: &ClusterView<'_>) -> (&'static str, Option<String>) {
+    let Ok(leader) = view.live_leader() else { return (BOOTSTRAP_SERVERS, None) };
+    if !leader.quorum_info.is_dynamic() {
+        let of_leader = configs(view, Subject::Controller(leader.id())).ok();
+        return (VOTERS, of_leader.and_then(|(configs, _)| Some(configs.value(VOTERS)?.to_owned())));
+    }
+    let address = |voter: &NodeId| leader.quorum_info.nodes.iter().find(|(id, _)| id == voter);
+    let addresses: Option<Vec<String>> = view.voters.iter().map(|id| Some(address(id)?.1.to_string())).collect();
+    (BOOTSTRAP_SERVERS, addresses.map(|addresses| addresses.join(",")))
+}
