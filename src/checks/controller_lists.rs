@@ -66,22 +66,23 @@ pub(crate) fn list_all_voters(view: &ClusterView<'_>, node: Subject) -> ConfigCh
     ConfigChange { set: BTreeMap::from([(property, value)]), remove, ..ConfigChange::default() }
 }
 
-/// The brokers whose best entry is this one, and the entries of the first.
-fn with_best(view: &ClusterView<'_>, brokers: Vec<Subject>, best: Contact) -> Option<(String, String)> {
+/// The brokers whose best entry is one of these, and the entries of the first.
+fn with_best(view: &ClusterView<'_>, brokers: Vec<Subject>, best: &[Contact]) -> Option<(String, String)> {
     let lists = brokers.into_iter().filter_map(|broker| Some((broker, controller_list(view, broker).ok()??)));
     let (brokers, names): (Vec<_>, Vec<_>) =
-        lists.filter(|(_, list)| list.best == best).map(|(broker, list)| (broker, list.names)).unzip();
+        lists.filter(|(_, list)| best.contains(&list.best)).map(|(broker, list)| (broker, list.names)).unzip();
     Some((list(&brokers), names.into_iter().next()?))
 }
 
 pub(crate) static CONTROLLER_LIST_NOT_CHECKED: Notice = Notice {
     id: "controller-list-not-checked",
     find: |view, _| {
-        let brokers = if stops_controller(view) { dependent_brokers(view) } else { Vec::new() };
-        let Some((brokers, names)) = with_best(view, brokers, Contact::Unidentified) else { return Vec::new() };
+        let unidentified = stops_controller(view).then_some(Contact::Unidentified);
+        let doubtful: Vec<Contact> = unidentified.into_iter().chain([Contact::Unconfirmed]).collect();
+        let Some((brokers, names)) = with_best(view, dependent_brokers(view), &doubtful) else { return Vec::new() };
         warn(format!("make sure that {brokers} can reach a controller that keeps running through {names}"))
     },
-    meaning: "No controller advertises this address in the list of a broker. It can be a load balancer, or an alias.",
+    meaning: "No controller advertises this address in the list of a broker. It can be a load balancer, or outdated.",
     manual_steps: &[CONTROLLER_LIST, STATUS],
     advice: "Make sure that the address leads to all voters. Or list each voter in controller.quorum.bootstrap.servers.",
     documentation: documentation::KRAFT_TOOLS,
@@ -99,7 +100,7 @@ pub(crate) const CONTROLLER_LIST_OUTDATED: Notice = Notice {
             let is_outdated = || LISTS_ONLY_GONE.read(view, *broker).is_ok_and(|it| it.value);
             !is_voter && *outdated.entry(key).or_insert_with(is_outdated)
         });
-        let Some((brokers, names)) = with_best(view, brokers, Contact::Gone) else { return Vec::new() };
+        let Some((brokers, names)) = with_best(view, brokers, &[Contact::Gone]) else { return Vec::new() };
         warn(format!("{brokers} can't find a new leader of the quorum, because no listed controller runs ({names})"))
     },
     meaning: "No controller in the list of this broker is running. The broker is fenced after the next election.",

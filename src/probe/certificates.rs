@@ -15,7 +15,7 @@ use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::{Configs, Endpoint, Error, ErrorKind, Expiry, InnerListener, Node, NodeKind, Timestamp};
 use crate::probe::{NodeKey, Nodes, Stopwatch};
 
-/// Includes the connection, which has a shorter timeout of its own.
+/// Includes the time to connect, which has a separate, shorter limit.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(3);
 const CONTROLLER_LISTENERS: &str = "controller.listener.names";
 

@@ -20,7 +20,7 @@ pub const CERTIFICATE_EXPIRED: Signal<bool> = signal("expired certificate betwee
     };
     let mut nodes: Vec<Subject> = expired.iter().map(|(node, _)| *node).collect();
     dedup_nodes(&mut nodes);
-    let place = if nodes.len() == 1 { "at" } else { "such as" };
+    let place = if nodes.len() == 1 { "at" } else { "for example at" };
     let since = end(view, first).map_or_else(String::new, |end| format!(", since {}", date(end)));
     Ok(Measurement::new(true, None).with_examples([format!("{}, {place} {}{since}", list(&nodes), first.endpoint)]))
 });

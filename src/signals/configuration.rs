@@ -1,6 +1,5 @@
 //! Signals from the configuration of the nodes, for steps that Kafka would refuse.
 
-pub(crate) use crate::probe::certificates::inter_broker_listener;
 use crate::probe::snapshot::{Configs, Error, ErrorKind, Node, NodeId, NodeKind, Role, UpgradeResponses};
 use crate::probe::upgrade::MIN_ISR;
 use crate::signals::brokers::{BROKER_MODE, uses_plain_zookeeper};

@@ -45,7 +45,7 @@ pub struct ClusterView<'a> {
     pub(crate) stopping_together: BTreeSet<NodeId>,
     /// All nodes that a gate is about.
     pub(crate) in_question: BTreeSet<NodeId>,
-    /// Whether these are removed or replaced, so that they don't start again as they are.
+    /// Whether these are removed or replaced, instead of being restarted.
     pub(crate) is_leaving: bool,
     pub(crate) once: Once<'a>,
 }

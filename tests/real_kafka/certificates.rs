@@ -71,7 +71,7 @@ fn let_certificates_expire(release: &str) {
         if id == CONTROLLER {
             lab.eventually(|| {
                 let answer = lab.ask(&restart);
-                answer["summary"].to_string().contains("(brokers 1 and 2, such").then_some(()).ok_or(answer.to_string())
+                answer["summary"].to_string().contains("(brokers 1 and 2, for").then_some(()).ok_or(answer.to_string())
             });
         }
     }

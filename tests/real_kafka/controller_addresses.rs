@@ -31,18 +31,18 @@ fn controllers_move_to_new_addresses() {
 
     let mut now = old;
     for id in CONTROLLERS {
-        let gate = format!("gate restart --only {id} -C {}", joined(&now));
+        let gate = format!("gate restart --only {id}");
         if id == 9 {
             // The broker knows only the former addresses of the others.
             until_action(&lab, &gate, "extend-controller-list");
         } else {
-            lab.until(&gate, 0);
+            lab.until(&format!("{gate} -C {}", joined(&now)), 0);
         }
         now.insert(id, new[&id]);
         restart_at(&mut lab, &[id], &now);
         lab.until(&format!("stage quorum-dynamic -C {}", joined(&now)), 0);
     }
-    let blocked = until_action(&lab, &format!("gate restart --only 1 -C {}", joined(&now)), "correct-controller-list");
+    let blocked = until_action(&lab, &format!("gate restart --only 1 -C {}", now[&7]), "correct-controller-list");
     assert_eq!(blocked["exit_code"], 2);
     restart_broker(&mut lab, &blocked["next_actions"][0]);
     lab.until("gate restart --only 9", 0);

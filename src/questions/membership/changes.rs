@@ -3,9 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::checks::commands::{bootstrap_server, other_bootstrap_server};
-use crate::checks::config_changes::{
-    BOOTSTRAP_SERVERS, CONTROLLER_LISTENER, cluster_id_option, controller_listener, quorum_member,
-};
+use crate::checks::config_changes::{CONTROLLER_LISTENER, cluster_id_option, controller_listener, quorum_member};
 use crate::checks::remedy::ConfigChange;
 use crate::checks::scope::Scope;
 use crate::kafka::shell;
@@ -14,7 +12,7 @@ use crate::probe::snapshot::{Endpoint, Listener, NodeId};
 use crate::questions::membership::signals::listed_address;
 use crate::signals::configuration::{HAS_STATIC_LIST, configs};
 use crate::signals::controller_id;
-use crate::signals::quorum::{VOTERS, is_dynamic};
+use crate::signals::quorum::{BOOTSTRAP_SERVERS, VOTERS, is_dynamic};
 use crate::signals::stop::controller_lists::{Contact, complete_list, controller_list};
 use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;

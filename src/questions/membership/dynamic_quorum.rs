@@ -19,7 +19,6 @@ pub static QUORUM_DYNAMIC: Stage = Stage {
     title: "Controllers can be replaced by commands",
     complete_when: "every voter has a directory id, every controller votes, and no node has controller.quorum.voters",
     checks: &[
-        ADDRESS_ADVERTISED,
         check(Definition {
             id: "quorum-is-dynamic",
             scope: Quorum,
@@ -37,6 +36,7 @@ pub static QUORUM_DYNAMIC: Stage = Stage {
         .or_cheaper(can_become_dynamic, MAKE_DYNAMIC),
         QUORUM_HAS_LEADER,
         CONTROLLER_VOTES,
+        ADDRESS_ADVERTISED,
         check(Definition {
             id: "no-static-list",
             scope: Nodes,

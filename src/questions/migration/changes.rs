@@ -3,19 +3,19 @@
 use std::collections::BTreeMap;
 
 use crate::checks::config_changes::{
-    ACL_AUTHORIZER, AUTHORIZER, BOOTSTRAP_SERVERS, CONTROL_PLANE_LISTENER, CONTROLLER_LISTENER, CONTROLLER_LISTENERS,
-    ENCODER_SECRET, EXIT_WITH_OTHER_SECRET, MIGRATION_FLAG, PROTOCOL_MAP, STANDARD_AUTHORIZER, ZOOKEEPER,
-    cluster_id_option, is_listener, own_configs, own_value, replace_unknown_authorizer, with_entry,
-    zookeeper_properties,
+    ACL_AUTHORIZER, AUTHORIZER, CONTROL_PLANE_LISTENER, CONTROLLER_LISTENER, CONTROLLER_LISTENERS, ENCODER_SECRET,
+    EXIT_WITH_OTHER_SECRET, MIGRATION_FLAG, PROTOCOL_MAP, STANDARD_AUTHORIZER, ZOOKEEPER, cluster_id_option,
+    is_listener, own_configs, own_value, replace_unknown_authorizer, with_entry, zookeeper_properties,
 };
 use crate::checks::remedy::ConfigChange;
 use crate::kafka::endpoint::is_local;
 use crate::kafka::model::DYNAMIC_BROKER_CONFIG;
+use crate::probe::certificates::inter_broker_listener;
 use crate::probe::node::ADVERTISED_LISTENERS;
 use crate::probe::snapshot::{Endpoint, NodeId};
-use crate::signals::configuration::{broker_configs, inter_broker_listener};
+use crate::signals::configuration::broker_configs;
 use crate::signals::controller_settings::broker_settings;
-use crate::signals::quorum::VOTERS;
+use crate::signals::quorum::{BOOTSTRAP_SERVERS, VOTERS};
 use crate::signals::subject::Subject;
 use crate::signals::values::AS_ON_BROKERS;
 use crate::signals::view::ClusterView;

@@ -1,9 +1,10 @@
 //! Signals for the steps of the migration: settings that Kafka would refuse, and whose turn it is.
 
 use crate::kafka::releases::metadata_version::{level, level_name};
+use crate::probe::certificates::inter_broker_listener;
 use crate::probe::snapshot::{ApiVersions, Configs, ErrorKind, NodeId};
 use crate::signals::brokers::ZK_MIGRATION_READY;
-use crate::signals::configuration::{broker_configs, configs, inter_broker_listener};
+use crate::signals::configuration::{broker_configs, configs};
 use crate::signals::evidence::Evidence;
 use crate::signals::quorum::is_caught_up;
 use crate::signals::releases::metadata_version;

@@ -3,14 +3,13 @@
 use std::collections::BTreeMap;
 
 use crate::checks::config_changes::{
-    ACL_AUTHORIZER, AUTHORIZER, BOOTSTRAP_SERVERS, CONTROLLER_LISTENERS, MIGRATION_FLAG, PROTOCOL_MAP,
-    STANDARD_AUTHORIZER, ZOOKEEPER, configurations, own_value, replace_unknown_authorizer, restore_zookeeper_login,
-    with_entry,
+    ACL_AUTHORIZER, AUTHORIZER, CONTROLLER_LISTENERS, MIGRATION_FLAG, PROTOCOL_MAP, STANDARD_AUTHORIZER, ZOOKEEPER,
+    configurations, own_value, replace_unknown_authorizer, restore_zookeeper_login, with_entry,
 };
 use crate::checks::remedy::ConfigChange;
 use crate::kafka::releases::metadata_version::level_name;
 use crate::probe::snapshot::Znodes;
-use crate::signals::quorum::VOTERS;
+use crate::signals::quorum::{BOOTSTRAP_SERVERS, VOTERS};
 use crate::signals::releases::metadata_version;
 use crate::signals::rollback_step::belongs_to_controllers;
 use crate::signals::subject::Subject;

@@ -1,7 +1,6 @@
 //! A broker finds the leader only through the controllers in its own list: at its start, and after each election
 //! (`KafkaRaftClient.maybeSendAnyVoterFetch`). Voters need no list, because a new leader connects to them.
 
-use crate::kafka::error::is_network_error;
 use crate::probe::snapshot::{Configs, Endpoint, ErrorKind, NodeId, NodeKind};
 use crate::signals::brokers::uses_plain_zookeeper;
 use crate::signals::configuration::configs;
@@ -19,7 +18,9 @@ pub(crate) enum Contact {
     Gone,
     /// A controller that the question stops.
     Stopping,
-    /// No controller advertises this address. It can belong to a load balancer.
+    /// No controller advertises this address, and this probe has no response from it.
+    Unconfirmed,
+    /// A controller responds at this address, but doesn't advertise it. It can belong to a load balancer.
     Unidentified,
     Running,
 }
@@ -86,17 +87,12 @@ fn of_id(view: &ClusterView<'_>, leader: &Leader<'_>, id: NodeId) -> Contact {
 /// A refused connection only proves something if this host reaches the leader at the address that the nodes use.
 fn of_address(view: &ClusterView<'_>, leader: &Leader<'_>, address: &Endpoint) -> Contact {
     let is_in_same_network = !view.is_leader_hidden() && advertised_by(view, leader, &leader.node.endpoint).is_some();
-    let is_absent = |kind| matches!(kind, ErrorKind::Refused | ErrorKind::UnknownHost);
-    if is_in_same_network && error_at(view, address).is_some_and(is_absent) {
-        Contact::Gone
-    } else {
-        Contact::Unidentified
+    let node = view.probe.nodes_of(NodeKind::Controller).find(|node| node.endpoint == *address);
+    match node.map(|node| node.api_versions.result.as_ref().map_err(|error| error.kind)) {
+        Some(Ok(_)) => Contact::Unidentified,
+        Some(Err(ErrorKind::Refused | ErrorKind::UnknownHost)) if is_in_same_network => Contact::Gone,
+        _ => Contact::Unconfirmed,
     }
-}
-
-fn error_at(view: &ClusterView<'_>, address: &Endpoint) -> Option<ErrorKind> {
-    let node = view.probe.nodes_of(NodeKind::Controller).find(|node| node.endpoint == *address)?;
-    node.api_versions.result.as_ref().err().map(|error| error.kind).filter(|kind| is_network_error(*kind))
 }
 
 /// The brokers whose list matters for the question: all if a running controller stops, or else those that restart.

@@ -4,6 +4,7 @@ use std::process::Command;
 
 use crate::harness::binary::{RunOutput, run_in};
 use crate::harness::host::Host;
+use crate::simulator::rehearsed::HeldRehearsal;
 
 /// Names that a shell, a format or a terminal could change.
 const NAMES: [&str; 16] = [
@@ -110,15 +111,13 @@ fn scripts_find_every_cluster_by_its_name() {
 
 #[test]
 fn commands_for_kafka_have_the_login() {
-    let recording = concat!(env!("CARGO_MANIFEST_DIR"), "/protocol-fixtures/4.4.0/born-in-kraft/01-born-in-kraft.json");
-    let host = Host::new();
-    host.write("work/my login.properties", "security.protocol=SSL\n");
+    let held = HeldRehearsal::at("kafka-4-installed", "");
+    held.host.write("work/client.properties", "security.protocol=PLAINTEXT\n");
     for (login, file) in [
-        (["--command-config", "my login.properties"], "'my login.properties'"),
-        (["-X", "security.protocol=SSL"], "admin.properties"),
+        ("--command-config client.properties", "client.properties"),
+        ("-X security.protocol=PLAINTEXT", "admin.properties"),
     ] {
-        let words = [&["stage", "quorum-dynamic", "-o", "json", "--from", recording][..], &login].concat();
-        let report = run_in(&host.path("work"), &[], &words).json();
+        let report = held.host.run(&[], &format!("stage quorum-dynamic -o json {login}")).json();
         let command = report["next_actions"][0]["commands"][0].as_str().unwrap_or_else(|| panic!("{report:#}"));
         assert!(command.contains(&format!(" --command-config {file} upgrade ")), "{command}");
     }

@@ -238,7 +238,12 @@ fn each_check_can_fail_alone() {
     for (id, fails, ..) in CASES {
         let Some(fails) = fails else { continue };
         let report = after(fails);
-        assert_eq!(finding_status(&report, id), FindingStatus::NotYet, "{id}");
+        let blocks = health_checks().any(|check| check.id == id && check.blocks());
+        assert_eq!(
+            finding_status(&report, id),
+            if blocks { FindingStatus::Blocked } else { FindingStatus::NotYet },
+            "{id}"
+        );
         assert!(report.verdict >= Verdict::NotYet, "{id}");
         let failing = report.findings.iter().filter(|finding| finding.status == FindingStatus::NotYet);
         let others: Vec<&str> = failing.map(|finding| finding.id).filter(|other| *other != id).collect();

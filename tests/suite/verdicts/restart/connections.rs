@@ -165,7 +165,14 @@ async fn broker_without_a_running_controller_must_not_restart_unchanged() {
 #[tokio::test(start_paused = true)]
 async fn address_of_a_load_balancer_is_only_a_warning() {
     let mut snapshot = snapshot(DYNAMIC, &[]).await;
-    set_list(&mut snapshot, 2, &[Endpoint { host: "controllers.example".to_owned(), port: 9093 }]);
+    let address = Endpoint { host: "controllers.example".to_owned(), port: 9093 };
+    set_list(&mut snapshot, 2, std::slice::from_ref(&address));
+    assert!(warns(&restart(&[Broker(2)], &snapshot), "controller-list-not-checked"), "it wasn't probed");
+    for probe in &mut snapshot.probes {
+        let follower = probe.nodes_of(NodeKind::Controller).find(|node| node.quorum_info().is_none());
+        let (follower, found) = (follower.expect("a follower").clone(), Some(DiscoveredVia::Configuration));
+        probe.nodes.push(Node { endpoint: address.clone(), configured_id: None, found, ..follower });
+    }
     for (node, is_warned) in [(Controller(3001), true), (Broker(2), false)] {
         let report = restart(&[node], &snapshot);
         assert_eq!((report.verdict, warns(&report, "controller-list-not-checked")), (Verdict::Complete, is_warned));
