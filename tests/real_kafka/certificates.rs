@@ -17,7 +17,7 @@ const CONTROLLER: i32 = 9;
 const NODES: [i32; 3] = [CONTROLLER, 1, 2];
 const YEAR: Duration = Duration::from_hours(365 * 24);
 /// Enough to start the nodes and to ask some questions, also on a busy machine.
-const LIFETIME: Duration = Duration::from_secs(100);
+const LIFETIME: Duration = Duration::from_mins(3);
 
 #[test]
 #[ignore = "waits for certificates to expire, so only the release tier runs it"]

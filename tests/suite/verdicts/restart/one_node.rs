@@ -273,10 +273,12 @@ fn with_voters(id: NodeId, voters: Option<&str>) -> Snapshot {
 fn a_broker_that_could_not_register_again_must_not_stop() {
     let snapshot = with_voters(1, Some("3009@localhost:9093"));
     let summary = summary(Subject::Broker(1), &snapshot);
-    assert!(
-        summary.starts_with("Not yet: broker 1 must not stop yet (its controller.quorum.voters lacks"),
-        "{summary}"
-    );
+    assert!(summary.starts_with("Blocked: broker 1 can't find the quorum after a restart"), "{summary}");
+    let leader = snapshot.probes[0].nodes.iter().find_map(|node| Some(node.quorum_info()?.leader));
+    let follower = CONTROLLERS.into_iter().find(|id| Some(*id) != leader).expect("a follower");
+    let lacks_leader = with_voters(1, Some(&format!("{follower}@localhost:9093")));
+    let summary = self::summary(Subject::Broker(1), &lacks_leader);
+    assert!(summary.contains("must not stop yet (its controller.quorum.voters lacks"), "{summary}");
     assert_eq!(restart(&[Subject::Broker(2)], &snapshot).verdict, Verdict::Complete);
 }
 
