@@ -2,9 +2,11 @@
 
 pub mod catching_up;
 pub mod cause;
+pub mod certificates;
 pub mod commands;
 pub mod conditions;
 pub mod config_changes;
+pub mod controller_lists;
 pub mod controller_settings;
 pub mod documentation;
 pub mod dynamic_settings;

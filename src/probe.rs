@@ -2,6 +2,7 @@
 //!
 //! A probe never fails as a whole: each value is either a response or the error that prevented it.
 
+pub mod certificates;
 pub mod cluster_identity;
 mod collector;
 mod content;
@@ -61,7 +62,8 @@ pub struct Plan {
     /// Reads when the newest broker registered, even if the metadata log starts with a snapshot. The response can have
     /// 8 MiB.
     pub registration_time: bool,
-    /// Reads `min.insync.replicas` of all topics, so that those can be named which a restart interrupts.
+    /// Reads `min.insync.replicas` of all topics, so that those can be named which a restart interrupts. Also
+    /// reads the certificates of all brokers.
     pub interruptions: bool,
     pub content: ContentPlan,
     /// Reads the whole configuration of each broker, because any dynamic setting can be lost in a restart.

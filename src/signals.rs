@@ -4,6 +4,7 @@
 
 pub mod assertion;
 pub mod brokers;
+pub mod certificates;
 pub mod cluster;
 pub mod configuration;
 pub mod content;
@@ -24,6 +25,7 @@ pub mod process;
 pub mod quorum;
 pub mod releases;
 pub mod rollback_step;
+pub mod split_quorum;
 pub mod stop;
 pub mod subject;
 pub mod throttles;

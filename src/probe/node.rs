@@ -53,6 +53,7 @@ const PROPERTIES: [&str; 17] = [
 
 /// KRaft refuses a dynamic value.
 pub const ADVERTISED_LISTENERS: &str = "advertised.listeners";
+pub const LISTENERS: &str = "listeners";
 pub const BROKER_RACK: &str = "broker.rack";
 /// Kafka 4.3 and newer.
 pub const CORDONED_LOG_DIRS: &str = "cordoned.log.dirs";
@@ -193,6 +194,7 @@ pub(crate) async fn probe_node<N: Network>(
         let has_name = security.tls.is_some() && node.endpoint.host.parse::<IpAddr>().is_err();
         Peer { address: address.to_string(), server_name: has_name.then(|| node.endpoint.host.clone()) }
     });
+    node.certificate = N::expiry(pooled.connection.stream());
     let is_broker = match (kind, versions.role()) {
         (NodeKind::Broker, Some(Role::ZookeeperBroker | Role::KraftBroker)) => true,
         (NodeKind::Controller, Some(Role::Controller)) => false,

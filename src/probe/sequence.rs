@@ -11,7 +11,7 @@ use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::{Depth, DiscoveredVia, NodeKind, Probe, Timestamp};
 use crate::probe::topic_configs::TopicConfigs;
 use crate::probe::{
-    cluster_identity, content, discovery, groups, leaderless, leaving, metadata_log, topics, upgrade, zookeeper,
+    certificates, cluster_identity, content, discovery, groups, leaderless, leaving, metadata_log, topics, upgrade, zookeeper,
 };
 
 /// A silent node delays the rest of the probe. ZooKeeper then seems to have more records than the leader, because an idle
@@ -76,6 +76,9 @@ pub(super) async fn run<N: Network>(context: &Arc<ProbeContext<N>>) -> Probe {
         groups::read(context, &mut nodes).await;
     }
     let both_sides = content::read(context, &nodes, target.as_ref(), &zookeeper).await;
+    if plan.depth >= Depth::Health {
+        certificates::read(context, &mut nodes).await;
+    }
     pages.sort_by(|a, b| a.owner.cmp(&b.owner));
     Probe {
         began,

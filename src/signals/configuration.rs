@@ -17,12 +17,6 @@ pub const KNOWS_VOTERS: Signal<bool> = signal("controller.quorum.voters in a sta
     measured(is_dynamic || configs.value("controller.quorum.voters").is_some(), evidence)
 });
 
-/// The name of the listener, or else its security protocol.
-pub(crate) fn inter_broker_listener(configs: &Configs) -> &str {
-    let name = configs.value("inter.broker.listener.name").or_else(|| configs.value("security.inter.broker.protocol"));
-    name.unwrap_or("PLAINTEXT")
-}
-
 /// The configuration of any broker that uses ZooKeeper.
 pub(crate) fn broker_configs<'a>(view: &ClusterView<'a>) -> Known<&'a Configs> {
     let on_zookeeper = |node: &&Node| node.role() == Some(Role::ZookeeperBroker);

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::checks::catching_up::{DISK_ALMOST_FULL, THROTTLE_LEFT};
+use crate::checks::certificates::CERTIFICATE_EXPIRES;
 use crate::checks::documentation;
 use crate::checks::manual_steps::{
     ADVERTISED, BROKERS, CLUSTER_ID_ON_DISK, KAFKA_VERSION, METRICS, STATE, STATUS, TOPICS,
@@ -42,6 +43,7 @@ pub static NOTICES: &[Notice] = &[
     TOPICS_IGNORED,
     DISK_ALMOST_FULL,
     THROTTLE_LEFT,
+    CERTIFICATE_EXPIRES,
 ];
 
 const TOPICS_IGNORED: Notice = Notice {

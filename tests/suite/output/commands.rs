@@ -4,6 +4,7 @@ use std::process::Command;
 
 use crate::harness::binary::{RunOutput, run_in};
 use crate::harness::host::Host;
+use crate::simulator::rehearsed::HeldRehearsal;
 
 /// Names that a shell, a format or a terminal could change.
 const NAMES: [&str; 16] = [
@@ -105,5 +106,19 @@ fn scripts_find_every_cluster_by_its_name() {
     let metrics = host.run(&[], "status --all -o prometheus").stdout;
     for label in [r#"{cluster="new\nline"} 3"#, r#"{cluster="back\\slash"} 3"#, r#"{cluster="\"quoted\""} 3"#] {
         assert!(metrics.contains(&format!("kraft_check_fleet_exit_code{label}")), "{label}: {metrics}");
+    }
+}
+
+#[test]
+fn commands_for_kafka_have_the_login() {
+    let held = HeldRehearsal::at("kafka-4-installed", "");
+    held.host.write("work/client.properties", "security.protocol=PLAINTEXT\n");
+    for (login, file) in [
+        ("--command-config client.properties", "client.properties"),
+        ("-X security.protocol=PLAINTEXT", "admin.properties"),
+    ] {
+        let report = held.host.run(&[], &format!("stage quorum-dynamic -o json {login}")).json();
+        let command = report["next_actions"][0]["commands"][0].as_str().unwrap_or_else(|| panic!("{report:#}"));
+        assert!(command.contains(&format!(" --command-config {file} upgrade ")), "{command}");
     }
 }

@@ -8,8 +8,8 @@ use kraft_check::checks::health::health_checks;
 use kraft_check::checks::scope::Scope;
 use kraft_check::kafka::dynamic_settings::DynamicSetting;
 use kraft_check::probe::snapshot::{
-    Configs, Depth, Expected, LogDirs, MetricsPage, MinIsr, Node, PageOwner, Partition, Probe, Quorum, QuorumInfo,
-    Reassignment, Replica, Response, Sample, Snapshot, Topics,
+    Configs, Depth, Expected, Expiry, InnerListener, LogDirs, MetricsPage, MinIsr, Node, PageOwner, Partition, Probe,
+    Quorum, QuorumInfo, Reassignment, Replica, Response, Sample, Snapshot, Timestamp, Topics,
 };
 use kraft_check::questions::health::cluster::health;
 use kraft_check::report::{FindingStatus, Report, Verdict};
@@ -122,7 +122,11 @@ type Change = fn(&mut Snapshot);
 /// A check, a change that makes it fail, a change that hides its signal, and its status then.
 /// Checks that can't fail have no first change.
 #[rustfmt::skip]
-const CASES: [(&str, Option<Change>, Change, FindingStatus); 38] = [
+const CASES: [(&str, Option<Change>, Change, FindingStatus); 40] = [
+    ("certificates-valid", Some(|it| both(it, |probe| {
+        let (endpoint, expiry) = (probe.nodes[BROKER].endpoint.clone(), probe_response(Ok(Expiry::At(Timestamp(0)))));
+        (probe.nodes[BROKER].inner_listener, probe.ended) = (Some(Box::new(InnerListener { endpoint, expiry })), Timestamp(1));
+    })), |_| (), FindingStatus::Skipped),
     ("no-lost-topics", None, |it| both(it, |probe| if let Ok(Quorum::Leader(quorum)) = &mut probe.nodes[LEADER].quorum.result {
         quorum.observers.clear();
     }), FindingStatus::Skipped),
@@ -242,7 +246,12 @@ fn each_check_can_fail_alone() {
     for (id, fails, ..) in CASES {
         let Some(fails) = fails else { continue };
         let report = after(fails);
-        assert_eq!(finding_status(&report, id), FindingStatus::NotYet, "{id}");
+        let blocks = health_checks().any(|check| check.id == id && check.blocks());
+        assert_eq!(
+            finding_status(&report, id),
+            if blocks { FindingStatus::Blocked } else { FindingStatus::NotYet },
+            "{id}"
+        );
         assert!(report.verdict >= Verdict::NotYet, "{id}");
         let failing = report.findings.iter().filter(|finding| finding.status == FindingStatus::NotYet);
         let others: Vec<&str> = failing.map(|finding| finding.id).filter(|other| *other != id).collect();
