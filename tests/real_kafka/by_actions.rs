@@ -204,7 +204,7 @@ pub(crate) fn restart(cluster: &mut Cluster, action: &Value) -> i32 {
 }
 
 /// Follows `explain rollback` for a directory that was formatted during the migration.
-fn allow_zookeeper(directory: &Path) {
+pub(crate) fn allow_zookeeper(directory: &Path) {
     let old = fs::read_to_string(directory).expect("a formatted directory");
     if old.contains("version=1") {
         let new = old.replace("version=1", "version=0").replace("node.id=", "broker.id=");

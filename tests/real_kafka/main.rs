@@ -10,6 +10,7 @@ mod by_actions;
 mod clients;
 mod copy_blocked;
 mod everyday;
+mod explorer;
 mod figures;
 mod forward;
 mod gates;

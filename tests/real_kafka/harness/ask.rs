@@ -1,6 +1,8 @@
 //! A minimal blocking Kafka client that is independent of the code under test.
 //! The tests use it to verify the state of a cluster. It supports only PLAINTEXT and uses one connection per request.
 
+pub(crate) mod admin;
+pub(crate) mod groups;
 pub(crate) mod log;
 
 use std::collections::BTreeSet;
@@ -19,6 +21,7 @@ use kafka_protocol::messages::describe_quorum_request::{PartitionData, TopicData
 pub(crate) use kafka_protocol::messages::describe_quorum_response::PartitionData as Quorum;
 use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use kafka_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
+use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
 use kafka_protocol::messages::metadata_response::MetadataResponsePartition;
 use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use kafka_protocol::messages::{
@@ -50,7 +53,8 @@ pub(crate) const TOPIC: i8 = 2;
 pub(crate) const CLUSTER: i8 = 4;
 /// `LITERAL` of `PatternType`.
 const LITERAL: i8 = 3;
-/// `DESCRIBE` and `DESCRIBE_CONFIGS` of `AclOperation`.
+/// `ALL`, `DESCRIBE` and `DESCRIBE_CONFIGS` of `AclOperation`.
+pub(crate) const ALL: i8 = 2;
 pub(crate) const DESCRIBE: i8 = 8;
 pub(crate) const DESCRIBE_CONFIGS: i8 = 10;
 /// `DENY` and `ALLOW` of `AclPermissionType`.
@@ -78,6 +82,17 @@ pub(crate) fn api_versions(node: SocketAddr) -> io::Result<ApiVersionsResponse> 
 pub(crate) fn metadata(broker: SocketAddr) -> io::Result<MetadataResponse> {
     // Kafka 2.8 has no later version.
     ask(broker, 11, &every_topic(11))
+}
+
+/// Omits the topics that the broker doesn't know.
+pub(crate) fn metadata_of<'a>(
+    broker: SocketAddr,
+    topics: impl IntoIterator<Item = &'a str>,
+) -> io::Result<MetadataResponse> {
+    let topic = |name: &str| MetadataRequestTopic::default().with_name(Some(TopicName(name.to_owned().into())));
+    let mut answer = ask(broker, 11, &every_topic(11).with_topics(Some(topics.into_iter().map(topic).collect())))?;
+    answer.topics.retain(|topic| !topic.partitions.is_empty());
+    Ok(answer)
 }
 
 /// Controllers other than the leader return an error.

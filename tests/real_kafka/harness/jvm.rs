@@ -48,6 +48,12 @@ impl Jvm {
         signal(&self.child, if held { "STOP" } else { "CONT" });
     }
 
+    /// Every further write to a file fails, as on a full disk. The JVM ignores SIGXFSZ, so it gets an `IOException`.
+    pub(crate) fn forbid_writes(&self) {
+        let output = Command::new("prlimit").args(["--fsize=0", "--pid", &self.child.id().to_string()]).output();
+        assert!(output.as_ref().is_ok_and(|output| output.status.success()), "prlimit: {output:?}");
+    }
+
     /// The stacks of all threads.
     pub(crate) fn threads(&self) -> String {
         let output = Command::new("jstack").arg(self.child.id().to_string()).output().expect("jstack starts");

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::fs;
 use std::net::SocketAddr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::thread::{self, sleep};
 use std::time::{Duration, Instant};
@@ -18,7 +18,7 @@ use crate::harness::cluster::new_folder;
 use crate::harness::distribution::Distribution;
 use crate::harness::jvm::Jvm;
 use crate::harness::ports::Ports;
-use crate::harness::{ask, tools};
+use crate::harness::{ask, node, tools};
 
 const PATIENCE: Duration = Duration::from_mins(2);
 pub(crate) const ZOOKEEPER_IDS: [i32; 3] = [101, 102, 103];
@@ -37,6 +37,7 @@ pub(crate) enum Quorum {
 struct Host {
     broker: Option<SocketAddr>,
     controller: Option<SocketAddr>,
+    kafka: Distribution,
     jvm: Option<Jvm>,
 }
 
@@ -44,16 +45,35 @@ pub(crate) struct Lab {
     kafka: Distribution,
     folder: PathBuf,
     hosts: BTreeMap<i32, Host>,
+    /// The nodes that [`Lab::boot`] formats, each with its option.
+    unformatted: Vec<(i32, Option<String>)>,
+    /// Whether the nodes log at level INFO, which costs CPU time.
+    pub(crate) is_verbose: bool,
     pub(crate) ports: Ports,
 }
 
 impl Lab {
     fn new(kafka: &Distribution) -> Self {
-        Self { kafka: kafka.clone(), folder: new_folder(), hosts: BTreeMap::new(), ports: Ports::claim() }
+        Self {
+            kafka: kafka.clone(),
+            folder: new_folder(),
+            hosts: BTreeMap::new(),
+            unformatted: Vec::new(),
+            is_verbose: false,
+            ports: Ports::claim(),
+        }
     }
 
     /// Returns when all brokers list each other. `extra` are further lines for the brokers.
     pub(crate) fn on_zookeeper(kafka: &Distribution, servers: usize, brokers: &[i32], extra: &str) -> Self {
+        let mut lab = Self::plan_zookeeper(kafka, servers, brokers, extra);
+        lab.boot();
+        lab.await_brokers();
+        lab
+    }
+
+    /// Only writes the files.
+    pub(crate) fn plan_zookeeper(kafka: &Distribution, servers: usize, brokers: &[i32], extra: &str) -> Self {
         let mut lab = Self::new(kafka);
         let servers: Vec<(i32, SocketAddr)> =
             ZOOKEEPER_IDS[..servers].iter().map(|id| (*id, lab.ports.take_local())).collect();
@@ -70,7 +90,6 @@ impl Lab {
             );
             lab.add_host(*id, None, None, &file);
             fs::write(data.join("myid"), id.to_string()).expect("a written file");
-            lab.start(*id);
         }
         let connect = servers.iter().map(|(_, address)| address.to_string()).collect::<Vec<_>>().join(",");
         for id in brokers {
@@ -81,9 +100,7 @@ impl Lab {
                 lab.data(*id).display()
             );
             lab.add_host(*id, Some(address), None, &file);
-            lab.start(*id);
         }
-        lab.await_brokers();
         lab
     }
 
@@ -94,6 +111,20 @@ impl Lab {
 
     /// Like [`Lab::on_kraft`], with further lines for the file of each node.
     pub(crate) fn with_lines(
+        kafka: &Distribution,
+        brokers: &[i32],
+        controllers: &[i32],
+        quorum: Quorum,
+        own_lines: impl Fn(i32) -> String,
+    ) -> Self {
+        let mut lab = Self::plan_kraft(kafka, brokers, controllers, quorum, own_lines);
+        lab.boot();
+        lab.await_brokers();
+        lab
+    }
+
+    /// Only writes the files.
+    pub(crate) fn plan_kraft(
         kafka: &Distribution,
         brokers: &[i32],
         controllers: &[i32],
@@ -112,9 +143,8 @@ impl Lab {
             }
         };
         let initial = list(|id, address| format!("{id}@{address}:kraft-check-disk-{id:04}A"));
-        let mut formatting = Vec::new();
         let ids: BTreeSet<i32> = brokers.iter().chain(controllers).copied().collect();
-        for id in ids.iter().copied() {
+        for id in ids {
             let (broker, controller) =
                 (brokers.contains(&id).then(|| lab.ports.take_local()), voters.get(&id).copied());
             let roles = [broker.map(|_| "broker"), controller.map(|_| "controller")];
@@ -134,24 +164,37 @@ impl Lab {
                 (Quorum::Dynamic, Some(_)) => Some(format!("--initial-controllers={initial}")),
                 (Quorum::Dynamic, None) => Some("--no-initial-controllers".to_owned()),
             };
-            let format =
-                ["kafka.tools.StorageTool", "format", "-t", "MkU3OEVBNTcwNTJENDM2Qg", "-c", "server.properties"];
-            formatting.push(lab.java(id, &format.into_iter().chain(option.as_deref()).collect::<Vec<_>>()));
+            lab.unformatted.push((id, option));
         }
-        for format in formatting {
-            format.finish(tools::LIMIT).expect("a formatted directory");
-        }
-        for id in ids {
-            lab.start(id);
-        }
-        lab.await_brokers();
         lab
     }
 
-    fn add_host(&mut self, id: i32, broker: Option<SocketAddr>, controller: Option<SocketAddr>, file: &str) {
+    /// Formats and starts the nodes of a planned cluster, ZooKeeper first.
+    pub(crate) fn boot(&mut self) {
+        let format = ["kafka.tools.StorageTool", "format", "-t", "MkU3OEVBNTcwNTJENDM2Qg", "-c", "server.properties"];
+        let formatting: Vec<Jvm> = std::mem::take(&mut self.unformatted)
+            .iter()
+            .map(|(id, option)| self.java(*id, &format.into_iter().chain(option.as_deref()).collect::<Vec<_>>()))
+            .collect();
+        for format in formatting {
+            format.finish(PATIENCE).expect("a formatted directory");
+        }
+        let mut ids = self.ids();
+        ids.sort_by_key(|id| !ZOOKEEPER_IDS.contains(id));
+        for id in ids {
+            self.start(id);
+        }
+    }
+
+    /// Includes the ZooKeeper servers.
+    pub(crate) fn ids(&self) -> Vec<i32> {
+        self.hosts.keys().copied().collect()
+    }
+
+    pub(crate) fn add_host(&mut self, id: i32, broker: Option<SocketAddr>, controller: Option<SocketAddr>, file: &str) {
         fs::create_dir_all(self.data(id)).expect("a folder for the data");
         fs::write(self.file(id), file).expect("a written file");
-        self.hosts.insert(id, Host { broker, controller, jvm: None });
+        self.hosts.insert(id, Host { broker, controller, kafka: self.kafka.clone(), jvm: None });
     }
 
     /// Gives a node the file of another one and an empty disk, as on a new host.
@@ -164,9 +207,28 @@ impl Lab {
     }
 
     fn java(&self, id: i32, words: &[&str]) -> Jvm {
-        let mut java: Command = self.kafka.java(256);
-        java.current_dir(self.folder.join(id.to_string())).arg("-cp").arg(self.kafka.class_path()).args(words);
-        Jvm::start(java, &self.folder.join(format!("{id}/server.log")))
+        let (kafka, folder) = (self.software(id), self.folder.join(id.to_string()));
+        let mut java: Command = kafka.java(256);
+        java.args(self.is_verbose.then(|| node::configure_logging(kafka, &folder)));
+        java.current_dir(folder).arg("-cp").arg(kafka.class_path()).args(words);
+        Jvm::start(java, &self.log(id))
+    }
+
+    pub(crate) fn software(&self, id: i32) -> &Distribution {
+        &self.hosts[&id].kafka
+    }
+
+    /// Takes effect at the next start.
+    pub(crate) fn install(&mut self, id: i32, kafka: &Distribution) {
+        self.host(id).kafka = kafka.clone();
+    }
+
+    pub(crate) fn folder(&self) -> &Path {
+        &self.folder
+    }
+
+    pub(crate) fn log(&self, id: i32) -> PathBuf {
+        self.folder.join(format!("{id}/server.log"))
     }
 
     pub(crate) fn data(&self, id: i32) -> PathBuf {
@@ -207,6 +269,17 @@ impl Lab {
         self.host(id).jvm = None;
     }
 
+    /// A node that has exited by itself counts as running until [`Lab::reap`].
+    pub(crate) fn is_running(&self, id: i32) -> bool {
+        self.hosts.get(&id).is_some_and(|host| host.jvm.is_some())
+    }
+
+    pub(crate) fn reap(&mut self) {
+        for host in self.hosts.values_mut() {
+            host.jvm.take_if(|jvm| jvm.ended().is_some());
+        }
+    }
+
     /// Questions no longer get the address of this node.
     pub(crate) fn forget(&mut self, id: i32) {
         self.hosts.remove(&id);
@@ -224,6 +297,11 @@ impl Lab {
 
     fn host(&mut self, id: i32) -> &mut Host {
         self.hosts.get_mut(&id).expect("a host of the lab")
+    }
+
+    /// The addresses of the node as a broker and as a controller.
+    pub(crate) fn listeners(&self, id: i32) -> (Option<SocketAddr>, Option<SocketAddr>) {
+        self.hosts.get(&id).map(|host| (host.broker, host.controller)).unwrap_or_default()
     }
 
     pub(crate) fn broker(&self, id: i32) -> SocketAddr {
@@ -335,8 +413,13 @@ impl Lab {
     /// Pastes a command into a shell on the host of this node.
     pub(crate) fn paste(&self, id: i32, command: &str) {
         println!("$ {command}");
+        self.try_paste(id, command).unwrap_or_else(|error| panic!("{error}"));
+    }
+
+    pub(crate) fn try_paste(&self, id: i32, command: &str) -> Result<(), String> {
         let command = command.replace("FILE", &self.file(id).display().to_string());
-        tools::run_in(&self.kafka, &self.folder, &command);
+        let kafka = self.hosts.get(&id).map_or(&self.kafka, |host| &host.kafka);
+        tools::try_in(kafka, &self.folder, &command, PATIENCE)
     }
 
     /// Waits until the precondition of the action holds.

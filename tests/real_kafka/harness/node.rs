@@ -201,14 +201,7 @@ impl Node {
     }
 
     fn add_classes(&self, java: &mut Command) {
-        let logging = self.folder.join("log4j.properties");
-        let (property, text) = if self.software.is_four() {
-            ("log4j2.configurationFile", LOGGING_OF_FOUR)
-        } else {
-            ("log4j.configuration", LOGGING)
-        };
-        write(&logging, text);
-        java.arg(format!("-D{property}=file:{}", logging.display()));
+        java.arg(configure_logging(&self.software, &self.folder));
         let mut class_path = self.software.class_path().into_os_string();
         class_path.extend([OsStr::new(":"), settings::classes(&self.folder.with_file_name("")).as_os_str()]);
         java.arg("-cp").arg(class_path);
@@ -242,6 +235,15 @@ impl Node {
     fn log(&self) -> PathBuf {
         self.folder.join("server.log")
     }
+}
+
+/// Writes a file into the folder, and returns the option of the JVM that names it.
+pub(crate) fn configure_logging(kafka: &Distribution, folder: &Path) -> String {
+    let file = folder.join("log4j.properties");
+    let (property, text) =
+        if kafka.is_four() { ("log4j2.configurationFile", LOGGING_OF_FOUR) } else { ("log4j.configuration", LOGGING) };
+    write(&file, text);
+    format!("-D{property}=file:{}", file.display())
 }
 
 /// Kafka 3.4 and 3.5 log the steps of a takeover only at level DEBUG.

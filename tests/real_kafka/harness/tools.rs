@@ -97,7 +97,7 @@ pub(crate) fn grants(kafka: &Distribution, cluster: &Cluster, line: &str, admin:
 }
 
 /// Kafka's scripts, and the classes that they start.
-fn scripts(kafka: &Distribution) -> [(&'static str, &'static str); 8] {
+fn scripts(kafka: &Distribution) -> [(&'static str, &'static str); 9] {
     let configs =
         if kafka.minor() == "4.4" { "org.apache.kafka.tools.ConfigCommand" } else { "kafka.admin.ConfigCommand" };
     [
@@ -109,6 +109,7 @@ fn scripts(kafka: &Distribution) -> [(&'static str, &'static str); 8] {
         ("kafka-reassign-partitions.sh", "org.apache.kafka.tools.reassign.ReassignPartitionsCommand"),
         ("kafka-storage.sh", "kafka.tools.StorageTool"),
         ("kafka-topics.sh", "org.apache.kafka.tools.TopicCommand"),
+        ("zookeeper-shell.sh", "org.apache.zookeeper.ZooKeeperMainWithTlsSupportForKafka -server"),
     ]
 }
 
@@ -121,6 +122,11 @@ pub(crate) fn run(kafka: &Distribution, cluster: &Cluster, line: &str) {
 }
 
 pub(crate) fn run_in(kafka: &Distribution, folder: &Path, line: &str) {
+    try_in(kafka, folder, line, LIMIT).unwrap_or_else(|error| panic!("{error}"));
+}
+
+/// The error has the output of the command.
+pub(crate) fn try_in(kafka: &Distribution, folder: &Path, line: &str, limit: Duration) -> Result<(), String> {
     let function = |(script, class): (&str, &str)| {
         let java = tool(kafka, folder, class);
         let words = [java.get_program()].into_iter().chain(java.get_args()).map(|word| word.to_str().expect("text"));
@@ -129,8 +135,10 @@ pub(crate) fn run_in(kafka: &Distribution, folder: &Path, line: &str) {
     let mut bash = mortal("bash");
     bash.current_dir(folder).args(["-o", "pipefail", "-c", &(scripts(kafka).map(function).concat() + line)]);
     let log = folder.join("tools.log");
-    let result = Jvm::start(bash, &log).finish(LIMIT);
-    result.unwrap_or_else(|error| panic!("{line}: {error}\n{}", fs::read_to_string(log).unwrap_or_default()));
+    let output = || fs::read_to_string(&log).unwrap_or_default();
+    let before = output().len();
+    let result = Jvm::start(bash, &log).finish(limit);
+    result.map_err(|error| format!("{line}: {error}\n{}", output().get(before..).unwrap_or_default()))
 }
 
 /// With the settings of a broker.
@@ -194,7 +202,7 @@ fn tool(kafka: &Distribution, folder: &Path, class: &str) -> Command {
     let mut java = kafka.java(128);
     // The policy of the nodes, if they have one.
     let classes = format!("{}:{}", kafka.class_path().display(), folder.join("classes").display());
-    java.arg("-cp").arg(classes).arg(class);
+    java.arg("-cp").arg(classes).args(class.split(' '));
     java
 }
 

@@ -1,0 +1,77 @@
+//! Looks for faults that no other test lists. A seed chooses a cluster, and for each step disturbances and a question.
+//! An operator does what the answers say, and referees check the promises. `CONTRIBUTING.md` describes how to run it.
+
+mod answers;
+mod content;
+mod disturbances;
+mod history;
+mod layouts;
+mod operator;
+mod questions;
+mod referees;
+mod site;
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
+use fastrand::Rng;
+use support::random;
+
+use self::content::Content;
+use self::history::{Fault, History, Outcome};
+use self::layouts::Layout;
+use self::operator::Operator;
+use self::questions::Question;
+use self::referees::Referees;
+
+#[test]
+#[ignore = "takes five minutes for each seed, so only the release tier runs it"]
+fn random_seeds_keep_the_promises() {
+    let number = |variable, default| random::number(variable).unwrap_or(default);
+    let seeds = (0..number("KRAFT_CHECK_TEST_CLUSTERS", 3)).map(|index| random::seed() + index);
+    explore(seeds, number("KRAFT_CHECK_TEST_STEPS", 8));
+}
+
+/// A fault doesn't end the run, so that one run can find several kinds.
+fn explore(seeds: impl IntoIterator<Item = u64>, steps: u64) {
+    let mut failures = Vec::new();
+    for seed in seeds {
+        let mut history = History::begin(seed);
+        if let Err(panic) = catch_unwind(AssertUnwindSafe(|| explore_cluster(seed, steps, &mut history))) {
+            history.fault(Fault::Harness, panic.downcast_ref::<String>().map_or("a panic", String::as_str));
+            history.end_step(Outcome::Abandoned);
+        }
+        failures.extend(history.failures);
+    }
+    assert!(failures.is_empty(), "\n{}", failures.join("\n\n"));
+}
+
+fn explore_cluster(seed: u64, steps: u64, history: &mut History) {
+    let mut random = Rng::with_seed(seed);
+    let layout = Layout::choose(&mut random);
+    let content = Content::choose(&mut random, &layout);
+    history.describe(&layout, &content);
+    let mut site = layout.build(&content);
+    content.create(&site);
+    let mut referees = Referees::new(content, &site);
+    let undisturbed_steps = layout.migration_steps + layout.rollback_steps.unwrap_or(0);
+    for step in 1..=undisturbed_steps + steps {
+        history.begin_step(step);
+        let (disturbances, question) = if step <= layout.migration_steps {
+            (Vec::new(), Question::migrate(&mut site))
+        } else if step <= undisturbed_steps {
+            (Vec::new(), Question::continue_migration(&mut site))
+        } else {
+            // With its own generator, the number of choices in one step doesn't change the next.
+            let random = &mut random.fork();
+            let disturbances = disturbances::choose(random, &site, referees.content());
+            let question = Question::choose(random, &mut site, referees.content(), &disturbances);
+            (disturbances, question)
+        };
+        let outcome = Operator::new(&mut site, &mut referees, history).work(disturbances, &question);
+        history.keep_logs(&site);
+        history.end_step(outcome);
+        if outcome == Outcome::Abandoned {
+            return;
+        }
+    }
+}

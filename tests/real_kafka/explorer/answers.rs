@@ -1,0 +1,106 @@
+//! Runs kraft-check, and reads its JSON as a script does.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use serde_json::Value;
+
+use crate::by_actions::kraft_check;
+
+pub(super) const OPEN: i32 = 0;
+pub(super) const NOT_YET: i32 = 1;
+pub(super) const BLOCKED: i32 = 2;
+pub(super) const UNKNOWN: i32 = 3;
+pub(super) const DONE: i32 = 4;
+const DENIED: i32 = 77;
+const TIMEOUT: i32 = 124;
+
+pub(super) struct Answer {
+    pub(super) code: i32,
+    pub(super) summary: String,
+    document: Value,
+}
+
+impl Answer {
+    pub(super) fn to(words: &[String], snapshot: Option<&Path>) -> Self {
+        let snapshot = snapshot.map(|file| format!("--snapshot={}", file.display()));
+        let output = kraft_check(&[words, &["--output=json".to_owned()], snapshot.as_slice()].concat());
+        let document: Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
+        let summary = document["summary"].as_str().or(document["error"]["message"].as_str());
+        let summary =
+            summary.map_or_else(|| format!("{document} {}", String::from_utf8_lossy(&output.stderr)), String::from);
+        Self { code: output.status.code().unwrap_or(-1), summary, document }
+    }
+
+    /// Whether it is about the cluster, and not an error of the program or its arguments.
+    pub(super) fn is_verdict(&self) -> bool {
+        self.document.is_object() && matches!(self.code, OPEN..=DONE | DENIED | TIMEOUT)
+    }
+
+    pub(super) fn actions(&self) -> Vec<Action> {
+        list(&self.document["next_actions"]).iter().cloned().map(Action).collect()
+    }
+
+    /// The topics that clients can't use during the step. `None` if the answer says that it can't name all of them.
+    ///
+    /// Releases without the field `interrupted_topics` name them only in a warning.
+    pub(super) fn interrupted_topics(&self) -> Option<BTreeSet<String>> {
+        let field = &self.document["interrupted_topics"];
+        if field.is_object() {
+            let topics = ["offline", "read_only"].into_iter().flat_map(|key| strings(&field[key]));
+            return (field["complete"] == true).then(|| topics.collect());
+        }
+        let warnings = list(&self.document["warnings"]).iter().filter(|it| it["id"] == "topics-unavailable");
+        let words = warnings.filter_map(|it| it["message"].as_str()).flat_map(|message| message.split([' ', ',']));
+        Some(words.map(String::from).collect::<BTreeSet<_>>()).filter(|words| !words.contains("more"))
+    }
+}
+
+/// An entry of `next_actions`.
+#[derive(Clone)]
+pub(super) struct Action(Value);
+
+impl Action {
+    pub(super) fn id(&self) -> &str {
+        self.0["id"].as_str().expect("an id")
+    }
+
+    pub(super) fn text(&self) -> &str {
+        self.0["text"].as_str().expect("a text")
+    }
+
+    /// The words between two phrases of the text, or between the first phrase and the end of its sentence.
+    pub(super) fn quote(&self, before: &str, after: &str) -> Option<&str> {
+        let (_, rest) = self.text().split_once(before)?;
+        Some(rest.split_once(after).map_or(rest.trim_end_matches('.'), |(words, _)| words))
+    }
+
+    pub(super) fn nodes(&self) -> Vec<i32> {
+        let mut ids: Vec<i32> =
+            strings(&self.0["nodes"]).iter().filter_map(|node| node.split_once('/')?.1.parse().ok()).collect();
+        let mut seen = BTreeSet::new();
+        ids.retain(|id| seen.insert(*id));
+        ids
+    }
+
+    pub(super) fn config(&self) -> Option<&Value> {
+        Some(&self.0["config"]).filter(|config| !config.is_null())
+    }
+
+    pub(super) fn commands(&self) -> Vec<String> {
+        strings(&self.0["commands"])
+    }
+
+    /// The arguments of the command in `only_if`.
+    pub(super) fn precondition(&self) -> Option<Vec<String>> {
+        strings(&self.0["only_if"]).split_first().map(|(_program, words)| words.to_vec())
+    }
+}
+
+fn list(value: &Value) -> &[Value] {
+    value.as_array().map_or(&[], Vec::as_slice)
+}
+
+fn strings(value: &Value) -> Vec<String> {
+    list(value).iter().filter_map(|item| item.as_str().map(String::from)).collect()
+}

@@ -1,0 +1,242 @@
+//! What goes wrong before a question, and how a person repairs what no advice can.
+
+use std::io;
+
+use bytes::Bytes;
+use fastrand::Rng;
+
+use super::content::{self, Content};
+use super::layouts::USER;
+use super::referees::Referees;
+use super::site::{PATIENCE, Site, within};
+use crate::harness::ask;
+use crate::harness::ask::admin::{self, Owner};
+
+const THROTTLE: &str = "follower.replication.throttled.rate";
+/// A throttle only applies after the first fetch, which has up to 1 MB.
+const MOVING_RECORDS: usize = 6;
+const MOVING_RECORD_BYTES: usize = 700_000;
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Disturbance {
+    /// A new topic moves to another broker, and a throttle keeps the move from ending.
+    Reassignment {
+        topic: String,
+        from: i32,
+        to: i32,
+    },
+    /// kraft-check's user loses this permission on a topic, on all topics, or on the cluster.
+    Denied {
+        resource: i8,
+        name: String,
+        operation: i8,
+    },
+    /// A broker was stopped and unregistered, although it has replicas.
+    Vanished(i32),
+    Killed(i32),
+    Frozen(i32),
+    /// The node exits, because it can't write. The disk has room again at the next start.
+    FullDisk(i32),
+    LostDisk(i32),
+    /// Of an ensemble, the majority.
+    ZookeeperDown,
+    ZookeeperFrozen,
+    /// The question comes during the controlled shutdown of this broker.
+    Stopping(i32),
+}
+
+/// Up to two, on different nodes.
+pub(super) fn choose(random: &mut Rng, site: &Site, content: &Content) -> Vec<Disturbance> {
+    let mut chosen: Vec<Disturbance> = Vec::new();
+    for _ in 0..[0, 0, 1, 1, 1, 2, 2, 2][random.usize(..8)] {
+        let mut candidates = candidates(random, site, content);
+        candidates.retain(|candidate| chosen.iter().all(|other| !candidate.conflicts_with(other)));
+        chosen.extend(random.choice(candidates));
+    }
+    chosen.sort_by_key(Disturbance::rank);
+    chosen
+}
+
+/// A disturbance that is listed twice is twice as likely.
+fn candidates(random: &mut Rng, site: &Site, content: &Content) -> Vec<Disturbance> {
+    let (mut nodes, mut brokers, controllers) = (site.nodes(), site.brokers(), site.controllers());
+    nodes.retain(|id| site.is_up(*id));
+    random.shuffle(&mut nodes);
+    random.shuffle(&mut brokers);
+    let (node, broker) = (nodes[0], brokers[0]);
+    let mut candidates = vec![
+        Disturbance::Killed(node),
+        Disturbance::Killed(broker),
+        Disturbance::Frozen(node),
+        Disturbance::FullDisk(broker),
+        Disturbance::Stopping(broker),
+    ];
+    // Without a majority of disks, the metadata is lost, and no advice can help.
+    let replaceable = [node, broker].into_iter().filter(|id| !controllers.contains(id) || controllers.len() >= 3);
+    candidates.extend(replaceable.map(Disturbance::LostDisk));
+    if site.nodes().into_iter().any(|id| site.property(id, "zookeeper.connect").is_some()) {
+        candidates.extend([Disturbance::ZookeeperDown, Disturbance::ZookeeperFrozen]);
+    } else {
+        candidates.extend(brokers.iter().find(|id| !controllers.contains(id)).map(|id| Disturbance::Vanished(*id)));
+    }
+    if site.accepts_changes() {
+        let topic = format!("moving-{}", random.u32(..));
+        candidates.push(Disturbance::Reassignment { topic, from: broker, to: brokers[1] });
+    }
+    if site.accepts_changes() && site.layout.acls {
+        let (resource, name) =
+            [(ask::CLUSTER, "kafka-cluster"), (ask::TOPIC, "*"), (ask::TOPIC, &content.topics[0].0)][random.usize(..3)];
+        let denied = |operation| Disturbance::Denied { resource, name: name.to_owned(), operation };
+        candidates.extend([ask::DESCRIBE, ask::DESCRIBE_CONFIGS].map(denied));
+    }
+    candidates
+}
+
+impl Disturbance {
+    pub(super) fn node(&self) -> Option<i32> {
+        match *self {
+            Self::Vanished(id)
+            | Self::Killed(id)
+            | Self::Frozen(id)
+            | Self::FullDisk(id)
+            | Self::LostDisk(id)
+            | Self::Stopping(id) => Some(id),
+            Self::Reassignment { .. } | Self::Denied { .. } | Self::ZookeeperDown | Self::ZookeeperFrozen => None,
+        }
+    }
+
+    /// Changes need a working cluster, so they come first. A disk is lost last, when it can have the only new records.
+    fn rank(&self) -> u8 {
+        match self {
+            Self::Reassignment { .. } => 0,
+            Self::Denied { .. } => 1,
+            Self::Vanished(_) => 2,
+            Self::Killed(_) | Self::Frozen(_) | Self::FullDisk(_) => 3,
+            Self::ZookeeperDown | Self::ZookeeperFrozen => 4,
+            Self::LostDisk(_) => 5,
+            Self::Stopping(_) => 6,
+        }
+    }
+
+    fn conflicts_with(&self, other: &Self) -> bool {
+        let may_repeat = matches!(self, Self::Killed(_) | Self::Frozen(_) | Self::FullDisk(_));
+        self.node().is_some() && self.node() == other.node() || self.rank() == other.rank() && !may_repeat
+    }
+
+    /// Returns when Kafka has noticed the disturbance, if it can.
+    pub(super) fn apply(&self, site: &mut Site, referees: &mut Referees) {
+        let servers = site.zookeeper_servers();
+        let majority = servers.iter().copied().take(servers.len() / 2 + 1);
+        match *self {
+            Self::Reassignment { ref topic, from, to } => begin_reassignment(site, topic, from, to),
+            Self::Denied { resource, ref name, operation } => {
+                site.administer(|broker| admin::deny(broker, &format!("User:{USER}"), resource, name, operation));
+            }
+            Self::Vanished(id) => {
+                site.stop(&[id]);
+                site.administer(|broker| admin::unregister(broker, id));
+                site.vanished.insert(id);
+            }
+            Self::Killed(id) => site.lab.kill(id),
+            Self::Frozen(id) => freeze(site, id),
+            Self::FullDisk(id) => fill_disk(site, referees, id),
+            Self::LostDisk(id) => {
+                site.lab.lose_disk(id);
+                site.lost_disks.insert(id);
+                referees.forget_records_without_copy(site);
+            }
+            Self::ZookeeperDown => majority.for_each(|id| site.lab.kill(id)),
+            Self::ZookeeperFrozen => majority.for_each(|id| freeze(site, id)),
+            Self::Stopping(id) => return begin_shutdown(site, referees.content(), id),
+        }
+        if let Some(id) = self.node() {
+            site.await_absence(id);
+        }
+    }
+
+    /// What a person does when an answer asks for one. Nodes that are down are left to the advice.
+    /// Returns whether there was anything to do.
+    pub(super) fn repair(&self, site: &mut Site) -> bool {
+        match *self {
+            Self::Reassignment { .. } => content::configure(site, &Owner::AllBrokers, THROTTLE, None),
+            Self::Denied { .. } => site.administer(admin::delete_denials),
+            Self::Vanished(id) => {
+                site.vanished.remove(&id);
+                site.lab.start(id);
+            }
+            Self::Frozen(id) if site.frozen.contains(&id) => thaw(site, id),
+            Self::ZookeeperDown | Self::ZookeeperFrozen
+                if !site.zookeeper_servers().iter().all(|id| site.is_up(*id)) =>
+            {
+                for id in site.zookeeper_servers() {
+                    thaw(site, id);
+                    if !site.lab.is_running(id) {
+                        site.lab.start(id);
+                    }
+                }
+            }
+            _ => return false,
+        }
+        true
+    }
+
+    /// Whether the repair is a request that a controller must accept.
+    pub(super) fn is_setting(&self) -> bool {
+        matches!(self, Self::Reassignment { .. } | Self::Denied { .. })
+    }
+}
+
+fn freeze(site: &mut Site, id: i32) {
+    site.lab.jvm(id).hold(true);
+    site.frozen.insert(id);
+}
+
+fn thaw(site: &mut Site, id: i32) {
+    if site.frozen.remove(&id) {
+        site.lab.jvm(id).hold(false);
+    }
+}
+
+fn fill_disk(site: &mut Site, referees: &mut Referees, id: i32) {
+    site.lab.jvm(id).forbid_writes();
+    // A broker without replicas might never write. It is killed instead.
+    _ = within(PATIENCE / 4, || {
+        referees.write(site);
+        site.lab.reap();
+        if site.lab.is_running(id) { Err(()) } else { Ok(()) }
+    });
+    site.lab.kill(id);
+}
+
+/// No answer can know about a signal before the broker has reacted to it, so this waits for its first effect.
+fn begin_shutdown(site: &mut Site, content: &Content, id: i32) {
+    site.lab.jvm(id).terminate();
+    let other = site.live_brokers().into_iter().find(|(other, _)| *other != id);
+    let has_left_isr = || {
+        let metadata = ask::metadata_of(other?.1, content.topics.iter().map(|(name, ..)| name.as_str())).ok()?;
+        let mut own = ask::partitions(&metadata).filter(|it| ask::ids(&it.replica_nodes).contains(&id));
+        own.any(|it| !ask::ids(&it.isr_nodes).contains(&id)).then_some(())
+    };
+    let result = within(PATIENCE / 6, || {
+        site.lab.reap();
+        if site.lab.is_running(id) { has_left_isr().ok_or(()) } else { Ok(()) }
+    });
+    if result.is_err() {
+        site.lab.kill(id);
+    }
+}
+
+fn begin_reassignment(site: &Site, topic: &str, from: i32, to: i32) {
+    content::create_topics(site, &[(topic.to_owned(), vec![vec![from]], Some(1))]);
+    content::configure(site, &Owner::Topic(topic.to_owned()), "follower.replication.throttled.replicas", Some("*"));
+    content::configure(site, &Owner::AllBrokers, THROTTLE, Some("10"));
+    for _ in 0..MOVING_RECORDS {
+        site.administer(|_| {
+            match ask::produce_value(site.lab.broker(from), topic, 0, Bytes::from(vec![0; MOVING_RECORD_BYTES]))? {
+                0 => Ok(()),
+                error => Err(io::Error::other(format!("Produce error {error}"))),
+            }
+        });
+    }
+    site.administer(|broker| admin::reassign(broker, topic, &[from, to]));
+}

@@ -1,0 +1,170 @@
+//! What has happened in a cluster, the files that explain a fault, and the log that counts the steps of all runs.
+
+use std::fs::{self, OpenOptions};
+use std::io::Write as _;
+use std::path::{Path, PathBuf};
+use std::process;
+use std::time::Instant;
+
+use super::content::Content;
+use super::disturbances::Disturbance;
+use super::layouts::Layout;
+use super::questions::Question;
+use super::site::{Site, join};
+
+const FOLDER: &str = concat!(env!("CARGO_TARGET_TMPDIR"), "/explorer");
+const EVENT_CHARACTERS_MAX: usize = 600;
+
+/// The promise that was broken.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Fault {
+    /// Clients noticed a question.
+    AskingHarms,
+    /// A valid question ended with an error.
+    NoAnswer,
+    FalseHealthy,
+    /// Behind an open gate, writes or consumer groups failed that the answer didn't name.
+    UnnamedInterruption,
+    QuorumLost,
+    NodeStaysDown,
+    SettingLost,
+    RecordsLost,
+    CommandFails,
+    EndlessAdvice,
+    /// The explorer itself has panicked, for example because a cluster didn't start.
+    Harness,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Outcome {
+    /// The question had no step, or the step had been taken before.
+    Answered,
+    Taken,
+    Closed,
+    /// The gate was closed, and the restart did harm.
+    RightlyClosed,
+    /// The gate was closed, but clients didn't notice the restart.
+    NeedlesslyClosed,
+    /// The cluster didn't become healthy again, so it has no further step.
+    Abandoned,
+}
+
+pub(super) struct History {
+    seed: u64,
+    /// Has the snapshots and logs of the steps with a fault.
+    folder: PathBuf,
+    cluster: String,
+    step: Step,
+    /// One line for each earlier step.
+    earlier_steps: Vec<String>,
+    /// One report for each step with a fault.
+    pub(super) failures: Vec<String>,
+}
+
+struct Step {
+    number: u64,
+    began: Instant,
+    /// The disturbances and the question.
+    plan: String,
+    exit_code: Option<i32>,
+    events: Vec<String>,
+    faults: Vec<Fault>,
+}
+
+impl Step {
+    fn new(number: u64) -> Self {
+        let (plan, events, faults) = ("\t".to_owned(), Vec::new(), Vec::new());
+        Self { number, began: Instant::now(), plan, exit_code: None, events, faults }
+    }
+}
+
+impl History {
+    pub(super) fn begin(seed: u64) -> Self {
+        let folder = Path::new(FOLDER).join(format!("seed-{seed}-{}", process::id()));
+        Self {
+            seed,
+            folder,
+            cluster: String::new(),
+            step: Step::new(0),
+            earlier_steps: Vec::new(),
+            failures: Vec::new(),
+        }
+    }
+
+    pub(super) fn describe(&mut self, layout: &Layout, content: &Content) {
+        self.cluster = format!("{layout:?}\n{content:?}");
+        println!("seed {}: {}", self.seed, self.cluster);
+    }
+
+    pub(super) fn begin_step(&mut self, number: u64) {
+        self.step = Step::new(number);
+    }
+
+    pub(super) fn plan(&mut self, disturbances: &[Disturbance], question: &Question) {
+        self.step.plan = format!("{disturbances:?}\t{}", question.words);
+        println!("seed {}, step {}: {}", self.seed, self.step.number, self.step.plan);
+    }
+
+    pub(super) fn first_answer(&mut self, exit_code: i32) {
+        self.step.exit_code = Some(exit_code);
+    }
+
+    /// Omits an event that has just happened, such as the same answer while the operator waits.
+    pub(super) fn note(&mut self, event: &str) {
+        let event: String = event.chars().take(EVENT_CHARACTERS_MAX).collect();
+        if !self.step.events.iter().rev().take(2).any(|recent| recent.ends_with(&event)) {
+            let event = format!("{:5} s  {event}", self.step.began.elapsed().as_secs());
+            println!("{event}");
+            self.step.events.push(event);
+        }
+    }
+
+    pub(super) fn fault(&mut self, fault: Fault, details: &str) {
+        self.note(&format!("FAULT {fault:?}: {details}"));
+        if !self.step.faults.contains(&fault) {
+            self.step.faults.push(fault);
+        }
+    }
+
+    /// Named after the second of the step, like the events.
+    pub(super) fn next_snapshot(&self) -> PathBuf {
+        self.step_folder().join(format!("{:03}-s.json", self.step.began.elapsed().as_secs()))
+    }
+
+    pub(super) fn keep_logs(&self, site: &Site) {
+        for id in site.lab.ids().into_iter().filter(|id| !self.step.faults.is_empty() && site.lab.log(*id).exists()) {
+            fs::copy(site.lab.log(id), self.step_folder().join(format!("node-{id}.log"))).expect("a copy of the log");
+        }
+    }
+
+    pub(super) fn end_step(&mut self, outcome: Outcome) {
+        let Step { number, began, plan, exit_code, events, faults, .. } = &self.step;
+        let (seed, folder, exit_code) = (self.seed, self.step_folder(), join(exit_code));
+        let kinds = join(faults.iter().map(|fault| format!("{fault:?}")));
+        let line =
+            format!("{seed}\t{number}\t{}\t{outcome:?}\t{kinds}\t{exit_code}\t{plan}", began.elapsed().as_secs());
+        println!("{line}");
+        let log = OpenOptions::new().create(true).append(true).open(Path::new(FOLDER).join("steps.tsv"));
+        log.and_then(|mut log| log.write_all(format!("{line}\n").as_bytes())).expect("a line in the log");
+        self.earlier_steps.push(line);
+        if faults.is_empty() {
+            fs::remove_dir_all(&folder).expect("the snapshots can be deleted");
+            // Fails if an earlier step had a fault.
+            _ = fs::remove_dir(&self.folder);
+            return;
+        }
+        let (cluster, steps, events) = (&self.cluster, self.earlier_steps.join("\n"), events.join("\n"));
+        let report = format!(
+            "{kinds} in step {number} of KRAFT_CHECK_TEST_SEED={seed}\n{cluster}\n{steps}\n{events}\nSnapshots and logs: {}",
+            folder.display()
+        );
+        fs::write(folder.join("history.txt"), &report).expect("a written file");
+        self.failures.push(report);
+    }
+
+    fn step_folder(&self) -> PathBuf {
+        let folder = self.folder.join(format!("step-{}", self.step.number));
+        fs::create_dir_all(&folder).expect("a folder for the step");
+        folder
+    }
+}

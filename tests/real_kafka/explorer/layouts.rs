@@ -1,0 +1,180 @@
+//! The kinds of clusters, and how each is set up.
+
+use std::fmt::Write as _;
+
+use fastrand::Rng;
+
+use super::content::Content;
+use super::site::{self, Site};
+use crate::KAFKA;
+use crate::harness::distribution::Distribution;
+use crate::harness::lab::{Lab, Quorum};
+use crate::harness::security::certificates::{Certificates, Form, STORE};
+use crate::harness::security::clients::Client;
+use crate::harness::security::password;
+
+pub(super) const KAFKA_4: &str = "4.4.0";
+/// The user of kraft-check in a cluster with ACLs. The referees and the nodes are the superuser `User:ANONYMOUS`.
+pub(super) const USER: &str = "probe";
+const RACKS: [&str; 3] = ["a", "b", "c"];
+
+/// Nodes must survive a busy machine, and a first consumer group must not take long.
+const COMMON: &str = "broker.session.timeout.ms=9000\nbroker.heartbeat.interval.ms=1000\n\
+    initial.broker.registration.timeout.ms=180000\ncontrolled.shutdown.retry.backoff.ms=500\n\
+    offsets.topic.num.partitions=3\n";
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Origin {
+    /// The controllers are those of the migration.
+    Zookeeper {
+        servers: usize,
+    },
+    Kraft {
+        release: &'static str,
+        is_dynamic: bool,
+    },
+}
+
+#[derive(Clone, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a separate choice")]
+pub(super) struct Layout {
+    pub(super) origin: Origin,
+    pub(super) brokers: Vec<i32>,
+    /// An id in both lists is a combined node.
+    pub(super) controllers: Vec<i32>,
+    /// The steps of the migration that come before the first disturbance.
+    pub(super) migration_steps: u64,
+    /// The same for the rollback that follows them. Without a rollback, the migration continues.
+    pub(super) rollback_steps: Option<u64>,
+    /// Whether questions have `-C`, even if the brokers know the controllers.
+    pub(super) lists_controllers: bool,
+    pub(super) racks: bool,
+    pub(super) acls: bool,
+    pub(super) tls: bool,
+}
+
+impl Layout {
+    pub(super) fn choose(random: &mut Rng) -> Self {
+        let brokers: Vec<i32> = (1..=random.i32(3..=4)).collect();
+        let separate = |count: i32| (11..11 + count).collect::<Vec<i32>>();
+        let release = if random.bool() { KAFKA } else { KAFKA_4 };
+        let kraft = Origin::Kraft { release, is_dynamic: random.bool() };
+        let zookeeper = Origin::Zookeeper { servers: if random.u8(..4) == 0 { 3 } else { 1 } };
+        let few = if random.bool() { 1 } else { 3 };
+        // The controllers start, each broker restarts twice, and then each controller.
+        let before_finalizing = 1 + 2 * brokers.len() as u64;
+        let (origin, controllers, migration_steps, rollback_steps) = match random.u8(..12) {
+            0..2 => (zookeeper, separate(few), 0, None),
+            2..4 => (zookeeper, separate(few), random.u64(1..=before_finalizing + 1), None),
+            4 => (zookeeper, separate(few), random.u64(2..=before_finalizing), Some(random.u64(..4))),
+            5..9 => (kraft, vec![1, 2, 3], 0, None),
+            9..11 => (kraft, separate(few), 0, None),
+            _ => (kraft, separate(5), 0, None),
+        };
+        Self {
+            origin,
+            brokers,
+            controllers,
+            migration_steps,
+            rollback_steps,
+            lists_controllers: random.bool(),
+            racks: random.u8(..3) == 0,
+            acls: random.u8(..4) == 0,
+            tls: random.u8(..4) == 0,
+        }
+    }
+
+    pub(super) fn release(&self) -> &'static str {
+        match self.origin {
+            Origin::Zookeeper { .. } => KAFKA,
+            Origin::Kraft { release, .. } => release,
+        }
+    }
+
+    pub(super) fn rack(&self, broker: i32) -> Option<&'static str> {
+        let index = self.brokers.iter().position(|id| *id == broker).filter(|_| self.racks)?;
+        Some(RACKS[index % RACKS.len()])
+    }
+
+    /// Returns when the brokers list each other.
+    pub(super) fn build(&self, content: &Content) -> Site {
+        let kafka = Distribution::fetch(self.release());
+        let mut lab = match self.origin {
+            Origin::Zookeeper { servers } => Lab::plan_zookeeper(&kafka, servers, &self.brokers, ""),
+            Origin::Kraft { is_dynamic, .. } => {
+                let quorum = if is_dynamic { Quorum::Dynamic } else { Quorum::Static };
+                Lab::plan_kraft(&kafka, &self.brokers, &self.controllers, quorum, |_| String::new())
+            }
+        };
+        lab.is_verbose = true;
+        let certificates = self.tls.then(|| Certificates::make(lab.folder().join("certificates")));
+        let mut site = Site::new(lab, self.clone());
+        for id in site.nodes() {
+            site.lab.append(id, &format!("{COMMON}{}{}", self.authorizer(), content.lines(id)));
+            if let Some(rack) = self.rack(id) {
+                site.lab.append(id, &format!("broker.rack={rack}"));
+            }
+        }
+        if self.acls || self.tls {
+            self.add_secured_listeners(&mut site, certificates.as_ref());
+        }
+        site.lab.boot();
+        let nodes = site.nodes();
+        site.await_ready(&nodes, 2 * site::PATIENCE).unwrap_or_else(|error| panic!("no cluster: {error}"));
+        site.lab.await_brokers();
+        site
+    }
+
+    fn authorizer(&self) -> String {
+        let class = match self.origin {
+            _ if !self.acls => return String::new(),
+            Origin::Zookeeper { .. } => "kafka.security.authorizer.AclAuthorizer",
+            Origin::Kraft { .. } => "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        };
+        format!("authorizer.class.name={class}\nsuper.users=User:ANONYMOUS\n")
+    }
+
+    /// Only kraft-check uses these listeners. The controllers have none.
+    fn add_secured_listeners(&self, site: &mut Site, certificates: Option<&Certificates>) {
+        let protocol = match (self.acls, self.tls) {
+            (true, true) => "SASL_SSL",
+            (true, false) => "SASL_PLAINTEXT",
+            (false, _) => "SSL",
+        };
+        let (mut lines, mut client) = (String::new(), Client::of(protocol));
+        if self.acls {
+            let _ = writeln!(
+                lines,
+                "listener.name.secured.sasl.enabled.mechanisms=PLAIN\nlistener.name.secured.plain.sasl.jaas.config=\
+                 org.apache.kafka.common.security.plain.PlainLoginModule required user_{USER}=\"{}\";",
+                password(USER)
+            );
+            client = client.by_password("PLAIN", USER);
+        }
+        if let Some(certificates) = certificates {
+            let store = certificates.keys("node", Form::Pkcs12);
+            let _ = writeln!(
+                lines,
+                "ssl.keystore.type=PKCS12\nssl.keystore.location={}\nssl.keystore.password={STORE}",
+                store.display()
+            );
+            client = client.trusting(certificates, Form::Pem);
+        }
+        for id in site.brokers() {
+            let address = site.lab.ports.take_local();
+            let listeners = site.property(id, "listeners").expect("listeners");
+            let map = site.property(id, "listener.security.protocol.map").unwrap_or("PLAINTEXT:PLAINTEXT".to_owned());
+            let own = format!(
+                "listeners={listeners},SECURED://{address}\nlistener.security.protocol.map={map},SECURED:{protocol}"
+            );
+            site.lab.append(id, &format!("{lines}{own}"));
+            site.secured_listeners.insert(id, address);
+        }
+        let write = |client: &Client, name| client.write_file(site.lab.folder(), name).display().to_string();
+        site.login = format!(
+            " --command-config {} --controller-command-config {}",
+            write(&client, "client"),
+            write(&Client::of("PLAINTEXT"), "controller-client")
+        );
+    }
+}

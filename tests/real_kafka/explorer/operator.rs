@@ -1,0 +1,304 @@
+//! An operator without judgement, who takes every step that a gate allows, and follows the advice until it ends.
+//! The operator knows the state of the hosts, such as a lost disk, but nothing about replicas or the quorum.
+
+mod actions;
+
+use std::collections::BTreeMap;
+use std::thread::{scope, sleep};
+use std::time::{Duration, Instant};
+
+use super::answers::{Action, Answer, BLOCKED, DONE, NOT_YET, OPEN, UNKNOWN};
+use super::disturbances::Disturbance;
+use super::history::{Fault, History, Outcome};
+use super::questions::{Intent, Question};
+use super::referees::{OUTAGE, Referees};
+use super::site::{PATIENCE, Site};
+
+/// An answer that asks for a person can be transient, so it must last this long.
+const GRACE: Duration = Duration::from_secs(10);
+const POLL: Duration = Duration::from_secs(1);
+/// Advice that is followed more often for the same nodes doesn't help.
+const REPEATS_MAX: usize = 4;
+
+/// The step can't continue. The history has the reason.
+struct Stuck;
+
+pub(super) struct Operator<'a> {
+    site: &'a mut Site,
+    referees: &'a mut Referees,
+    history: &'a mut History,
+    intent: Intent,
+    /// The disturbances that no person has repaired yet.
+    trouble: Vec<Disturbance>,
+    /// Actions for the time when all nodes are running again.
+    deferred: Vec<Action>,
+    /// How often each advice was followed, by its id and nodes.
+    repeats: BTreeMap<String, usize>,
+}
+
+impl<'a> Operator<'a> {
+    pub(super) fn new(site: &'a mut Site, referees: &'a mut Referees, history: &'a mut History) -> Self {
+        let (trouble, deferred, repeats) = (Vec::new(), Vec::new(), BTreeMap::new());
+        Self { site, referees, history, intent: Intent::Watch, trouble, deferred, repeats }
+    }
+
+    /// Begins and ends with a healthy cluster, unless the outcome is [`Outcome::Abandoned`].
+    pub(super) fn work(mut self, disturbances: Vec<Disturbance>, question: &Question) -> Outcome {
+        self.history.plan(&disturbances, question);
+        for disturbance in &disturbances {
+            self.referees.write(self.site);
+            disturbance.apply(self.site, self.referees);
+            self.history.note(&format!("{disturbance:?}"));
+        }
+        (self.trouble, self.intent) = (disturbances, question.intent.clone());
+        let answer = self.ask_first(question);
+        let result = self.react(question, answer).and_then(|outcome| self.recover().map(|()| outcome));
+        result.map_or(Outcome::Abandoned, |outcome| {
+            self.referees.check_content(self.site, self.history);
+            outcome
+        })
+    }
+
+    /// Clients must not notice the question.
+    fn ask_first(&mut self, question: &Question) -> Answer {
+        let stopping =
+            self.trouble.iter().find(|it| matches!(it, Disturbance::Stopping(_))).and_then(Disturbance::node);
+        let before = stopping.is_none().then(|| self.referees.write(self.site));
+        let words = self.arguments(&question.words);
+        let answer = scope(|scope| {
+            for _ in 1..question.askers {
+                scope.spawn(|| Answer::to(&words, None));
+            }
+            self.ask(&question.words)
+        });
+        self.history.first_answer(answer.code);
+        self.site.stop(stopping.as_slice());
+        let nothing = std::collections::BTreeSet::new();
+        if let Some((_, harm)) = before.and_then(|it| self.referees.find_harm(self.site, it, Some(&nothing), OUTAGE)) {
+            self.history.fault(Fault::AskingHarms, &format!("after {} questions, {harm}", question.askers));
+        }
+        answer
+    }
+
+    fn react(&mut self, question: &Question, answer: Answer) -> Result<Outcome, Stuck> {
+        match &question.intent {
+            _ if !answer.is_verdict() => Ok(Outcome::Answered),
+            Intent::Watch => {
+                if answer.code == OPEN && self.yardstick() == "status" {
+                    self.referees.check_health(self.site, self.history);
+                }
+                Ok(Outcome::Answered)
+            }
+            Intent::Restart { nodes, .. } if answer.code == OPEN => {
+                self.stop(nodes, &[&answer]);
+                self.start_again(nodes).map(|()| Outcome::Taken)
+            }
+            Intent::Restart { nodes, defies: true } => Ok(self.defy(question, nodes)),
+            Intent::Restart { .. } => Ok(Outcome::Closed),
+            Intent::Advance | Intent::Remove(_) | Intent::Join(..) => self.pass_gate(&question.words, answer),
+        }
+    }
+
+    /// Restarts nodes behind a closed gate, to find out whether the gate was right.
+    fn defy(&mut self, question: &Question, nodes: &[i32]) -> Outcome {
+        self.history.note(&format!("restart {nodes:?}, although the gate is closed"));
+        let mut unavoidable = self.referees.content().fragile_topics();
+        unavoidable.retain(|_| nodes.len() == 1 && !question.words.contains("--without-interruption"));
+        let before = self.referees.write(self.site);
+        self.site.stop(nodes);
+        let harm = self.referees.find_harm(self.site, before, Some(&unavoidable), OUTAGE / 4).map(|(_, harm)| harm);
+        match self.start(nodes).err().or(harm) {
+            Some(harm) => {
+                self.history.note(&harm);
+                Outcome::RightlyClosed
+            }
+            None => Outcome::NeedlesslyClosed,
+        }
+    }
+
+    /// Follows the advice of a closed gate, and then takes its step. If that fails, repairs the cluster and tries again.
+    fn pass_gate(&mut self, words: &str, first: Answer) -> Result<Outcome, Stuck> {
+        let mut answer = if [OPEN, DONE].contains(&first.code) { first } else { self.follow(words)? };
+        loop {
+            match answer.code {
+                DONE => return self.finish(words, &answer).map(|()| Outcome::Answered),
+                OPEN if self.take_step(&answer)? => return self.finish(words, &answer).map(|()| Outcome::Taken),
+                _ if self.trouble.is_empty() => return Ok(Outcome::Closed),
+                _ => self.recover()?,
+            }
+            answer = self.follow(words)?;
+        }
+    }
+
+    /// Takes the actions of an open gate in their order, but only one restart of a rolling restart. Returns false if a
+    /// disturbance keeps a precondition closed.
+    fn take_step(&mut self, open: &Answer) -> Result<bool, Stuck> {
+        for action in open.actions() {
+            let began = Instant::now();
+            while !self.take(&action, open)? {
+                if !self.trouble.is_empty() && began.elapsed() > 3 * GRACE {
+                    return Ok(false);
+                }
+                if began.elapsed() > PATIENCE || action.precondition().is_none() {
+                    return Err(self.fail(Fault::EndlessAdvice, &format!("can't take the step {}", action.text())));
+                }
+                sleep(POLL);
+            }
+            if action.is_restart() {
+                break;
+            }
+        }
+        Ok(true)
+    }
+
+    /// Removes the addresses of the nodes that have left for good.
+    fn finish(&mut self, words: &str, answer: &Answer) -> Result<(), Stuck> {
+        let leaving = match self.intent {
+            Intent::Remove(id) => vec![id],
+            Intent::Advance if self.site.is_rolling_back && answer.code == DONE => self.site.controllers(),
+            _ => return Ok(()),
+        };
+        for id in &leaving {
+            self.site.remove(*id);
+        }
+        self.trouble.retain(|it| it.node().is_none_or(|id| !leaving.contains(&id)));
+        if self.intent == Intent::Advance {
+            self.site.end_rollback();
+        } else if answer.code == OPEN && self.trouble.is_empty() {
+            let last = self.follow_until(words, &[DONE])?;
+            if last.code != DONE {
+                return Err(self.fail(Fault::EndlessAdvice, &format!("after all steps, {}", last.summary)));
+            }
+        }
+        Ok(())
+    }
+
+    /// The question that must pass between two steps. `status` can't pass while the controllers are stopped on purpose,
+    /// or while only some of them have the migration flag.
+    fn yardstick(&self) -> &'static str {
+        let flags: Vec<bool> = self.site.controllers().into_iter().map(|id| self.site.has_migration_flag(id)).collect();
+        if self.site.has_left_controllers() {
+            "gate rollback"
+        } else if flags.contains(&true) && flags.contains(&false) {
+            "gate finalized"
+        } else {
+            "status"
+        }
+    }
+
+    /// Follows the advice until the cluster is healthy. A person repairs one disturbance whenever the advice needs one.
+    fn recover(&mut self) -> Result<(), Stuck> {
+        loop {
+            let words = self.yardstick();
+            let answer = self.follow(words)?;
+            let has_passed = [OPEN, DONE].contains(&answer.code);
+            if has_passed && words == "status" {
+                self.referees.check_health(self.site, self.history);
+            }
+            if has_passed && !self.deferred.is_empty() {
+                for action in std::mem::take(&mut self.deferred) {
+                    self.run_commands(&action)?;
+                }
+            } else if !self.call_person() {
+                if !has_passed {
+                    self.history.note("the answer asks for a person, who has nothing left to repair");
+                }
+                return if has_passed { Ok(()) } else { Err(Stuck) };
+            }
+        }
+    }
+
+    /// Returns false if nothing is left to repair.
+    fn call_person(&mut self) -> bool {
+        self.trouble.sort_by_key(Disturbance::is_setting);
+        while !self.trouble.is_empty() {
+            let disturbance = self.trouble.remove(0);
+            if disturbance.is_setting() && !self.site.has_controller() {
+                let controllers = self.site.controllers();
+                self.start_intact(&controllers);
+            }
+            if disturbance.repair(self.site) {
+                self.history.note(&format!("a person repairs {disturbance:?}"));
+                return true;
+            }
+        }
+        false
+    }
+
+    fn follow(&mut self, words: &str) -> Result<Answer, Stuck> {
+        self.follow_until(words, &[OPEN, DONE])
+    }
+
+    /// Returns the answer that has one of these exit codes, or that asks for a person.
+    fn follow_until(&mut self, words: &str, codes: &[i32]) -> Result<Answer, Stuck> {
+        let mut idle_since = Instant::now();
+        loop {
+            let answer = self.ask(words);
+            if codes.contains(&answer.code) || !answer.is_verdict() {
+                return Ok(answer);
+            }
+            if answer.code != OPEN && self.follow_once(&answer, idle_since.elapsed())? {
+                idle_since = Instant::now();
+                continue;
+            }
+            let says_wait = says_wait(&answer);
+            // With a disturbance, a gate can wait for a repair that only `status` names.
+            let is_excused = !self.trouble.is_empty() && (!says_wait || words != self.yardstick());
+            let limit = if is_excused || answer.code == BLOCKED { GRACE } else { PATIENCE };
+            match idle_since.elapsed() {
+                idle if idle < limit => sleep(POLL),
+                _ if is_excused || !says_wait => return Ok(answer),
+                idle => {
+                    let advice: Vec<String> = answer.actions().iter().map(|it| it.text().to_owned()).collect();
+                    return Err(self.fail(Fault::EndlessAdvice, &format!("no change in {idle:.0?}: {advice:?}")));
+                }
+            }
+        }
+    }
+
+    /// Takes the first action that is possible. Returns false if there is none.
+    fn follow_once(&mut self, answer: &Answer, idle: Duration) -> Result<bool, Stuck> {
+        for action in answer.actions() {
+            if action.is_last_resort() && idle < PATIENCE / 3 || !self.take(&action, answer)? {
+                continue;
+            }
+            let repeats = self.repeats.entry(format!("{} {:?}", action.id(), action.nodes())).or_default();
+            *repeats += 1;
+            if *repeats == REPEATS_MAX {
+                return Err(self.fail(Fault::EndlessAdvice, &format!("{REPEATS_MAX} times: {}", action.text())));
+            }
+            return Ok(true);
+        }
+        Ok(false)
+    }
+
+    fn arguments(&self, words: &str) -> Vec<String> {
+        format!("{words} {}", self.site.flags()).split(' ').map(String::from).collect()
+    }
+
+    fn ask(&mut self, words: &str) -> Answer {
+        self.run(words, &self.arguments(words))
+    }
+
+    fn run(&mut self, name: &str, arguments: &[String]) -> Answer {
+        self.site.lab.reap();
+        let answer = Answer::to(arguments, Some(&self.history.next_snapshot()));
+        let advice: Vec<String> = answer.actions().iter().map(|action| action.id().to_owned()).collect();
+        self.history.note(&format!("{name}: {} {} {advice:?}", answer.code, answer.summary));
+        if !answer.is_verdict() {
+            self.history.fault(Fault::NoAnswer, &answer.summary);
+        }
+        answer
+    }
+
+    fn fail(&mut self, fault: Fault, details: &str) -> Stuck {
+        self.history.fault(fault, details);
+        Stuck
+    }
+}
+
+/// Whether the answer claims that time, or a step that the operator has tried, changes it.
+fn says_wait(answer: &Answer) -> bool {
+    let actions = answer.actions();
+    [NOT_YET, UNKNOWN].contains(&answer.code) && !actions.is_empty() && actions.iter().all(Action::needs_no_person)
+}

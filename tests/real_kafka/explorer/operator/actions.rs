@@ -1,0 +1,273 @@
+//! What the operator does for each entry of `next_actions`. An action that isn't known here asks for a person.
+
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+
+use super::{GRACE, Operator, Stuck};
+use crate::by_actions::allow_zookeeper;
+use crate::explorer::answers::{Action, Answer, OPEN};
+use crate::explorer::disturbances::Disturbance;
+use crate::explorer::history::Fault;
+use crate::explorer::layouts::KAFKA_4;
+use crate::explorer::questions::Intent;
+use crate::explorer::referees::OUTAGE;
+use crate::explorer::site::{PATIENCE, join};
+use crate::harness::distribution::{Distribution, last_lines};
+
+const INSTALLATIONS: [&str; 2] = ["upgrade-node", "install-release"];
+
+impl Action {
+    pub(super) fn is_restart(&self) -> bool {
+        let is_new_node = ["provision-controllers", "start-observer"].contains(&self.id());
+        self.config().is_some() && !is_new_node || INSTALLATIONS.contains(&self.id()) || self.is_last_resort()
+    }
+
+    /// A restart that is advised if a person finds no other cause.
+    pub(super) fn is_last_resort(&self) -> bool {
+        ["check-broker", "check-voter", "restart-leader"].contains(&self.id())
+    }
+
+    pub(super) fn needs_no_person(&self) -> bool {
+        self.id().starts_with("wait-") || self.id() == "start-node" && !self.text().contains("kraft-check explain")
+    }
+}
+
+impl Operator<'_> {
+    /// Returns whether the operator has done something.
+    pub(super) fn take(&mut self, action: &Action, answer: &Answer) -> Result<bool, Stuck> {
+        let permission = action.precondition().map(|words| {
+            let name: Vec<&str> = words.iter().map(String::as_str).take_while(|it| !it.contains("127.0.0.1")).collect();
+            self.run(&format!("only if {}", name.join(" ")), &words)
+        });
+        if permission.as_ref().is_some_and(|it| it.code != OPEN) {
+            return Ok(false);
+        }
+        let answers: Vec<&Answer> = permission.iter().chain([answer]).filter(|it| it.code == OPEN).collect();
+        let nodes = action.nodes();
+        match (action.id(), nodes.first().copied()) {
+            ("start-node", _) => return self.start_as_advised(action),
+            ("keep-disk", _) => return Ok(self.start_intact(&nodes)),
+            ("start-zookeeper", _) => return Ok(self.start_intact(&self.site.zookeeper_servers())),
+            ("check-quorum" | "choose-direction" | "confirm-stop", _) => {
+                return Ok(!self.site.has_left_controllers() && self.start_intact(&self.site.controllers()));
+            }
+            ("wait-for-reassignment", _) => return Ok(self.lift_throttle()),
+            ("save-copies", Some(id)) if self.site.lost_disks.contains(&id) => {
+                self.run_commands(action)?;
+                let is_restore = |it: &Action| it.id() == "restore-replicas" && it.nodes() == nodes;
+                self.deferred.extend(answer.actions().into_iter().filter(is_restore));
+            }
+            ("save-copies" | "restore-replicas", _) => return Ok(false),
+            ("replace-voter", Some(id)) => return self.consult(&format!("gate replace-controller {id}")),
+            ("add-controller", Some(id)) => return self.consult(&format!("gate add-controller {id}")),
+            ("stop-broker" | "stop-controller", Some(id)) if self.site.lab.is_running(id) => self.stop(&[id], &answers),
+            ("stop-broker" | "stop-controller", _) => return Ok(answer.code == OPEN),
+            ("stop-controllers", _) => {
+                self.site.leave_controllers();
+                self.run_commands(action)?;
+            }
+            ("provision-controllers", Some(id)) if action.config().is_some() => self.provision(id, action)?,
+            ("start-observer" | "format-again", Some(id)) => self.start_with_new_disk(id, action)?,
+            ("add-voter", Some(_)) => self.add_voter(action)?,
+            (_, Some(id)) if action.is_restart() && self.site.nodes().contains(&id) => {
+                return self.restart(id, action, &answers);
+            }
+            _ if !action.commands().is_empty() => self.run_commands(action)?,
+            _ => return Ok(false),
+        }
+        Ok(true)
+    }
+
+    /// The answers name what is interrupted. Without an open gate, nothing was promised.
+    pub(super) fn stop(&mut self, nodes: &[i32], answers: &[&Answer]) {
+        let before = self.referees.write(self.site);
+        self.history.note(&format!("stop {nodes:?}"));
+        self.site.stop(nodes);
+        if answers.is_empty() {
+            return;
+        }
+        let named: Option<Vec<BTreeSet<String>>> = answers.iter().map(|it| it.interrupted_topics()).collect();
+        let named: Option<BTreeSet<String>> = named.map(|lists| lists.into_iter().flatten().collect());
+        if let Some((fault, harm)) = self.referees.find_harm(self.site, before, named.as_ref(), OUTAGE) {
+            self.history.fault(fault, &harm);
+        }
+    }
+
+    /// Waits for the nodes only if they can join.
+    pub(super) fn start(&mut self, nodes: &[i32]) -> Result<(), String> {
+        self.history.note(&format!("start {nodes:?}"));
+        for id in nodes {
+            self.site.lost_disks.remove(id);
+            self.site.lab.start(*id);
+        }
+        if !self.site.has_controller() && nodes.iter().any(|id| self.site.brokers().contains(id)) {
+            return Err(format!("{nodes:?} can't join, because the cluster has no controller"));
+        }
+        self.site.await_ready(nodes, PATIENCE)
+    }
+
+    /// After a step that an answer has allowed, the nodes must come back.
+    pub(super) fn start_again(&mut self, nodes: &[i32]) -> Result<(), Stuck> {
+        let Err(error) = self.start(nodes) else { return Ok(()) };
+        if self.site.has_controller() {
+            return Err(self.fail(Fault::NodeStaysDown, &error));
+        }
+        // A node that was down before hasn't become worse.
+        if !nodes.iter().all(|id| self.trouble.iter().any(|it| it.node() == Some(*id))) {
+            self.history.fault(Fault::NodeStaysDown, &error);
+        }
+        Ok(())
+    }
+
+    /// Starts those of the nodes that are stopped and still have their disks.
+    pub(super) fn start_intact(&mut self, nodes: &[i32]) -> bool {
+        let is_intact = |id: &i32| self.site.can_start(*id) && !self.site.lost_disks.contains(id);
+        self.start_all(&nodes.iter().copied().filter(is_intact).collect::<Vec<_>>())
+    }
+
+    /// The next answer deals with a node that doesn't start.
+    fn start_all(&mut self, nodes: &[i32]) -> bool {
+        if !nodes.is_empty()
+            && let Err(error) = self.start(nodes)
+        {
+            self.history.note(&error);
+        }
+        !nodes.is_empty()
+    }
+
+    /// The text says what to do first if a disk is lost.
+    fn start_as_advised(&mut self, action: &Action) -> Result<bool, Stuck> {
+        let mut starting = Vec::new();
+        let must_keep_disk = action.quote("Don't start ", " with an empty disk").unwrap_or_default();
+        for id in action.nodes() {
+            if self.site.frozen.contains(&id) {
+                self.site.stop(&[id]);
+            }
+            if !self.site.can_start(id) {
+                continue;
+            }
+            if !self.site.lost_disks.contains(&id) {
+                starting.push(id);
+            } else if must_keep_disk.split([' ', ',']).any(|word| word == id.to_string()) {
+                self.history.note(&format!("node {id} must not start with an empty disk"));
+            } else if let Some(format) = action.quote("first run ", ". ") {
+                self.paste(id, format)?;
+                starting.push(id);
+            } else if let Some(gate) = action.quote("follow kraft-check gate ", ". ") {
+                return self.consult(&format!("gate {gate}"));
+            } else if self.site.is_on_zookeeper(id) {
+                // A KRaft node would exit, because its disk isn't formatted.
+                starting.push(id);
+            }
+        }
+        Ok(self.start_all(&starting))
+    }
+
+    /// For advice that refers to another gate.
+    fn consult(&mut self, words: &str) -> Result<bool, Stuck> {
+        let answer = self.ask(words);
+        if answer.code == OPEN { self.take_step(&answer) } else { self.follow_once(&answer, GRACE) }
+    }
+
+    fn lift_throttle(&mut self) -> bool {
+        let index = self.trouble.iter().position(|it| matches!(it, Disturbance::Reassignment { .. }));
+        let Some(index) = index.filter(|_| self.site.has_controller()) else { return false };
+        self.history.note("lift the throttle");
+        self.trouble.remove(index).repair(self.site)
+    }
+
+    fn restart(&mut self, id: i32, action: &Action, answers: &[&Answer]) -> Result<bool, Stuck> {
+        if self.site.lost_disks.contains(&id) || self.site.vanished.contains(&id) {
+            return Ok(false);
+        }
+        self.stop(&[id], answers);
+        self.configure(id, action);
+        if INSTALLATIONS.contains(&action.id()) {
+            self.site.lab.install(id, &Distribution::fetch(KAFKA_4));
+        }
+        if action.id() == "leave-migration-mode" {
+            allow_zookeeper(&self.site.lab.data(id).join("meta.properties"));
+        }
+        self.start_again(&[id]).map(|()| true)
+    }
+
+    /// Fills in what Kafka hides from the file of a broker, as the advice says.
+    fn configure(&mut self, id: i32, action: &Action) {
+        let Some(mut config) = action.config().cloned() else { return };
+        for (name, value) in config["set"].as_object_mut().expect("properties") {
+            if value.as_str().is_some_and(|value| value == "<empty directory>") {
+                *value = Value::from(self.site.lab.data(id).display().to_string());
+            } else if value.as_str().is_none_or(|value| value.starts_with('<')) {
+                let known = [id].into_iter().chain(self.site.brokers()).find_map(|id| self.site.property(id, name));
+                *value = Value::from(known.unwrap_or_else(|| panic!("no file has {name}, which is {value}")));
+            }
+        }
+        self.history.note(&format!("{} for node {id}", action.id()));
+        self.site.lab.configure(id, &config);
+    }
+
+    fn provision(&mut self, id: i32, action: &Action) -> Result<(), Stuck> {
+        self.site.lab.add_host(id, None, Some(self.site.planned_controllers[&id]), "");
+        self.configure(id, action);
+        let format = action.quote("Then run ", ", and start").expect("a format command");
+        self.paste(id, &format.replace("NEW_FILE", "FILE"))?;
+        self.start_again(&[id])
+    }
+
+    fn start_with_new_disk(&mut self, id: i32, action: &Action) -> Result<(), Stuck> {
+        if self.site.lab.is_running(id) {
+            self.site.stop(&[id]);
+        }
+        if action.id() == "start-observer" {
+            let address = match self.intent {
+                Intent::Join(joining, Some(address)) if joining == id => address,
+                _ => self.site.lab.controller(id),
+            };
+            let mut others = self.site.controllers();
+            others.retain(|other| *other != id);
+            // A combined node needs the file of a combined node.
+            let template = *others.iter().max_by_key(|it| self.site.brokers().contains(it)).expect("a controller");
+            let kafka = self.site.lab.software(template).clone();
+            self.site.lab.copy_host(template, id, address);
+            self.site.lab.install(id, &kafka);
+        }
+        self.site.lab.lose_disk(id);
+        self.configure(id, action);
+        self.run_commands(action)?;
+        self.start_again(&[id])
+    }
+
+    fn add_voter(&mut self, action: &Action) -> Result<(), Stuck> {
+        self.run_commands(action)?;
+        let addresses = join(self.site.controllers().into_iter().map(|id| self.site.lab.controller(id)));
+        for id in self.site.nodes() {
+            if self.site.property(id, "controller.quorum.voters").is_none() {
+                self.site.lab.append(id, &format!("controller.quorum.bootstrap.servers={addresses}"));
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn run_commands(&mut self, action: &Action) -> Result<(), Stuck> {
+        // The host only decides the file and the release of the tools.
+        let host = action.nodes().first().copied().unwrap_or_else(|| self.site.brokers()[0]);
+        action.commands().iter().try_for_each(|command| self.paste(host, command))
+    }
+
+    /// A command gets a second attempt, because an election can fail the first.
+    fn paste(&mut self, host: i32, command: &str) -> Result<(), Stuck> {
+        let mut command = command.to_owned();
+        // The administrator needs no login on the other listener.
+        for (id, secured) in &self.site.secured_listeners {
+            command = command.replace(&secured.to_string(), &self.site.lab.broker(*id).to_string());
+        }
+        self.history.note(&format!("$ {command}"));
+        let Err(first) = self.site.lab.try_paste(host, &command) else { return Ok(()) };
+        std::thread::sleep(GRACE / 2);
+        self.site.lab.try_paste(host, &command).map_err(|_| {
+            let cause: Vec<&str> = first.lines().skip(1).filter(|line| !line.starts_with('\t')).collect();
+            self.fail(Fault::CommandFails, &last_lines(&cause.join("\n"), 3))
+        })
+    }
+}

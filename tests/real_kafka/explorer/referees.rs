@@ -1,0 +1,108 @@
+//! Checks the promises with Kafka's protocol and the files on the disks. Nothing here uses the code of kraft-check.
+//! A referee waits long for the promised state, so that a busy machine causes no fault.
+
+mod clients;
+mod records;
+mod settings;
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use self::clients::{Clients, Partition};
+use super::content::Content;
+use super::history::{Fault, History};
+use super::site::{PATIENCE, Site, within};
+use crate::harness::ask;
+
+/// Longer than any election of a leader.
+pub(super) const OUTAGE: Duration = Duration::from_mins(1);
+
+pub(super) struct Referees {
+    content: Content,
+    clients: Clients,
+    /// Each lost setting is a fault only once.
+    lost_settings: BTreeSet<String>,
+}
+
+/// What worked before a question or a step.
+pub(super) struct Baseline {
+    partitions: BTreeSet<Partition>,
+    /// Empty if the quorum has no leader.
+    voters: Vec<i32>,
+}
+
+impl Referees {
+    /// Returns when the cluster has all its content.
+    pub(super) fn new(content: Content, site: &Site) -> Self {
+        let mut clients = Clients::new(&content);
+        let all = clients.all();
+        clients.await_writes(site, all, 2 * PATIENCE).unwrap_or_else(|error| panic!("in the new cluster, {error}"));
+        let missing = settings::missing(site, &content, &BTreeSet::new());
+        assert!(missing.is_empty(), "in the new cluster, {missing:?}");
+        Self { content, clients, lost_settings: BTreeSet::new() }
+    }
+
+    pub(super) fn content(&self) -> &Content {
+        &self.content
+    }
+
+    /// Writes once to every partition, and commits for every consumer group.
+    pub(super) fn write(&mut self, site: &Site) -> Baseline {
+        let partitions = self.clients.write(site, &self.clients.all());
+        let mut controllers = site.controllers().into_iter().filter(|id| site.is_up(*id));
+        let quorum = controllers.find_map(|id| ask::quorum(site.lab.controller(id)).ok());
+        let voters: Vec<i32> = quorum.iter().flat_map(|it| &it.current_voters).map(|it| it.replica_id.0).collect();
+        Baseline { partitions, voters: if site.has_majority(&voters) { voters } else { Vec::new() } }
+    }
+
+    pub(super) fn forget_records_without_copy(&mut self, site: &Site) {
+        records::forget_without_copy(&mut self.clients.acknowledged, site);
+    }
+
+    /// What worked before and doesn't work now, apart from the `excused` topics. `None` excuses all topics.
+    pub(super) fn find_harm(
+        &mut self,
+        site: &Site,
+        before: Baseline,
+        excused: Option<&BTreeSet<String>>,
+        limit: Duration,
+    ) -> Option<(Fault, String)> {
+        // The restart of the only controller is unavoidable.
+        if before.voters.len() > 1 && !site.has_majority(&before.voters) {
+            return Some((Fault::QuorumLost, format!("no majority of the voters {:?} is running", before.voters)));
+        }
+        let mut promised = before.partitions;
+        promised.retain(|(topic, _)| excused.is_some_and(|excused| !excused.contains(topic)));
+        self.clients.await_writes(site, promised, limit).err().map(|error| (Fault::UnnamedInterruption, error))
+    }
+
+    /// For an answer that calls the whole cluster healthy.
+    pub(super) fn check_health(&mut self, site: &Site, history: &mut History) {
+        let mut down = site.nodes();
+        // A broker without replicas may vanish.
+        down.retain(|id| !site.is_up(*id) && !site.vanished.contains(id));
+        let result = if !down.is_empty() {
+            Err(format!("the nodes {down:?} are down"))
+        } else if site.lacks_zookeeper() {
+            Err("ZooKeeper has no majority".to_owned())
+        } else {
+            self.clients.await_writes(site, self.clients.all(), OUTAGE)
+        };
+        if let Err(error) = result {
+            history.fault(Fault::FalseHealthy, &error);
+        }
+    }
+
+    /// For the end of a step, when all nodes are running.
+    pub(super) fn check_content(&mut self, site: &Site, history: &mut History) {
+        let acknowledged = &mut self.clients.acknowledged;
+        if let Err(error) = within(OUTAGE / 2, || records::compare(acknowledged, site)) {
+            history.fault(Fault::RecordsLost, &error);
+            acknowledged.clear();
+        }
+        for setting in settings::missing(site, &self.content, &self.lost_settings) {
+            history.fault(Fault::SettingLost, &setting);
+            self.lost_settings.insert(setting);
+        }
+    }
+}
