@@ -125,10 +125,11 @@ run_release() {
     step sh tests/advisories.sh
     # The figures are measured last, so an error must show before.
     step sh tests/figures/run.sh smoke
-    step run_tests --test real_kafka -- --test-threads=2 --ignored
+    step run_tests --test real_kafka -- --test-threads=2 --ignored --skip explorer::random
     # New random cases, ten times as many.
     export KRAFT_CHECK_TEST_CASES=1000 KRAFT_CHECK_TEST_SEED="$began"
     run_suite --profile dist --test suite
+    step run_tests --test real_kafka -- --ignored explorer::random
     step run_tests --test consumers -- --ignored
     step run_tests --test consumers -- releases::
     step sh packaging/build.sh

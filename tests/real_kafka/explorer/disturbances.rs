@@ -48,7 +48,7 @@ pub(super) enum Disturbance {
 /// Up to two, on different nodes.
 pub(super) fn choose(random: &mut Rng, site: &Site, content: &Content) -> Vec<Disturbance> {
     let mut chosen: Vec<Disturbance> = Vec::new();
-    for _ in 0..[0, 0, 1, 1, 1, 2, 2, 2][random.usize(..8)] {
+    for _ in 0..random.u8(..=2) {
         let mut candidates = candidates(random, site, content);
         candidates.retain(|candidate| chosen.iter().all(|other| !candidate.conflicts_with(other)));
         chosen.extend(random.choice(candidates));
@@ -154,30 +154,31 @@ impl Disturbance {
         }
     }
 
-    /// What a person does when an answer asks for one. Nodes that are down are left to the advice.
-    /// Returns whether there was anything to do.
-    pub(super) fn repair(&self, site: &mut Site) -> bool {
+    /// Whether [`Disturbance::repair`] has anything to do. Nodes that are down are left to the advice.
+    pub(super) fn needs_person(&self, site: &Site) -> bool {
+        match self {
+            Self::Reassignment { .. } | Self::Denied { .. } | Self::Vanished(_) => true,
+            Self::Frozen(id) => site.frozen.contains(id),
+            Self::ZookeeperDown | Self::ZookeeperFrozen => !site.zookeeper_servers().iter().all(|id| site.is_up(*id)),
+            Self::Killed(_) | Self::FullDisk(_) | Self::LostDisk(_) | Self::Stopping(_) => false,
+        }
+    }
+
+    /// What a person does when an answer asks for one.
+    pub(super) fn repair(&self, site: &mut Site) {
         match *self {
             Self::Reassignment { .. } => content::configure(site, &Owner::AllBrokers, THROTTLE, None),
             Self::Denied { .. } => site.administer(admin::delete_denials),
             Self::Vanished(id) => {
                 site.vanished.remove(&id);
-                site.lab.start(id);
+                revive(site, id);
             }
-            Self::Frozen(id) if site.frozen.contains(&id) => thaw(site, id),
-            Self::ZookeeperDown | Self::ZookeeperFrozen
-                if !site.zookeeper_servers().iter().all(|id| site.is_up(*id)) =>
-            {
-                for id in site.zookeeper_servers() {
-                    thaw(site, id);
-                    if !site.lab.is_running(id) {
-                        site.lab.start(id);
-                    }
-                }
+            Self::Frozen(id) => revive(site, id),
+            Self::ZookeeperDown | Self::ZookeeperFrozen => {
+                site.zookeeper_servers().into_iter().for_each(|id| revive(site, id));
             }
-            _ => return false,
+            Self::Killed(_) | Self::FullDisk(_) | Self::LostDisk(_) | Self::Stopping(_) => {}
         }
-        true
     }
 
     /// Whether the repair is a request that a controller must accept.
@@ -191,9 +192,11 @@ fn freeze(site: &mut Site, id: i32) {
     site.frozen.insert(id);
 }
 
-fn thaw(site: &mut Site, id: i32) {
+fn revive(site: &mut Site, id: i32) {
     if site.frozen.remove(&id) {
         site.lab.jvm(id).hold(false);
+    } else if !site.lab.is_running(id) {
+        site.lab.start(id);
     }
 }
 

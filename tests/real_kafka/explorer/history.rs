@@ -37,7 +37,7 @@ pub(super) enum Fault {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Outcome {
-    /// The question had no step, or the step had been taken before.
+    /// The gate reported that the step had been taken, or ended with an error.
     Answered,
     Taken,
     Closed,

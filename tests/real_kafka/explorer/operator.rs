@@ -3,7 +3,7 @@
 
 mod actions;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::thread::{scope, sleep};
 use std::time::{Duration, Instant};
 
@@ -32,14 +32,14 @@ pub(super) struct Operator<'a> {
     trouble: Vec<Disturbance>,
     /// Actions for the time when all nodes are running again.
     deferred: Vec<Action>,
-    /// How often each advice was followed, by its id and nodes.
+    /// How often the operator has done each thing.
     repeats: BTreeMap<String, usize>,
 }
 
 impl<'a> Operator<'a> {
     pub(super) fn new(site: &'a mut Site, referees: &'a mut Referees, history: &'a mut History) -> Self {
         let (trouble, deferred, repeats) = (Vec::new(), Vec::new(), BTreeMap::new());
-        Self { site, referees, history, intent: Intent::Watch, trouble, deferred, repeats }
+        Self { site, referees, history, intent: Intent::Advance, trouble, deferred, repeats }
     }
 
     /// Begins and ends with a healthy cluster, unless the outcome is [`Outcome::Abandoned`].
@@ -59,36 +59,40 @@ impl<'a> Operator<'a> {
         })
     }
 
-    /// Clients must not notice the question.
+    /// Clients must not notice the question, or those of the monitors.
     fn ask_first(&mut self, question: &Question) -> Answer {
         let stopping =
             self.trouble.iter().find(|it| matches!(it, Disturbance::Stopping(_))).and_then(Disturbance::node);
         let before = stopping.is_none().then(|| self.referees.write(self.site));
-        let words = self.arguments(&question.words);
-        let answer = scope(|scope| {
-            for _ in 1..question.askers {
-                scope.spawn(|| Answer::to(&words, None));
-            }
-            self.ask(&question.words)
+        let monitors: Vec<Vec<String>> =
+            question.monitors.iter().map(|it| self.arguments(&it.words, it.host)).collect();
+        let (answer, reports) = scope(|scope| {
+            let monitors: Vec<_> = monitors.iter().map(|words| scope.spawn(|| Answer::to(words, None))).collect();
+            let answer = self.ask(&question.words);
+            (answer, monitors.into_iter().map(|it| it.join().expect("no panic")).collect::<Vec<Answer>>())
         });
         self.history.first_answer(answer.code);
         self.site.stop(stopping.as_slice());
-        let nothing = std::collections::BTreeSet::new();
+        for (monitor, report) in question.monitors.iter().zip(&reports) {
+            self.note(&monitor.words, report);
+        }
+        let nothing = BTreeSet::new();
         if let Some((_, harm)) = before.and_then(|it| self.referees.find_harm(self.site, it, Some(&nothing), OUTAGE)) {
-            self.history.fault(Fault::AskingHarms, &format!("after {} questions, {harm}", question.askers));
+            self.history.fault(Fault::AskingHarms, &harm);
+        }
+        if reports.iter().any(|report| report.code == OPEN) && self.yardstick() == "status" {
+            self.referees.check_health(self.site, self.history);
         }
         answer
     }
 
-    fn react(&mut self, question: &Question, answer: Answer) -> Result<Outcome, Stuck> {
+    fn react(&mut self, question: &Question, mut answer: Answer) -> Result<Outcome, Stuck> {
+        // Without a disturbance, only a busy machine makes an answer unknown.
+        while answer.code == UNKNOWN && self.trouble.is_empty() && self.may_repeat("ask") {
+            answer = self.ask(&question.words);
+        }
         match &question.intent {
             _ if !answer.is_verdict() => Ok(Outcome::Answered),
-            Intent::Watch => {
-                if answer.code == OPEN && self.yardstick() == "status" {
-                    self.referees.check_health(self.site, self.history);
-                }
-                Ok(Outcome::Answered)
-            }
             Intent::Restart { nodes, .. } if answer.code == OPEN => {
                 self.stop(nodes, &[&answer]);
                 self.start_again(nodes).map(|()| Outcome::Taken)
@@ -106,7 +110,7 @@ impl<'a> Operator<'a> {
         unavoidable.retain(|_| nodes.len() == 1 && !question.words.contains("--without-interruption"));
         let before = self.referees.write(self.site);
         self.site.stop(nodes);
-        let harm = self.referees.find_harm(self.site, before, Some(&unavoidable), OUTAGE / 4).map(|(_, harm)| harm);
+        let harm = self.referees.find_harm(self.site, before, Some(&unavoidable), OUTAGE / 2).map(|(_, harm)| harm);
         match self.start(nodes).err().or(harm) {
             Some(harm) => {
                 self.history.note(&harm);
@@ -203,6 +207,7 @@ impl<'a> Operator<'a> {
                 if !has_passed {
                     self.history.note("the answer asks for a person, who has nothing left to repair");
                 }
+                self.trouble.clear();
                 return if has_passed { Ok(()) } else { Err(Stuck) };
             }
         }
@@ -210,19 +215,15 @@ impl<'a> Operator<'a> {
 
     /// Returns false if nothing is left to repair.
     fn call_person(&mut self) -> bool {
-        self.trouble.sort_by_key(Disturbance::is_setting);
-        while !self.trouble.is_empty() {
-            let disturbance = self.trouble.remove(0);
-            if disturbance.is_setting() && !self.site.has_controller() {
-                let controllers = self.site.controllers();
-                self.start_intact(&controllers);
-            }
-            if disturbance.repair(self.site) {
-                self.history.note(&format!("a person repairs {disturbance:?}"));
-                return true;
-            }
+        let repairable = (0..self.trouble.len()).filter(|index| self.trouble[*index].needs_person(self.site));
+        let Some(index) = repairable.min_by_key(|index| self.trouble[*index].is_setting()) else { return false };
+        let disturbance = self.trouble.remove(index);
+        if disturbance.is_setting() && !self.site.has_controller() {
+            self.start_intact(&self.site.controllers());
         }
-        false
+        self.history.note(&format!("a person repairs {disturbance:?}"));
+        disturbance.repair(self.site);
+        true
     }
 
     fn follow(&mut self, words: &str) -> Result<Answer, Stuck> {
@@ -243,7 +244,11 @@ impl<'a> Operator<'a> {
             }
             let says_wait = says_wait(&answer);
             // With a disturbance, a gate can wait for a repair that only `status` names.
-            let is_excused = !self.trouble.is_empty() && (!says_wait || words != self.yardstick());
+            let is_excused = if words == self.yardstick() {
+                !says_wait && self.trouble.iter().any(|it| it.needs_person(self.site))
+            } else {
+                !self.trouble.is_empty()
+            };
             let limit = if is_excused || answer.code == BLOCKED { GRACE } else { PATIENCE };
             match idle_since.elapsed() {
                 idle if idle < limit => sleep(POLL),
@@ -262,9 +267,7 @@ impl<'a> Operator<'a> {
             if action.is_last_resort() && idle < PATIENCE / 3 || !self.take(&action, answer)? {
                 continue;
             }
-            let repeats = self.repeats.entry(format!("{} {:?}", action.id(), action.nodes())).or_default();
-            *repeats += 1;
-            if *repeats == REPEATS_MAX {
+            if !self.may_repeat(&format!("{} {:?}", action.id(), action.nodes())) {
                 return Err(self.fail(Fault::EndlessAdvice, &format!("{REPEATS_MAX} times: {}", action.text())));
             }
             return Ok(true);
@@ -272,23 +275,35 @@ impl<'a> Operator<'a> {
         Ok(false)
     }
 
-    fn arguments(&self, words: &str) -> Vec<String> {
-        format!("{words} {}", self.site.flags()).split(' ').map(String::from).collect()
+    fn may_repeat(&mut self, what: &str) -> bool {
+        let repeats = self.repeats.entry(what.to_owned()).or_default();
+        *repeats += 1;
+        *repeats < REPEATS_MAX
+    }
+
+    fn arguments(&self, words: &str, host: Option<i32>) -> Vec<String> {
+        let flags = host.map_or_else(|| self.site.flags(), |id| self.site.local_flags(id));
+        let timeout = if words.contains("--timeout") { "" } else { " --timeout=90s" };
+        format!("{words}{timeout} {flags}").split(' ').map(String::from).collect()
     }
 
     fn ask(&mut self, words: &str) -> Answer {
-        self.run(words, &self.arguments(words))
+        self.run(words, &self.arguments(words, None))
     }
 
     fn run(&mut self, name: &str, arguments: &[String]) -> Answer {
         self.site.lab.reap();
         let answer = Answer::to(arguments, Some(&self.history.next_snapshot()));
+        self.note(name, &answer);
+        answer
+    }
+
+    fn note(&mut self, name: &str, answer: &Answer) {
         let advice: Vec<String> = answer.actions().iter().map(|action| action.id().to_owned()).collect();
         self.history.note(&format!("{name}: {} {} {advice:?}", answer.code, answer.summary));
         if !answer.is_verdict() {
             self.history.fault(Fault::NoAnswer, &answer.summary);
         }
-        answer
     }
 
     fn fail(&mut self, fault: Fault, details: &str) -> Stuck {

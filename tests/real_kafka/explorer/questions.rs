@@ -12,11 +12,10 @@ use super::site::{Site, join};
 /// A cluster has a small block of ports.
 const NEW_CONTROLLERS_MAX: i32 = 3;
 const FIRST_NEW_ID: i32 = 20;
+const WAIT: &str = "--timeout=15s";
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Intent {
-    /// Exit code 0 claims that the whole cluster is healthy.
-    Watch,
     /// With `defies`, the nodes restart even if the gate is closed.
     Restart {
         nodes: Vec<i32>,
@@ -33,27 +32,37 @@ pub(super) enum Intent {
 pub(super) struct Question {
     pub(super) words: String,
     pub(super) intent: Intent,
-    /// How many hosts ask at the same time.
-    pub(super) askers: usize,
+    pub(super) monitors: Vec<Monitor>,
+}
+
+/// Asks at the same time as the operator. Exit code 0 claims that the whole cluster is healthy.
+#[derive(Clone, Debug)]
+pub(super) struct Monitor {
+    pub(super) words: String,
+    /// The broker on whose host the monitor runs.
+    pub(super) host: Option<i32>,
 }
 
 impl Question {
     fn new(words: impl Into<String>, intent: Intent) -> Self {
-        Self { words: words.into(), intent, askers: 1 }
+        Self { words: words.into(), intent, monitors: Vec::new() }
     }
 
     pub(super) fn choose(random: &mut Rng, site: &mut Site, content: &Content, trouble: &[Disturbance]) -> Self {
         let is_migrating = site.nodes().into_iter().any(|id| site.has_migration_flag(id));
         let question = match random.u8(..12) {
-            0..2 => Some(watch(random, site)),
-            2..6 => None,
+            0..6 => None,
             6..10 if is_migrating => Some(Self::continue_migration(site)),
             6..8 => Some(Self::continue_migration(site)),
             8..10 => remove(random, site, content),
             _ => join_quorum(random, site),
         };
         let question = question.unwrap_or_else(|| restart(random, site, trouble));
-        Self { askers: if random.u8(..3) == 0 { 6 } else { 1 }, ..question }
+        // Several monitors reveal a request that makes a thread of a broker wait for ZooKeeper.
+        let has_outage =
+            trouble.contains(&Disturbance::ZookeeperDown) || trouble.contains(&Disturbance::ZookeeperFrozen);
+        let monitors = if has_outage { 8 } else { 1 };
+        Self { monitors: (0..monitors).map(|_| monitor(random, site)).collect(), ..question }
     }
 
     pub(super) fn continue_migration(site: &mut Site) -> Self {
@@ -87,11 +96,15 @@ impl Question {
     }
 }
 
-fn watch(random: &mut Rng, site: &Site) -> Question {
-    let node = random.choice(site.nodes()).expect("a node");
-    let node = spell(random, site, node);
-    let all = ["health", "status", "wait health -t 8s", &format!("wait health --only {node} --health -t 8s")];
-    Question::new(all[random.usize(..all.len())], Intent::Watch)
+fn monitor(random: &mut Rng, site: &Site) -> Monitor {
+    let id = random.choice(site.brokers()).expect("a broker");
+    let (words, host) = match random.u8(..4) {
+        0 => ("health".to_owned(), None),
+        1 => ("status".to_owned(), None),
+        2 => (format!("wait health {WAIT}"), None),
+        _ => (format!("wait health --only broker/{id} --health {WAIT}"), Some(id)),
+    };
+    Monitor { words, host }
 }
 
 /// A node without its disk or its host can't restart.
@@ -116,7 +129,7 @@ fn restart(random: &mut Rng, site: &Site, trouble: &[Disturbance]) -> Question {
         }
     };
     let words = match random.u8(..6) {
-        0 => format!("wait gate:restart --only {names} -t 8s"),
+        0 => format!("wait gate:restart --only {names} {WAIT}"),
         1 => format!("gate restart --only {names} --without-interruption"),
         _ => format!("gate restart --only {names}"),
     };

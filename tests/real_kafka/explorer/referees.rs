@@ -15,7 +15,7 @@ use super::site::{PATIENCE, Site, within};
 use crate::harness::ask;
 
 /// Longer than any election of a leader.
-pub(super) const OUTAGE: Duration = Duration::from_mins(1);
+pub(super) const OUTAGE: Duration = Duration::from_secs(40);
 
 pub(super) struct Referees {
     content: Content,

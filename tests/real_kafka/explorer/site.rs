@@ -16,6 +16,8 @@ pub(super) const PATIENCE: Duration = Duration::from_mins(2);
 const POLL: Duration = Duration::from_millis(500);
 /// ZooKeeper refuses a broker until the session of its previous process has expired.
 const STARTS_MAX: usize = 4;
+/// With the default, a busy machine makes many answers unknown.
+const REQUEST_TIMEOUT: &str = "--request-timeout=8s";
 const MIGRATION_FLAG: &str = "zookeeper.metadata.migration.enable";
 
 /// Repeats the attempt until it succeeds. Returns its last error after the limit.
@@ -136,11 +138,21 @@ impl Site {
         self.property(id, MIGRATION_FLAG).is_some_and(|value| value == "true")
     }
 
+    /// The address of a broker for kraft-check.
+    fn client_address(&self, id: i32) -> SocketAddr {
+        self.secured_listeners.get(&id).copied().unwrap_or_else(|| self.lab.broker(id))
+    }
+
+    /// For a question on the host of a broker, which knows no other node.
+    pub(super) fn local_flags(&self, id: i32) -> String {
+        format!("{REQUEST_TIMEOUT} -b {}{}", self.client_address(id), self.login)
+    }
+
     /// What a config file of kraft-check would contain.
     pub(super) fn flags(&self) -> String {
         let brokers: Vec<i32> = self.brokers().into_iter().filter(|id| !self.vanished.contains(id)).collect();
-        let address = |id: &i32| self.secured_listeners.get(id).copied().unwrap_or_else(|| self.lab.broker(*id));
-        let mut flags = format!("-b {}{}", join(brokers.iter().map(address)), self.login);
+        let addresses = join(brokers.iter().map(|id| self.client_address(*id)));
+        let mut flags = format!("{REQUEST_TIMEOUT} -b {addresses}{}", self.login);
         let mut controllers = self.planned_controllers.clone();
         controllers.extend(self.controllers().into_iter().map(|id| (id, self.lab.controller(id))));
         let is_migrated = matches!(self.layout.origin, Origin::Zookeeper { .. });

@@ -37,7 +37,8 @@ impl Operator<'_> {
     /// Returns whether the operator has done something.
     pub(super) fn take(&mut self, action: &Action, answer: &Answer) -> Result<bool, Stuck> {
         let permission = action.precondition().map(|words| {
-            let name: Vec<&str> = words.iter().map(String::as_str).take_while(|it| !it.contains("127.0.0.1")).collect();
+            let name: Vec<&str> =
+                words.iter().map(String::as_str).take_while(|it| !it.starts_with('-') || *it == "--only").collect();
             self.run(&format!("only if {}", name.join(" ")), &words)
         });
         if permission.as_ref().is_some_and(|it| it.code != OPEN) {
@@ -174,7 +175,8 @@ impl Operator<'_> {
         let index = self.trouble.iter().position(|it| matches!(it, Disturbance::Reassignment { .. }));
         let Some(index) = index.filter(|_| self.site.has_controller()) else { return false };
         self.history.note("lift the throttle");
-        self.trouble.remove(index).repair(self.site)
+        self.trouble.remove(index).repair(self.site);
+        true
     }
 
     fn restart(&mut self, id: i32, action: &Action, answers: &[&Answer]) -> Result<bool, Stuck> {
