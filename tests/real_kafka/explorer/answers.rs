@@ -41,6 +41,14 @@ impl Answer {
         list(&self.document["next_actions"]).iter().cloned().map(Action).collect()
     }
 
+    /// The names in parentheses in the message of this problem.
+    pub(super) fn examples(&self, problem: &str) -> Vec<String> {
+        let problems = list(&self.document["problems"]).iter().filter(|it| it["id"] == problem);
+        let lists = problems.filter_map(|it| Some(it["message"].as_str()?.split_once('(')?.1.split_once(')')?.0));
+        let names = lists.flat_map(|list| list.split(", ")).flat_map(|names| names.split(" and "));
+        names.filter(|name| !name.contains(' ')).map(String::from).collect()
+    }
+
     /// The topics that clients can't use during the step. `None` if the answer says that it can't name all of them.
     ///
     /// Releases without the field `interrupted_topics` name them only in a warning.

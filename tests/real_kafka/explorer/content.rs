@@ -14,8 +14,6 @@ use crate::harness::ask::{self, groups};
 pub(super) const OFFSETS_TOPIC: &str = "__consumer_offsets";
 pub(super) const LIMITED_CLIENT: &str = "batch job/7%";
 const NAMES: [&str; 8] = ["orders", "ledger", "logs", "-leading-dash", "__not_internal", "Dots.and.CAPS", "007", "..."];
-/// With the index of a partition, its directory has almost the longest name that a file system allows.
-const LONGEST_NAME: usize = 249;
 const FILLER_TOPICS: usize = 2_000;
 
 #[derive(Debug)]
@@ -37,7 +35,7 @@ impl Content {
         // With fewer replicas than brokers, a broker can be removed.
         let widest = if random.u8(..3) == 0 { 2 } else { 3 };
         let mut names: Vec<String> = NAMES.map(str::to_owned).into();
-        names.push("x".repeat(LONGEST_NAME));
+        names.push(longest_name());
         random.shuffle(&mut names);
         names.truncate(random.usize(3..=6));
         let topics: Vec<ask::Layout> = names.into_iter().map(|name| topic(random, name, widest, layout)).collect();
@@ -105,6 +103,11 @@ impl Content {
             }
         }
     }
+}
+
+/// With the index of a partition, its directory has almost the longest name that a file system allows.
+pub(super) fn longest_name() -> String {
+    "x".repeat(249)
 }
 
 fn topic(random: &mut Rng, name: String, widest: usize, layout: &Layout) -> ask::Layout {

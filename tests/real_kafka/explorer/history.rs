@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process;
 use std::time::Instant;
 
-use super::content::Content;
+use super::content::{Content, longest_name};
 use super::disturbances::Disturbance;
 use super::layouts::Layout;
 use super::questions::Question;
@@ -92,7 +92,7 @@ impl History {
     }
 
     pub(super) fn describe(&mut self, layout: &Layout, content: &Content) {
-        self.cluster = format!("{layout:?}\n{content:?}");
+        self.cluster = format!("{layout:?}\n{content:?}").replace(&longest_name(), "xxx…");
         println!("seed {}: {}", self.seed, self.cluster);
     }
 
@@ -111,7 +111,7 @@ impl History {
 
     /// Omits an event that has just happened, such as the same answer while the operator waits.
     pub(super) fn note(&mut self, event: &str) {
-        let event: String = event.chars().take(EVENT_CHARACTERS_MAX).collect();
+        let event: String = event.replace(&longest_name(), "xxx…").chars().take(EVENT_CHARACTERS_MAX).collect();
         if !self.step.events.iter().rev().take(2).any(|recent| recent.ends_with(&event)) {
             let event = format!("{:5} s  {event}", self.step.began.elapsed().as_secs());
             println!("{event}");

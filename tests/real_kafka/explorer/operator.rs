@@ -32,14 +32,27 @@ pub(super) struct Operator<'a> {
     trouble: Vec<Disturbance>,
     /// Actions for the time when all nodes are running again.
     deferred: Vec<Action>,
+    /// Topics whose loss the operator has confirmed.
+    lost_topics: BTreeSet<String>,
+    /// Whether the last advice referred to a gate that is blocked.
+    is_referral_blocked: bool,
     /// How often the operator has done each thing.
     repeats: BTreeMap<String, usize>,
 }
 
 impl<'a> Operator<'a> {
     pub(super) fn new(site: &'a mut Site, referees: &'a mut Referees, history: &'a mut History) -> Self {
-        let (trouble, deferred, repeats) = (Vec::new(), Vec::new(), BTreeMap::new());
-        Self { site, referees, history, intent: Intent::Advance, trouble, deferred, repeats }
+        Self {
+            site,
+            referees,
+            history,
+            intent: Intent::Advance,
+            trouble: Vec::new(),
+            deferred: Vec::new(),
+            lost_topics: BTreeSet::new(),
+            is_referral_blocked: false,
+            repeats: BTreeMap::new(),
+        }
     }
 
     /// Begins and ends with a healthy cluster, unless the outcome is [`Outcome::Abandoned`].
@@ -242,7 +255,7 @@ impl<'a> Operator<'a> {
                 idle_since = Instant::now();
                 continue;
             }
-            let says_wait = says_wait(&answer);
+            let says_wait = !std::mem::take(&mut self.is_referral_blocked) && says_wait(&answer);
             // With a disturbance, a gate can wait for a repair that only `status` names.
             let is_excused = if words == self.yardstick() {
                 !says_wait && self.trouble.iter().any(|it| it.needs_person(self.site))
@@ -284,7 +297,9 @@ impl<'a> Operator<'a> {
     fn arguments(&self, words: &str, host: Option<i32>) -> Vec<String> {
         let flags = host.map_or_else(|| self.site.flags(), |id| self.site.local_flags(id));
         let timeout = if words.contains("--timeout") { "" } else { " --timeout=90s" };
-        format!("{words}{timeout} {flags}").split(' ').map(String::from).collect()
+        let lost = self.lost_topics.iter().filter(|_| words.starts_with("gate re"));
+        let lost = lost.map(|topic| format!("--ignore-topic={topic}"));
+        format!("{words}{timeout} {flags}").split(' ').map(String::from).chain(lost).collect()
     }
 
     fn ask(&mut self, words: &str) -> Answer {

@@ -53,8 +53,8 @@ impl Question {
         let question = match random.u8(..12) {
             0..6 => None,
             6..10 if is_migrating => Some(Self::continue_migration(site)),
-            6..8 => Some(Self::continue_migration(site)),
-            8..10 => remove(random, site, content),
+            6..8 if site.layout.release() != KAFKA_4 => Some(Self::continue_migration(site)),
+            6..10 => remove(random, site, content),
             _ => join_quorum(random, site),
         };
         let question = question.unwrap_or_else(|| restart(random, site, trouble));

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::{GRACE, Operator, Stuck};
 use crate::by_actions::allow_zookeeper;
-use crate::explorer::answers::{Action, Answer, OPEN};
+use crate::explorer::answers::{Action, Answer, BLOCKED, OPEN};
 use crate::explorer::disturbances::Disturbance;
 use crate::explorer::history::Fault;
 use crate::explorer::layouts::KAFKA_4;
@@ -59,6 +59,10 @@ impl Operator<'_> {
                 let is_restore = |it: &Action| it.id() == "restore-replicas" && it.nodes() == nodes;
                 self.deferred.extend(answer.actions().into_iter().filter(is_restore));
             }
+            ("give-up-topics", Some(id)) if self.site.lost_disks.contains(&id) => {
+                self.lost_topics.extend(answer.examples("no-only-replica"));
+            }
+            ("give-up-topics", _) => return Ok(self.start_intact(&nodes)),
             ("save-copies" | "restore-replicas", _) => return Ok(false),
             ("replace-voter", Some(id)) => return self.consult(&format!("gate replace-controller {id}")),
             ("add-controller", Some(id)) => return self.consult(&format!("gate add-controller {id}")),
@@ -168,7 +172,12 @@ impl Operator<'_> {
     /// For advice that refers to another gate.
     fn consult(&mut self, words: &str) -> Result<bool, Stuck> {
         let answer = self.ask(words);
-        if answer.code == OPEN { self.take_step(&answer) } else { self.follow_once(&answer, GRACE) }
+        if answer.code == OPEN {
+            return self.take_step(&answer);
+        }
+        let has_acted = self.follow_once(&answer, GRACE)?;
+        self.is_referral_blocked = answer.code == BLOCKED && !has_acted;
+        Ok(has_acted)
     }
 
     fn lift_throttle(&mut self) -> bool {
