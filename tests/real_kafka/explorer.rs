@@ -23,6 +23,13 @@ use self::operator::Operator;
 use self::questions::Question;
 use self::referees::Referees;
 
+/// A lost disk with the last in-sync replica, and then a frozen ZooKeeper.
+#[test]
+#[ignore = "not yet known to be stable, so only the release tier runs it"]
+fn fixed_seed_keeps_the_promises() {
+    explore([596], 2);
+}
+
 #[test]
 #[ignore = "takes five minutes for each seed, so only the release tier runs it"]
 fn random_seeds_keep_the_promises() {

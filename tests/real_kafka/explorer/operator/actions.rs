@@ -48,7 +48,6 @@ impl Operator<'_> {
         let nodes = action.nodes();
         match (action.id(), nodes.first().copied()) {
             ("start-node", _) => return self.start_as_advised(action),
-            ("keep-disk", _) => return Ok(self.start_intact(&nodes)),
             ("start-zookeeper", _) => return Ok(self.start_intact(&self.site.zookeeper_servers())),
             ("check-quorum" | "choose-direction" | "confirm-stop", _) => {
                 return Ok(!self.site.has_left_controllers() && self.start_intact(&self.site.controllers()));
@@ -62,7 +61,7 @@ impl Operator<'_> {
             ("give-up-topics", Some(id)) if self.site.lost_disks.contains(&id) => {
                 self.lost_topics.extend(answer.examples("no-only-replica"));
             }
-            ("give-up-topics", _) => return Ok(self.start_intact(&nodes)),
+            ("keep-disk" | "give-up-topics", _) => return Ok(self.start_intact(&nodes)),
             ("save-copies" | "restore-replicas", _) => return Ok(false),
             ("replace-voter", Some(id)) => return self.consult(&format!("gate replace-controller {id}")),
             ("add-controller", Some(id)) => return self.consult(&format!("gate add-controller {id}")),
