@@ -140,7 +140,7 @@ impl Waiter {
     ) -> Result<(Next, Vec<Event>), CliError> {
         let began = self.began.elapsed();
         network.history.forget_silence();
-        let (judged, suspended) = self.drive(self.judge(network), hooks, listener).await;
+        let (judged, suspended) = self.drive(Box::pin(self.judge(network)), hooks, listener).await;
         let (mut report, snapshot) = judged?;
         // ZooKeeper can be reached from here, so a lost response matters from now on.
         let has_znodes = snapshot.probes.last().is_some_and(|probe| probe.zookeeper.result.is_ok());

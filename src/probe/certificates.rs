@@ -10,7 +10,7 @@ use crate::kafka::error::is_network_error;
 use crate::kafka::security::expiry::WARNING_DAYS;
 use crate::probe::collector::store_updates;
 use crate::probe::network::Network;
-use crate::probe::node::{ADVERTISED_LISTENERS, LISTENERS};
+use crate::probe::node::ADVERTISED_LISTENERS;
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::{Configs, Endpoint, Error, ErrorKind, Expiry, InnerListener, Node, NodeKind, Timestamp};
 use crate::probe::{NodeKey, Nodes, Stopwatch};
@@ -125,7 +125,7 @@ fn uses_tls(configs: &Configs, listener: &str) -> bool {
 
 /// A listener without a host accepts connections at every address of the node.
 fn address(node: &Node, configs: &Configs, listener: &str) -> Option<Endpoint> {
-    let address = [ADVERTISED_LISTENERS, LISTENERS].iter().find_map(|name| entry(configs, name, "://", listener))?;
+    let address = [ADVERTISED_LISTENERS, "listeners"].iter().find_map(|name| entry(configs, name, "://", listener))?;
     let (host, port) = address.rsplit_once(':')?;
     let host = match host.trim_matches(['[', ']']) {
         "" | "0.0.0.0" | "::" => &node.endpoint.host,

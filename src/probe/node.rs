@@ -53,16 +53,12 @@ const PROPERTIES: [&str; 17] = [
 
 /// KRaft refuses a dynamic value.
 pub const ADVERTISED_LISTENERS: &str = "advertised.listeners";
-pub const LISTENERS: &str = "listeners";
 pub const BROKER_RACK: &str = "broker.rack";
 /// Kafka 4.3 and newer.
 pub const CORDONED_LOG_DIRS: &str = "cordoned.log.dirs";
-pub const OFFSETS_FACTOR: &str = "offsets.topic.replication.factor";
-pub const TRANSACTIONS_FACTOR: &str = "transaction.state.log.replication.factor";
 
 /// What decides where replicas can go, and how fast.
-const REPLICA_PROPERTIES: [&str; 5] =
-    [LEADER.rate, FOLLOWER.rate, CORDONED_LOG_DIRS, OFFSETS_FACTOR, TRANSACTIONS_FACTOR];
+const REPLICA_PROPERTIES: [&str; 3] = [LEADER.rate, FOLLOWER.rate, CORDONED_LOG_DIRS];
 
 /// What a controller needs to connect to a secured ZooKeeper, and to read passwords there. The names
 /// of the TLS settings are those of Kafka, with the prefix `zookeeper.`.

@@ -11,7 +11,8 @@ use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::{Depth, DiscoveredVia, NodeKind, Probe, Timestamp};
 use crate::probe::topic_configs::TopicConfigs;
 use crate::probe::{
-    certificates, cluster_identity, content, discovery, groups, leaderless, leaving, metadata_log, topics, upgrade, zookeeper,
+    certificates, cluster_identity, content, discovery, groups, leaderless, leaving, metadata_log, topics, upgrade,
+    zookeeper,
 };
 
 /// A silent node delays the rest of the probe. ZooKeeper then seems to have more records than the leader, because an idle

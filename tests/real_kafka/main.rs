@@ -15,6 +15,7 @@ mod controller_addresses;
 mod copy_blocked;
 mod emptying;
 mod everyday;
+mod explorer;
 mod figures;
 mod forward;
 mod gates;

@@ -93,7 +93,8 @@ async fn equal_sides_open_every_gate_without_a_new_warning() {
 
 #[tokio::test(start_paused = true)]
 async fn what_zookeeper_lacks_blocks_both_steps_of_the_rollback_but_not_the_migration() {
-    let edits: [(fn(&mut Znodes), &str); 5] = [
+    type Edit = fn(&mut Znodes);
+    let edits: [(Edit, &str); 5] = [
         (without_orders, "(topic orders)"),
         (|znodes| replace(znodes, ORDERS, r#""topic_id":"A"#, r#""topic_id":"B"#), "the last change of topic orders"),
         (|znodes| replace(znodes, ORDERS, "[1,2,3]", "[2,1,3]"), "the last change of topic orders"),

@@ -6,7 +6,7 @@ use crate::checks::documentation;
 use crate::checks::manual_steps::{NODE_SETTINGS, TOPIC_REPLICAS};
 use crate::checks::notice::{Notice, Occasion, WarningText, warn};
 use crate::probe::controller_settings::REPLICATION_FACTOR;
-use crate::probe::node::{OFFSETS_FACTOR, TRANSACTIONS_FACTOR};
+use crate::probe::internal_topics::INTERNAL_TOPICS;
 use crate::questions::membership::remove_broker::plan::{Outcome, plan, remaining_brokers};
 use crate::signals::subject::join;
 use crate::signals::view::ClusterView;
@@ -37,13 +37,6 @@ const FEWER_RACKS: Notice = Notice {
     documentation: documentation::RACKS,
 };
 
-/// Each setting, the topic whose creation ends its effect, and who needs it.
-const FACTORS: [(&str, Option<&str>, &str); 3] = [
-    (REPLICATION_FACTOR, None, "new topics"),
-    (OFFSETS_FACTOR, Some("__consumer_offsets"), "consumer groups"),
-    (TRANSACTIONS_FACTOR, Some("__transaction_state"), "transactions"),
-];
-
 const TOO_FEW_BROKERS_REMAIN: Notice = Notice {
     id: "too-few-brokers-remain",
     find: too_few_brokers_remain,
@@ -67,7 +60,9 @@ fn too_few_brokers_remain(view: &ClusterView<'_>, occasion: Occasion<'_>) -> Vec
         let exists = topic.is_some_and(|topic| topics.replica_sets().any(|set| &**set.topic == topic));
         (factor > remaining && !exists).then(|| format!("{users} ({name}={factor})"))
     };
-    let failing: Vec<String> = FACTORS.into_iter().filter_map(is_too_high).collect();
+    let internal = INTERNAL_TOPICS.iter().map(|topic| (topic.factor, Some(topic.name), topic.users));
+    let factors = [(REPLICATION_FACTOR, None, "new topics")].into_iter().chain(internal);
+    let failing: Vec<String> = factors.filter_map(is_too_high).collect();
     if failing.is_empty() {
         return Vec::new();
     }

@@ -415,5 +415,5 @@ fn health_does_not_require_expected_nodes() {
     let undeclared = after(|it| it.expected = Expected::default());
     assert_eq!(undeclared.verdict, Verdict::Complete, "{}", undeclared.summary);
     let whole = health_checks().filter(|check| check.scope == Scope::Cluster).count();
-    assert_eq!(whole, 13, "checks for the entire cluster");
+    assert_eq!(whole, 14, "checks for the entire cluster");
 }
