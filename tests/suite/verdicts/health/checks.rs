@@ -120,7 +120,7 @@ type Change = fn(&mut Snapshot);
 /// A check, a change that makes it fail, a change that hides its signal, and its status then.
 /// Checks that can't fail have no first change.
 #[rustfmt::skip]
-const CASES: [(&str, Option<Change>, Change, FindingStatus); 37] = [
+const CASES: [(&str, Option<Change>, Change, FindingStatus); 38] = [
     ("no-lost-topics", None, |it| both(it, |probe| if let Ok(Quorum::Leader(quorum)) = &mut probe.nodes[LEADER].quorum.result {
         quorum.observers.clear();
     }), FindingStatus::Skipped),
