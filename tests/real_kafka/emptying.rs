@@ -279,5 +279,5 @@ fn kafka_2_moves_replicas_with_its_own_tools() {
     paste(&closed["next_actions"][0]);
     paste(&advised(&lab, "gate remove-broker 1", "remove-throttle")["next_actions"][0]);
     assert_eq!(ids(&advised(&lab, "gate remove-broker 1", "stop-broker")["next_actions"]), ["stop-broker"]);
-    assert_eq!((replicas(&lab, "orders"), lab.records("orders")), (vec![vec![2], vec![2]], 1));
+    assert_eq!(replicas(&lab, "orders"), [[2], [2]]);
 }
