@@ -51,7 +51,7 @@ use crate::signals::view::ClusterView;
 const SUGGESTIONS: usize = 3;
 
 /// Shell variables in the commands of manual steps, with their meaning.
-const VARIABLES: [(&str, &str); 13] = [
+const VARIABLES: [(&str, &str); 14] = [
     ("BROKER", "HOST:PORT of a broker. If Kafka requires a login, add --command-config FILE right after it."),
     ("CONTROLLER", "HOST:PORT of a controller. If Kafka requires a login, add --command-config FILE right after it."),
     ("ZOOKEEPER", "HOST:PORT of a ZooKeeper server, with the path in zookeeper.connect, such as zk1:2181/kafka."),
@@ -60,6 +60,7 @@ const VARIABLES: [(&str, &str); 13] = [
     ("ID", "The node id."),
     ("PAGE", "The URL of the node's metrics endpoint."),
     ("LOG", "The log file of the Kafka process, such as server.log."),
+    ("TOPIC", "The name of the topic."),
     ("DATA", "The node's log.dirs, or metadata.log.dir of a controller."),
     ("PROPERTIES", "The node's properties file, such as server.properties."),
     ("TRUSTSTORE", "The file in ssl.truststore.location."),
