@@ -23,11 +23,11 @@ use self::operator::Operator;
 use self::questions::Question;
 use self::referees::Referees;
 
-/// A lost disk with the last in-sync replica, and then a frozen ZooKeeper.
+/// On ZooKeeper, the last in-sync replica loses its disk. On KRaft, a broker is killed during a reassignment.
 #[test]
 #[ignore = "not yet known to be stable, so only the release tier runs it"]
-fn fixed_seed_keeps_the_promises() {
-    explore([596], 2);
+fn fixed_seeds_keep_the_promises() {
+    explore([596, 5], 1);
 }
 
 #[test]
