@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
+use crate::kafka::protocol::REPLICAS_MAX;
 use crate::probe::snapshot::{ErrorKind, NodeId, Partition, TopicSetting};
 use crate::probe::throttles::{FOLLOWER, LEADER, Side, has_rate};
 use crate::signals::configuration::configs;
@@ -105,7 +106,7 @@ fn replica(entry: &str) -> Option<(NodeId, i32)> {
 
 fn catching_up(view: &ClusterView<'_>, partition: &Partition) -> impl Iterator<Item = NodeId> {
     let is_missing = |id: &NodeId| !partition.isr.contains(id) && !partition.offline.contains(id);
-    partition.replicas.iter().copied().filter(move |id| is_missing(id) && view.broker(*id).is_ok())
+    partition.replicas.iter().copied().take(REPLICAS_MAX).filter(move |id| view.broker(*id).is_ok() && is_missing(id))
 }
 
 pub(crate) fn brokers_with_rate(view: &ClusterView<'_>) -> Vec<Subject> {
