@@ -29,8 +29,12 @@ fn commands_run_with_a_login_on_kafka_4() {
     lose_broker(&mut lab, &login);
 }
 
-/// Both tools had another option for the login before Kafka 4.2.
+/// `kafka-cluster.sh` and `kafka-leader-election.sh` had another option for the login before Kafka 4.2.
 fn lose_broker(lab: &mut Lab, login: &[String]) {
+    lab.create_topics(&[("alone".to_owned(), vec![vec![2]], None)]);
+    for step in ["move-replicas", "remove-throttle"] {
+        lab.run_commands(1, &action(lab, "gate remove-broker 2", login, step));
+    }
     let unregister = action(lab, "gate remove-broker 2", login, "unregister-broker");
     lab.stop(&[2]);
     lab.run_commands(1, &unregister);
