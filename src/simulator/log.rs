@@ -24,7 +24,7 @@ struct Batch {
     records: Vec<Record>,
 }
 
-/// The metadata up to an offset, as in a snapshot.
+/// The metadata up to an offset, without the topics, which would be slow to copy.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Image {
     /// The `metadata.version` that determines the record format. 0 until the first record sets it.
@@ -32,8 +32,6 @@ pub(crate) struct Image {
     pub(crate) state: Option<MigrationState>,
     pub(crate) brokers: BTreeMap<NodeId, RegisterBroker>,
     pub(crate) controllers: BTreeMap<NodeId, RegisterController>,
-    /// Records of topics, partitions and settings.
-    others: Vec<Record>,
     last_append: u64,
 }
 
@@ -88,7 +86,9 @@ impl Log {
         ];
         records.extend(image.brokers.into_values().map(Record::RegisterBroker));
         records.extend(image.controllers.into_values().map(Record::RegisterController));
-        records.extend(image.others);
+        let covered = self.batches.iter().take_while(|batch| batch.offset < id.end_offset);
+        records
+            .extend(covered.flat_map(|batch| &batch.records).filter(|it| matches!(it, Record::Content(..))).cloned());
         let header = Record::SnapshotHeader { last_contained: i64::try_from(image.last_append).unwrap_or(i64::MAX) };
         let end = 1 + i64::try_from(records.len()).unwrap_or(i64::MAX);
         let batches = [(0, vec![header]), (1, records), (end, vec![Record::SnapshotFooter])];
@@ -130,7 +130,6 @@ impl Image {
                         broker.in_controlled_shutdown |= change.in_controlled_shutdown.unwrap_or_default();
                     }
                 }
-                Record::Content(..) => self.others.push(record.clone()),
                 _ => {}
             }
         }
