@@ -56,7 +56,7 @@ pub enum Value {
         /// `None` before Kafka 2.8 (KIP-516).
         id: Option<Arc<str>>,
         partitions: u32,
-        /// The sum of [`replicas_checksum`] over all partitions.
+        /// The sum of a checksum of the replicas of each partition.
         replicas: u32,
     },
 }
