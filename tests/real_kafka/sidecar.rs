@@ -72,7 +72,7 @@ fn sidecars_finish_the_migration_on_every_node() {
             });
         }
         let end = EndOnDrop(&has_ended);
-        let restarts = serve(&mut cluster, &nodes);
+        let restarts = serve(&mut cluster, &nodes, &reasons);
         drop(end);
         assert_eq!(restarts, [1, 1, 2, 2, 3, 3, 3001, 3002, 3003], "each broker twice, each controller once");
     });
@@ -145,7 +145,7 @@ pub(crate) fn sidecar(id: i32, folder: &Path, flags: &[String]) -> Output {
 }
 
 /// Starts and restarts nodes as the scripts demand, until the migration is finalized. Returns the restarted nodes.
-fn serve(cluster: &mut Cluster, nodes: &[(i32, PathBuf)]) -> Vec<i32> {
+fn serve(cluster: &mut Cluster, nodes: &[(i32, PathBuf)], reasons: &Mutex<BTreeSet<String>>) -> Vec<i32> {
     let deadline = Instant::now() + PATIENCE;
     // While a person holds the migration, nothing happens.
     assert_quiet(nodes);
@@ -187,7 +187,12 @@ fn serve(cluster: &mut Cluster, nodes: &[(i32, PathBuf)]) -> Vec<i32> {
                 cluster.start_again(ZOOKEEPER);
             }
         }
-        if restarts.len() == 6 && !may_finalize && ask("brokers-migrated", &whole(cluster))["exit_code"] == 0 {
+        let asks_for_mark = || reasons.lock().expect("no panic").iter().any(|reason| reason.contains("create "));
+        if restarts.len() == 6
+            && !may_finalize
+            && asks_for_mark()
+            && ask("brokers-migrated", &whole(cluster))["exit_code"] == 0
+        {
             // Nobody has allowed the last step.
             assert_quiet(nodes);
             for (_, folder) in nodes {
