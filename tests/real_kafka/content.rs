@@ -299,7 +299,7 @@ fn busy_cluster_shows_no_difference() {
             let round = |number: &u32| {
                 ask::create_topic_with(broker, "busy", 2, 1, Some(1)).expect("a topic");
                 set(broker, TOPIC, "jobs", "retention.ms", &(86_400_000 + number % 2).to_string());
-                set_quota(broker, &[("user", Some("busy"))], RATE, (number % 2 == 0).then_some(1_000.0));
+                set_quota(broker, &[("user", Some("busy"))], RATE, number.is_multiple_of(2).then_some(1_000.0));
                 ask::delete_topic(broker, "busy").expect("a deletion");
             };
             (0..).take_while(|_| !is_over.load(Ordering::Relaxed)).inspect(round).count()
