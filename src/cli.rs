@@ -10,6 +10,7 @@ pub mod flags;
 pub mod help;
 pub mod output_flag;
 pub mod rehearse;
+pub(crate) mod spellings;
 pub mod streams;
 pub mod values;
 pub mod waiting;
@@ -24,13 +25,12 @@ use clap::error::ErrorKind;
 use clap::{ArgAction, Args, CommandFactory, FromArgMatches, Parser, Subcommand};
 use clap_complete::Shell;
 
-use crate::cli::args::{ClientsArgs, FileArgs, GateArgs, ProbeArgs, StageArgs, StatusArgs};
+use crate::cli::args::{ClientsArgs, FileArgs, GateArgs, HealthArgs, ProbeArgs, StageArgs, StatusArgs};
 use crate::cli::config::{CliError, error_at, usage_error};
 use crate::cli::errors::to_cli_error;
 use crate::cli::flags::Flag;
 use crate::cli::output_flag::OutputArgs;
 use crate::cli::rehearse::RehearseArgs;
-use crate::cli::values::{Selector, node};
 use crate::cli::waiting::{ConfigArgs, WaitArgs};
 use strum::IntoStaticStr;
 
@@ -55,23 +55,18 @@ pub struct Cli {
 pub enum Command {
     /// Show the current stage, what is wrong and what comes next
     Status(Box<StatusArgs>),
-    /// Check whether a stage is complete
+    /// Is this stage of the migration to KRaft done?
     Stage(Box<StageArgs>),
-    /// Check whether the next steps of the migration may be taken now
+    /// May I start this step now: a restart, a migration step, an upgrade?
     Gate(Box<GateArgs>),
-    /// Check whether the cluster is healthy
+    /// Is the cluster or this node healthy?
     Health(Box<HealthArgs>),
     /// Find clients that stop working on Kafka 4
     Clients(Box<ClientsArgs>),
-    /// Wait until a stage is complete, a gate is open or the cluster is healthy
+    /// The same as stage, gate or health with --wait
     Wait(Box<WaitArgs>),
-    /// Explain a stage, a finding or an exit code, and how to fix it
-    Explain {
-        /// Id of a stage, a finding, an action, an error or a warning, or an exit code. Without an id, all topics are
-        /// listed
-        #[arg(value_name = "ID")]
-        topic: Option<String>,
-    },
+    /// Explain an id in a report, and how to fix the problem
+    Explain(ExplainArgs),
     /// Check connectivity and permissions of every node
     Doctor(Box<ProbeArgs>),
     /// Show the effective configuration and where each value comes from
@@ -83,38 +78,44 @@ pub enum Command {
     /// Print the JSON Schema of all documents
     Schema,
     /// Print the completions for a shell
-    Completions {
-        #[arg(value_name = "SHELL")]
-        shell: Shell,
-    },
+    Completions(CompletionsArgs),
 }
 
 #[derive(Debug, Args)]
-pub struct HealthArgs {
-    /// Check only this node, such as broker/7, at its own address in -b or -C. For the health check of a container
-    #[arg(long, value_name = "NODE", value_parser = node)]
-    pub only: Option<Selector>,
-    #[command(flatten)]
-    pub probe: ProbeArgs,
+pub struct ExplainArgs {
+    /// Id from a report, name of a stage or gate, or exit code. Without it, the main topics are listed
+    #[arg(value_name = "ID")]
+    pub topic: Option<String>,
+}
+
+#[derive(Debug, Args)]
+pub struct CompletionsArgs {
+    #[arg(value_name = "SHELL")]
+    pub shell: Shell,
 }
 
 impl Command {
     /// The subcommand and its positional arguments, which every document repeats.
     pub fn words(&self) -> Vec<String> {
-        let member = match self {
-            Self::Gate(args) => args.member.as_ref(),
-            Self::Wait(args) => args.controller.as_ref(),
-            _ => None,
+        fn texts<'a, T: ToString + 'a>(values: impl IntoIterator<Item = &'a T>) -> Vec<String> {
+            values.into_iter().map(ToString::to_string).collect()
+        }
+        let arguments = match self {
+            Self::Stage(args) => [texts([&args.stage]), texts(&args.node.node)].concat(),
+            Self::Gate(args) => [texts([&args.gate]), texts(&args.step.arguments)].concat(),
+            Self::Wait(args) => [texts([&args.goal]), texts(&args.step.arguments)].concat(),
+            Self::Health(args) => texts(&args.node.node),
+            Self::Clients(args) => texts(&args.release),
+            Self::Explain(args) => texts(&args.topic),
+            Self::Completions(args) => texts([&args.shell]),
+            _ => Vec::new(),
         };
-        let argument = match self {
-            Self::Stage(args) => Some(args.stage.clone()),
-            Self::Gate(args) => Some(args.gate.clone()),
-            Self::Wait(args) => Some(args.goal.clone()),
-            Self::Explain { topic } => topic.clone(),
-            Self::Completions { shell } => Some(shell.to_string()),
-            _ => None,
-        };
-        once(<&str>::from(self).to_owned()).chain(argument).chain(member.map(ToString::to_string)).collect()
+        once(<&str>::from(self).to_owned()).chain(arguments).collect()
+    }
+
+    /// Whether the command repeats until a signal arrives.
+    pub(crate) fn watches(&self) -> bool {
+        matches!(self, Self::Status(args) if args.watch) || matches!(self, Self::Health(args) if args.watch)
     }
 }
 
@@ -122,7 +123,7 @@ impl Command {
 pub enum EarlyExit {
     /// Text of `--help`, `--version`, or a list such as that of `--fault help`.
     Asked(String),
-    /// The help for a call without arguments, which is a usage error.
+    /// The help for a call without arguments, or for `gate` alone, which is a usage error.
     NoCommand(String),
     Error(CliError),
 }
@@ -169,28 +170,7 @@ pub fn every_flag() -> BTreeMap<String, ArgAction> {
 }
 
 pub fn grammar() -> clap::Command {
-    let command = Cli::command().after_help(help::exit_codes()).disable_help_flag(true).arg(help::flag());
-    // These commands probe no cluster.
-    let cluster = command.get_arguments().find(|arg| arg.get_id() == "cluster").cloned();
-    let command = ["explain", "rehearse", "schema", "completions"].into_iter().fold(command, |command, name| {
-        let cluster = cluster.clone().map(|cluster| cluster.hide_short_help(true));
-        command.mut_subcommand(name, |subcommand| subcommand.args(cluster))
-    });
-    let command = command.mut_subcommand("status", |status| status.defer(with_args::<StatusArgs>));
-    let command = command.mut_subcommand("stage", |stage| stage.defer(with_args::<StageArgs>));
-    let command = command.mut_subcommand("gate", |gate| gate.defer(with_args::<GateArgs>));
-    let command = command.mut_subcommand("clients", |clients| clients.defer(with_args::<ClientsArgs>));
-    let command = command.mut_subcommand("config", |config| config.defer(with_args::<ConfigArgs>));
-    let command = command.mut_subcommand("rehearse", |rehearse| rehearse.defer(with_args::<RehearseArgs>));
-    let command = command.mut_subcommand("health", |health| health.defer(with_args::<HealthArgs>));
-    let command = command.mut_subcommand("doctor", |doctor| doctor.defer(with_args::<ProbeArgs>));
-    command.mut_subcommand("wait", |wait| {
-        wait.defer(|wait| {
-            // `--from` must parse here, because `wait` rejects it later with a specific message.
-            let wait = with_args::<WaitArgs>(wait).mut_arg("from", |from| from.hide(true));
-            wait.mut_arg("timeout", |timeout| timeout.default_value(WAIT_TIMEOUT.0))
-        })
-    })
+    help::for_program(Cli::command()).mut_subcommands(|command| command.defer(with_args))
 }
 
 /// The completions that `kraft-check completions` prints and the packages contain.
@@ -202,12 +182,22 @@ pub fn completions(shell: Shell) -> String {
 }
 
 /// Adds the flags and the help of a subcommand only when it runs, because building all flags takes half of the startup
-/// time. clap's own `defer` attribute would replace the description of the subcommand with that of `A`.
-fn with_args<A: Args>(command: clap::Command) -> clap::Command {
+/// time. clap's own `defer` attribute would replace the description of the subcommand with that of its arguments.
+fn with_args(command: clap::Command) -> clap::Command {
     let about = command.get_about().cloned().unwrap_or_default();
-    let (name, examples) = (command.get_name().to_owned(), help::examples(command.get_name()));
-    let command = A::augment_args(command).about(about);
-    let command =
-        command.after_help(format!("{examples}\nkraft-check help {name} lists all flags.").trim_start().to_owned());
-    command.after_long_help(format!("{examples}\n{}", help::exit_codes()).trim_start().to_owned())
+    let command = match command.get_name() {
+        "status" => StatusArgs::augment_args(command),
+        "stage" => StageArgs::augment_args(command.arg(help::wait_flag())),
+        "gate" => GateArgs::augment_args(command.arg(help::wait_flag())),
+        "health" => HealthArgs::augment_args(command.arg(help::wait_flag())),
+        "clients" => ClientsArgs::augment_args(command),
+        "wait" => WaitArgs::augment_args(command).mut_arg("timeout", |timeout| timeout.default_value(WAIT_TIMEOUT.0)),
+        "explain" => ExplainArgs::augment_args(command),
+        "doctor" => ProbeArgs::augment_args(command),
+        "config" => ConfigArgs::augment_args(command),
+        "rehearse" => RehearseArgs::augment_args(command),
+        "completions" => CompletionsArgs::augment_args(command),
+        _ => command,
+    };
+    help::for_command(command.about(about))
 }

@@ -21,7 +21,7 @@ use std::path::PathBuf;
 use crate::cli::config::{self, CliError};
 use crate::cli::{self, Command};
 use crate::commands::observe::remark;
-use crate::commands::one_shot::{run_doctor, run_evaluation, run_gate, run_status};
+use crate::commands::one_shot::{run_doctor, run_evaluation, run_status};
 use crate::questions::wait::event::Listener;
 use crate::render::explain::output::{Stages, Topics};
 use crate::render::{Document, Literal, SCHEMA, explain};
@@ -50,14 +50,16 @@ pub fn run(command: &Command, settings: Settings, listener: &mut dyn Listener) -
     pause::refuse_elsewhere(&command.words(), &settings)?;
     match command {
         Command::Stage(args) => {
-            let goal =
-                Goal::stage(config::stage(&args.stage)?, args.health).only(args.only.as_slice())?.named(&settings);
-            run_evaluation(&goal, &args.probe, &settings, listener)
+            let goal = Goal::stage(config::stage(&args.stage)?, args.health).only(args.node.selected())?;
+            run_evaluation(&goal.named(&settings), &args.probe, false, &settings, listener)
         }
-        Command::Gate(args) => run_gate(args, &settings, listener),
+        Command::Gate(args) => {
+            let goal = Goal::gate(&args.gate, &args.step, &args.probe, &settings)?;
+            run_evaluation(&goal.named(&settings), &args.probe, false, &settings, listener)
+        }
         Command::Health(args) => {
-            let goal = Goal::healthy().only(args.only.as_slice())?.named(&settings);
-            run_evaluation(&goal, &args.probe, &settings, listener)
+            let goal = Goal::healthy().only(args.node.selected())?;
+            run_evaluation(&goal.named(&settings), &args.probe, args.watch, &settings, listener)
         }
         Command::Clients(args) => clients::run(args, settings, listener),
         Command::Wait(args) => wait::run(args, &settings, listener),
@@ -67,14 +69,14 @@ pub fn run(command: &Command, settings: Settings, listener: &mut dyn Listener) -
             remark(&config::validate(&args.probe, &settings)?, listener);
             Ok(settings.into())
         }
-        Command::Explain { topic } => explain_topic(topic.as_deref()),
+        Command::Explain(args) => explain_topic(args.topic.as_deref()),
         Command::Rehearse(args) => rehearse::run(args),
         Command::Mcp => match mcp::serve(&settings) {
             Ok(()) => Ok(Literal(String::new()).into()),
             Err(error) => Err(CliError { exit: &exit::OUTPUT, message: format!("can't talk to the client: {error}") }),
         },
         Command::Schema => Ok(Literal(SCHEMA.to_owned()).into()),
-        Command::Completions { shell } => Ok(Literal(cli::completions(*shell)).into()),
+        Command::Completions(args) => Ok(Literal(cli::completions(args.shell)).into()),
     }
 }
 
@@ -88,7 +90,7 @@ fn explain_topic(name: Option<&str>) -> RunResult {
                 // No word is similar to an unknown exit code.
                 let nearest = nearest.first().filter(|_| name.parse::<u32>().is_err());
                 let nearest = nearest.map_or_else(String::new, |nearest| format!("Did you mean '{nearest}'? "));
-                let message = format!("unknown topic '{name}'. {nearest}kraft-check explain lists all topics");
+                let message = format!("unknown topic '{name}'. {nearest}kraft-check explain -v lists all topics");
                 Err(config::usage_error(message))
             }
         },

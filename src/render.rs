@@ -187,7 +187,7 @@ impl Document for Literal {
 pub const NO_VERDICT: &str =
     "-o nagios and -o prometheus need a command that checks the cluster: status, stage, gate, health, clients or wait";
 
-pub const ONE_DOCUMENT: &str = "-o jsonl is only for wait. Use -o json";
+pub const ONE_DOCUMENT: &str = "-o jsonl needs --wait. Use -o json";
 
 pub const SCHEMA: &str = include_str!("../docs/schema.json");
 

@@ -257,7 +257,7 @@ pub struct Report {
     pub kind: ReportKind,
     /// `None` for health, and if the stage is unknown.
     pub stage: Option<StageStatus>,
-    /// Whether the cluster can go back to ZooKeeper. `None` if unknown, or before the migration.
+    /// Whether the cluster can roll back to ZooKeeper. `None` if unknown, or before the migration.
     pub rollback: Option<Rollback>,
     /// `None` if unknown.
     pub upgrade_limit: Option<UpgradeLimit>,
@@ -331,6 +331,13 @@ impl Report {
             (ReportKind::Status, Verdict::NotYet) => "problem",
             (_, verdict) => verdict.word(),
         }
+    }
+
+    /// The command of the gate that prints the steps, if this only answers whether a stage is complete.
+    pub(crate) fn gate_with_steps(&self) -> Option<&[String]> {
+        let command = self.actions.first()?.only_if.as_deref()?;
+        let is_of_stage = command.get(2).is_some_and(|gate| gate == self.subject_id());
+        (self.kind == ReportKind::Stage && self.problems.is_empty() && is_of_stage).then_some(command)
     }
 
     /// The stage's id, or `health`.

@@ -31,7 +31,7 @@ pub(crate) const KNOWS_OTHER_CONTROLLER: Check = check(Definition {
     manual_steps: &[CONTROLLER_LIST, STATUS],
     remedy: Remedy::new(
         "extend-controller-list",
-        "First restart {nodes} with the configuration below, one broker at a time (kraft-check gate restart --only {id}).",
+        "First restart {nodes} with the configuration below, one broker at a time (kraft-check gate restart {id}).",
     )
     .config(list_all_voters)
     .one_at_a_time(),
@@ -105,6 +105,6 @@ pub(crate) const CONTROLLER_LIST_OUTDATED: Notice = Notice {
     },
     meaning: "No controller in the list of this broker is running. The broker is fenced after the next election.",
     manual_steps: &[CONTROLLER_LIST, STATUS],
-    advice: "Start a listed controller, or correct the list. kraft-check gate restart --only ID prints the value.",
+    advice: "Start a listed controller, or correct the list. kraft-check gate restart ID prints the value.",
     documentation: documentation::KRAFT_TOOLS,
 };

@@ -34,8 +34,8 @@ const fn settings_check(assertion: Assertion, failure: Failure) -> Check {
         manual_steps: &[CONTROLLER_SETTINGS],
         remedy: Remedy::new(
             "add-settings",
-            "Add the settings below to the properties file of {nodes}. Restart one controller at a time, the leader \
-             last.",
+            "Add the settings below to the properties file of {nodes}. Restart one controller at a time, the \
+             active controller last.",
         )
         .config(add_settings)
         .one_at_a_time(),

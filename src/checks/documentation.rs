@@ -2,6 +2,15 @@
 
 pub(crate) const MIGRATION: Option<&str> = Some("https://kafka.apache.org/39/documentation/#kraft_zk_migration");
 pub(crate) const KRAFT_TOOLS: Option<&str> = Some("https://kafka.apache.org/39/documentation/#kraft_debug");
+pub(crate) const CONTROLLERS: Option<&str> = Some("https://kafka.apache.org/39/documentation/#kraft_voter");
+pub(crate) const CONTROLLER_CHANGES: Option<&str> = Some("https://kafka.apache.org/39/documentation/#kraft_reconfig");
+pub(crate) const OPERATIONS: Option<&str> = Some("https://kafka.apache.org/39/documentation/#basic_ops");
+pub(crate) const RESTARTS: Option<&str> = Some("https://kafka.apache.org/39/documentation/#basic_ops_restarting");
+pub(crate) const LEADERS: Option<&str> = Some("https://kafka.apache.org/39/documentation/#basic_ops_leader_balancing");
+pub(crate) const BROKER_REMOVAL: Option<&str> =
+    Some("https://kafka.apache.org/39/documentation/#basic_ops_decommissioning_brokers");
+pub(crate) const REPLICATION_FACTOR: Option<&str> =
+    Some("https://kafka.apache.org/39/documentation/#basic_ops_increase_replication_factor");
 pub(crate) const MONITORING: Option<&str> = Some("https://kafka.apache.org/39/documentation/#monitoring");
 pub(crate) const THROTTLES: Option<&str> = Some("https://kafka.apache.org/39/documentation/#rep-throttle");
 pub(crate) const RACKS: Option<&str> = Some("https://kafka.apache.org/39/documentation/#basic_ops_racks");

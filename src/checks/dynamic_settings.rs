@@ -7,7 +7,7 @@ use crate::checks::remedy::{ConfigChange, Remedy};
 use crate::checks::scope::Scope::{ExpectedBrokers, Nodes};
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
 use crate::kafka::dynamic_settings::{LISTENERS, THREAD_COUNTS};
-use crate::probe::snapshot::Role;
+use crate::probe::snapshot::{Role, Waiver};
 use crate::signals::dynamic_settings::{DROPPED_SETTINGS, MISSING_LINES, missing_lines, role};
 use crate::signals::subject::{Subject, join, list};
 use crate::signals::view::ClusterView;
@@ -55,7 +55,7 @@ const KEPT: Check = check(Definition {
     failure: Failure::Blocker(Severity::Error),
     predicate: "keep their dynamic settings",
     passed: "{node} keeps its dynamic settings when it starts",
-    failed: "{node} can lose all its dynamic settings when it starts, because its file lacks some of them{examples}",
+    failed: "{node} can lose all its dynamic settings when it starts, because server.properties lacks some of them{examples}",
     unknown: "can't tell whether {node} keeps its dynamic settings when it starts",
     because: "A KRaft broker that starts refuses more than twice or less than half the threads of its file, and other \
         advertised listeners. It then drops its other dynamic settings, too, such as the retention.",
@@ -63,19 +63,19 @@ const KEPT: Check = check(Definition {
     manual_steps: &[DYNAMIC_SETTINGS],
     remedy: Remedy::new(
         "add-dynamic-settings",
-        "Add the settings below to the properties file of {nodes}. Then ask again with --accept-known-defects, because \
-         a running broker doesn't report changes of its file.",
+        "Add the settings below to the properties file of {nodes}. Then ask again with --accept dynamic-settings-kept, \
+         because a running broker doesn't report changes of its file.",
     )
     .config(add_lines),
 });
 
-/// Someone might have given `--accept-known-defects` for another reason.
+/// The person who accepted might have changed the files of only some brokers.
 pub(crate) const DYNAMIC_SETTINGS_UNCONFIRMED: Notice = Notice {
     id: "dynamic-settings-unconfirmed",
     find: |view, occasion| {
         let nodes = if occasion.nodes.is_empty() { Nodes.resolve(view) } else { occasion.nodes.to_vec() };
         let mut groups: Vec<(Vec<String>, Vec<Subject>)> = Vec::new();
-        for node in nodes.into_iter().filter(|_| view.declared.accepts_defects) {
+        for node in nodes.into_iter().filter(|_| view.declared.accepted.contains(&Waiver::DynamicSettingsKept)) {
             let lines = missing_lines(view, node).iter().map(|(name, value)| format!("{name}={value}")).collect();
             match groups.iter_mut().find(|(known, _)| *known == lines) {
                 Some((_, nodes)) => nodes.push(node),
@@ -84,12 +84,15 @@ pub(crate) const DYNAMIC_SETTINGS_UNCONFIRMED: Notice = Notice {
         }
         let describe = |(lines, nodes): &(Vec<String>, Vec<Subject>)| {
             let (nodes, lines) = (list(nodes), join(lines));
-            WarningText::new(None, format!("before a start in KRaft mode, the file of {nodes} must have {lines}"))
+            WarningText::new(
+                None,
+                format!("before a start in KRaft mode, server.properties of {nodes} must have {lines}"),
+            )
         };
         groups.iter().filter(|(lines, _)| !lines.is_empty()).map(describe).collect()
     },
-    meaning: "With --accept-known-defects, kraft-check assumes that the properties file has these lines. Without them, \
-        the broker can lose all its dynamic settings when it starts.",
+    meaning: "With --accept dynamic-settings-kept, kraft-check assumes that server.properties has these lines. Without \
+        them, the broker can lose all its dynamic settings when it starts.",
     manual_steps: &[DYNAMIC_SETTINGS],
     advice: "Make sure that the properties file has the lines before you restart the broker.",
     documentation: documentation::DYNAMIC_SETTINGS,

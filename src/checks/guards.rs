@@ -76,7 +76,7 @@ pub static GUARDS: &[Check] = &[
         manual_steps: &[CONTROLLER_FLAG, STATUS],
         remedy: RESTART_WITH_FLAG,
     })
-    .never("Don't stop or restart the leading controller before that, because this causes an election."),
+    .never("Don't stop or restart the active controller before that, because this causes an election."),
     guard(Danger {
         id: "quorum-without-migration",
         scope: KnownBrokers,
@@ -135,7 +135,7 @@ pub static GUARDS: &[Check] = &[
         )
         .one_at_a_time(),
     })
-    .never("Don't upgrade another controller or restart the leading controller before that."),
+    .never("Don't upgrade another controller or restart the active controller before that."),
 ];
 
 /// Outweighs every other finding, because these mix the facts of two clusters.

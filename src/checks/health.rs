@@ -41,7 +41,7 @@ impl Health {
     /// The groups that a cluster without KRaft controllers can't pass.
     pub(crate) const OF_CONTROLLERS: &[Self] = &[Self::Metadata, Self::Controllers, Self::Quorum, Self::DualWrite];
 
-    fn checks(self) -> &'static [Check] {
+    pub(crate) fn checks(self) -> &'static [Check] {
         match self {
             Self::Brokers => brokers::CHECKS,
             Self::Reassignments => &[partitions::NO_REASSIGNMENT],

@@ -17,7 +17,7 @@ const STOP_THE_DRIVER: [Defect; 8] = [
         jira: "KAFKA-17146",
         fixed_in: None,
         words: "/migration in ZooKeeper is left over from an earlier attempt, so Kafka assumes that the metadata has \
-            been migrated. Go back to ZooKeeper, and delete /migration when no controller uses it.",
+            been migrated. Roll back to ZooKeeper, and delete /migration when no controller uses it.",
     },
     Defect {
         jira: "KAFKA-19480",
@@ -39,18 +39,18 @@ const STOP_THE_DRIVER: [Defect; 8] = [
     Defect {
         jira: "KAFKA-17506",
         fixed_in: Some((8, "3.8.1")),
-        words: "A race condition can leave the migration driver inactive after its start. Restart the leading \
+        words: "A race condition can leave the migration driver inactive after its start. Restart the active \
             controller.",
     },
     Defect {
         jira: "KAFKA-16667",
         fixed_in: Some((8, "3.9.0")),
-        words: "After a failover, the migration driver reads an outdated /migration. Restart the leading controller.",
+        words: "After a failover, the migration driver reads an outdated /migration. Restart the active controller.",
     },
     Defect {
         jira: "KAFKA-16171",
         fixed_in: Some((6, "3.6.2")),
-        words: "After a failover, the migration driver can't write to ZooKeeper. Restart the leading controller.",
+        words: "After a failover, the migration driver can't write to ZooKeeper. Restart the active controller.",
     },
     Defect {
         jira: "KAFKA-16216",

@@ -146,18 +146,18 @@ pub(crate) const DRIVER_LOG: &ManualStep = &manual_step(
     "grep -i -e 'completed migration of metadata' -e 'waiting for ZK brokers' \\\n  \
      -e 'does not support finalized' $LOG",
     "Shows whether the metadata has been migrated, and which brokers are missing or have a wrong \
-     inter.broker.protocol.version. Use the log of the leading controller.",
+     inter.broker.protocol.version. Use the log of the active controller.",
 );
 
 pub(crate) const ZOOKEEPER_LOG: &ManualStep = &manual_step(
     "grep -e NoAuth -e 'waiting for connection' $LOG | tail -n 5",
-    "Shows whether a controller has no login for ZooKeeper, or can't connect. Use the log of the leading controller.",
+    "Shows whether a controller has no login for ZooKeeper, or can't connect. Use the log of the active controller.",
 );
 
 pub(crate) const TO_BROKERS_LOG: &ManualStep = &manual_step(
     "grep -e 'failed authentication due to' \\\n  -e 'active migration, but the ZK state does not' $LOG",
     "Shows whether the controllers can't log in to a broker, or are left over from an earlier attempt. Use the log of \
-     the leading controller.",
+     the active controller.",
 );
 
 pub(crate) const CLUSTER_ID_OF_BROKERS: &ManualStep = &manual_step(
@@ -245,7 +245,7 @@ pub(crate) const LOG_DIRS: &ManualStep = &manual_step(
 
 pub(crate) const TOPICS_LISTED: &ManualStep = &manual_step(
     "kafka-topics.sh --bootstrap-server $BROKER --list | wc -l",
-    "Counts the topics that this user can see. Compare the number with GlobalTopicCount of the leading controller.",
+    "Counts the topics that this user can see. Compare the number with GlobalTopicCount of the active controller.",
 );
 
 pub(crate) const REASSIGNMENTS_LISTED: &ManualStep = &manual_step(
@@ -255,7 +255,7 @@ pub(crate) const REASSIGNMENTS_LISTED: &ManualStep = &manual_step(
 
 pub(crate) const GAUGES: &ManualStep = &manual_step(
     "curl -s $PAGE | grep -i -e fencedbroker -e metadataerror \\\n  -e zkwritebehind -e globaltopic -e topicstodelete",
-    "Shows the metrics of one node. Only those of the leading controller count. Before the metadata migration, \
+    "Shows the metrics of one node. Only those of the active controller count. Before the metadata migration, \
      TopicsToDeleteCount comes from the ZooKeeper broker that is the active controller.",
 );
 

@@ -10,7 +10,7 @@ use crate::signals::view::ClusterView;
 #[derive(Debug, Clone, Copy)]
 pub struct Remedy {
     pub id: &'static str,
-    /// `{nodes}` is replaced by the affected nodes, `{leader}` by the leading controller, and `{controllers}` by all
+    /// `{nodes}` is replaced by the affected nodes, `{leader}` by the active controller, and `{controllers}` by all
     /// controllers, in the order of a restart.
     pub advice: &'static str,
     pub soak: Option<Soak>,

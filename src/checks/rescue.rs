@@ -24,7 +24,7 @@ pub(crate) const SAVE_COPIES: Remedy = Remedy::new(
 
 pub(crate) const RESTORE_REPLICAS: Remedy = Remedy::new(
     "restore-replicas",
-    "The commands above take replicas away from {nodes}. When the broker is running again, add them back with the \
+    "The commands of the previous action take replicas away from {nodes}. When the broker is running again, add them back with the \
      commands below.",
 )
 .commands(restore);

@@ -83,8 +83,7 @@ impl Scope {
             Self::Quorum => "the controller quorum",
             Self::Cluster => "the cluster",
             Self::ExpectedBrokers | Self::KnownBrokers => "a broker",
-            Self::ExpectedControllers | Self::Controllers => "a controller",
-            Self::Voters | Self::PossibleVoters => "a voter",
+            Self::ExpectedControllers | Self::Controllers | Self::Voters | Self::PossibleVoters => "a controller",
             Self::Nodes => "a node",
         }
     }

@@ -208,7 +208,7 @@ pub(crate) const NO_BROKER_FORGOTTEN: Check = check(Definition {
     predicate: "knows every registered broker",
     passed: "every registered broker is known",
     failed: "a registered broker is down, and no broker lists it",
-    unknown: "can't tell whether a broker is down that no broker lists",
+    unknown: "can't rule out offline brokers",
     because: "No broker lists a broker that is down, so the step could miss it.",
     source: "RegisterBrokerRecord of the metadata log; ControllerMetadataMetrics.java: FencedBrokerCount",
     manual_steps: &[BROKERS, STATUS],
@@ -275,7 +275,7 @@ pub(crate) const DUAL_WRITE_WORKS: Check = check(Definition {
 })
 .when(&DUAL_WRITE_CHECKED)
 .or_cheaper(are_in_charge, RESTART_LEADER)
-.never("Don't go back to ZooKeeper before that, because the missing changes would be lost.");
+.never("Don't roll back to ZooKeeper before that, because the missing changes would be lost.");
 
 pub(crate) const ZOOKEEPER_RUNS: Check = check(Definition {
     id: "zookeeper-runs",

@@ -36,7 +36,7 @@ pub(crate) fn obstacles(nodes: &[Subject], view: &ClusterView<'_>) -> String {
 const FULL_DISK: &str = "If it exits again, check whether its disk is full.";
 
 /// With formatted controllers, the brokers drop all their replicas.
-const BEFORE_FORMATTING: &str =
+pub(crate) const BEFORE_FORMATTING: &str =
     "If the disks of all controllers are lost, read kraft-check explain controllers before you format one.";
 
 /// Also for a broker that uses ZooKeeper, which starts with an empty disk without any command.
@@ -88,5 +88,8 @@ fn older_release(view: &ClusterView<'_>) -> Option<String> {
         && NEWEST_LEVEL_FINALIZED.read(view, Subject::Quorum).is_ok_and(|is_finalized| is_finalized.value);
     let level = metadata_version(view).filter(|_| may_have_upgraded)?;
     let release = release(level)?;
-    Some(format!("Releases before Kafka {release} can't start with metadata.version {}.", level_name(level)))
+    Some(format!(
+        "If it was installed again, it needs Kafka {release} or later for metadata.version {}.",
+        level_name(level)
+    ))
 }

@@ -50,7 +50,7 @@ impl Stage {
 /// Something that an operator does to the cluster. [`Step::new`] has the safe value of each field.
 #[derive(Debug)]
 pub struct Step {
-    /// Follows `you can`. Contains `{node}` if the gate's argument is a node.
+    /// Follows `you can`. Contains `{node}` or `{release}` if that is the gate's argument.
     pub text: &'static str,
     /// The stage that must be complete first. While it isn't, the gate advises the steps towards it, in their order.
     pub after: Option<&'static Stage>,

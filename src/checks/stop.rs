@@ -146,7 +146,7 @@ static TOPICS_UNAVAILABLE: Notice = Notice {
         refuses writes with acks=all. From Kafka 3.7 on, its consumers get no new records either.",
     manual_steps: &[TOPIC_REPLICAS],
     advice: "Add replicas with kafka-reassign-partitions.sh before the restart, or tell the users of these topics.",
-    documentation: documentation::MIGRATION,
+    documentation: documentation::REPLICATION_FACTOR,
 };
 
 fn names<'a>(topics: impl Iterator<Item = &'a str>) -> String {

@@ -84,7 +84,7 @@ fn unread(effect: &str, error: &Error, view: &ClusterView<'_>) -> Vec<WarningTex
     warn(format!("{effect}: {}{}", error.message, by_hand.unwrap_or_default()))
 }
 
-/// Only a way back would need these changes.
+/// Only a rollback would need these changes.
 pub(crate) const DUAL_WRITE_STOPPED: Notice = Notice {
     id: "dual-write-stopped",
     find: |view, occasion| {
@@ -93,12 +93,12 @@ pub(crate) const DUAL_WRITE_STOPPED: Notice = Notice {
         if !has_stopped || is_needed() || occasion.problems.contains(&ZOOKEEPER_GETS_CHANGES.id) {
             return Vec::new();
         }
-        warn("the controllers no longer write changes to ZooKeeper, so you would lose them on the way back")
+        warn("the controllers no longer write changes to ZooKeeper, so you would lose them in a rollback")
     },
-    meaning: "The controllers no longer write changes to ZooKeeper. The brokers don't need them, but going back to \
-        ZooKeeper would lose the missing changes.",
+    meaning: "The controllers no longer write changes to ZooKeeper. The brokers don't need them, but rolling \
+        back to ZooKeeper would lose the missing changes.",
     manual_steps: &[CONTROLLER_ZNODE, MIGRATION_ZNODE],
-    advice: "If you might go back to ZooKeeper, run kraft-check status, which names the cause and the repair.",
+    advice: "If you might roll back to ZooKeeper, run kraft-check status, which names the cause and the repair.",
     documentation: documentation::MIGRATION,
 };
 
@@ -116,12 +116,12 @@ pub(crate) const ZOOKEEPER_GETS_CHANGES: Check = check(Definition {
     failure: Failure::Problem(Severity::Error),
     predicate: "still writes changes to ZooKeeper",
     passed: "the controllers still write changes to ZooKeeper",
-    failed: "the controllers no longer write changes to ZooKeeper, so these would be lost on the way back",
+    failed: "the controllers no longer write changes to ZooKeeper, so these would be lost in a rollback",
     unknown: "can't tell whether the controllers still write changes to ZooKeeper",
-    because: "You can go back to ZooKeeper until you finalize the migration, but only with what ZooKeeper has.",
+    because: "You can roll back to ZooKeeper until you finalize the migration, but only with what ZooKeeper has.",
     source: "KRaftMigrationDriver.java; observed on 3.9.1 after an election while ZooKeeper was unreachable for longer \
         than its session timeout",
     manual_steps: &[CONTROLLER_ZNODE, MIGRATION_ZNODE],
     remedy: RESTART_LEADER,
 })
-.never("Don't go back to ZooKeeper before that, because new topics would be lost.");
+.never("Don't roll back to ZooKeeper before that, because new topics would be lost.");

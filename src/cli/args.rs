@@ -1,6 +1,6 @@
-//! Arguments that several commands share, and those of `stage`, `gate`, `status` and `config`.
+//! Arguments that several commands share, and those of `status`, `stage`, `gate`, `health` and `clients`.
 //!
-//! `-h` shows at most eight flags per command. All others have `hide_short_help`.
+//! `-h` shows at most ten flags per command. All others have `hide_short_help`.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -12,27 +12,27 @@ use clap::builder::PossibleValuesParser;
 use crate::cli::config::metrics_endpoints::{MetricsUrls, broker_template, metrics_urls};
 use crate::cli::help::{ADVANCED, CLUSTER, METRICS, OUTPUT, SECURITY, TIMING};
 use crate::cli::values::{
-    ListedAddress, Selector, cluster_id, duration, listed_address, member, metric_name, node, node_ids, pause,
-    property, zookeeper,
+    GateArgument, ListedAddress, Selector, cluster_id, duration, gate_argument, listed_address, metric_name, node,
+    node_ids, pause, property, waiver, zookeeper,
 };
 use crate::kafka::TargetRelease;
-use crate::probe::snapshot::{MetricName, NodeId};
+use crate::probe::snapshot::{MetricName, NodeId, Waiver};
 use crate::probe::{ConnectString, PageTemplate};
 use crate::questions::{GATES, every_stage};
-use crate::signals::subject::Member;
+
+const WATCH: &str = "Check again every 5 seconds until Ctrl+C, and print the report whenever it changes";
 
 #[derive(Debug, Args)]
 pub struct StatusArgs {
     /// Name the nodes, topics, settings, ACLs and quotas that have changed since this file from status --snapshot
     #[arg(long, value_name = "FILE", hide_short_help = true)]
     pub since: Option<PathBuf>,
-    /// Check again every 5 seconds until Ctrl+C, and print the report whenever it changes
-    #[arg(long, hide_short_help = true, conflicts_with = "from")]
+    #[arg(long, conflicts_with = "from", help = WATCH)]
     pub watch: bool,
     #[command(flatten)]
     pub probe: ProbeArgs,
     /// Report the current stage as slow if no broker has restarted for this long, such as 2h
-    #[arg(long, value_name = "DURATION", help_heading = TIMING, value_parser = duration)]
+    #[arg(long, value_name = "DURATION", help_heading = TIMING, hide_short_help = true, value_parser = duration)]
     pub slow_after: Option<Duration>,
 }
 
@@ -41,34 +41,65 @@ pub struct StageArgs {
     /// Stage to check
     #[arg(value_name = "STAGE", value_parser = PossibleValuesParser::new(stage_names()))]
     pub stage: String,
-    /// Check only this node, such as broker/7 or 7. Use it with --health between the restarts of a roll
-    #[arg(long, value_name = "NODE", value_parser = node)]
-    pub only: Option<Selector>,
-    /// Also check the cluster's health
-    #[arg(long, hide_short_help = true)]
+    #[command(flatten)]
+    pub node: NodeArgs,
+    /// Also check the cluster's health, as you should between two restarts
+    #[arg(long)]
     pub health: bool,
     #[command(flatten)]
     pub probe: ProbeArgs,
 }
 
-// The completions for zsh show the ids of positional arguments, so the ids don't follow the names of the fields.
+#[derive(Debug, Args)]
+pub struct HealthArgs {
+    #[command(flatten)]
+    pub node: NodeArgs,
+    #[arg(long, conflicts_with = "from", help = WATCH)]
+    pub watch: bool,
+    #[command(flatten)]
+    pub probe: ProbeArgs,
+}
+
+#[derive(Debug, Args)]
+pub struct NodeArgs {
+    /// Check only this node, such as 2, broker/2 or controller/3001
+    #[arg(value_name = "NODE", value_parser = node)]
+    pub node: Option<Selector>,
+    #[arg(long, value_name = "NODE", hide = true, conflicts_with = "node", value_parser = node)]
+    only: Option<Selector>,
+}
+
+impl NodeArgs {
+    pub(crate) fn selected(&self) -> &[Selector] {
+        if self.node.is_some() { self.node.as_slice() } else { self.only.as_slice() }
+    }
+}
+
 #[derive(Debug, Args)]
 pub struct GateArgs {
-    #[arg(
-        id = "stage", value_name = "STAGE|rollback|upgrade", value_parser = PossibleValuesParser::new(gate_names()),
-        hide_possible_values = true, help = STEP, long_help = step_help(),
-    )]
+    /// Step that you want to take
+    #[arg(value_name = "GATE", value_parser = PossibleValuesParser::new(gate_names()), hide_possible_values = true)]
     pub gate: String,
-    /// Controller to add, remove or replace, or broker to remove
-    #[arg(id = "controller", value_name = "ID[@HOST:PORT]", value_parser = member)]
-    pub member: Option<Member>,
-    /// Check whether this node may be stopped now, such as broker/7 or 7. For restart, 2,5 or rack/b means down together
-    #[arg(long, value_name = "NODE", value_delimiter = ',', value_parser = node)]
+    #[command(flatten)]
+    pub step: StepArgs,
+    #[command(flatten)]
+    pub probe: ProbeArgs,
+}
+
+// What `gate` and `wait` know about the step. The completions for zsh show the ids of positional arguments.
+#[derive(Debug, Args)]
+pub struct StepArgs {
+    /// Node that takes the step, such as 2 or broker/2
+    ///
+    /// For gate restart, 2,5 or rack/b means that these nodes are down together. A new controller is 3004@HOST:PORT.
+    /// For gate upgrade, the target Kafka version comes first: 3.9 or 4.x. Default: the newest known one.
+    #[arg(id = "node", value_name = "NODE", value_delimiter = ',', value_parser = gate_argument)]
+    pub arguments: Vec<GateArgument>,
+    #[arg(long, value_name = "NODE", hide = true, value_delimiter = ',', value_parser = node)]
     pub only: Vec<Selector>,
-    /// Release that gate upgrade is about, 3.9, or 4.0 and later
-    #[arg(long, value_name = "RELEASE")]
+    #[arg(long, value_name = "RELEASE", hide = true)]
     pub to: Option<TargetRelease>,
-    /// Name the nodes, topics, settings, ACLs and quotas that have changed since this file from status --snapshot
+    /// Snapshot from status --snapshot. Names what has changed since then, and starts the period of --soak
     #[arg(long, value_name = "FILE", hide_short_help = true)]
     pub since: Option<PathBuf>,
     /// Confirm that you stopped the controllers on purpose, after step 2 of gate rollback was open
@@ -77,16 +108,6 @@ pub struct GateArgs {
     /// Keep the gate closed if clients couldn't read or write a topic during the restart
     #[arg(long, hide_short_help = true)]
     pub without_interruption: bool,
-    #[command(flatten)]
-    pub probe: ProbeArgs,
-}
-
-const STEP: &str = "Stage that the next steps lead to, or another step";
-
-/// `-h` lists only the names, below the examples.
-fn step_help() -> String {
-    let purposes: Vec<String> = GATES.iter().map(|gate| format!("{}: {}", gate.name(), gate.purpose())).collect();
-    format!("{STEP}\n\n{}\n\n[possible values: {}]", purposes.join("\n"), gate_names().collect::<Vec<_>>().join(", "))
 }
 
 fn stage_names() -> impl Iterator<Item = &'static str> {
@@ -99,13 +120,15 @@ fn gate_names() -> impl Iterator<Item = &'static str> {
 
 #[derive(Debug, Args)]
 pub struct ClientsArgs {
-    /// Release that the brokers will be upgraded to, such as 4.4
-    #[arg(long, value_name = "RELEASE", value_parser = str::parse::<TargetRelease>)]
-    pub to: TargetRelease,
+    /// Target Kafka version, such as 4.4. Default: the newest known one
+    #[arg(value_name = "RELEASE", value_parser = str::parse::<TargetRelease>)]
+    pub release: Option<TargetRelease>,
+    #[arg(long, value_name = "RELEASE", hide = true, conflicts_with = "release", value_parser = str::parse::<TargetRelease>)]
+    pub to: Option<TargetRelease>,
     /// How long all brokers must have counted requests before the absence of old clients counts, such as 14d
     #[arg(long, value_name = "DURATION", help_heading = TIMING, default_value = "7d", value_parser = pause)]
     pub observed: Duration,
-    /// Mark requests that no longer arrive since this recording from --snapshot
+    /// Mark requests that no longer arrive since this file from clients --snapshot
     #[arg(long, value_name = "FILE")]
     pub since: Option<PathBuf>,
     #[command(flatten)]
@@ -123,7 +146,7 @@ pub struct ProbeArgs {
         value_parser = listed_address
     )]
     pub bootstrap_servers: Vec<ListedAddress>,
-    /// Controller to start from. Required until the first broker is in migration mode
+    /// Controller to start from, if no broker knows the controllers yet
     ///
     /// Several controllers can be listed, also in the format of controller.quorum.voters.
     #[arg(
@@ -180,7 +203,7 @@ pub struct ProbeArgs {
     pub broker_metrics: Option<PageTemplate>,
     /// Keep gate finalized closed until all brokers have run KRaft for this long, such as 72h (a number means seconds)
     ///
-    /// A recording of the cluster when all brokers ran KRaft is the proof: --since or --soak-proof. Restarts don't matter.
+    /// The soak period starts with the snapshot in --since, or in soak-proof of the config file. Restarts don't matter.
     #[arg(long, value_name = "DURATION", help_heading = TIMING, hide_short_help = true, value_parser = pause)]
     pub soak: Option<Duration>,
     /// Timeout of the whole command
@@ -191,8 +214,10 @@ pub struct ProbeArgs {
     /// Save all responses to this file. --from can use them again
     #[arg(long, value_name = "FILE", help_heading = OUTPUT, hide_short_help = true)]
     pub snapshot: Option<PathBuf>,
-    /// Open gate quorum-provisioned although the migration of this Kafka release damages ACLs or quotas, and gate upgrade
-    /// although old clients stop working. Also confirms changes of a file that a running broker can't report
+    /// Waive the finding with this id, after you have checked it yourself. A report says if that is possible
+    #[arg(long, value_name = "ID", value_delimiter = ',', help_heading = ADVANCED, hide_short_help = true, value_parser = waiver)]
+    pub accept: Vec<Waiver>,
+    /// Waive damage by the migration, defects of a release, old clients, Java properties and advertised addresses at once
     #[arg(long, help_heading = ADVANCED, hide_short_help = true)]
     pub accept_known_defects: bool,
     /// Let up to N brokers that share no partition restart at the same time. All hosts must use the same N
@@ -215,7 +240,7 @@ pub struct ProbeArgs {
         value_parser = metric_name
     )]
     pub metric_names: Vec<MetricName>,
-    /// The recording that proves when the pause began. --snapshot creates it, and never replaces it
+    /// Snapshot that records when the soak period started. --snapshot creates it, and never replaces it
     #[arg(long, value_name = "FILE", help_heading = ADVANCED, hide_short_help = true)]
     pub soak_proof: Option<PathBuf>,
     /// Timeout of each connection attempt and each request

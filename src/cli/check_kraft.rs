@@ -5,7 +5,7 @@ use std::path::Path;
 
 const NAME: &str = "check_kraft";
 const HELP: &str = "\
-check_kraft monitors the migration of a Kafka cluster from ZooKeeper to KRaft.
+check_kraft monitors the health of a Kafka cluster, and its migration from ZooKeeper to KRaft.
 
 Usage: check_kraft -H HOST [-p PORT] [-t SECONDS] [-v] [FLAGS OF kraft-check status]
        check_kraft stage|gate|health ... -H HOST

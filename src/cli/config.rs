@@ -7,6 +7,7 @@ mod keys;
 pub mod layers;
 pub mod metrics_endpoints;
 
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::Read;
 use std::path::Path;
@@ -22,7 +23,7 @@ use crate::kafka::client_properties::notes::PropertyWarning;
 use crate::kafka::endpoint::is_local;
 use crate::kafka::text;
 use crate::probe::security::ClientSecurity;
-use crate::probe::snapshot::{Depth, Expected, Snapshot, recording};
+use crate::probe::snapshot::{Depth, Expected, Snapshot, Waiver, recording};
 use crate::probe::{Address, ContentPlan, Plan};
 use crate::questions::every_stage;
 use crate::questions::wait::event::Trigger;
@@ -33,7 +34,7 @@ use crate::report::settings::{Origin, Settings};
 use crate::report::text::sentence;
 use crate::report::warning::SettingsWarning;
 
-const NO_ADDRESS: &str =
+pub(crate) const NO_ADDRESS: &str =
     "no address given. Set a broker with -b HOST:PORT, or a cluster of the config file with --cluster";
 
 /// In bytes. Format 4 repeats the list of brokers for each broker, so two probes of 1,000 brokers need half of it.
@@ -94,13 +95,17 @@ fn at_once(args: &ProbeArgs) -> Option<usize> {
     (args.at_once > 1).then_some(args.at_once.into())
 }
 
+fn accepted(args: &ProbeArgs) -> BTreeSet<Waiver> {
+    Waiver::known_defects().filter(|_| args.accept_known_defects).chain(args.accept.iter().copied()).collect()
+}
+
 /// Exit code 64 for invalid values.
 /// Exit code 78 for contradictory settings, an invalid config file or an invalid recording.
 pub fn resolve(args: &ProbeArgs, depth: Depth, settings: &Settings) -> Result<Input, CliError> {
     match &args.from {
         Some(file) => {
             let mut snapshot = recording("--from", file, depth)?;
-            snapshot.expected.accepts_defects = args.accept_known_defects;
+            snapshot.expected.accepted = accepted(args);
             snapshot.expected.at_once = at_once(args);
             snapshot.expected.ignored_topics = args.ignore_topic.iter().cloned().collect();
             Ok(Input::Recorded(snapshot))
@@ -164,7 +169,7 @@ fn live(args: &ProbeArgs, depth: Depth, timeout: (&str, Duration), settings: &Se
         controllers: args.expect_controllers.clone(),
         cluster_id: args.expect_cluster_id.clone(),
         zookeeper: args.zookeeper.is_some(),
-        accepts_defects: args.accept_known_defects,
+        accepted: accepted(args),
         at_once: at_once(args),
         ignored_topics: args.ignore_topic.iter().cloned().collect(),
         ..Expected::default()
@@ -240,7 +245,7 @@ pub struct Waiting {
 /// Rejects recordings, and a timeout that is too short for `--stable-for` and `--samples`.
 pub fn waiting(probe: &ProbeArgs, depth: Depth, args: &WaitingArgs, settings: &Settings) -> Result<Waiting, CliError> {
     if probe.from.is_some() {
-        return Err(usage_error("--from: a snapshot never changes. Use kraft-check stage instead".to_owned()));
+        return Err(usage_error("--from: a snapshot never changes, so there is nothing to wait for".to_owned()));
     }
     let mut timeout = probe.timeout;
     let mut probe_timeout = ("probe-timeout", args.probe_timeout);

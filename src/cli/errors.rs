@@ -7,6 +7,7 @@ use clap::error::{ContextKind, ContextValue, ErrorKind};
 use crate::cli::config::{CliError, error_at};
 use crate::cli::flags::Flag;
 use crate::cli::values::{InvalidValue, did_you_mean, one_of};
+use crate::cli::waiting::needs_wait;
 use crate::report::settings::Origin;
 
 /// Names the setting as at its origin, such as an environment variable.
@@ -14,7 +15,7 @@ pub(crate) fn to_cli_error(error: &clap::Error, elsewhere: &[Flag]) -> CliError 
     let arg = name(text(error, ContextKind::InvalidArg));
     let flag = arg.trim_start_matches("--");
     let origin = origin(elsewhere, flag);
-    let name_at_origin = if arg.starts_with('-') { origin.name(flag) } else { arg.to_owned() };
+    let name_at_origin = if arg.starts_with('-') { origin.name(flag) } else { noun(arg).to_owned() };
     let value = text(error, ContextKind::InvalidValue);
     let message = match error.kind() {
         ErrorKind::InvalidSubcommand => {
@@ -25,9 +26,10 @@ pub(crate) fn to_cli_error(error: &clap::Error, elsewhere: &[Flag]) -> CliError 
                 hint.unwrap_or("kraft-check --help lists all commands".to_owned())
             )
         }
+        ErrorKind::UnknownArgument if needs_wait(flag) => format!("{arg} needs --wait, with stage, gate or health"),
         ErrorKind::UnknownArgument if arg.starts_with('-') => {
             let hint = suggestion(error, ContextKind::SuggestedArg);
-            format!("unknown flag '{arg}'. {}", hint.unwrap_or("kraft-check help COMMAND lists all flags".to_owned()))
+            format!("unknown flag '{arg}'. {}", hint.unwrap_or("--help lists all flags".to_owned()))
         }
         ErrorKind::UnknownArgument => format!("unexpected argument '{}'", text(error, ContextKind::InvalidArg)),
         ErrorKind::InvalidValue if value.is_empty() => format!("{name_at_origin}: no value given"),
@@ -37,21 +39,24 @@ pub(crate) fn to_cli_error(error: &clap::Error, elsewhere: &[Flag]) -> CliError 
             format!("unknown value '{value}'. {}", hint.unwrap_or_else(|| format!("Use {}", one_of(valid))))
         }
         ErrorKind::ValueValidation => match error.source() {
+            // The reason quotes the word, which says more than the name of its place.
+            Some(reason) if !arg.starts_with('-') => reason.to_string(),
             Some(reason) if reason.is::<InvalidValue>() => format!("{name_at_origin}: {reason}"),
             Some(reason) => format!("{name_at_origin}: invalid value '{value}' ({reason})"),
             None => format!("{name_at_origin}: invalid value '{value}'"),
         },
         ErrorKind::MissingRequiredArgument => {
-            let missing: Vec<&str> = texts(error, ContextKind::InvalidArg).iter().map(|arg| name(arg)).collect();
-            let hint = if missing.iter().any(|name| name.starts_with("STAGE")) {
-                "kraft-check status names the next one, and --help lists all"
-            } else {
-                "--help lists the valid values"
+            let missing = texts(error, ContextKind::InvalidArg).first().map_or("", |arg| name(arg));
+            let hint = match missing {
+                "GATE" => "kraft-check gate lists all gates",
+                "STAGE" => "kraft-check status names the current one, and --help lists all",
+                "QUESTION" => "Name a stage, a gate or health",
+                _ => "--help lists the valid values",
             };
-            format!("{} is missing. {hint}", missing.join(" "))
+            format!("{} is missing. {hint}", noun(missing))
         }
         ErrorKind::ArgumentConflict => {
-            let others: Vec<&str> = texts(error, ContextKind::PriorArg).iter().map(|other| name(other)).collect();
+            let others: Vec<&str> = texts(error, ContextKind::PriorArg).iter().map(|other| noun(name(other))).collect();
             if others.is_empty() || others == [arg] {
                 format!("{name_at_origin} can't be repeated")
             } else {
@@ -71,7 +76,20 @@ pub(crate) fn origin<'a>(elsewhere: &'a [Flag], key: &str) -> &'a Origin {
 /// The name in an argument such as `--timeout <DURATION>`, `--verbose...` or `<STAGE>`.
 fn name(arg: &str) -> &str {
     let name = arg.split([' ', '=']).next().unwrap_or_default();
-    name.trim_end_matches("...").trim_matches(['<', '>'])
+    name.trim_end_matches("...").trim_matches(['<', '>', '[', ']'])
+}
+
+/// The words for the placeholder of a positional argument. A flag stays as it is.
+fn noun(name: &str) -> &str {
+    match name {
+        "GATE" => "the name of the gate",
+        "STAGE" => "the name of the stage",
+        "QUESTION" => "what to wait for",
+        "NODE" => "the node",
+        "RELEASE" => "the release",
+        "SHELL" => "the name of the shell",
+        flag => flag,
+    }
 }
 
 fn text(error: &clap::Error, kind: ContextKind) -> &str {

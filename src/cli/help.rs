@@ -1,8 +1,8 @@
-//! Text below the flags in `-h` and `--help`.
+//! What the help says besides the flags, and which flags it shows for each command.
 
-use std::ffi::OsString;
+use std::fmt::Write as _;
 
-use clap::{Arg, ArgAction};
+use clap::{Arg, ArgAction, Command};
 
 use crate::questions::GATES;
 use crate::report::exit::RULE;
@@ -17,79 +17,146 @@ pub(crate) const OUTPUT: &str = "Output";
 /// Few clusters need these flags, so they come last.
 pub(crate) const ADVANCED: &str = "Advanced";
 
-pub(crate) fn exit_codes() -> String {
-    format!("Exit codes\n{RULE}\nkraft-check explain exit-codes lists all.\n")
+const GROUPS: [(&str, &[&str]); 3] = [
+    ("Ask", &["status", "stage", "gate", "health", "wait"]),
+    ("Investigate", &["explain", "doctor", "clients", "config"]),
+    ("Other", &["rehearse", "mcp"]),
+];
+
+/// Rare flags, and those with a twin. Only the help of `config` has them, because they are keys of the config file.
+const RARE: [&str; 6] =
+    ["findings", "accept-known-defects", "soak-proof", "samples", "blocked-samples", "probe-timeout"];
+
+/// The flags that a command accepts, but that have no use there.
+fn useless_flags(command: &str) -> &'static [&'static str] {
+    match command {
+        "status" => &["at-once"],
+        "stage" => &["soak", "at-once"],
+        "health" => &["soak", "at-once", "accept"],
+        "wait" => &["all", "from"],
+        "clients" => &["soak", "at-once", "accept", "ignore-topic", "zookeeper", "metric", "color"],
+        "doctor" => &["soak", "at-once", "accept", "ignore-topic", "all", "from", "color"],
+        "config" => &["accept", "ignore-topic", "all", "from", "snapshot", "color"],
+        "explain" => &["cluster", "all", "config", "quiet", "color"],
+        "rehearse" => &["cluster", "all", "config", "verbose", "color"],
+        "mcp" => &["all", "output", "quiet", "verbose", "color"],
+        "schema" | "completions" => &["cluster", "all", "config", "output", "quiet", "verbose", "color"],
+        _ => &[],
+    }
 }
 
-/// Replaces clap's flag, whose text in `-h` mentions `--help`.
-pub(crate) fn flag() -> Arg {
-    Arg::new("help").short('h').long("help").global(true).action(ArgAction::Help).help("Print help")
+/// Adds the help of the program itself.
+pub(crate) fn for_program(program: Command) -> Command {
+    let mut commands = String::new();
+    for (heading, names) in GROUPS {
+        // Writing to a string can't fail.
+        let _ = writeln!(commands, " {heading}");
+        for command in names.iter().filter_map(|name| program.find_subcommand(name)) {
+            let _ =
+                writeln!(commands, "  {:<9} {}", command.get_name(), command.get_about().cloned().unwrap_or_default());
+        }
+    }
+    // Replaces clap's flag, whose text mentions the other spelling.
+    let flag = Arg::new("help").short('h').long("help").global(true).action(ArgAction::Help).help("Print help");
+    let usage = "Usage: kraft-check COMMAND -b HOST:PORT [OPTIONS]";
+    program
+        .disable_help_flag(true)
+        .arg(flag)
+        .help_template(format!("{{about}}\n\n{usage}\n\nCommands:\n{commands}\nOptions:\n{{options}}{{after-help}}"))
+        .after_help(format!(
+            "{}\n-b is the address of any broker. kraft-check COMMAND -h describes a command.\n\nExit codes\n{RULE}\n\
+             kraft-check explain exit-codes lists all.\n",
+            examples("")
+        ))
 }
 
-/// On a terminal, `--help` is as short as `-h`. Scripts and pagers get the flags of all headings.
-pub fn shorten(args: &[OsString]) -> Vec<OsString> {
-    let end = args.iter().position(|arg| arg == "--").unwrap_or(args.len());
-    let shorten =
-        |(index, arg): (usize, &OsString)| if index < end && arg == "--help" { "-h".into() } else { arg.clone() };
-    args.iter().enumerate().map(shorten).collect()
+/// Adds the examples of a subcommand, and hides the flags that don't apply.
+pub(crate) fn for_command(command: Command) -> Command {
+    let name = command.get_name().to_owned();
+    let rare = if name == "config" { &[][..] } else { &RARE };
+    let command = command.mut_args(|arg| match arg.get_long() {
+        Some(flag) if rare.contains(&flag) || useless_flags(&name).contains(&flag) => arg.hide(true),
+        Some("findings") => arg.hide(false),
+        _ => arg,
+    });
+    let gates = if name == "gate" { format!("{}\n", gates()) } else { String::new() };
+    let text = gates + examples(&name);
+    let has_more = command.get_arguments().any(|arg| arg.is_hide_short_help_set() && !arg.is_hide_set());
+    let more = if has_more { format!("\nkraft-check {name} --help lists all flags.") } else { String::new() };
+    command.after_help(format!("{text}{more}").trim_start().to_owned()).after_long_help(text)
 }
 
-const GATES_PER_LINE: usize = 4;
+/// `spellings` has turned a command with this flag into `wait` before clap parses it.
+pub(crate) fn wait_flag() -> Arg {
+    let help = "Ask again until the answer is yes, for up to 15m or --timeout";
+    let more = "kraft-check wait --help lists the flags that you can add then, such as --stable-for.";
+    Arg::new("wait").long("wait").action(ArgAction::SetTrue).help(help).long_help(format!("{help}\n\n{more}"))
+}
 
-/// Two examples for each command that judges a cluster. Those of `gate` are followed by the names of all gates.
-pub(crate) fn examples(command: &str) -> String {
-    let examples = match command {
+/// One line for each gate.
+pub(crate) fn gates() -> String {
+    GATES.iter().fold("Gates: may I ...\n".to_owned(), |text, gate| {
+        format!("{text}  {:<28} {}\n", gate.usage(), gate.purpose())
+    })
+}
+
+fn examples(command: &str) -> &'static str {
+    match command {
+        "" => {
+            "\
+Examples:
+  kraft-check status -b b1:9092
+  kraft-check gate restart 2 -b b1:9092
+  kraft-check stage brokers-migrated --wait -b b1:9092
+"
+        }
         "status" => {
             "\
 Examples:
   kraft-check status -b b1:9092 --watch
   kraft-check status --cluster production -o nagios
 
-For status, 0 means that there is no problem, even if the migration isn't finished. 1 means that there is a problem.
+Exit code 0 means no problem, even if the migration isn't finished.
 "
         }
         "stage" => {
             "\
 Examples:
   kraft-check stage brokers-migrated -b b1:9092
-  kraft-check stage brokers-migrated --only broker/7 --health --cluster production
+  kraft-check stage brokers-migrated 2 --health --wait -b b1:9092
 "
         }
         "gate" => {
             "\
 Examples:
-  kraft-check gate brokers-migrated --cluster production
-  kraft-check gate brokers-migrated --only broker/7 --cluster production
-  kraft-check gate rollback --cluster production
+  kraft-check gate restart 2 --wait -b b1:9092
+  kraft-check gate brokers-migrated -b b1:9092
+  kraft-check gate upgrade 4.4 -b b1:9092
 "
         }
         "health" => {
             "\
 Examples:
-  kraft-check health -b b1:9092 -C c1:9093
-  kraft-check health --cluster production --expect-brokers 1-50
+  kraft-check health --wait -b b1:9092
+  kraft-check health broker/2 -b localhost:9092
 "
         }
         "clients" => {
             "\
 Examples:
-  kraft-check clients --to 4.4 -b b1:9092 --broker-metrics 'http://{host}:7071/metrics'
-  kraft-check clients --to 4.4 --since last-week.json --cluster production
+  kraft-check clients 4.4 -b b1:9092 --broker-metrics 'http://{host}:7071/metrics'
+  kraft-check clients 4.4 --since last-week.json --cluster production
 "
         }
         "wait" => {
             "\
 Examples:
-  kraft-check wait brokers-migrated --cluster production --timeout 2h
-  kraft-check wait gate:finalized --cluster production
+  kraft-check wait brokers-migrated --timeout 2h -b b1:9092
+  kraft-check wait health 2 --restarted-since before.json -b b1:9092
 "
         }
+        "explain" => "Examples:\n  kraft-check explain no-under-replicated\n  kraft-check explain gate restart\n",
+        "rehearse" => "Examples:\n  kraft-check rehearse\n  kraft-check rehearse --hold finalized gate restart 2\n",
         _ => "",
-    };
-    if command != "gate" {
-        return examples.to_owned();
     }
-    let names: Vec<&str> = GATES.iter().map(|gate| gate.name()).collect();
-    let lines: Vec<String> = names.chunks(GATES_PER_LINE).map(|names| names.join(", ")).collect();
-    format!("{examples}\nSteps:\n  {}\n", lines.join(",\n  "))
 }

@@ -6,7 +6,7 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
-use clap::ValueEnum;
+use clap::{ColorChoice, ValueEnum};
 
 use crate::cli::help::OUTPUT;
 use crate::cli::values::{InvalidValue, one_of};
@@ -64,7 +64,7 @@ pub fn parse_output_args_leniently(args: &[OsString]) -> OutputArgs {
     }
     let quiet =
         words(args).any(|arg| arg == "--quiet" || switches(arg).is_some_and(|(before, _)| before.contains('q')));
-    OutputArgs { output, findings: false, quiet, verbose: 0 }
+    OutputArgs { output, findings: false, quiet, verbose: 0, color: ColorChoice::Auto }
 }
 
 /// Finds the values of `-o` in all forms that clap accepts, such as `-o json`, `-ojson` and `-qvo=json`.
@@ -107,12 +107,12 @@ fn switches(arg: &str) -> Option<(&str, &str)> {
 pub struct OutputArgs {
     #[arg(
         short, long, global = true, value_name = "FORMAT[=FILE]", help_heading = OUTPUT, value_parser = str::parse::<Output>,
-        help = output_help(), long_help = output_help() + "\n\n`wait` also supports jsonl, which prints each event when it \
+        help = output_help(), long_help = output_help() + "\n\nA wait also supports jsonl, which prints each event when it \
         happens. FORMAT=FILE writes to a file. Can be repeated."
     )]
     pub output: Vec<Output>,
     /// List every check with its evidence
-    #[arg(long, global = true, help_heading = OUTPUT, hide_short_help = true)]
+    #[arg(long, global = true, help_heading = OUTPUT, hide_short_help = true, hide = true)]
     pub findings: bool,
     /// Print only errors. The exit code is the result
     #[arg(short, long, global = true, help_heading = OUTPUT, hide_short_help = true, conflicts_with = "verbose")]
@@ -120,6 +120,9 @@ pub struct OutputArgs {
     /// List every check and the response time of each node. -vv also lists ignored client properties
     #[arg(short, long, global = true, help_heading = OUTPUT, hide_short_help = true, action = ArgAction::Count)]
     pub verbose: u8,
+    /// When to use colors. With auto, only on a terminal, and not if `NO_COLOR` is set
+    #[arg(long, global = true, value_name = "WHEN", help_heading = OUTPUT, hide_short_help = true, default_value = "auto")]
+    pub color: ColorChoice,
 }
 
 impl OutputArgs {

@@ -1,12 +1,16 @@
 //! Parsers for single values of settings.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
 
+use strum::IntoEnumIterator;
+
+use crate::kafka::TargetRelease;
 use crate::kafka::client_properties::{config_providers, keys};
 use crate::kafka::security::secret::MASK;
-use crate::probe::snapshot::{Endpoint, Gauge, MetricName, NodeId};
+use crate::probe::snapshot::{Endpoint, Gauge, MetricName, NodeId, Waiver};
 use crate::probe::{Address, ConnectString};
 use crate::signals::subject::{Member, Subject};
 
@@ -73,7 +77,7 @@ pub(crate) fn node_ids(text: &str) -> Result<BTreeSet<NodeId>, InvalidValue> {
     Ok(ids)
 }
 
-/// Value of `--only`.
+/// The node that a question is about.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Selector {
     Node(Subject),
@@ -94,19 +98,48 @@ pub(crate) fn node(text: &str) -> Result<Selector, InvalidValue> {
     }
 }
 
-/// The controller that a gate is about: `3004@HOST:PORT`, or `3004` if it has an address already.
-pub(crate) fn member(text: &str) -> Result<Member, InvalidValue> {
-    let invalid = || InvalidValue(format!("'{text}' is not a node, such as 4 or 3004@HOST:PORT"));
-    if text.contains([':', '@']) {
-        let Address { id, endpoint } = text.parse()?;
-        return Ok(Member { id: id.ok_or_else(invalid)?, endpoint: Some(endpoint) });
-    }
-    match node(text) {
-        Ok(Selector::Id(id) | Selector::Node(Subject::Broker(id) | Subject::Controller(id))) => {
-            Ok(Member { id, endpoint: None })
+impl fmt::Display for Selector {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Node(node) => f.write_str(&node.path()),
+            Self::Id(id) => write!(f, "{id}"),
+            Self::Rack(rack) => write!(f, "rack/{rack}"),
         }
-        _ => Err(invalid()),
     }
+}
+
+/// A word after the name of a gate.
+#[derive(Debug, Clone, PartialEq, Eq, strum::Display)]
+pub enum GateArgument {
+    #[strum(transparent)]
+    Node(Selector),
+    /// A controller with a new address, such as `3004@HOST:PORT`.
+    #[strum(transparent)]
+    NewNode(Member),
+    #[strum(transparent)]
+    Release(TargetRelease),
+}
+
+pub(crate) fn gate_argument(text: &str) -> Result<GateArgument, InvalidValue> {
+    if text.contains([':', '@']) && !text.starts_with("rack/") {
+        let Address { id, endpoint } = text.parse()?;
+        let id = id.ok_or_else(|| InvalidValue(format!("'{text}' has no node id. Use ID@{text}")))?;
+        return Ok(GateArgument::NewNode(Member { id, endpoint: Some(endpoint) }));
+    }
+    if text.contains('.') && text.starts_with(|first: char| first.is_ascii_digit()) {
+        return text
+            .parse::<TargetRelease>()
+            .map(GateArgument::Release)
+            .map_err(|error| InvalidValue(error.to_string()));
+    }
+    node(text).map(GateArgument::Node)
+}
+
+pub(crate) fn waiver(text: &str) -> Result<Waiver, InvalidValue> {
+    Waiver::iter().find(|waiver| waiver.id() == text).ok_or_else(|| {
+        let ids: Vec<String> = Waiver::iter().map(|waiver| waiver.id().to_owned()).collect();
+        InvalidValue(format!("'{text}' can't be waived. Only these can: {}", ids.join(", ")))
+    })
 }
 
 /// Kafka generates 22 characters of URL-safe base64, but accepts other ids.

@@ -4,37 +4,25 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
-use clap::builder::PossibleValuesParser;
+use clap::builder::{PossibleValue, PossibleValuesParser};
 
 use crate::checks::health::HEALTH;
-use crate::cli::args::ProbeArgs;
+use crate::cli::args::{ProbeArgs, StepArgs};
 use crate::cli::help::{HOOKS, TIMING};
-use crate::cli::values::{Argv, Selector, duration, duration_or_zero, hook, member, node};
-use crate::kafka::TargetRelease;
+use crate::cli::values::{Argv, duration, duration_or_zero, hook};
 use crate::questions::{GATES, every_stage};
-use crate::signals::subject::Member;
 
 #[derive(Debug, Args)]
 pub struct WaitArgs {
-    /// Stage to wait for, gate:STAGE to wait until its steps may be taken, or health
-    #[arg(value_name = "STAGE|gate:STAGE|health", value_parser = PossibleValuesParser::new(goals()))]
+    /// Name of a stage, health, or gate and the name of a gate
+    #[arg(id = "question", value_name = "QUESTION", value_parser = PossibleValuesParser::new(goals()), hide_possible_values = true)]
     pub goal: String,
-    /// Controller that gate:add-controller and similar goals are about
-    #[arg(value_name = "CONTROLLER", value_parser = member)]
-    pub controller: Option<Member>,
-    /// Check only this node, such as broker/7 or 7. Between the restarts of a roll, add --health for the cluster
-    #[arg(long, value_name = "NODE", value_delimiter = ',', value_parser = node)]
-    pub only: Vec<Selector>,
-    /// Release that gate:upgrade is about, from 4.0 to 4.4
-    #[arg(long, value_name = "RELEASE", hide_short_help = true)]
-    pub to: Option<TargetRelease>,
+    #[command(flatten)]
+    pub step: StepArgs,
     /// Also wait until the cluster is healthy
-    #[arg(long, hide_short_help = true)]
+    #[arg(long)]
     pub health: bool,
-    /// Keep the gate closed if clients couldn't read or write a topic during the restart
-    #[arg(long, hide_short_help = true)]
-    pub without_interruption: bool,
-    /// With health and --only: also wait until these nodes have restarted since this file from --snapshot
+    /// For health with a node: wait until it has restarted since this file from --snapshot, and the cluster is healthy
     #[arg(long, value_name = "FILE", hide_short_help = true)]
     pub restarted_since: Option<PathBuf>,
     /// Don't run the commands that --on-complete and similar settings specify
@@ -46,8 +34,16 @@ pub struct WaitArgs {
     pub waiting: WaitingArgs,
 }
 
-fn goals() -> impl Iterator<Item = &'static str> {
-    every_stage().map(|stage| stage.id).chain([HEALTH]).chain(GATES.iter().map(|gate| gate.id))
+/// `gate NAME` has become `gate:NAME` before clap parses it.
+fn goals() -> impl Iterator<Item = PossibleValue> {
+    let gates = GATES.iter().map(|gate| PossibleValue::new(gate.id).hide(true));
+    every_stage().map(|stage| stage.id).chain([HEALTH]).map(PossibleValue::new).chain(gates)
+}
+
+/// Whether the flag, without `--`, only has an effect on a wait.
+pub(crate) fn needs_wait(flag: &str) -> bool {
+    let command = WaitingArgs::augment_args(clap::Command::new("wait"));
+    ["restarted-since", "no-hooks"].contains(&flag) || command.get_arguments().any(|arg| arg.get_long() == Some(flag))
 }
 
 #[derive(Debug, Args)]
@@ -61,7 +57,7 @@ pub struct WaitingArgs {
     /// The pause varies randomly by up to 20%. While no node responds, it can grow to 5s.
     #[arg(long, value_name = "DURATION", hide_short_help = true, value_parser = duration)]
     pub interval: Option<Duration>,
-    /// How long the stage must stay complete
+    /// How long the answer must stay yes
     #[arg(long, value_name = "DURATION", hide_short_help = true, default_value = "0s", value_parser = duration_or_zero)]
     pub stable_for: Duration,
     /// Number of consecutive probes that must find the stage complete

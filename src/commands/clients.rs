@@ -6,9 +6,11 @@ use tokio::time::Instant;
 
 use crate::cli::args::ClientsArgs;
 use crate::cli::config::{self, CliError, Input, Live};
+use crate::commands::kafka_login::add_login;
 use crate::commands::observe::{recorded, remark};
 use crate::commands::runtime::with_runtime;
 use crate::commands::{CommandOutput, RunResult};
+use crate::kafka::TargetRelease;
 use crate::probe::network::TcpNetwork;
 use crate::probe::pool::ConnectionPool;
 use crate::probe::snapshot::{Depth, Snapshot, recording};
@@ -38,10 +40,13 @@ pub(crate) fn run(args: &ClientsArgs, settings: Settings, listener: &mut dyn Lis
             return Err(CliError { exit: &exit::CONFIG, message: format!("{flag}: {message}") });
         }
     }
-    let last = snapshot.probes.last();
-    let clients = find_old_clients(&snapshot, earlier.as_ref(), args.to, args.observed);
+    let (last, to) = (snapshot.probes.last(), args.release.or(args.to).unwrap_or_else(TargetRelease::newest));
+    let clients = find_old_clients(&snapshot, earlier.as_ref(), to, args.observed);
+    let mut action = client_advice::action(&clients);
+    // Its only tool has the same option in every release.
+    add_login(action.as_mut_slice(), &[], &settings);
     let report = ClientsReport {
-        action: client_advice::action(&clients),
+        action,
         clients,
         label: settings.label().map(ToOwned::to_owned),
         cluster_name: settings.cluster,

@@ -43,6 +43,7 @@ pub(crate) fn check(
         Command::Gate(_) => Some("Open"),
         Command::Health(_) => Some("Healthy"),
         Command::Clients(_) => Some("Without old clients"),
+        Command::Wait(_) => return Err(usage_error("a wait is for one cluster. Select it with --cluster".to_owned())),
         _ => {
             let message =
                 "only status, stage, gate, health and clients check several clusters. Select one with --cluster";

@@ -1,15 +1,20 @@
 //! What a command checks: a stage, a gate, the cluster's health, or a stage and health, for all nodes or for one.
 
+mod arguments;
+
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use crate::checks::health::HEALTH;
 use crate::checks::step::Stage;
+use crate::cli::args::{ProbeArgs, StepArgs};
 use crate::cli::config::{self, CliError, usage_error};
 use crate::cli::values::Selector;
-use crate::commands::pause::Pause;
+use crate::cli::waiting::WaitArgs;
+use crate::commands::observe::recorded;
+use crate::commands::pause::{self, Pause};
 use crate::judge::question::{Arguments, Gate, Parameter};
-use crate::kafka::TargetRelease;
-use crate::probe::snapshot::{Depth, Error, Incarnation, NodeId, NodeKind, Snapshot};
+use crate::probe::snapshot::{Depth, Error, Expected, Incarnation, NodeId, NodeKind, Snapshot};
 use crate::probe::{ContentPlan, Plan};
 use crate::questions::health::cluster::{health, health_with};
 use crate::questions::health::node::node_health;
@@ -18,11 +23,12 @@ use crate::questions::migration::complete::{Options, evaluate_with};
 use crate::questions::migration::gates::needs_health;
 use crate::questions::migration::stages::STAGES;
 use crate::questions::rounds::restart_in_rounds;
+use crate::questions::since::{compared, other_cluster};
 use crate::questions::{GATES, ask};
 use crate::report::settings::Settings;
 use crate::report::{Report, Verdict, exit};
 use crate::signals::process::brokers_in_rack;
-use crate::signals::subject::{Member, Subject};
+use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;
 
 #[derive(Debug, Clone)]
@@ -34,6 +40,10 @@ pub struct Goal {
     with_health: bool,
     /// Only before the migration is finalized.
     pause: Option<Pause>,
+    /// The snapshot in `--since`.
+    since: Option<Arc<Snapshot>>,
+    controllers_stopped: bool,
+    without_interruption: bool,
     /// The name of the cluster, if the config file has several.
     cluster: Option<String>,
 }
@@ -50,26 +60,40 @@ enum Question {
     HealthAfterRestart,
     /// The plan of an everyday restart, with up to this many brokers in a round.
     Rounds(usize),
-    /// Whether the next step may be taken. `--only` is added to the arguments once a snapshot has identified its nodes.
+    /// Whether the next step may be taken. The nodes are added to the arguments once a snapshot has identified them.
     Gate(&'static Gate, Arguments),
 }
 
 impl Goal {
     fn about(question: Question) -> Self {
-        Self { question, only: Vec::new(), with_health: false, pause: None, cluster: None }
+        Self {
+            question,
+            only: Vec::new(),
+            with_health: false,
+            pause: None,
+            since: None,
+            controllers_stopped: false,
+            without_interruption: false,
+            cluster: None,
+        }
     }
 
     pub fn stage(stage: &'static Stage, with_health: bool) -> Self {
         Self::about(Question::Stage { stage, with_health })
     }
 
-    pub(crate) fn gate(name: &str, to: Option<TargetRelease>, member: Option<&Member>) -> Result<Self, CliError> {
+    pub(crate) fn gate(name: &str, step: &StepArgs, probe: &ProbeArgs, settings: &Settings) -> Result<Self, CliError> {
         let gate = GATES.iter().find(|gate| gate.name() == name);
-        let gate = gate.ok_or_else(|| usage_error(format!("unknown stage '{name}'")))?;
-        match member_error(gate, member).or_else(|| release_error(gate, to)) {
-            Some(error) => Err(usage_error(error)),
-            None => Ok(Self::of_gate(gate, Arguments { nodes: Vec::new(), member: member.cloned(), to })),
+        let gate = gate.ok_or_else(|| usage_error(format!("unknown gate '{name}'")))?;
+        let (arguments, nodes) = arguments::of_gate(gate, step).map_err(usage_error)?;
+        let goal = Self::of_gate(gate, arguments).only_or_rounds(&nodes, probe.at_once)?;
+        if step.without_interruption && !goal.is_about_stop() {
+            return Err(usage_error(arguments::WITHOUT_NODE.to_owned()));
         }
+        let since = recorded(step.since.as_deref())?;
+        let StepArgs { controllers_stopped, without_interruption, .. } = *step;
+        let goal = goal.after(pause::required(probe, since.as_ref(), settings)?);
+        Ok(Self { since: since.map(Arc::new), controllers_stopped, without_interruption, ..goal })
     }
 
     pub fn of_gate(gate: &'static Gate, arguments: Arguments) -> Self {
@@ -80,24 +104,41 @@ impl Goal {
         Self::about(Question::Health)
     }
 
-    /// The goal of `wait`: a stage, `health`, or `gate:` with the name of a gate.
-    pub(crate) fn parse(
-        goal: &str,
-        to: Option<TargetRelease>,
-        member: Option<&Member>,
-        health: bool,
-    ) -> Result<Self, CliError> {
-        match goal.strip_prefix("gate:") {
-            Some(name) => Ok(Self { with_health: health, ..Self::gate(name, to, member)? }),
-            None if member.is_some() => Err(usage_error(format!("{goal} isn't about one controller"))),
-            None if to.is_some() => Err(usage_error("--to is only for gate:upgrade".to_owned())),
-            None if goal == HEALTH => Ok(Self { with_health: health, ..Self::healthy() }),
-            None => Ok(Self::stage(config::stage(goal)?, health)),
-        }
+    /// The goal of `wait`, and the processes that must end according to `--restarted-since`.
+    pub(crate) fn of_wait(
+        args: &WaitArgs,
+        settings: &Settings,
+    ) -> Result<(Self, BTreeMap<NodeId, Incarnation>), CliError> {
+        let WaitArgs { goal, step, probe, health: with_health, restarted_since, .. } = args;
+        let goal = match (goal.strip_prefix("gate:"), restarted_since) {
+            (Some(name), None) => Self { with_health: *with_health, ..Self::gate(name, step, probe, settings)? },
+            (None, None) => {
+                let question = if goal == HEALTH {
+                    Self { with_health: *with_health, ..Self::healthy() }
+                } else {
+                    Self::stage(config::stage(goal)?, *with_health)
+                };
+                question.only(&arguments::without_gate(step).map_err(usage_error)?)?
+            }
+            (_, Some(file)) => {
+                let nodes = arguments::without_gate(step).map_err(usage_error)?;
+                if goal != HEALTH || nodes.is_empty() {
+                    return Err(usage_error("--restarted-since needs health with a node, such as health 2".to_owned()));
+                }
+                return Self::after_restart(nodes, &config::recording("--restarted-since", file, Depth::Stage)?);
+            }
+        };
+        Ok((goal, BTreeMap::new()))
     }
 
-    /// With `--at-once` and without `--only`, `gate restart` plans the restart of all nodes.
-    pub(crate) fn only_or_rounds(self, only: &[Selector], at_once: u16) -> Result<Self, CliError> {
+    /// Adds the decisions of the operator, which no snapshot contains.
+    pub(crate) fn declare(&self, expected: &mut Expected) {
+        expected.controllers_stopped = self.controllers_stopped;
+        expected.without_interruption = self.without_interruption;
+    }
+
+    /// With `--at-once` and without a node, `gate restart` plans the restart of all nodes.
+    fn only_or_rounds(self, only: &[Selector], at_once: u16) -> Result<Self, CliError> {
         if only.is_empty() && at_once > 1 && self.is_restart() {
             return Ok(Self { question: Question::Rounds(at_once.into()), ..self });
         }
@@ -112,54 +153,36 @@ impl Goal {
     pub(crate) fn only(self, only: &[Selector]) -> Result<Self, CliError> {
         let is_restart = self.is_restart();
         match only {
-            [] if is_restart => Err(usage_error(
-                "gate restart needs the node, such as --only broker/7 or --only controller/3001".to_owned(),
-            )),
-            [_, _, ..] | [Selector::Rack(_)] if !is_restart => Err(usage_error("--only: name one node".to_owned())),
+            [] if is_restart => Err(usage_error("gate restart needs a node, such as gate restart 2".to_owned())),
+            [_, _, ..] | [Selector::Rack(_)] if !is_restart => {
+                Err(usage_error("name one node. Only gate restart takes several".to_owned()))
+            }
             [Selector::Node(node)] => self.require_checks(*node).map(|()| Self { only: only.to_vec(), ..self }),
             _ => Ok(Self { only: only.to_vec(), ..self }),
         }
     }
 
     /// `--restarted-since`: the cluster must be healthy, and these nodes must run other processes than the returned ones.
-    pub(crate) fn after_restart(
-        self,
-        only: &[Selector],
+    fn after_restart(
+        only: Vec<Selector>,
         before: &Snapshot,
     ) -> Result<(Self, BTreeMap<NodeId, Incarnation>), CliError> {
-        if !self.is_health() || only.is_empty() {
-            return Err(usage_error("--restarted-since needs wait health with --only NODE".to_owned()));
-        }
-        let nodes = Self { only: only.to_vec(), ..self }.nodes(before)?;
+        let nodes = Self { only, ..Self::healthy() }.nodes(before)?;
         let former = former_processes(&nodes, before).map_err(|reason| {
             usage_error(format!("--restarted-since: this snapshot can't prove a restart, because {reason}"))
         })?;
         Ok((Self::about(Question::HealthAfterRestart), former))
     }
 
-    pub(crate) fn allow_without_interruption(&self, is_given: bool) -> Result<(), CliError> {
-        if is_given && !(self.is_gate() && self.is_about_stop()) {
-            return Err(usage_error(
-                "--without-interruption needs a gate for a node, such as gate restart --only 2".to_owned(),
-            ));
+    /// For the health of one node, only this node is probed. `None` unless a single address can be its own.
+    pub(crate) fn plan_of_node(&self, plan: &Plan) -> Option<Plan> {
+        match self.only.as_slice() {
+            _ if !self.is_health() || self.with_health => None,
+            [Selector::Id(id)] => plan.of_node(None, *id),
+            [Selector::Node(Subject::Broker(id))] => plan.of_node(Some(NodeKind::Broker), *id),
+            [Selector::Node(Subject::Controller(id))] => plan.of_node(Some(NodeKind::Controller), *id),
+            _ => None,
         }
-        Ok(())
-    }
-
-    /// For the health of one node, only this node is probed.
-    pub(crate) fn plan_of_node(&self, plan: &Plan) -> Result<Option<Plan>, CliError> {
-        let (kind, id) = match self.only.as_slice() {
-            _ if !self.is_health() || self.with_health => return Ok(None),
-            [Selector::Id(id)] => (None, *id),
-            [Selector::Node(Subject::Broker(id))] => (Some(NodeKind::Broker), *id),
-            [Selector::Node(Subject::Controller(id))] => (Some(NodeKind::Controller), *id),
-            _ => return Ok(None),
-        };
-        let plan = plan.of_node(kind, id).ok_or_else(|| {
-            let flag = if kind == Some(NodeKind::Controller) { "-C localhost:9093" } else { "-b localhost:9092" };
-            usage_error(format!("--only: health needs the address of this node alone, such as {flag}"))
-        })?;
-        Ok(Some(plan))
     }
 
     fn is_health(&self) -> bool {
@@ -167,7 +190,7 @@ impl Goal {
     }
 
     /// Keeps the gate of the last stage closed until the pause is over.
-    pub(crate) fn after(self, pause: Option<Pause>) -> Self {
+    fn after(self, pause: Option<Pause>) -> Self {
         let is_last = self.is_gate() && self.heading().zip(STAGES.last()).is_some_and(|(it, last)| it.id == last.id);
         Self { pause: pause.filter(|_| is_last), ..self }
     }
@@ -201,6 +224,7 @@ impl Goal {
 
     pub(crate) fn content(&self) -> ContentPlan {
         match &self.question {
+            _ if self.since.is_some() => ContentPlan::Always,
             Question::Gate(gate, _) if gate.compares_content => ContentPlan::DuringDualWrite,
             _ => ContentPlan::Never,
         }
@@ -239,9 +263,9 @@ impl Goal {
         Ok(self.heading().zip(nodes.first()).is_none_or(|(stage, node)| needs_health(stage, *node, snapshot)))
     }
 
-    /// Exit code 64 if `--only` doesn't select one node.
-    pub(crate) fn judge(&self, snapshot: &Snapshot) -> Result<Report, CliError> {
-        let snapshot = &*snapshot.without_ignored_topics();
+    /// Exit code 64 if the question isn't about such a node.
+    pub(crate) fn judge(&self, whole: &Snapshot) -> Result<Report, CliError> {
+        let snapshot = &*whole.without_ignored_topics();
         let nodes = self.nodes(snapshot)?;
         let only = nodes.first().copied();
         let report = match &self.question {
@@ -257,7 +281,7 @@ impl Goal {
         let report = health.filter(|health| health.verdict != Verdict::Complete).unwrap_or(report);
         let mut report = if let Some(pause) = &self.pause { pause.enforce(report)? } else { report };
         report.begin_with(self.cluster.as_deref());
-        Ok(report)
+        since_recording(report, self.since.as_deref(), whole)
     }
 
     fn nodes(&self, snapshot: &Snapshot) -> Result<Vec<Subject>, CliError> {
@@ -301,39 +325,29 @@ impl Goal {
         if self.has_checks(node) {
             return Ok(());
         }
-        if let Question::Gate(gate, _) = self.question
-            && gate.stage.is_none()
-            && !matches!(gate.parameter, Parameter::Turn(_))
-        {
-            return Err(usage_error("--only: this gate isn't about the restart of single nodes".to_owned()));
-        }
         let nodes = if matches!(node, Subject::Broker(_)) { "brokers" } else { "controllers" };
-        let stage = self.heading().map_or("ZooKeeper", |stage| stage.id);
-        Err(usage_error(if self.is_gate() {
-            format!("--only: no {nodes} are restarted one by one on the way to {stage}, such as {node}")
-        } else {
-            format!("--only: {stage} has no checks for {nodes}, such as {node}")
+        Err(usage_error(match self.question {
+            Question::Gate(gate, _) if gate.parameter == Parameter::None => {
+                format!("gate {} is about the whole cluster, so leave out the node", gate.name())
+            }
+            Question::Gate(gate, _) => format!("gate {} restarts no {nodes}, such as {node}", gate.name()),
+            _ => {
+                format!("{} has no checks for {nodes}, such as {node}", self.heading().map_or(HEALTH, |stage| stage.id))
+            }
         }))
     }
 }
 
-/// What is wrong with the node that follows the name of the gate.
-fn member_error(gate: &Gate, member: Option<&Member>) -> Option<String> {
-    let name = gate.name();
-    match (gate.parameter, member) {
-        (Parameter::Controller, None) => Some(format!("gate {name} needs the controller, such as 3004@HOST:PORT")),
-        (Parameter::Broker, None) => Some(format!("gate {name} needs the id of the broker, such as 4")),
-        (Parameter::Controller | Parameter::Broker, Some(_)) | (_, None) => None,
-        (Parameter::None, Some(member)) => Some(format!("{}: gate {name} isn't about one node", member.id)),
-        (_, Some(member)) => Some(format!("gate {name} needs --only {}", member.id)),
-    }
-}
-
-fn release_error(gate: &Gate, to: Option<TargetRelease>) -> Option<String> {
-    match (gate.parameter, to) {
-        (Parameter::Release, None) => Some(format!("gate {} needs the new release, such as --to 4.4", gate.name())),
-        (Parameter::Release, Some(_)) | (_, None) => None,
-        (_, Some(_)) => Some("--to is only for gate upgrade".to_owned()),
+/// Adds what has changed since the snapshot in `--since`.
+pub(super) fn since_recording(
+    report: Report,
+    since: Option<&Snapshot>,
+    current: &Snapshot,
+) -> Result<Report, CliError> {
+    let Some(recorded) = since else { return Ok(report) };
+    match other_cluster(recorded, current) {
+        Some(id) => Err(usage_error(format!("--since: this is a snapshot of another cluster, {id}"))),
+        None => Ok(compared(report, recorded, current)),
     }
 }
 
@@ -343,9 +357,9 @@ fn rack_members(rack: &str, snapshot: &Snapshot) -> Result<Vec<Subject>, CliErro
         return Ok(Vec::new());
     };
     let brokers = brokers_in_rack(&view, rack)
-        .map_err(|failure| unreadable(&format!("--only rack/{rack}: can't read broker.rack"), &failure.error))?;
+        .map_err(|failure| unreadable(&format!("rack/{rack}: can't read broker.rack"), &failure.error))?;
     if brokers.is_empty() && view.any_response() {
-        return Err(usage_error(format!("--only: no running broker has broker.rack={rack}")));
+        return Err(usage_error(format!("no running broker has broker.rack={rack}")));
     }
     Ok(brokers)
 }

@@ -7,12 +7,14 @@ use std::ffi::OsString;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::PathBuf;
 
+use clap::ColorChoice;
+
 use crate::cli::config::file::ConfigCache;
 use crate::cli::config::layers::{load, output_args_fallback};
 use crate::cli::config::{self, CliError};
 use crate::cli::output_flag::{Output, OutputArgs};
 use crate::cli::streams::{LiveOutput, Terminal};
-use crate::cli::{Cli, Command, EarlyExit, help};
+use crate::cli::{Cli, Command, EarlyExit};
 use crate::commands::invoke::wait_reporter::WaitReporter;
 use crate::commands::{CommandOutput, RunResult, fleet};
 use crate::questions::wait::event::Listener;
@@ -30,7 +32,7 @@ pub struct CommandResult {
     /// An error in human format.
     pub stderr: String,
     pub files: Vec<(PathBuf, String)>,
-    /// Whether this is a report of `status --watch`, so that another one follows.
+    /// Whether this is a report of `--watch`, so that another one follows.
     pub repeats: bool,
 }
 
@@ -58,8 +60,6 @@ pub fn invoke_with(
 ) -> CommandResult {
     let error_outcome =
         |exit, message| outcome(Err(CliError { exit, message }), &output_args_fallback(args), (&[], &[]), terminal, "");
-    let short = if terminal.width.is_some() { help::shorten(args) } else { args.to_vec() };
-    let args = &short;
     let file = ConfigCache::new();
     let attempt = || match load(args, None, &file) {
         Ok((Cli { command, output, .. }, settings)) => {
@@ -71,7 +71,7 @@ pub fn invoke_with(
                 _ => fleet::check(args, &command, &settings, &file),
             });
             let result = result.and_then(|command_output| refuse_without_verdict(command_output, &output));
-            let repeats = result.is_ok() && matches!(&command, Command::Status(args) if args.watch);
+            let repeats = result.is_ok() && command.watches();
             let events = reporter.buffer.as_deref().unwrap_or_default();
             let outcome = outcome(result, &output, (&command.words(), &flags), terminal, events);
             CommandResult { repeats, ..outcome }
@@ -139,7 +139,8 @@ fn outcome(
     } else if output.quiet {
         (String::new(), String::new())
     } else {
-        let style = Style { coloured: terminal.coloured, width: terminal.width, ..plain };
+        let coloured = output.color == ColorChoice::Always || output.color == ColorChoice::Auto && terminal.coloured;
+        let style = Style { coloured: coloured && format == Format::Human, width: terminal.width, ..plain };
         (render(document, format, style, command(format)), String::new())
     };
     CommandResult { exit: format.exit(document), format, stdout, stderr, files, repeats: false }

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use crate::kafka::client_properties::resolve_path;
 use crate::kafka::shell;
-use crate::report::Report;
+use crate::report::action::Action;
 use crate::report::settings::{PROPERTY, Setting, Settings, Value};
 
 const OPTION: &str = "--command-config";
@@ -14,7 +14,7 @@ const FORMER_OPTIONS: [(&str, &str); 2] =
 /// Stands for a file that doesn't exist yet, because `-X` has a part of the login.
 const PLACEHOLDER: &str = "admin.properties";
 
-pub(super) fn add_login(report: &mut Report, settings: &Settings) {
+pub(super) fn add_login(actions: &mut [Action], kafka_versions: &[String], settings: &Settings) {
     let has_overrides = overrides_login(settings);
     let file = |key: &str| match value(settings, key) {
         _ if has_overrides => Some(PLACEHOLDER.to_owned()),
@@ -23,8 +23,8 @@ pub(super) fn add_login(report: &mut Report, settings: &Settings) {
     };
     let brokers = file("command-config");
     let controllers = file("controller-command-config").or_else(|| brokers.clone());
-    let is_recent = !report.kafka_versions.is_empty() && report.kafka_versions.iter().all(|it| has_one_option(it));
-    for action in &mut report.actions {
+    let is_recent = !kafka_versions.is_empty() && kafka_versions.iter().all(|it| has_one_option(it));
+    for action in actions {
         for command in &mut action.commands {
             for (address, file) in [("--bootstrap-server ", &brokers), ("--bootstrap-controller ", &controllers)] {
                 if let Some(file) = file {

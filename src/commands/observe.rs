@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use tokio::time::{Instant, sleep_until};
 
-use crate::cli::args::{ProbeArgs, StatusArgs};
+use crate::cli::args::ProbeArgs;
 use crate::cli::config::client::ConfigMessages;
 use crate::cli::config::{self, CliError, Input, Live};
 use crate::commands::runtime::with_runtime;
@@ -15,6 +15,7 @@ use crate::probe::pool::ConnectionPool;
 use crate::probe::security::ClientSecurity;
 use crate::probe::snapshot::{Depth, Expected, Snapshot, recording};
 use crate::probe::{ContentPlan, Plan, probe};
+use crate::questions::health::node::is_other_node;
 use crate::questions::second_probe::{early_probe_delay, is_dual_write_settled, second_probe_delay};
 use crate::questions::wait::event::Listener;
 use crate::report::Warning;
@@ -28,27 +29,42 @@ pub(super) struct Observation {
     pub(super) access: Option<ClientSecurity>,
 }
 
+/// What a command needs from its probes.
+#[derive(Clone, Copy)]
+pub(super) struct Needs {
+    pub(super) depth: Depth,
+    pub(super) content: ContentPlan,
+    pub(super) registration_time: bool,
+    /// Whether the command repeats with `--watch`.
+    pub(super) watches: bool,
+}
+
+impl Needs {
+    pub(super) fn of(depth: Depth) -> Self {
+        Self { depth, content: ContentPlan::Never, registration_time: false, watches: false }
+    }
+}
+
 pub(super) fn observe_or_load(
     args: &ProbeArgs,
-    (depth, content): (Depth, ContentPlan),
-    status: Option<&StatusArgs>,
+    Needs { depth, content, registration_time, watches }: Needs,
     goal: Option<&Goal>,
     settings: &Settings,
     listener: &mut dyn Listener,
 ) -> Result<Observation, CliError> {
     pause::refuse_replacement(args)?;
-    let (snapshot, warnings, access) = match config::resolve(args, depth, settings)? {
+    let (mut snapshot, warnings, access) = match config::resolve(args, depth, settings)? {
         Input::Recorded(snapshot) => (snapshot, Vec::new(), None),
         Input::Live(Live { plan, expected, timeout, access, notices }) => {
             remark(&notices, listener);
-            let registration_time = status.is_some_and(|status| status.slow_after.is_some());
             let plan = Plan { registration_time, content, ..plan };
-            let history = if status.is_some_and(|status| status.watch) { watch::history() } else { Arc::default() };
+            let history = if watches { watch::history() } else { Arc::default() };
             let pool = Arc::new(ConnectionPool::new(TcpNetwork::new(access.clone())).with_history(history));
             let snapshot = with_runtime(snapshot_for(goal, &pool, &plan, expected, Instant::now() + timeout))??;
             (snapshot, notices.all_warnings(), Some(access))
         }
     };
+    goal.inspect(|goal| goal.declare(&mut snapshot.expected));
     let recording = args.snapshot.clone().map(|file| (file, recording::write(&snapshot)));
     Ok(Observation { snapshot, recording, warnings, access })
 }
@@ -73,9 +89,23 @@ pub(super) async fn snapshot_for<N: Network>(
 ) -> Result<Snapshot, CliError> {
     // Without a goal, the health of the cluster decides whether a second probe is needed.
     let Some(goal) = goal else { return Ok(take_snapshot(network, plan, expected, deadline, false).await) };
-    if let Some(plan) = goal.plan_of_node(plan)? {
-        let probes = vec![probe(network, &plan, deadline).await];
-        return Ok(Snapshot { depth: plan.depth, expected, metric_names: plan.metric_names, probes });
+    if let Some(own) = goal.plan_of_node(plan) {
+        let probes = vec![probe(network, &own, deadline).await];
+        let mut snapshot =
+            Snapshot { depth: own.depth, expected: expected.clone(), metric_names: own.metric_names, probes };
+        let mut addresses = own.brokers.iter().chain(&own.controllers);
+        if addresses.all(|address| plan.brokers.contains(address) || plan.controllers.contains(address)) {
+            return Ok(snapshot);
+        }
+        // The address came without an id, so only its response shows whose it is.
+        let report = goal.judge(&snapshot)?;
+        if !report.any_response {
+            snapshot.probes.iter_mut().flat_map(|probe| &mut probe.nodes).for_each(|node| node.configured_id = None);
+            return Ok(snapshot);
+        }
+        if !is_other_node(&report) {
+            return Ok(snapshot);
+        }
     }
     if goal.begins_with_turn() {
         let plan = Plan { depth: Depth::Stage, content: ContentPlan::Never, ..plan.clone() };

@@ -1,16 +1,15 @@
 //! Runs the commands that judge a single snapshot: `status`, `gate`, `stage`, `health` and `doctor`.
 
-use crate::cli::args::{GateArgs, ProbeArgs, StatusArgs};
-use crate::cli::config::{self, CliError};
+use crate::cli::args::{ProbeArgs, StatusArgs};
+use crate::cli::config;
+use crate::commands::goal::since_recording;
 use crate::commands::kafka_login::add_login;
-use crate::commands::observe::{Observation, observe_or_load, recorded};
+use crate::commands::observe::{Needs, Observation, observe_or_load, recorded};
 use crate::commands::{CommandOutput, Goal, RunResult, pause};
 use crate::probe::ContentPlan;
-use crate::probe::snapshot::{Depth, Expected, Snapshot};
+use crate::probe::snapshot::{Depth, Expected};
 use crate::questions::doctor::examine;
 use crate::questions::migration::status::status;
-use crate::questions::rollback::gate;
-use crate::questions::since::{compared, other_cluster};
 use crate::questions::wait::event::Listener;
 use crate::report::Report;
 use crate::report::diagnosis::Diagnosis;
@@ -22,7 +21,8 @@ pub(super) fn run_status(args: &StatusArgs, settings: &Settings, listener: &mut 
     let since = recorded(args.since.as_deref())?;
     let is_compared = since.is_some() || args.probe.snapshot.is_some();
     let content = if is_compared { ContentPlan::Always } else { ContentPlan::Never };
-    let observation = observe_or_load(&args.probe, (depth, content), Some(args), None, settings, listener)?;
+    let needs = Needs { depth, content, registration_time: args.slow_after.is_some(), watches: args.watch };
+    let observation = observe_or_load(&args.probe, needs, None, settings, listener)?;
     let mut report = status(&observation.snapshot.without_ignored_topics(), args.slow_after);
     if let Some(pause) = pause::required(&args.probe, None, settings)? {
         report = pause.enforce(report)?;
@@ -31,37 +31,15 @@ pub(super) fn run_status(args: &StatusArgs, settings: &Settings, listener: &mut 
     Ok(finish(since_recording(report, since.as_ref(), &observation.snapshot)?, observation, settings))
 }
 
-pub(super) fn run_gate(args: &GateArgs, settings: &Settings, listener: &mut dyn Listener) -> RunResult {
-    let goal = Goal::gate(&args.gate, args.to, args.member.as_ref())?.only_or_rounds(&args.only, args.probe.at_once)?;
-    let since = recorded(args.since.as_deref())?;
-    let goal = goal.after(pause::required(&args.probe, since.as_ref(), settings)?).named(settings);
-    if args.controllers_stopped && args.gate != gate::GATE.name() {
-        return Err(config::usage_error("--controllers-stopped is only for gate rollback".to_owned()));
-    }
-    goal.allow_without_interruption(args.without_interruption)?;
-    let content = if since.is_some() { ContentPlan::Always } else { goal.content() };
-    let mut observation = observe_or_load(&args.probe, (goal.depth(), content), None, Some(&goal), settings, listener)?;
-    observation.snapshot.expected.controllers_stopped = args.controllers_stopped;
-    observation.snapshot.expected.without_interruption = args.without_interruption;
-    let report = goal.judge(&observation.snapshot)?;
-    Ok(finish(since_recording(report, since.as_ref(), &observation.snapshot)?, observation, settings))
-}
-
-fn since_recording(report: Report, since: Option<&Snapshot>, current: &Snapshot) -> Result<Report, CliError> {
-    let Some(recorded) = since else { return Ok(report) };
-    match other_cluster(recorded, current) {
-        Some(id) => Err(config::usage_error(format!("--since: this is a recording of another cluster, {id}"))),
-        None => Ok(compared(report, recorded, current)),
-    }
-}
-
 pub(super) fn run_evaluation(
     goal: &Goal,
     probe: &ProbeArgs,
+    watches: bool,
     settings: &Settings,
     listener: &mut dyn Listener,
 ) -> RunResult {
-    let observation = observe_or_load(probe, (goal.depth(), goal.content()), None, Some(goal), settings, listener)?;
+    let needs = Needs { content: goal.content(), watches, ..Needs::of(goal.depth()) };
+    let observation = observe_or_load(probe, needs, Some(goal), settings, listener)?;
     let report = goal.judge(&observation.snapshot)?;
     Ok(finish(report, observation, settings))
 }
@@ -81,13 +59,13 @@ pub(crate) fn with_connection(mut report: Report, expected: &Expected, settings:
         command.extend(expected.ignored_topics.iter().map(|topic| format!("--ignore-topic={topic}")));
         command.extend(settings.connection_args());
     }
-    add_login(&mut report, settings);
+    add_login(&mut report.actions, &report.kafka_versions, settings);
     Report { cluster_name: settings.cluster.clone(), ..report }
 }
 
 pub(super) fn run_doctor(probe: &ProbeArgs, settings: Settings, listener: &mut dyn Listener) -> RunResult {
     let Observation { snapshot, recording, warnings, access } =
-        observe_or_load(probe, (Depth::Health, ContentPlan::Never), None, None, &settings, listener)?;
+        observe_or_load(probe, Needs::of(Depth::Health), None, &settings, listener)?;
     let Some(access) = access else {
         return Err(config::usage_error("--from: doctor needs a live cluster".to_owned()));
     };

@@ -31,7 +31,8 @@ pub(crate) fn required(
     }
     let origin = settings.origin("soak");
     let Some(file) = &args.soak_proof else {
-        let message = format!("{} needs soak-proof, the file that proves when the pause began", origin.name("soak"));
+        let message =
+            format!("{} needs soak-proof, the snapshot that records when the soak period started", origin.name("soak"));
         return Err(error_at(origin, message));
     };
     let proof = read(file).and_then(|recorded| SoakPeriod::since(&recorded, required));
@@ -54,7 +55,7 @@ impl Pause {
     pub(crate) fn enforce(&self, report: Report) -> Result<Report, CliError> {
         match self {
             Self::Proved(pause, name) => {
-                let error = |reason| usage_error(format!("{name}: {reason}. Each cluster needs its own recording"));
+                let error = |reason| usage_error(format!("{name}: {reason}. Each cluster needs its own snapshot"));
                 pause.enforce(report).map_err(error)
             }
             Self::Unproved(reason, command) => Ok(without_proof(report, reason, command.clone())),
@@ -69,14 +70,15 @@ pub(crate) fn refuse_replacement(args: &ProbeArgs) -> Result<(), CliError> {
     let pause = || read(file).and_then(|recorded| SoakPeriod::since(&recorded, required)).ok();
     let Some(SoakPeriod { proof: (_, id), .. }) = is_proof.then(pause).flatten() else { return Ok(()) };
     let file = file.display();
-    let message = "To begin its pause again, delete this file first. For another cluster, set another soak-proof";
+    let message = "To restart its soak period, delete this file first. For another cluster, set another soak-proof";
     Err(usage_error(format!("--snapshot: {file} proves how long cluster {id} has run KRaft. {message}")))
 }
 
 /// On the command line, the pause belongs to the question whether the migration can be finalized.
 pub(crate) fn refuse_elsewhere(command: &[String], settings: &Settings) -> Result<(), CliError> {
     let allowed = ["status", "gate finalized", "wait gate:finalized", "config"];
-    if !allowed.contains(&command.join(" ").as_str()) && *settings.origin("soak") == Origin::Flag {
+    let question = command.get(..2).unwrap_or(command).join(" ");
+    if !allowed.contains(&question.as_str()) && *settings.origin("soak") == Origin::Flag {
         return Err(usage_error("--soak is only for gate finalized".to_owned()));
     }
     Ok(())

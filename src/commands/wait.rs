@@ -1,6 +1,5 @@
 //! Runs `wait`: probes the cluster until the wait ends or a signal arrives.
 
-use std::collections::BTreeMap;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,6 +19,7 @@ use crate::probe::snapshot::{Depth, Snapshot, recording};
 use crate::probe::{ContentPlan, Plan};
 use crate::questions::wait::addresses::AddressCheck;
 use crate::questions::wait::event::{Event, EventKind, Listener};
+use crate::questions::wait::former_brokers::FormerBrokers;
 use crate::questions::wait::{Next, ProbeTaken, WAKES_LATE_MAX, Wait};
 use crate::render::json;
 use crate::report::exit::Exit;
@@ -32,16 +32,10 @@ const TICK: Duration = Duration::from_millis(250);
 
 pub(crate) fn run(args: &WaitArgs, settings: &Settings, listener: &mut dyn Listener) -> RunResult {
     pause::refuse_replacement(&args.probe)?;
-    let pause = pause::required(&args.probe, None, settings)?;
-    let goal = Goal::parse(&args.goal, args.to, args.controller.as_ref(), args.health)?;
-    let (goal, former_processes) = match &args.restarted_since {
-        Some(file) => goal.after_restart(&args.only, &config::recording("--restarted-since", file, Depth::Stage)?)?,
-        None => (goal.only_or_rounds(&args.only, args.probe.at_once)?, BTreeMap::new()),
-    };
-    let goal = goal.after(pause).named(settings);
-    goal.allow_without_interruption(args.without_interruption)?;
+    let (goal, former_processes) = Goal::of_wait(args, settings)?;
+    let goal = goal.named(settings);
     let mut waiting = config::waiting(&args.probe, goal.depth(), &args.waiting, settings)?;
-    waiting.live.expected.without_interruption = args.without_interruption;
+    goal.declare(&mut waiting.live.expected);
     waiting.live.expected.former_processes = former_processes;
     if args.no_hooks {
         waiting.hooks.clear();
@@ -80,13 +74,23 @@ pub struct Waiter {
     began: Instant,
     wait: Wait,
     addresses: AddressCheck,
+    brokers: FormerBrokers,
     last: Option<(Report, Snapshot)>,
 }
 
 impl Waiter {
     pub fn new(goal: Goal, waiting: Waiting, command: Vec<String>) -> Self {
         let wait = Wait::new(waiting.rules);
-        Self { goal, waiting, command, began: Instant::now(), wait, addresses: AddressCheck::default(), last: None }
+        Self {
+            goal,
+            waiting,
+            command,
+            began: Instant::now(),
+            wait,
+            addresses: AddressCheck::default(),
+            brokers: FormerBrokers::default(),
+            last: None,
+        }
     }
 
     /// Probes until the wait ends, and then waits for running hooks.
@@ -145,6 +149,7 @@ impl Waiter {
         // ZooKeeper can be reached from here, so a lost response matters from now on.
         let has_znodes = snapshot.probes.last().is_some_and(|probe| probe.zookeeper.result.is_ok());
         self.waiting.live.expected.zookeeper |= has_znodes;
+        self.brokers.remember(&snapshot);
         // Nothing lists a controller that somebody wants to add.
         let listed = report.only.filter(|_| !self.goal.is_membership());
         for problem in self.addresses.after(&snapshot, listed) {
@@ -169,15 +174,19 @@ impl Waiter {
     /// Comparing ZooKeeper with KRaft reads all metadata, so it only happens once the gate is open without it.
     async fn judge<N: Network>(&self, network: &Arc<ConnectionPool<N>>) -> Result<(Report, Snapshot), CliError> {
         let Waiting { live: Live { plan, expected, timeout, .. }, rules, .. } = &self.waiting;
-        let judge_with = async |content| {
+        let judge_with = async |plan: &Plan| {
             let deadline = self.began + rules.timeout.min(self.began.elapsed() + *timeout);
-            let plan = Plan { content, ..plan.clone() };
-            let snapshot = snapshot_for(Some(&self.goal), network, &plan, expected.clone(), deadline).await?;
-            Ok((self.goal.judge(&snapshot)?, snapshot))
+            let snapshot = snapshot_for(Some(&self.goal), network, plan, expected.clone(), deadline).await?;
+            Ok::<_, CliError>((self.goal.judge(&snapshot)?, snapshot))
         };
-        let (report, snapshot) = judge_with(ContentPlan::Never).await?;
+        let mut plan = Plan { content: ContentPlan::Never, ..plan.clone() };
+        let (mut report, mut snapshot) = judge_with(&plan).await?;
+        if let Some(brokers) = self.brokers.complete(&plan.brokers, &report, &snapshot) {
+            plan.brokers = brokers;
+            (report, snapshot) = judge_with(&plan).await?;
+        }
         if report.verdict == Verdict::Complete && !report.comparisons.is_empty() {
-            return judge_with(self.goal.content()).await;
+            return judge_with(&Plan { content: self.goal.content(), ..plan }).await;
         }
         Ok((report, snapshot))
     }

@@ -1,4 +1,4 @@
-//! Runs `status --watch`: repeats the command, and prints its report whenever it changes.
+//! Runs `--watch`: repeats the command, and prints its report whenever it changes.
 
 use std::sync::{Arc, LazyLock};
 use std::thread::sleep;

@@ -17,13 +17,13 @@ pub(crate) fn gate_command<'a>(arguments: impl IntoIterator<Item = &'a str>) -> 
 
 /// For the first node only, because a list would ask whether they may be down together.
 pub(crate) fn gate_restart(nodes: &[Subject]) -> Vec<String> {
-    gate_command(["restart", "--only", &nodes.first().map(|node| node.path()).unwrap_or_default()])
+    gate_command(["restart", &nodes.first().map(|node| node.path()).unwrap_or_default()])
 }
 
-/// With `--only` if there is a single node, and if all nodes that must come first are known.
+/// Names the node if there is a single one, and if all nodes that must come first are known.
 pub(crate) fn gate_for(id: &str, nodes: &[Subject], are_others_known: bool) -> Vec<String> {
     match nodes {
-        [node] if are_others_known => gate_command([id, "--only", &node.path()]),
+        [node] if are_others_known => gate_command([id, &node.path()]),
         _ => gate_command([id]),
     }
 }
@@ -79,7 +79,7 @@ fn targets(subject: Subject, remedy: &Remedy, view: &ClusterView<'_>) -> Vec<Sub
 
 /// Orders the nodes, and writes the text.
 pub(crate) fn order_and_describe(mut action: Action, remedy: &Remedy, view: &ClusterView<'_>) -> Action {
-    // Restarting the leader last needs one election instead of several.
+    // Restarting the active controller last needs one election instead of several.
     let leader = view.live_leader().ok().map(|leader| Subject::Controller(leader.id()));
     action.nodes.sort_by_key(|node| (matches!(node, Subject::Broker(_)), Some(*node) == leader, *node));
     let after_pause = remedy.soak.map(|soak| with_text(action.clone(), soak.afterwards, view).text);

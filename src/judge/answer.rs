@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use crate::checks::dynamic_settings::{DYNAMIC_SETTINGS_UNCONFIRMED, RESTORE_SETTINGS};
+use crate::checks::dynamic_settings::RESTORE_SETTINGS;
 use crate::checks::notice::{self, Notice, Occasion, WarningText};
 use crate::checks::shared::notices::NOTICES;
 use crate::checks::{Check, unique};
@@ -11,7 +11,7 @@ use crate::judge::evaluator::Evaluator;
 use crate::judge::failed_requests::{self, request_warnings};
 use crate::judge::nodes;
 use crate::judge::summary::progress;
-use crate::probe::snapshot::ErrorKind;
+use crate::probe::snapshot::{ErrorKind, Waiver};
 use crate::report::action::Action;
 use crate::report::summary::Summary;
 use crate::report::text::sentence;
@@ -68,7 +68,7 @@ pub(crate) fn build_report(
     }
     warnings.extend(find_warnings(notice::unique(notices), occasion, view));
     let leader = view.live_leader().ok();
-    confirm_lines(&mut actions, &warnings);
+    actions.iter_mut().for_each(|action| pass_on_waivers(action, view));
     Report {
         kind,
         stage,
@@ -105,13 +105,12 @@ pub(crate) fn build_report(
     }
 }
 
-/// A precondition must not stay closed for lines that a person has confirmed, or that its action adds to the file.
-fn confirm_lines(actions: &mut [Action], warnings: &[Warning]) {
-    let flag = "--accept-known-defects".to_owned();
-    let are_confirmed = warnings.iter().any(|warning| warning.id == DYNAMIC_SETTINGS_UNCONFIRMED.id);
-    let actions = actions.iter_mut().filter(|action| are_confirmed || action.id == RESTORE_SETTINGS.id);
-    for command in actions.filter_map(|action| action.only_if.as_mut()).filter(|command| !command.contains(&flag)) {
-        command.push(flag.clone());
+/// A precondition must not stay closed for what a person has accepted, or for lines that its action adds to the file.
+fn pass_on_waivers(action: &mut Action, view: &ClusterView<'_>) {
+    let mut waivers = view.declared.accepted.clone();
+    waivers.extend((action.id == RESTORE_SETTINGS.id).then_some(Waiver::DynamicSettingsKept));
+    if let Some(command) = action.only_if.as_mut().filter(|_| !waivers.is_empty()) {
+        command.push(format!("--accept={}", waivers.into_iter().map(Waiver::id).collect::<Vec<_>>().join(",")));
     }
 }
 

@@ -85,7 +85,7 @@ pub(crate) fn is_same(one: &Check, other: &Check) -> bool {
     variant(one) == variant(other)
 }
 
-/// Whether the controllers aren't set up yet, or have left on the way back to ZooKeeper. Before a broker is the controller
+/// Whether the controllers aren't set up yet, or have left in the rollback. Before a broker is the controller
 /// again, only a person knows that they were stopped.
 fn are_controllers_absent(view: &ClusterView<'_>) -> bool {
     let mut controllers = view.probe.nodes_of(NodeKind::Controller);

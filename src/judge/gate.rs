@@ -2,6 +2,7 @@
 
 pub mod evaluation;
 
+use crate::checks::shared::MAY_RESTART;
 use crate::checks::step::Stage;
 use crate::checks::stop::STOP_NOTICES;
 use crate::checks::{Check, Failure};
@@ -9,16 +10,19 @@ use crate::judge::actions::merge_remedies;
 use crate::judge::answer::{Coverage, ReportParts, build_report};
 use crate::judge::check_result::{CheckResult, verdict};
 use crate::judge::gate::evaluation::GateEvaluation;
+use crate::judge::outages::{Outage, outages};
 use crate::judge::plan::{failures, next_actions};
 use crate::judge::problems::{dangers, find_problems};
 use crate::judge::question::{GateQuery, Parameter};
+use crate::judge::recovery::start_nodes;
 use crate::judge::stage_order::advise_in_order;
 use crate::judge::summary::{finding_clause, first_clause, no_response, stage_clause, summarize};
 use crate::report::action::Action;
 use crate::report::summary::{Clause, Label, Summary};
 use crate::report::{InterruptedTopics, Problem, Report, ReportKind, StageStatus, Verdict};
 use crate::signals::stop::interruptions::Interruptions;
-use crate::signals::subject::list;
+use crate::signals::subject::{Subject, list};
+use crate::signals::view::ClusterView;
 
 /// `coverage` is what the report shows in addition to the gate, such as the stage that the step leads to.
 pub(crate) fn answer(query: &GateQuery<'_>, mut coverage: Coverage) -> Report {
@@ -75,10 +79,23 @@ fn actions_while_closed(query: &GateQuery<'_>, verdict: Verdict, evaluation: &Ga
     match query.gate.parameter {
         // The question is only about these nodes, so the advice doesn't repair the rest of the cluster.
         Parameter::Nodes if verdict == Verdict::Blocked => merge_remedies(dangers(&results), view),
-        Parameter::Nodes => merge_remedies(failures(&results), view),
+        Parameter::Nodes => after_starts(merge_remedies(failures(&results), view), view),
         _ if after.is_some() => advise_in_order(after, true, &results, &evaluation.outages, &query.evaluator),
         _ => next_actions(&results, &evaluation.outages, view),
     }
+}
+
+/// Other nodes that have stopped are the usual reason to wait with a restart.
+fn after_starts(mut actions: Vec<Action>, view: &ClusterView<'_>) -> Vec<Action> {
+    let Some(wait) = actions.iter_mut().find(|action| action.id == MAY_RESTART.remedy.id) else { return actions };
+    let is_other = |outage: &Outage| outage.node.and_then(Subject::id).is_none_or(|id| !view.in_question.contains(&id));
+    let stopped: Vec<Outage> = outages(view).into_iter().filter(|it| it.has_stopped() && is_other(it)).collect();
+    let starts = start_nodes(&stopped, view);
+    if stopped.is_empty() || starts.is_empty() {
+        return actions;
+    }
+    wait.text = format!("Ask again before you restart {}.", list(&wait.nodes));
+    [starts, actions].concat()
 }
 
 /// A step that restarts nodes or can't be undone is only safe in the order of the stages. So a closed gate advises such
@@ -99,8 +116,9 @@ fn summarize_done(done: &str, query: &GateQuery<'_>, stage: Option<StageStatus>)
 fn summarize_open(query: &GateQuery<'_>, interruptions: Option<&Interruptions<'_>>) -> Summary {
     let of_nodes = if query.gate.parameter.is_member() { query.step.text } else { "restart {node}" };
     let of_nodes = of_nodes.replace("{node}", &list(&query.nodes));
+    let release = query.view().upgrade_to.map(|to| format!("Kafka {to}"));
     let text = match query.nodes.as_slice() {
-        [] => format!("you can {}", query.step.text),
+        [] => format!("you can {}", query.step.text.replace("{release}", &release.unwrap_or_default())),
         [_] => format!("you can {of_nodes} now"),
         _ => format!("you can {of_nodes} together now"),
     };

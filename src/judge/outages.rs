@@ -1,6 +1,8 @@
 //! Nodes that can't be queried, and why.
 
+use crate::checks::health::brokers::BROKER_RESPONDS;
 use crate::checks::scope::Scope;
+use crate::checks::shared::CONTROLLER_ANSWERS;
 use crate::checks::{Check, Failure};
 use crate::kafka::error::{is_connection_error, is_network_error};
 use crate::probe::snapshot::{Endpoint, Error, ErrorKind, NodeId, NodeKind};
@@ -29,12 +31,39 @@ pub(crate) struct Outage {
     pub(crate) endpoint: Option<Endpoint>,
     pub(crate) error: Error,
     pub(crate) sign_of_life: Option<SignOfLife>,
+    /// Whether only the settings of the brokers name this controller, as an address without an id.
+    pub(crate) is_unnamed_controller: bool,
 }
 
 impl Outage {
+    fn new(node: Option<Subject>, kind: NodeKind, endpoint: Option<Endpoint>, error: Error) -> Self {
+        Self { node, kind, endpoint, error, sign_of_life: None, is_unnamed_controller: false }
+    }
+
+    /// The check that the node fails by not responding.
+    pub(crate) fn check(&self) -> &'static str {
+        if self.kind == NodeKind::Broker { BROKER_RESPONDS.id } else { CONTROLLER_ANSWERS.id }
+    }
+
+    /// Whether the cluster has lost the node. Its address isn't missing by mistake then.
+    pub(crate) fn is_missing(&self) -> bool {
+        self.error.kind == ErrorKind::NoAddress
+    }
+
+    /// The topic of `explain`.
+    pub(crate) fn id(&self) -> &'static str {
+        if self.is_missing() { self.check() } else { self.error.kind.id() }
+    }
+
+    /// Whether a node of the cluster is known to have stopped. One that is only silent might be behind a firewall.
+    pub(crate) fn has_stopped(&self) -> bool {
+        let is_of_cluster = self.node.is_some() || self.is_unnamed_controller;
+        is_of_cluster && self.is_down() && (self.is_missing() || self.error.kind == ErrorKind::Refused)
+    }
+
     /// Whether the node itself is probably down, instead of its address or the credentials being wrong.
     pub(crate) fn is_down(&self) -> bool {
-        self.sign_of_life.is_none() && (self.error.kind == ErrorKind::NoAddress || is_connection_error(self.error.kind))
+        self.sign_of_life.is_none() && (self.is_missing() || is_connection_error(self.error.kind))
     }
 
     /// Whether only the route to its controller port fails. An error of TLS or of the login has its own advice.
@@ -70,14 +99,21 @@ pub(crate) fn outages(view: &ClusterView<'_>) -> Vec<Outage> {
         let controllers = view.known_controllers.union(&view.expected_controllers);
         outages.extend(controllers.filter_map(|id| controller_outage(view, *id)));
     }
-    for (node, ids) in view.index.unidentified.iter().filter(|(node, _)| node.found.is_none()) {
+    let has_controller = view.probe.nodes_of(NodeKind::Controller).any(|node| node.versions().is_some());
+    for (node, ids) in &view.index.unidentified {
         let is_broker = node.node_kind == NodeKind::Broker;
+        // While another controller responds, the address can be outdated.
+        let is_unnamed_controller =
+            node.found.is_some() && !is_broker && !has_controller && view.known_controllers.is_empty();
+        if node.found.is_some() && !is_unnamed_controller {
+            continue;
+        }
         // The address probably belongs to a missing broker, or the controllers aren't set up yet.
         let is_explained = if is_broker { has_missing_broker } else { view.phase() == Phase::OnZookeeper };
         let error = node_error(node).filter(|_| !is_explained).or_else(|| wrong_id(node, ids));
         if let Some(error) = error {
-            let (kind, endpoint) = (node.node_kind, Some(node.endpoint.clone()));
-            outages.push(Outage { node: None, kind, endpoint, error, sign_of_life: None });
+            let outage = Outage::new(None, node.node_kind, Some(node.endpoint.clone()), error);
+            outages.push(Outage { is_unnamed_controller, ..outage });
         }
     }
     outages
@@ -99,12 +135,12 @@ fn broker_outage(view: &ClusterView<'_>, id: NodeId) -> Option<Outage> {
             None => "no broker lists it".to_owned(),
         };
         let error = Error::new(ErrorKind::NoAddress, message);
-        return is_listed_by_none.then_some(Outage { node, kind, endpoint: None, error, sign_of_life: None });
+        return is_listed_by_none.then_some(Outage::new(node, kind, None, error));
     };
     if nodes.iter().any(|node| node_error(node).is_none()) {
         return None;
     }
-    Some(Outage { node, kind, endpoint: Some(first.endpoint.clone()), error: node_error(first)?, sign_of_life: None })
+    Some(Outage::new(node, kind, Some(first.endpoint.clone()), node_error(first)?))
 }
 
 fn controller_outage(view: &ClusterView<'_>, id: NodeId) -> Option<Outage> {
@@ -118,11 +154,14 @@ fn controller_outage(view: &ClusterView<'_>, id: NodeId) -> Option<Outage> {
         if sign_of_life.is_none() && is_network_error(error.kind) && view.leads_out_of_reach(id) {
             let message = format!("{}, but the brokers follow it", error.message);
             let error = Error::new(ErrorKind::Unreachable, message);
-            return Some(Outage { node, kind, endpoint, error, sign_of_life: Some(SignOfLife::Followers) });
+            return Some(Outage {
+                sign_of_life: Some(SignOfLife::Followers),
+                ..Outage::new(node, kind, endpoint, error)
+            });
         }
-        return Some(Outage { node, kind, endpoint, error, sign_of_life });
+        return Some(Outage { sign_of_life, ..Outage::new(node, kind, endpoint, error) });
     }
     let has_lost = view.live_leader().is_ok_and(|leader| leader.has_lost(id));
     let error = Error::new(ErrorKind::NoAddress, "it no longer fetches from the leader");
-    has_lost.then_some(Outage { node, kind, endpoint: None, error, sign_of_life: None })
+    has_lost.then_some(Outage::new(node, kind, None, error))
 }

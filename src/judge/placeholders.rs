@@ -28,10 +28,18 @@ pub(crate) fn fill_finding(text: &str, subject: Subject, comparison: &Comparison
 
 /// Advice for several controllers, and the same for a single one.
 const ONE_AT_A_TIME: [(&str, &str); 4] = [
-    (", one controller at a time, the leader last", ""),
-    (", one at a time, the leader last", ""),
-    ("Restart one controller at a time, the leader last.", "Then restart the controller."),
+    (", one controller at a time, the active controller last", ""),
+    (", one at a time, the active controller last", ""),
+    ("Restart one controller at a time, the active controller last.", "Then restart the controller."),
     ("leave them stopped", "leave it stopped"),
+];
+
+/// Advice for several nodes, and the same for a single one.
+const ONE_NODE: [(&str, &str); 4] = [
+    ("Restart one broker at a time, and wait until", "Then wait until"),
+    ("Upgrade one node at a time, and wait until", "Then wait until"),
+    (" Restart one node at a time, controllers first.", ""),
+    (", one node at a time, controllers first", ""),
 ];
 
 /// Replaces the placeholders of an advice.
@@ -42,10 +50,13 @@ pub(crate) fn fill_advice(text: &str, nodes: &[Subject], view: &ClusterView<'_>)
         Scope::Controllers.resolve(view)
     };
     let leader = view.live_leader().map(|leader| Subject::Controller(leader.id()).to_string());
-    let leader = leader.unwrap_or_else(|_| "the leading controller".to_owned());
+    let leader = leader.unwrap_or_else(|_| "the active controller".to_owned());
     let mut text = text.replace("{nodes}", &list(nodes)).replace("{leader}", &leader);
     if controllers.len() == 1 {
         text = ONE_AT_A_TIME.iter().fold(text, |text, (several, one)| text.replace(several, one));
+    }
+    if nodes.len() == 1 {
+        text = ONE_NODE.iter().fold(text, |text, (several, one)| text.replace(several, one));
     }
     let id = match nodes {
         [Subject::Broker(id) | Subject::Controller(id)] => id.to_string(),

@@ -29,6 +29,7 @@ pub(crate) fn find_problems(
     view: &ClusterView<'_>,
 ) -> Vec<Problem> {
     let mut problems = outage_problems(results, outages, view);
+    let of_outages = problems.len();
     for danger in dangers(results) {
         add(&mut problems, finding_problem(danger, danger.check.severity().unwrap_or(Severity::Critical), view));
     }
@@ -43,8 +44,8 @@ pub(crate) fn find_problems(
             add(&mut problems, problem);
         }
     }
+    problems.iter_mut().skip(of_outages).for_each(mention_other_nodes);
     keep_root_causes(&mut problems);
-    problems.iter_mut().for_each(mention_other_nodes);
     let dangers: BTreeSet<&str> = dangers(results).map(|danger| danger.finding.id).collect();
     problems.sort_by_key(|problem| std::cmp::Reverse((dangers.contains(problem.id), problem.severity)));
     problems
@@ -96,7 +97,7 @@ fn outage_problems(results: &[CheckResult], outages: &[Outage], view: &ClusterVi
         }
     }
     let mut problems: Vec<Problem> =
-        groups.iter().filter_map(|group| Some(group_problem(group.first()?.error.kind, group))).collect();
+        groups.iter().filter_map(|group| Some(group_problem(group.first()?, group))).collect();
     let consequences = critical_consequences(results, outages, view);
     if let Some(first) =
         problems.first_mut().filter(|_| !consequences.is_empty() || has_lost_all_brokers(outages, view))
@@ -108,7 +109,8 @@ fn outage_problems(results: &[CheckResult], outages: &[Outage], view: &ClusterVi
 }
 
 fn is_alike(one: &Outage, other: &Outage) -> bool {
-    one.error.kind == other.error.kind
+    one.id() == other.id()
+        && one.is_unnamed_controller == other.is_unnamed_controller
         && one.node.is_some() == other.node.is_some()
         && one.responds_as_broker() == other.responds_as_broker()
 }
@@ -131,10 +133,16 @@ fn critical_consequences<'a>(results: &'a [CheckResult], outages: &[Outage], vie
     }
 }
 
-fn group_problem(kind: ErrorKind, group: &[&Outage]) -> Problem {
+fn group_problem(first: &Outage, group: &[&Outage]) -> Problem {
+    let kind = first.error.kind;
     let nodes: Vec<Subject> = group.iter().filter_map(|outage| outage.node).collect();
     let addresses = group.iter().filter_map(|outage| Some(outage.endpoint.as_ref()?.to_string()));
     let names = if nodes.is_empty() { join(&addresses.collect::<Vec<_>>()) } else { list(&nodes) };
+    let names = match (first.is_unnamed_controller, group.len()) {
+        (false, _) => names,
+        (true, 1) => format!("the controller at {names}"),
+        (true, _) => format!("the controllers at {names}"),
+    };
     let (one, several) = state(kind);
     let state = if group.len() == 1 || count_nodes(&nodes) == 1 { one } else { several };
     let is_running = group.iter().all(|outage| outage.responds_as_broker());
@@ -143,24 +151,25 @@ fn group_problem(kind: ErrorKind, group: &[&Outage]) -> Problem {
     } else {
         format!("{names} {state}")
     };
-    let reason = group.first().map_or("", |outage| &*outage.error.message);
+    let reason = &first.error.message;
     let message = match group {
         [Outage { node: Some(node), endpoint: Some(endpoint), .. }] if !is_running => {
             format!("{node} ({endpoint}) {state}: {reason}")
         }
-        _ if nodes.is_empty() => format!("{names}: {reason}"),
+        _ if nodes.is_empty() && !first.is_unnamed_controller => format!("{names}: {reason}"),
         _ => format!("{clause}: {reason}"),
     };
     Problem {
-        id: kind.id(),
-        check: None,
-        error: group.first().map(|outage| outage.error.clone()),
+        id: first.id(),
+        check: first.is_missing().then(|| first.check()),
+        error: Some(first.error.clone()),
         severity: Severity::Error,
         nodes,
         clause,
         message: sentence(message),
         fix: match kind {
             _ if is_running => Fix::Text(CONTROLLER_PORT.to_owned()),
+            ErrorKind::NoAddress => Fix::Text(format!("Start {names} before you restart another node.")),
             ErrorKind::Ambiguous => Fix::Text("Correct the id before the @ of this address.".to_owned()),
             kind => Fix::Error(kind),
         },
@@ -170,9 +179,8 @@ fn group_problem(kind: ErrorKind, group: &[&Outage]) -> Problem {
 /// The predicate for one and for several nodes.
 fn state(kind: ErrorKind) -> (&'static str, &'static str) {
     match kind {
-        ErrorKind::NoAddress => ("isn't in the cluster", "aren't in the cluster"),
         ErrorKind::Ambiguous => ("has the wrong id", "have the wrong ids"),
-        ErrorKind::Refused => ("is down", "are down"),
+        ErrorKind::Refused | ErrorKind::NoAddress => ("is down", "are down"),
         ErrorKind::ConnectTimedOut | ErrorKind::TimedOut | ErrorKind::Closed => {
             ("isn't responding", "aren't responding")
         }

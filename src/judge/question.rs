@@ -1,5 +1,6 @@
 //! What a subject defines to get a gate, and the arguments with which somebody asks it.
 
+use crate::checks::documentation;
 use crate::checks::scope::Scope;
 use crate::checks::step::{Stage, Step};
 use crate::judge::actions::merge_remedies;
@@ -17,13 +18,15 @@ use crate::signals::view::ClusterView;
 /// Answers whether a step may be taken now. [`crate::judge::gate`] does everything that the fields don't describe.
 #[derive(Debug)]
 pub struct Gate {
-    /// The name for `wait`, such as `gate:restart`.
+    /// The name for `explain` and MCP, such as `gate:restart`.
     pub id: &'static str,
     pub steps: Steps,
     /// What the operator must do. Only called if the gate is open.
     pub(crate) actions: fn(&GateQuery<'_>) -> Vec<Action>,
     pub parameter: Parameter,
     pub depth: Depth,
+    /// The chapter of Kafka's documentation about the step.
+    pub documentation: Option<&'static str>,
     /// Whether the gate compares ZooKeeper with KRaft, while the controllers write to ZooKeeper.
     pub compares_content: bool,
     /// The stage that the step leads to. Reports show how far it is.
@@ -56,11 +59,11 @@ type ChooseStep = fn(&ClusterView<'_>, Option<Subject>) -> &'static Step;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Parameter {
     None,
-    /// The whole cluster, or with `--only` the turn of one of these nodes.
+    /// The whole cluster, or the turn of one of these nodes.
     Turn(Scope),
-    /// Like `Turn` for all nodes, with the new release in `--to`.
+    /// Like `Turn` for all nodes, with the new release.
     Release,
-    /// The nodes in `--only`, which stop together. Guards don't apply, because a restart can be their remedy.
+    /// Nodes that stop together. Guards don't apply, because a restart can be their remedy.
     Nodes,
     /// A controller, which can be new or gone. Health checks are about the other nodes.
     Controller,
@@ -70,11 +73,11 @@ pub enum Parameter {
 
 #[derive(Debug, Clone, Default)]
 pub struct Arguments {
-    /// From `--only`.
+    /// The nodes that restart.
     pub nodes: Vec<Subject>,
     /// For [`Parameter::Controller`] and [`Parameter::Broker`].
     pub member: Option<Member>,
-    /// From `--to`.
+    /// The target of an upgrade.
     pub to: Option<TargetRelease>,
 }
 
@@ -98,6 +101,7 @@ impl Gate {
             actions,
             parameter,
             depth,
+            documentation: documentation::OPERATIONS,
             compares_content: false,
             stage: None,
             amend: None,
@@ -110,13 +114,25 @@ impl Gate {
         self.id.trim_start_matches("gate:")
     }
 
+    /// The name, and the placeholders of its arguments.
+    pub fn usage(&self) -> String {
+        let arguments = match self.parameter {
+            Parameter::None => "",
+            Parameter::Turn(_) => " [NODE]",
+            Parameter::Release => " [RELEASE [NODE]]",
+            Parameter::Nodes | Parameter::Controller | Parameter::Broker => " NODE",
+        };
+        [self.name(), arguments].concat()
+    }
+
     /// What the gate allows, as it follows `you can`.
     pub fn purpose(&self) -> String {
         let text = match self.steps {
             Steps::Sequence { text, .. } => text,
             _ => self.steps.all().first().map_or("", |step| step.text),
         };
-        text.replace("{node}", if self.parameter == Parameter::Broker { "a broker" } else { "a controller" })
+        let node = if self.parameter == Parameter::Broker { "a broker" } else { "a controller" };
+        text.trim_end_matches(", one at a time").replace("{node}", node).replace("{release}", "a newer release")
     }
 }
 
@@ -130,7 +146,7 @@ impl Steps {
 }
 
 impl Parameter {
-    /// Whether `--only` can name this kind of node.
+    /// Whether the gate can be about the restart of this kind of node.
     pub fn accepts_only(self, node: Subject) -> bool {
         match self {
             Self::Turn(scope) => scope.includes(node),
@@ -139,7 +155,7 @@ impl Parameter {
         }
     }
 
-    /// Whether the node follows the name of the gate on the command line.
+    /// Whether the gate is about a node that joins or leaves.
     pub fn is_member(self) -> bool {
         matches!(self, Self::Controller | Self::Broker)
     }

@@ -2,7 +2,7 @@
 
 use crate::checks::remedy::Remedy;
 use crate::checks::shared::remedies::START_NODE;
-use crate::checks::start_obstacles::obstacles;
+use crate::checks::start_obstacles::{BEFORE_FORMATTING, obstacles};
 use crate::judge::outages::Outage;
 use crate::kafka::error::is_connection_error;
 use crate::probe::snapshot::{ErrorKind, NodeKind};
@@ -10,7 +10,7 @@ use crate::report::action::Action;
 use crate::signals::brokers::any_in_mode;
 use crate::signals::deltas::METADATA_EXISTS;
 use crate::signals::migration_state::MIGRATION_STATE;
-use crate::signals::subject::{Subject, dedup_nodes, list};
+use crate::signals::subject::{Subject, dedup_nodes, join, list};
 use crate::signals::topics::HAS_REPLICAS;
 use crate::signals::values::{BrokerMode, Phase, ZkMigrationState};
 use crate::signals::view::ClusterView;
@@ -19,8 +19,9 @@ pub(crate) fn start_nodes(outages: &[Outage], view: &ClusterView<'_>) -> Vec<Act
     let may_go_back = may_go_back(view) && view.phase() != Phase::OnZookeeper;
     let lacks_metadata = METADATA_EXISTS.read(view, Subject::Quorum).is_ok_and(|exists| !exists.value);
     let must_start = |outage: &&Outage| match outage.node {
-        // On the way back, a broker that is restarting is down too, and the controllers must stay stopped.
+        // In a rollback, a broker that is restarting is down too, and the controllers must stay stopped.
         Some(Subject::Controller(_)) => !may_go_back,
+        None if outage.is_unnamed_controller => !may_go_back,
         // Brokers that register with formatted controllers drop their replicas.
         _ => outage.kind != NodeKind::Broker || !lacks_metadata,
     };
@@ -44,7 +45,7 @@ pub(crate) fn start_nodes(outages: &[Outage], view: &ClusterView<'_>) -> Vec<Act
     let may_hang = down.iter().any(|outage| outage.error.kind == ErrorKind::ConnectTimedOut);
     let if_running = if may_hang { " If the process is still running, it hangs, so restart it." } else { "" };
     let text = if have_hung { text } else { text + if_running + &obstacles(&roles, view) };
-    let explain = down.first().map_or(START_NODE.id, |outage| outage.error.kind.id());
+    let explain = down.first().map_or(START_NODE.id, |outage| outage.id());
     let start = (!nodes.is_empty()).then(|| Action {
         one_at_a_time: nodes.len() == 1 || down.iter().any(|outage| outage.has_hung()),
         nodes,
@@ -54,7 +55,17 @@ pub(crate) fn start_nodes(outages: &[Outage], view: &ClusterView<'_>) -> Vec<Act
     if view.phase() == Phase::GoingBack {
         DIRECTION_WITHOUT_MIGRATION_ZNODE.clone_into(&mut direction.text);
     }
-    start.into_iter().chain(may_go_back.then_some(direction)).collect()
+    start_unnamed_controllers(&down).into_iter().chain(start).chain(may_go_back.then_some(direction)).collect()
+}
+
+/// No broker starts without them.
+fn start_unnamed_controllers(down: &[&Outage]) -> Option<Action> {
+    let unnamed: Vec<&Outage> = down.iter().copied().filter(|outage| outage.is_unnamed_controller).collect();
+    let addresses: Vec<String> = unnamed.iter().filter_map(|it| Some(it.endpoint.as_ref()?.to_string())).collect();
+    let plural = if addresses.len() == 1 { "" } else { "s" };
+    let text =
+        format!("Start the controller{plural} at {} before any other node. {BEFORE_FORMATTING}", join(&addresses));
+    Some(Action::new(START_NODE.id, unnamed.first()?.id(), text))
 }
 
 /// Names the mode while only migration mode is right, because a broker that starts in KRaft mode drops its replicas then.
@@ -72,7 +83,7 @@ fn start_mode(nodes: &[Subject], view: &ClusterView<'_>) -> &'static str {
     }
 }
 
-/// Whether the controllers may have been stopped on the way back to ZooKeeper: all are down, and no broker is known to
+/// Whether the controllers may have been stopped in the rollback: all are down, and no broker is known to
 /// run KRaft.
 fn may_go_back(view: &ClusterView<'_>) -> bool {
     let controllers: Vec<_> = view.probe.nodes_of(NodeKind::Controller).collect();
@@ -83,14 +94,14 @@ fn may_go_back(view: &ClusterView<'_>) -> bool {
         && !any_in_mode(view, BrokerMode::Kraft)
 }
 
-/// After `/controller` is deleted on the way back, a KRaft controller must not start again.
+/// After `/controller` is deleted in a rollback, a KRaft controller must not start again.
 pub(crate) const CHOOSE_DIRECTION: Remedy = Remedy::new(
     "choose-direction",
-    "If you are going back to ZooKeeper, leave the controllers stopped (kraft-check gate rollback). Otherwise start the \
+    "If you are rolling back to ZooKeeper, leave the controllers stopped (kraft-check gate rollback). Otherwise start the \
      controllers before you restart another node.",
 );
 
-/// Replaces the text of [`CHOOSE_DIRECTION`] if `/migration` doesn't exist, as after its deletion on the way back.
-const DIRECTION_WITHOUT_MIGRATION_ZNODE: &str = "Don't start the controllers if somebody is going back to ZooKeeper, \
+/// Replaces the text of [`CHOOSE_DIRECTION`] if `/migration` doesn't exist, as after its deletion in a rollback.
+const DIRECTION_WITHOUT_MIGRATION_ZNODE: &str = "Don't start the controllers if somebody is rolling back to ZooKeeper, \
      because the cluster would have two (kraft-check gate rollback). Otherwise start them before you restart another node. \
-     ZooKeeper has no /migration, as on the way back.";
+     ZooKeeper has no /migration, as in a rollback.";

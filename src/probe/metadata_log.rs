@@ -1,4 +1,4 @@
-//! Reads the metadata log from the leading controller, up to the high watermark.
+//! Reads the metadata log from the active controller, up to the high watermark.
 //!
 //! Fetches without a replica id, so the leader doesn't count the reader as an observer (`LeaderState.java`).
 

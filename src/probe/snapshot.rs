@@ -8,6 +8,7 @@ pub mod metrics;
 mod partial;
 pub mod recording;
 pub mod requests;
+mod waiver;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
@@ -28,6 +29,7 @@ pub use crate::kafka::{Endpoint, Error, ErrorKind, NodeId};
 pub use crate::probe::snapshot::log::{ControllerRegistration, Listener, MetadataLog, Registration, StateRecord};
 pub use crate::probe::snapshot::metrics::{Gauge, MetricName, Page, Sample};
 pub use crate::probe::snapshot::requests::{RequestCount, RequestMetrics, Software};
+pub use crate::probe::snapshot::waiver::Waiver;
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -56,7 +58,6 @@ pub enum Depth {
 /// Expected nodes. `None` means not declared, which differs from an empty set.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[expect(clippy::struct_excessive_bools, reason = "each is a separate flag")]
 pub struct Expected {
     pub brokers: Option<BTreeSet<NodeId>>,
     pub controllers: Option<BTreeSet<NodeId>>,
@@ -64,9 +65,9 @@ pub struct Expected {
     /// Whether ZooKeeper must respond: it has an address in `--zookeeper`, or it responded earlier in the same wait.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub zookeeper: bool,
-    /// `--accept-known-defects`. A recording says nothing about a person's decision.
+    /// `--accept`. A recording says nothing about a person's decision.
     #[serde(skip)]
-    pub accepts_defects: bool,
+    pub accepted: BTreeSet<Waiver>,
     /// `--controllers-stopped`, a decision as well.
     #[serde(skip)]
     pub controllers_stopped: bool,
@@ -215,7 +216,7 @@ pub struct Node {
     /// Whether the node belongs to the brokers' cluster. Requested from the leader and all configured controllers.
     #[serde(default, skip_serializing_if = "Response::was_skipped")]
     pub cluster_check: Response<ClusterCheck>,
-    /// Read from the leading controller only.
+    /// Read from the active controller only.
     #[serde(default, skip_serializing_if = "Response::was_skipped")]
     pub log: Response<Box<MetadataLog>>,
     /// Requested from two brokers at health depth. At stage depth, requested from one broker while the metadata
@@ -234,7 +235,7 @@ pub struct Node {
     /// Requested at health depth, for this broker's replicas of partitions without a leader.
     #[serde(default, skip_serializing_if = "Response::was_skipped")]
     pub log_ends: Response<Vec<LogEnd>>,
-    /// Requested from the leading controller and from the ZooKeeper controller, at health depth.
+    /// Requested from the active controller and from the ZooKeeper controller, at health depth.
     #[serde(default, skip_serializing_if = "Response::was_skipped")]
     pub reassignments: Response<Vec<Reassignment>>,
     /// Requested from brokers at health depth.

@@ -56,7 +56,7 @@ fn plan_for_stage(nodes: &Nodes) -> BTreeMap<NodeKey, RequestPlan> {
     broker.map(|(key, _)| (key.clone(), RequestPlan { topics: true, ..RequestPlan::default() })).into_iter().collect()
 }
 
-/// Reads reassignments from the leading controller and from the ZooKeeper controller. A KRaft broker only forwards the
+/// Reads reassignments from the active controller and from the ZooKeeper controller. A KRaft broker only forwards the
 /// request to the leader, so it is used if no leader responded.
 fn plan_for_health(nodes: &Nodes) -> BTreeMap<NodeKey, RequestPlan> {
     let mut plans: BTreeMap<NodeKey, RequestPlan> = BTreeMap::new();

@@ -10,6 +10,7 @@ use std::str::FromStr;
 use crate::checks::certificates::CERTIFICATE_EXPIRES;
 use crate::checks::notice::Occasion;
 use crate::judge::answer::find_warnings;
+use crate::judge::outages::outages;
 use crate::kafka::security::{Login, Security};
 use crate::kafka::shell;
 use crate::probe::security::ClientSecurity;
@@ -24,6 +25,8 @@ use crate::signals::view::ClusterView;
 
 /// The name of the hop to a metrics endpoint.
 pub const METRICS: &str = "metrics";
+/// The only hop of a node that the cluster has lost.
+pub const MEMBERSHIP: &str = "membership";
 
 /// Ordered as a connection takes them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -59,6 +62,10 @@ pub fn examine(snapshot: &Snapshot, access: &ClientSecurity) -> Diagnosis {
         let pages = probe.pages.iter().filter(|page| subject.is_some() && view.page_owner(page) == subject);
         hops.extend(pages.map(|page| metrics(&view, page, must_export_state(node))));
         diagnosis.nodes.push(NodeDiagnosis { subject, place: node.endpoint.to_string(), hops });
+    }
+    for outage in outages(&view).iter().filter(|outage| outage.is_missing()) {
+        let hop = Hop { id: Some(outage.id()), ..failure(MEMBERSHIP.to_owned(), &outage.error) };
+        diagnosis.nodes.push(NodeDiagnosis { subject: outage.node, place: "down".to_owned(), hops: vec![hop] });
     }
     // Metrics endpoints of nodes that were not probed get a separate entry.
     let probed_subjects: Vec<Option<Subject>> = diagnosis.nodes.iter().map(|node| node.subject).collect();
@@ -265,9 +272,13 @@ fn metrics(view: &ClusterView<'_>, page: &MetricsPage, requires_state: bool) -> 
 }
 
 fn hop(name: String, outcome: HopStatus, message: String) -> Hop {
-    Hop { name, outcome, words: message, error_kind: None, grant: None }
+    Hop { name, outcome, words: message, error_kind: None, id: None, grant: None }
 }
 
 fn failure(name: String, error: &Error) -> Hop {
-    Hop { error_kind: Some(error.kind), ..hop(name, HopStatus::Failed, error.message.to_string()) }
+    Hop {
+        error_kind: Some(error.kind),
+        id: Some(error.kind.id()),
+        ..hop(name, HopStatus::Failed, error.message.to_string())
+    }
 }

@@ -15,8 +15,11 @@ use crate::signals::brokers::zookeeper_controller;
 use crate::signals::subject::{Subject, list};
 
 /// The operator knows what the restart is for, so an open gate has no actions.
-pub static GATE: Gate =
-    Gate { parameter: Parameter::Nodes, ..Gate::new("gate:restart", Steps::One(&RESTART), |_| Vec::new()) };
+pub static GATE: Gate = Gate {
+    parameter: Parameter::Nodes,
+    documentation: documentation::RESTARTS,
+    ..Gate::new("gate:restart", Steps::One(&RESTART), |_| Vec::new())
+};
 
 static RESTART: Step = Step {
     checks: &[MAY_RESTART, REPLICAS_CAN_RETURN, DYNAMIC_SETTINGS_KEPT, NO_SHARED_PARTITION, MAJORITY_REMAINS],
@@ -43,7 +46,7 @@ const ONLY_METADATA_COPY: Notice = Notice {
         replicas, or rename them to *-stray from Kafka 3.7 on.",
     manual_steps: &[REPLICATION],
     advice: "Keep the disk of this controller. Add two controllers, so that one of them can fail.",
-    documentation: documentation::MIGRATION,
+    documentation: documentation::CONTROLLERS,
 };
 
 /// The previous restart isn't over until the broker leads its partitions again.
@@ -63,7 +66,7 @@ const LEADERS_NOT_BACK: Notice = Notice {
     manual_steps: &[TOPIC_REPLICAS, ELECT_PREFERRED],
     advice: "Wait 5 minutes, after which Kafka moves the leaders back unless auto.leader.rebalance.enable is false. Or \
         move them with kafka-leader-election.sh.",
-    documentation: documentation::MIGRATION,
+    documentation: documentation::LEADERS,
 };
 
 const ELECT_PREFERRED: &ManualStep = &ManualStep {
@@ -83,5 +86,5 @@ const ACTIVE_CONTROLLER: Notice = Notice {
     meaning: "With ZooKeeper, each restart of the active controller moves it to a broker that might restart next.",
     manual_steps: &[CONTROLLER_ZNODE],
     advice: "In a rolling restart, restart this broker last. Then the controller moves only once.",
-    documentation: documentation::MIGRATION,
+    documentation: documentation::RESTARTS,
 };

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::checks::remedy::Remedy;
 use crate::checks::scope::Scope;
 use crate::judge::answer::Coverage;
 use crate::judge::check_result::evaluate_subject;
@@ -17,6 +18,11 @@ use crate::signals::turn::rounds::{Line, Place};
 use crate::signals::turn::{Progress, Queue, all_nodes};
 use crate::signals::view::ClusterView;
 
+pub(crate) const RESTART_IN_ROUNDS: Remedy = Remedy::new(
+    "restart-in-rounds",
+    "Before each round, ask for its nodes: kraft-check gate restart ID,ID. After it, wait until the cluster is healthy.",
+);
+
 /// The rounds of an everyday restart, and whether the first one may begin. The cluster doesn't show who has restarted,
 /// so the plan always has every node.
 pub fn restart_in_rounds(at_once: usize, snapshot: &Snapshot) -> Known<Report> {
@@ -28,9 +34,7 @@ pub fn restart_in_rounds(at_once: usize, snapshot: &Snapshot) -> Known<Report> {
         Report { only: None, ..answer(&GateQuery::new(&restart::GATE, &arguments, snapshot), Coverage::default()) };
     if report.verdict == Verdict::Complete {
         add_plan(&mut report, &rounds);
-        let text = "Before each round, ask for its nodes: kraft-check gate restart --only ID,ID. After it, wait until the \
-            cluster is healthy.";
-        report.actions.push(Action::new("restart-in-rounds", restart::GATE.id, text));
+        report.actions.push(Action { explain: restart::GATE.id, ..Action::advise(&RESTART_IN_ROUNDS) });
     }
     Ok(report)
 }

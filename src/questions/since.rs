@@ -55,7 +55,7 @@ pub fn compared(mut report: Report, recorded: &Snapshot, current: &Snapshot) -> 
 }
 
 /// Topics that are missing while the metadata log continues have been deleted.
-const TOPICS_LOST: Signal<u64> = signal("topics of the recording that are lost", |view, _| {
+const TOPICS_LOST: Signal<u64> = signal("topics of the snapshot that are lost", |view, _| {
     let recorded = earlier(view)?;
     let missing = recorded.topics()?.1.topics.saturating_sub(view.topics()?.1.topics);
     measured(if has_lost_metadata(recorded, view) { missing.into() } else { 0 }, None)
@@ -66,11 +66,11 @@ pub(crate) static RECORDED_TOPICS_KEPT: Check = check(Definition {
     scope: Scope::Quorum,
     assertion: TOPICS_LOST.at_most(0),
     failure: Failure::Blocker(Severity::Critical),
-    predicate: "has the topics of the recording in --since",
-    passed: "the controllers have the topics of the recording",
-    failed: "the controllers have lost their metadata. Topics of the recording that are missing: {value}",
-    unknown: "can't compare the topics with the recording",
-    because: "The metadata log is shorter than in the recording, so the controllers have started with empty or old \
+    predicate: "has the topics of the snapshot in --since",
+    passed: "the controllers have the topics of the snapshot",
+    failed: "the controllers have lost their metadata. Topics of the snapshot that are missing: {value}",
+    unknown: "can't compare the topics with the snapshot",
+    because: "The metadata log is shorter than in the snapshot, so the controllers have started with empty or old \
         disks.",
     source: "KAFKA-14205; observed on 3.9.2: all partitions end in -stray",
     manual_steps: &[REPLICATION, TOPICS_LISTED],
@@ -89,12 +89,12 @@ const METADATA_LOST: Notice = Notice {
     id: "metadata-lost",
     find: |view, _| match recording(view) {
         Some((recorded, age)) if has_lost_metadata(recorded, view) => warn(format!(
-            "the controllers have lost metadata since the recording {age} ago, so topics can be missing. Don't delete \
+            "the controllers have lost metadata since the snapshot {age} ago, so topics can be missing. Don't delete \
              directories that end in -stray or -delete, and restore the controllers (kraft-check explain controllers)"
         )),
         _ => Vec::new(),
     },
-    meaning: "The metadata log of the controllers is shorter than in the recording in --since. The controllers have \
+    meaning: "The metadata log of the controllers is shorter than in the snapshot in --since. The controllers have \
         started with empty or old disks.",
     manual_steps: &[REPLICATION],
     advice: "Stop all automation, and restore the controllers (kraft-check explain controllers).",
@@ -106,14 +106,14 @@ const NODES_NOT_COMPARED: Notice = Notice {
     find: |view, _| {
         let Some((recorded, age)) = recording(view) else { return Vec::new() };
         let Err(failure) = processes(recorded).and(processes(view)) else { return Vec::new() };
-        warn(format!("can't compare the nodes with the recording {age} ago: {}", failure.error.message))
+        warn(format!("can't compare the nodes with the snapshot {age} ago: {}", failure.error.message))
     },
-    meaning: "kraft-check can't tell whether nodes were added, removed, replaced or restarted since the recording in \
+    meaning: "kraft-check can't tell whether nodes were added, removed, replaced or restarted since the snapshot in \
         --since, because it needs the metadata log of both times.",
     manual_steps: &[REPLICATION],
     advice: "Make sure that a controller responds, and that the user of kraft-check may read the metadata log \
         (kraft-check doctor).",
-    documentation: documentation::MIGRATION,
+    documentation: documentation::KRAFT_TOOLS,
 };
 
 const NODES_CHANGED: Notice = Notice {
@@ -131,13 +131,13 @@ const NODES_CHANGED: Notice = Notice {
         if changes.is_empty() {
             return Vec::new();
         }
-        warn(format!("changes since the recording {age} ago: {}", changes.join(", ")))
+        warn(format!("changes since the snapshot {age} ago: {}", changes.join(", ")))
     },
-    meaning: "Nodes were added, removed, replaced or restarted since the recording in --since.",
+    meaning: "Nodes were added, removed, replaced or restarted since the snapshot in --since.",
     manual_steps: &[REPLICATION],
     advice: "Make sure that each change was intended. A replaced broker needs a manual change before it can return to \
         ZooKeeper (kraft-check explain rollback).",
-    documentation: documentation::MIGRATION,
+    documentation: documentation::KRAFT_TOOLS,
 };
 
 /// The id of the recorded cluster if it differs from that of the current one. Unknown ids don't differ.

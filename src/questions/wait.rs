@@ -4,6 +4,7 @@
 
 pub mod addresses;
 pub mod event;
+pub mod former_brokers;
 pub mod movement;
 
 use std::time::Duration;

@@ -3,14 +3,15 @@
 use serde::Serialize;
 
 use crate::probe::snapshot::ErrorKind;
-use crate::questions::doctor::METRICS;
+use crate::questions::doctor::{MEMBERSHIP, METRICS};
 use crate::render::human::Text;
 use crate::render::human::nodes::NODES_MAX;
 use crate::render::json::{line, notes, object, times};
 use crate::render::{Document, Style, explain, sanitize};
 use crate::report::diagnosis::{Diagnosis, Hop, HopStatus, NodeDiagnosis};
 use crate::report::exit::{self, Exit};
-use crate::report::text::lowercase_first;
+use crate::report::text::{lowercase_first, sentence};
+use crate::signals::subject::{Subject, list};
 
 impl Document for Diagnosis {
     fn exit(&self) -> &'static Exit {
@@ -59,7 +60,7 @@ impl Document for Diagnosis {
 fn hops(text: &mut Text, node: &NodeDiagnosis) {
     for hop in &node.hops {
         let outcome = if hop.outcome == HopStatus::Passed { "ok" } else { hop.outcome.word() }.replace('_', " ");
-        let id = hop.error_kind.map_or_else(String::new, |kind| format!(" [{}]", kind.id()));
+        let id = hop.id.map_or_else(String::new, |id| format!(" [{id}]"));
         text.line(&format!("    {outcome:<10} "), &format!("{}: {}{id}", hop.name, hop.words));
     }
 }
@@ -93,13 +94,20 @@ fn fix(hop: &Hop) -> Option<&'static str> {
     Some(match kind {
         ErrorKind::Refused if hop.name == METRICS => "Start the exporter, or correct the URL in --metrics.",
         ErrorKind::Denied if hop.name == METRICS => "Correct the credentials in the file for --metrics-config.",
+        _ if hop.name == MEMBERSHIP => "Start the nodes that are down. kraft-check status prints what to consider.",
         kind => explain::fix(kind),
     })
 }
 
 fn summary(diagnosis: &Diagnosis) -> String {
     let failed = diagnosis.nodes.iter().filter(|node| node.fails()).count();
+    let is_down = |node: &&NodeDiagnosis| node.hops.iter().any(|hop| hop.name == MEMBERSHIP);
+    let down: Vec<Subject> = diagnosis.nodes.iter().filter(is_down).filter_map(|node| node.subject).collect();
     match (failed, diagnosis.nodes.len()) {
+        (1.., _) if failed == down.len() => {
+            let verb = if failed == 1 { "is" } else { "are" };
+            sentence(format!("{} {verb} down. All other nodes can be queried", list(&down)))
+        }
         (_, 0) => "No node was queried.".to_owned(),
         (0, 1) => "The node can be queried.".to_owned(),
         (_, 1) if diagnosis.failed().all(|hop| hop.error_kind == Some(ErrorKind::NotShown)) => {
@@ -123,7 +131,7 @@ fn node(node: &NodeDiagnosis) -> impl Serialize {
             hop: &hop.name,
             outcome: hop.outcome.word(),
             message: sanitize(&hop.words),
-            id: hop.error_kind.map(ErrorKind::id),
+            id: hop.id,
             fix: fix(hop),
             grant: hop.grant.as_deref().map(sanitize),
         }

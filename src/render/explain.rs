@@ -2,6 +2,8 @@
 //!
 //! Most texts come from the tables that the evaluation uses. Only errors and the warnings about settings have separate texts.
 
+mod actions;
+mod chapters;
 pub mod errors;
 pub mod output;
 pub mod warnings;
@@ -15,27 +17,20 @@ use crate::checks::guards::GUARDS;
 use crate::checks::health::{HEALTH, Health, health_checks};
 use crate::checks::known_defects::driver_bug_lines;
 use crate::checks::manual_steps::{
-    BROKER_APIS, BROKER_FLAG, BROKERS, CONTROLLER_FLAG, CONTROLLER_ZNODE, DRIVER_LOG, MIGRATION_ZNODE, ManualStep,
-    NEW_CONFIGURATION, REPLICATION, STATE, STATE_RECORDS, STATUS, ZOOKEEPER_BROKERS,
+    BROKER_APIS, BROKER_FLAG, BROKERS, CONTROLLER_FLAG, DRIVER_LOG, MIGRATION_ZNODE, ManualStep, REPLICATION, STATE,
+    STATE_RECORDS, ZOOKEEPER_BROKERS,
 };
 use crate::checks::notice::Notice;
 use crate::checks::remedy::{ConfigChange, Remedy};
 use crate::checks::scope::Scope;
-use crate::checks::shared::remedies::PROVISION_CONTROLLERS;
 use crate::checks::step::{Omission, Stage};
 use crate::checks::{Check, unique};
 use crate::judge::question::{Gate, Steps};
-use crate::judge::recovery::CHOOSE_DIRECTION;
-use crate::judge::stage_order::EARLIER_STAGE_FIRST;
 use crate::probe::snapshot::{Depth, ErrorKind, Expected, Probe, Snapshot};
 use crate::questions::health::cluster;
-use crate::questions::membership::controllers::FORMAT_AGAIN;
 use crate::questions::migration::driver::DRIVER_STALLED;
 use crate::questions::migration::slow_stage::{SLOW_STAGE, SLOW_STAGE_FIX};
-use crate::questions::migration::soak::BEGIN_PAUSE;
 use crate::questions::migration::stages::STAGES;
-use crate::questions::migration::status::{CONTINUE_FINALIZING, STOP_ZOOKEEPER};
-use crate::questions::rollback::gate::REMOVE_CONTROLLERS;
 use crate::questions::upgrade::client_advice::OLD_CLIENTS;
 use crate::questions::{GATES, every_check, every_notice, every_stage};
 use crate::render::explain::errors::{LAST_LINES, OPEN_PORTS, Texts, texts};
@@ -99,7 +94,7 @@ impl Kind {
     pub fn heading(self) -> &'static str {
         match self {
             Self::Guide => "Guides",
-            Self::Stage => "Stages and health",
+            Self::Stage => "Stages: whether a step is done",
             Self::Health => "Health",
             Self::Gate => "Gates: whether the next step may be taken now",
             Self::SafetyCheck => "Safety checks: dangerous situations that block every stage",
@@ -183,7 +178,7 @@ pub fn topics() -> Vec<Topic> {
     topics.extend(every_notice().into_iter().map(of_notice));
     topics.extend(SettingsWarning::all().map(|kind| of_texts(kind.id(), Kind::Warning, warnings::of_warning(kind))));
     topics.extend(causes().filter_map(|(check, cause)| of_condition(check, cause)));
-    topics.extend(actions());
+    topics.extend(actions::actions());
     topics.extend(EXITS.into_iter().map(of_exit));
     for topic in &mut topics {
         let is_used = |name| topic.manual_steps.iter().any(|step| uses(step.command, name));
@@ -198,14 +193,15 @@ fn uses(command: &str, variable: &str) -> bool {
     names.any(|name| name == Some(variable))
 }
 
-/// Finds a topic by id, or by name or number of an exit code. Spaces and underscores count as hyphens.
+/// Finds a topic by id, or by name or number of an exit code. Spaces, colons and underscores count as hyphens.
 /// Returns the most similar ids if there is no such topic.
 pub fn find(word: &str) -> Result<Topic, Vec<&'static str>> {
     let word = plain(word);
     let exit = EXITS.into_iter().find(|exit| exit.code.to_string() == word);
     let query = exit.map_or(word, |exit| plain(exit.name));
     let mut topics = topics();
-    if let Some(index) = topics.iter().position(|topic| plain(topic.id) == query) {
+    let position = |id: &str| topics.iter().position(|topic| plain(topic.id) == id);
+    if let Some(index) = position(&query).or_else(|| position(&format!("gate-{query}"))) {
         return Ok(topics.swap_remove(index));
     }
     let mut ids: Vec<&'static str> = topics.iter().map(|topic| topic.id).collect();
@@ -215,18 +211,21 @@ pub fn find(word: &str) -> Result<Topic, Vec<&'static str>> {
 }
 
 fn plain(word: &str) -> String {
-    word.trim().to_lowercase().replace([' ', '_'], "-")
+    word.trim().to_lowercase().replace([' ', ':', '_'], "-")
 }
 
 /// Makes a sentence from a text of the tables. Placeholders get a wording that fits every cluster.
 fn sentence(text: &str, of: Scope, value: &str) -> String {
     let one = if text.starts_with("{node}") { of.one().to_owned() } else { of.one().replacen("a ", "this ", 1) };
-    let nodes = if of.is_singleton() { of.one().to_owned() } else { format!("the affected {}", of.noun()) };
+    let nodes = of.one().replacen("a ", "the ", 1);
+    // A last sentence that only introduces the value says nothing without it.
+    let text = text.rsplit_once(". ").filter(|(_, last)| last.contains(": {value}")).map_or(text, |(rest, _)| rest);
     let text = text
+        .replace("no {node}", &of.one().replacen("a ", "no such ", 1))
         .replace("{node}", &one)
         .replace("{nodes}", &nodes)
         .replace("{controllers}", "all controllers")
-        .replace("{leader}", "the leading controller")
+        .replace("{leader}", "the active controller")
         .replace("{id}", "ID")
         // They depend on the cluster.
         .replace("command below", "command in the report")
@@ -265,7 +264,8 @@ fn guides() -> impl Iterator<Item = Topic> {
             include_str!("explain/lost-disk.md"),
         ),
         (OLD_CLIENTS, "Which clients stop working on Kafka 4.", include_str!("explain/old-clients.md")),
-        ("rollback", "How to go back to ZooKeeper.", include_str!("explain/rollback.md")),
+        ("rollback", "How to roll back to ZooKeeper.", include_str!("explain/rollback.md")),
+        ("soak-period", "How to enforce a wait before finalizing.", include_str!("explain/soak-period.md")),
     ];
     let topic = |(id, brief, text): (&'static str, &str, &str)| Topic {
         meaning: Some(text.to_owned()),
@@ -292,6 +292,7 @@ pub struct Checklist {
     pub title: &'static str,
     pub complete_when: &'static str,
     pub checks: Vec<&'static Check>,
+    documentation: Option<&'static str>,
 }
 
 impl Checklist {
@@ -301,6 +302,7 @@ impl Checklist {
             title: stage.title,
             complete_when: stage.complete_when,
             checks: stage.checks.iter().collect(),
+            documentation: chapters::of_stage(stage),
         }
     }
 
@@ -310,6 +312,7 @@ impl Checklist {
             title: cluster::TITLE,
             complete_when: cluster::COMPLETE_WHEN,
             checks: health_checks().collect(),
+            documentation: MONITORING,
         }
     }
 }
@@ -329,7 +332,7 @@ fn of_checklist(list: Checklist) -> Topic {
     }
     Topic {
         meaning: Some(meaning),
-        documentation: MIGRATION,
+        documentation: list.documentation,
         see: requirements(list.checks),
         ..new(list.id, kind, sentence(list.title, Scope::Cluster, ""))
     }
@@ -338,7 +341,10 @@ fn of_checklist(list: Checklist) -> Topic {
 fn of_gate(gate: &Gate) -> Topic {
     let steps = gate.steps.all();
     let steps = if let Steps::Variants { .. } = gate.steps { steps.get(..1).unwrap_or_default() } else { steps };
-    let mut meaning = vec!["Open if these checks pass. Done if the step has been taken.".to_owned()];
+    let mut meaning = vec![format!(
+        "kraft-check gate {} is open if these checks pass, and done if the step has been taken.",
+        gate.usage()
+    )];
     add(
         &mut meaning,
         steps.iter().flat_map(|step| step.omits).map(|Omission { groups, because }| {
@@ -349,7 +355,7 @@ fn of_gate(gate: &Gate) -> Topic {
     );
     Topic {
         meaning: Some(meaning.join(" ")),
-        documentation: MIGRATION,
+        documentation: gate.documentation,
         see: requirements(unique(steps.iter().flat_map(|step| step.requirements()))),
         ..new(gate.id, Kind::Gate, format!("Whether you can {}.", gate.purpose()))
     }
@@ -402,7 +408,7 @@ fn of_check(check: &'static Check) -> Topic {
         never: check.never.iter().map(|never| sentence(never, of, "")).collect(),
         causes: causes.collect(),
         source: Some(check.source),
-        documentation: if see.iter().map(|stage| stage.id).eq([HEALTH]) { MONITORING } else { MIGRATION },
+        documentation: chapters::of_check(check),
         see,
         ..new(id, if check.is_guard() { Kind::SafetyCheck } else { Kind::Check }, failure(check))
     }
@@ -430,7 +436,7 @@ fn of_condition(check: &'static Check, cause: &'static Cause) -> Option<Topic> {
     let DriverCondition { id, advice, .. } = cause.driver_condition?;
     let bugs = driver_bug_lines().filter(|_| id == DRIVER_STALLED);
     // The condition can concern other nodes than the check.
-    let advice = advice.replace("{nodes}", "the affected nodes");
+    let advice = advice.replace("{nodes}", "the nodes in the report");
     Some(Topic {
         meaning: Some(format!("Sign: {}", sentence(cause.identified_by, check.scope, ""))),
         manual_steps: steps_of(id).unwrap_or(check.manual_steps).to_vec(),
@@ -443,57 +449,6 @@ fn of_condition(check: &'static Check, cause: &'static Cause) -> Option<Topic> {
     })
 }
 
-/// Actions that no check or safety check advises, with commands that help to decide.
-const SIMPLE_ACTIONS: [(Remedy, &[&ManualStep]); 7] = [
-    (BEGIN_PAUSE, &[REGISTRATIONS]),
-    (PROVISION_CONTROLLERS, &[NEW_CONFIGURATION]),
-    (CHOOSE_DIRECTION, &[CONTROLLER_ZNODE]),
-    (REMOVE_CONTROLLERS, &[STATUS]),
-    (CONTINUE_FINALIZING, &[CONTROLLER_FLAG]),
-    (FORMAT_AGAIN, &[REPLICATION]),
-    (
-        STOP_ZOOKEEPER,
-        &[&ManualStep {
-            command: "echo srvr | nc HOST 2181 | grep Connections",
-            shows: "Shows how many clients are still connected to this ZooKeeper server, including this command.",
-        }],
-    ),
-];
-
-/// One topic per action, linked to every check and guard that recommends the action.
-fn actions() -> Vec<Topic> {
-    let mut actions = vec![earlier_stage_first()];
-    actions.extend(SIMPLE_ACTIONS.map(|(Remedy { id, advice, .. }, steps)| {
-        let text = sentence(advice, Scope::Controllers, "");
-        let topic = new(id, Kind::Action, text.clone());
-        Topic { manual_steps: steps.to_vec(), fix: vec![text], documentation: MIGRATION, ..topic }
-    }));
-    let remedies = |check: &'static Check| {
-        let cheaper = check.cheaper.as_ref().map(|cheaper| &cheaper.remedy);
-        [&check.remedy].into_iter().chain(cheaper).map(move |remedy| (check, remedy))
-    };
-    for (check, remedy) in every_check().into_iter().chain(GUARDS).flat_map(remedies) {
-        let (id, of) = (check.id, check.scope);
-        let is_other = |check: &&Check| check.remedy.id == remedy.id && check.scope.noun() != of.noun();
-        let nodes = if every_check().iter().any(is_other) { "the affected nodes" } else { "{nodes}" };
-        let advice = sentence(&remedy.advice.replace("{nodes}", nodes), of, "");
-        let index = actions.iter().position(|action| action.id == remedy.id).unwrap_or_else(|| {
-            actions.push(Topic { documentation: MIGRATION, ..new(remedy.id, Kind::Action, advice.clone()) });
-            actions.len() - 1
-        });
-        let Some(action) = actions.get_mut(index) else { continue };
-        add(&mut action.fix, [advice]);
-        action.config = action.config.take().or_else(|| configuration(remedy));
-        add(&mut action.never, check.never.map(|never| sentence(never, of, "")));
-        let steps = steps_of(remedy.id).unwrap_or(check.manual_steps);
-        let has_step = |step: &&ManualStep| action.manual_steps.iter().any(|other| other.command == step.command);
-        let new_steps: Vec<&'static ManualStep> = steps.iter().copied().filter(|step| !has_step(step)).collect();
-        action.manual_steps.extend(new_steps);
-        add(&mut action.see, [SeeAlso { id, brief: failure(check) }]);
-    }
-    actions
-}
-
 fn add<T: PartialEq>(items: &mut Vec<T>, new_items: impl IntoIterator<Item = T>) {
     for item in new_items {
         if !items.contains(&item) {
@@ -502,22 +457,11 @@ fn add<T: PartialEq>(items: &mut Vec<T>, new_items: impl IntoIterator<Item = T>)
     }
 }
 
-fn earlier_stage_first() -> Topic {
-    let lists = STAGES.iter().map(|stage| Checklist::of_stage(stage)).chain([Checklist::of_health()]);
-    Topic {
-        meaning: Some("The steps of a stage can do harm before the earlier stages are complete.".to_owned()),
-        fix: vec!["Run kraft-check stage with the stage that the report names, and follow its advice.".to_owned()],
-        documentation: MIGRATION,
-        see: lists.map(|list| SeeAlso { id: list.id, brief: list.title.to_owned() }).collect(),
-        ..new(EARLIER_STAGE_FIRST, Kind::Action, "Complete an earlier stage first.".to_owned())
-    }
-}
-
 fn of_exit(exit: &'static Exit) -> Topic {
     let (meaning, fix) = match exit.code {
         0 => (
             "This answers only the question of the command. It isn't permission for the next step.",
-            "Continue. kraft-check status shows the next step of the migration.",
+            "Continue. kraft-check status shows what comes next.",
         ),
         1 => ("Waiting is safe.", "Follow the advice in the report, or retry later."),
         2 => (
@@ -591,7 +535,7 @@ const CONTROLLER_CONNECTIONS: &ManualStep = &ManualStep {
 };
 const REGISTRATION_LOG: &ManualStep = &ManualStep {
     command: "grep registerBroker $LOG | tail -n 5",
-    shows: "Run this on the host of the leading controller. Shows why the controller rejects the broker.",
+    shows: "Run this on the host of the active controller. Shows why the controller rejects the broker.",
 };
 
 /// `None` if the commands of the table fit.

@@ -1,5 +1,7 @@
 //! The first line of a report: what is wrong, before the answer that follows from it.
 
+use crate::checks::guards::GUARDS;
+use crate::probe::snapshot::ErrorKind;
 use crate::report::summary::{Label, Summary};
 use crate::report::text::{lowercase_first, sentence};
 use crate::report::{Problem, Report, ReportKind, Verdict};
@@ -62,4 +64,11 @@ fn cause(report: &Report) -> Option<&Problem> {
     let solved = report.actions.first().filter(|_| report.verdict != Verdict::Blocked);
     let solved = solved.and_then(|action| report.problems.iter().find(|problem| problem.id == action.explain));
     solved.or(report.problems.first())
+}
+
+/// The id for `explain`, as it follows a message. The id of a check names what must be true, so it is marked as failed.
+pub(crate) fn tag(problem: &Problem) -> String {
+    let Problem { id, check, .. } = *problem;
+    let names_fault = GUARDS.iter().any(|guard| guard.id == id) || ErrorKind::all().any(|kind| kind.id() == id);
+    if check.is_none() || names_fault { format!("[{id}]") } else { format!("[failed: {id}]") }
 }

@@ -1,19 +1,17 @@
 //! Text output. The first line is the answer.
 
+mod actions;
 mod comparison;
 pub mod event;
 pub mod nodes;
 
-use crate::checks::remedy::ConfigChange;
 use crate::kafka::releases::metadata_version::level_name;
-use crate::kafka::shell;
 use crate::questions::health::releases::{RELEASE_WITH_DEFECTS, UPGRADE_UNFINISHED};
 use crate::questions::migration::stages::STAGES;
-use crate::render::headline::headline;
+use crate::render::headline::{headline, tag};
 use crate::render::json::minute;
-use crate::render::{Row, Style, about_settings, escape, explain, sanitize};
-use crate::report::action::Action;
-use crate::report::text::{lowercase_first, sentence};
+use crate::render::{Row, Style, about_settings, escape, sanitize};
+use crate::report::text::sentence;
 use crate::report::{
     Finding, FindingStatus, Fix, NodeLatency, NodeStatus, Problem, Report, ReportKind, Verdict, Warning,
 };
@@ -23,13 +21,11 @@ use crate::signals::subject;
 use crate::signals::subject::{Subject, list as list_nodes};
 use crate::signals::values::BrokerMode;
 
+use crate::render::human::actions::next;
+
+pub(crate) use crate::render::human::actions::{advice, instructions};
 pub use crate::render::human::event::event;
 pub(crate) use crate::render::human::event::{format_duration, wait_failure};
-
-use std::collections::BTreeMap;
-
-/// The settings of a new properties file.
-type NewFile = BTreeMap<&'static str, Option<String>>;
 
 /// For reference texts, which are wrapped everywhere.
 const WIDTH: usize = 80;
@@ -49,7 +45,7 @@ pub(crate) fn report(report: &Report, style: Style) -> String {
     let name = report.summary.name();
     let headline = headline(report);
     let cluster = cluster(report);
-    let id = headline.cause.map_or_else(String::new, |problem| format!(" [{}]", problem.id));
+    let id = headline.cause.map_or_else(String::new, |problem| format!(" {}", tag(problem)));
     let recorded = if cluster.is_none() { recording_suffix(report) } else { String::new() };
     text.line("", &format!("{name}{}{recorded}{id}", headline.text));
     // A step that damages metadata must not hide its warning behind the configuration.
@@ -64,9 +60,7 @@ pub(crate) fn report(report: &Report, style: Style) -> String {
     }
     let has_problem = !report.problems.is_empty();
     if has_problem {
-        next(&mut text, report);
-        let others = headline.other_problems(report).map(|it| format!("{} [{}]", it.message, it.id));
-        text.list("Problem: ", &others.collect::<Vec<_>>(), LINES_MAX);
+        next(&mut text, report, headline.other_problems(report).collect(), style);
     }
     let has_nodes = report.any_response && (report.kind == ReportKind::Status || style.times);
     if has_problem && has_nodes {
@@ -74,9 +68,6 @@ pub(crate) fn report(report: &Report, style: Style) -> String {
     }
     if let Some(answer) = &headline.answer {
         text.line("", answer);
-    }
-    if let Some(wait) = report.wait {
-        text.line("", &event::wait_summary(wait, report.verdict_word()));
     }
     if let Some(cluster) = &cluster {
         text.line("", cluster);
@@ -86,14 +77,21 @@ pub(crate) fn report(report: &Report, style: Style) -> String {
     }
     if !has_problem {
         text.text += if has_nodes && !report.actions.is_empty() { "\n" } else { "" };
-        next(&mut text, report);
+        next(&mut text, report, Vec::new(), style);
     }
-    way_back(&mut text, report);
+    rollback(&mut text, report);
     upgrades(&mut text, report);
     text.list("Warning: ", &messages(warnings), if style.times { usize::MAX } else { LINES_MAX });
     report.comparisons.iter().for_each(|it| comparison::write(&mut text, it));
+    if let Some(wait) = report.wait {
+        text.line("", &event::wait_summary(wait));
+    }
     details(&mut text, report, style);
     if style.coloured { coloured(&text.text, report) } else { text.text }
+}
+
+fn describe(problem: &Problem) -> String {
+    format!("{} {}", problem.message, tag(problem))
 }
 
 fn nodes(text: &mut Text, report: &Report, style: Style) {
@@ -112,10 +110,7 @@ fn nodes(text: &mut Text, report: &Report, style: Style) {
 pub(crate) fn row(report: &Report) -> Row {
     let state = report.summary.label.as_ref().map_or_else(String::new, ToString::to_string);
     let cause = headline(report).cause;
-    let message = cause.map_or_else(
-        || sentence(report.summary.clause.text.as_str()),
-        |problem| format!("{} [{}]", problem.message, problem.id),
-    );
+    let message = cause.map_or_else(|| sentence(report.summary.clause.text.as_str()), describe);
     let has_timed_out = |problem: &Problem| matches!(problem.fix, Fix::Error(kind) if kind.is_timeout());
     Row {
         version: report.kafka_versions.join(", "),
@@ -172,71 +167,8 @@ fn cluster(report: &Report) -> Option<String> {
         .then(|| parts.into_iter().chain(recorded).collect::<Vec<_>>().join(", "))
 }
 
-/// Splits the text after each period that ends a sentence.
-fn sentences(text: &str) -> impl Iterator<Item = &str> {
-    let mut rest = text;
-    std::iter::from_fn(move || {
-        let is_end = |(index, _): &(usize, &str)| rest[index + 2..].starts_with(char::is_uppercase);
-        let end = rest.match_indices(". ").find(is_end).map_or(rest.len(), |(index, _)| index + 1);
-        let (sentence, next) = rest.split_at(end);
-        rest = next.trim_start();
-        (!sentence.is_empty()).then_some(sentence)
-    })
-}
-
-/// One line for each sentence.
-pub(crate) fn advice(text: &mut Text, label: &str, advice: &str) {
-    for (index, sentence) in sentences(advice).enumerate() {
-        match (index, label) {
-            (0, "Next: ") => text.line(label, &lowercase_first(sentence)),
-            _ => text.line("      ", sentence),
-        }
-    }
-}
-
-fn next(text: &mut Text, report: &Report) {
-    if let [first, _, ..] = report.actions.as_slice()
-        && report.actions.iter().all(|action| new_file(action).is_some())
-    {
-        return new_files(text, first, &report.actions);
-    }
-    for (index, action) in report.actions.iter().enumerate() {
-        advice(text, if index == 0 { "Next: " } else { "" }, &action.text);
-        instructions(text, action);
-    }
-    if report.actions.is_empty()
-        && let Some(problem) = report.problems.first()
-    {
-        advice(text, "Next: ", explain::fix_of(problem));
-    }
-}
-
-fn new_file(action: &Action) -> Option<&NewFile> {
-    action.config.as_ref().filter(|config| config.is_new_file).map(|config| &config.set)
-}
-
-/// The lines that all new nodes share, then those of each node.
-fn new_files(text: &mut Text, first: &Action, actions: &[Action]) {
-    let nodes: Vec<Subject> = actions.iter().flat_map(|action| action.nodes.clone()).collect();
-    advice(text, "Next: ", &first.text.replacen(&list_nodes(&first.nodes), &list_nodes(&nodes), 1));
-    let files = || actions.iter().filter_map(new_file);
-    let lines = |text: &mut Text, file: &NewFile, shared: bool| {
-        let is_shared = |line: &(&&'static str, &Option<String>)| files().all(|file| file.get(*line.0) == Some(line.1));
-        for (key, value) in file.iter().filter(|line| is_shared(line) == shared) {
-            text.literal("        ", &format!("{key}={}", value.as_deref().unwrap_or_default()));
-        }
-    };
-    if let Some(file) = files().next() {
-        lines(text, file, true);
-    }
-    for (action, file) in actions.iter().zip(files()) {
-        text.line("      ", &format!("Add these lines on {}:", list_nodes(&action.nodes)));
-        lines(text, file, false);
-    }
-}
-
-/// What the way back costs now. Each KRaft broker restarts twice, because it needs migration mode in between.
-fn way_back(text: &mut Text, report: &Report) {
+/// What the rollback costs now. Each KRaft broker restarts twice, because it needs migration mode in between.
+fn rollback(text: &mut Text, report: &Report) {
     let is_possible = matches!(report.rollback, Some(Rollback::Possible | Rollback::Lossy));
     let count = |mode| report.nodes.iter().filter(|node| node.mode == Some(mode)).count();
     let restarts = 2 * count(BrokerMode::Kraft) + count(BrokerMode::Migration);
@@ -247,7 +179,7 @@ fn way_back(text: &mut Text, report: &Report) {
         let plural = if restarts == 1 { "" } else { "s" };
         text.line(
             "",
-            &format!("Way back to ZooKeeper: {at_least}{restarts} broker restart{plural} (kraft-check gate rollback)."),
+            &format!("Rollback to ZooKeeper: {at_least}{restarts} broker restart{plural} (kraft-check gate rollback)."),
         );
     }
 }
@@ -272,51 +204,11 @@ fn upgrades(text: &mut Text, report: &Report) {
         nodes => format!("{} support", list_nodes(nodes)),
     };
     let limit = sentence(format!("{supporters} up to {}", level_name(*highest)));
-    text.line("", &format!("The metadata.version is {}. {limit}", level_name(*current)));
+    if current != highest {
+        text.line("", &format!("The metadata.version is {}. {limit}", level_name(*current)));
+    }
     if report.kind == ReportKind::Status && *highest < FIRST_LEVEL_OF_4 {
-        text.line("", "Before you upgrade to Kafka 4, run kraft-check gate upgrade --to 4.4.");
-    }
-}
-
-/// The commands, the changes to the properties file, and what must be true before the restart.
-pub(crate) fn instructions(text: &mut Text, action: &Action) {
-    let Action { config, commands, only_if, one_at_a_time, .. } = action;
-    for command in commands {
-        text.literal("        ", command);
-    }
-    if let Some(ConfigChange { set, is_new_file: true, .. }) = config {
-        for (key, value) in set {
-            text.literal("        ", &format!("{key}={}", value.as_deref().unwrap_or_default()));
-        }
-    } else if let Some(ConfigChange { set, rename, remove, .. }) = config {
-        // The text explains what to do about an unknown authorizer.
-        for (key, value) in set.iter().filter(|(key, value)| value.is_some() || **key != "authorizer.class.name") {
-            let entry = value.as_ref().map_or_else(
-                || format!("{key} (unknown value: see the file of another node)"),
-                |value| format!("{key}={value}"),
-            );
-            text.literal("        set     ", &entry);
-        }
-        for (from, to) in rename {
-            text.literal("        rename  ", &format!("{from} to {to}, and keep the value"));
-        }
-        for key in remove {
-            text.literal("        remove  ", key);
-        }
-        text.literal("      Check the new file before the restart: ", "kafka-storage.sh info -c NEW_FILE");
-        // In KRaft mode, the command rejects the directories of every broker that comes from ZooKeeper.
-        if rename.contains_key("broker.id") {
-            text.line("      ", "Ignore \"formatted for legacy mode\" in its output, and don't format.");
-        }
-    }
-    if let Some(command) = only_if {
-        let is_for_first_node = action.nodes.len() > 1 && command.iter().any(|word| word == "--only");
-        let (moment, node) = match (one_at_a_time, is_for_first_node) {
-            (true, true) => ("Before each restart", " for that node"),
-            (true, false) => ("Before each restart", ""),
-            (false, _) => ("Before that", ""),
-        };
-        text.literal(&format!("      {moment}, this must return 0{node}: "), &shell::command(command));
+        text.line("", "Before you upgrade to Kafka 4, run kraft-check gate upgrade 4.4.");
     }
 }
 

@@ -2,6 +2,7 @@
 //!
 //! Old receivers read only 4 KiB and display only the start of the first line.
 
+use crate::kafka::shell;
 use crate::render::headline::headline;
 use crate::render::human::{nodes, wait_failure};
 use crate::render::{escape, explain, sanitize};
@@ -29,7 +30,10 @@ pub(crate) fn report(report: &Report, exit: &Exit, is_verbose: bool) -> String {
         |text: &str| plain(text).replace("the configuration below", "the configuration from kraft-check status");
     let fix = report.problems.first().filter(|_| report.actions.is_empty()).map(explain::fix_of);
     let fix = fix.map(|fix| format!("Next: {}\n", plain(fix)));
-    let actions = report.actions.iter().flat_map(|it| {
+    let gate = report.gate_with_steps().map(shell::command);
+    let fix = fix
+        .or_else(|| Some(format!("Next: This gate prints the steps: {}\n", escape(gate.as_ref()?).replace('|', " "))));
+    let actions = report.actions.iter().filter(|_| gate.is_none()).flat_map(|it| {
         // Never truncated, because a part of a command could do harm.
         let commands = it.commands.iter().map(|command| format!("  {}\n", escape(command).replace('|', " ")));
         [format!("Next: {}\n", action(&it.text))].into_iter().chain(commands)

@@ -23,18 +23,20 @@ pub struct Diagnosis {
 pub struct NodeDiagnosis {
     /// `None` if the node id is unknown.
     pub subject: Option<Subject>,
-    /// `HOST:PORT`, or the URL of a metrics endpoint.
+    /// `HOST:PORT`, the URL of a metrics endpoint, or `down` for a node without an address.
     pub place: String,
     pub hops: Vec<Hop>,
 }
 
 #[derive(Debug, Clone)]
 pub struct Hop {
-    /// `dns`, `tcp`, `tls`, `sasl`, `api-versions`, `metrics`, or a permission.
+    /// `dns`, `tcp`, `tls`, `sasl`, `api-versions`, `metrics`, `membership`, or a permission.
     pub name: String,
     pub outcome: HopStatus,
     pub words: String,
     pub error_kind: Option<ErrorKind>,
+    /// The topic of `explain`, if the hop has failed.
+    pub id: Option<&'static str>,
     /// The `kafka-acls.sh` command that grants the missing permission.
     pub grant: Option<String>,
 }

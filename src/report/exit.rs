@@ -30,7 +30,7 @@ pub static OUTPUT: Exit = exit(74, "output", false, "the report could not be wri
 pub static DENIED: Exit =
     exit(77, "denied", false, "credentials rejected, or a permission is missing for a request that decides");
 pub static CONFIG: Exit = exit(78, "config", false, "configuration invalid, contradictory or not trustworthy");
-pub static TIMEOUT: Exit = exit(124, "timeout", true, "only wait: --timeout or --no-progress expired");
+pub static TIMEOUT: Exit = exit(124, "timeout", true, "only a wait: --timeout or --no-progress expired");
 
 pub static HUNG_UP: Exit = exit(129, "hangup", false, "SIGHUP; the process ends by it");
 pub static INTERRUPTED: Exit = exit(130, "interrupted", false, "SIGINT; the process ends by it");

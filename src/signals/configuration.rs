@@ -85,7 +85,7 @@ pub const HAS_STATIC_LIST: Signal<bool> = signal(VOTERS, |view, subject| {
 
 /// The value of `min.insync.replicas` now and after the upgrade, for topics without one of their own.
 ///
-/// `kafka-features.sh` with `--release-version 4.1` or later writes the value of the leading controller for all brokers,
+/// `kafka-features.sh` with `--release-version 4.1` or later writes the value of the active controller for all brokers,
 /// unless there is one, and removes those of single brokers (`ReplicationControlManager.java`, KIP-966). Every controller
 /// can lead by then, so the lowest value counts. `None` if a controller doesn't report it (before Kafka 3.7).
 pub(crate) fn min_isr_change(view: &ClusterView<'_>) -> Known<(u32, Option<u32>)> {

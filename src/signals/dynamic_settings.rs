@@ -1,7 +1,7 @@
 //! Whether a broker uses its dynamic settings, and keeps them when it starts in KRaft mode.
 
 use crate::kafka::dynamic_settings::{CLEANER_ENABLE, CLEANER_THREADS, DynamicSetting};
-use crate::probe::snapshot::{Configs, Role};
+use crate::probe::snapshot::{Configs, Role, Waiver};
 use crate::signals::configuration::configs;
 use crate::signals::evidence::Evidence;
 use crate::signals::subject::Subject;
@@ -18,10 +18,14 @@ pub const DROPPED_SETTINGS: Signal<u64> = signal("number of dynamic settings tha
     Ok(Measurement::count(&dropped, evidence))
 });
 
-/// Zero with `--accept-known-defects`, because a running broker doesn't report changes of its file.
+/// Zero with `--accept`, because a running broker doesn't report changes of its file.
 pub const MISSING_LINES: Signal<u64> = signal("number of dynamic settings that the file needs", |view, node| {
     let (_, evidence) = broker_configs(view, node)?;
-    let lines = if view.declared.accepts_defects { Vec::new() } else { missing_lines(view, node) };
+    let lines = if view.declared.accepted.contains(&Waiver::DynamicSettingsKept) {
+        Vec::new()
+    } else {
+        missing_lines(view, node)
+    };
     let lines: Vec<String> = lines.iter().map(|(name, value)| format!("{name}={value}")).collect();
     Ok(Measurement::count(&lines, evidence))
 });

@@ -184,7 +184,7 @@ pub const LIVE_LEADER: Signal<bool> = signal("live leader", |view, _| match &vie
     Ok(None) => measured(false, None),
     // What the leader knows decides whether a stage is complete.
     _ if view.is_leader_hidden() => {
-        unknown(ErrorKind::Unreachable, "this host can't reach the leading controller", None)
+        unknown(ErrorKind::Unreachable, "this host can't reach the active controller", None)
     }
     _ => measured(true, view.live_leader()?.evidence("LeaderId")),
 });

@@ -1,4 +1,4 @@
-//! How far the cluster is on the way back to ZooKeeper, and whether that way is open.
+//! How far the cluster is in the rollback, and whether that way is open.
 
 use std::collections::BTreeSet;
 
@@ -14,7 +14,7 @@ use crate::signals::view::ClusterView;
 use crate::signals::zookeeper::{DUAL_WRITE_ACTIVE, znodes};
 use crate::signals::{Known, Measurement, SignalResult, Unavailable, measured, unknown};
 
-/// Whether the cluster can go back to ZooKeeper.
+/// Whether the cluster can roll back to ZooKeeper.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, IntoStaticStr)]
 #[strum(serialize_all = "snake_case")]
 pub enum Rollback {
@@ -24,7 +24,7 @@ pub enum Rollback {
     Impossible,
 }
 
-/// The next step on the way back.
+/// The next step in a rollback.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RollbackStep {
     /// Restart the KRaft brokers in migration mode.
@@ -68,7 +68,7 @@ pub fn rollback_step(view: &ClusterView<'_>) -> Known<RollbackStep> {
     Ok(RollbackStep::LeaveMigration)
 }
 
-/// Whether `/controller` and `/migration` have been deleted on the way back, so the controllers must stay stopped.
+/// Whether `/controller` and `/migration` have been deleted in a rollback, so the controllers must stay stopped.
 pub fn has_left_controllers(view: &ClusterView<'_>) -> bool {
     let are_deleted = znodes(view, "/migration").is_ok_and(|(znodes, _)| znodes.migration.is_none());
     are_deleted && matches!(rollback_step(view), Ok(RollbackStep::LeaveMigration))

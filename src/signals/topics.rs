@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use crate::probe::snapshot::{Error, ErrorKind, Gauge, Node, NodeId, Partition, Role, Topics};
+use crate::probe::snapshot::{Error, ErrorKind, Gauge, Node, NodeId, NodeKind, Partition, Role, Topics};
 use crate::signals::brokers::{all_without_flag, any_on_zookeeper, uses_plain_zookeeper};
 use crate::signals::evidence::Evidence;
 use crate::signals::migration_state::migration_state;
@@ -110,7 +110,9 @@ pub const ZK_WRITE_BEHIND: Signal<u64> =
 pub const TOPICS_SHOWN: Signal<bool> = signal("topic list", |view, _| {
     let (count, node) = most_topics(view)?;
     let evidence = topics_evidence(node);
-    let has_no_topics = || topic_count(view).is_ok_and(|total| total.value == 0);
+    // The log directories list the topics that this user may not see.
+    let has_no_replicas = || all_log_dirs_read(view).is_ok() && hidden_topics(view).is_none();
+    let has_no_topics = || topic_count(view).map_or_else(|_| has_no_replicas(), |total| total.value == 0);
     if count > 0 || has_no_topics() || node.has_no_authorizer() {
         return measured(true, evidence);
     }
@@ -189,7 +191,7 @@ pub const IS_REGISTERED: Signal<bool> = signal("registration of the broker", |vi
 /// The examples are topics.
 pub const HAS_REPLICAS: Signal<bool> = signal("replicas of the broker", |view, subject| {
     let id = broker_id(subject)?;
-    let Some(assigned) = assigned(view) else { return unknown(ErrorKind::NotAsked, "not in this recording", None) };
+    let Some(assigned) = assigned(view) else { return unknown(ErrorKind::NotAsked, "not in this snapshot", None) };
     match assigned.get(&id) {
         Some(topics) => {
             let mut names: Vec<String> = topics.iter().take(EXAMPLES_MAX).map(ToString::to_string).collect();
@@ -296,7 +298,7 @@ pub const ABSENT_BROKERS_WITH_REPLICAS: Signal<u64> =
     signal("number of brokers that have replicas and aren't running", |view, _| {
         let (_, node) = most_topics(view)?;
         let Some(assigned) = assigned(view) else {
-            return unknown(ErrorKind::NotAsked, "not in this recording", topics_evidence(node));
+            return unknown(ErrorKind::NotAsked, "not in this snapshot", topics_evidence(node));
         };
         let absent = assigned.into_iter().filter(|(id, _)| view.broker(*id).is_err());
         let describe = |(id, topics): (NodeId, Vec<&Arc<str>>)| match topics.first() {
@@ -440,6 +442,11 @@ pub(crate) fn assigned<'a>(view: &ClusterView<'a>) -> Option<BTreeMap<NodeId, Ve
 pub const EVERY_BROKER_FOUND: Signal<bool> = signal("every registered broker", |view, subject| {
     if view.declared.brokers.is_some() {
         return measured(true, None);
+    }
+    // Without controllers, the view knows a broker that is down by its replicas.
+    let has_controllers = view.probe.nodes_of(NodeKind::Controller).any(|node| node.versions().is_some());
+    if view.phase() == Phase::OnZookeeper && !has_controllers && assigned(view).is_some() {
+        return ALL_TOPICS_SHOWN.read(view, Subject::Cluster);
     }
     let failure = match view.log() {
         Ok(log) => {

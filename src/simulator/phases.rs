@@ -78,7 +78,7 @@ pub fn phases(brokers: &[NodeId], controllers: &[NodeId]) -> Vec<Phase> {
     ));
     phases.push(Phase::new(
         "again all on KRaft",
-        "a new migration, with all brokers on KRaft, to rehearse the way back",
+        "a new migration, with all brokers on KRaft, to rehearse the rollback",
         |cluster| {
             cluster.reset();
             cluster.start_controllers();

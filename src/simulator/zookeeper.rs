@@ -3,7 +3,7 @@
 use std::io;
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt, BufReader, BufWriter};
 
 use crate::kafka::connection::ByteStream;
 use crate::kafka::protocol::REQUEST_LIMIT;
@@ -24,7 +24,7 @@ pub(crate) async fn serve<S: ByteStream>(
     stream: S,
     reply: impl Fn(i32, &str) -> Result<BytesMut, i32>,
 ) -> io::Result<()> {
-    let mut stream = BufReader::new(stream);
+    let mut stream = BufReader::new(BufWriter::new(stream));
     let mut request = receive(&mut stream).await?;
     let session_timeout = request.split_off(request.len().min(12)).try_get_i32()?;
     let mut response = BytesMut::new();
@@ -132,8 +132,9 @@ pub(crate) async fn receive<S: AsyncRead + Unpin>(stream: &mut S) -> io::Result<
     Ok(frame.freeze())
 }
 
-async fn send<S: AsyncWrite + Unpin>(stream: &mut S, response: &[u8]) -> io::Result<()> {
+/// The responses to a batch of requests are written together.
+async fn send<S: ByteStream>(stream: &mut BufReader<BufWriter<S>>, response: &[u8]) -> io::Result<()> {
     let length = u32::try_from(response.len()).unwrap_or(u32::MAX);
     stream.write_all(&[&length.to_be_bytes(), response].concat()).await?;
-    stream.flush().await
+    if stream.buffer().is_empty() { stream.flush().await } else { Ok(()) }
 }

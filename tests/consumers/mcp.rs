@@ -64,6 +64,23 @@ fn both_sdks_drive_all_tools() {
     }
 }
 
+#[test]
+fn agent_migrates_restarts_upgrades_and_rolls_back() {
+    let (environment, pins, _) = SDKS[0];
+    let folder = Recorded::absent();
+    let mut agent = Command::new(python(environment, pins).join("python"));
+    agent
+        .arg(project("tests/consumers/mcp_agent.py"))
+        .arg(env!("CARGO_BIN_EXE_kraft-check"))
+        .current_dir(folder.file(""));
+    let Ran { stdout, stderr, .. } = folder.run(agent);
+    let mut taken: Vec<String> = serde_json::from_str(&stdout).unwrap_or_else(|error| panic!("{error}: {stderr}"));
+    taken.dedup();
+    let migration = ["provision-controllers", "restart-in-migration-mode", "restart-in-kraft-mode", "finalize"];
+    let rollback = ["return-to-migration-mode", "stop-controllers", "delete-znodes", "leave-migration-mode"];
+    assert_eq!(taken, [&migration[..], &["upgrade-node", "raise-features"], &rollback].concat());
+}
+
 /// Phase, faults, stage, first action, and whether a person must approve the action.
 type Situation = (&'static str, &'static [&'static str], Option<&'static str>, &'static str, bool);
 

@@ -17,7 +17,7 @@ use crate::harness::{ask, tools};
 const ALL_BROKERS: &str = "brokers --entity-default";
 const BROKER_1: &str = "brokers --entity-name 1";
 const RETENTION: &str = "log.retention.ms=2592000000";
-const GATE: &str = "gate restart --only broker/1";
+const GATE: &str = "gate restart 1";
 
 fn alter(server: impl std::fmt::Display, entity: &str, settings: &str) -> String {
     format!("kafka-configs.sh --bootstrap-server {server} --alter --entity-type {entity} --add-config '{settings}'")
@@ -113,7 +113,7 @@ fn broker_keeps_its_dynamic_settings_with_the_printed_lines() {
     assert_eq!(cure["config"]["set"], json!({ "num.io.threads": "16" }));
     assert_eq!(ids(&lab.until("gate upgrade --to 4.0", 2)["problems"]), ["dynamic-settings-kept"]);
     add_lines(&lab, &cure);
-    let open = lab.until(&format!("{GATE} --accept-known-defects"), 0);
+    let open = lab.until(&format!("{GATE} --accept dynamic-settings-kept"), 0);
     assert!(warnings(&open, "dynamic-settings-unconfirmed").concat().contains(of_listener), "{open:#}");
     restart_node(&mut lab, 1);
     lab.until("gate upgrade --to 4.0", 0);
@@ -133,11 +133,14 @@ fn broker_moves_to_kraft_with_its_dynamic_settings() {
     for settings in [RETENTION, "num.replica.fetchers=2", "num.replica.fetchers=4"] {
         tools::run(&kafka, &cluster, &alter(cluster.any_broker(), ALL_BROKERS, settings));
     }
-    let blocked = until(&cluster, &["gate", "brokers-migrated"], |answer| answer["exit_code"] == 2);
-    assert_eq!(blocked["next_actions"][0]["config"]["set"], json!({ "num.replica.fetchers": "4" }));
+    let advertised = format!("PLAINTEXT://localhost:{}", cluster.any_broker().port());
+    tools::run(&kafka, &cluster, &alter(cluster.any_broker(), BROKER_1, &format!("advertised.listeners={advertised}")));
+    let lines = json!({ "advertised.listeners": advertised, "num.replica.fetchers": "4" });
+    let has_lines = |answer: &Value| answer["exit_code"] == 2 && answer["next_actions"][0]["config"]["set"] == lines;
+    until(&cluster, &["gate", "brokers-migrated"], has_lines);
     assert!(asked(&cluster, &["gate", "restart", "--only", "1"]).status.success(), "ZooKeeper mode accepts them");
 
-    let open = until(&cluster, &["gate", "brokers-migrated", "--accept-known-defects"], is_yes);
+    let open = until(&cluster, &["gate", "brokers-migrated", "--accept=dynamic-settings-kept"], is_yes);
     restart(&mut cluster, &open["next_actions"][0]);
     until(&cluster, &["gate", "finalized"], is_yes);
 }
@@ -146,7 +149,10 @@ fn broker_moves_to_kraft_with_its_dynamic_settings() {
 #[ignore = "the suite covers its verdicts, so only the release tier runs it"]
 fn clients_work_after_the_settings_in_the_warnings() {
     let kafka = Distribution::fetch("4.4.0");
-    let lines = |_| "default.replication.factor=3\noffsets.topic.num.partitions=1\n".to_owned();
+    let lines = |_| {
+        "default.replication.factor=3\noffsets.topic.num.partitions=1\ntransaction.state.log.num.partitions=1\n"
+            .to_owned()
+    };
     let mut lab = Lab::with_lines(&kafka, &[1, 2], &[1], Quorum::Static, lines);
     let texts = warnings(&lab.until("health", 0), "too-few-brokers");
     assert_eq!(texts.len(), 3, "{texts:?}");
@@ -179,6 +185,12 @@ fn clients_work_after_the_settings_in_the_warnings() {
     consumer.args(["--topic", "orders", "--from-beginning", "--max-messages", "1", "--timeout-ms", "60000"]);
     let output = run(consumer.args(["--bootstrap-server", &lab.broker(1).to_string()]));
     assert!(output.contains("Processed a total of 1 messages"), "{output}");
+    let mut producer = kafka.java(128);
+    producer.arg("-cp").arg(kafka.class_path()).arg("org.apache.kafka.tools.ProducerPerformance");
+    producer.args("--topic orders --num-records 1 --throughput -1 --record-size 1 --transactional-id t".split(' '));
+    let output = run(producer.args(["--bootstrap-server", &lab.broker(1).to_string()]));
+    // The record of the transaction, and its commit marker.
+    lab.eventually(|| (lab.records("orders") == 3).then_some(()).ok_or_else(|| output.clone()));
 }
 
 fn run(command: &mut Command) -> String {
@@ -234,15 +246,31 @@ fn old_zookeeper_and_plugins_are_named_before_the_upgrade() {
     let (address, file) = (lab.ports.take_local(), lab.file(1).with_file_name("zookeeper.properties"));
     let data = file.with_extension("data").display().to_string();
     let lines = format!("dataDir={data}\nclientPortAddress=127.0.0.1\nclientPort={}\ntickTime=1000\n", address.port());
-    fs::write(&file, lines).expect("a written file");
-    let mut java = kafka.java(128);
-    java.arg("-cp").arg(kafka.class_path().display().to_string().replace("jars-2.8.2", "jars-2.0.1"));
-    java.args(["-Dzookeeper.jmx.log4j.disable=true", "org.apache.zookeeper.server.ZooKeeperServerMain"]).arg(&file);
-    let _zookeeper = Jvm::start(java, &file.with_extension("log"));
+    fs::write(&file, &lines).expect("a written file");
+    let start_zookeeper = |jars: &str| {
+        let mut java = kafka.java(128);
+        java.arg("-cp").arg(kafka.class_path().display().to_string().replace("jars-2.8.2", jars));
+        java.args(["-Dzookeeper.jmx.log4j.disable=true", "org.apache.zookeeper.server.ZooKeeperServerMain"]).arg(&file);
+        Jvm::start(java, &file.with_extension("log"))
+    };
+    let zookeeper = start_zookeeper("jars-2.0.1");
     lab.lose_disk(1);
     lab.append(1, &format!("zookeeper.connect={address}/kafka"));
     lab.start(1);
     lab.await_brokers();
-    let texts = warnings(&lab.until("gate upgrade --to 3.9", 0), "old-zookeeper");
+    lab.create_topics(&[("orders".to_owned(), vec![vec![1]], None)]);
+    let texts = warnings(&lab.until("gate upgrade 3.9", 0), "old-zookeeper");
     assert!(texts.concat().starts_with("ZooKeeper is older than 3.5"), "{texts:?}");
+
+    zookeeper.stop();
+    fs::write(&file, lines + "snapshot.trust.empty=true\n").expect("a written file");
+    let _zookeeper = start_zookeeper("jars-2.8.2");
+    lab.configure(1, &json!({ "set": {}, "rename": {}, "remove": ["sasl.login.class"] }));
+    restart_node(&mut lab, 1);
+    let open = lab.until("gate upgrade 3.9", 0);
+    assert_eq!([warnings(&open, "old-zookeeper"), warnings(&open, "third-party-plugins")].concat(), [""; 0]);
+    lab.configure(1, &open["next_actions"][0]["config"]);
+    lab.install(1, &Distribution::fetch(KAFKA));
+    restart_node(&mut lab, 1);
+    lab.eventually(|| lab.write("orders").then_some(()).ok_or_else(|| "no leader".to_owned()));
 }

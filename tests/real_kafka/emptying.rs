@@ -265,7 +265,17 @@ fn broker_leaves_once_the_others_run_kraft() {
 #[test]
 #[ignore = "a further release, so only the release tier runs it"]
 fn kafka_2_moves_replicas_with_its_own_tools() {
-    let kafka = Distribution::fetch("2.8.2");
+    move_replicas_on_kafka_2("2.8.2");
+}
+
+#[test]
+#[ignore = "a further release, so only the release tier runs it"]
+fn tools_before_kafka_2_6_get_the_address_of_zookeeper() {
+    move_replicas_on_kafka_2("2.5.1");
+}
+
+fn move_replicas_on_kafka_2(release: &str) {
+    let kafka = Distribution::fetch(release);
     let lab = Lab::on_zookeeper(&kafka, 1, &[1, 2], "");
     create(&lab, "orders", &[&[1], &[2]]);
     let paste = |action: &Value| {

@@ -17,6 +17,11 @@ const BROKERS: [i32; 2] = [1, 2];
 #[ignore = "starts many of Kafka's tools, so only the release tier runs it"]
 fn commands_run_with_a_login_on_kafka_3() {
     let (mut lab, login) = with_login(KAFKA);
+    lab.create_topics(&[("small".to_owned(), vec![vec![1]], None)]);
+    let small = "--alter --entity-type topics --entity-name small --add-config segment.bytes=1000000";
+    lab.paste(1, &format!("kafka-configs.sh --bootstrap-server {} {small}", lab.broker(1)));
+    lab.run_commands(1, &action(&lab, "gate upgrade 4.4", &login, "enlarge-segments"));
+    action(&lab, "gate upgrade 4.4", &login, "upgrade-node");
     lose_broker(&mut lab, &login);
 }
 
@@ -27,6 +32,39 @@ fn commands_run_with_a_login_on_kafka_4() {
     lab.run_commands(1, &action(&lab, "stage quorum-dynamic", &login, "make-dynamic"));
     action(&lab, "stage quorum-dynamic", &login, "replace-static-list");
     lose_broker(&mut lab, &login);
+}
+
+#[test]
+#[ignore = "starts many of Kafka's tools, so only the release tier runs it"]
+fn controller_is_replaced_with_a_login() {
+    let secret = password("admin");
+    let lines = |_| {
+        format!(
+            "listener.security.protocol.map=CONTROLLER:SASL_PLAINTEXT,PLAINTEXT:PLAINTEXT\n\
+             sasl.enabled.mechanisms=PLAIN\nsasl.mechanism.controller.protocol=PLAIN\n\
+             listener.name.controller.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule \
+             required username=\"admin\" password=\"{secret}\" user_admin=\"{secret}\";\n"
+        )
+    };
+    let mut lab = Lab::with_lines(&Distribution::fetch("4.4.0"), &[1], &[7, 8, 9], Quorum::Dynamic, lines);
+    let client = Client::of("SASL_PLAINTEXT").by_password("PLAIN", "admin").write_file(lab.folder(), "controllers");
+    let login =
+        [format!("--bootstrap-server={}", lab.broker(1)), format!("--controller-command-config={}", client.display())];
+    let [stop, remove, format, add] = ["stop-controller", "remove-voter", "format-again", "add-voter"]
+        .map(|step| action(&lab, "gate replace-controller 9", &login, step));
+    lab.await_precondition(&stop);
+    lab.lose_disk(9);
+    lab.await_precondition(&remove);
+    lab.run_commands(9, &remove);
+    lab.run_commands(9, &format);
+    lab.start(9);
+    lab.await_precondition(&add);
+    let copy = lab.folder().join("copy.properties");
+    fs::write(&copy, [lab.file(9), client].map(|file| fs::read_to_string(file).expect("a file")).join("\n"))
+        .expect("a copy");
+    let command = add["commands"][0].as_str().expect("a command").replace("FILE", &copy.display().to_string());
+    lab.eventually(|| lab.try_paste(9, &command));
+    lab.until(&format!("gate add-controller 9 {}", login[1]), 4);
 }
 
 /// `kafka-cluster.sh` and `kafka-leader-election.sh` had another option for the login before Kafka 4.2.

@@ -134,6 +134,7 @@ mod cli {
     mod mcp;
     mod replay;
     pub(crate) mod signals;
+    mod stopped_nodes;
     mod wait_interrupted;
     mod watch;
 }

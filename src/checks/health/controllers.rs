@@ -39,7 +39,7 @@ pub(super) static CONTROLLERS: &[Check] = &[
         remedy: Remedy::new(
             "restore-voters",
             "Set controller.quorum.voters on {nodes} as on the other controllers. Restart one controller at a \
-             time, the leader last.",
+             time, the active controller last.",
         )
         .one_at_a_time(),
     })
@@ -90,15 +90,15 @@ pub(super) static QUORUM: &[Check] = &[
         assertion: METADATA_ERRORS.at_most(0),
         failure: Failure::Problem(Severity::Error),
         predicate: "has no metadata errors",
-        passed: "the leading controller has no metadata errors",
-        failed: "metadata errors on the leading controller: {value}",
-        unknown: "can't tell whether the leading controller has metadata errors",
-        because: "The leading controller could not apply a metadata record, so its metadata can be wrong.",
+        passed: "the active controller has no metadata errors",
+        failed: "metadata errors on the active controller: {value}",
+        unknown: "can't tell whether the active controller has metadata errors",
+        because: "The active controller could not apply a metadata record, so its metadata can be wrong.",
         source: "ControllerMetadataMetrics.java: MetadataErrorCount, Kafka 3.3 and newer",
         manual_steps: &[GAUGES],
         remedy: Remedy::new(
             "check-leader",
-            "Find the error in the log of the leading controller before you change anything in the cluster.",
+            "Find the error in the log of the active controller before you change anything in the cluster.",
         ),
     })
     .optional(),

@@ -12,12 +12,12 @@ use crate::signals::topics::ZK_WRITE_BEHIND;
 /// Without ZooKeeper, the lag grows by two records per second.
 const WRITE_BEHIND_MAX: u64 = 50;
 
-const CHECK_ZOOKEEPER: &str = "Make sure that ZooKeeper is running, and that the leading controller can reach it.";
+const CHECK_ZOOKEEPER: &str = "Make sure that ZooKeeper is running, and that the active controller can reach it.";
 
-const ZOOKEEPER_IS_BEHIND: &str = "Changes that are missing in ZooKeeper are lost if you go back to ZooKeeper. Brokers \
+const ZOOKEEPER_IS_BEHIND: &str = "Changes that are missing in ZooKeeper are lost if you roll back to ZooKeeper. Brokers \
     that still use ZooKeeper don't get them either.";
 
-const KEEP_KRAFT: &str = "Don't go back to ZooKeeper before ZkWriteBehindLag is 0.";
+const KEEP_KRAFT: &str = "Don't roll back to ZooKeeper before ZkWriteBehindLag is 0.";
 
 pub(super) static ZOOKEEPER: &[Check] = &[ZOOKEEPER_RUNS];
 

@@ -13,7 +13,7 @@ use crate::signals::view::ClusterView;
 pub(crate) static BROKER_NOT_FOLLOWING: &[Cause] = &[
     Cause {
         text: "the controllers can't connect to the broker, or can't log in",
-        identified_by: "the broker reports no active controller, or the log of the leading controller has failed \
+        identified_by: "the broker reports no active controller, or the log of the active controller has failed \
             logins",
         assess: |view, subject| match controller_of(view, subject) {
             Some(ReportedController::Nobody) => confirmed(format!("no controller has sent metadata to {subject}")),

@@ -59,7 +59,7 @@ const TOPICS_IGNORED: Notice = Notice {
     meaning: "The answer says nothing about these topics. The next step can take them offline, or lose their records.",
     manual_steps: &[TOPICS],
     advice: "Repair or delete these topics, and then remove --ignore-topic.",
-    documentation: documentation::MIGRATION,
+    documentation: documentation::REPLICATION_FACTOR,
 };
 
 const ADDRESS_WITHOUT_ID: Notice = Notice {
@@ -211,7 +211,7 @@ const CLUSTER_IDS_DIFFER: Notice = Notice {
     meaning: "The addresses belong to different clusters.",
     manual_steps: &[CLUSTER_ID_ON_DISK],
     advice: "Correct -b, -C or --expect-cluster-id.",
-    documentation: documentation::MIGRATION,
+    documentation: documentation::KRAFT_TOOLS,
 };
 
 fn different_clusters(view: &ClusterView<'_>) -> Vec<WarningText> {

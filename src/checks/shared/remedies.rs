@@ -47,7 +47,7 @@ pub(crate) const CHECK_QUORUM: Remedy = Remedy::new(
 );
 
 pub(crate) const CONNECT_CONTROLLERS: Remedy = Remedy::new(
-    "connect-controllers",
+    "reconnect-controllers",
     "Make sure that the controllers can reach each other, because all of them are running. If their addresses have \
      changed, make the former ones work again, and then move one controller at a time. A dynamic quorum keeps the \
      addresses in its log, whatever the files say.",
@@ -61,7 +61,7 @@ pub(crate) const RESTORE_METADATA: Remedy = Remedy::new(
 
 pub(crate) const RESTART_LEADER: Remedy = Remedy::new(
     "restart-leader",
-    "Restart {leader} without changing its configuration. The next leading controller writes the missing changes to \
+    "Restart {leader} without changing its configuration. The next active controller writes the missing changes to \
      ZooKeeper. If that doesn't help, run kraft-check status.",
 )
 .one_at_a_time()
@@ -70,8 +70,8 @@ pub(crate) const RESTART_LEADER: Remedy = Remedy::new(
 
 pub(crate) const RESTART_WITH_FLAG: Remedy = Remedy::new(
     "restart-with-flag",
-    "Restart {nodes} with the migration flag and the configuration below, one controller at a time, the leader \
-     last. Do this now, because an election can end the migration.",
+    "Restart {nodes} with the migration flag and the configuration below, one controller at a time, the \
+     active controller last. Do this now, because an election can end the migration.",
 )
 .one_at_a_time()
 .config(restore_migration_flag);
@@ -108,7 +108,7 @@ pub(crate) const KEEP_MIN_ISR: Remedy =
         .commands(keep_min_isr);
 
 pub(crate) const UPGRADE_BROKERS: Remedy =
-    Remedy::new("upgrade-brokers", "Upgrade the brokers to Kafka 3.9 first (kraft-check gate upgrade --to 3.9).");
+    Remedy::new("upgrade-brokers", "Upgrade the brokers to Kafka 3.9 first (kraft-check gate upgrade 3.9).");
 
 pub(crate) const RESTART_IN_MIGRATION_MODE: Remedy = Remedy::new(
     "restart-in-migration-mode",

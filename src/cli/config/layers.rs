@@ -16,7 +16,7 @@ use crate::cli::earlier_names::{self, KEY};
 use crate::cli::flags::{self, Flag};
 use crate::cli::output_flag::{OutputArgs, parse_output_args_leniently};
 use crate::cli::values::is_bare_number;
-use crate::cli::{self, Cli, EarlyExit, default_command};
+use crate::cli::{self, Cli, EarlyExit, default_command, help, spellings};
 use crate::report::Warning;
 use crate::report::settings::{Origin, PROPERTY, Setting, Settings, Value};
 use crate::report::text::sentence;
@@ -46,8 +46,12 @@ pub fn load(
     cluster: Option<&str>,
     cache: &ConfigCache,
 ) -> Result<(Cli, Result<Settings, CliError>), EarlyExit> {
-    let mut grammar = cli::grammar();
-    let (mut args, mut parsed) = earlier_names::parse(&mut grammar, args);
+    let (mut grammar, args) = (cli::grammar(), spellings::normalize(args));
+    if args.get(1..).is_some_and(|words| words == ["gate"]) {
+        let hint = "Ask one of them, such as: kraft-check gate restart 2 -b HOST:PORT";
+        return Err(EarlyExit::NoCommand(format!("{}\n{hint}\n", help::gates())));
+    }
+    let (mut args, mut parsed) = earlier_names::parse(&mut grammar, &args);
     if let Err(EarlyExit::Error(_)) = parsed
         && let Some(completed) = default_command::add(&grammar, &args)?
     {
@@ -81,7 +85,7 @@ pub fn load(
 
 /// Returns the output flags of a command line that clap rejects, or else of the environment.
 pub fn output_args_fallback(args: &[OsString]) -> OutputArgs {
-    let mut output_args = parse_output_args_leniently(args);
+    let mut output_args = parse_output_args_leniently(&spellings::normalize(args));
     if output_args.output.is_empty() {
         let format = env::var(format!("{VARIABLE_PREFIX}OUTPUT")).unwrap_or_default();
         output_args.output.extend(format.parse());

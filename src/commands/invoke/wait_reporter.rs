@@ -6,6 +6,7 @@ use crate::cli::output_flag::OutputArgs;
 use crate::cli::streams::LiveOutput;
 use crate::questions::wait::Next;
 use crate::questions::wait::event::{Event, EventKind, HookResult, Listener, WaitProgress};
+use crate::render::human::event::timed_line;
 use crate::render::{human, json, remark, status_line};
 use crate::report::Verdict;
 
@@ -23,6 +24,8 @@ pub(crate) struct WaitReporter<'a> {
     /// Events for jsonl files. None if there is no such file.
     pub(crate) buffer: Option<String>,
     on_stderr: OnStderr,
+    /// The last answer that standard error has got.
+    last_summary: Option<String>,
 }
 
 enum OnStderr {
@@ -51,24 +54,32 @@ impl<'a> WaitReporter<'a> {
             on_stdout: takes_events(false) && !output.quiet,
             buffer: takes_events(true).then(String::new),
             on_stderr,
+            last_summary: None,
         }
     }
 
-    fn is_worth_a_line(&self, event: &Event) -> bool {
-        match self.on_stderr {
-            OnStderr::Nothing => false,
-            OnStderr::Lines { last_line_at } => match event.kind {
-                // Standard error would be silent for too long before the next probe.
-                EventKind::Sample { next: Next::Probe(pause), .. }
-                    if event.elapsed + pause > last_line_at + SILENCE_MAX =>
-                {
-                    true
-                }
-                _ => is_new(event),
-            },
-            // The status line shows it, and then the final document.
-            OnStderr::Terminal { .. } => is_new(event) && !is_complete(event),
+    /// `None` if the event tells a person nothing new.
+    fn progress_line(&mut self, event: &Event) -> Option<String> {
+        let summary = event.last_probe.as_ref().map(|probe| &probe.summary);
+        let is_sample = matches!(event.kind, EventKind::Sample { .. });
+        let is_repeated = is_sample && summary == self.last_summary.as_ref();
+        let is_overdue = match (&self.on_stderr, &event.kind) {
+            (OnStderr::Nothing, _) => return None,
+            // Standard error would be silent for too long before the next probe.
+            (OnStderr::Lines { last_line_at }, EventKind::Sample { next: Next::Probe(pause), .. }) => {
+                event.elapsed + *pause > *last_line_at + SILENCE_MAX
+            }
+            _ => false,
+        };
+        if is_repeated {
+            return is_overdue.then(|| timed_line(event.elapsed, "no change"));
         }
+        // The final document has the result.
+        let is_printed = is_overdue || is_new(event) && !is_complete(event);
+        if is_printed && is_sample {
+            self.last_summary = summary.cloned();
+        }
+        is_printed.then(|| human::event(event))
     }
 }
 
@@ -96,8 +107,8 @@ impl Listener for WaitReporter<'_> {
             }
             self.buffer.iter_mut().for_each(|events| events.push_str(&line));
         }
-        if self.is_worth_a_line(event) {
-            self.live_output.remark(&human::event(event));
+        if let Some(line) = self.progress_line(event) {
+            self.live_output.remark(&line);
             if let OnStderr::Lines { last_line_at } = &mut self.on_stderr {
                 *last_line_at = event.elapsed;
             }

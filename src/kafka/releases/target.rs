@@ -13,10 +13,15 @@ pub struct TargetRelease {
 }
 
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
-#[error("'{0}' is not a supported release. Use 3.9, or 4.0 or later")]
+#[error("'{0}' is not a supported release. Use 3.9 or a release of Kafka 4, such as 4.4")]
 pub struct UnknownRelease(String);
 
 impl TargetRelease {
+    /// The newest release that the tables contain.
+    pub fn newest() -> Self {
+        Self { minor: releases::newest(), patch: None }
+    }
+
     pub fn minor(self) -> Minor {
         self.minor
     }

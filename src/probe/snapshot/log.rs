@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::kafka::content::Item;
 use crate::probe::snapshot::{Endpoint, NodeId};
 
-/// Read from the leading controller, up to its high watermark. Times are in milliseconds since the epoch, by the
+/// Read from the active controller, up to its high watermark. Times are in milliseconds since the epoch, by the
 /// leader's clock.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]

@@ -48,18 +48,18 @@ pub fn write(snapshot: &Snapshot) -> String {
 
 pub fn read(text: &str) -> Result<Snapshot, String> {
     let heading: Heading =
-        serde_json::from_str(text).map_err(|error| format!("not a kraft-check recording ({error})"))?;
+        serde_json::from_str(text).map_err(|error| format!("not a kraft-check snapshot ({error})"))?;
     match (heading.kind.as_deref(), heading.format_version) {
         (Some("snapshot"), Some(OLDEST_READ..=FORMAT_VERSION)) => {}
         (Some("snapshot"), Some(version)) => {
-            return Err(format!("recording format {version} isn't supported (only {OLDEST_READ} to {FORMAT_VERSION})"));
+            return Err(format!("snapshot format {version} isn't supported (only {OLDEST_READ} to {FORMAT_VERSION})"));
         }
         _ => {
-            return Err("not a kraft-check recording (kind \"snapshot\" or format_version is missing)".to_owned());
+            return Err("not a kraft-check snapshot (kind \"snapshot\" or format_version is missing)".to_owned());
         }
     }
     let recording: Recording<String, Snapshot> =
-        serde_json::from_str(text).map_err(|error| format!("the recording is damaged ({error})"))?;
+        serde_json::from_str(text).map_err(|error| format!("the snapshot is damaged ({error})"))?;
     let mut snapshot = recording.snapshot;
     for probe in &mut snapshot.probes {
         restore_omitted(probe.broker_lists_mut());
@@ -73,7 +73,7 @@ pub fn read(text: &str) -> Result<Snapshot, String> {
     }
     match snapshot.probes.len() {
         1..=PROBES_MAX => Ok(snapshot),
-        probes => Err(format!("the recording is damaged (it has {probes} probes instead of one or two)")),
+        probes => Err(format!("the snapshot is damaged (it has {probes} probes instead of one or two)")),
     }
 }
 

@@ -94,7 +94,7 @@ pub static PERMISSIONS: [Permission; 6] = [
         resource: Resource::Topics,
         apis: &["DescribeConfigs"],
         depth: Depth::Health,
-        when: "if a replica is out of sync, for `gate --only`, and for `gate upgrade`",
+        when: "if a replica is out of sync, for a gate with a node, and for `gate upgrade`",
         shows: "`min.insync.replicas` of the topic, and the settings that an upgrade changes",
         without: "the exit code is 77 if a replica is out of sync, and with `--without-interruption`. Otherwise, an open \
             gate warns that it can't name all interrupted topics",
@@ -109,7 +109,7 @@ pub static PERMISSIONS: [Permission; 6] = [
         resource: Resource::Cluster,
         apis: &[LOG, "FetchSnapshot"],
         depth: Depth::Stage,
-        when: "for `gate --only`, `gate rollback` and `--since`. Otherwise, a metrics endpoint of the leading controller is enough",
+        when: "for a gate with a node, `gate rollback` and `--since`. Otherwise, a metrics endpoint of the active controller is enough",
         shows: "the metadata log, with the migration state, the registered brokers, and what ZooKeeper must have",
         without: "set `--metrics`. Without both, the migration state is only known as a range, and the exit code is 77 \
                   after the metadata migration",

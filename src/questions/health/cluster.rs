@@ -8,9 +8,9 @@ use crate::checks::health::health_checks;
 use crate::checks::notice::Notice;
 use crate::checks::zookeeper::ZOOKEEPER_NOT_REACHED;
 use crate::judge::answer::{Coverage, ReportParts, build_report};
-use crate::judge::check_result::verdict;
+use crate::judge::check_result::{CheckResult, verdict, worst_first};
 use crate::judge::evaluator::Evaluator;
-use crate::judge::outages::outages;
+use crate::judge::outages::{Outage, outages};
 use crate::judge::problems::find_problems;
 use crate::judge::stage_order::advise_in_order;
 use crate::judge::summary::{first_clause, no_response, summarize_health};
@@ -20,7 +20,8 @@ use crate::questions::health::quorum::{EVEN_VOTERS, QUORUM_STILL_STATIC, STATIC_
 use crate::questions::health::releases::{MIXED_VERSIONS, RELEASE_WITH_DEFECTS, UPGRADE_UNFINISHED, UPGRADES_LIMITED};
 use crate::questions::health::settings::{MIN_ISR_DIFFERS, SETTINGS_DIFFER, TOPICS_WITH_ONE_REPLICA};
 use crate::report::summary::Clause;
-use crate::report::{Report, ReportKind, Verdict};
+use crate::report::{FindingStatus, Report, ReportKind, Verdict};
+use crate::signals::subject::Subject;
 use crate::signals::values::Phase;
 use crate::signals::view::ClusterView;
 
@@ -60,14 +61,29 @@ pub(crate) fn health_with(checks: &'static [Check], snapshot: &Snapshot) -> Repo
     let evaluator = &Evaluator::new(snapshot);
     let (view, mut coverage) = (&evaluator.view, health_coverage());
     coverage.checks.extend(checks);
-    let results = evaluator.evaluate(coverage.checks.clone());
-    let (verdict, outages) = (verdict(&results), outages(view));
+    let (mut results, outages) = (evaluator.evaluate(coverage.checks.clone()), outages(view));
+    if view.any_response() {
+        fail_stopped_nodes(&mut results, &outages);
+    }
+    let verdict = verdict(&results);
     let problems = find_problems(verdict, &results, &outages, view);
     let clause = if verdict == Verdict::Complete { Some(Clause::new(describe(view))) } else { first_clause(&problems) };
     let summary = no_response(view).unwrap_or_else(|| summarize_health(verdict, clause.unwrap_or_default()));
     let actions = advise_in_order(None, true, &results, &outages, evaluator);
     let parts = ReportParts { kind: ReportKind::Health, verdict, summary, problems, actions };
     build_report(parts, coverage, &[], results, evaluator)
+}
+
+/// A node that has stopped leaves other questions open, but it decides the one about health.
+pub(super) fn fail_stopped_nodes(results: &mut [CheckResult], outages: &[Outage]) {
+    for outage in outages.iter().filter(|outage| outage.has_stopped()) {
+        let subject = outage.node.unwrap_or(Subject::Quorum);
+        let is_about_it = |it: &&mut CheckResult| it.check.id == outage.check() && it.finding.subject == subject;
+        for result in results.iter_mut().filter(is_about_it).filter(|it| it.finding.status == FindingStatus::Unknown) {
+            result.set_status(FindingStatus::NotYet);
+        }
+    }
+    worst_first(results);
 }
 
 fn describe(view: &ClusterView<'_>) -> String {

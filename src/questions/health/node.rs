@@ -8,14 +8,15 @@ use crate::checks::shared::CONTROLLER_ANSWERS;
 use crate::checks::shared::remedies::{CHECK_ADDRESSES, CHECK_BROKER, CHECK_QUORUM};
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::judge::answer::{Coverage, ReportParts, build_report};
-use crate::judge::check_result::{evaluate_subject, verdict, worst_first};
+use crate::judge::check_result::{evaluate_subject, verdict};
 use crate::judge::evaluator::Evaluator;
 use crate::judge::outages::outages;
 use crate::judge::plan::next_actions;
 use crate::judge::problems::find_problems;
-use crate::judge::summary::{first_clause, summarize_health};
+use crate::judge::summary::{first_clause, no_response, summarize_health};
 use crate::probe::snapshot::{ClusterCheck, ErrorKind, Node, NodeKind, Snapshot};
 use crate::questions::health::clients::TOO_FEW_BROKERS;
+use crate::questions::health::cluster::fail_stopped_nodes;
 use crate::report::summary::Clause;
 use crate::report::{FindingStatus, Report, ReportKind, Verdict};
 use crate::signals::brokers::LISTED_BY_ALL_BROKERS;
@@ -127,22 +128,31 @@ pub fn node_health(node: Subject, snapshot: &Snapshot) -> Report {
     if let Some(unidentified) = results.iter().position(|it| it.finding.status == FindingStatus::Unknown) {
         results = vec![results.swap_remove(unidentified)];
     }
-    worst_first(&mut results);
-    let verdict = verdict(&results);
     let outages: Vec<_> = outages(view).into_iter().filter(|it| it.node.is_none_or(|other| other == node)).collect();
+    fail_stopped_nodes(&mut results, &outages);
+    let verdict = verdict(&results);
     let problems = find_problems(verdict, &results, &outages, view);
     let clause =
         if verdict == Verdict::Complete { Some(Clause::new(describe(node, view))) } else { first_clause(&problems) };
-    let summary = summarize_health(verdict, clause.unwrap_or_default());
+    let summary = no_response(view).filter(|_| outages.iter().all(|outage| outage.node.is_none()));
+    let summary = summary.unwrap_or_else(|| summarize_health(verdict, clause.unwrap_or_default()));
     let actions = next_actions(&results, &outages, view);
     let parts = ReportParts { kind: ReportKind::Health, verdict, summary, problems, actions };
     let coverage = Coverage { notices: vec![&TOO_FEW_BROKERS], ..Coverage::default() };
     build_report(parts, coverage.after(NODE_CHECKS), &[node], results, evaluator)
 }
 
+/// Whether the only address that was probed might belong to another node than the one in the question.
+pub(crate) fn is_other_node(report: &Report) -> bool {
+    let kinds = [ErrorKind::Ambiguous, ErrorKind::WrongTarget];
+    report.problems.iter().any(|problem| problem.error.as_ref().is_some_and(|error| kinds.contains(&error.kind)))
+}
+
 fn describe(node: Subject, view: &ClusterView<'_>) -> String {
     match node {
-        Subject::Controller(id) if view.live_leader().is_ok_and(|leader| leader.id() == id) => format!("{node} leads"),
+        Subject::Controller(id) if view.live_leader().is_ok_and(|leader| leader.id() == id) => {
+            format!("{node} is the active controller")
+        }
         Subject::Controller(_) => format!("{node} knows the leader"),
         _ => format!("{node} responds, and lists itself as a live broker"),
     }

@@ -64,7 +64,7 @@ pub(crate) const UPGRADES_LIMITED: Notice = Notice {
     manual_steps: &[REPLICATION, STATUS],
     advice: "Before the upgrade, start a controller with this id and the new release once. Its \
         controller.quorum.voters must contain all voters and itself. Stop it after the upgrade.",
-    documentation: documentation::MIGRATION,
+    documentation: documentation::UPGRADE,
 };
 
 /// Kafka has no reminder that `metadata.version` must be raised.

@@ -44,7 +44,7 @@ pub(crate) const SETTINGS_DIFFER: Notice = Notice {
         migration, the controllers' values apply.",
     manual_steps: &[CONTROLLER_SETTINGS],
     advice: "If you didn't choose these values, copy those of the brokers to the files of the controllers. Restart one \
-        controller at a time, the leader last.",
+        controller at a time, the active controller last.",
     documentation: documentation::MIGRATION,
 };
 
@@ -69,7 +69,7 @@ pub(crate) const TOPICS_WITH_ONE_REPLICA: Notice = Notice {
         value have a single replica. They lose their data with its disk.",
     manual_steps: &[TOPIC_REPLICAS],
     advice: "Add replicas with kafka-reassign-partitions.sh, unless a single replica is intended.",
-    documentation: documentation::MIGRATION,
+    documentation: documentation::REPLICATION_FACTOR,
 };
 
 pub(crate) const MIN_ISR_DIFFERS: Notice = Notice {
@@ -90,5 +90,5 @@ pub(crate) const MIN_ISR_DIFFERS: Notice = Notice {
         elections.",
     manual_steps: &[CLUSTER_DEFAULTS],
     advice: "Set the same min.insync.replicas on all brokers.",
-    documentation: documentation::MIGRATION,
+    documentation: documentation::BROKER_SETTINGS,
 };

@@ -1,6 +1,7 @@
 //! Whether a controller may be added, removed or replaced now (KIP-853).
 
 use crate::checks::controller_lists::list_all_voters;
+use crate::checks::documentation;
 use crate::checks::health::Health;
 use crate::checks::manual_steps::{REPLICATION, STATUS, TOPICS};
 use crate::checks::remedy::Remedy;
@@ -32,17 +33,20 @@ use crate::signals::view::ClusterView;
 
 pub static ADD: Gate = Gate {
     parameter: Parameter::Controller,
+    documentation: documentation::CONTROLLER_CHANGES,
     ..Gate::new("gate:add-controller", Steps::One(&ADD_CONTROLLER), |query| apply([Some(&ADD_VOTER)], query))
 };
 
 pub static REMOVE: Gate = Gate {
     parameter: Parameter::Controller,
     for_combined_node: Some(&remove_broker::GATE),
+    documentation: documentation::CONTROLLER_CHANGES,
     ..Gate::new("gate:remove-controller", Steps::One(&REMOVE_CONTROLLER), removal_steps)
 };
 
 pub static REPLACE: Gate = Gate {
     parameter: Parameter::Controller,
+    documentation: documentation::CONTROLLER_CHANGES,
     ..Gate::new("gate:replace-controller", Steps::One(&REPLACE_CONTROLLER), replacement_steps)
 };
 

@@ -7,6 +7,7 @@ use crate::checks::scope::Scope::{Controllers, Nodes, Quorum};
 use crate::checks::shared::{CONTROLLER_VOTES, QUORUM_HAS_LEADER};
 use crate::checks::step::Stage;
 use crate::checks::{Check, Definition, Failure, Severity, check};
+use crate::probe::snapshot::Waiver;
 use crate::questions::membership::changes::{advertise_listed_address, make_dynamic, replace_static_list};
 use crate::questions::membership::signals::ADVERTISES_LISTED_ADDRESS;
 use crate::signals::configuration::HAS_STATIC_LIST;
@@ -81,8 +82,8 @@ pub(crate) const ADDRESS_ADVERTISED: Check = check(Definition {
     manual_steps: &[CONTROLLER_CONFIGURATION, STATUS],
     remedy: Remedy::new(
         "advertise-address",
-        "Set advertised.listeners of {nodes} as below. Restart one controller at a time, the leader last. If all nodes \
-         can reach the advertised address, add --accept-known-defects instead.",
+        "Set advertised.listeners of {nodes} as below. Restart one controller at a time, the active controller last. If all nodes \
+         can reach the advertised address, add --accept address-advertised instead.",
     )
     .config(advertise_listed_address)
     .one_at_a_time(),
@@ -92,14 +93,14 @@ pub(crate) const ADDRESS_ADVERTISED: Check = check(Definition {
 
 const UPGRADE_FIRST: Remedy = Remedy::new(
     "upgrade-for-dynamic-quorum",
-    "Only Kafka 4.1 and later can make this quorum dynamic. Upgrade all nodes first (kraft-check gate upgrade --to 4.4).",
+    "Only Kafka 4.1 and later can make this quorum dynamic. Upgrade all nodes first (kraft-check gate upgrade 4.4).",
 );
 
 const MAKE_DYNAMIC: Remedy =
     Remedy::new("make-dynamic", "Run the command below, which can't be undone.").commands(make_dynamic).irreversible();
 
 static BECOMES_DYNAMIC: Condition = applies("while the quorum is static and can become dynamic", |view, _| {
-    let is_accepted = view.declared.accepts_defects;
+    let is_accepted = view.declared.accepted.contains(&Waiver::AddressAdvertised);
     measured(!is_accepted && !is_dynamic(view) && can_become_dynamic(view), None)
 });
 

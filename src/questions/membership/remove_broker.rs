@@ -6,6 +6,7 @@ mod plan;
 
 use crate::checks::catching_up::{FREE_SPACE, REMOVE_THROTTLE};
 use crate::checks::conditions::{Condition, applies};
+use crate::checks::documentation;
 use crate::checks::health::partitions::NO_REASSIGNMENT;
 use crate::checks::manual_steps::{BROKER_APIS, REPLICATION, STATUS, TOPICS};
 use crate::checks::notice::Occasion;
@@ -42,6 +43,7 @@ use crate::signals::{Measurement, Signal, SignalResult, broker_id, measured, sig
 pub static GATE: Gate = Gate {
     parameter: Parameter::Broker,
     amend: Some(with_plan),
+    documentation: documentation::BROKER_REMOVAL,
     ..Gate::new(
         "gate:remove-broker",
         Steps::Variants {
@@ -156,7 +158,7 @@ const OTHERS_SUFFICE: Signal<bool> = signal("enough other brokers for the replic
     let apart =
         if cordoned.is_empty() { String::new() } else { format!(" apart from the cordoned {}", list(&cordoned)) };
     all(responses.into_iter().map(|(_, topics)| {
-        let Some(loads) = &topics.loads else { return unknown(ErrorKind::NotAsked, "not in this recording", None) };
+        let Some(loads) = &topics.loads else { return unknown(ErrorKind::NotAsked, "not in this snapshot", None) };
         let is_too_wide = |replicas: u32| usize::try_from(replicas).is_ok_and(|replicas| replicas > remaining);
         match loads.get(&id).filter(|load| is_too_wide(load.replicas)) {
             Some(load) => {
@@ -285,7 +287,7 @@ const EXISTS: Check = check(Definition {
 
 /// [`with_plan`] adds the commands.
 const MOVE_REPLICAS: Remedy = Remedy::new("move-replicas", "Move the replicas of {nodes} to other brokers.");
-const STOP: Remedy = Remedy::new("stop-broker", "Stop {nodes}, and leave it stopped.");
+pub(crate) const STOP: Remedy = Remedy::new("stop-broker", "Stop {nodes}, and leave it stopped.");
 const UNREGISTER: Remedy =
     Remedy::new("unregister-broker", "Once {nodes} is stopped, remove its registration with the commands below.")
         .commands(commands::unregister);
@@ -325,9 +327,7 @@ fn with_plan(mut report: Report, query: &GateQuery<'_>) -> Report {
     if !has_action(MOVE_REPLICAS.id) {
         return report;
     }
-    // The partitions of a broker that is down need their replicas back at once.
-    let must_wait = has_action(CAN_UNREGISTER.remedy.id) && view.broker(id).is_ok();
-    if must_wait || has_action(REPLACEABLE.remedy.id) {
+    if has_action(REPLACEABLE.remedy.id) {
         report.actions.retain(|action| action.id != MOVE_REPLICAS.id);
     }
     for action in report.actions.iter_mut().filter(|action| action.id == MOVE_REPLICAS.id) {

@@ -80,7 +80,7 @@ pub const ONLY_REPLICAS: Signal<u64> = signal("number of topics with their only 
     }
     let (node, topics) = view.topics()?;
     if topics.placement.is_none() {
-        return unknown(ErrorKind::NotAsked, "not in this recording", None);
+        return unknown(ErrorKind::NotAsked, "not in this snapshot", None);
     }
     let alone: BTreeSet<&str> =
         topics.replica_sets().filter(|set| set.replicas == [id]).map(|set| &**set.topic).collect();

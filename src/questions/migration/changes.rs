@@ -79,7 +79,9 @@ pub fn new_controller(
     }
     add_zookeeper_login(view, &mut set, &mut notes);
     if set.values().flatten().any(|value| value == AS_ON_BROKERS) {
-        notes.push(format!("Kafka hides some values: copy those marked {AS_ON_BROKERS} from the file of a broker."));
+        notes.push(format!(
+            "Kafka hides some values: copy those marked {AS_ON_BROKERS} from server.properties of a broker."
+        ));
     }
     if protocol != "PLAINTEXT" {
         notes.push("Also copy the ssl and sasl properties of the listener between the brokers.".to_owned());

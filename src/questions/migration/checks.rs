@@ -61,7 +61,7 @@ pub(crate) const BROKER_RUNS_KRAFT: Check = check(Definition {
     .one_at_a_time(),
 })
 .never(
-    "Don't format or replace the broker's log directories, because going back to ZooKeeper then needs a manual repair.",
+    "Don't format or replace the broker's log directories, because rolling back to ZooKeeper then needs a manual repair.",
 );
 
 pub(crate) const BROKER_FLAG_OFF: Check = check(Definition {

@@ -10,7 +10,7 @@ use crate::signals::log::LeaderLog;
 use crate::signals::values::BrokerMode;
 use crate::signals::view::ClusterView;
 
-/// Whether somebody might be going back to ZooKeeper, while both directions are safe. Brokers move to KRaft in the order
+/// Whether somebody might be rolling back to ZooKeeper, while both directions are safe. Brokers move to KRaft in the order
 /// of their ids, so it is a sign if a broker entered migration mode after one with a higher id had moved to KRaft, or if
 /// all brokers entered it after the metadata migration.
 pub fn rollback_may_have_begun(view: &ClusterView<'_>) -> bool {
@@ -57,13 +57,13 @@ pub(crate) fn mention_rollback(action: Action) -> Action {
     if !is_towards_kraft(&action) {
         return action;
     }
-    let warning = "If you are going back to ZooKeeper, run kraft-check gate rollback instead.";
-    Action { text: format!("{warning} {}", action.text), ..action }
+    let warning = "If you are rolling back to ZooKeeper, run kraft-check gate rollback instead.";
+    Action { text: format!("{} {warning}", action.text), ..action }
 }
 
-/// Replaces a step towards KRaft if the cluster might be on the way back.
-const FORWARD_OR_BACK: Remedy = Remedy::new(
+/// Replaces a step towards KRaft if the cluster might be in a rollback.
+pub(crate) const FORWARD_OR_BACK: Remedy = Remedy::new(
     "forward-or-back",
-    "If you are going back to ZooKeeper, continue with kraft-check gate rollback. Otherwise continue with kraft-check gate \
+    "If you are rolling back to ZooKeeper, continue with kraft-check gate rollback. Otherwise continue with kraft-check gate \
      brokers-migrated.",
 );

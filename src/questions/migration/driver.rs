@@ -21,7 +21,7 @@ pub const DRIVER_STALLED: &str = "driver-stalled";
 pub(crate) const ZOOKEEPER_LOGIN: &str = "controllers-log-in-to-zookeeper";
 
 pub(crate) const CONNECT_TO_ZOOKEEPER: &str = "Give {controllers} every zookeeper.* property of the brokers, and their \
-    login (-Djava.security.auth.login.config). Restart one controller at a time, the leader last.";
+    login (-Djava.security.auth.login.config). Restart one controller at a time, the active controller last.";
 
 const fn clause(id: &'static str, advice: &'static str) -> DriverCondition {
     DriverCondition { id, advice, severity: Some(Severity::Error) }
@@ -104,7 +104,7 @@ pub(crate) static METADATA_MIGRATION_BLOCKERS: &[Cause] = &[
     },
     Cause {
         text: "a broker in migration mode can't reach the controllers, or can't log in",
-        identified_by: "the leading controller doesn't list the broker as an observer",
+        identified_by: "the active controller doesn't list the broker as an observer",
         assess: brokers_fetch,
         driver_condition: Some(clause(
             "brokers-reach-controllers",
@@ -129,7 +129,7 @@ pub(crate) static METADATA_MIGRATION_BLOCKERS: &[Cause] = &[
         assess: brokers_registered,
         driver_condition: Some(clause(
             "brokers-registered",
-            "Search the log of the leading controller for registerBroker, to find out why it rejects {nodes}.",
+            "Search the log of the active controller for registerBroker, to find out why it rejects {nodes}.",
         )),
     },
     Cause {
@@ -152,7 +152,7 @@ pub(crate) static METADATA_MIGRATION_BLOCKERS: &[Cause] = &[
     },
     Cause {
         text: "the controllers can't write to ZooKeeper, because they have no login",
-        identified_by: "the brokers have zookeeper.set.acl=true, and the log of the leading controller contains NoAuth",
+        identified_by: "the brokers have zookeeper.set.acl=true, and the log of the active controller contains NoAuth",
         assess: zookeeper_login,
         driver_condition: Some(clause(ZOOKEEPER_LOGIN, CONNECT_TO_ZOOKEEPER)),
     },
@@ -168,7 +168,7 @@ pub(crate) static METADATA_MIGRATION_BLOCKERS: &[Cause] = &[
         assess: driver_stalled,
         driver_condition: Some(clause(
             DRIVER_STALLED,
-            "Check whether /migration in ZooKeeper is left over from an earlier attempt. If not, restart the leading \
+            "Check whether /migration in ZooKeeper is left over from an earlier attempt. If not, restart the active \
              controller. Before Kafka 3.7.1, stop all controllers and start them together.",
         )),
     },

@@ -1,5 +1,6 @@
 //! The gates before the four stages of the migration.
 
+use crate::checks::documentation;
 use crate::checks::health::Health;
 use crate::checks::scope::Scope;
 use crate::checks::step::{Omission, Stage, Step};
@@ -21,6 +22,7 @@ use crate::signals::view::ClusterView;
 
 pub static QUORUM_PROVISIONED: Gate = Gate {
     stage: Some(&quorum_provisioned::QUORUM_PROVISIONED),
+    documentation: documentation::MIGRATION,
     ..Gate::new(
         "gate:quorum-provisioned",
         Steps::Variants {
@@ -43,6 +45,7 @@ static COMPLETE_QUORUM: Step = Step {
 pub static BROKERS_IN_MIGRATION: Gate = Gate {
     parameter: Parameter::Turn(Scope::ExpectedBrokers),
     stage: Some(&brokers_in_migration::BROKERS_IN_MIGRATION),
+    documentation: documentation::MIGRATION,
     ..Gate::new("gate:brokers-in-migration", Steps::One(&ENTER_MIGRATION), restarts)
 };
 
@@ -50,6 +53,7 @@ pub static BROKERS_MIGRATED: Gate = Gate {
     parameter: Parameter::Turn(Scope::ExpectedBrokers),
     stage: Some(&brokers_migrated::BROKERS_MIGRATED),
     compares_content: true,
+    documentation: documentation::MIGRATION,
     ..Gate::new("gate:brokers-migrated", Steps::One(&RUN_KRAFT), restarts)
 };
 
@@ -57,6 +61,7 @@ pub static FINALIZED: Gate = Gate {
     parameter: Parameter::Turn(Scope::Voters),
     stage: Some(&finalized::FINALIZED),
     compares_content: true,
+    documentation: documentation::MIGRATION,
     ..Gate::new("gate:finalized", Steps::One(&FINALIZE), restarts)
 };
 

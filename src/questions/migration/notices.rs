@@ -47,7 +47,7 @@ pub(crate) const SECRET_NOT_COMPARED: Notice = Notice {
             return Vec::new();
         }
         warn(format!(
-            "compare {ENCODER_SECRET} of the controllers with the brokers' files, because Kafka hides it. With another value, \
+            "compare {ENCODER_SECRET} of the controllers with server.properties, because Kafka hides it. With another value, \
              {EXIT_WITH_OTHER_SECRET}"
         ))
     },

@@ -2,7 +2,7 @@
 
 use crate::kafka::releases::metadata_version::{level, level_name};
 use crate::probe::certificates::inter_broker_listener;
-use crate::probe::snapshot::{ApiVersions, Configs, ErrorKind, NodeId};
+use crate::probe::snapshot::{ApiVersions, Configs, ErrorKind, NodeId, Waiver};
 use crate::signals::brokers::ZK_MIGRATION_READY;
 use crate::signals::configuration::{broker_configs, configs};
 use crate::signals::evidence::Evidence;
@@ -37,7 +37,7 @@ pub const RELEASE_KEEPS_METADATA: Signal<bool> = signal("release that migrates a
         _ => format!("Kafka 3.{minor} migrates quotas under wrong names, KAFKA-16222"),
     });
     let evidence = response_evidence(node, &node.api_versions, "ApiVersions", "ApiKeys");
-    let is_safe = defect.is_none() || view.declared.accepts_defects;
+    let is_safe = defect.is_none() || view.declared.accepted.contains(&Waiver::ReleaseKeepsMetadata);
     Ok(Measurement::new(is_safe, evidence).with_examples(defect))
 });
 

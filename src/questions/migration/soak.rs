@@ -26,9 +26,9 @@ impl SoakPeriod {
     pub fn since(recorded: &Snapshot, required: Duration) -> Result<Self, String> {
         let baseline = evaluate(&BROKERS_MIGRATED, recorded);
         if baseline.verdict != Verdict::Complete {
-            return Err(format!("{} wasn't complete at the time of this recording", BROKERS_MIGRATED.id));
+            return Err(format!("{} wasn't complete at the time of this snapshot", BROKERS_MIGRATED.id));
         }
-        let id = baseline.cluster_id.ok_or("this recording doesn't contain the id of its cluster")?;
+        let id = baseline.cluster_id.ok_or("this snapshot doesn't contain the id of its cluster")?;
         Ok(Self { required, proof: (baseline.ended, id) })
     }
 
@@ -39,14 +39,14 @@ impl SoakPeriod {
     pub fn enforce(&self, mut report: Report) -> Result<Report, String> {
         let (began, id) = &self.proof;
         if report.cluster_id.as_ref().is_some_and(|current| current != id) {
-            return Err(format!("this is a recording of another cluster, {id}"));
+            return Err(format!("this is a snapshot of another cluster, {id}"));
         }
         let required = u64::try_from(self.required.as_millis()).unwrap_or(u64::MAX);
         let ends = Timestamp(began.0.saturating_add(required));
         let is_over = report.ended >= ends;
         for action in &mut report.actions {
             if let Some(text) = action.after_pause.take() {
-                let wait = format!("Wait until {}, because this cluster requires a pause.", minute(ends));
+                let wait = format!("Wait until {}, because this cluster requires a soak period.", minute(ends));
                 action.text = if is_over { text } else { format!("{wait} Then {}", lowercase_first(&text)) };
             }
         }
@@ -81,7 +81,5 @@ fn closed(report: Report, reason: String) -> Report {
     Report { verdict: Verdict::NotYet, actions: Vec::new(), summary, ..report }
 }
 
-pub(crate) const BEGIN_PAUSE: Remedy = Remedy::new(
-    "begin-pause",
-    "Record the cluster with the command below. The pause before the migration is finalized begins then.",
-);
+pub(crate) const BEGIN_PAUSE: Remedy =
+    Remedy::new("begin-pause", "Save a snapshot with the command below. The soak period starts then.");

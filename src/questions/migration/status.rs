@@ -206,7 +206,8 @@ impl<'a> Status<'a> {
             _ if verdict == Verdict::Blocked => summarize_health(verdict, first_problem),
             (MigrationPlace::NotStarted, _) => at_position("Not started", Clause::new(describe_before_start(view))),
             (MigrationPlace::OnKraft, _) if verdict == Verdict::Complete => {
-                Summary::new(None, Clause::new(describe_after_end(view)))
+                let label = self.besides.has_health.then_some(Label::Verdict("Healthy"));
+                Summary::new(label, Clause::new(describe_after_end(view)))
             }
             (MigrationPlace::OnKraft, _) => summarize_health(verdict, first_problem),
             (_, Some(stage)) => self.summarize_stage(stage),
@@ -281,13 +282,13 @@ fn describe_before_start(view: &ClusterView<'_>) -> String {
 
 fn describe_after_end(view: &ClusterView<'_>) -> &'static str {
     if matches!(view.phase(), Phase::Finalized | Phase::Upgrading { has_migrated: true }) {
-        "The migration is complete"
+        "the migration is complete"
     } else {
-        "This cluster runs KRaft and doesn't use ZooKeeper"
+        "this cluster runs KRaft and doesn't use ZooKeeper"
     }
 }
 
-/// Usually, only the leading controller reports the end of the migration.
+/// Usually, only the active controller reports the end of the migration.
 fn may_be_finalized(view: &ClusterView<'_>) -> bool {
     let is_unknown = MIGRATION_STATE.read(view, Subject::Quorum).map_or(true, |state| {
         state.value < ZkMigrationState::PostMigration && state.upper_bound() >= ZkMigrationState::PostMigration

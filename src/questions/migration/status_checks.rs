@@ -33,7 +33,7 @@ pub static STATUS_CHECKS: &[Check] = &[
         failure: Failure::Problem(Severity::Error),
         predicate: "has a running ZooKeeper",
         passed: "ZooKeeper doesn't refuse connections",
-        failed: "ZooKeeper is down, so a controller that stops can't start again, and the way back is \
+        failed: "ZooKeeper is down, so a controller that stops can't start again, and the rollback is \
             closed{examples}",
         unknown: "can't tell whether ZooKeeper is down",
         because: "Until the migration is finalized, a controller exits 30 s after its start if ZooKeeper is down.",

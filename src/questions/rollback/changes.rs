@@ -16,7 +16,7 @@ use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;
 use crate::signals::zookeeper::{shell, znodes};
 
-/// For a KRaft broker on the way back to ZooKeeper.
+/// For a KRaft broker in the rollback.
 pub(crate) fn return_to_migration_mode(view: &ClusterView<'_>, broker: Subject) -> ConfigChange {
     let zookeeper = configurations(view).find_map(|configs| configs.value(ZOOKEEPER)).map(ToOwned::to_owned);
     // The controllers reject a broker with another version.

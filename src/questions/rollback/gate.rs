@@ -1,4 +1,4 @@
-//! The way back to ZooKeeper.
+//! The rollback to ZooKeeper.
 
 use crate::checks::conditions::{Condition, applies};
 use crate::checks::health::Health;
@@ -40,10 +40,11 @@ pub static GATE: Gate = Gate {
     parameter: Parameter::Turn(ExpectedBrokers),
     compares_content: true,
     amend: Some(amend),
+    documentation: documentation::MIGRATION,
     ..Gate::new(
         "gate:rollback",
         Steps::Sequence {
-            text: "take the next step back to ZooKeeper",
+            text: "take the next step of the rollback to ZooKeeper",
             all: &[&UNKNOWN_STEP, &LEAVE_KRAFT, &STOP_CONTROLLERS, &DELETE_ZNODES, &LEAVE_MIGRATION, &FINISH],
             choose: due_step,
         },
@@ -87,7 +88,7 @@ fn amend(mut report: Report, query: &GateQuery<'_>) -> Report {
 fn by_hand(view: &ClusterView<'_>) -> Option<Action> {
     let (error, commands) = commands_by_hand(view)?;
     let text = if error.kind == ErrorKind::ZookeeperLogin { ZOOKEEPER_LOGIN } else { ZOOKEEPER_TLS };
-    Some(Action { commands, ..Action::new("read-zookeeper", error.kind.id(), text.to_owned()) })
+    Some(Action { commands, ..Action::new(READ_ZOOKEEPER.id, error.kind.id(), text.to_owned()) })
 }
 
 /// The cluster has no controller until these commands have run, so they are printed before the controllers stop.
@@ -115,6 +116,11 @@ fn remove_controllers(view: &ClusterView<'_>) -> Option<Action> {
 
 pub(crate) const STOP_CONTROLLERS_ID: &str = "stop-controllers";
 pub(crate) const DELETE_ZNODES_ID: &str = "delete-znodes";
+
+pub(crate) const READ_ZOOKEEPER: Remedy = Remedy::new(
+    "read-zookeeper",
+    "Check /controller and /migration by hand, with the settings of a broker. kraft-check can't read them.",
+);
 
 // What to do if ZooKeeper needs settings that kraft-check doesn't have.
 pub(crate) const ZOOKEEPER_TLS: &str = "Copy the zookeeper.ssl.* properties of a broker to the file for \
@@ -144,11 +150,11 @@ static LEAVE_KRAFT: Step = Step {
             scope: Quorum,
             assertion: MIGRATION_STATE.is(ZkMigrationState::Migration),
             failure: Failure::Blocker(Severity::Error),
-            predicate: "can go back to ZooKeeper",
+            predicate: "can roll back to ZooKeeper",
             passed: "the migration isn't finalized",
-            failed: "the migration is finalized or never took place, so the cluster can't go back to ZooKeeper: \
+            failed: "the migration is finalized or never took place, so the cluster can't roll back to ZooKeeper: \
                 {value}",
-            unknown: "can't tell whether the cluster can go back to ZooKeeper",
+            unknown: "can't tell whether the cluster can roll back to ZooKeeper",
             because: "After the migration has been finalized, the controllers don't accept ZooKeeper brokers.",
             source: "ClusterControlManager.java; observed on 3.9.1: Controller does not support registering ZK brokers",
             manual_steps: &[STATE],
@@ -168,7 +174,7 @@ static LEAVE_KRAFT: Step = Step {
     notices: &[DELETED_COMES_BACK, FORMATTED_DIRECTORIES],
     omits: &[OWN_DUAL_WRITE_CHECKS],
     turn: Some(TURN),
-    ..Step::new("take step 1 of 4 back to ZooKeeper: restart the KRaft brokers in migration mode")
+    ..Step::new("take step 1 of 4 of the rollback: restart the KRaft brokers in migration mode")
 };
 
 static STOP_CONTROLLERS: Step = Step {
@@ -183,7 +189,7 @@ static STOP_CONTROLLERS: Step = Step {
         },
     ],
     turn: Some(TURN),
-    ..Step::new("take step 2 of 4 back to ZooKeeper: stop all controllers")
+    ..Step::new("take step 2 of 4 of the rollback: stop all controllers")
 };
 
 static DELETE_ZNODES: Step = Step {
@@ -248,7 +254,7 @@ static DELETE_ZNODES: Step = Step {
     omits: &[Omission { groups: Health::ALL, because: "the cluster has no controller before step 3 is done" }],
     turn: Some(TURN),
     controllers_stay_down: true,
-    ..Step::new("take step 3 of 4 back to ZooKeeper: delete /controller and /migration")
+    ..Step::new("take step 3 of 4 of the rollback: delete /controller and /migration")
 };
 
 static LEAVE_MIGRATION: Step = Step {
@@ -267,8 +273,8 @@ static LEAVE_MIGRATION: Step = Step {
         remedy: Remedy::new(
             "leave-migration-mode",
             "Stop all automation of the migration. Then restart {nodes} with the configuration below. Restart one \
-             broker at a time, and wait until all replicas are in sync before the next restart (kraft-check wait \
-             gate:rollback). Without the controllers, kraft-check wait health can't succeed.",
+             broker at a time, and wait until all replicas are in sync before the next restart (kraft-check gate \
+             rollback --wait). Without the controllers, kraft-check health can't succeed.",
         )
         .config(return_to_zookeeper)
         .one_at_a_time(),
@@ -283,7 +289,7 @@ static LEAVE_MIGRATION: Step = Step {
     ],
     turn: Some(TURN),
     controllers_stay_down: true,
-    ..Step::new("take the last step back to ZooKeeper: restart the brokers without the migration flag")
+    ..Step::new("take the last step of the rollback: restart the brokers without the migration flag")
 };
 
 const TURN: Turn = Turn {
@@ -303,10 +309,10 @@ const STEP_KNOWN: Check = check(Definition {
     scope: Quorum,
     assertion: ROLLBACK_STEP_KNOWN.is(true),
     failure: Failure::Problem(Severity::Error),
-    predicate: "has a known position on the way back",
-    passed: "the next step on the way back is known",
-    failed: "the next step on the way back is unknown",
-    unknown: "can't tell how far the cluster is on the way back to ZooKeeper",
+    predicate: "has a known position in the rollback",
+    passed: "the next step of the rollback is known",
+    failed: "the next step of the rollback is unknown",
+    unknown: "can't tell which step of the rollback is next",
     because: "The next step depends on the mode of the brokers and on /controller in ZooKeeper.",
     source: "KIP-866",
     manual_steps: &[BROKER_APIS, CONTROLLER_ZNODE],
@@ -370,7 +376,7 @@ const ZOOKEEPER_HAS_CHANGES: Check = check(Definition {
     passed: "ZooKeeper has all metadata changes",
     failed: "ZooKeeper doesn't have the latest metadata changes yet: {value}",
     unknown: "can't tell whether ZooKeeper has all metadata changes",
-    because: "Changes that ZooKeeper doesn't have are lost on the way back, such as new topics.",
+    because: "Changes that ZooKeeper doesn't have are lost in a rollback, such as new topics.",
     source: "KRaftMigrationDriver.java; observed on 3.9.1",
     manual_steps: &[CONTROLLER_ZNODE, MIGRATION_ZNODE, STATUS],
     remedy: Remedy::new(

@@ -13,7 +13,7 @@ use crate::signals::view::{ClusterView, earlier};
 use crate::signals::zookeeper::znodes;
 use crate::signals::{Known, Measurement, Signal, broker_id, measured, signal, unknown};
 
-pub const ROLLBACK_STEP_KNOWN: Signal<bool> = signal("next step on the way back", |view, _| {
+pub const ROLLBACK_STEP_KNOWN: Signal<bool> = signal("next step in a rollback", |view, _| {
     rollback_step(view)?;
     measured(true, None)
 });
@@ -35,11 +35,11 @@ pub const MISSING_IN_ZOOKEEPER: Signal<u64> =
 /// Every controller that a broker knows refuses connections, or has no DNS record. A timeout proves nothing.
 pub const CONTROLLERS_STOPPED: Signal<bool> = signal("stopped controllers", |view, _| controllers_stopped(view));
 
-/// Nothing in the cluster tells controllers that were stopped on the way back from those that have failed.
+/// Nothing in the cluster tells controllers that were stopped in a rollback from those that have failed.
 pub const STOPPED_ON_PURPOSE: Signal<bool> =
     signal("--controllers-stopped", |view, _| measured(view.declared.controllers_stopped, None));
 
-/// Between two probes, at least five seconds apart. A leading controller writes twice a second.
+/// Between two probes, at least five seconds apart. A active controller writes twice a second.
 pub const MIGRATION_ZNODE_UNCHANGED: Signal<bool> = signal("unchanged /migration", |view, _| {
     if rollback_step(view)? != RollbackStep::DeleteZnodes {
         return unknown(ErrorKind::NotAsked, "the controllers are running", None);
@@ -62,8 +62,8 @@ pub const ON_PLAIN_ZOOKEEPER: Signal<bool> = signal("ZooKeeper mode without the 
     measured(mode.upper_bound() == BrokerMode::Zookeeper, mode.evidence)
 });
 
-/// On the way back to ZooKeeper, in the rolling restart that is due.
-pub const TURN_TO_GO_BACK: Signal<bool> = signal("turn to restart on the way back", |view, subject| {
+/// In the rollback, in the rolling restart that is due.
+pub const TURN_TO_GO_BACK: Signal<bool> = signal("turn to restart in a rollback", |view, subject| {
     if matches!(rollback_step(view)?, RollbackStep::StopControllers | RollbackStep::DeleteZnodes) {
         let reason = "the controllers and their znodes come first".to_owned();
         return Ok(Measurement::new(false, None).with_examples([reason]));

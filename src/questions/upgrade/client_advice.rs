@@ -48,7 +48,7 @@ pub fn summary(clients: &OldClients) -> String {
 /// Why an upgrade might still affect old clients although none was found. `None` once a broker runs Kafka 4, because no
 /// check is possible any more.
 pub fn not_checked(clients: &OldClients) -> Option<String> {
-    let command = format!("kraft-check clients --to {}", clients.target);
+    let command = format!("kraft-check clients {}", clients.target);
     if let Some((id, time)) = clients.shortest() {
         let (time, required) = (format_age(time), format_age(clients.required));
         return Some(format!(
@@ -113,7 +113,7 @@ fn complete_observation(clients: &OldClients) -> Option<String> {
 /// Old clients have no name in the metrics, but Kafka 3.9.1 and later can log their requests (KAFKA-18272).
 fn upgrade_clients(clients: &OldClients) -> (String, Vec<String>) {
     let mut text = "Upgrade the old clients before the brokers. If they are already upgraded or no longer needed, add \
-                    --accept-known-defects to kraft-check gate upgrade."
+                    --accept old-clients to kraft-check gate upgrade."
         .to_owned();
     if clients.requests.iter().any(|old| old.request.name == "OffsetCommit") {
         text.extend([" ", SARAMA]);

@@ -254,7 +254,7 @@ impl<'a> Responses<'a> {
             self.pages.get(&id).ok_or_else(|| Error::new(ErrorKind::NotAsked, "no metrics endpoint is known"))?;
         let metrics = page.page.result.as_ref().map_err(Clone::clone)?.requests.as_deref();
         let metrics =
-            metrics.ok_or_else(|| Error::new(ErrorKind::NotShown, "the request metrics aren't in this recording"))?;
+            metrics.ok_or_else(|| Error::new(ErrorKind::NotShown, "the request metrics aren't in this snapshot"))?;
         if metrics.requests.is_empty() {
             let message = "the metrics endpoint has no RequestsPerSec with versions";
             return Err(Error::new(ErrorKind::WithoutMetric, message));

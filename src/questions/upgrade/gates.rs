@@ -1,5 +1,6 @@
 //! The gates of an upgrade to a newer release of Kafka.
 
+use crate::checks::documentation;
 use crate::judge::actions::gate_command;
 use crate::judge::question::{Gate, GateQuery, Parameter, Steps};
 use crate::kafka::releases::changed_settings::defect;
@@ -13,6 +14,7 @@ pub static UPGRADE: Gate = Gate {
     parameter: Parameter::Release,
     depth: Depth::Upgrade,
     amend: Some(with_old_clients),
+    documentation: documentation::UPGRADE,
     ..Gate::new(
         "gate:upgrade",
         Steps::Variants {
@@ -29,6 +31,7 @@ pub static UPGRADE: Gate = Gate {
 #[expect(clippy::redundant_closure_for_method_calls, reason = "the method alone is bound to one lifetime")]
 pub static FINALIZE_UPGRADE: Gate = Gate {
     depth: Depth::Upgrade,
+    documentation: documentation::UPGRADE,
     ..Gate::new("gate:finalize-upgrade", Steps::One(&RAISE_FEATURES), |query| query.remaining_actions())
 };
 
@@ -41,8 +44,7 @@ fn complete_installation(mut action: Action, query: &GateQuery<'_>) -> Action {
     }
     // With `--only`, this gate is the precondition, so it isn't added again.
     if query.nodes.is_empty() {
-        let accept = query.view().declared.accepts_defects.then_some("--accept-known-defects");
-        action.only_if = Some(gate_command([UPGRADE.name(), "--to", &to.to_string()].into_iter().chain(accept)));
+        action.only_if = Some(gate_command([UPGRADE.name(), &to.to_string()]));
     }
     action
 }

@@ -4,6 +4,7 @@ use crate::checks::Severity;
 use crate::judge::check_result::finding;
 use crate::judge::question::GateQuery;
 use crate::judge::summary::{first_clause, summarize};
+use crate::probe::snapshot::Waiver;
 use crate::questions::upgrade::client_advice::{self, OLD_CLIENTS};
 use crate::questions::upgrade::clients::{ClientVerdict, OBSERVED, find_old_clients};
 use crate::report::action::Action;
@@ -20,9 +21,10 @@ pub(crate) fn with_old_clients(mut report: Report, query: &GateQuery<'_>) -> Rep
     let to = view.upgrade_to.filter(|to| to.minor() >= (4, 0) && has_kafka_3 && report.verdict != Verdict::Done);
     let Some(to) = to else { return report };
     let clients = find_old_clients(snapshot, None, to, OBSERVED);
+    let is_accepted = view.declared.accepted.contains(&Waiver::OldClients);
     let warning = match clients.answer() {
         ClientVerdict::NoneFound => None,
-        ClientVerdict::Found if report.only.is_none() && !snapshot.expected.accepts_defects => {
+        ClientVerdict::Found if report.only.is_none() && !is_accepted => {
             let action = client_advice::action(&clients);
             return closed_by(Verdict::Blocked, client_advice::summary(&clients), action, report);
         }
@@ -30,7 +32,7 @@ pub(crate) fn with_old_clients(mut report: Report, query: &GateQuery<'_>) -> Rep
         ClientVerdict::Unknown
             if report.verdict == Verdict::Complete
                 && report.only.is_none()
-                && !snapshot.expected.accepts_defects
+                && !is_accepted
                 && let Some((id, error)) = clients.lost_metrics() =>
         {
             let message = format!("Can't check broker {id} for old clients: {}.", error.message);

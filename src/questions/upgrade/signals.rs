@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::kafka::releases::changed_settings::{Change, Defect, Effect, changes, defect, is_set};
 use crate::kafka::releases::metadata_version::{level, level_name};
-use crate::probe::snapshot::{ApiVersions, ErrorKind, HighestTimestamp, Node, NodeId, TopicSetting};
+use crate::probe::snapshot::{ApiVersions, ErrorKind, HighestTimestamp, Node, NodeId, TopicSetting, Waiver};
 use crate::probe::upgrade::{SEGMENT_BYTES, TIMESTAMP_AFTER_MAX, TIMESTAMP_TYPE};
 use crate::signals::brokers::BROKER_ON_ZOOKEEPER;
 use crate::signals::configuration::{configs, min_isr_change, upgrade_responses};
@@ -39,7 +39,7 @@ pub const LEFT_ZOOKEEPER: Signal<bool> = signal("end of the migration from ZooKe
 
 /// Also true if someone has accepted the defect.
 pub const TARGET_IS_SOUND: Signal<bool> = signal("release without a serious defect", |view, _| {
-    let to = view.upgrade_to.filter(|to| to.patch.is_some() && !view.declared.accepts_defects);
+    let to = view.upgrade_to.filter(|to| to.patch.is_some() && !view.declared.accepted.contains(&Waiver::ReleaseSound));
     let defect = to.and_then(defect);
     let describe = |defect: &Defect| format!("{}. Use {} or later", defect.effect, defect.fixed);
     Ok(Measurement::new(defect.is_none(), None).with_examples(defect.map(describe)))
@@ -93,7 +93,7 @@ pub const IGNORED_SETTINGS: Signal<u64> =
 
 /// What no node reports, such as a Java property. Only a person can know whether it is right.
 pub const UNCONFIRMED_SETTINGS: Signal<u64> = signal("number of settings to confirm", |view, subject| {
-    if view.declared.accepts_defects {
+    if view.declared.accepted.contains(&Waiver::SettingsConfirmed) {
         return measured(0, None);
     }
     count(view, subject, Effect::Unreadable)
@@ -104,7 +104,7 @@ fn count(view: &ClusterView<'_>, subject: Subject, effect: Effect) -> SignalResu
     let changes = changed_settings(view, subject);
     let messages: Vec<String> = changes.into_iter().filter(|it| it.effect == effect).map(|it| it.message).collect();
     if messages.is_empty() && !configs.is_whole {
-        return unknown(ErrorKind::NotAsked, "this recording doesn't have all settings", evidence);
+        return unknown(ErrorKind::NotAsked, "this snapshot doesn't have all settings", evidence);
     }
     Ok(Measurement::count(&messages, evidence))
 }

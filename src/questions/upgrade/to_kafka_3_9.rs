@@ -37,7 +37,7 @@ pub static UPGRADE_TO_3_9: Step = Step {
     notices: &[UPGRADES_LIMITED, METRICS_LOST, PLUGINS, OLD_ZOOKEEPER, DYNAMIC_SETTINGS_UNCONFIRMED],
     omits: &[Omission { groups: &[Health::DualWrite], because: "the newer release can be their repair" }],
     turn: Some(Turn { done: RUNS_TARGET, queue: queue_to_upgrade, next: &[MAY_RESTART, TURN] }),
-    ..Step::new("start the nodes with the new release")
+    ..Step::new("start the nodes with {release}")
 };
 
 /// Before the migration, the addresses in `-C` can belong to controllers that don't exist yet.
@@ -76,13 +76,13 @@ const PROTOCOL_RAISED: Check = check(Definition {
     passed: "{node} uses the protocol of Kafka 3.9",
     failed: "{node} still uses the protocol of the old release",
     unknown: "can't read inter.broker.protocol.version of {node}",
-    because: "The migration to KRaft needs the protocol of Kafka 3.9. Until then, you can go back to the old release.",
+    because: "The migration to KRaft needs the protocol of Kafka 3.9. Until then, you can roll back to the old release.",
     source: "KafkaConfig.scala",
     manual_steps: &[BROKER_CONFIGURATION],
     remedy: Remedy::new(
         "raise-protocol",
-        "When all brokers have run Kafka 3.9 for some days, set inter.broker.protocol.version as below, and restart \
-         one broker at a time. After this, you can't go back to the old release.",
+        "When all brokers have run Kafka 3.9 for a few days, set inter.broker.protocol.version as below, and restart \
+         one broker at a time. After this, you can't roll back to the old release.",
     )
     .config(|_, _| set_protocol("3.9".to_owned()))
     .one_at_a_time()

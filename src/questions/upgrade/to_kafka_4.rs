@@ -152,8 +152,8 @@ pub static UPGRADE_TO_4: Step = Step {
             manual_steps: &[NODE_SETTINGS],
             remedy: Remedy::new(
                 "confirm-settings",
-                "Make sure that {nodes} have what the message in parentheses names. Kafka 3.9.2 accepts the Java \
-                 property, too. Then add --accept-known-defects.",
+                "Check the settings that the report lists on {nodes}. Kafka 3.9.2 accepts the Java \
+                 property, too. Then add --accept settings-confirmed.",
             ),
         }),
         check(Definition {
@@ -170,7 +170,7 @@ pub static UPGRADE_TO_4: Step = Step {
             manual_steps: &[KAFKA_VERSION],
             remedy: Remedy::new(
                 "choose-later-release",
-                "Upgrade to a later patch release. If the defect doesn't matter to you, add --accept-known-defects.",
+                "Upgrade to a later patch release. If the defect doesn't matter to you, add --accept release-sound.",
             ),
         }),
         check(Definition {
@@ -198,7 +198,7 @@ pub static UPGRADE_TO_4: Step = Step {
         queue: queue_to_upgrade,
         next: &[MAJORITY_REMAINS, REPLICAS_CAN_RETURN, MAY_RESTART, TURN],
     }),
-    ..Step::new("start the nodes with the new release")
+    ..Step::new("start the nodes with {release}")
 };
 
 pub(crate) const TURN: Check = turn("turn-to-upgrade", Nodes, TURN_TO_UPGRADE.is(true), "{node} isn't next{examples}");
@@ -247,7 +247,7 @@ const METADATA_VERSION_NEWEST: Check = check(Definition {
     manual_steps: &[FEATURES],
     remedy: Remedy::new(
         "raise-features",
-        "Wait some days, because you can't go back to the former release afterwards. Then run the command below. From \
+        "Once the new release has soaked for a few days, run the command below. You can't roll back afterward. From \
          Kafka 4.1 on, it also turns a static quorum into a dynamic one (KAFKA-21426), and switches on new protocols \
          for transactions and consumer groups. To choose the features yourself, use --feature instead of \
          --release-version.",
@@ -278,7 +278,7 @@ pub static RAISE_FEATURES: Step = Step {
             because: "Kafka refuses a metadata.version that one of the nodes doesn't support.",
             source: "KIP-584: SupportedFeatures in ApiVersions",
             manual_steps: &[KAFKA_VERSION],
-            remedy: Remedy::new("finish-upgrade", "Upgrade {nodes} first (kraft-check gate upgrade --to RELEASE)."),
+            remedy: Remedy::new("finish-upgrade", "Upgrade {nodes} first (kraft-check gate upgrade RELEASE)."),
         }),
         check(Definition {
             id: "no-limiting-controller",

@@ -39,8 +39,8 @@ impl Document for Stages {
 pub struct Topics(pub Vec<Topic>);
 
 impl Document for Topics {
-    fn human(&self, _: Style) -> String {
-        topics(&self.0)
+    fn human(&self, style: Style) -> String {
+        topics(&self.0, style.findings)
     }
 
     fn json(&self, command: &[String], _: bool) -> String {
@@ -82,7 +82,9 @@ fn stage_json(stage: &Checklist) -> impl Serialize + use<> {
 
 /// The checks of every stage and of health, and the safety checks.
 fn stages() -> String {
-    let mut text = "The migration has four stages. A stage is complete when all its checks pass.\n".to_owned();
+    let mut text = "The migration has four stages. Each is complete when all its checks pass.\n\
+        health and quorum-dynamic follow, which aren't part of the migration.\n"
+        .to_owned();
     for stage in checklists() {
         let number = STAGES.iter().position(|other| other.id == stage.id).map(|index| format!("{}. ", index + 1));
         let _ = writeln!(text, "\n{}{}: {}", number.unwrap_or_default(), stage.id, stage.title);
@@ -99,7 +101,7 @@ fn stages() -> String {
 
 fn list(text: &mut String, entries: impl Iterator<Item = (&'static str, char, String)>) {
     for (id, marker, brief) in entries {
-        wrapped(text, &format!("  {id:<26}{marker} "), &brief);
+        wrapped(text, &format!("  {:<26}{marker} ", name(id)), &brief);
     }
 }
 
@@ -112,7 +114,7 @@ fn topic(topic: &Topic) -> String {
         return topic.meaning.clone().unwrap_or_default();
     }
     let mut text = String::new();
-    wrapped(&mut text, "", &format!("{}: {}", topic.id, topic.brief));
+    wrapped(&mut text, "", &format!("{}: {}", name(topic.id), topic.brief));
     section(&mut text, "Meaning", topic.meaning.as_slice());
     check(&mut text, topic);
     // The only advice of an action is its brief.
@@ -196,19 +198,27 @@ fn more(text: &mut String, topic: &Topic) {
     }
 }
 
-fn topics(topics: &[Topic]) -> String {
+fn topics(topics: &[Topic], with_all: bool) -> String {
     let mut text = "kraft-check explain ID shows what an id means, and how to check and fix it.\n".to_owned();
+    let is_main =
+        |kind: Kind| matches!(kind, Kind::Guide | Kind::Stage | Kind::Health | Kind::Gate | Kind::SafetyCheck);
     // The guide `exit-codes` lists the exit codes.
-    for kind in Kind::iter().filter(|kind| *kind != Kind::ExitCode) {
-        let of_kind = || topics.iter().filter(|topic| topic.topic == kind);
-        if kind != Kind::Health {
-            let _ = writeln!(text, "\n{}", kind.heading());
-        }
-        if matches!(kind, Kind::Guide | Kind::Stage | Kind::Health | Kind::Gate | Kind::SafetyCheck) {
-            list(&mut text, of_kind().map(|topic| (topic.id, ' ', topic.brief.clone())));
+    for kind in Kind::iter().filter(|kind| is_main(*kind) || with_all && *kind != Kind::ExitCode) {
+        let of_kind = topics.iter().filter(|topic| topic.topic == kind);
+        let _ = writeln!(text, "\n{}", kind.heading());
+        if is_main(kind) {
+            list(&mut text, of_kind.map(|topic| (topic.id, ' ', topic.brief.clone())));
         } else {
-            wrapped(&mut text, "  ", &of_kind().map(|topic| topic.id).collect::<Vec<_>>().join(", "));
+            wrapped(&mut text, "  ", &of_kind.map(|topic| topic.id).collect::<Vec<_>>().join(", "));
         }
     }
+    if !with_all {
+        text.push_str("\nEvery other id in a report has a page, too. -v lists them.\n");
+    }
     text
+}
+
+/// A gate is spelled as on the command line.
+fn name(id: &str) -> String {
+    id.replace(':', " ")
 }

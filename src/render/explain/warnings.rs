@@ -37,7 +37,7 @@ pub(crate) fn of_warning(kind: SettingsWarning) -> Texts {
             None,
         ),
         SettingsWarning::PauseWithoutUnit => texts(
-            "A number without a unit means seconds, which is too short for this pause.",
+            "A number without a unit means seconds, which is too short for this setting.",
             &[],
             "Add a unit, such as 72h or 14d.",
             None,

@@ -22,7 +22,13 @@ pub fn event(event: &Event) -> String {
         EventKind::Hook(trigger, result) => format!("--{}: {}", trigger.flag(), hook(result)),
         EventKind::Interrupted(ended_by) | EventKind::Deadline(ended_by) => reason(*ended_by).to_owned(),
     };
-    format!("{} {}\n", format_duration(event.elapsed), sanitize(&message))
+    timed_line(event.elapsed, &message)
+}
+
+/// Begins with the time since the start, such as `[0:04]`. The messages of the first 100 minutes are aligned.
+pub(crate) fn timed_line(elapsed: Duration, message: &str) -> String {
+    let time = format!("[{}:{:02}]", elapsed.as_secs() / 60, elapsed.as_secs() % 60);
+    format!("{time:<7} {}\n", sanitize(message))
 }
 
 fn moving(change: &ProgressChange) -> String {
@@ -42,15 +48,12 @@ fn hook(result: &HookResult) -> String {
     }
 }
 
-pub(crate) fn wait_summary(wait: WaitSummary, verdict: &str) -> String {
-    let WaitSummary { ended_by, probes, elapsed, stable } = wait;
+pub(crate) fn wait_summary(wait: WaitSummary) -> String {
+    let WaitSummary { ended_by, probes, elapsed, .. } = wait;
     let probes = if probes == 1 { "1 probe".to_owned() } else { format!("{probes} probes") };
-    let reason = match ended_by {
-        WaitEnd::Complete if stable.is_zero() => verdict.to_owned(),
-        WaitEnd::Complete => format!("{verdict} for {}", format_duration(stable)),
-        _ => reason(ended_by).to_owned(),
-    };
-    format!("Waited {} ({probes}): {reason}.", format_duration(elapsed))
+    let is_yes = matches!(ended_by, WaitEnd::Complete | WaitEnd::Done);
+    let reason = if is_yes { String::new() } else { format!(": {}", reason(ended_by)) };
+    format!("Waited {} ({probes}){reason}.", format_duration(elapsed))
 }
 
 /// Why a wait ended without a result.

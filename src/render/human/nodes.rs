@@ -67,12 +67,13 @@ fn group(node: &NodeStatus) -> Group {
     }
 }
 
-/// Such as `brokers 1-6, 8 (7)`. Only ranges need the number.
+/// Such as `brokers 1-6, 8 (7)`. Only a list with a range needs the number.
 fn brokers(nodes: &[&NodeStatus]) -> String {
     let ids: Vec<NodeId> = nodes.iter().filter_map(|node| id(node)).collect();
     let ranges = ranges(&ids);
     let noun = if ids.len() == 1 { "broker" } else { "brokers" };
-    let count = if ranges.len() == ids.len() { String::new() } else { format!(" ({})", ids.len()) };
+    let count =
+        if ranges.len() == 1 || ranges.len() == ids.len() { String::new() } else { format!(" ({})", ids.len()) };
     format!("{noun} {}{count}", ranges.join(", "))
 }
 

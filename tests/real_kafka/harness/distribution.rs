@@ -22,7 +22,10 @@ impl Distribution {
         if !distribution.jars().is_dir() || !distribution.agents().is_dir() {
             download(version);
         }
-        keep(&distribution.archive_folder(), |folder| class_archive::create(&distribution, folder));
+        // The archive is recorded from a KRaft node, which exists since 2.8.
+        if distribution.minor() >= "2.8" {
+            keep(&distribution.archive_folder(), |folder| class_archive::create(&distribution, folder));
+        }
         distribution
     }
 

@@ -1,7 +1,6 @@
 //! Invalid input gives one clear line, the right exit code and one JSON document, without network access.
 
-use kraft_check::cli::streams::{CapturedOutput, Terminal};
-use kraft_check::commands::invoke::invoke;
+use kraft_check::questions::GATES;
 use kraft_check::report::exit;
 
 use crate::harness::binary::{run, run_args, run_command};
@@ -15,34 +14,41 @@ const BAD: &[(&str, i32, &[&str])] = &[
     ("schema finalised", 64, &["unexpected argument 'finalised'"]),
     ("stagse", 64, &["unknown command 'stagse'. Did you mean 'stage'?"]),
     ("xyz", 64, &["unknown command 'xyz'. kraft-check --help lists all commands"]),
-    ("explain finalised", 64, &["unknown topic 'finalised'. Did you mean 'finalized'?", "kraft-check explain"]),
+    ("explain finalised", 64, &["unknown topic 'finalised'. Did you mean 'finalized'?", "kraft-check explain -v"]),
     ("explain voter-without", 64, &["'voter-without'", "voter-without-flag"]),
     ("completions tcsh", 64, &["unknown value 'tcsh'. Did you mean 'zsh'?"]),
-    ("explain 5", 64, &["unknown topic '5'. kraft-check explain lists"]),
-    ("stage", 64, &["STAGE is missing"]),
+    ("explain 5", 64, &["unknown topic '5'. kraft-check explain -v lists"]),
+    ("stage", 64, &["the name of the stage is missing"]),
     ("stage finalised -b h:1", 64, &["unknown value 'finalised'. Did you mean 'finalized'?"]),
     (
         "stage xyz -b h:1",
         64,
         &["Use quorum-provisioned, brokers-in-migration, brokers-migrated, finalized or quorum-dynamic"],
     ),
-    ("gate add-controller -b h:1", 64, &["gate add-controller needs the controller, such as 3004@HOST:PORT"]),
-    ("gate add-controller rack/a -b h:1", 64, &["'rack/a' is not a node, such as 4 or 3004@HOST:PORT"]),
-    ("gate finalized 3001 -b h:1", 64, &["gate finalized needs --only 3001"]),
-    (
-        "gate remove-controller 3001 --only 3001 -b h:1",
-        64,
-        &["--only: this gate isn't about the restart of single nodes"],
-    ),
+    ("gate add-controller -b h:1", 64, &["gate add-controller needs one controller, such as 3004 or 3004@HOST:PORT"]),
+    ("gate add-controller rack/a -b h:1", 64, &["gate add-controller needs one controller"]),
+    ("gate -b h:1", 64, &["the name of the gate is missing. kraft-check gate lists all gates"]),
+    ("gate restrat 2 --wait -b h:1", 64, &["unknown value 'restrat'. Did you mean 'restart'?"]),
+    ("gate restart -b h:1", 64, &["gate restart needs a node, such as gate restart 2"]),
+    ("gate restart two -b h:1", 64, &["kraft-check: 'two' is not a node, such as 7, broker/7"]),
+    ("gate restart 4.4 -b h:1", 64, &["only gate upgrade takes a release"]),
+    ("gate restart 2@h:1 -b h:1", 64, &["Use the id alone"]),
+    ("gate restart 2 --stable-for 5s -b h:1", 64, &["--stable-for needs --wait"]),
+    ("gate restart 2 --accept may-restart -b h:1", 64, &["'may-restart' can't be waived", "old-clients"]),
+    ("gate upgrade 4 -b h:1", 64, &["gate upgrade needs one release, such as gate upgrade 4.4"]),
+    ("gate upgrade 5.0 -b h:1", 64, &["Use 3.9 or a release of Kafka 4"]),
+    ("gate finalize-upgrade broker/2 -b h:1", 64, &["gate finalize-upgrade is about the whole cluster"]),
+    ("health 1 --only 2 -b h:1", 64, &["the node can't be combined with --only"]),
+    ("gate remove-controller 3001 --only 3002 -b h:1", 64, &["gate remove-controller needs one controller"]),
     ("stage finalized --expect-broker 1", 64, &["unknown flag '--expect-broker'. Did you mean '--expect-brokers'?"]),
     ("stage finalized --from x -b h:1", 64, &["--from can't be combined with --bootstrap-server"]),
     ("stage finalized -b h:1 -b", 64, &["--bootstrap-server: no value given"]),
     ("stage finalized -b h:1 --only 1/2", 64, &["--only: '1/2' is not a node"]),
     ("stage brokers-migrated -b h:1 --only controller/1", 64, &["brokers-migrated has no checks for controllers"]),
-    ("wait", 64, &["STAGE|health is missing"]),
+    ("wait", 64, &["what to wait for is missing"]),
     ("wait finalised", 64, &["finalised", "finalized"]),
     ("status --cluster stages --timeout soon", 64, &["--timeout: 'soon'"]),
-    ("wait health -b h:1 --only 1,2", 64, &["--only: name one node"]),
+    ("wait health -b h:1 --only 1,2", 64, &["name one node. Only gate restart takes several"]),
     ("wait finalized", 64, &["no address given", "-b HOST:PORT", "--cluster"]),
     ("wait finalized --from x.json", 64, &["--from: a snapshot never changes"]),
     ("wait finalized -b h:1 --samples 0", 64, &["--samples", "0"]),
@@ -53,8 +59,8 @@ const BAD: &[(&str, i32, &[&str])] = &[
     ("wait finalized -b h:1 --on-slow=", 64, &["--on-slow", "no command given"]),
     ("wait finalized -b h:1 --on-slow=\"\"", 64, &["--on-slow", "no command given"]),
     ("wait finalized -b h:1 --on-change=it's", 64, &["--on-change", "quotation mark"]),
-    ("stage finalized -b h:1 -o jsonl", 64, &["-o jsonl is only for wait"]),
-    ("schema -o jsonl=x", 64, &["-o jsonl is only for wait"]),
+    ("stage finalized -b h:1 -o jsonl", 64, &["-o jsonl needs --wait"]),
+    ("schema -o jsonl=x", 64, &["-o jsonl needs --wait"]),
     ("stage finalized", 64, &["no address given", "-b HOST:PORT", "--cluster"]),
     ("stage finalized -b localhost", 64, &["'localhost'", "no port", "HOST:PORT"]),
     ("stage finalized -b localhost:0", 64, &["'localhost:0'", "port"]),
@@ -165,8 +171,8 @@ fn addresses_are_accepted_as_in_the_properties_of_kafka() {
 }
 
 #[test]
-fn empty_argument_is_named_as_in_the_help() {
-    assert_eq!(run_args(&["stage", ""]).error(), "kraft-check: STAGE: no value given");
+fn empty_argument_is_named_in_words() {
+    assert_eq!(run_args(&["stage", ""]).error(), "kraft-check: the name of the stage: no value given");
 }
 
 /// A command line of commit 8c9fd29, and the current one with the same output.
@@ -246,7 +252,7 @@ fn passwords_in_urls_are_rejected_and_not_printed() {
 fn completions_complete_commands_flags_and_stages() {
     const ASK: &str = r#"
         source <("$0" completions bash)
-        for line in "kraft-check sta" "kraft-check stage brokers-m" "kraft-check gate --on"; do
+        for line in "kraft-check sta" "kraft-check stage brokers-m" "kraft-check gate --wa"; do
             read -ra COMP_WORDS <<<"$line"
             COMP_CWORD=$((${#COMP_WORDS[@]} - 1))
             _kraft__check kraft-check "${COMP_WORDS[-1]}" "${COMP_WORDS[-2]}"
@@ -254,7 +260,7 @@ fn completions_complete_commands_flags_and_stages() {
         done"#;
     let mut bash = std::process::Command::new("bash");
     bash.args(["-c", ASK, env!("CARGO_BIN_EXE_kraft-check")]);
-    assert_eq!(run_command(bash).stdout, "status stage\nbrokers-migrated\n--only\n");
+    assert_eq!(run_command(bash).stdout, "status stage\nbrokers-migrated\n--wait\n");
     for (shell, start) in [("zsh", "#compdef kraft-check\n"), ("fish", "# Print an optspec")] {
         let ran = run(&format!("completions {shell}"));
         assert!(ran.code == 0 && ran.stdout.starts_with(start), "{shell}: {}", ran.stdout);
@@ -263,7 +269,7 @@ fn completions_complete_commands_flags_and_stages() {
 
 #[test]
 fn help_ends_with_the_exit_codes() {
-    for args in ["--help", "-h", "stage --help"] {
+    for args in ["--help", "-h"] {
         let ran = run(args);
         assert_eq!((ran.code, ran.stderr.as_str()), (0, ""));
         let has_rule = ran.stdout.contains(&format!("\nExit codes\n{}\n", exit::RULE));
@@ -285,13 +291,51 @@ fn without_arguments_the_config_file_decides_between_help_and_status() {
 }
 
 #[test]
-fn help_is_short_on_a_terminal_and_names_the_way_to_all_flags() {
-    let args = ["kraft-check", "status", "--help"].map(Into::into);
-    let terminal = Terminal { coloured: false, width: Some(100) };
-    let help = invoke(&args, terminal, &mut CapturedOutput::default()).stdout;
-    assert_eq!(help, run("status -h").stdout);
-    assert!(help.ends_with("\nkraft-check help status lists all flags.\n"), "{help}");
-    assert!(!help.contains("--concurrency") && run("help status").stdout.contains("--concurrency"), "{help}");
+fn short_help_names_the_way_to_all_flags() {
+    let help = run("status -h").stdout;
+    assert!(help.ends_with("\nkraft-check status --help lists all flags.\n"), "{help}");
+    assert!(!help.contains("--concurrency") && run("status --help").stdout.contains("--concurrency"), "{help}");
+}
+
+#[test]
+fn help_shows_only_flags_that_apply() {
+    for (command, flag) in [
+        ("health", "--soak"),
+        ("doctor", "--at-once"),
+        ("mcp", "--all"),
+        ("completions", "--cluster"),
+        ("gate", "--only"),
+    ] {
+        assert!(!flags(&run(&format!("{command} --help")).stdout).contains(&flag), "{command} {flag}");
+    }
+}
+
+/// A script with an empty variable must not take the list for an open gate.
+#[test]
+fn gate_alone_lists_the_gates_and_fails() {
+    let ran = run("gate");
+    assert_eq!(ran.code, 64);
+    assert!(GATES.iter().all(|gate| ran.stderr.contains(&format!("\n  {} ", gate.name()))), "{ran:?}");
+    assert!(ran.stderr.lines().all(|line| line.len() <= 80), "{ran:?}");
+}
+
+#[test]
+fn every_spelling_of_a_question_gets_the_same_answer() {
+    let recording = concat!(env!("CARGO_MANIFEST_DIR"), "/protocol-fixtures/3.9.2/health/all-brokers-on-kraft.json");
+    for spellings in [
+        ["gate restart 1", "gate restart broker/1", "gate restart --only 1"],
+        ["gate restart 1,2", "gate restart 1 broker/2", "gate restart --only 1,2"],
+        ["gate finalized 3001", "gate finalized controller/3001", "gate finalized --only 3001"],
+        ["gate remove-broker 2", "gate remove-broker broker/2", "gate remove-broker --only 2"],
+        ["stage brokers-migrated 2", "stage brokers-migrated broker/2", "stage brokers-migrated --only 2"],
+        ["health 2", "health broker/2", "health --only 2"],
+        ["health --json", "health -o json", "--json health"],
+    ] {
+        let answers = spellings.map(|words| run(&format!("{words} --from {recording}")));
+        assert!(answers.iter().all(|it| it.code < 64 && it.stdout == answers[0].stdout), "{answers:#?}");
+    }
+    assert_eq!(run("version").stdout, run("--version").stdout);
+    assert!(run(&format!("health --color --from {recording}")).stdout.starts_with("\u{1b}[32mHealthy"));
 }
 
 /// Flags in the help of a command.
@@ -301,11 +345,11 @@ fn flags(help: &str) -> Vec<&str> {
 }
 
 #[test]
-fn short_help_has_at_most_eight_flags_and_two_examples() {
+fn short_help_has_at_most_ten_flags_and_two_examples() {
     for command in ["status", "stage", "health", "wait"] {
         let help = run(&format!("{command} -h")).stdout;
         let flags = flags(&help);
-        assert!(flags.contains(&"--bootstrap-server") && flags.len() <= 9, "at most eight flags and --help: {flags:?}");
+        assert!(flags.contains(&"--bootstrap-server") && flags.len() <= 10, "at most ten flags: {flags:?}");
         let examples: Vec<&str> = help.lines().filter_map(|line| line.strip_prefix("  kraft-check ")).collect();
         assert_eq!(examples.len(), 2, "{help}");
         for example in examples {
@@ -324,9 +368,9 @@ fn long_help_has_every_flag_under_a_heading() {
     }
     let options = help.split("\nOptions:\n").nth(1).and_then(|rest| rest.split("\n\n\n").next()).expect("options");
     let rest = options.split("\nCluster:\n").next().expect("a heading follows");
-    let own = ["--only", "--to", "--health", "--without-interruption", "--restarted-since", "--snapshot", "--help"];
+    let own = ["--since", "--controllers-stopped", "--without-interruption", "--health", "--restarted-since", "--help"];
     assert_eq!(flags(rest), own, "{help}");
-    let shown = Host::new().show(&[], "");
+    let (shown, help) = (Host::new().show(&[], ""), run("config --help").stdout);
     for setting in shown["settings"].as_array().expect("settings") {
         let flag = format!("--{}", setting["key"].as_str().expect("a key"));
         assert!(flags(&help).iter().any(|known| *known == flag), "{flag}: {help}");
@@ -349,8 +393,10 @@ fn closed_pipe_keeps_the_exit_code_and_full_disk_exits_with_74() {
 
 #[test]
 fn documents_name_the_controller_of_the_command() {
-    for (args, controller) in [("gate finalized 3001", "3001"), ("wait gate:finalized 3001@c1:9093", "3001@c1:9093")] {
-        let document = run(&format!("{args} -b h:1 -o json")).json();
+    for (args, controller) in
+        [("gate remove-broker 3001", "3001"), ("wait gate:add-controller 3001@c1:9093", "3001@c1:9093")]
+    {
+        let document = run(&format!("{args} -o json")).json();
         assert_eq!(document["command"].as_array().and_then(|words| words.last()), Some(&controller.into()), "{args}");
     }
 }

@@ -59,6 +59,10 @@ impl Server {
         answer
     }
 
+    fn call(&mut self, tool: &str, arguments: &Value) -> Value {
+        self.ask("tools/call", &json!({ "name": tool, "arguments": arguments }))["result"].take()
+    }
+
     fn end(mut self) {
         self.stdin = None;
         assert!(self.process.wait().expect("the server ends").success());
@@ -101,7 +105,7 @@ fn mcp_tool_schema_lists_every_stage_and_gate() {
     let mut server = Server::start();
     let answer = server.ask("tools/list", &json!({}));
     let names = every_stage().map(|stage| stage.id);
-    let all = names.chain(GATES.iter().map(|gate| gate.id)).chain(["health"]);
+    let all = names.chain(GATES.iter().map(|gate| gate.id)).chain(["health", "clients", "doctor"]);
     let check = &answer["result"]["tools"][1]["inputSchema"]["properties"]["check"]["enum"];
     assert_eq!(check, &json!(all.collect::<Vec<_>>()));
     server.end();
@@ -162,5 +166,65 @@ fn shortened_mcp_result_keeps_complete_actions() {
     let actions = result["next_actions"].as_array().expect("actions");
     assert!((1..5).contains(&actions.len()) && result["shortened"] == true, "{result}");
     assert_eq!(actions[..], whole["next_actions"].as_array().expect("actions")[..actions.len()]);
+    server.end();
+}
+
+#[test]
+fn mcp_errors_name_the_parameters_of_the_tool() {
+    let mut server = Server::start();
+    for (arguments, message) in [
+        (json!({ "check": "gate:restart" }), "gate restart needs a node in the parameter only, such as 2"),
+        (
+            json!({ "check": "gate:upgrade", "only": "2" }),
+            "gate upgrade needs one release in the parameter to, such as 4.4",
+        ),
+        (
+            json!({ "check": "gate:remove-broker" }),
+            "gate remove-broker needs one broker, such as 4, in the parameter only",
+        ),
+        (
+            json!({ "check": "gate:finalized", "controllers_stopped": true }),
+            "controllers_stopped is only for gate rollback",
+        ),
+        (json!({ "check": "health", "to": "4.4" }), "to doesn't apply to this check"),
+        (json!({ "check": "doctor", "wait_seconds": 5 }), "wait_seconds doesn't apply to this check"),
+        (json!({ "check": "health", "stable_for": "5s" }), "stable_for needs wait_seconds, with stage, gate or health"),
+        (json!({ "check": "health", "only": 2 }), "only must be a string"),
+        (json!({ "check": "health", "on_change": "true" }), "unknown parameter 'on_change'"),
+        (json!({ "check": "health", "snapshot": "../x" }), "snapshot: use a name without a directory, such as before"),
+        (
+            json!({ "check": "health", "from": "/etc/passwd" }),
+            "from: there is no snapshot '/etc/passwd'. Save it first with the parameter snapshot",
+        ),
+    ] {
+        assert_eq!(server.call("kraft_check", &arguments)["content"][0]["text"], message);
+    }
+    server.end();
+    let mut server = Server::with(Host::new(), &[]);
+    assert!(
+        server.call("kraft_status", &json!({}))["content"][0]["text"].to_string().contains("no cluster is selected")
+    );
+    server.end();
+}
+
+#[test]
+fn every_kind_of_mcp_result_fits_the_schema() {
+    let held = HeldRehearsal::at("finalized", "--brokers 3");
+    let config = std::fs::read_to_string(held.host.path("work/kraft-check.toml")).expect("a config file");
+    let host = Host::with(&format!("default-cluster = 'a'\n[clusters.a]\n{config}\n[clusters.b]\n{config}"));
+    let mut server = Server::with(host, &[]);
+    let schema = &server.ask("tools/list", &json!({}))["result"]["tools"][1]["outputSchema"];
+    let schema = jsonschema::validator_for(schema).expect("a schema");
+    for arguments in [
+        json!({ "check": "health", "cluster": "*" }),
+        json!({ "check": "health", "only": "2" }),
+        json!({ "check": "doctor" }),
+        json!({ "check": "clients" }),
+    ] {
+        let result = server.call("kraft_check", &arguments);
+        assert!(schema.is_valid(&result["structuredContent"]), "{result:#}");
+    }
+    let stages = server.call("kraft_explain", &json!({ "id": "stages" }));
+    assert_eq!(stages["structuredContent"]["stages"].as_array().map(Vec::len), Some(4));
     server.end();
 }

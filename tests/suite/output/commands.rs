@@ -64,7 +64,7 @@ fn printed_commands_select_the_same_cluster_and_files() {
             run_in(&folder, &[], &[args, &["--from", &recording, "-o", format], &selection].concat())
         };
         for format in ["human", "markdown"] {
-            let gate = run(&["gate", "finalized"], format);
+            let gate = run(&["status"], format);
             let only_if = pasted(&format!("kraft-check {}", command_after(&gate, "must return 0: kraft-check ")));
             assert_eq!(only_if[only_if.len() - 4..], selection, "{gate:?}");
         }
@@ -113,6 +113,12 @@ fn scripts_find_every_cluster_by_its_name() {
 fn commands_for_kafka_have_the_login() {
     let held = HeldRehearsal::at("kafka-4-installed", "");
     held.host.write("work/client.properties", "security.protocol=PLAINTEXT\n");
+    let before_upgrade = HeldRehearsal::at("finalized", "--fault 2=old-clients");
+    let clients = before_upgrade.ask("clients -X security.protocol=PLAINTEXT");
+    assert!(
+        clients["next_actions"][0]["commands"][0].to_string().contains(" --command-config admin.properties "),
+        "{clients:#}"
+    );
     for (login, file) in [
         ("--command-config client.properties", "client.properties"),
         ("-X security.protocol=PLAINTEXT", "admin.properties"),

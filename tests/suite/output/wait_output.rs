@@ -63,7 +63,9 @@ fn run_with_events(flags: &str, events: &[Event]) -> (CommandResult, CapturedOut
 fn wait_logs_changes_and_one_line_per_minute() {
     let begin = [event(0, 0, EventKind::Started(RULES)), sample(1, 1, false)];
     let still = (2..40).map(|probe| sample(probe * 5 - 4, probe, false));
-    let change = [sample(201, 41, true), event(202, 41, EventKind::Slow)];
+    let mut other = sample(201, 41, true);
+    other.last_probe.iter_mut().for_each(|probe| probe.summary = "Not yet: 2 of 3 brokers run KRaft.".to_owned());
+    let change = [sample(200, 40, true), other, event(202, 41, EventKind::Slow)];
     let hook = |came_to| event(203, 41, EventKind::Hook(Trigger::Slow, came_to));
     let hooks =
         [hook(HookResult::Code(0)), hook(HookResult::Code(1)), hook(HookResult::TimedOut), hook(HookResult::Killed)];
@@ -74,16 +76,16 @@ fn wait_logs_changes_and_one_line_per_minute() {
     assert_eq!(
         lines,
         [
-            "0s waiting for up to 15m, one probe every 5s".to_owned(),
-            format!("1s {not_yet}"),
-            format!("1m 1s {not_yet}"),
-            format!("2m 1s {not_yet}"),
-            format!("3m 1s {not_yet}"),
-            format!("3m 21s {not_yet}"),
-            format!("3m 22s slow: still {not_yet}"),
-            "3m 23s --on-slow: exit code 1".to_owned(),
-            "3m 23s --on-slow: killed after its timeout".to_owned(),
-            "3m 23s --on-slow: killed by a signal".to_owned(),
+            "[0:00]  waiting for up to 15m, one probe every 5s",
+            &format!("[0:01]  {not_yet}"),
+            "[1:01]  no change",
+            "[2:01]  no change",
+            "[3:01]  no change",
+            "[3:21]  Not yet: 2 of 3 brokers run KRaft.",
+            &format!("[3:22]  slow: still {not_yet}"),
+            "[3:23]  --on-slow: exit code 1",
+            "[3:23]  --on-slow: killed after its timeout",
+            "[3:23]  --on-slow: killed by a signal",
         ]
     );
     assert_eq!(kept.stdout, "", "standard output contains only the report");

@@ -3,18 +3,19 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::fs;
+use std::path::PathBuf;
 
 use kraft_check::checks::guards::GUARDS;
 use kraft_check::judge::stage_order::EARLIER_STAGE_FIRST;
-use kraft_check::probe::snapshot::{Depth, ErrorKind};
+use kraft_check::probe::snapshot::{Depth, ErrorKind, Waiver};
 use kraft_check::questions::doctor::permissions::{PERMISSIONS, Permission};
 use kraft_check::questions::migration::slow_stage::SLOW_STAGE;
 use kraft_check::questions::migration::stages::STAGES;
-use kraft_check::questions::{every_check, every_notice, every_stage};
+use kraft_check::questions::{GATES, every_check, every_notice, every_stage};
 use kraft_check::render::explain::output::{Stages, Topics};
 use kraft_check::render::explain::{Kind, find, topics};
 use kraft_check::render::{Document, Format, Style, render};
-use kraft_check::report::exit::{self, EXITS};
+use kraft_check::report::exit::EXITS;
 use kraft_check::report::warning::SettingsWarning;
 
 use crate::harness::binary::run;
@@ -66,6 +67,35 @@ fn every_id_in_the_reports_of_every_recording_is_explained() {
             }
         }
     }
+}
+
+/// No recording has the rare actions, so this test reads the source.
+#[test]
+fn every_action_and_waiver_is_explained() {
+    let mut folders = vec![PathBuf::from(concat!(env!("CARGO_MANIFEST_DIR"), "/src"))];
+    let known: BTreeSet<&str> = topics().iter().map(|topic| topic.id).collect();
+    let mut count = 0;
+    while let Some(path) = folders.pop() {
+        folders.extend(fs::read_dir(&path).into_iter().flatten().map(|entry| entry.expect("a file").path()));
+        let source = fs::read_to_string(&path).unwrap_or_default();
+        for rest in ["Remedy::new(", "Action::new("].into_iter().flat_map(|call| source.split(call).skip(1)) {
+            let Some(id) = rest.trim_start().strip_prefix('"').and_then(|rest| rest.split('"').next()) else {
+                continue;
+            };
+            assert!(known.contains(id), "{}: {id}", path.display());
+            count += 1;
+        }
+    }
+    assert!(count > 100, "{count}");
+    assert!(Waiver::known_defects().chain([Waiver::DynamicSettingsKept]).all(|waiver| known.contains(waiver.id())));
+}
+
+#[test]
+fn every_page_is_reviewed() {
+    let pages = topics().into_iter().filter(|topic| topic.topic != Kind::Guide);
+    let pages = pages.map(|topic| format!("$ kraft-check explain {}\n{}", topic.id, topic.human(Style::default())));
+    let index = Topics(topics()).human(Style::default());
+    hold("explain-pages.txt", &[index].into_iter().chain(pages).collect::<Vec<_>>().join("\n\n"));
 }
 
 #[test]
@@ -120,6 +150,8 @@ fn topics_are_found_regardless_of_case_and_separators() {
         ("1", "not yet"),
         ("77", name(77)),
         ("FINALIZED", "finalized"),
+        ("restart", "gate:restart"),
+        ("gate finalized", "gate:finalized"),
         (" exit-codes ", "exit-codes"),
     ];
     for (word, id) in names {
@@ -204,15 +236,19 @@ const GENERATED_END: &str = "<!-- End of the generated part -->\n";
 
 fn stages_document() -> String {
     let mut text = format!(
-        "# Stages\n\n{GENERATED}\n`kraft-check explain ID` lists the checks of a stage, and describes how to fix each problem. \
+        "# Stages and gates\n\n{GENERATED}\n`kraft-check explain ID` lists the checks of a stage or gate, and describes how to fix each problem. \
          [Verify each step](verify.md) shows how\nto check the stages with Kafka's own tools.\n"
     );
     text.push_str("\n| stage | complete when |\n|---|---|\n");
     for stage in every_stage() {
         let _ = writeln!(text, "| `{}` | {} |", stage.id, stage.complete_when);
     }
+    text.push_str("\n## Gates\n\n| gate | open if you can |\n|---|---|\n");
+    for gate in GATES {
+        let _ = writeln!(text, "| `{}` | {} |", gate.usage(), gate.purpose());
+    }
     text.push_str(
-        "\n## Safety checks\n\nThese dangerous situations block every stage and gate. A second probe confirms them.\n\n",
+        "\n## Safety checks\n\nThese dangerous situations block every stage, and every gate except `restart`. A second probe confirms them.\n\n",
     );
     text.push_str("| safety check | danger |\n|---|---|\n");
     for topic in topics().iter().filter(|topic| topic.topic == Kind::SafetyCheck) {
@@ -269,8 +305,7 @@ fn permissions_section() -> String {
 }
 
 fn exit_codes_document() -> String {
-    let rule = exit::RULE.trim_end_matches('.');
-    let mut text = format!("# Exit codes\n\n{GENERATED}\n{rule}.\n\n");
+    let mut text = format!("# Exit codes\n\n{GENERATED}\n");
     text.push_str("| code | name | retry | meaning | what to do |\n|---:|---|---|---|---|\n");
     for exit in EXITS {
         let retry = if exit.retryable { "yes" } else { "no" };

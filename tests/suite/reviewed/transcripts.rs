@@ -594,7 +594,7 @@ fn outages() {
                 "status -b 127.0.0.1:<broker-1> --metrics 3001=http://127.0.0.1:<metrics-3001>/metrics",
             ),
             simulated(
-                "Only this host can't reach the leading controller",
+                "Only this host can't reach the active controller",
                 "broker-1-on-kraft 3002=refuse",
                 "status -b 127.0.0.1:<broker-1>",
             ),
@@ -759,7 +759,7 @@ const LOST_MS: u64 = 20_000;
 /// The typical reasons for a call at night, each with its cause.
 const AT_NIGHT: [(&str, &str, &str); 12] = [
     ("A broker is down", "broker-1-on-kraft 3=refuse", "Broker 3"),
-    ("The leading controller is down", "broker-1-on-kraft 3002=down", "Controller 3002"),
+    ("The active controller is down", "broker-1-on-kraft 3002=down", "Controller 3002"),
     (
         "Most controllers are down",
         "broker-1-on-kraft 3001=down 3002=down 1=controller-id-stuck 2=controller-id-stuck 3=controller-id-stuck",
@@ -776,8 +776,8 @@ const AT_NIGHT: [(&str, &str, &str); 12] = [
     ("A broker has lost its disk", "broker-3-on-kraft 3=offline", "/var/lib/kafka on broker 3"),
     ("A broker is fenced", "broker-3-on-kraft 2=fenced", "Broker 2"),
     ("All brokers are down", "broker-1-on-kraft 1=refuse 2=refuse 3=refuse", "Brokers 1, 2 and 3"),
-    ("On the way back, the controllers are stopped", "controllers-stopped", "Controllers 3001, 3002 and 3003"),
-    ("On the way back, a broker is the controller", "broker-1-back-on-zookeeper", "Controllers 3001, 3002 and 3003"),
+    ("In a rollback, the controllers are stopped", "controllers-stopped", "Controllers 3001, 3002 and 3003"),
+    ("In a rollback, a broker is the controller", "broker-1-back-on-zookeeper", "Controllers 3001, 3002 and 3003"),
 ];
 
 #[test]

@@ -341,7 +341,7 @@ pub(crate) fn difference(before: &Answer, after: &Answer) -> Option<String> {
 type Findings = BTreeMap<(String, String), Vec<String>>;
 
 /// Whether a broker that is down makes the answer about another node unknown, because it might use ZooKeeper again. And
-/// `stage --only` reports what one node has done, unless a danger elsewhere is known. On the way back, no controller needs
+/// `stage --only` reports what one node has done, unless a danger elsewhere is known. In a rollback, no controller needs
 /// to run for that, and controllers that crash look like stopped ones.
 fn is_too_careful(question: &Question, before: &Answer, case: &Case<'_>, hidden: Hidden) -> bool {
     let is_down = |(node, fault): &(NodeId, Fault)| *fault == Fault::Down && BROKERS.contains(node);

@@ -3,6 +3,7 @@
 use kraft_check::kafka::dynamic_settings::DynamicSetting;
 use kraft_check::kafka::model::STATIC_BROKER_CONFIG;
 use kraft_check::kafka::{Error, ErrorKind};
+use kraft_check::probe::snapshot::Waiver;
 use kraft_check::probe::snapshot::{Node, NodeKind, Snapshot, TopicSetting};
 use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::health::node::node_health;
@@ -59,7 +60,7 @@ async fn refused_thread_count_closes_the_gates_that_start_the_broker() {
         assert_eq!((report.verdict, problems(&report)), (Verdict::Blocked, vec!["dynamic-settings-kept"]));
         assert_eq!(lines(&report), ["num.replica.fetchers=4"]);
     }
-    snapshot.expected.accepts_defects = true;
+    snapshot.expected.accepted = [Waiver::DynamicSettingsKept].into();
     let report = restart(&[Broker(2)], &snapshot);
     assert_eq!(report.verdict, Verdict::Complete);
     let reminder = "Before a start in KRaft mode, the file of broker 2 must have num.replica.fetchers=4.";
@@ -75,10 +76,10 @@ async fn zookeeper_broker_needs_the_lines_only_for_kraft_mode() {
     let report = gate(&BROKERS_MIGRATED, None, &snapshot);
     assert_eq!(report.verdict, Verdict::Blocked, "{}", report.summary);
     assert_eq!(lines(&report), ["listeners=A://:1,B://:2", "num.replica.fetchers=4"]);
-    snapshot.expected.accepts_defects = true;
+    snapshot.expected.accepted = [Waiver::DynamicSettingsKept].into();
     let report = gate(&BROKERS_MIGRATED, None, &snapshot);
     let only_if = report.actions[0].only_if.as_ref().expect("a precondition").join(" ");
-    assert_eq!(only_if, "kraft-check gate brokers-migrated --only broker/1 --accept-known-defects");
+    assert_eq!(only_if, "kraft-check gate brokers-migrated broker/1 --accept=dynamic-settings-kept");
 }
 
 #[tokio::test(start_paused = true)]
@@ -92,7 +93,7 @@ async fn dropped_settings_are_unhealthy() {
     let report = health(&snapshot);
     assert_eq!(lines(&report), ["num.replica.fetchers=4"]);
     let only_if = report.actions[0].only_if.as_ref().expect("a precondition").join(" ");
-    assert_eq!(only_if, "kraft-check gate restart --only broker/1 --accept-known-defects");
+    assert_eq!(only_if, "kraft-check gate restart broker/1 --accept=dynamic-settings-kept");
 }
 
 #[tokio::test(start_paused = true)]

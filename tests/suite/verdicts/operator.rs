@@ -1,5 +1,5 @@
 //! An operator without judgement follows the loop of `kraft-check explain agents`, word for word, while things go wrong,
-//! and on the way back `gate rollback`. No step may cost a partition its last replica, finalize the migration or delete
+//! and in a rollback `gate rollback`. No step may cost a partition its last replica, finalize the migration or delete
 //! data. In the end, all brokers run KRaft or ZooKeeper, or a person takes over for a reviewed reason.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -250,9 +250,9 @@ impl World {
         let snapshot = self.look().await;
         let report: Report = match words[1..] {
             ["gate", "rollback", ..] => rollback(None, &snapshot),
-            ["gate", "restart", "--only", nodes] => restart(&nodes.split(',').map(only).collect::<Vec<_>>(), &snapshot),
+            ["gate", "restart", nodes] => restart(&nodes.split(',').map(only).collect::<Vec<_>>(), &snapshot),
             ["gate", id] => gate(stage(id), None, &snapshot),
-            ["gate", id, "--only", node] => gate(stage(id), Some(only(node)), &snapshot),
+            ["gate", id, node] => gate(stage(id), Some(only(node)), &snapshot),
             _ => panic!("{words:?}"),
         };
         self.told.push(format!("  {}: {}", words.join(" "), report.summary));
@@ -335,7 +335,7 @@ impl World {
     }
 }
 
-/// Irreversible actions that the operator takes on the way back.
+/// Irreversible actions that the operator takes in a rollback.
 const WAY_BACK: [&str; 2] = ["stop-controllers", "delete-znodes"];
 
 fn has_stopped(done: &BTreeMap<(&str, Option<Subject>), u32>) -> bool {

@@ -1,4 +1,4 @@
-//! The way back to ZooKeeper, on simulated clusters.
+//! The rollback to ZooKeeper, on simulated clusters.
 
 use kraft_check::kafka::ErrorKind;
 use kraft_check::probe::snapshot::{Error, MigrationZnode, NodeKind, Probe, Response, Timestamp};

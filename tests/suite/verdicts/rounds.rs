@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;
+use kraft_check::probe::snapshot::Waiver;
 use kraft_check::probe::snapshot::{Depth, Expected, NodeId, Snapshot};
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::rounds::restart_in_rounds;
@@ -159,7 +160,7 @@ async fn rollback_and_upgrade_have_rounds() {
     cluster.restart_controllers(false);
     cluster.advance(5 * MINUTE_MS);
     let mut snapshot = snapshot(&cluster, 2).await;
-    snapshot.expected.accepts_defects = true;
+    snapshot.expected.accepted = Waiver::known_defects().collect();
     let planned = rounds(&upgrade(Some("4.1".parse().expect("a release")), None, &snapshot));
     assert!(planned[..3].iter().all(|round| matches!(round[..], [3001..=3003])), "{planned:?}");
     assert_eq!(planned[3..], [vec![1], vec![4], vec![2, 5], vec![3, 6]]);

@@ -44,7 +44,7 @@ const TOO_FEW_BROKERS_REMAIN: Notice = Notice {
         groups and transactions at their first use.",
     manual_steps: &[NODE_SETTINGS],
     advice: "Add a broker first. Or lower these settings in the files of all nodes, and restart one node at a time.",
-    documentation: documentation::MIGRATION,
+    documentation: documentation::BROKER_REMOVAL,
 };
 
 fn too_few_brokers_remain(view: &ClusterView<'_>, occasion: Occasion<'_>) -> Vec<WarningText> {

@@ -52,7 +52,7 @@ pub(crate) fn controllers_ready(view: &ClusterView<'_>, _: Subject) -> CauseStat
     if checks_registrations
         && (has_configured_voters == Some(false) || level.is_some_and(|level| level < CONTROLLERS_REGISTER))
     {
-        return CauseStatus::RuledOut("Kafka only checks the leading controller");
+        return CauseStatus::RuledOut("Kafka only checks the active controller");
     }
     let voters = &view.voters;
     if let Some(id) = voters.iter().find(|id| flag(**id) == Some(false)) {

@@ -90,7 +90,7 @@ pub static BROKERS_IN_MIGRATION: Stage = Stage {
             manual_steps: &[CONTROLLER_ZNODE, TO_BROKERS_LOG],
             remedy: Remedy::new(
                 "check-controllers",
-                "Check the log of the leading controller for failed connections to {nodes}. If the controllers are \
+                "Check the log of the active controller for failed connections to {nodes}. If the controllers are \
                  left over from an earlier attempt, set up new ones.",
             ),
         })
@@ -153,7 +153,7 @@ pub static ENTER_MIGRATION: Step = Step {
             remedy: Remedy::new(
                 "correct-listener",
                 "Copy inter.broker.listener.name and its entry in listener.security.protocol.map from a broker to \
-                 {nodes}. Restart one controller at a time, the leader last. Otherwise, the controllers reject every \
+                 {nodes}. Restart one controller at a time, the active controller last. Otherwise, the controllers reject every \
                  broker: Broker does not have the current inter.broker.listener.",
             )
             .one_at_a_time(),
@@ -174,7 +174,7 @@ pub static ENTER_MIGRATION: Step = Step {
             remedy: Remedy::new(
                 "add-authorizer",
                 "Set authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer and super.users on \
-                 {nodes}. Restart one controller at a time, the leader last. Otherwise, every change of an ACL fails \
+                 {nodes}. Restart one controller at a time, the active controller last. Otherwise, every change of an ACL fails \
                  after the migration: Security features are disabled.",
             )
             .one_at_a_time(),

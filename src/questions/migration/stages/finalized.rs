@@ -25,7 +25,7 @@ use crate::signals::view::ClusterView;
 macro_rules! finalize {
     () => {
         "finalize the migration, which can't be undone: restart {controllers} with the configuration below, one at a \
-         time, the leader last."
+         time, the active controller last."
     };
 }
 
@@ -45,16 +45,15 @@ pub(crate) const MIGRATION_FINALIZED: Check = check(Definition {
     remedy: Remedy::new(
         "finalize",
         concat!(
-        "Run like this for some days, because until then you can go back to ZooKeeper (kraft-check gate rollback). To \
-         enforce the pause, run kraft-check status --snapshot soak.json now, and kraft-check gate finalized --since \
-         soak.json --soak 72h later. Then ",
-        finalize!()
-    ),
+            "Once the cluster has soaked for a few days, ",
+            finalize!(),
+            " Until then, you can still roll back (kraft-check explain soak-period)."
+        ),
     )
     .after_soak(Soak {
         afterwards: finalize!(),
         has_begun: any_controller_lacks_flag,
-        once_begun: "Restart {controllers} with the configuration below, one at a time, the leader last. Any election \
+        once_begun: "Restart {controllers} with the configuration below, one at a time, the active controller last. Any election \
             can finalize the migration now, and that can't be undone.",
     })
     .on(Targets::Controllers)
@@ -86,7 +85,7 @@ pub(crate) const CONTROLLER_FLAG_OFF: Check = check(Definition {
     remedy: Remedy::new(
         "restart-without-flag",
         "Restart {nodes} without the migration flag, with the configuration below. Restart one controller at a time, \
-         the leader last. This also finalizes the migration if it isn't finalized yet, which can't be undone.",
+         the active controller last. This also finalizes the migration if it isn't finalized yet, which can't be undone.",
     )
     .config(leave_zookeeper)
     .one_at_a_time()

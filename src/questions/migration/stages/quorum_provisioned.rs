@@ -57,7 +57,7 @@ pub static QUORUM_PROVISIONED: Stage = Stage {
             remedy: RESTART_WITH_FLAG,
         })
         .when(&MIGRATION_UNFINISHED)
-        .never("Don't restart a broker or the leading controller while a voter doesn't have the migration flag."),
+        .never("Don't restart a broker or the active controller while a voter doesn't have the migration flag."),
         check(Definition {
             id: "quorum-can-migrate",
             scope: Quorum,
@@ -133,7 +133,8 @@ pub static PROVISION_QUORUM: Step = Step {
             manual_steps: &[KAFKA_VERSION],
             remedy: Remedy::new(
                 "upgrade-or-accept",
-                "Upgrade to Kafka 3.9 first. If the cluster doesn't need this metadata, add --accept-known-defects.",
+                "Upgrade to Kafka 3.9 first. If the cluster doesn't need this metadata, add --accept \
+                 release-keeps-metadata.",
             ),
         }),
         check(Definition {

@@ -37,8 +37,7 @@ impl Operator<'_> {
     /// Returns whether the operator has done something.
     pub(super) fn take(&mut self, action: &Action, answer: &Answer) -> Result<bool, Stuck> {
         let permission = action.precondition().map(|words| {
-            let name: Vec<&str> =
-                words.iter().map(String::as_str).take_while(|it| !it.starts_with('-') || *it == "--only").collect();
+            let name: Vec<&str> = words.iter().map(String::as_str).take_while(|it| !it.starts_with('-')).collect();
             self.run(&format!("only if {}", name.join(" ")), &words)
         });
         if permission.as_ref().is_some_and(|it| it.code != OPEN) {

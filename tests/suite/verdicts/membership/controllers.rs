@@ -54,7 +54,7 @@ async fn steps_of_a_replacement_have_their_own_gates() {
     let report = ask(&REPLACE, 3002, &snapshot(DYNAMIC, &[]).await);
     let only_if = report.actions.iter().map(|action| action.only_if.as_ref().map(|command| command.join(" ")));
     let expected = [
-        Some("kraft-check gate restart --only controller/3002"),
+        Some("kraft-check gate restart controller/3002"),
         Some("kraft-check gate remove-controller 3002"),
         None,
         Some("kraft-check gate add-controller 3002"),

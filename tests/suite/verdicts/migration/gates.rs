@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use kraft_check::kafka::ErrorKind;
 use kraft_check::kafka::model::DEFAULT_CONFIG;
+use kraft_check::probe::snapshot::Waiver;
 use kraft_check::probe::snapshot::{
     ControllerRegistration, Error, Expected, Gauge, MigrationZnode, MinIsr, Node, NodeId, NodeKind, Placement,
     Response, Snapshot, Topics,
@@ -177,10 +178,10 @@ async fn old_releases_close_the_first_gate_until_a_person_accepts_their_defects(
     let (verdict, text) = judge(&|it| limit_versions(it, &OF_2_8));
     assert!(verdict == "blocked" && text.contains("Kafka 2.8") && text.contains("to Kafka 3.9 first"), "{text}");
     let (verdict, text) = judge(&|it| limit_versions(it, &[(FETCH, 15)]));
-    assert!(verdict == "blocked" && text.contains("--accept-known-defects"), "{text}");
+    assert!(verdict == "blocked" && text.contains("--accept release-keeps-metadata"), "{text}");
     let (verdict, text) = judge(&|it| {
         limit_versions(it, &[(FETCH, 15)]);
-        it.expected.accepts_defects = true;
+        it.expected.accepted = Waiver::known_defects().collect();
     });
     assert!(verdict == "open" && text.lines().nth(1).expect("a warning").starts_with("Warning: Kafka 3.6: "), "{text}");
     let (verdict, text) = judge(&|it| limit_versions(it, &[(FETCH, 16), (0, 10)]));

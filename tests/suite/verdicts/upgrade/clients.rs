@@ -55,7 +55,9 @@ fn old_clients_close_the_gate_of_the_upgrade() {
     let wait = |flag| held.host.run(&[], &format!("wait gate:upgrade --to 4.4 --timeout 5s {flag}"));
     let summary = live["summary"].as_str().expect("a summary");
     assert!(wait("").stdout.starts_with(summary));
-    assert_eq!(wait("--accept-known-defects").code, 0);
+    let codes =
+        ["--accept-known-defects", "--accept old-clients", "--accept release-sound"].map(|flag| wait(flag).code);
+    assert_eq!(codes, [0, 0, 2]);
 }
 
 #[test]

@@ -6,6 +6,7 @@ use kraft_check::kafka::model::{DEFAULT_CONFIG, STATIC_BROKER_CONFIG};
 use kraft_check::kafka::releases::{REFUSED, Refused};
 use kraft_check::kafka::{Error, ErrorKind};
 use kraft_check::probe::pool::ConnectionPool;
+use kraft_check::probe::snapshot::Waiver;
 use kraft_check::probe::snapshot::{
     ControllerRegistration, Depth, Expected, HighestTimestamp, Node, NodeId, NodeKind, Sample, Snapshot,
 };
@@ -90,7 +91,7 @@ async fn finalized_cluster_can_be_upgraded() {
         assert_eq!(actions, [("upgrade-node", 6)]);
         assert!(report.actions[0].nodes.ends_with(&BROKERS.map(Subject::Broker)), "the controllers come first");
         let only_if = report.actions[0].only_if.as_ref().expect("a precondition");
-        assert_eq!(only_if.join(" "), format!("kraft-check gate upgrade --to {to}"));
+        assert_eq!(only_if.join(" "), format!("kraft-check gate upgrade {to}"));
     }
     let report = finalize(&snapshot);
     assert_eq!(report.verdict, Verdict::Done, "{}", report.summary);
@@ -192,7 +193,7 @@ async fn a_person_confirms_what_no_node_reports() {
     assert_eq!((report.verdict, problems(&report)), (Verdict::Blocked, vec!["settings-confirmed"]));
     let property = "-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls=https://idp";
     assert!(report.summary.to_string().contains(property), "{}", report.summary);
-    snapshot.expected.accepts_defects = true;
+    snapshot.expected.accepted = Waiver::known_defects().collect();
     assert_eq!(judge("4.0", &snapshot).verdict, Verdict::Complete);
 }
 
@@ -287,11 +288,11 @@ async fn old_clients_close_the_gate() {
     };
     let of_controllers = CONTROLLERS.map(|id| upgrade("4.4".parse().ok(), Some(Subject::Controller(id)), &snapshot));
     assert!(is_warned(of_controllers.iter().find(|report| report.verdict == Verdict::Complete).expect("a turn")));
-    snapshot.expected.accepts_defects = true;
+    snapshot.expected.accepted = Waiver::known_defects().collect();
     let report = judge("4.4", &snapshot);
     assert!(is_warned(&report));
     let only_if = report.actions[0].only_if.as_ref().expect("a precondition");
-    assert!(only_if.contains(&"--accept-known-defects".to_owned()), "{only_if:?}");
+    assert!(only_if.iter().any(|word| word.starts_with("--accept=") && word.contains("release-sound")), "{only_if:?}");
 }
 
 #[tokio::test(start_paused = true)]
@@ -333,7 +334,7 @@ async fn a_missing_check_for_old_clients_only_warns() {
         }
     }
     let short = warnings(&restarted);
-    assert!(short.len() == 1 && short[0].contains("Run kraft-check clients --to 4.4 when all"), "{short:?}");
+    assert!(short.len() == 1 && short[0].contains("Run kraft-check clients 4.4 when all"), "{short:?}");
     let mut without = ready;
     without.probes.iter_mut().for_each(|probe| probe.pages.clear());
     let unknown = warnings(&without);
@@ -443,7 +444,7 @@ async fn controllers_advertise_the_address_that_the_others_know() {
     assert_eq!((&*action.nodes, action.irreversible), (&[Subject::Controller(3002)][..], false));
     let address = action.config.as_ref().and_then(|config| config.set["advertised.listeners"].as_deref());
     assert!(address.is_some_and(|address| address.starts_with("CONTROLLER://")), "{address:?}");
-    snapshot.expected.accepts_defects = true;
+    snapshot.expected.accepted = Waiver::known_defects().collect();
     assert_eq!(finalize(&snapshot).verdict, Verdict::Complete);
 }
 

@@ -1,0 +1,44 @@
+//! The snapshots that a client saves and names. They live as long as the server, so the tools change no file of a user.
+
+use std::fs::{self, DirBuilder};
+use std::os::unix::fs::DirBuilderExt;
+use std::path::{Component, Path, PathBuf};
+use std::sync::OnceLock;
+use std::{env, io, process};
+
+#[derive(Default)]
+pub(super) struct Snapshots {
+    /// Created with the first snapshot.
+    folder: OnceLock<io::Result<PathBuf>>,
+}
+
+impl Snapshots {
+    /// Where to save the snapshot with this name.
+    pub(super) fn destination(&self, name: &str) -> Result<PathBuf, String> {
+        if name.is_empty() || name.starts_with('.') || name.contains('/') {
+            return Err("use a name without a directory, such as before".to_owned());
+        }
+        let folder = self.folder.get_or_init(|| {
+            let folder = env::temp_dir().join(format!("kraft-check-mcp-{}-{:x}", process::id(), fastrand::u64(..)));
+            DirBuilder::new().mode(0o700).create(&folder).map(|()| folder)
+        });
+        folder.as_ref().map(|folder| folder.join(name)).map_err(|error| format!("can't save it: {error}"))
+    }
+
+    /// A saved snapshot, or else a file below the working directory.
+    pub(super) fn source(&self, name: &str) -> Result<PathBuf, String> {
+        let is_below = Path::new(name).components().all(|part| matches!(part, Component::Normal(_)));
+        let saved = self.folder.get().into_iter().flatten().map(|folder| folder.join(name));
+        let found = saved.chain([name.into()]).find(|file| is_below && file.is_file());
+        found.ok_or_else(|| format!("there is no snapshot '{name}'. Save it first with the parameter snapshot"))
+    }
+}
+
+impl Drop for Snapshots {
+    fn drop(&mut self) {
+        if let Some(Ok(folder)) = self.folder.get() {
+            // There is nobody left to tell.
+            let _ = fs::remove_dir_all(folder);
+        }
+    }
+}

@@ -1,0 +1,26 @@
+//! The findings that a person can waive with `--accept`.
+
+use strum::{EnumIter, IntoEnumIterator, IntoStaticStr};
+
+/// Each is named like the id that a report shows.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, EnumIter, IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
+pub enum Waiver {
+    ReleaseKeepsMetadata,
+    ReleaseSound,
+    OldClients,
+    SettingsConfirmed,
+    AddressAdvertised,
+    DynamicSettingsKept,
+}
+
+impl Waiver {
+    pub fn id(self) -> &'static str {
+        self.into()
+    }
+
+    /// What `--accept-known-defects` waives. It can be left over in a config file, so it never covers more than these.
+    pub fn known_defects() -> impl Iterator<Item = Self> {
+        Self::iter().filter(|waiver| *waiver <= Self::AddressAdvertised)
+    }
+}

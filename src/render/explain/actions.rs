@@ -1,0 +1,97 @@
+//! The explanations of the actions.
+
+use crate::checks::Check;
+use crate::checks::documentation::{BROKER_REMOVAL, CONTROLLER_CHANGES, LEADERS, MIGRATION, RESTARTS};
+use crate::checks::guards::GUARDS;
+use crate::checks::manual_steps::{
+    BROKER_FLAG, BROKERS, CONTROLLER_FLAG, CONTROLLER_ZNODE, ManualStep, NEW_CONFIGURATION, REPLICATION, STATUS,
+    TOPIC_REPLICAS,
+};
+use crate::checks::remedy::Remedy;
+use crate::checks::rescue::{RESTORE_REPLICAS, SAVE_COPIES};
+use crate::checks::scope::Scope;
+use crate::checks::shared::remedies::PROVISION_CONTROLLERS;
+use crate::judge::recovery::CHOOSE_DIRECTION;
+use crate::judge::stage_order::EARLIER_STAGE_FIRST;
+use crate::questions::every_check;
+use crate::questions::membership::controllers::FORMAT_AGAIN;
+use crate::questions::membership::remove_broker::STOP;
+use crate::questions::migration::direction::FORWARD_OR_BACK;
+use crate::questions::migration::soak::BEGIN_PAUSE;
+use crate::questions::migration::stages::STAGES;
+use crate::questions::migration::status::{CONTINUE_FINALIZING, STOP_ZOOKEEPER};
+use crate::questions::rollback::gate::{READ_ZOOKEEPER, REMOVE_CONTROLLERS};
+use crate::questions::rounds::RESTART_IN_ROUNDS;
+use crate::render::explain::{
+    Checklist, Kind, REGISTRATIONS, SeeAlso, Topic, add, chapters, configuration, failure, new, sentence, steps_of,
+};
+
+const ZOOKEEPER_CLIENTS: &ManualStep = &ManualStep {
+    command: "echo srvr | nc HOST 2181 | grep Connections",
+    shows: "Shows how many clients are still connected to this ZooKeeper server, including this command.",
+};
+
+/// Actions that no check or safety check advises: their nodes, a command that helps to decide, and their chapter.
+const SIMPLE_ACTIONS: [(Remedy, Scope, &ManualStep, Option<&str>); 13] = [
+    (BEGIN_PAUSE, Scope::Nodes, REGISTRATIONS, MIGRATION),
+    (PROVISION_CONTROLLERS, Scope::Nodes, NEW_CONFIGURATION, MIGRATION),
+    (CHOOSE_DIRECTION, Scope::Nodes, CONTROLLER_ZNODE, MIGRATION),
+    (FORWARD_OR_BACK, Scope::Nodes, BROKER_FLAG, MIGRATION),
+    (READ_ZOOKEEPER, Scope::Nodes, CONTROLLER_ZNODE, MIGRATION),
+    (REMOVE_CONTROLLERS, Scope::Nodes, STATUS, MIGRATION),
+    (CONTINUE_FINALIZING, Scope::Nodes, CONTROLLER_FLAG, MIGRATION),
+    (STOP_ZOOKEEPER, Scope::Nodes, ZOOKEEPER_CLIENTS, MIGRATION),
+    (FORMAT_AGAIN, Scope::Controllers, REPLICATION, CONTROLLER_CHANGES),
+    (STOP, Scope::KnownBrokers, BROKERS, BROKER_REMOVAL),
+    (SAVE_COPIES, Scope::KnownBrokers, TOPIC_REPLICAS, LEADERS),
+    (RESTORE_REPLICAS, Scope::KnownBrokers, TOPIC_REPLICAS, LEADERS),
+    (RESTART_IN_ROUNDS, Scope::Nodes, TOPIC_REPLICAS, RESTARTS),
+];
+
+/// One topic per action, linked to every check and guard that recommends the action.
+pub(super) fn actions() -> Vec<Topic> {
+    let mut actions = vec![earlier_stage_first()];
+    actions.extend(SIMPLE_ACTIONS.map(|(Remedy { id, advice, .. }, nodes, step, documentation)| {
+        let text = sentence(advice, nodes, "");
+        Topic { manual_steps: vec![step], fix: vec![text.clone()], documentation, ..new(id, Kind::Action, text) }
+    }));
+    let remedies = |check: &'static Check| {
+        let cheaper = check.cheaper.as_ref().map(|cheaper| &cheaper.remedy);
+        [&check.remedy].into_iter().chain(cheaper).map(move |remedy| (check, remedy))
+    };
+    let checks = every_check();
+    for (check, remedy) in checks.iter().copied().chain(GUARDS).flat_map(remedies) {
+        let (id, of) = (check.id, check.scope);
+        let is_other = |check: &&Check| check.remedy.id == remedy.id && check.scope.one() != of.one();
+        let nodes = if checks.iter().any(is_other) { "the node" } else { "{nodes}" };
+        let advice = sentence(&remedy.advice.replace("{nodes}", nodes), of, "");
+        let index = actions.iter().position(|action| action.id == remedy.id).unwrap_or_else(|| {
+            actions.push(Topic {
+                documentation: chapters::of_check(check),
+                ..new(remedy.id, Kind::Action, advice.clone())
+            });
+            actions.len() - 1
+        });
+        let Some(action) = actions.get_mut(index) else { continue };
+        add(&mut action.fix, [advice]);
+        action.config = action.config.take().or_else(|| configuration(remedy));
+        add(&mut action.never, check.never.map(|never| sentence(never, of, "")));
+        let steps = steps_of(remedy.id).unwrap_or(check.manual_steps);
+        let has_step = |step: &&ManualStep| action.manual_steps.iter().any(|other| other.command == step.command);
+        let new_steps: Vec<&'static ManualStep> = steps.iter().copied().filter(|step| !has_step(step)).collect();
+        action.manual_steps.extend(new_steps);
+        add(&mut action.see, [SeeAlso { id, brief: failure(check) }]);
+    }
+    actions
+}
+
+fn earlier_stage_first() -> Topic {
+    let lists = STAGES.iter().map(|stage| Checklist::of_stage(stage)).chain([Checklist::of_health()]);
+    Topic {
+        meaning: Some("The steps of a stage can do harm before the earlier stages are complete.".to_owned()),
+        fix: vec!["Run kraft-check stage with the stage that the report names, and follow its advice.".to_owned()],
+        documentation: MIGRATION,
+        see: lists.map(|list| SeeAlso { id: list.id, brief: list.title.to_owned() }).collect(),
+        ..new(EARLIER_STAGE_FIRST, Kind::Action, "Complete an earlier stage first.".to_owned())
+    }
+}

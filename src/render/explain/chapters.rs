@@ -1,0 +1,34 @@
+//! The chapter of Kafka's documentation that a check belongs to.
+
+use crate::checks::Check;
+use crate::checks::documentation::{CONTROLLER_CHANGES, CONTROLLERS, MIGRATION, MONITORING, RESTARTS};
+use crate::checks::guards::{OTHER_CLUSTER, SEPARATE_QUORUMS};
+use crate::checks::health::{Health, health_checks_except};
+use crate::checks::step::Stage;
+use crate::questions::health::node::NODE_CHECKS;
+use crate::questions::migration::status_checks::STATUS_CHECKS;
+use crate::questions::{GATES, every_stage, restart};
+
+pub(super) fn of_stage(stage: &Stage) -> Option<&'static str> {
+    if stage.milestone.is_some() { MIGRATION } else { CONTROLLER_CHANGES }
+}
+
+/// A check that several questions share belongs to the most general one.
+pub(super) fn of_check(check: &Check) -> Option<&'static str> {
+    let has_it = |checks: &[Check]| checks.iter().any(|other| other.id == check.id);
+    if check.is_guard() {
+        return if [OTHER_CLUSTER.id, SEPARATE_QUORUMS.id].contains(&check.id) { CONTROLLERS } else { MIGRATION };
+    }
+    if health_checks_except(&[Health::DualWrite]).any(|other| other.id == check.id) || has_it(NODE_CHECKS) {
+        return MONITORING;
+    }
+    if let Some(stage) = every_stage().find(|stage| has_it(stage.checks)) {
+        return of_stage(stage);
+    }
+    let gates = [&restart::GATE].into_iter().chain(GATES.iter().copied());
+    let mut steps = gates.flat_map(|gate| gate.steps.all().iter().map(move |step| (gate, step)));
+    let of_step =
+        steps.find(|(_, step)| has_it(step.checks) || has_it(step.done) || step.turn.is_some_and(|it| has_it(it.next)));
+    let is_of_migration = has_it(STATUS_CHECKS) || Health::DualWrite.checks().iter().any(|other| other.id == check.id);
+    of_step.map_or(if is_of_migration { MIGRATION } else { RESTARTS }, |(gate, _)| gate.documentation)
+}

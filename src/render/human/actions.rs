@@ -1,0 +1,135 @@
+//! The next actions as text, with their configuration, commands and preconditions.
+
+use std::collections::BTreeMap;
+
+use crate::checks::remedy::ConfigChange;
+use crate::kafka::shell;
+use crate::questions::restart;
+use crate::render::human::{LINES_MAX, Text, describe};
+use crate::render::{Style, explain};
+use crate::report::action::Action;
+use crate::report::text::lowercase_first;
+use crate::report::{Problem, Report, ReportKind, Verdict};
+use crate::signals::subject::{Subject, list as list_nodes};
+
+/// The settings of a new properties file.
+type NewFile = BTreeMap<&'static str, Option<String>>;
+
+/// Splits the text after each period that ends a sentence.
+fn sentences(text: &str) -> impl Iterator<Item = &str> {
+    let mut rest = text;
+    std::iter::from_fn(move || {
+        let is_end = |(index, _): &(usize, &str)| rest[index + 2..].starts_with(char::is_uppercase);
+        let end = rest.match_indices(". ").find(is_end).map_or(rest.len(), |(index, _)| index + 1);
+        let (sentence, next) = rest.split_at(end);
+        rest = next.trim_start();
+        (!sentence.is_empty()).then_some(sentence)
+    })
+}
+
+/// One line for each sentence.
+pub(crate) fn advice(text: &mut Text, label: &str, advice: &str) {
+    for (index, sentence) in sentences(advice).enumerate() {
+        if index == 0 {
+            text.line(label, &lowercase_first(sentence));
+        } else {
+            text.line("      ", sentence);
+        }
+    }
+}
+
+/// `problems` are those that the first line doesn't name. Each stands before the action that solves it.
+pub(super) fn next(text: &mut Text, report: &Report, mut problems: Vec<&Problem>, style: Style) {
+    match (report.actions.as_slice(), report.gate_with_steps().filter(|_| !style.times)) {
+        (_, Some(gate)) => text.literal("Next: this gate prints the steps: ", &shell::command(gate)),
+        ([], _) => report.problems.iter().take(1).for_each(|it| advice(text, "Next: ", explain::fix_of(it))),
+        (actions @ [first, _, ..], _) if actions.iter().all(|it| new_file(it).is_some()) => {
+            new_files(text, first, actions)
+        }
+        (actions, _) => {
+            for (index, action) in actions.iter().enumerate() {
+                let solved = problems.iter().position(|problem| index > 0 && problem.id == action.explain);
+                if let Some(position) = solved {
+                    text.line("Problem: ", &describe(problems.remove(position)));
+                }
+                advice(text, if index == 0 || solved.is_some() { "Next: " } else { "Then: " }, &action.text);
+                instructions(text, action);
+                precondition(text, action, report);
+            }
+        }
+    }
+    text.list("Problem: ", &problems.into_iter().map(describe).collect::<Vec<_>>(), LINES_MAX);
+}
+
+fn new_file(action: &Action) -> Option<&NewFile> {
+    action.config.as_ref().filter(|config| config.is_new_file).map(|config| &config.set)
+}
+
+/// The lines that all new nodes share, then those of each node.
+fn new_files(text: &mut Text, first: &Action, actions: &[Action]) {
+    let nodes: Vec<Subject> = actions.iter().flat_map(|action| action.nodes.clone()).collect();
+    advice(text, "Next: ", &first.text.replacen(&list_nodes(&first.nodes), &list_nodes(&nodes), 1));
+    let files = || actions.iter().filter_map(new_file);
+    let lines = |text: &mut Text, file: &NewFile, shared: bool| {
+        let is_shared = |line: &(&&'static str, &Option<String>)| files().all(|file| file.get(*line.0) == Some(line.1));
+        for (key, value) in file.iter().filter(|line| is_shared(line) == shared) {
+            text.literal("        ", &format!("{key}={}", value.as_deref().unwrap_or_default()));
+        }
+    };
+    if let Some(file) = files().next() {
+        lines(text, file, true);
+    }
+    for (action, file) in actions.iter().zip(files()) {
+        text.line("      ", &format!("Add these lines on {}:", list_nodes(&action.nodes)));
+        lines(text, file, false);
+    }
+}
+
+/// The changes to the properties file, and then the commands, which can depend on them.
+pub(crate) fn instructions(text: &mut Text, action: &Action) {
+    let Action { config, commands, .. } = action;
+    if let Some(ConfigChange { set, is_new_file: true, .. }) = config {
+        for (key, value) in set {
+            text.literal("        ", &format!("{key}={}", value.as_deref().unwrap_or_default()));
+        }
+    } else if let Some(ConfigChange { set, rename, remove, .. }) = config {
+        // The text explains what to do about an unknown authorizer.
+        for (key, value) in set.iter().filter(|(key, value)| value.is_some() || **key != "authorizer.class.name") {
+            let entry = value.as_ref().map_or_else(
+                || format!("{key} (unknown value: see server.properties of another node)"),
+                |value| format!("{key}={value}"),
+            );
+            text.literal("        set     ", &entry);
+        }
+        for (from, to) in rename {
+            text.literal("        rename  ", &format!("{from} to {to}, and keep the value"));
+        }
+        for key in remove {
+            text.literal("        remove  ", key);
+        }
+        text.literal("      Check the new file before the restart: ", "kafka-storage.sh info -c NEW_FILE");
+        // In KRaft mode, the command rejects the directories of every broker that comes from ZooKeeper.
+        if rename.contains_key("broker.id") {
+            text.line("      ", "Ignore \"formatted for legacy mode\" in its output, and don't format.");
+        }
+    }
+    for command in commands {
+        text.literal("        ", command);
+    }
+}
+
+fn precondition(text: &mut Text, action: &Action, report: &Report) {
+    let Some(command) = &action.only_if else { return };
+    let is_open = report.kind == ReportKind::Gate && report.verdict == Verdict::Complete;
+    let is_for_first_node = command.get(2).is_some_and(|gate| gate == restart::GATE.name());
+    let label = if !action.one_at_a_time || action.nodes.len() < 2 {
+        "Before that, this must return 0"
+    } else if is_for_first_node {
+        "Before each restart, this must return 0 for that node"
+    } else if is_open {
+        return text.line("      ", "Run this gate again before each restart.");
+    } else {
+        "Before each restart, this must return 0"
+    };
+    text.literal(&format!("      {label}: "), &shell::command(command));
+}

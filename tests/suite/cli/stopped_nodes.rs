@@ -1,0 +1,50 @@
+//! Every command calls a stopped node down, and finds a node through any broker.
+
+use serde_json::Value;
+
+use crate::harness::binary::run;
+use crate::simulator::rehearsed::HeldRehearsal;
+
+/// Asks with the address of broker 1 alone, as a new user does.
+fn ask(held: &HeldRehearsal, question: &str) -> Value {
+    let address = held.ask("health 1")["nodes"][0]["endpoint"].as_str().expect("an address").to_owned();
+    run(&format!("{question} -b {address} --json")).json()
+}
+
+#[test]
+fn plain_zookeeper_cluster_gets_an_answer_about_the_upgrade() {
+    let held = HeldRehearsal::at("nothing-begun", "--brokers 3");
+    for controllers in ["", "-C 3001@127.0.0.1:1"] {
+        assert_eq!(ask(&held, &format!("gate upgrade 3.9 {controllers}"))["verdict"], "done", "{controllers}");
+    }
+}
+
+#[test]
+fn broker_that_left_zookeeper_is_down() {
+    let held = HeldRehearsal::at("nothing-begun", "--brokers 3 --fault 3=down");
+    let problem = &ask(&held, "status")["problems"][0];
+    assert_eq!(problem["id"], "broker-answers");
+    assert_eq!(problem["message"], "Broker 3 is down: no broker lists it.");
+    assert_eq!(problem["fix"], "Start broker 3 before you restart another node.");
+    let doctor = ask(&held, "doctor");
+    assert_eq!(
+        (&doctor["summary"], &doctor["exit_code"]),
+        (&"Broker 3 is down. All other nodes can be queried.".into(), &3.into())
+    );
+    let actions = &ask(&held, "gate restart 2")["next_actions"];
+    assert_eq!([&actions[0]["id"], &actions[1]["id"]], ["start-node", "wait-to-restart"]);
+    assert_ne!(ask(&held, "gate upgrade 3.9")["verdict"], "done");
+}
+
+#[test]
+fn health_of_a_node_is_found_through_another_broker() {
+    let held = HeldRehearsal::at("finalized", "--brokers 3 --fault 3=refuse");
+    for (question, code) in
+        [("health 2", 0), ("health broker/2 --wait", 0), ("health 3002", 0), ("health 3", 1), ("health", 1)]
+    {
+        let answer = ask(&held, question);
+        assert_eq!(answer["exit_code"], code, "{question}: {answer:#}");
+    }
+    let silent = run("health 2 -b 127.0.0.1:1");
+    assert!(silent.code == 3 && silent.stdout.starts_with("Can't reach any broker: 127.0.0.1:1"), "{silent:?}");
+}
