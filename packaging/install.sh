@@ -10,7 +10,7 @@ usage() {
     cat <<END
 Installs kraft-check with its man pages and completions, after it has compared the checksum.
 
-  sh install.sh [ADDRESS]    ADDRESS is a folder or an https address with the packages and SHA256SUMS.
+  sh install.sh [ADDRESS]    ADDRESS is a directory or an HTTPS URL with the packages and SHA256SUMS.
 
 PREFIX is where to install, by default $HOME/.local.
 END
@@ -29,7 +29,7 @@ case ${1:-} in
 '') ;;
 *) address=$1 ;;
 esac
-[ -n "$address" ] || fail "Where are the packages? Add their folder or https address: sh install.sh ADDRESS"
+[ -n "$address" ] || fail "Where are the packages? Add their directory or URL: sh install.sh ADDRESS"
 
 machine=$(uname -m)
 case $(uname -s)-$machine in

@@ -26,7 +26,7 @@ spec:
         - name: kraft-check
           image: registry.example/kraft-check:0.2.0
           args:
-            [wait, brokers-migrated, --health, --timeout, 30m, -b, "kafka-0.kafka:9092", --command-config, /etc/kafka/client.properties]
+            [stage, brokers-migrated, --wait, --health, --timeout, 30m, -b, "kafka-0.kafka:9092", --command-config, /etc/kafka/client.properties]
           volumeMounts:
             - {name: properties, mountPath: /etc/kafka, readOnly: true}
       volumes:

@@ -21,7 +21,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.cluster }}: {{ $labels.id }}"
+          summary: "{{ $labels.cluster }}: kraft-check reports a problem (failed: {{ $labels.id }})"
           description: "Run: kraft-check explain {{ $labels.id }}"
 
       - alert: KraftCheckSlow

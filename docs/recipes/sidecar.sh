@@ -44,7 +44,7 @@ broker/*) stages='brokers-in-migration brokers-migrated' ;;
 esac
 for stage in $stages; do
     code=0
-    report=$(kraft-check gate "$stage" --only "$node" "$@" -o json) || code=$?
+    report=$(kraft-check gate "$stage" "$node" "$@" -o json) || code=$?
     answer=$(printf '%s' "$report" | jq -r '.summary // .error.message')
     is_rejected=$(printf '%s' "$report" | jq 'any(.problems[]?; .id == "sasl-failed" or .id == "no-ticket")')
     [ "$code" != 77 ] || [ "$is_rejected" != true ] || touch "$file.rejected"
@@ -76,7 +76,7 @@ for stage in $stages; do
     touch "$file.started" "$file.$stage"
     [ "$code" = 0 ] || stop "$code" "Kafka doesn't start. Read its log, correct the cause, and start Kafka to continue."
     # The lock is kept, so a longer wait would delay the start of a broker that has crashed.
-    timeout 60 kraft-check wait "$stage" --only "$node" "$@" --quiet ||
+    timeout 60 kraft-check stage "$stage" "$node" --wait "$@" --quiet ||
         stop $? "Kafka was restarted for $stage, but isn't ready yet. The next run checks again."
     rm -f "$file.started" "$file.$stage"
     answer="Restarted for $stage."

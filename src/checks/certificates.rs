@@ -15,7 +15,7 @@ pub(crate) const CERTIFICATES_VALID: Check = check(Definition {
     assertion: CERTIFICATE_EXPIRED.is(false),
     failure: Failure::Blocker(Severity::Error),
     predicate: "has no expired certificate between its nodes",
-    passed: "kraft-check found no expired certificate between the nodes",
+    passed: "no expired certificate was found between the nodes",
     failed: "a certificate has expired{examples}, so a node that restarts can't connect again",
     unknown: "can't tell whether a certificate between the nodes has expired",
     because: "Open connections outlive a certificate, so the cluster works until a node restarts.",

@@ -32,7 +32,7 @@ pub(crate) fn report(report: &Report, exit: &Exit, is_verbose: bool) -> String {
     let fix = fix.map(|fix| format!("Next: {}\n", plain(fix)));
     let gate = report.gate_with_steps().map(shell::command);
     let fix = fix
-        .or_else(|| Some(format!("Next: This gate prints the steps: {}\n", escape(gate.as_ref()?).replace('|', " "))));
+        .or_else(|| Some(format!("Next: Ask the gate for the steps: {}\n", escape(gate.as_ref()?).replace('|', " "))));
     let actions = report.actions.iter().filter(|_| gate.is_none()).flat_map(|it| {
         // Never truncated, because a part of a command could do harm.
         let commands = it.commands.iter().map(|command| format!("  {}\n", escape(command).replace('|', " ")));

@@ -111,7 +111,8 @@ pub const TOPICS_SHOWN: Signal<bool> = signal("topic list", |view, _| {
     let (count, node) = most_topics(view)?;
     let evidence = topics_evidence(node);
     // The log directories list the topics that this user may not see.
-    let has_no_replicas = || all_log_dirs_read(view).is_ok() && hidden_topics(view).is_none();
+    let hides_nothing = node.topics.result.as_ref().is_ok_and(|it| it.hidden.as_ref().is_some_and(Vec::is_empty));
+    let has_no_replicas = || hides_nothing && all_log_dirs_read(view).is_ok();
     let has_no_topics = || topic_count(view).map_or_else(|_| has_no_replicas(), |total| total.value == 0);
     if count > 0 || has_no_topics() || node.has_no_authorizer() {
         return measured(true, evidence);

@@ -43,6 +43,6 @@ ulimit -n 8192 2>/dev/null || {
 echo "building; this takes several minutes" >&2
 cargo build --quiet --locked --profile dist --target "$musl"
 cargo build --quiet --locked --profile dist --manifest-path tests/figures/Cargo.toml
-cargo build --quiet --locked --test real_kafka
+[ "$sizes" = content ] || cargo build --quiet --locked --test real_kafka
 
 "$target/dist/kraft-check-figures" "$target/$musl/dist/kraft-check" "$scratch" "$sizes"

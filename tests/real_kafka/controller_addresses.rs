@@ -24,7 +24,7 @@ fn controllers_move_to_new_addresses() {
     let new: Addresses = CONTROLLERS.map(|id| (id, lab.ports.take_local())).into();
 
     restart_at(&mut lab, &CONTROLLERS, &new);
-    let status = until_action(&lab, &format!("status -C {}", joined(&new)), "connect-controllers");
+    let status = until_action(&lab, &format!("status -C {}", joined(&new)), "reconnect-controllers");
     assert_eq!(ids(&status["problems"])[0], "quorum-has-leader", "{status:#}");
     restart_at(&mut lab, &CONTROLLERS, &old);
     lab.until("health", 0);

@@ -75,7 +75,7 @@ pub(crate) fn health_with(checks: &'static [Check], snapshot: &Snapshot) -> Repo
 }
 
 /// A node that has stopped leaves other questions open, but it decides the one about health.
-pub(super) fn fail_stopped_nodes(results: &mut [CheckResult], outages: &[Outage]) {
+pub(crate) fn fail_stopped_nodes(results: &mut [CheckResult], outages: &[Outage]) {
     for outage in outages.iter().filter(|outage| outage.has_stopped()) {
         let subject = outage.node.unwrap_or(Subject::Quorum);
         let is_about_it = |it: &&mut CheckResult| it.check.id == outage.check() && it.finding.subject == subject;

@@ -182,7 +182,7 @@ pub static ADD_CONTROLLER: Step = Step {
             failure: Failure::StepDue,
             predicate: "have all metadata",
             passed: "{node} has all metadata",
-            failed: "{node} is {value} behind the leader",
+            failed: "{node} lacks metadata, because it is {value} behind the leader",
             unknown: "can't tell whether {node} has all metadata",
             because: "A voter without the metadata can't replace a failed one.",
             source: "KIP-836: LastCaughtUpTimestamp",

@@ -10,7 +10,7 @@ use crate::judge::problems::find_problems;
 use crate::judge::stage_order::advise_in_order;
 use crate::judge::summary::{failing_clause, first_clause, no_response, stage_clause, summarize, summarize_node};
 use crate::probe::snapshot::Snapshot;
-use crate::questions::health::cluster::health_coverage;
+use crate::questions::health::cluster::{fail_stopped_nodes, health_coverage};
 use crate::questions::migration::position::stage_status_from;
 use crate::questions::migration::stages::STAGES;
 use crate::report::summary::Clause;
@@ -46,7 +46,7 @@ pub fn evaluate_stages(snapshot: &Snapshot) -> Vec<Report> {
 fn answer(stage: &'static Stage, Options { only, with_health }: Options, evaluator: &Evaluator<'_>) -> Report {
     let view = &evaluator.view;
     let mut coverage = if with_health { health_coverage() } else { Coverage::default() }.after(stage.checks);
-    let results = match only {
+    let mut results = match only {
         None => evaluator.evaluate(coverage.checks.clone()),
         Some(node) => {
             let (of_cluster, of_node): (Vec<_>, Vec<_>) =
@@ -54,7 +54,12 @@ fn answer(stage: &'static Stage, Options { only, with_health }: Options, evaluat
             evaluator.add_guards([evaluator.results(of_cluster), evaluate_node(&of_node, view, node)].concat(), only)
         }
     };
-    let (verdict, outages) = (verdict(&results), outages(view));
+    coverage.stage = stage_status_from(stage, &results, view);
+    let outages = outages(view);
+    if with_health && view.any_response() {
+        fail_stopped_nodes(&mut results, &outages);
+    }
+    let verdict = verdict(&results);
     let problems = find_problems(verdict, &results, &outages, view);
     let summary = match only {
         None => {
@@ -62,7 +67,6 @@ fn answer(stage: &'static Stage, Options { only, with_health }: Options, evaluat
         }
         Some(node) => summarize_node(node, verdict, &results, &problems),
     };
-    coverage.stage = stage_status_from(stage, &results, view);
     let actions = advise_in_order(coverage.stage.and(Some(stage)), with_health, &results, &outages, evaluator);
     let parts = ReportParts { kind: ReportKind::Stage, verdict, summary, problems, actions };
     build_report(parts, coverage, only.as_slice(), results, evaluator)

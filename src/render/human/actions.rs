@@ -41,7 +41,7 @@ pub(crate) fn advice(text: &mut Text, label: &str, advice: &str) {
 /// `problems` are those that the first line doesn't name. Each stands before the action that solves it.
 pub(super) fn next(text: &mut Text, report: &Report, mut problems: Vec<&Problem>, style: Style) {
     match (report.actions.as_slice(), report.gate_with_steps().filter(|_| !style.times)) {
-        (_, Some(gate)) => text.literal("Next: this gate prints the steps: ", &shell::command(gate)),
+        (_, Some(gate)) => text.literal("Next: ask the gate for the steps: ", &shell::command(gate)),
         ([], _) => report.problems.iter().take(1).for_each(|it| advice(text, "Next: ", explain::fix_of(it))),
         (actions @ [first, _, ..], _) if actions.iter().all(|it| new_file(it).is_some()) => {
             new_files(text, first, actions)

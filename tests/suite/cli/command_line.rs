@@ -30,7 +30,7 @@ const BAD: &[(&str, i32, &[&str])] = &[
     ("gate -b h:1", 64, &["the name of the gate is missing. kraft-check gate lists all gates"]),
     ("gate restrat 2 --wait -b h:1", 64, &["unknown value 'restrat'. Did you mean 'restart'?"]),
     ("gate restart -b h:1", 64, &["gate restart needs a node, such as gate restart 2"]),
-    ("gate restart two -b h:1", 64, &["kraft-check: 'two' is not a node, such as 7, broker/7"]),
+    ("gate restart two -b h:1", 64, &["'two' is not a node, such as 7, broker/7"]),
     ("gate restart 4.4 -b h:1", 64, &["only gate upgrade takes a release"]),
     ("gate restart 2@h:1 -b h:1", 64, &["Use the id alone"]),
     ("gate restart 2 --stable-for 5s -b h:1", 64, &["--stable-for needs --wait"]),

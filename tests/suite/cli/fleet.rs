@@ -117,7 +117,8 @@ fn several_clusters_are_refused_where_one_is_meant() {
     let addresses = ["bootstrap-server = '127.0.0.1:1'\n"; 2].join("[clusters.a]\n");
     let host = Host::with(&format!("{addresses}[clusters.b]\ntimeout = 1\n"));
     for (args, code, message) in [
-        ("wait finalized --all", 64, "only status, stage, gate, health and clients check several clusters"),
+        ("wait finalized --all", 64, "a wait is for one cluster"),
+        ("doctor --all", 64, "only status, stage, gate, health and clients check several clusters"),
         ("status --all -b 127.0.0.1:1", 64, "--bootstrap-server describes one cluster"),
         ("status --all --snapshot all.json", 64, "--snapshot describes one cluster"),
         ("status --cluster prod-*", 78, "unknown cluster 'prod-*'. The file has a, b"),
@@ -125,7 +126,7 @@ fn several_clusters_are_refused_where_one_is_meant() {
         ("status --cluster a,prod-*", 78, "unknown cluster 'prod-*'. The file has a, b"),
         ("gate finalized --all --soak 1h --soak-proof a.json", 64, "--soak-proof describes one cluster"),
         // Each cluster has the same error.
-        ("gate upgrade --cluster a*", 64, "gate upgrade needs the new release"),
+        ("gate restart --cluster a*", 64, "gate restart needs a node"),
     ] {
         let ran = host.run(&[], args);
         assert_eq!(ran.code, code, "{args}: {ran:?}");

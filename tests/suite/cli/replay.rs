@@ -42,11 +42,11 @@ fn invalid_recordings_are_rejected_with_a_reason() {
         fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/protocol-fixtures/3.9.2/smallest/05-finalized.json"));
     let recorded = recorded.expect("a recording");
     for (name, text, words) in [
-        ("empty.json", String::new(), "not a kraft-check recording"),
-        ("page.json", "kafka_controller_x 1.0\n".to_owned(), "not a kraft-check recording"),
+        ("empty.json", String::new(), "not a kraft-check snapshot"),
+        ("page.json", "kafka_controller_x 1.0\n".to_owned(), "not a kraft-check snapshot"),
         ("other.json", "{\"kind\":\"report\",\"schema_version\":\"0.1\"}".to_owned(), "format_version is missing"),
-        ("later.json", recorded.replace("\"format_version\":4", "\"format_version\":9"), "recording format 9"),
-        ("cut.json", recorded[..recorded.len() / 2].to_owned(), "not a kraft-check recording"),
+        ("later.json", recorded.replace("\"format_version\":4", "\"format_version\":9"), "format 9"),
+        ("cut.json", recorded[..recorded.len() / 2].to_owned(), "not a kraft-check snapshot"),
         ("more.json", recorded.replacen("\"looks\"", "\"extra\":1,\"looks\"", 1), "unknown field `extra`"),
         ("blind.json", recorded.replace("\"depth\":\"stage\"", "\"depth\":\"abyss\""), "abyss"),
     ] {
@@ -68,7 +68,7 @@ fn nodes_are_not_compared_with_those_of_another_cluster() {
     let recording = |name| format!("{}/protocol-fixtures/3.9.2/{name}.json", env!("CARGO_MANIFEST_DIR"));
     let (own, other) = (recording("forward/10-all-brokers-on-kraft"), recording("back/01-all-brokers-on-kraft"));
     let ran = run(&format!("status --from {own} --since {other}"));
-    let message = "--since: this is a recording of another cluster, N5LlOIKGSayCPya8PyO7Iw";
+    let message = "--since: this is a snapshot of another cluster, N5LlOIKGSayCPya8PyO7Iw";
     assert!(ran.code == 64 && ran.error().contains(message), "{ran:?}");
     assert_eq!(run(&format!("status --from {own} --since {own}")).code, 0);
 }

@@ -40,11 +40,13 @@ fn broker_that_left_zookeeper_is_down() {
 fn health_of_a_node_is_found_through_another_broker() {
     let held = HeldRehearsal::at("finalized", "--brokers 3 --fault 3=refuse");
     for (question, code) in
-        [("health 2", 0), ("health broker/2 --wait", 0), ("health 3002", 0), ("health 3", 1), ("health", 1)]
+        [("health 2", 0), ("health broker/2", 0), ("health 3002", 0), ("health 3", 1), ("health", 1)]
     {
         let answer = ask(&held, question);
         assert_eq!(answer["exit_code"], code, "{question}: {answer:#}");
     }
+    let address = held.ask("health 1")["nodes"][0]["endpoint"].as_str().expect("an address").to_owned();
+    assert_eq!(run(&format!("health 2 --wait -b {address}")).code, 0);
     let silent = run("health 2 -b 127.0.0.1:1");
     assert!(silent.code == 3 && silent.stdout.starts_with("Can't reach any broker: 127.0.0.1:1"), "{silent:?}");
 }

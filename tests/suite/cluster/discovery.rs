@@ -74,5 +74,5 @@ fn large_clusters_are_summarized() {
     let report = evaluate(STAGES[2], &snapshot(&[], &[], [probe(nodes, [])]));
     assert_eq!(report.nodes.len(), 1_001);
     let text = render(&report, Format::Human, VERBOSE, &[]);
-    assert!(text.contains("\n  KRaft         brokers 1-1000 (1000)\n  controllers   3001 (leader)\n"), "{text}");
+    assert!(text.contains("\n  KRaft         brokers 1-1000\n  controllers   3001 (leader)\n"), "{text}");
 }

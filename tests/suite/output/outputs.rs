@@ -161,7 +161,7 @@ fn colour_is_used_only_on_capable_terminals() {
     let words = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");
     let piped = run(NOT_YET).stdout;
     assert!(!piped.contains('\u{1b}'), "no colour without a terminal");
-    assert!(piped.lines().count() < on_a_terminal("").lines().count());
+    assert!(piped.lines().count() < on_a_terminal("stty cols 40;").lines().count());
     let plain = words(&piped);
     assert_eq!(words(&on_a_terminal("")), plain.replacen("Not yet", "\u{1b}[33mNot yet\u{1b}[0m", 1));
     assert_eq!(words(&on_a_terminal("NO_COLOR=1")), plain);

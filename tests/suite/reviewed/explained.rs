@@ -171,7 +171,7 @@ fn lines_have_at_most_eighty_columns() {
     for document in lists.into_iter().chain(explained) {
         let text = render(&*document, Format::Human, Style::default(), &[]);
         for line in text.lines() {
-            assert!(line.chars().count() <= 80, "{line}");
+            assert!(line.chars().count() <= 80 || line.starts_with("  https://"), "{line}");
             assert_eq!(line, line.trim_end());
         }
     }

@@ -126,9 +126,10 @@ fn timeless(line: &str) -> String {
             (true, "") => "TIME",
             (true, ".") => "TIME.",
             (true, _) => "TIME,",
+            (false, _) if word.starts_with("[0:") => "[TIME]",
             (false, _) => word,
         };
-        if word == "probes):" {
+        if word.starts_with("probes)") {
             words.pop();
             words.push("(N");
         }
@@ -341,9 +342,9 @@ fn progress_line_is_erased_for_events_and_redrawn() {
         // An unchanged sample only updates the progress line, even after a minute.
         listener.on_event(&sample(200, 40, false));
     };
-    let expected = "0s waiting for up to 15m, one probe every 5s\n\
+    let expected = "[0:00]  waiting for up to 15m, one probe every 5s\n\
         \r0s of 15m | first probe\u{1b}[K\
-        \r\u{1b}[K1s slow: still Not yet: 1 of 3 brokers run KRaft.\n\
+        \r\u{1b}[K[0:01]  slow: still Not yet: 1 of 3 brokers run KRaft.\n\
         \r1s of 15m | first probe\u{1b}[K\
         \r\u{1b}[K";
     assert_eq!(written("", tell), expected);

@@ -837,11 +837,8 @@ fn run(Situation { title, cluster, command }: &Situation) -> Transcript {
 
 /// Replaces the times and the number of probes in `Waited 417ms (2 probes): complete for 327ms.`
 pub(crate) fn without_times(output: &str) -> String {
-    let replace = |line: &str| match line.strip_prefix("Waited ").and_then(|rest| rest.split_once("): ")) {
-        Some((_, end)) if end.starts_with("complete for ") => {
-            "Waited <time> (<n> probes): complete for <time>.\n".to_owned()
-        }
-        Some((_, end)) => format!("Waited <time> (<n> probes): {end}\n"),
+    let replace = |line: &str| match line.strip_prefix("Waited ").and_then(|rest| rest.split_once(')')) {
+        Some((_, end)) => format!("Waited <time> (<n> probes){end}\n"),
         None => format!("{line}\n"),
     };
     output.lines().map(replace).collect()

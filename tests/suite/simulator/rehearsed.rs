@@ -208,7 +208,7 @@ fn invalid_rehearse_arguments_give_a_one_line_error() {
         ("--fault 1=slow:soon", "'soon' is not a duration"),
         ("--kafka 3.4", "not one of 3.5, 3.6"),
         ("--kafka 4.4", "For Kafka 4, use --hold upgrade-finalized"),
-        ("status", "command requires --hold PHASE. --hold help lists all phases"),
+        ("status", "command needs a phase, such as: kraft-check rehearse --hold broker-1-on-kraft status"),
         ("--brokers 0", "0 is not in 1..=10000"),
     ] {
         let ran = run(&format!("rehearse {args}"));

@@ -63,7 +63,7 @@ async fn refused_thread_count_closes_the_gates_that_start_the_broker() {
     snapshot.expected.accepted = [Waiver::DynamicSettingsKept].into();
     let report = restart(&[Broker(2)], &snapshot);
     assert_eq!(report.verdict, Verdict::Complete);
-    let reminder = "Before a start in KRaft mode, the file of broker 2 must have num.replica.fetchers=4.";
+    let reminder = "Before a start in KRaft mode, server.properties of broker 2 must have num.replica.fetchers=4.";
     assert_eq!(warnings(&report, "dynamic-settings-unconfirmed"), [reminder]);
 }
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: kraft_check
-short_description: Check the migration of a Kafka cluster from ZooKeeper to KRaft
+short_description: Check a migration, restart or upgrade of a Kafka cluster
 author: kraft-check contributors (!UNKNOWN)
 description:
   - Runs the installed kraft-check and returns its report. It only reads, so it also runs in check mode.
@@ -82,6 +82,8 @@ def explain(report: dict) -> str:
     # The answer can contain the reason, but within a sentence.
     reasons = [reason for reason in reasons if reason[1:] not in summary]
     steps = [f"Next: {action['text']}" for action in report.get("next_actions", [])[:1]]
+    # The configuration and the commands of an action aren't part of this text.
+    steps = [step.replace(" below", " in report.next_actions") for step in steps]
     return " ".join([summary, *reasons, *steps])
 
 

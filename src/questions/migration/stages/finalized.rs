@@ -24,8 +24,8 @@ use crate::signals::view::ClusterView;
 /// A macro, because `concat!` accepts no constants.
 macro_rules! finalize {
     () => {
-        "finalize the migration, which can't be undone: restart {controllers} with the configuration below, one at a \
-         time, the active controller last."
+        "finalize the migration, which can't be undone: restart {controllers} with the configuration below. Restart one at a time, \
+         the active controller last."
     };
 }
 
@@ -53,7 +53,8 @@ pub(crate) const MIGRATION_FINALIZED: Check = check(Definition {
     .after_soak(Soak {
         afterwards: finalize!(),
         has_begun: any_controller_lacks_flag,
-        once_begun: "Restart {controllers} with the configuration below, one at a time, the active controller last. Any election \
+        once_begun: "Restart {controllers} with the configuration below. Restart one at a time, \
+         the active controller last. Any election \
             can finalize the migration now, and that can't be undone.",
     })
     .on(Targets::Controllers)

@@ -84,7 +84,9 @@ async fn healthy_cluster_passes_in_every_phase() {
                 )
             });
             // Health requires the quorum if it is configured or if the brokers refer to it.
-            let told = |holds| if holds { Verdict::Complete } else { Verdict::Unknown };
+            // Controllers that no broker knows might not have been installed yet.
+            let without_quorum = if beyond_zookeeper { Verdict::NotYet } else { Verdict::Unknown };
+            let told = |holds| if holds { Verdict::Complete } else { without_quorum };
             let place = format!("{} of Kafka {version}", phase.id);
             assert_eq!(with_quorum.verdict, told(quorum_runs), "{place}: {:?}", failing(&with_quorum));
             assert_eq!(without.verdict, told(!beyond_zookeeper || quorum_runs), "{place}: {:?}", failing(&without));
@@ -221,8 +223,8 @@ pub(crate) const CASES: [(Fault, AffectedNodes, u64, Fails); 25] = [
     (Fault::Lagging, AffectedNodes::Standby, 15_000, [&["not_yet voter-caught-up controller STANDBY"]; 3]),
     // Before the migration, the ZooKeeper controller knows all reassignments.
     (Fault::NoLeader, AffectedNodes::Standby, 5_000, [LEADERLESS_BEFORE, LEADERLESS, LEADERLESS]),
-    (Fault::Refuse, AffectedNodes::Broker4, 0, [&["unknown broker-answers broker 4"]; 3]),
-    (Fault::Refuse, AffectedNodes::Standby, 0, [&["unknown controller-answers controller STANDBY"]; 3]),
+    (Fault::Refuse, AffectedNodes::Broker4, 0, [&["not_yet broker-answers broker 4"]; 3]),
+    (Fault::Refuse, AffectedNodes::Standby, 0, [&["not_yet controller-answers controller STANDBY"]; 3]),
     (Fault::Silent, AffectedNodes::Broker4, 0, [&["unknown broker-answers broker 4"]; 3]),
     (Fault::Silent, AffectedNodes::Standby, 0, [&["unknown controller-answers controller STANDBY"]; 3]),
     // Before the metadata migration, the ZooKeeper controller reports reassignments.

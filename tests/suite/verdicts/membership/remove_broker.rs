@@ -273,9 +273,8 @@ async fn replication_factors_that_need_the_broker_are_named() {
 #[tokio::test(start_paused = true)]
 async fn broker_stays_while_no_command_can_unregister_it() {
     let migrating = in_phase("metadata-copied", 4, 3, |_| ()).await;
-    for snapshot in [migrating.clone(), emptied(3, migrating)] {
-        assert_eq!(answer(3, &snapshot), (Verdict::NotYet, vec!["migrate-brokers-first"]));
-    }
+    assert_eq!(answer(3, &migrating), (Verdict::NotYet, vec!["migrate-brokers-first", "move-replicas"]));
+    assert_eq!(answer(3, &emptied(3, migrating)), (Verdict::NotYet, vec!["migrate-brokers-first"]));
     // The controllers don't know the broker yet.
     let before = emptied(3, in_phase("quorum-up", 4, 3, |_| ()).await);
     assert_eq!(answer(3, &before), (Verdict::Complete, vec!["stop-broker"]));

@@ -223,6 +223,11 @@ async fn no_topics_are_an_answer_without_an_authorizer() {
     assert_eq!(status(&snapshot), Some(FindingStatus::Pass));
     nodes(&mut snapshot, NodeKind::Broker).for_each(|node| set(node, "authorizer.class.name", "AclAuthorizer"));
     assert_eq!(status(&snapshot), Some(FindingStatus::Unknown));
+    // The log directories have no topic either.
+    for topics in nodes(&mut snapshot, NodeKind::Broker).flat_map(|node| &mut node.topics.result) {
+        topics.hidden = Some(Vec::new());
+    }
+    assert_eq!(status(&snapshot), Some(FindingStatus::Pass));
 }
 
 /// A record of a later release must not make a finished cluster unknown.

@@ -232,5 +232,5 @@ async fn former_addresses_are_no_further_controllers() {
         }));
     }
     let report = health(&snapshot);
-    assert_eq!((report.problems[0].id, report.actions[0].id), ("quorum-has-leader", "connect-controllers"));
+    assert_eq!((report.problems[0].id, report.actions[0].id), ("quorum-has-leader", "reconnect-controllers"));
 }

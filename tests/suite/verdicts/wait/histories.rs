@@ -393,9 +393,9 @@ fn wait_timeout_is_shown_in_nagios_and_human_output() {
     assert!(nagios.starts_with(begin), "{nagios}");
     assert_eq!(over.exit.nagios_code(), 3);
     let human = as_text(Format::Human);
-    let lines: Vec<&str> = human.lines().take(2).collect();
+    let lines: Vec<&str> = human.lines().collect();
     assert_eq!(lines[0], "simulated: Not yet: 0 of 2 brokers run KRaft.");
-    assert!(lines[1].starts_with("Waited 1") && lines[1].ends_with(" probes): timed out."), "{human}");
+    assert!(lines[2].starts_with("Waited 1") && lines[2].ends_with(" probes): timed out."), "{human}");
 }
 
 #[test]
