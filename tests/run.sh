@@ -97,8 +97,6 @@ run_default() {
 }
 
 run_full() {
-    # A hundred thousand command lines and thousands of simulated histories need optimized code.
-    export CARGO_PROFILE_DEV_OPT_LEVEL=1 KRAFT_CHECK_TEST_CASES=100
     check_format
     check_lints
     # The fuzz targets use the same versions of all crates as the program, and some of their own.
@@ -126,7 +124,7 @@ run_release() {
     # The figures are measured last, so an error must show before.
     step sh tests/figures/run.sh smoke
     step run_tests --test real_kafka -- --test-threads=2 --ignored --skip random_seeds
-    # New random cases, ten times as many.
+    # New random cases, and many more. A million command lines need optimized code.
     export KRAFT_CHECK_TEST_CASES=1000 KRAFT_CHECK_TEST_SEED="$began"
     run_suite --profile dist --test suite
     step run_tests --test real_kafka -- --ignored random_seeds

@@ -18,6 +18,7 @@ use crate::verdicts::{ask, whole, without};
 const POLL: Duration = Duration::from_millis(50);
 
 #[test]
+#[ignore = "a further migration, so only the release tier runs it"]
 fn playbook_migrates_to_kraft_and_stops_if_a_broker_stays_down() {
     let kafka = Distribution::fetch(KAFKA);
     let mut cluster = Cluster::start(&kafka, Shape { brokers: 2, topics: true, ..SMALLEST });

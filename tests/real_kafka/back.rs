@@ -61,6 +61,7 @@ const BACK_AND_AGAIN: &[Expected] = &[
 ];
 
 #[test]
+#[ignore = "the suite replays its recordings, so only the release tier repeats it"]
 fn rollback_to_zookeeper_and_second_migration() {
     let kafka = Distribution::fetch(KAFKA);
     let mut walk = PhaseTable::along("back", BACK_AND_AGAIN, whole);

@@ -154,7 +154,7 @@ fn older_release_cant_start_after_the_upgrade() {
         let log = cluster.fail_to_start(id);
         assert!(log.contains(reason), "{log}");
         let status = String::from_utf8_lossy(&asked(&cluster, &["status"]).stdout).into_owned();
-        assert!(status.contains("Releases before Kafka 3.9 can't start with metadata.version 3.9-IV0"), "{status}");
+        assert!(status.contains("it needs Kafka 3.9 or later for metadata.version 3.9-IV0"), "{status}");
         cluster.set_software(id, &kafka);
         cluster.start_again(id);
     }

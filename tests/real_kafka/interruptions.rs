@@ -41,6 +41,7 @@ fn restarts_in_dual_write_interrupt_only_what_the_gate_names() {
 }
 
 #[test]
+#[ignore = "a further release, so only the release tier runs it"]
 fn restarts_on_kafka_4_interrupt_only_what_the_gate_names() {
     let mut cluster = Cluster::born_in_kraft(&Distribution::fetch("4.4.0"), SHAPE);
     create_topics(&mut cluster);

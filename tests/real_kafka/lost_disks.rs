@@ -38,6 +38,7 @@ fn lost_disk_on_kafka_3_keeps_the_other_copies() {
 
 /// Kafka 4.4 has eligible leader replicas, so the ISR of these partitions is empty.
 #[test]
+#[ignore = "a further release, so only the release tier runs it"]
 fn lost_disk_of_a_combined_node_on_kafka_4_keeps_the_other_copies() {
     let mut lab = Lab::on_kraft(&Distribution::fetch("4.4.0"), &BROKERS, &[3, 8, 9], Quorum::Static);
     lose_last_replica(&mut lab);

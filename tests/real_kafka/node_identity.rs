@@ -100,6 +100,7 @@ const NAMES: &[Flavour] = &[
 ];
 
 #[test]
+#[ignore = "the suite covers its verdicts, so only the release tier runs it"]
 fn custom_metric_names_are_supported() {
     let mut walk = PhaseTable::along("own-names", OWN_NAMES, whole);
     let shape = Shape { controllers: 7, first_controller: 4001, pages: NAMES, ..SMALLEST };

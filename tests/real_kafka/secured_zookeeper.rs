@@ -23,6 +23,7 @@ const PATIENCE: Duration = Duration::from_mins(1);
 
 /// Before that, the controllers have no login, and can't begin the migration.
 #[test]
+#[ignore = "a further migration, so only the release tier runs it"]
 fn zookeeper_with_a_login_there_and_back() {
     let kafka = Distribution::fetch(KAFKA);
     let mut cluster = Cluster::start(&kafka, Shape { zookeeper: Access::Login, ..SHAPE });

@@ -27,6 +27,7 @@ const TOPICS: [Topic; 6] = [
 const STOPS: usize = 3;
 
 #[test]
+#[ignore = "a further release, so only the release tier runs it"]
 fn combined_nodes_of_kafka_4_stop_as_the_gate_says() {
     stop_random_sets("4.4.0", &[1, 2, 3], 0);
 }

@@ -112,6 +112,7 @@ fn walk_forward(version: &'static str, walk: &mut PhaseTable) -> Cluster {
 }
 
 #[test]
+#[ignore = "a further release, so only the release tier runs it"]
 fn forward_on_3_5() {
     forward("3.5.2");
 }

@@ -9,7 +9,7 @@ pub fn cases(full: u32) -> u32 {
     u32::try_from((u64::from(full) * percent).div_ceil(100)).expect("a number of cases")
 }
 
-/// All elements in a full run, otherwise every fifth.
+/// All elements from 100 percent on, otherwise every fifth.
 pub fn sample<T>(all: &[T]) -> impl Iterator<Item = &T> {
     all.iter().step_by(if cases(100) < 100 { 5 } else { 1 })
 }
@@ -18,7 +18,7 @@ pub fn seed() -> u64 {
     number("KRAFT_CHECK_TEST_SEED").unwrap_or(1)
 }
 
-/// `full` is the number of cases in a full run.
+/// `full` is the number of cases at 100 percent.
 pub fn config(full: u32) -> Config {
     Config { cases: cases(full), rng_seed: RngSeed::Fixed(seed()), ..Config::default() }
 }
