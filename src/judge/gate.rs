@@ -87,13 +87,15 @@ fn actions_while_closed(query: &GateQuery<'_>, verdict: Verdict, evaluation: &Ga
 
 /// Other nodes that have stopped are the usual reason to wait with a restart.
 fn after_starts(mut actions: Vec<Action>, view: &ClusterView<'_>) -> Vec<Action> {
-    let Some(wait) = actions.iter_mut().find(|action| action.id == MAY_RESTART.remedy.id) else { return actions };
     let is_other = |outage: &Outage| outage.node.and_then(Subject::id).is_none_or(|id| !view.in_question.contains(&id));
     let stopped: Vec<Outage> = outages(view).into_iter().filter(|it| it.has_stopped() && is_other(it)).collect();
     let starts = start_nodes(&stopped, view);
-    if stopped.is_empty() || starts.is_empty() {
-        return actions;
+    // Without the ids of the controllers, the answer is unknown, so it has no action of its own.
+    if actions.is_empty() && stopped.iter().any(|outage| outage.is_unnamed_controller) {
+        return starts;
     }
+    let wait = actions.iter_mut().find(|action| action.id == MAY_RESTART.remedy.id);
+    let Some(wait) = wait.filter(|_| !stopped.is_empty() && !starts.is_empty()) else { return actions };
     wait.text = format!("Ask again before you restart {}.", list(&wait.nodes));
     [starts, actions].concat()
 }

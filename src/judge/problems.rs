@@ -33,8 +33,7 @@ pub(crate) fn find_problems(
     for danger in dangers(results) {
         add(&mut problems, finding_problem(danger, danger.check.severity().unwrap_or(Severity::Critical), view));
     }
-    // The outage of a node stands for all its findings.
-    for result in results.iter().filter(|it| outages.iter().all(|outage| outage.node != Some(it.finding.subject))) {
+    for result in results.iter().filter(|it| !outages.iter().any(|outage| stands_for(outage, it))) {
         let problem = match result.finding.status {
             FindingStatus::NotYet => failure_problem(result, outages, view),
             FindingStatus::Unknown if verdict == Verdict::Unknown => unknown_problem(result, outages, view),
@@ -49,6 +48,11 @@ pub(crate) fn find_problems(
     let dangers: BTreeSet<&str> = dangers(results).map(|danger| danger.finding.id).collect();
     problems.sort_by_key(|problem| std::cmp::Reverse((dangers.contains(problem.id), problem.severity)));
     problems
+}
+
+/// The outage of a node stands for all its findings.
+fn stands_for(outage: &Outage, result: &CheckResult) -> bool {
+    outage.node == Some(result.finding.subject) || outage.is_unnamed_controller && outage.check() == result.check.id
 }
 
 /// Every other finding then mixes the facts of several clusters. The last one is the more precise cause.

@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 
 use serde_json::Value;
 
+use crate::by_actions::kraft_check;
 use crate::everyday::ids;
 use crate::harness::distribution::Distribution;
 use crate::harness::lab::{Lab, Quorum};
@@ -73,6 +74,24 @@ fn one_of_two_voters_leaves_after_the_broker_knows_the_other() {
     lab.until("health", 0);
     lab.create_topics(&[("orders".to_owned(), vec![vec![1]], None)]);
     assert!(lab.write("orders"));
+}
+
+/// The brokers of a dynamic quorum know the address of the controller, but not its id.
+#[test]
+fn only_controller_is_called_down_without_its_id() {
+    let mut lab = Lab::on_kraft(&Distribution::fetch(RELEASE), &[1], &[7], Quorum::Dynamic);
+    lab.until("health", 0);
+    lab.stop(&[7]);
+    let ask = |question: &str| {
+        let words = format!("{question} -b {} -o json", lab.broker(1));
+        let output = kraft_check(&words.split(' ').map(String::from).collect::<Vec<_>>());
+        serde_json::from_slice::<Value>(&output.stdout).expect("a document")
+    };
+    let health = ask("health");
+    assert_eq!((&health["exit_code"], ids(&health["problems"])), (&1.into(), vec!["connection-refused"]), "{health:#}");
+    for answer in [health, ask("gate restart 1")] {
+        assert_eq!(ids(&answer["next_actions"]), ["start-node"], "{answer:#}");
+    }
 }
 
 #[test]

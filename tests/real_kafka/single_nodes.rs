@@ -82,7 +82,10 @@ fn combined_node_in_a_container_gets_an_answer_that_helps() {
     assert!(!status.contains("Stage") && !status.contains("migration"), "{status}");
 
     let published = expect(0, &format!("status -b {outside} -C 1@{controller}"));
-    assert!(published.starts_with("This cluster runs KRaft") && !published.contains("migration"), "{published}");
+    assert!(
+        published.starts_with("Healthy: this cluster runs KRaft") && !published.contains("migration"),
+        "{published}"
+    );
 }
 
 /// With the migration flag, this controller would exit (KAFKA-20839).
@@ -108,7 +111,7 @@ fn cluster_from_kafka_3_2_is_not_taken_for_a_migration() {
     let _nodes = start(&new);
     let addresses = format!("-b {broker} -C 3001@{controller}");
     let status = expect(0, &format!("status {addresses}"));
-    assert!(status.starts_with("This cluster runs KRaft") && !status.contains("migration flag"), "{status}");
+    assert!(status.starts_with("Healthy: this cluster runs KRaft") && !status.contains("migration flag"), "{status}");
     let upgrade = expect(2, &format!("gate upgrade --to 4.4 {addresses}"));
     assert!(upgrade.contains("upgrade --metadata 3.9"), "{upgrade}");
 }

@@ -81,8 +81,11 @@ pub(crate) fn api_versions(node: SocketAddr) -> io::Result<ApiVersionsResponse> 
 }
 
 pub(crate) fn metadata(broker: SocketAddr) -> io::Result<MetadataResponse> {
-    // Kafka 2.8 has no later version.
-    ask(broker, 11, &every_topic(11))
+    // The latest versions of Kafka 2.8 and 2.5. A broker closes the connection after a version that it doesn't know.
+    ask(broker, 11, &every_topic(11)).or_else(|error| match error.kind() {
+        io::ErrorKind::UnexpectedEof => ask(broker, 9, &every_topic(9)),
+        _ => Err(error),
+    })
 }
 
 /// Omits the topics that the broker doesn't know.
@@ -193,7 +196,7 @@ fn new_topic(name: &str, partitions: i32, replicas: i16, min_isr: Option<i32>) -
 }
 
 fn create_topics(controller: SocketAddr, topics: Vec<CreatableTopic>) -> io::Result<()> {
-    let answer = ask(controller, 7, &CreateTopicsRequest::default().with_topics(topics).with_timeout_ms(10_000))?;
+    let answer = ask(controller, 5, &CreateTopicsRequest::default().with_topics(topics).with_timeout_ms(10_000))?;
     match answer.topics.iter().find(|topic| topic.error_code != 0) {
         None => Ok(()),
         Some(topic) => Err(io::Error::other(format!("CreateTopics error {}", topic.error_code))),
