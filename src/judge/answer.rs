@@ -68,7 +68,9 @@ pub(crate) fn build_report(
     }
     warnings.extend(find_warnings(notice::unique(notices), occasion, view));
     let leader = view.live_leader().ok();
-    actions.iter_mut().for_each(|action| pass_on_waivers(action, view));
+    for action in &mut actions {
+        pass_on_waivers(action, view);
+    }
     Report {
         kind,
         stage,

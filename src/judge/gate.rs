@@ -90,7 +90,7 @@ fn after_starts(mut actions: Vec<Action>, view: &ClusterView<'_>) -> Vec<Action>
     let is_other = |outage: &Outage| outage.node.and_then(Subject::id).is_none_or(|id| !view.in_question.contains(&id));
     let stopped: Vec<Outage> = outages(view).into_iter().filter(|it| it.has_stopped() && is_other(it)).collect();
     let starts = start_nodes(&stopped, view);
-    // Without the ids of the controllers, the answer is unknown, so it has no action of its own.
+    // Without the ids of the controllers, the answer is unknown, and no check has advice.
     if actions.is_empty() && stopped.iter().any(|outage| outage.is_unnamed_controller) {
         return starts;
     }

@@ -110,7 +110,7 @@ pub const ZK_WRITE_BEHIND: Signal<u64> =
 pub const TOPICS_SHOWN: Signal<bool> = signal("topic list", |view, _| {
     let (count, node) = most_topics(view)?;
     let evidence = topics_evidence(node);
-    // The log directories list the topics that this user may not see.
+    // The log directories list the topics that this user isn't allowed to see.
     let hides_nothing = node.topics.result.as_ref().is_ok_and(|it| it.hidden.as_ref().is_some_and(Vec::is_empty));
     let has_no_replicas = || hides_nothing && all_log_dirs_read(view).is_ok();
     let has_no_topics = || topic_count(view).map_or_else(|_| has_no_replicas(), |total| total.value == 0);

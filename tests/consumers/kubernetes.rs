@@ -43,7 +43,9 @@ fn kraft_check_accepts_the_arguments_of_the_job() {
     let args = args.as_array().expect("arguments").iter().map(|arg| arg.as_str().expect("text"));
     let mut command = Command::new(env!("CARGO_BIN_EXE_kraft-check"));
     // `config` only checks the values. The file exists only in the container.
-    command.arg("config").args(args.skip(3).filter(|arg| *arg != "--command-config" && !arg.starts_with('/')));
+    command.arg("config").args(
+        args.skip_while(|arg| *arg != "--timeout").filter(|arg| *arg != "--command-config" && !arg.starts_with('/')),
+    );
     let ran = Recorded::absent().run(command);
     assert_eq!(ran.code, 0, "{ran:?}");
 }

@@ -44,7 +44,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, cluster: broker-down, id: connection-refused}
             exp_annotations:
-              summary: "broker-down: connection-refused"
+              summary: "broker-down: kraft-check reports a problem (failed: connection-refused)"
               description: "Run: kraft-check explain connection-refused"
       - alertname: KraftCheckSlow
         eval_time: 1m

@@ -37,7 +37,7 @@ impl Snapshots {
 impl Drop for Snapshots {
     fn drop(&mut self) {
         if let Some(Ok(folder)) = self.folder.get() {
-            // There is nobody left to tell.
+            // The client has disconnected, so an error can't be reported.
             let _ = fs::remove_dir_all(folder);
         }
     }

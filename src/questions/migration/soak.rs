@@ -32,7 +32,7 @@ impl SoakPeriod {
         Ok(Self { required, proof: (baseline.ended, id) })
     }
 
-    /// Keeps an open gate closed until the pause is over, and mentions its end in the advice to finalize.
+    /// Keeps an open gate closed until the soak period ends, and mentions its end in the advice to finalize.
     ///
     /// # Errors
     /// Returns the reason if the proof belongs to another cluster.

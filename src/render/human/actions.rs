@@ -44,7 +44,7 @@ pub(super) fn next(text: &mut Text, report: &Report, mut problems: Vec<&Problem>
         (_, Some(gate)) => text.literal("Next: ask the gate for the steps: ", &shell::command(gate)),
         ([], _) => report.problems.iter().take(1).for_each(|it| advice(text, "Next: ", explain::fix_of(it))),
         (actions @ [first, _, ..], _) if actions.iter().all(|it| new_file(it).is_some()) => {
-            new_files(text, first, actions)
+            new_files(text, first, actions);
         }
         (actions, _) => {
             for (index, action) in actions.iter().enumerate() {
