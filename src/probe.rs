@@ -89,6 +89,8 @@ pub struct Plan {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ContentPlan {
     Never,
+    /// An earlier probe has read it. It takes much memory, so this probe receives one list of topics at a time.
+    Kept,
     /// To compare ZooKeeper with KRaft.
     DuringDualWrite,
     /// To compare two snapshots.

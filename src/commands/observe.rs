@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use tokio::time::{Instant, sleep_until};
+use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::cli::args::ProbeArgs;
 use crate::cli::config::client::ConfigMessages;
@@ -13,10 +13,13 @@ use crate::commands::{Goal, pause, watch};
 use crate::probe::network::{Network, TcpNetwork};
 use crate::probe::pool::ConnectionPool;
 use crate::probe::security::ClientSecurity;
-use crate::probe::snapshot::{Depth, Expected, Snapshot, recording};
+use crate::probe::snapshot::content::Contents;
+use crate::probe::snapshot::{Depth, Expected, Probe, Snapshot, recording};
 use crate::probe::{ContentPlan, Plan, probe};
 use crate::questions::health::node::is_other_node;
-use crate::questions::second_probe::{early_probe_delay, is_dual_write_settled, second_probe_delay};
+use crate::questions::second_probe::{
+    confirmation_delay, early_probe_delay, is_dual_write_settled, second_probe_delay,
+};
 use crate::questions::wait::event::Listener;
 use crate::report::Warning;
 use crate::report::settings::Settings;
@@ -136,8 +139,16 @@ pub(super) async fn take_snapshot<N: Network>(
     let first = probe(network, plan, deadline).await;
     let mut snapshot =
         Snapshot { depth: plan.depth, expected, metric_names: plan.metric_names.clone(), probes: vec![first] };
-    let due = second_probe_delay(&snapshot, always_twice).map(|delay| Instant::now() + delay);
-    let Some(due) = due.filter(|due| *due < deadline) else { return snapshot };
+    let delay = second_probe_delay(&snapshot, always_twice);
+    let Some(delay) = delay.filter(|delay| Instant::now() + *delay < deadline) else { return snapshot };
+    if let Some(content) = take_equal_content(&mut snapshot) {
+        // The content was read after the nodes, so that time already separates the probes.
+        sleep(delay.saturating_sub(content.latency())).await;
+        let second = probe(network, &Plan { content: ContentPlan::Kept, ..plan.clone() }, deadline).await;
+        snapshot.probes.push(Probe { content: Some(content), ..second });
+        return snapshot;
+    }
+    let due = Instant::now() + delay;
     let early = early_probe_delay(&snapshot);
     while let Some(attempt) = early.map(|delay| Instant::now() + delay).filter(|attempt| *attempt < due) {
         sleep_until(attempt).await;
@@ -153,4 +164,11 @@ pub(super) async fn take_snapshot<N: Network>(
     let content = if needs_cause { plan.content.max(ContentPlan::DuringDualWrite) } else { plan.content };
     snapshot.probes.push(probe(network, &Plan { content, ..plan.clone() }, deadline).await);
     snapshot
+}
+
+/// Only a difference or a danger needs the content twice. Otherwise, the second probe gets that of the first one.
+fn take_equal_content(snapshot: &mut Snapshot) -> Option<Contents> {
+    let is_equal = snapshot.probes.first()?.content.as_ref()?.are_equal();
+    let is_enough = is_equal && confirmation_delay(snapshot).is_none();
+    snapshot.probes.first_mut()?.content.take_if(|_| is_enough)
 }

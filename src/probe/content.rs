@@ -20,7 +20,7 @@ pub(crate) async fn read<N: Network>(
     match context.plan.content {
         ContentPlan::Always => {}
         ContentPlan::DuringDualWrite if is_dual_write => {}
-        ContentPlan::DuringDualWrite | ContentPlan::Never => return None,
+        ContentPlan::DuringDualWrite | ContentPlan::Kept | ContentPlan::Never => return None,
     }
     let stopwatch = Stopwatch::start();
     let mut zookeeper = match (target, &znodes.result) {

@@ -9,7 +9,7 @@ use crate::probe::collector::store_updates;
 use crate::probe::network::Network;
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::{BrokerLists, Depth, Endpoint, Error, ErrorKind, Metadata, Node, NodeId, NodeKind, Role};
-use crate::probe::{NodeKey, Nodes, Stopwatch, log_dirs};
+use crate::probe::{ContentPlan, NodeKey, Nodes, Stopwatch, log_dirs};
 
 /// The metadata of a single broker can be stale.
 const BROKERS_MAX: usize = 2;
@@ -35,8 +35,23 @@ pub(crate) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut
         Depth::Health | Depth::Upgrade => log_dirs::read(context, nodes).await,
     };
     let planned = plans.into_iter().filter_map(|(key, plan)| Some((nodes.get(&key)?.clone(), plan)));
-    let tasks = planned.map(|(node, plan)| read_node(Arc::clone(context), node, plan, existing.clone())).collect();
-    store_updates(context, nodes, tasks).await;
+    let mut tasks: Vec<_> =
+        planned.map(|(node, plan)| read_node(Arc::clone(context), node, plan, existing.clone())).collect();
+    while !tasks.is_empty() {
+        let at_once = if context.plan.content == ContentPlan::Kept { 1 } else { tasks.len() };
+        store_updates(context, nodes, tasks.drain(..at_once).collect()).await;
+    }
+    share_placement(nodes);
+}
+
+/// The brokers usually agree, and one copy needs 200 bytes for each topic.
+fn share_placement(nodes: &mut Nodes) {
+    let mut lists = nodes.values_mut().flat_map(|node| &mut node.topics.result).flat_map(|it| &mut it.placement);
+    if let (Some(first), Some(second)) = (lists.next(), lists.next())
+        && first == second
+    {
+        *second = Arc::clone(first);
+    }
 }
 
 pub(crate) fn has_reassignment(nodes: &Nodes) -> bool {

@@ -205,7 +205,7 @@ pub fn find(word: &str) -> Result<Topic, Vec<&'static str>> {
         return Ok(topics.swap_remove(index));
     }
     let mut ids: Vec<&'static str> = topics.iter().map(|topic| topic.id).collect();
-    ids.sort_by_key(|id| (!id.contains(&query), strsim::levenshtein(id, &query)));
+    ids.sort_by_cached_key(|id| (!id.contains(&query), strsim::levenshtein(id, &query)));
     ids.truncate(SUGGESTIONS);
     Err(ids)
 }

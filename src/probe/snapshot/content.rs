@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
@@ -19,6 +20,19 @@ pub struct Contents {
     pub zookeeper: Response<ZookeeperContent>,
     /// From the metadata log. Not requested before the metadata migration.
     pub kraft: Response<KraftContent>,
+}
+
+impl Contents {
+    /// Whether both sides were read, and ZooKeeper has exactly what KRaft has.
+    pub(crate) fn are_equal(&self) -> bool {
+        let (Ok(zookeeper), Ok(kraft)) = (&self.zookeeper.result, &self.kraft.result) else { return false };
+        zookeeper.items == kraft.items && zookeeper.partition_znodes.is_empty()
+    }
+
+    /// How long it took to read both sides.
+    pub(crate) fn latency(&self) -> Duration {
+        Duration::from_micros(self.zookeeper.latency_us.saturating_add(self.kraft.latency_us))
+    }
 }
 
 /// Sorted by item.

@@ -1,5 +1,6 @@
 //! ZooKeeper is compared with KRaft: on simulated clusters, and on recordings of real differences.
 
+use std::fs;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -22,10 +23,12 @@ use kraft_check::questions::wait::event::{Event, Listener};
 use kraft_check::report::Report;
 use kraft_check::simulator::content::Znodes;
 use kraft_check::simulator::{SharedCluster, Version, phases};
+use serde_json::Value;
 use support::answers::RULES;
 
 use crate::harness::gates::{gate, rollback};
 use crate::harness::simulated::{Fate, Simulated, cluster, content_plan, two_probes};
+use crate::simulator::rehearsed::HeldRehearsal;
 use crate::verdicts::migration::gates::matches_schema;
 
 const BROKERS: [NodeId; 3] = [1, 2, 3];
@@ -245,6 +248,17 @@ async fn a_wait_compares_only_once_the_gate_would_open() {
         let (report, snapshot) = waiter.into_report(end).expect("a probe");
         assert_eq!((report.verdict_word(), snapshot.probes[0].content.is_some()), (verdict, is_compared));
     }
+}
+
+#[test]
+fn equal_content_is_read_once() {
+    let held = HeldRehearsal::at(SOAK, "--brokers 3");
+    let file = held.host.path("work/once.json");
+    let answer = held.ask(&format!("gate rollback --snapshot {}", file.display()));
+    assert_eq!((&answer["verdict"], &answer["comparisons"][0]["with"]), (&"open".into(), &"zookeeper".into()));
+    let saved: Value = serde_json::from_slice(&fs::read(file).expect("a snapshot")).expect("JSON");
+    let probes = saved["snapshot"]["looks"].as_array().expect("probes");
+    assert_eq!(probes.iter().map(|probe| probe["content"].is_object()).collect::<Vec<_>>(), [false, true]);
 }
 
 fn printed(question: &str, recording: &str) -> String {
