@@ -830,6 +830,10 @@ fn run(Situation { title, cluster, command }: &Situation) -> Transcript {
         _ if command.ends_with("nagios") => {
             ran.stdout.lines().map(|line| line.split(" | ").next().unwrap_or_default().to_owned() + "\n").collect()
         }
+        // An election can fall between the responses of two nodes, which adds a warning.
+        _ if cluster.contains("epoch-moves") => {
+            ran.stdout.split_inclusive('\n').filter(|line| !line.ends_with("as during an election.\n")).collect()
+        }
         _ => ran.stdout + &ran.stderr,
     };
     Transcript { head, output, code: ran.code }
