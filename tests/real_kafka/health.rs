@@ -118,7 +118,7 @@ fn health_detects_each_problem() {
     assert_eq!(findings(&document, "no-under-replicated"), ["cluster not_yet"]);
     // ZooKeeper brokers continue to list a broker that the controllers have fenced.
     assert_eq!(findings(&document, "no-fenced-broker"), ["cluster not_yet"]);
-    assert_eq!(findings(&document, "broker-answers"), ["broker 4 unknown"]);
+    assert_eq!(findings(&document, "broker-answers"), ["broker 4 not_yet"]);
     cluster.start_again(4);
     await_healthy("the broker is back", &cluster);
 
