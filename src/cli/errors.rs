@@ -79,7 +79,7 @@ fn name(arg: &str) -> &str {
     name.trim_end_matches("...").trim_matches(['<', '>', '[', ']'])
 }
 
-/// The words for the placeholder of a positional argument. A flag stays as it is.
+/// The words for the placeholder of a positional argument. A flag keeps its name.
 fn noun(name: &str) -> &str {
     match name {
         "GATE" => "the name of the gate",

@@ -29,7 +29,7 @@ pub(crate) fn normalize(args: &[OsString]) -> Vec<OsString> {
     args
 }
 
-/// `None` if nothing is left to change.
+/// `None` if no other spelling remains.
 fn rewrite(args: &[OsString]) -> Option<Vec<OsString>> {
     let is_gate = |name: &str| GATES.iter().any(|gate| gate.name() == name);
     let is_stage = |name: &str| every_stage().any(|stage| stage.id == name);

@@ -32,7 +32,7 @@ pub(crate) fn request_warnings(problems: &[Problem], view: &ClusterView<'_>) -> 
         let optional_errors = optional_errors.into_iter().flatten().filter(|error| error.kind != ErrorKind::NotListed);
         let errors = common_errors.into_iter().flatten().chain(optional_errors);
         let mut errors: Vec<&Error> = errors.filter(|error| error.kind != ErrorKind::NotAsked).collect();
-        // Requests have different time limits, but one timeout says it all.
+        // Requests have different time limits, so only the first timeout of a node is reported.
         let mut timeouts = 0..;
         errors.retain(|error| error.kind != ErrorKind::TimedOut || timeouts.next() == Some(0));
         notes.extend(errors.into_iter().map(|error| (subject, node.endpoint.to_string(), error)));
