@@ -1,6 +1,6 @@
 //! Conditions under which a check applies.
 
-use crate::probe::snapshot::{ErrorKind, Node, NodeKind};
+use crate::probe::snapshot::{ErrorKind, Node, NodeId, NodeKind};
 use crate::signals::brokers::{ANSWERS_AS_BROKER, BROKER_MODE, BROKER_ON_ZOOKEEPER};
 use crate::signals::cluster::CLUSTER_MATCH;
 use crate::signals::configuration::configs;
@@ -131,5 +131,11 @@ pub(crate) static DUAL_WRITE_CHECKED: Condition = applies(
 );
 
 /// A broker can't start without ZooKeeper, and gets no new partition leaders from the controllers.
-pub(crate) static BROKER_NEEDS_ZOOKEEPER: Condition =
-    applies("while a broker uses ZooKeeper", |view, subject| BROKER_ON_ZOOKEEPER.read(view, subject));
+pub(crate) static BROKER_NEEDS_ZOOKEEPER: Condition = applies("while a broker uses ZooKeeper", |view, subject| {
+    // A broker that is down keeps its registration.
+    let used_it = |id: &NodeId| {
+        view.broker(*id).is_err() && view.log().is_ok_and(|log| log.broker(*id).is_some_and(|it| it.migrating))
+    };
+    let uses_it = BROKER_ON_ZOOKEEPER.read(view, subject);
+    if uses_it.is_err() && view.known_brokers.iter().any(used_it) { measured(true, None) } else { uses_it }
+});

@@ -1,4 +1,4 @@
-//! The commands that make another replica the leader, after the last in-sync replica has lost its disk.
+//! The commands that give a partition a leader, after its last in-sync replica has lost its disk.
 
 use serde_json::{Value, json};
 
@@ -7,6 +7,7 @@ use crate::checks::remedy::Remedy;
 use crate::probe::snapshot::{NodeId, Partition};
 use crate::signals::stop::last_copy::{LastCopy, Rescue, last_copies};
 use crate::signals::subject::Subject;
+use crate::signals::topics::is_online;
 use crate::signals::view::ClusterView;
 
 /// Keeps a command short enough to paste. The next answer has the next partitions.
@@ -28,6 +29,20 @@ pub(crate) const RESTORE_REPLICAS: Remedy = Remedy::new(
      commands below.",
 )
 .commands(restore);
+
+/// Kafka 4.4 elects nobody if the broker is unfenced before it has reported the new directory of the replica.
+pub(crate) const ELECT_ONLY_REPLICA: Remedy = Remedy::new(
+    "elect-only-replica",
+    "The only replica of some of these partitions is on a running broker. If they have no leader a minute after its \
+     start, elect it with the commands below. No other broker has a copy that could be lost.",
+)
+.commands(|view, _| unclean_election(view, unelected(view)));
+
+/// Partitions without a leader whose only replica is online.
+pub(crate) fn unelected<'a>(view: &ClusterView<'a>) -> impl Iterator<Item = &'a Partition> {
+    let degraded = view.topics().into_iter().flat_map(|(_, topics)| &topics.degraded);
+    degraded.filter(|it| it.leader < 0 && matches!(*it.replicas, [id] if is_online(view, it, id))).take(PARTITIONS_MAX)
+}
 
 /// A partition, and the broker with its longest copy.
 struct Election<'a> {
@@ -81,14 +96,15 @@ fn elect(view: &ClusterView<'_>, broker: Subject) -> Vec<String> {
         replicas.sort_by_key(|id| *id != election.winner);
         election.assignment(&replicas)
     });
-    let mut commands = reassign(view, "longest.json", reordered.collect());
-    let partitions = elections.iter().map(|it| json!({ "topic": it.partition.topic, "partition": it.partition.index }));
-    commands.push(write(&json!({ "partitions": partitions.collect::<Vec<_>>() }), "elect.json"));
-    let server = bootstrap_server(view);
-    commands.push(format!(
-        "kafka-leader-election.sh --bootstrap-server {server} --election-type unclean --path-to-json-file elect.json"
-    ));
-    commands
+    let election = unclean_election(view, elections.iter().map(|it| it.partition));
+    [reassign(view, "longest.json", reordered.collect()), election].concat()
+}
+
+fn unclean_election<'a>(view: &ClusterView<'_>, partitions: impl Iterator<Item = &'a Partition>) -> Vec<String> {
+    let partitions: Vec<Value> = partitions.map(|it| json!({ "topic": it.topic, "partition": it.index })).collect();
+    let tool = format!("kafka-leader-election.sh --bootstrap-server {}", bootstrap_server(view));
+    let elect = format!("{tool} --election-type unclean --path-to-json-file elect.json");
+    vec![write(&json!({ "partitions": partitions }), "elect.json"), elect]
 }
 
 fn restore(view: &ClusterView<'_>, broker: Subject) -> Vec<String> {

@@ -10,7 +10,7 @@ use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
 use crate::signals::stop::harms::NEEDED_FOR_GOOD;
 use crate::signals::stop::interruptions::{INTERRUPTED_TOPICS, Interruptions, MIN_ISR_ARRIVED, SHARED_TOPICS};
 use crate::signals::stop::majority::ENOUGH_VOTERS_REMAIN;
-use crate::signals::subject::list;
+use crate::signals::subject::{Subject, list};
 use crate::signals::values::MinIsrs;
 
 /// More names make a warning unreadable. The JSON report has all of them.
@@ -115,13 +115,17 @@ pub(crate) static STOP_NOTICES: [&Notice; 3] =
 static TOPICS_UNAVAILABLE: Notice = Notice {
     id: "topics-unavailable",
     find: |view, occasion| {
-        let Some(first) = occasion.nodes.first() else { return Vec::new() };
-        let Interruptions { offline, read_only, unread } = Interruptions::of(view, *first);
-        let (nodes, are_several) = (list(occasion.nodes), occasion.nodes.len() > 1);
-        let while_down = format!("while {nodes} {} down", if are_several { "are" } else { "is" });
+        let first = occasion.nodes.first().copied();
+        let Interruptions { offline, read_only, unread } = Interruptions::of(view, first.unwrap_or(Subject::Cluster));
+        let nodes = list(occasion.nodes);
+        let (while_down, holder) = match occasion.nodes {
+            [] => ("during some of the restarts".to_owned(), "a broker has"),
+            [_] => (format!("while {nodes} is down"), "it has"),
+            _ => (format!("while {nodes} are down"), "they have"),
+        };
         let mut clauses = Vec::new();
         if !offline.is_empty() {
-            let (topics, holder) = (names(offline.iter().copied()), if are_several { "they have" } else { "it has" });
+            let topics = names(offline.iter().copied());
             clauses
                 .push(format!("{while_down}, clients can't read or write {topics}, because {holder} an only replica"));
         }
@@ -138,9 +142,13 @@ static TOPICS_UNAVAILABLE: Notice = Notice {
         }
         // A failed request has a separate warning.
         if let Some(error) = unread.filter(|error| MinIsrs::of(view).failure() != Some(error)) {
-            clauses.push(format!("can't check all topics of {nodes}: {}", error.message));
+            let of_nodes = first.map(|_| format!(" of {nodes}")).unwrap_or_default();
+            clauses.push(format!("can't check all topics{of_nodes}: {}", error.message));
         }
-        clauses.into_iter().map(|clause| WarningText::new((!are_several).then_some(*first), clause)).collect()
+        clauses
+            .into_iter()
+            .map(|clause| WarningText::new(first.filter(|_| occasion.nodes.len() == 1), clause))
+            .collect()
     },
     meaning: "A topic with a single replica is offline while its broker is down. A topic with too few in-sync replicas \
         refuses writes with acks=all. From Kafka 3.7 on, its consumers get no new records either.",

@@ -28,7 +28,7 @@ use crate::questions::{GATES, ask};
 use crate::report::settings::Settings;
 use crate::report::{Report, Verdict, exit};
 use crate::signals::process::brokers_in_rack;
-use crate::signals::subject::Subject;
+use crate::signals::subject::{Subject, list};
 use crate::signals::view::ClusterView;
 
 #[derive(Debug, Clone)]
@@ -87,7 +87,7 @@ impl Goal {
         let gate = gate.ok_or_else(|| usage_error(format!("unknown gate '{name}'")))?;
         let (arguments, nodes) = arguments::of_gate(gate, step).map_err(usage_error)?;
         let goal = Self::of_gate(gate, arguments).only_or_rounds(&nodes, probe.at_once)?;
-        if step.without_interruption && !goal.is_about_stop() {
+        if step.without_interruption && !goal.names_stop() {
             return Err(usage_error(arguments::WITHOUT_NODE.to_owned()));
         }
         let since = recorded(step.since.as_deref())?;
@@ -215,6 +215,12 @@ impl Goal {
 
     /// Whether somebody stops a node if the answer is yes, or has just done so.
     pub(crate) fn is_about_stop(&self) -> bool {
+        let is_rolling = |gate: &Gate| gate.steps.all().iter().any(|step| step.turn.is_some());
+        self.names_stop() || matches!(self.question, Question::Gate(gate, _) if is_rolling(gate))
+    }
+
+    /// The same, if the question says which nodes stop.
+    fn names_stop(&self) -> bool {
         match &self.question {
             Question::Gate(_, arguments) => arguments.member.is_some() || !self.only.is_empty(),
             Question::HealthAfterRestart | Question::Rounds(_) => true,
@@ -358,10 +364,15 @@ fn rack_members(rack: &str, snapshot: &Snapshot) -> Result<Vec<Subject>, CliErro
     };
     let brokers = brokers_in_rack(&view, rack)
         .map_err(|failure| unreadable(&format!("rack/{rack}: can't read broker.rack"), &failure.error))?;
-    if brokers.is_empty() && view.any_response() {
-        return Err(usage_error(format!("no running broker has broker.rack={rack}")));
+    if !brokers.is_empty() || !view.any_response() {
+        return Ok(brokers);
     }
-    Ok(brokers)
+    let message = format!("no running broker has broker.rack={rack}");
+    let down = view.known_brokers.iter().copied().filter(|id| view.broker(*id).is_err());
+    match down.map(Subject::Broker).collect::<Vec<_>>().as_slice() {
+        [] => Err(usage_error(message)),
+        down => Err(CliError { exit: &exit::UNKNOWN, message: format!("{message}. Start {} first", list(down)) }),
+    }
 }
 
 fn unreadable(what: &str, error: &Error) -> CliError {

@@ -2,19 +2,19 @@
 
 pub mod evaluation;
 
-use crate::checks::shared::MAY_RESTART;
+use crate::checks::shared::{MAY_RESTART, ZOOKEEPER_RUNS};
 use crate::checks::step::Stage;
 use crate::checks::stop::STOP_NOTICES;
 use crate::checks::{Check, Failure};
 use crate::judge::actions::merge_remedies;
 use crate::judge::answer::{Coverage, ReportParts, build_report};
-use crate::judge::check_result::{CheckResult, verdict};
+use crate::judge::check_result::{CheckResult, evaluate_subject, verdict};
 use crate::judge::gate::evaluation::GateEvaluation;
 use crate::judge::outages::{Outage, outages};
 use crate::judge::plan::{failures, next_actions};
 use crate::judge::problems::{dangers, find_problems};
 use crate::judge::question::{GateQuery, Parameter};
-use crate::judge::recovery::start_nodes;
+use crate::judge::recovery::{after_zookeeper, start_nodes};
 use crate::judge::stage_order::advise_in_order;
 use crate::judge::summary::{finding_clause, first_clause, no_response, stage_clause, summarize};
 use crate::report::action::Action;
@@ -89,15 +89,18 @@ fn actions_while_closed(query: &GateQuery<'_>, verdict: Verdict, evaluation: &Ga
 fn after_starts(mut actions: Vec<Action>, view: &ClusterView<'_>) -> Vec<Action> {
     let is_other = |outage: &Outage| outage.node.and_then(Subject::id).is_none_or(|id| !view.in_question.contains(&id));
     let stopped: Vec<Outage> = outages(view).into_iter().filter(|it| it.has_stopped() && is_other(it)).collect();
-    let starts = start_nodes(&stopped, view);
+    let wait = actions.iter().position(|action| action.id == MAY_RESTART.remedy.id);
     // Without the ids of the controllers, the answer is unknown, and no check has advice.
-    if actions.is_empty() && stopped.iter().any(|outage| outage.is_unnamed_controller) {
-        return starts;
+    let lacks_controllers = actions.is_empty() && stopped.iter().any(|outage| outage.is_unnamed_controller);
+    let is_reason = !stopped.is_empty() && (wait.is_some() || lacks_controllers);
+    let starts = if is_reason { start_nodes(&stopped, view) } else { Vec::new() };
+    if starts.is_empty() {
+        return actions;
     }
-    let wait = actions.iter_mut().find(|action| action.id == MAY_RESTART.remedy.id);
-    let Some(wait) = wait.filter(|_| !stopped.is_empty() && !starts.is_empty()) else { return actions };
-    wait.text = format!("Ask again before you restart {}.", list(&wait.nodes));
-    [starts, actions].concat()
+    if let Some(wait) = wait.and_then(|index| actions.get_mut(index)) {
+        wait.text = format!("Ask again before you restart {}.", list(&wait.nodes));
+    }
+    [after_zookeeper(starts, &[evaluate_subject(&ZOOKEEPER_RUNS, view, Subject::Cluster)], view), actions].concat()
 }
 
 /// A step that restarts nodes or can't be undone is only safe in the order of the stages. So a closed gate advises such

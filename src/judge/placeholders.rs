@@ -29,7 +29,7 @@ pub(crate) fn fill_finding(text: &str, subject: Subject, comparison: &Comparison
 /// Advice for several controllers, and the same for a single one.
 const ONE_AT_A_TIME: [(&str, &str); 4] = [
     (", one controller at a time, the active controller last", ""),
-    (", one at a time, the active controller last", ""),
+    ("configuration below. Restart one controller at a time, the active controller last.", "configuration below."),
     ("Restart one controller at a time, the active controller last.", "Then restart the controller."),
     ("leave them stopped", "leave it stopped"),
 ];

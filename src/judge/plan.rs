@@ -1,6 +1,5 @@
 //! Finds what to do next, from the remedies of the failed rules.
 
-use crate::checks::shared::ZOOKEEPER_RUNS;
 use crate::checks::shared::remedies::{KEEP_DISK, RESTART_WITH_FLAG};
 use crate::checks::{Severity, rescue};
 use crate::judge::actions::{apply_remedy, gate_restart, merge_remedies, order_and_describe, prepare};
@@ -8,7 +7,7 @@ use crate::judge::check_result::CheckResult;
 use crate::judge::outages::{Outage, outages_explain};
 use crate::judge::placeholders::fill_advice;
 use crate::judge::problems::dangers;
-use crate::judge::recovery::start_nodes;
+use crate::judge::recovery::{after_zookeeper, start_nodes};
 use crate::probe::snapshot::ErrorKind;
 use crate::report::FindingStatus;
 use crate::report::action::Action;
@@ -52,16 +51,17 @@ fn repairs(results: &[CheckResult], outages: &[Outage], view: &ClusterView<'_>) 
     let restored = restore_flags(view);
     // Every step requires a healthy cluster.
     if outages.is_empty() {
-        let cures = restored.into_iter().chain(cure_failures(results, view));
+        let cures = restored.into_iter().chain(after_zookeeper(cure_failures(results, view), results, view));
         return Some(cures.collect()).filter(|cures: &Vec<Action>| !cures.is_empty());
     }
     // What the failed nodes don't explain, and an election that can end the migration, don't wait for them.
     let is_urgent = |it: &&CheckResult| {
         let is_critical = it.check.severity() == Some(Severity::Critical) && !outages_explain(outages, it.check, view);
-        is_critical || [RESTART_WITH_FLAG.id, ZOOKEEPER_RUNS.remedy.id].contains(&it.check.remedy.id)
+        is_critical || it.check.remedy.id == RESTART_WITH_FLAG.id
     };
     let urgent = restarts_first(merge_remedies(failures(results).filter(is_urgent), view), view);
-    Some(restored.into_iter().chain(urgent).chain(recover_nodes(results, outages, view)).collect())
+    let repairs = [urgent, recover_nodes(results, outages, view)].concat();
+    Some([restored, after_zookeeper(repairs, results, view)].concat())
 }
 
 /// Without a leader, the next election decides whether the migration ends.
@@ -129,7 +129,7 @@ fn harmless_restarts(restarts: &[Action], view: &ClusterView<'_>) -> Vec<Action>
 /// What must be right before a node may stop.
 fn needed_for_restart(results: &[CheckResult], outages: &[Outage], view: &ClusterView<'_>) -> Vec<Action> {
     let start = start_nodes(outages, view);
-    if start.is_empty() { cure_failures(results, view) } else { start }
+    after_zookeeper(if start.is_empty() { cure_failures(results, view) } else { start }, results, view)
 }
 
 /// Restarts that do no harm come first, because the other failures can be their consequences.

@@ -7,6 +7,7 @@ use crate::checks::certificates::CERTIFICATES_VALID;
 use crate::checks::guards::{OTHER_CLUSTER, SEPARATE_QUORUMS};
 use crate::checks::remedy::Remedy;
 use crate::checks::shared::SAME_CLUSTER;
+use crate::checks::shared::remedies::START_ZOOKEEPER;
 use crate::judge::check_result::CheckResult;
 use crate::judge::outages::{Outage, outages_explain};
 use crate::judge::placeholders::fill_advice;
@@ -40,6 +41,14 @@ pub(crate) fn find_problems(
             _ => None,
         };
         if let Some(problem) = problem {
+            add(&mut problems, problem);
+        }
+    }
+    // A silent ZooKeeper prevents the repair of the other problems.
+    if !problems.is_empty() {
+        let of_zookeeper = results.iter().filter(|it| it.check.remedy.id == START_ZOOKEEPER.id && it.closes_gate());
+        let silent = of_zookeeper.filter(|it| it.error_kind() == Some(ErrorKind::ZookeeperFailed));
+        for problem in silent.filter_map(|result| unknown_problem(result, &[], view)) {
             add(&mut problems, problem);
         }
     }

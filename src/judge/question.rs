@@ -1,5 +1,7 @@
 //! What a subject defines to get a gate, and the arguments with which somebody asks it.
 
+use std::collections::BTreeSet;
+
 use crate::checks::documentation;
 use crate::checks::scope::Scope;
 use crate::checks::step::{Stage, Step};
@@ -8,7 +10,7 @@ use crate::judge::check_result::evaluate_subject;
 use crate::judge::evaluator::Evaluator;
 use crate::judge::plan::failures;
 use crate::kafka::TargetRelease;
-use crate::probe::snapshot::{Depth, Snapshot};
+use crate::probe::snapshot::{Depth, NodeId, Snapshot};
 use crate::report::Report;
 use crate::report::action::Action;
 use crate::signals::process::has_both_roles;
@@ -185,6 +187,10 @@ impl<'a> GateQuery<'a> {
             Steps::One(step) => step,
             Steps::Variants { choose, .. } | Steps::Sequence { choose, .. } => choose(view, nodes.first().copied()),
         };
+        if nodes.is_empty() && step.turn.is_some() {
+            view.in_question = due_restarts(step, view);
+            view.in_turn = !view.in_question.is_empty();
+        }
         Self { gate, step, nodes, snapshot, evaluator }
     }
 
@@ -208,4 +214,14 @@ impl<'a> GateQuery<'a> {
         };
         merge_remedies(failures(&results), self.view())
     }
+}
+
+/// The nodes that haven't been seen to take the step.
+fn due_restarts(step: &'static Step, view: &ClusterView<'_>) -> BTreeSet<NodeId> {
+    let restarts = step.done.iter().filter(|check| check.remedy.one_at_a_time);
+    let nodes = restarts.flat_map(|check| check.scope.resolve(view).into_iter().map(move |node| (check, node)));
+    nodes
+        .filter(|(check, node)| !evaluate_subject(check, view, *node).has_passed())
+        .filter_map(|it| it.1.id())
+        .collect()
 }

@@ -1,8 +1,9 @@
 //! The advice for nodes that are down.
 
 use crate::checks::remedy::Remedy;
-use crate::checks::shared::remedies::START_NODE;
+use crate::checks::shared::remedies::{START_NODE, START_ZOOKEEPER};
 use crate::checks::start_obstacles::{BEFORE_FORMATTING, obstacles};
+use crate::judge::check_result::CheckResult;
 use crate::judge::outages::Outage;
 use crate::kafka::error::is_connection_error;
 use crate::probe::snapshot::{ErrorKind, NodeKind};
@@ -14,6 +15,7 @@ use crate::signals::subject::{Subject, dedup_nodes, join, list};
 use crate::signals::topics::HAS_REPLICAS;
 use crate::signals::values::{BrokerMode, Phase, ZkMigrationState};
 use crate::signals::view::ClusterView;
+use crate::signals::zookeeper::ZOOKEEPER_REFUSES;
 
 pub(crate) fn start_nodes(outages: &[Outage], view: &ClusterView<'_>) -> Vec<Action> {
     let may_go_back = may_go_back(view) && view.phase() != Phase::OnZookeeper;
@@ -57,6 +59,29 @@ pub(crate) fn start_nodes(outages: &[Outage], view: &ClusterView<'_>) -> Vec<Act
     }
     start_unnamed_controllers(&down).into_iter().chain(start).chain(may_go_back.then_some(direction)).collect()
 }
+
+/// Without ZooKeeper, a node that uses it can't start, and no replica gets in sync again. Its check can be unknown: silence
+/// also results from wrong TLS settings, and a node that is down doesn't tell whether it needs ZooKeeper.
+pub(crate) fn after_zookeeper(
+    mut actions: Vec<Action>,
+    results: &[CheckResult],
+    view: &ClusterView<'_>,
+) -> Vec<Action> {
+    let Some(result) = results.iter().find(|it| it.check.remedy.id == START_ZOOKEEPER.id && it.closes_gate()) else {
+        return actions;
+    };
+    let text = match ZOOKEEPER_REFUSES.read(view, Subject::Cluster) {
+        Ok(refuses) if refuses.value => START_ZOOKEEPER.advice,
+        Err(failure) if failure.error.kind == ErrorKind::ZookeeperFailed => SILENT_ZOOKEEPER,
+        _ => return actions,
+    };
+    actions.retain(|action| action.id != START_ZOOKEEPER.id);
+    actions.insert(0, Action::new(START_ZOOKEEPER.id, result.check.id, text));
+    actions
+}
+
+const SILENT_ZOOKEEPER: &str =
+    "Check ZooKeeper first. Start its servers that are down, and restart those that hang, until they have a majority.";
 
 /// No broker starts without them.
 fn start_unnamed_controllers(down: &[&Outage]) -> Option<Action> {

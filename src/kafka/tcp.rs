@@ -1,13 +1,13 @@
 //! TCP connections, with TLS where it is configured.
 
 use std::io;
-use std::net::{IpAddr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
 use std::str::FromStr;
 use std::sync::Arc;
 
 use rustls::pki_types::ServerName;
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::TcpStream;
+use tokio::net::{TcpStream, lookup_host};
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
@@ -66,7 +66,7 @@ pub(crate) async fn secure(tcp: TcpStream, endpoint: &Endpoint, security: &Secur
 
 /// Tries every address of the host.
 pub(crate) async fn connect_tcp(endpoint: &Endpoint) -> Result<TcpStream, Error> {
-    let addresses = tokio::net::lookup_host((endpoint.host.as_str(), endpoint.port)).await;
+    let addresses = lookup_host((endpoint.host.as_str(), endpoint.port)).await;
     let mut last_error = None;
     for address in addresses.map_err(|error| unknown_host(&error))? {
         match TcpStream::connect(address).await.and_then(|tcp| tcp.set_nodelay(true).map(|()| tcp)) {
@@ -75,6 +75,15 @@ pub(crate) async fn connect_tcp(endpoint: &Endpoint) -> Result<TcpStream, Error>
         }
     }
     Err(last_error.unwrap_or_else(|| Error::new(ErrorKind::UnknownHost, "unknown host")))
+}
+
+/// Connecting a UDP socket only chooses the route, and sends nothing.
+pub(crate) async fn source_address(endpoint: &Endpoint) -> io::Result<IpAddr> {
+    let address = lookup_host((endpoint.host.as_str(), endpoint.port)).await?.next().ok_or(io::ErrorKind::NotFound)?;
+    let any: IpAddr = if address.is_ipv4() { Ipv4Addr::UNSPECIFIED.into() } else { Ipv6Addr::UNSPECIFIED.into() };
+    let socket = UdpSocket::bind((any, 0))?;
+    socket.connect(address)?;
+    Ok(socket.local_addr()?.ip())
 }
 
 /// The host is only unknown if the resolver says so (glibc and musl). Any other error can be temporary.

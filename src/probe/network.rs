@@ -1,6 +1,6 @@
 //! The network interface of a probe. Tests replace it.
 
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::LazyLock;
 use std::time::Duration;
 
@@ -38,6 +38,11 @@ pub trait Network: Send + Sync + 'static {
         _uses_tls: bool,
     ) -> impl Future<Output = Result<Self::Stream, Error>> + Send {
         std::future::ready(Err(Error::new(ErrorKind::Refused, "connection refused")))
+    }
+
+    /// The address from which this host connects to the server.
+    fn source_address(&self, _server: &Endpoint) -> impl Future<Output = Option<IpAddr>> + Send {
+        std::future::ready(None)
     }
 
     /// Reads the certificates of a TLS listener, without trusting them and without a login.
@@ -93,11 +98,15 @@ impl Network for TcpNetwork {
             let message = "ZooKeeper requires TLS, but zookeeper.ssl.truststore.location isn't set";
             return Err(Error::new(ErrorKind::TlsExpected, message));
         }
-        // A firewall drops the connection, while a server that hangs accepts it. So the two timeouts differ.
+        // A firewall drops the connection, while a server that hangs accepts it at first. So the two timeouts differ.
         let tcp = connect_inner(server).await?;
         let security = Security { tls, ..Security::default() };
         let stream = timeout(ZOOKEEPER_HANDSHAKE_TIMEOUT, tcp::secure(tcp, server, &security)).await;
         stream.map_err(|_| Error::new(ErrorKind::TimedOut, "no TLS handshake within 3 s"))?
+    }
+
+    async fn source_address(&self, server: &Endpoint) -> Option<IpAddr> {
+        timeout(INNER_CONNECT_TIMEOUT, tcp::source_address(server)).await.ok()?.ok()
     }
 
     async fn certificate(&self, listener: &Endpoint) -> Result<Expiry, Error> {

@@ -5,6 +5,7 @@
 mod content;
 pub mod session;
 
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -77,6 +78,8 @@ pub(crate) struct Target {
     has_reassignments: bool,
     /// The brokers whose registrations are read.
     brokers: Option<Vec<NodeId>>,
+    /// The addresses of the nodes that use ZooKeeper.
+    clients: Arc<[IpAddr]>,
 }
 
 /// Where to read the znodes. `None` unless the controllers write to ZooKeeper, or brokers need it for their next restart.
@@ -95,21 +98,25 @@ pub(crate) fn target(nodes: &Nodes, plan: &Plan) -> Option<Result<Target, Error>
     let has_reassignments = releases.any(|(oldest, _)| oldest.minor() < (2, 4));
     let on_zookeeper = || nodes.values().filter(|node| is_on_zookeeper(node)).filter_map(Node::own_id).collect();
     let brokers = || plan.interruptions.then(on_zookeeper);
+    let users = nodes.values().filter(|node| writes_to_zookeeper(node) || is_on_zookeeper(node));
+    let clients: Arc<[IpAddr]> =
+        users.filter_map(|node| Some(node.peer.as_ref()?.address.parse::<SocketAddr>().ok()?.ip())).collect();
+    let target = |address, uses_tls| Target {
+        address,
+        uses_tls,
+        has_reassignments,
+        brokers: brokers(),
+        clients: Arc::clone(&clients),
+    };
     let configured = || {
         nodes.values().find_map(|node| {
             let configs = node.configs.result.as_ref().ok()?;
             let address = ConnectString::parse(configs.value("zookeeper.connect")?)?.relative_to(node);
-            let uses_tls = configs.value("zookeeper.ssl.client.enable") == Some("true");
-            Some(Target { address, uses_tls, has_reassignments, brokers: brokers() })
+            Some(target(address, configs.value("zookeeper.ssl.client.enable") == Some("true")))
         })
     };
     // Another address can belong to a port without TLS.
-    let given = plan.zookeeper.clone().map(|address| Target {
-        address,
-        uses_tls: false,
-        has_reassignments,
-        brokers: brokers(),
-    });
+    let given = plan.zookeeper.clone().map(|address| target(address, false));
     let unknown = || Error::new(ErrorKind::NoAddress, "no node reports zookeeper.connect");
     Some(given.or_else(configured).ok_or_else(unknown))
 }
@@ -212,7 +219,17 @@ async fn connect<N: Network>(
     target: &Target,
 ) -> Result<N::Stream, Error> {
     let stream = timeout_at(context.limits.request_deadline(), context.pool.network.zookeeper(server, target.uses_tls));
-    stream.await.map_err(|_| Error::new(ErrorKind::ConnectTimedOut, context.limits.timeout_reason("connection")))?
+    let timed_out = || Error::new(ErrorKind::ConnectTimedOut, context.limits.timeout_reason("connection"));
+    match stream.await.unwrap_or_else(|_| Err(timed_out())) {
+        // A firewall admits the hosts of the nodes. So the server's host is down, or its queue of connections is full.
+        Err(error)
+            if matches!(error.kind, ErrorKind::ConnectTimedOut | ErrorKind::Unreachable)
+                && context.pool.network.source_address(server).await.is_some_and(|it| target.clients.contains(&it)) =>
+        {
+            Err(Error::new(ErrorKind::TimedOut, format!("{}, from the host of a Kafka node", error.message)))
+        }
+        result => result,
+    }
 }
 
 /// The error that says most about the ensemble. A server that requires a login has opened a session, which needs a

@@ -14,9 +14,12 @@ use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;
 use crate::signals::{Measurement, SignalResult};
 
-/// The node, and the others that the question stops at the same time.
+/// The node, and the others that the question stops at the same time. For the cluster, those that restart in turn.
 pub(crate) fn stopping(view: &ClusterView<'_>, node: Subject) -> BTreeSet<NodeId> {
-    view.stopping_together.iter().copied().chain(node.id()).collect()
+    match node.id() {
+        None if view.in_turn => view.in_question.clone(),
+        id => view.stopping_together.iter().copied().chain(id).collect(),
+    }
 }
 
 /// The result of a rule that finds a harm. The reason is its example.

@@ -45,6 +45,8 @@ pub struct ClusterView<'a> {
     pub(crate) stopping_together: BTreeSet<NodeId>,
     /// All nodes that a gate is about.
     pub(crate) in_question: BTreeSet<NodeId>,
+    /// Whether these restart one after the other, because the question about a rolling restart names no node.
+    pub(crate) in_turn: bool,
     /// Whether these are removed or replaced, instead of being restarted.
     pub(crate) is_leaving: bool,
     pub(crate) once: Once<'a>,
@@ -114,6 +116,7 @@ impl<'a> ClusterView<'a> {
             new_address: None,
             stopping_together: BTreeSet::new(),
             in_question: BTreeSet::new(),
+            in_turn: false,
             is_leaving: false,
             once: Once::default(),
         }

@@ -26,8 +26,8 @@ pub const CONTROLLERS_USE_ZOOKEEPER: Signal<bool> = signal("/migration of the co
     measured(znodes.migration.is_some(), evidence)
 });
 
-/// Unknown if ZooKeeper accepts the connection, and then hangs or closes it, as servers without a majority do. Any other
-/// error can have its cause between this host and ZooKeeper, and matters only if ZooKeeper must respond.
+/// Unknown if ZooKeeper hangs or closes the connection, as servers without a majority do. Any other error can have its
+/// cause between this host and ZooKeeper, and matters only if ZooKeeper must respond.
 pub const ZOOKEEPER_REFUSES: Signal<bool> =
     signal("refused connection to ZooKeeper", |view, _| match &view.probe.zookeeper.result {
         Err(error) if error.kind == ErrorKind::Refused => {
@@ -35,7 +35,7 @@ pub const ZOOKEEPER_REFUSES: Signal<bool> =
         }
         Err(error) if error.kind == ErrorKind::NoAddress => unavailable(without_address(view, error), None),
         Err(error) if matches!(error.kind, ErrorKind::TimedOut | ErrorKind::Closed) => {
-            let message = format!("ZooKeeper accepts connections, but doesn't respond ({})", error.message);
+            let message = format!("ZooKeeper doesn't respond ({})", error.message);
             unknown(ErrorKind::ZookeeperFailed, message, None)
         }
         // No node needs ZooKeeper.

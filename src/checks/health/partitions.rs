@@ -5,7 +5,8 @@ use crate::checks::conditions::TOPICS_COMPARED;
 use crate::checks::manual_steps::{
     CLUSTER_DEFAULTS, GAUGES, LOG_DIRS, REASSIGNMENTS_LISTED, REPLICATION, TOPICS, TOPICS_LISTED,
 };
-use crate::checks::remedy::Remedy;
+use crate::checks::remedy::{Alternative, Remedy};
+use crate::checks::rescue::{ELECT_ONLY_REPLICA, unelected};
 use crate::checks::scope::Scope::Cluster;
 use crate::checks::shared::remedies::{KEEP_MIN_ISR, WAIT_FOR_REASSIGNMENT};
 use crate::checks::stop::REPLACE_REMOVED_REPLICA;
@@ -127,7 +128,8 @@ pub(super) static PARTITIONS: &[Check] = &[
             "bring-replicas-back",
             "Start the brokers that have the last in-sync replicas of these partitions. If they are running, check \
              their logs and disks.",
-        ),
+        )
+        .unless(&[Alternative { only_where: |view| unelected(view).next().is_some(), remedy: ELECT_ONLY_REPLICA }]),
     })
     .never(
         "Don't start such a broker with an empty disk, because the other brokers would delete their copies \

@@ -6,7 +6,7 @@ use crate::checks::Check;
 use crate::checks::certificates::CERTIFICATES_VALID;
 use crate::checks::controller_lists::{KNOWS_OTHER_CONTROLLER, KNOWS_RUNNING_CONTROLLER};
 use crate::checks::scope::Scope;
-use crate::checks::shared::MAY_RESTART;
+use crate::checks::shared::{MAY_RESTART, QUORUM_HAS_LEADER};
 use crate::checks::step::Step;
 use crate::checks::stop::{INTERRUPTIONS_CHECKED, MAJORITY_REMAINS, NO_SHARED_PARTITION, NO_TOPIC_INTERRUPTED};
 use crate::judge::check_result::{CheckResult, evaluate_subject, unknown_node, verdict, worst_first};
@@ -20,6 +20,7 @@ use crate::signals::process::has_both_roles;
 use crate::signals::stop::controller_lists::{dependent_brokers, stops_controller};
 use crate::signals::stop::stopping;
 use crate::signals::subject::Subject;
+use crate::signals::turn::all_nodes;
 use crate::signals::view::ClusterView;
 
 pub(super) struct GateEvaluation {
@@ -30,7 +31,8 @@ pub(super) struct GateEvaluation {
     pub(super) done: Option<String>,
     /// False while it is the turn of another node. Then there is nothing to do but to wait.
     pub(super) is_next: bool,
-    /// The node that stops if the gate is open. It stands for all nodes that stop together.
+    /// The node that stops if the gate is open. It stands for all nodes that stop together, and the cluster for
+    /// those that restart in turn.
     pub(super) stopping: Option<Subject>,
 }
 
@@ -46,7 +48,8 @@ impl GateEvaluation {
             evaluation.outages.retain(|outage| !is_of_controller(outage, view));
         }
         let is_due = evaluation.is_next && evaluation.done.is_none();
-        evaluation.stopping = query.node().filter(|_| is_due && stops_node(query.step));
+        evaluation.stopping =
+            query.node().or(view.in_turn.then_some(Subject::Cluster)).filter(|_| is_due && stops_node(query.step));
         evaluation.results.extend(evaluation.stopping.into_iter().flat_map(|node| check_interruptions(node, view)));
         if let Some(node) = evaluation.stopping {
             let mut failures = check_connections(node, view);
@@ -73,6 +76,9 @@ fn evaluate_cluster(query: &GateQuery<'_>, checks: &[&'static Check], done: Opti
             results.extend(unread.filter(|it| checks.iter().all(|check| check.id != it.finding.id)));
         }
         results.extend(turn);
+        if query.view().in_turn && verdict(&results) == Verdict::Complete {
+            results.extend(first_obstacle(query.step, query.view()));
+        }
         None
     };
     let outages = if is_next { outages(query.view()) } else { Vec::new() };
@@ -91,9 +97,11 @@ fn evaluate_member(query: &GateQuery<'_>, node: Subject) -> GateEvaluation {
     results.retain(|it| !roles.contains(&it.finding.subject));
     results.extend(of_node.into_iter().map(|check| evaluate_subject(check, view, node)));
     let kind = if matches!(node, Subject::Broker(_)) { NodeKind::Broker } else { NodeKind::Controller };
+    let needs_quorum = results.iter().any(|it| it.closes_gate() && it.check.id == QUORUM_HAS_LEADER.id);
     outages.retain(|outage| {
         let closes_gate = results.iter().any(|it| it.closes_gate() && Some(it.finding.subject) == outage.node);
-        !outage.node.is_some_and(|down| roles.contains(&down)) && (outage.kind == kind || closes_gate)
+        let is_needed = outage.kind == kind || closes_gate || needs_quorum && outage.kind == NodeKind::Controller;
+        is_needed && !outage.node.is_some_and(|down| roles.contains(&down))
     });
     let proofs: Vec<CheckResult> = step.done.iter().map(|check| evaluate_subject(check, view, node)).collect();
     let done = proofs.first().filter(|_| verdict(&proofs) == Verdict::Complete).map(|it| clause(&it.finding.message));
@@ -137,6 +145,15 @@ pub(crate) fn evaluate_turn(step: &'static Step, node: Subject, view: &ClusterVi
     let (last, others) = step.turn.as_ref()?.next.split_last()?;
     let failed = others.iter().map(|check| evaluate_subject(check, view, node)).find(|it| !it.has_passed());
     Some(failed.unwrap_or_else(|| evaluate_subject(last, view, node)))
+}
+
+/// What the turn of a node requires, apart from the order. The cluster is healthy, so one broker stands for all.
+fn first_obstacle(step: &'static Step, view: &ClusterView<'_>) -> Option<CheckResult> {
+    let (_order, checks) = step.turn.as_ref()?.next.split_last()?;
+    let due = all_nodes(view).into_iter().filter(|node| node.id().is_some_and(|id| view.in_question.contains(&id)));
+    let nodes = due.take(view.known_controllers.len() + 1);
+    let mut results = nodes.flat_map(|node| checks.iter().map(move |check| evaluate_subject(check, view, node)));
+    results.find(CheckResult::closes_gate)
 }
 
 /// What the node has done, or all nodes, if the gate's last step has been taken.

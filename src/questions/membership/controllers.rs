@@ -2,6 +2,7 @@
 
 use crate::checks::controller_lists::list_all_voters;
 use crate::checks::documentation;
+use crate::checks::dynamic_settings::{DYNAMIC_SETTINGS_KEPT, DYNAMIC_SETTINGS_UNCONFIRMED};
 use crate::checks::health::Health;
 use crate::checks::manual_steps::{REPLICATION, STATUS, TOPICS};
 use crate::checks::remedy::Remedy;
@@ -232,7 +233,9 @@ pub static REPLACE_CONTROLLER: Step = Step {
         NO_LAST_REPLICA,
         MAJORITY_REMAINS,
         MAY_RESTART,
+        DYNAMIC_SETTINGS_KEPT,
     ],
+    notices: &[DYNAMIC_SETTINGS_UNCONFIRMED],
     omits: &[ONLY_QUORUM_MATTERS],
     ..Step::new("replace {node}")
 };

@@ -72,7 +72,7 @@ const GIVE_UP_TOPICS: Remedy = Remedy::new(
 
 fn has_stopped_broker(view: &ClusterView<'_>) -> bool {
     let mut degraded = view.topics().into_iter().flat_map(|(_, topics)| &topics.degraded);
-    degraded.any(|partition| partition.replicas.len() == 1 && partition.leader < 0)
+    degraded.any(|it| it.leader < 0 && matches!(*it.replicas, [id] if view.in_question.contains(&id)))
 }
 
 pub(crate) const CAN_CHANGE: Check = check(Definition {

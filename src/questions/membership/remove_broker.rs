@@ -12,8 +12,9 @@ use crate::checks::manual_steps::{BROKER_APIS, REPLICATION, STATUS, TOPICS};
 use crate::checks::notice::Occasion;
 use crate::checks::remedy::Remedy;
 use crate::checks::scope::Scope;
+use crate::checks::shared::causes::any_broker_uses_quorum;
 use crate::checks::shared::remedies::{START_NODE, WAIT_FOR_REASSIGNMENT};
-use crate::checks::shared::{MAY_RESTART, QUORUM_HAS_LEADER};
+use crate::checks::shared::{MAY_RESTART, QUORUM_HAS_LEADER, ZOOKEEPER_RUNS};
 use crate::checks::step::Step;
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::judge::actions::apply_remedy;
@@ -59,6 +60,8 @@ static REMOVE_BROKER: Step = Step {
     checks: &[
         NOT_A_CONTROLLER,
         EXISTS,
+        ZOOKEEPER_RUNS,
+        QUORUM_HAS_LEADER.when(&NEEDS_QUORUM),
         NO_ONLY_REPLICA.when(&IS_DOWN),
         CAN_UNREGISTER,
         REPLACEABLE,
@@ -92,6 +95,11 @@ static REMOVE_NODE: Step = Step {
 /// A reassignment away from a stopped broker with the only replica never ends.
 static IS_DOWN: Condition =
     applies("while the broker is down", |view, node| measured(view.broker(broker_id(node)?).is_err(), None));
+
+/// The controllers must accept the commands.
+static NEEDS_QUORUM: Condition = applies("once a broker uses the controllers, if this host reaches them", |view, _| {
+    measured(any_broker_uses_quorum(view) && !view.is_leader_hidden(), None)
+});
 
 /// Operators often pass the id of a controller by mistake.
 const IS_NO_CONTROLLER: Signal<bool> = signal("id that no controller has", |view, subject| {
@@ -327,7 +335,7 @@ fn with_plan(mut report: Report, query: &GateQuery<'_>) -> Report {
     if !has_action(MOVE_REPLICAS.id) {
         return report;
     }
-    if has_action(REPLACEABLE.remedy.id) {
+    if [REPLACEABLE, ZOOKEEPER_RUNS, QUORUM_HAS_LEADER].iter().any(|check| has_action(check.remedy.id)) {
         report.actions.retain(|action| action.id != MOVE_REPLICAS.id);
     }
     for action in report.actions.iter_mut().filter(|action| action.id == MOVE_REPLICAS.id) {

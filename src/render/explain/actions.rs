@@ -8,7 +8,7 @@ use crate::checks::manual_steps::{
     TOPIC_REPLICAS,
 };
 use crate::checks::remedy::Remedy;
-use crate::checks::rescue::{RESTORE_REPLICAS, SAVE_COPIES};
+use crate::checks::rescue::{ELECT_ONLY_REPLICA, RESTORE_REPLICAS, SAVE_COPIES};
 use crate::checks::scope::Scope;
 use crate::checks::shared::remedies::PROVISION_CONTROLLERS;
 use crate::judge::recovery::CHOOSE_DIRECTION;
@@ -32,7 +32,7 @@ const ZOOKEEPER_CLIENTS: &ManualStep = &ManualStep {
 };
 
 /// Actions that no check or safety check advises: their nodes, a command that helps to decide, and their chapter.
-const SIMPLE_ACTIONS: [(Remedy, Scope, &ManualStep, Option<&str>); 13] = [
+const SIMPLE_ACTIONS: [(Remedy, Scope, &ManualStep, Option<&str>); 14] = [
     (BEGIN_PAUSE, Scope::Nodes, REGISTRATIONS, MIGRATION),
     (PROVISION_CONTROLLERS, Scope::Nodes, NEW_CONFIGURATION, MIGRATION),
     (CHOOSE_DIRECTION, Scope::Nodes, CONTROLLER_ZNODE, MIGRATION),
@@ -44,6 +44,7 @@ const SIMPLE_ACTIONS: [(Remedy, Scope, &ManualStep, Option<&str>); 13] = [
     (FORMAT_AGAIN, Scope::Controllers, REPLICATION, CONTROLLER_CHANGES),
     (STOP, Scope::KnownBrokers, BROKERS, BROKER_REMOVAL),
     (SAVE_COPIES, Scope::KnownBrokers, TOPIC_REPLICAS, LEADERS),
+    (ELECT_ONLY_REPLICA, Scope::KnownBrokers, TOPIC_REPLICAS, LEADERS),
     (RESTORE_REPLICAS, Scope::KnownBrokers, TOPIC_REPLICAS, LEADERS),
     (RESTART_IN_ROUNDS, Scope::Nodes, TOPIC_REPLICAS, RESTARTS),
 ];

@@ -42,11 +42,14 @@ pub(crate) fn controller_list(view: &ClusterView<'_>, node: Subject) -> Known<Op
         Err(failure) if !is_hidden(failure.error.kind) => return Ok(None),
         configs => configs?.0,
     };
-    let (mut best, mut names) = (None, Vec::new());
+    let (mut best, mut stopping, mut names) = (None, None, Vec::new());
     for (id, address) in entries(configs) {
         // A dynamic quorum ignores the ids in the list.
         let id = id.filter(|_| !leader.quorum_info.is_dynamic()).or_else(|| advertised_by(view, leader, &address));
-        best = best.max(Some(id.map_or_else(|| of_address(view, leader, &address), |id| of_id(view, leader, id))));
+        let contact = id.map_or_else(|| of_address(view, leader, &address), |id| of_id(view, leader, id));
+        let take_turns =
+            view.in_turn && contact == Contact::Stopping && stopping.replace(id).is_some_and(|it| it != id);
+        best = best.max(Some(if take_turns { Contact::Running } else { contact }));
         if best == Some(Contact::Running) {
             break;
         }

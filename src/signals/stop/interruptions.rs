@@ -39,16 +39,19 @@ impl<'a> Interruptions<'a> {
         }
         for (_, topics) in responses {
             interruptions.unread = interruptions.unread.or_else(|| incomplete(topics, min_isrs));
-            for set in topics.replica_sets().filter(|set| set.in_sync.iter().any(|id| stopping.contains(id))) {
-                interruptions.add(set, stopping, min_isrs);
+            for set in topics.replica_sets() {
+                for id in set.in_sync.iter().filter(|id| stopping.contains(id)) {
+                    let is_down = |other: &NodeId| other == id || !view.in_turn && stopping.contains(other);
+                    interruptions.add(set, is_down, min_isrs);
+                }
             }
         }
         interruptions.read_only = &interruptions.read_only - &interruptions.offline;
         interruptions
     }
 
-    fn add(&mut self, set: ReplicaSet<'a>, stopping: &BTreeSet<NodeId>, min_isrs: &MinIsrs<'_>) {
-        let remaining = || set.in_sync.iter().copied().filter(|id| !stopping.contains(id));
+    fn add(&mut self, set: ReplicaSet<'a>, is_down: impl Fn(&NodeId) -> bool, min_isrs: &MinIsrs<'_>) {
+        let remaining = || set.in_sync.iter().copied().filter(|id| !is_down(id));
         if remaining().next().is_none() {
             self.offline.insert(set.topic);
             return;

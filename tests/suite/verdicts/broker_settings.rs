@@ -7,11 +7,13 @@ use kraft_check::probe::snapshot::Waiver;
 use kraft_check::probe::snapshot::{Node, NodeKind, Snapshot, TopicSetting};
 use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::health::node::node_health;
+use kraft_check::questions::membership::controllers::REPLACE;
 use kraft_check::questions::migration::stages::brokers_migrated::BROKERS_MIGRATED;
 use kraft_check::report::{Report, Verdict};
+use kraft_check::signals::subject::Member;
 use kraft_check::signals::subject::Subject::Broker;
 
-use crate::harness::gates::{gate, restart, upgrade};
+use crate::harness::gates::{gate, membership, restart, upgrade};
 use crate::verdicts::migration::gates::{OF_2_8, limit_node, matches_schema};
 use crate::verdicts::upgrade::to_kafka_4::{nodes, problems, set, snapshot};
 
@@ -60,6 +62,9 @@ async fn refused_thread_count_closes_the_gates_that_start_the_broker() {
         assert_eq!((report.verdict, problems(&report)), (Verdict::Blocked, vec!["dynamic-settings-kept"]));
         assert_eq!(lines(&report), ["num.replica.fetchers=4"]);
     }
+    // The replacement of a combined node starts its broker, too.
+    let replacement = membership(&REPLACE, &Member { id: 2, endpoint: None }, &snapshot);
+    assert!(problems(&replacement).contains(&"dynamic-settings-kept"), "{:?}", replacement.problems);
     snapshot.expected.accepted = [Waiver::DynamicSettingsKept].into();
     let report = restart(&[Broker(2)], &snapshot);
     assert_eq!(report.verdict, Verdict::Complete);

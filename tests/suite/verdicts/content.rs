@@ -55,7 +55,8 @@ fn expected() -> Expected {
 }
 
 async fn snapshot(phase: &str, edit: impl FnOnce(&mut Znodes)) -> Snapshot {
-    two_probes(&network(phase, edit), &plan(ContentPlan::Always), &expected()).await
+    let plan = Plan { interruptions: true, ..plan(ContentPlan::Always) };
+    two_probes(&network(phase, edit), &plan, &expected()).await
 }
 
 fn without_orders(znodes: &mut Znodes) {

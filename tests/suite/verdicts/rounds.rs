@@ -55,7 +55,8 @@ fn add_topic(cluster: &mut Cluster, replicas: impl IntoIterator<Item = Vec<NodeI
 
 async fn snapshot(cluster: &Cluster, at_once: usize) -> Snapshot {
     let brokers = cluster.brokers.keys().copied().collect();
-    let plan = Plan { depth: Depth::Upgrade, ..content_plan(&brokers, &(3001..=3003).collect(), false) };
+    let plan =
+        Plan { depth: Depth::Upgrade, interruptions: true, ..content_plan(&brokers, &(3001..=3003).collect(), false) };
     let network = Simulated::new(SharedCluster::new(cluster.clone()), Box::new(|| Fate::Calm));
     let expected = Expected { brokers: Some(brokers), at_once: Some(at_once), ..Expected::default() };
     two_probes(&Arc::new(ConnectionPool::new(network)), &plan, &expected).await

@@ -1,8 +1,9 @@
 //! A ZooKeeper broker blocks a request thread for the settings of a topic until ZooKeeper responds.
 
 use std::io;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicU16, AtomicUsize, Ordering};
 
 use bytes::BytesMut;
 use kafka_protocol::messages::DescribeConfigsRequest;
@@ -10,24 +11,30 @@ use kraft_check::kafka::protocol::RawRequest;
 use kraft_check::probe::Plan;
 use kraft_check::probe::network::{HttpRequest, HttpResponse, Network};
 use kraft_check::probe::pool::ConnectionPool;
-use kraft_check::probe::snapshot::{Depth, Endpoint, Error, ErrorKind, Expected, NodeId, NodeKind, Snapshot};
+use kraft_check::probe::snapshot::{Depth, Endpoint, Error, ErrorKind, Expected, Node, NodeId, NodeKind, Snapshot};
 use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::stages::STAGES;
+use kraft_check::questions::migration::status::status;
 use kraft_check::report::{Report, Verdict};
 use kraft_check::signals::subject::Subject;
 use kraft_check::simulator::{Cluster, Mode, SharedCluster, Version, answer, phases, serve_zookeeper};
+use support::answers::probe_response;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
 
 use crate::harness::gates::{gate, restart};
 use crate::harness::simulated::{cluster, content_plan, two_probes};
 
 const BROKERS: [NodeId; 3] = [1, 2, 3];
+const BROKER_HOST: [u8; 4] = [127, 0, 0, 1];
+const OTHER_HOST: [u8; 4] = [127, 0, 0, 2];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Zookeeper {
     Running,
     Refuses,
     Firewalled,
+    /// Drops connections, even from the host of the brokers.
+    Overflowed,
     Frozen,
     /// A server without a majority.
     Closes,
@@ -54,11 +61,23 @@ impl Network for Outage {
         Ok(ours)
     }
 
+    /// Each node needs its own port.
+    fn peer(_: &DuplexStream) -> Option<SocketAddr> {
+        static PORT: AtomicU16 = AtomicU16::new(1);
+        Some((BROKER_HOST, PORT.fetch_add(1, Ordering::Relaxed)).into())
+    }
+
+    async fn source_address(&self, _: &Endpoint) -> Option<IpAddr> {
+        Some(if self.zookeeper == Zookeeper::Overflowed { BROKER_HOST } else { OTHER_HOST }.into())
+    }
+
     async fn zookeeper(&self, _: &Endpoint, _: bool) -> Result<DuplexStream, Error> {
         let (ours, mut theirs) = duplex(64 * 1024);
         match self.zookeeper {
             Zookeeper::Refuses => return Err(Error::new(ErrorKind::Refused, "connection refused")),
-            Zookeeper::Firewalled => return Err(Error::new(ErrorKind::ConnectTimedOut, "no connection within 1 s")),
+            Zookeeper::Firewalled | Zookeeper::Overflowed => {
+                return Err(Error::new(ErrorKind::ConnectTimedOut, "no connection within 1 s"));
+            }
             Zookeeper::Frozen => _ = tokio::spawn(async move { theirs.read_to_end(&mut Vec::new()).await }),
             Zookeeper::Closes => _ = tokio::spawn(async move { theirs.read_u32().await }),
             Zookeeper::WithoutBrokers => {
@@ -129,6 +148,7 @@ async fn no_thread_waits_for_a_zookeeper_that_is_away() {
         (Zookeeper::Running, Verdict::Complete),
         (Zookeeper::Refuses, Verdict::NotYet),
         (Zookeeper::Frozen, Verdict::Unknown),
+        (Zookeeper::Overflowed, Verdict::Unknown),
         (Zookeeper::Closes, Verdict::Unknown),
         (Zookeeper::WithoutBrokers, Verdict::Unknown),
     ] {
@@ -137,6 +157,27 @@ async fn no_thread_waits_for_a_zookeeper_that_is_away() {
         if zookeeper != Zookeeper::WithoutBrokers {
             assert_eq!(health(&snapshot).verdict, verdict, "{zookeeper:?}");
         }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn zookeeper_comes_before_a_broker_that_is_down() {
+    for (phase, zookeeper, problem) in [
+        ("nothing-begun", Zookeeper::Refuses, "zookeeper-runs"),
+        ("nothing-begun", Zookeeper::Frozen, "zookeeper-failed"),
+        // Only the broker that is down uses ZooKeeper.
+        ("broker-2-on-kraft", Zookeeper::Refuses, "zookeeper-runs"),
+    ] {
+        let (mut snapshot, _) = probe_in_a_loop(at(phase), zookeeper).await;
+        for node in snapshot.probes.iter_mut().flat_map(|probe| &mut probe.nodes).filter(|it| it.endpoint.port == 3) {
+            let api_versions = probe_response(Err(Error::new(ErrorKind::Refused, "connection refused")));
+            *node = Node { endpoint: node.endpoint.clone(), configured_id: Some(3), api_versions, ..Node::default() };
+        }
+        for report in [health(&snapshot), status(&snapshot, None), restart(&[Subject::Broker(1)], &snapshot)] {
+            let actions: Vec<&str> = report.actions.iter().map(|action| action.id).take(2).collect();
+            assert_eq!(actions, ["start-zookeeper", "start-node"], "{zookeeper:?}: {}", report.summary);
+        }
+        assert!(health(&snapshot).problems.iter().any(|it| it.id == problem), "{zookeeper:?}");
     }
 }
 

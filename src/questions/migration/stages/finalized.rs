@@ -1,7 +1,8 @@
 //! The migration is finalized, which can't be undone.
 
 use crate::checks::health::Health;
-use crate::checks::manual_steps::{CONTROLLER_FLAG, NEW_CONFIGURATION, STATE, STATE_RECORDS};
+use crate::checks::manual_steps::{CONTROLLER_FLAG, NEW_CONFIGURATION, STATE, STATE_RECORDS, STATUS};
+use crate::checks::notice::{Notice, warn};
 use crate::checks::remedy::{Remedy, Soak, Targets};
 use crate::checks::scope::Scope::{Controllers, Quorum, Voters};
 use crate::checks::shared::{
@@ -11,7 +12,7 @@ use crate::checks::shared::{
 use crate::checks::step::{Milestone, Omission, Stage, Step, Turn, turn};
 use crate::checks::zookeeper::MIGRATION_ZNODE_NOT_CHECKED;
 use crate::checks::zookeeper::content::ONLY_IN_ZOOKEEPER;
-use crate::checks::{Check, Definition, Failure, check};
+use crate::checks::{Check, Definition, Failure, check, documentation};
 use crate::questions::migration::changes::leave_zookeeper;
 use crate::questions::migration::checks::{BROKER_FLAG_OFF, BROKER_RUNS_KRAFT, NO_BROKER_LEFT_OUT};
 use crate::questions::migration::signals::{TURN_TO_FINALIZE, WITHOUT_MIGRATION_FLAG, queue_to_finalize};
@@ -24,8 +25,8 @@ use crate::signals::view::ClusterView;
 /// A macro, because `concat!` accepts no constants.
 macro_rules! finalize {
     () => {
-        "finalize the migration, which can't be undone: restart {controllers} with the configuration below. Restart one at a time, \
-         the active controller last."
+        "finalize the migration, which can't be undone: restart {controllers} with the configuration below. Restart one controller \
+         at a time, the active controller last."
     };
 }
 
@@ -53,9 +54,8 @@ pub(crate) const MIGRATION_FINALIZED: Check = check(Definition {
     .after_soak(Soak {
         afterwards: finalize!(),
         has_begun: any_controller_lacks_flag,
-        once_begun: "Restart {controllers} with the configuration below. Restart one at a time, \
-         the active controller last. Any election \
-            can finalize the migration now, and that can't be undone.",
+        once_begun: "Restart {controllers} with the configuration below. Restart one controller \
+            at a time, the active controller last. Any election can finalize the migration now, and that can't be undone.",
     })
     .on(Targets::Controllers)
     .config(leave_zookeeper)
@@ -119,7 +119,7 @@ pub static FINALIZED: Stage = Stage {
 pub static FINALIZE: Step = Step {
     after: Some(&BROKERS_MIGRATED),
     done: &[CONTROLLER_FLAG_OFF, MIGRATION_FINALIZED, SAME_CLUSTER, NO_BROKER_FORGOTTEN],
-    notices: &[MIGRATION_ZNODE_NOT_CHECKED, ONLY_IN_ZOOKEEPER],
+    notices: &[MIGRATION_ZNODE_NOT_CHECKED, ONLY_IN_ZOOKEEPER, TWO_VOTERS],
     omits: &[Omission { groups: &[Health::DualWrite], because: "finalizing is the way out if ZooKeeper is broken" }],
     turn: Some(Turn {
         done: WITHOUT_MIGRATION_FLAG,
@@ -132,4 +132,17 @@ pub static FINALIZE: Step = Step {
         )],
     }),
     ..Step::new("finalize the migration, which can't be undone")
+};
+
+/// The gate stays open, because a static quorum can't get a third voter before the migration is finalized.
+const TWO_VOTERS: Notice = Notice {
+    id: "two-voters",
+    find: |view, _| match view.voters.len() {
+        2 => warn("while a controller restarts, the quorum has no leader, because it has only two voters"),
+        _ => Vec::new(),
+    },
+    meaning: "Without a leader of the quorum, no partition gets a new leader, and no topic can be changed.",
+    manual_steps: &[STATUS],
+    advice: "Keep each restart short, and don't restart a broker meanwhile.",
+    documentation: documentation::CONTROLLERS,
 };

@@ -79,3 +79,12 @@ async fn eligible_leader_replicas_name_the_broker_with_the_records() {
     assert!(report.problems[0].message.contains("ledger-0 on broker 3"), "{:?}", report.problems);
     assert!(report.actions[0].text.contains("Don't start broker 3 with"), "{:?}", report.actions);
 }
+
+#[tokio::test(start_paused = true)]
+async fn only_replica_on_a_running_broker_is_elected() {
+    let report = status(&without_leader(&[], &[3], &[]).await, None);
+    assert_eq!(steps(&report)[0], "elect-only-replica");
+    assert!(report.actions[0].commands[0].contains(r#"[{"partition":0,"topic":"ledger"}]"#), "{:?}", report.actions);
+    // Another replica can have records that the elected one lacks.
+    assert_eq!(steps(&status(&without_leader(&[], &[3, 2], &[3]).await, None))[0], "bring-replicas-back");
+}

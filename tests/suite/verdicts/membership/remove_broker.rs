@@ -5,7 +5,7 @@ use std::sync::Arc;
 use kraft_check::kafka::model::DYNAMIC_BROKER_CONFIG;
 use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;
-use kraft_check::probe::snapshot::{Disk, Expected, Node, NodeId, Partition, Snapshot};
+use kraft_check::probe::snapshot::{Disk, Error, ErrorKind, Expected, Node, NodeId, Partition, Snapshot};
 use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::membership::remove_broker::GATE;
 use kraft_check::report::{Report, Verdict};
@@ -280,4 +280,19 @@ async fn broker_stays_while_no_command_can_unregister_it() {
     assert_eq!(answer(3, &before), (Verdict::Complete, vec!["stop-broker"]));
     let after = emptied(3, in_phase("broker-4-on-kraft", 4, 3, |_| ()).await);
     assert_eq!(answer(3, &after), (Verdict::Complete, vec!["stop-broker", "unregister-broker"]));
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_replica_moves_while_nobody_can_accept_the_command() {
+    let stop_controllers = |cluster: &mut Cluster| CONTROLLERS.into_iter().for_each(|id| cluster.stop(id));
+    assert_eq!(answer(4, &snapshot(4, 4, stop_controllers).await).1, ["start-node"]);
+    let mut on_zookeeper = in_phase("nothing-begun", 4, 4, |_| ()).await;
+    assert_eq!(answer(4, &on_zookeeper).1, ["move-replicas"]);
+    for kind in [ErrorKind::Refused, ErrorKind::TimedOut] {
+        for probe in &mut on_zookeeper.probes {
+            probe.zookeeper.result = Err(Error::new(kind, "no response"));
+        }
+        let (_, actions) = answer(4, &on_zookeeper);
+        assert!(actions[0] == "start-zookeeper" && !actions.contains(&"move-replicas"), "{kind:?}: {actions:?}");
+    }
 }

@@ -375,6 +375,11 @@ async fn topics_that_a_restart_makes_unavailable_are_warnings() {
         "While broker 1 is down, clients can't write to orders with acks=all, because min.insync.replicas requires all replicas.",
     ];
     assert_eq!(warnings, expected);
+    // Without a node, each broker counts alone. So a topic on two brokers isn't offline.
+    let in_turn = gate(STAGES[2], None, &snapshot);
+    assert!(in_turn.summary.to_string().ends_with("but 3 topics will be interrupted."), "{}", in_turn.summary);
+    let topics = in_turn.interrupted.expect("topics");
+    assert_eq!((topics.offline.join(" "), topics.read_only.join(" ")), ("logs other".into(), "orders".into()));
 }
 
 /// Even a controller that was replaced long ago can prevent an upgrade.

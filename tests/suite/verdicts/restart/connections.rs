@@ -234,3 +234,13 @@ async fn former_addresses_are_no_further_controllers() {
     let report = health(&snapshot);
     assert_eq!((report.problems[0].id, report.actions[0].id), ("quorum-has-leader", "reconnect-controllers"));
 }
+
+#[tokio::test(start_paused = true)]
+async fn rolling_gate_without_a_node_checks_the_lists_of_controllers() {
+    let mut snapshot = snapshot("broker-3-on-kraft", &[]).await;
+    set_list(&mut snapshot, 1, &[endpoint(3001), endpoint(3002)]);
+    assert_eq!(gate(STAGES[3], None, &snapshot).verdict, Verdict::Complete);
+    set_list(&mut snapshot, 1, &[endpoint(3001), endpoint(3001)]);
+    let report = gate(STAGES[3], None, &snapshot);
+    assert_eq!(answer(&report), (Verdict::Blocked, vec!["extend-controller-list"]), "{}", report.summary);
+}

@@ -175,3 +175,12 @@ fn health_flag_adds_the_cluster_to_every_goal() {
     }
     assert_eq!(held.host.run(&[], "wait gate:restart --only 3 -t 30s").code, 0);
 }
+
+/// A broker that is down doesn't report its rack.
+#[test]
+fn unknown_rack_is_only_a_usage_error_if_all_brokers_respond() {
+    for (flags, code) in [("--brokers 3", 64), ("--brokers 3 --fault 3=down", 3)] {
+        let ran = HeldRehearsal::at("finalized", flags).host.run(&[], "gate restart rack/x");
+        assert!(ran.code == code && ran.stderr.contains("no running broker has broker.rack=x"), "{ran:?}");
+    }
+}

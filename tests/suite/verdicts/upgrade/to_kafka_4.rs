@@ -11,14 +11,15 @@ use kraft_check::probe::snapshot::{
     ControllerRegistration, Depth, Expected, HighestTimestamp, Node, NodeId, NodeKind, Sample, Snapshot,
 };
 use kraft_check::probe::{PageTemplate, Plan};
+use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::status::status;
 use kraft_check::render::explain;
 use kraft_check::report::{Report, Verdict};
 use kraft_check::signals::subject::Subject;
 use kraft_check::simulator::{Cluster, Fault, NodeFault, SharedCluster, Version, phases};
 
-use crate::harness::gates::upgrade;
-use crate::harness::simulated::{Fate, Simulated, cluster, plan, two_probes};
+use crate::harness::gates::{gate, upgrade};
+use crate::harness::simulated::{Fate, Simulated, cluster, content_plan, plan, two_probes};
 use crate::verdicts::migration::gates::matches_schema;
 
 const BROKERS: [NodeId; 3] = [1, 2, 3];
@@ -475,4 +476,27 @@ async fn advice_names_the_metrics_endpoint_that_does_not_respond() {
     let report = judge("4.4", &snapshot);
     assert_eq!(report.verdict, Verdict::Unknown, "{}", report.summary);
     assert!(explain::fix_of(&report.problems[0]).contains("http://simulated.example/1"), "{:?}", report.problems);
+}
+
+async fn with_two_voters(phase: &str) -> Snapshot {
+    let (mut cluster, voters) = (cluster(Version::V3_9, 3, 2, 1), [3001, 3002]);
+    let phases = phases(&BROKERS, &voters);
+    let last = phases.iter().position(|it| it.id == phase).expect("a phase");
+    phases.iter().take(last + 1).for_each(|phase| phase.enter(&mut cluster));
+    cluster.advance(LOST_MS);
+    let network = Simulated::new(SharedCluster::new(cluster), Box::new(|| Fate::Calm));
+    let plan = Plan { depth: Depth::Upgrade, ..content_plan(&BROKERS.into(), &voters.into(), true) };
+    two_probes(&Arc::new(ConnectionPool::new(network)), &plan, &Expected::default()).await
+}
+
+#[tokio::test(start_paused = true)]
+async fn two_voters_block_the_upgrade_but_only_warn_before_finalizing() {
+    let snapshot = with_two_voters("finalized").await;
+    for only in [None, Some(Subject::Controller(3002))] {
+        let report = upgrade(Some("4.4".parse().expect("a release")), only, &snapshot);
+        assert_eq!((report.verdict, problems(&report)), (Verdict::Blocked, vec!["majority-remains"]), "{only:?}");
+    }
+    let report = gate(STAGES[3], None, &with_two_voters("broker-3-on-kraft").await);
+    assert_eq!(report.verdict, Verdict::Complete, "{}", report.summary);
+    assert!(report.warnings.iter().any(|warning| warning.id == "two-voters"), "{:?}", report.warnings);
 }
