@@ -25,7 +25,6 @@ use self::referees::Referees;
 
 /// On ZooKeeper, the last in-sync replica loses its disk. On KRaft, a broker is killed during a reassignment.
 #[test]
-#[ignore = "not yet known to be stable, so only the release tier runs it"]
 fn fixed_seeds_keep_the_promises() {
     explore([596, 5], 1);
 }

@@ -12,6 +12,7 @@ const BROKERS: [i32; 3] = [1, 2, 3];
 const TOPICS: [(&str, &[i32]); 2] = [("pair", &[3, 2]), ("trio", &[3, 1, 2])];
 
 #[test]
+#[ignore = "a fixed seed of the explorer covers two replicas, so only the release tier runs it"]
 fn lost_disk_on_zookeeper_keeps_the_other_copies() {
     let mut lab = Lab::on_zookeeper(&Distribution::fetch(KAFKA), 1, &BROKERS, "");
     lose_last_replica(&mut lab);

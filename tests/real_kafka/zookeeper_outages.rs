@@ -50,6 +50,12 @@ fn asking_never_blocks_a_broker_without_zookeeper() {
     lab.jvm(ZOOKEEPER_IDS[2]).hold(true);
     assert_eq!(lab.ask("gate restart --only broker/2")["exit_code"], 3);
     ask_everything(&lab, "");
+    // By now, the queues of the servers are full, so the kernel drops connections.
+    for question in ["health", "gate restart --only broker/2"] {
+        let answer = lab.ask(question);
+        assert_eq!(ids(&answer["problems"]), ["zookeeper-failed"]);
+        assert!(answer["summary"].to_string().contains("from the host of a Kafka node"), "{answer:#}");
+    }
 
     println!("down");
     for id in ZOOKEEPER_IDS {

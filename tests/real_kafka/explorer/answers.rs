@@ -12,7 +12,7 @@ pub(super) const NOT_YET: i32 = 1;
 pub(super) const BLOCKED: i32 = 2;
 pub(super) const UNKNOWN: i32 = 3;
 pub(super) const DONE: i32 = 4;
-const DENIED: i32 = 77;
+pub(super) const DENIED: i32 = 77;
 const TIMEOUT: i32 = 124;
 
 pub(super) struct Answer {

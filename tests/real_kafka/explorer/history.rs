@@ -31,6 +31,8 @@ pub(super) enum Fault {
     RecordsLost,
     CommandFails,
     EndlessAdvice,
+    /// All disturbances are over, but the cluster isn't healthy, and no advice can be followed.
+    DeadEnd,
     /// The explorer itself has panicked, for example because a cluster didn't start.
     Harness,
 }

@@ -32,9 +32,9 @@ pub(super) struct Operator<'a> {
     trouble: Vec<Disturbance>,
     /// Actions for the time when all nodes are running again.
     deferred: Vec<Action>,
-    /// Topics whose loss the operator has confirmed.
-    lost_topics: BTreeSet<String>,
-    /// Whether the last advice referred to a gate that is blocked.
+    /// Topics whose loss the operator has confirmed, for the removal or replacement of this node only.
+    lost_topics: BTreeSet<(i32, String)>,
+    /// Whether the last advice referred to a gate that needs a person.
     is_referral_blocked: bool,
     /// How often the operator has done each thing.
     repeats: BTreeMap<String, usize>,
@@ -216,12 +216,16 @@ impl<'a> Operator<'a> {
                 for action in std::mem::take(&mut self.deferred) {
                     self.run_commands(&action)?;
                 }
+            } else if self.site.live_brokers().is_empty() && self.start_intact(&self.site.nodes()) {
+                self.history.note("no broker was left to ask, so a person has started the nodes");
             } else if !self.call_person() {
-                if !has_passed {
-                    self.history.note("the answer asks for a person, who has nothing left to repair");
-                }
                 self.trouble.clear();
-                return if has_passed { Ok(()) } else { Err(Stuck) };
+                if has_passed {
+                    return Ok(());
+                }
+                return Err(
+                    self.fail(Fault::DeadEnd, &format!("a person has nothing left to repair: {}", answer.summary))
+                );
             }
         }
     }
@@ -258,7 +262,8 @@ impl<'a> Operator<'a> {
             let says_wait = !std::mem::take(&mut self.is_referral_blocked) && says_wait(&answer);
             // With a disturbance, a gate can wait for a repair that only `status` names.
             let is_excused = if words == self.yardstick() {
-                !says_wait && self.trouble.iter().any(|it| it.needs_person(self.site))
+                let is_deserted = self.site.live_brokers().is_empty();
+                !says_wait && (is_deserted || self.trouble.iter().any(|it| it.needs_person(self.site)))
             } else {
                 !self.trouble.is_empty()
             };
@@ -280,7 +285,7 @@ impl<'a> Operator<'a> {
             if action.is_last_resort() && idle < PATIENCE / 3 || !self.take(&action, answer)? {
                 continue;
             }
-            if !self.may_repeat(&format!("{} {:?}", action.id(), action.nodes())) {
+            if !self.may_repeat(&format!("{} {:?} {:?}", action.id(), action.nodes(), action.commands())) {
                 return Err(self.fail(Fault::EndlessAdvice, &format!("{REPEATS_MAX} times: {}", action.text())));
             }
             return Ok(true);
@@ -297,8 +302,13 @@ impl<'a> Operator<'a> {
     fn arguments(&self, words: &str, host: Option<i32>) -> Vec<String> {
         let flags = host.map_or_else(|| self.site.flags(), |id| self.site.local_flags(id));
         let timeout = if words.contains("--timeout") { "" } else { " --timeout=90s" };
-        let lost = self.lost_topics.iter().filter(|_| words.starts_with("gate re"));
-        let lost = lost.map(|topic| format!("--ignore-topic={topic}"));
+        let takes_disk = words.starts_with("gate remove-") || words.starts_with("gate replace-");
+        let node = words.split([' ', '@']).nth(2).and_then(|word| word.parse().ok()).filter(|_| takes_disk);
+        let lost = self
+            .lost_topics
+            .iter()
+            .filter(|(id, _)| node == Some(*id))
+            .map(|(_, topic)| format!("--ignore-topic={topic}"));
         format!("{words}{timeout} {flags}").split(' ').map(String::from).chain(lost).collect()
     }
 

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::{GRACE, Operator, Stuck};
 use crate::by_actions::allow_zookeeper;
-use crate::explorer::answers::{Action, Answer, BLOCKED, OPEN};
+use crate::explorer::answers::{Action, Answer, BLOCKED, DENIED, OPEN};
 use crate::explorer::disturbances::Disturbance;
 use crate::explorer::history::Fault;
 use crate::explorer::layouts::KAFKA_4;
@@ -16,16 +16,20 @@ use crate::explorer::site::{PATIENCE, join};
 use crate::harness::distribution::{Distribution, last_lines};
 
 const INSTALLATIONS: [&str; 2] = ["upgrade-node", "install-release"];
+/// Restarts that are advised if a person finds no other cause.
+const LAST_RESTARTS: [&str; 3] = ["check-broker", "check-voter", "restart-leader"];
 
 impl Action {
     pub(super) fn is_restart(&self) -> bool {
-        let is_new_node = ["provision-controllers", "start-observer"].contains(&self.id());
-        self.config().is_some() && !is_new_node || INSTALLATIONS.contains(&self.id()) || self.is_last_resort()
+        let is_new_node = ["provision-controllers", "start-observer", "format-again"].contains(&self.id());
+        self.config().is_some() && !is_new_node
+            || INSTALLATIONS.contains(&self.id())
+            || LAST_RESTARTS.contains(&self.id())
     }
 
-    /// A restart that is advised if a person finds no other cause.
+    /// Advice for the case that waiting doesn't help.
     pub(super) fn is_last_resort(&self) -> bool {
-        ["check-broker", "check-voter", "restart-leader"].contains(&self.id())
+        LAST_RESTARTS.contains(&self.id()) || self.id() == "elect-only-replica"
     }
 
     pub(super) fn needs_no_person(&self) -> bool {
@@ -47,7 +51,12 @@ impl Operator<'_> {
         let nodes = action.nodes();
         match (action.id(), nodes.first().copied()) {
             ("start-node", _) => return self.start_as_advised(action),
-            ("start-zookeeper", _) => return Ok(self.start_intact(&self.site.zookeeper_servers())),
+            ("start-zookeeper", _) => {
+                let servers = self.site.zookeeper_servers();
+                let hung = servers.iter().filter(|id| self.site.frozen.contains(id) && action.text().contains("hang"));
+                self.site.stop(&hung.copied().collect::<Vec<_>>());
+                return Ok(self.start_intact(&servers));
+            }
             ("check-quorum" | "choose-direction" | "confirm-stop", _) => {
                 return Ok(!self.site.has_left_controllers() && self.start_intact(&self.site.controllers()));
             }
@@ -58,7 +67,7 @@ impl Operator<'_> {
                 self.deferred.extend(answer.actions().into_iter().filter(is_restore));
             }
             ("give-up-topics", Some(id)) if self.site.lost_disks.contains(&id) => {
-                self.lost_topics.extend(answer.examples("no-only-replica"));
+                self.lost_topics.extend(answer.examples("no-only-replica").into_iter().map(|topic| (id, topic)));
             }
             ("keep-disk" | "give-up-topics", _) => return Ok(self.start_intact(&nodes)),
             ("save-copies" | "restore-replicas", _) => return Ok(false),
@@ -174,7 +183,7 @@ impl Operator<'_> {
             return self.take_step(&answer);
         }
         let has_acted = self.follow_once(&answer, GRACE)?;
-        self.is_referral_blocked = answer.code == BLOCKED && !has_acted;
+        self.is_referral_blocked = [BLOCKED, DENIED].contains(&answer.code) && !has_acted;
         Ok(has_acted)
     }
 
@@ -267,9 +276,12 @@ impl Operator<'_> {
     /// A command gets a second attempt, because an election can fail the first.
     fn paste(&mut self, host: i32, command: &str) -> Result<(), Stuck> {
         let mut command = command.to_owned();
-        // The administrator needs no login on the other listener.
-        for (id, secured) in &self.site.secured_listeners {
-            command = command.replace(&secured.to_string(), &self.site.lab.broker(*id).to_string());
+        // The administrator needs no permission on the other listener.
+        if self.trouble.iter().any(|it| matches!(it, Disturbance::Denied { .. })) {
+            command = command.replace("/client.properties", "/controller-client.properties");
+            for (id, secured) in &self.site.secured_listeners {
+                command = command.replace(&secured.to_string(), &self.site.lab.broker(*id).to_string());
+            }
         }
         self.history.note(&format!("$ {command}"));
         let Err(first) = self.site.lab.try_paste(host, &command) else { return Ok(()) };
