@@ -30,7 +30,7 @@ pub(crate) const RESTORE_REPLICAS: Remedy = Remedy::new(
 )
 .commands(restore);
 
-/// Kafka 4.4 elects nobody if the broker is unfenced before it has reported the new directory of the replica.
+/// After a new disk, Kafka sometimes elects no leader for such a partition (observed on 3.9.2 and 4.4.0).
 pub(crate) const ELECT_ONLY_REPLICA: Remedy = Remedy::new(
     "elect-only-replica",
     "The only replica of some of these partitions is on a running broker. If they have no leader a minute after its \

@@ -143,6 +143,6 @@ const TWO_VOTERS: Notice = Notice {
     },
     meaning: "Without a leader of the quorum, no partition gets a new leader, and no topic can be changed.",
     manual_steps: &[STATUS],
-    advice: "Keep each restart short, and don't restart a broker meanwhile.",
+    advice: "Keep each restart short, and don't restart a broker at the same time.",
     documentation: documentation::CONTROLLERS,
 };
