@@ -72,7 +72,7 @@ mod verdicts {
         pub(crate) mod cluster;
         mod everyday;
         mod histories;
-        mod lost_disks;
+        pub(crate) mod lost_disks;
     }
     pub(crate) mod membership {
         mod controllers;

@@ -15,7 +15,12 @@ fn nodes(snapshot: &mut Snapshot) -> impl Iterator<Item = &mut Node> {
 async fn without_leader(down: &[NodeId], replicas: &[NodeId], isr: &[NodeId]) -> Snapshot {
     let faults: Vec<_> = down.iter().map(|id| (*id, Fault::Down)).collect();
     let mut snapshot = snapshot("upgrade-finalized", &faults).await;
-    for topics in nodes(&mut snapshot).flat_map(|node| &mut node.topics.result) {
+    add_leaderless(&mut snapshot, down, replicas, isr);
+    snapshot
+}
+
+pub(crate) fn add_leaderless(snapshot: &mut Snapshot, down: &[NodeId], replicas: &[NodeId], isr: &[NodeId]) {
+    for topics in nodes(snapshot).flat_map(|node| &mut node.topics.result) {
         let (replicas, isr, offline) = (replicas.to_vec(), isr.to_vec(), down.to_vec());
         topics.degraded.push(Partition {
             topic: "ledger".into(),
@@ -27,7 +32,6 @@ async fn without_leader(down: &[NodeId], replicas: &[NodeId], isr: &[NodeId]) ->
             offline,
         });
     }
-    snapshot
 }
 
 fn steps(report: &Report) -> Vec<&str> {

@@ -1,7 +1,7 @@
 //! Changes of the controllers: the next step in each state of the quorum, and each wrong order.
 
 use kraft_check::judge::question::Gate;
-use kraft_check::probe::snapshot::{Endpoint, Node, NodeId, Partition, Placement, Snapshot};
+use kraft_check::probe::snapshot::{Endpoint, Node, NodeId, Placement, Snapshot};
 use kraft_check::questions::membership::controllers::{ADD, REMOVE, REPLACE};
 use kraft_check::questions::membership::dynamic_quorum::QUORUM_DYNAMIC;
 use kraft_check::questions::migration::complete::evaluate;
@@ -12,6 +12,7 @@ use kraft_check::simulator::Fault;
 
 use crate::harness::gates::membership;
 use crate::harness::gates::restart;
+use crate::verdicts::health::lost_disks::add_leaderless;
 use crate::verdicts::migration::gates::matches_schema;
 use crate::verdicts::upgrade::to_kafka_4::snapshot;
 
@@ -187,18 +188,7 @@ async fn combined_node_keeps_the_only_replica_of_a_topic() {
     let (verdict, actions) = answer(&REPLACE, 3002, &snapshot);
     assert_eq!((verdict, actions), (Verdict::Blocked, vec!["move-only-replicas"]));
     // A partition of another broker is no reason to give up those of this node.
-    for topics in nodes(&mut snapshot).flat_map(|node| &mut node.topics.result) {
-        let (replicas, isr, offline) = (vec![1], vec![1], vec![1]);
-        topics.degraded.push(Partition {
-            topic: "logs".into(),
-            index: 0,
-            error_code: 5,
-            leader: -1,
-            replicas,
-            isr,
-            offline,
-        });
-    }
+    add_leaderless(&mut snapshot, &[1], &[1], &[1]);
     assert_eq!(answer(&REPLACE, 3002, &snapshot).1, ["move-only-replicas"]);
 }
 
