@@ -70,7 +70,7 @@ install_script() {
     is_plugin "install.sh" "$work/script/bin/check_kraft"
     [ -s "$work/script/share/man/man1/kraft-check-status.1" ] || fail "install.sh: no man pages"
     answers "install.sh" "$work/script/bin/kraft-check"
-    [ "$(wc -c <"$work/script/bin/kraft-check")" -le 11000000 ] || fail "the binary is larger than 11 MB"
+    [ "$(wc -c <"$work/script/bin/kraft-check")" -le 10000000 ] || fail "the binary is larger than 10 MB"
 
     mkdir "$work/changed" "$work/system"
     cp dist/SHA256SUMS dist/*-x86_64.tar.gz "$work/changed"
