@@ -102,7 +102,8 @@ run_full() {
     # The fuzz targets use the same versions of all crates as the program, and some of their own.
     cp Cargo.lock tests/fuzz/Cargo.lock
     for package in fuzz figures; do
-        step cargo clippy --manifest-path "tests/$package/Cargo.toml" --target-dir target --all-targets -- -D warnings
+        # Clippy doesn't link, so the variable only keeps libFuzzer from being compiled.
+        CUSTOM_LIBFUZZER_PATH=$PWD/Cargo.lock step cargo clippy --manifest-path "tests/$package/Cargo.toml" --target-dir target --all-targets -- -D warnings
     done
     RUSTDOCFLAGS='-D warnings' step cargo doc --locked --no-deps
     step cargo deny check licenses bans sources

@@ -46,6 +46,7 @@ const FINALIZED: &[Expected] = &[
 ];
 
 #[test]
+#[ignore = "a further upgrade, so only the release tier runs it"]
 fn finalized_cluster_stays_complete_on_upgrade_to_kafka_4() {
     let mut walk = PhaseTable::along("finalized-to-4", FINALIZED, whole);
     let mut cluster = Cluster::migrating(&Distribution::fetch(KAFKA), Shape { controllers: 3, ..SMALLEST });

@@ -38,6 +38,7 @@ test -e running
 ";
 
 #[test]
+#[ignore = "takes three minutes, so only the release tier runs it"]
 fn sidecars_finish_the_migration_on_every_node() {
     let kafka = Distribution::fetch(KAFKA);
     let shape = Shape { brokers: 3, controllers: 3, topics: true, authorizer: true, ..SMALLEST };
