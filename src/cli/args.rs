@@ -224,7 +224,7 @@ pub struct ProbeArgs {
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..))]
     #[arg(help_heading = ADVANCED, hide_short_help = true)]
     pub at_once: u16,
-    /// Don't check the partitions of this topic, although the next step can take it offline
+    /// Don't check this topic, although the next step can take it offline or lose its records
     #[arg(long, value_name = "NAME", value_delimiter = ',', help_heading = ADVANCED, hide_short_help = true)]
     pub ignore_topic: Vec<String>,
     /// ZooKeeper as in zookeeper.connect, if the address in the nodes' configuration can't be reached from here
