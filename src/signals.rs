@@ -209,7 +209,7 @@ fn derived_evidence(node: &Node, from: &'static str) -> Evidence {
     Evidence { source: Source::Derived(from), ..api_versions_evidence(node, "ApiKeys") }
 }
 
-fn generation(node: &Node) -> Option<Generation> {
+pub(crate) fn generation(node: &Node) -> Option<Generation> {
     node.versions().map(ApiVersions::generation)
 }
 

@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use crate::checks::config_changes::cluster_id_option;
 use crate::kafka::releases::metadata_version::{level_name, release};
-use crate::probe::snapshot::NodeId;
+use crate::probe::snapshot::{Generation, NodeId};
+use crate::signals::generation;
 use crate::signals::releases::{NEWEST_LEVEL_FINALIZED, metadata_version};
 use crate::signals::stop::last_copy::{Rescue, held_by, last_copies};
 use crate::signals::subject::{Subject, join, list};
@@ -23,7 +24,7 @@ pub(crate) fn obstacles(nodes: &[Subject], view: &ClusterView<'_>) -> String {
     let has_no_controller =
         !controllers.is_empty() && controllers.iter().all(|id| nodes.contains(&Subject::Controller(*id)));
     let disk = if has_no_controller {
-        Some(BEFORE_FORMATTING.to_owned())
+        Some(without_controllers(view))
     } else {
         last_replicas(nodes, view).or_else(|| new_disk(single?, view))
     };
@@ -35,9 +36,17 @@ pub(crate) fn obstacles(nodes: &[Subject], view: &ClusterView<'_>) -> String {
 /// Follows the advice for a new disk, because a broker that is down doesn't report its free space.
 const FULL_DISK: &str = "If it exits again, check whether its disk is full.";
 
-/// With formatted controllers, the brokers drop all their replicas.
-pub(crate) const BEFORE_FORMATTING: &str =
-    "If the disks of all controllers are lost, read kraft-check explain controllers before you format one.";
+/// For the start of all controllers. Only they know the address of ZooKeeper once every broker runs KRaft.
+pub(crate) fn without_controllers(view: &ClusterView<'_>) -> String {
+    let may_migrate = view.brokers().any(|node| generation(node).is_some_and(|it| it != Generation::KraftOnly));
+    let is_unread = may_migrate && view.probe.zookeeper.result.is_err();
+    let zookeeper =
+        if is_unread { " A controller with the migration flag exits unless ZooKeeper responds." } else { "" };
+    // With formatted controllers, the brokers drop all their replicas.
+    format!(
+        "If the disks of all controllers are lost, read kraft-check explain controllers before you format one.{zookeeper}"
+    )
+}
 
 /// Also for a broker that uses ZooKeeper, which starts with an empty disk without any command.
 fn last_replicas(nodes: &[Subject], view: &ClusterView<'_>) -> Option<String> {

@@ -2,7 +2,7 @@
 
 use crate::checks::remedy::Remedy;
 use crate::checks::shared::remedies::{START_NODE, START_ZOOKEEPER};
-use crate::checks::start_obstacles::{BEFORE_FORMATTING, obstacles};
+use crate::checks::start_obstacles::{obstacles, without_controllers};
 use crate::judge::check_result::CheckResult;
 use crate::judge::outages::Outage;
 use crate::kafka::error::is_connection_error;
@@ -11,6 +11,7 @@ use crate::report::action::Action;
 use crate::signals::brokers::any_in_mode;
 use crate::signals::deltas::METADATA_EXISTS;
 use crate::signals::migration_state::MIGRATION_STATE;
+use crate::signals::rollback_step::has_unused_migration_znode;
 use crate::signals::subject::{Subject, dedup_nodes, join, list};
 use crate::signals::topics::HAS_REPLICAS;
 use crate::signals::values::{BrokerMode, Phase, ZkMigrationState};
@@ -56,8 +57,10 @@ pub(crate) fn start_nodes(outages: &[Outage], view: &ClusterView<'_>) -> Vec<Act
     let mut direction = Action::advise(&CHOOSE_DIRECTION);
     if view.phase() == Phase::GoingBack {
         DIRECTION_WITHOUT_MIGRATION_ZNODE.clone_into(&mut direction.text);
+    } else if has_unused_migration_znode(view) {
+        DIRECTION_AFTER_ROLLBACK.clone_into(&mut direction.text);
     }
-    start_unnamed_controllers(&down).into_iter().chain(start).chain(may_go_back.then_some(direction)).collect()
+    start_unnamed_controllers(&down, view).into_iter().chain(start).chain(may_go_back.then_some(direction)).collect()
 }
 
 /// Without ZooKeeper, a node that uses it can't start, and no replica gets in sync again. Its check can be unknown: silence
@@ -84,12 +87,12 @@ const SILENT_ZOOKEEPER: &str =
     "Check ZooKeeper first. Start its servers that are down, and restart those that hang, until they have a majority.";
 
 /// No broker starts without them.
-fn start_unnamed_controllers(down: &[&Outage]) -> Option<Action> {
+fn start_unnamed_controllers(down: &[&Outage], view: &ClusterView<'_>) -> Option<Action> {
     let unnamed: Vec<&Outage> = down.iter().copied().filter(|outage| outage.is_unnamed_controller).collect();
     let addresses: Vec<String> = unnamed.iter().filter_map(|it| Some(it.endpoint.as_ref()?.to_string())).collect();
     let plural = if addresses.len() == 1 { "" } else { "s" };
-    let text =
-        format!("Start the controller{plural} at {} before any other node. {BEFORE_FORMATTING}", join(&addresses));
+    let (addresses, obstacles) = (join(&addresses), without_controllers(view));
+    let text = format!("Start the controller{plural} at {addresses} before any other node. {obstacles}");
     Some(Action::new(START_NODE.id, unnamed.first()?.id(), text))
 }
 
@@ -130,3 +133,7 @@ pub(crate) const CHOOSE_DIRECTION: Remedy = Remedy::new(
 const DIRECTION_WITHOUT_MIGRATION_ZNODE: &str = "Don't start the controllers if somebody is rolling back to ZooKeeper, \
      because the cluster would have two (kraft-check gate rollback). Otherwise start them before you restart another node. \
      ZooKeeper has no /migration, as in a rollback.";
+
+/// Replaces the text of [`CHOOSE_DIRECTION`] if a rollback may have ended, and the controllers may have been removed.
+const DIRECTION_AFTER_ROLLBACK: &str = "If you have rolled back to ZooKeeper, leave the controllers stopped, and delete \
+     /migration with the command of kraft-check gate rollback. Otherwise start them before you restart another node.";

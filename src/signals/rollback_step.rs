@@ -74,6 +74,13 @@ pub fn has_left_controllers(view: &ClusterView<'_>) -> bool {
     are_deleted && matches!(rollback_step(view), Ok(RollbackStep::LeaveMigration))
 }
 
+/// Whether no broker migrates, but controllers that never migrated the metadata have left `/migration` behind. With it,
+/// controllers that don't exist any more look like controllers that are down.
+pub(crate) fn has_unused_migration_znode(view: &ClusterView<'_>) -> bool {
+    let is_unused = |znodes: &Znodes| znodes.migration.is_some() && !belongs_to_controllers(znodes);
+    znodes(view, "/migration").is_ok_and(|(znodes, _)| is_unused(znodes)) && brokers::all_without_flag(view)
+}
+
 /// `None` if unknown, or if the migration hasn't begun.
 pub fn rollback(view: &ClusterView<'_>) -> Option<Rollback> {
     if POST_MIGRATION_OBSERVED.read(view, Subject::Quorum).is_ok_and(|observed| observed.value) {

@@ -29,12 +29,12 @@ use crate::report::text::sentence;
 use crate::report::{Report, Verdict};
 use crate::signals::brokers::BROKER_MODE;
 use crate::signals::migration_state::MIGRATION_STATE;
-use crate::signals::rollback_step::{RollbackStep, rollback_step};
+use crate::signals::rollback_step::{RollbackStep, has_unused_migration_znode, rollback_step};
 use crate::signals::subject::Subject;
 use crate::signals::truth::not;
 use crate::signals::values::{BrokerMode, ZkMigrationState};
 use crate::signals::view::ClusterView;
-use crate::signals::zookeeper::{commands_by_hand, requires_login};
+use crate::signals::zookeeper::{commands_by_hand, requires_login, shell};
 
 pub static GATE: Gate = Gate {
     parameter: Parameter::Turn(ExpectedBrokers),
@@ -103,15 +103,24 @@ fn with_commands(action: Action, view: &ClusterView<'_>) -> Action {
     let order = "run these commands at once, in this order. Until then, the cluster has no controller.";
     let text =
         if action.id == STOP_CONTROLLERS_ID { format!("{} After that, {order}", action.text) } else { sentence(order) };
-    let login = "They need the login of a broker: export KAFKA_OPTS=-Djava.security.auth.login.config=FILE.";
-    let login = if requires_login(view) { format!(" {login}") } else { String::new() };
-    Action { text: text + &login, commands, irreversible: true, ..action }
+    Action { text: text + login(view), commands, irreversible: true, ..action }
+}
+
+/// Follows a sentence about commands for ZooKeeper.
+fn login(view: &ClusterView<'_>) -> &'static str {
+    let hint = " Use the login of a broker: export KAFKA_OPTS=-Djava.security.auth.login.config=FILE.";
+    if requires_login(view) { hint } else { "" }
 }
 
 /// Controllers with the metadata of this attempt would prevent the next one.
 fn remove_controllers(view: &ClusterView<'_>) -> Option<Action> {
     let has_controllers = view.probe.nodes_of(NodeKind::Controller).next().is_some();
-    has_controllers.then(|| Action { deletes_data: true, ..Action::advise(&REMOVE_CONTROLLERS) })
+    let mut action = has_controllers.then(|| Action { deletes_data: true, ..Action::advise(&REMOVE_CONTROLLERS) })?;
+    if has_unused_migration_znode(view) {
+        action.text = format!("{} After that, delete their znode with the command below.{}", action.text, login(view));
+        action.commands = vec![shell(view, "delete /migration")];
+    }
+    Some(action)
 }
 
 pub(crate) const STOP_CONTROLLERS_ID: &str = "stop-controllers";

@@ -216,7 +216,7 @@ impl<'a> Operator<'a> {
                 for action in std::mem::take(&mut self.deferred) {
                     self.run_commands(&action)?;
                 }
-            } else if self.site.live_brokers().is_empty() && self.start_intact(&self.site.nodes()) {
+            } else if self.site.is_deserted() && self.start_intact(&self.site.nodes()) {
                 self.history.note("no broker was left to ask, so a person has started the nodes");
             } else if !self.call_person() {
                 self.trouble.clear();
@@ -262,8 +262,7 @@ impl<'a> Operator<'a> {
             let says_wait = !std::mem::take(&mut self.is_referral_blocked) && says_wait(&answer);
             // With a disturbance, a gate can wait for a repair that only `status` names.
             let is_excused = if words == self.yardstick() {
-                let is_deserted = self.site.live_brokers().is_empty();
-                !says_wait && (is_deserted || self.trouble.iter().any(|it| it.needs_person(self.site)))
+                !says_wait && (self.site.is_deserted() || self.trouble.iter().any(|it| it.needs_person(self.site)))
             } else {
                 !self.trouble.is_empty()
             };

@@ -94,14 +94,19 @@ impl Site {
         self.brokers().into_iter().filter(|id| self.is_up(*id)).map(|id| (id, self.lab.broker(id))).collect()
     }
 
+    /// Whether no broker responds. Without a quorum, a broker that has been started doesn't open its port.
+    pub(super) fn is_deserted(&self) -> bool {
+        self.live_brokers().into_values().all(|broker| ask::api_versions(broker).is_err())
+    }
+
     pub(super) fn has_majority(&self, group: &[i32]) -> bool {
         2 * group.iter().filter(|id| self.is_up(**id)).count() > group.len()
     }
 
-    /// Whether Kafka can notice that a broker has stopped or started.
+    /// Whether Kafka can notice that a broker has stopped or started. A broker does that until all have the migration flag.
     pub(super) fn has_controller(&self) -> bool {
         let needs_quorum =
-            !self.has_left_controllers() && !self.brokers().iter().all(|id| self.is_before_migration(*id));
+            !self.has_left_controllers() && !self.brokers().iter().any(|id| self.is_before_migration(*id));
         (!needs_quorum || self.has_majority(&self.controllers())) && !self.lacks_zookeeper()
     }
 

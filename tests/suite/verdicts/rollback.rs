@@ -2,10 +2,11 @@
 
 use kraft_check::kafka::ErrorKind;
 use kraft_check::probe::snapshot::{Error, MigrationZnode, NodeKind, Probe, Response, Timestamp};
+use kraft_check::questions::migration::stages::quorum_provisioned::QUORUM_PROVISIONED;
 use kraft_check::report::Report;
 use kraft_check::signals::subject::Subject;
 
-use crate::harness::gates::rollback;
+use crate::harness::gates::{gate, rollback};
 use crate::verdicts::migration::gates::{matches_schema, snapshot};
 
 /// A phase of the rehearsal, its verdict, the next action, and the verdicts of brokers 1 to 3.
@@ -98,6 +99,21 @@ async fn zookeeper_gets_a_controller_that_can_change_every_partition() {
             assert_eq!(report.actions[0].commands, commands);
         }
     }
+}
+
+/// A rollback before the metadata migration has no step 3, so `/migration` remains.
+#[tokio::test(start_paused = true)]
+async fn a_migration_can_begin_again_after_an_early_rollback() {
+    let mut snapshot = snapshot("broker-3-back-on-zookeeper").await;
+    assert!(rollback(None, &snapshot).actions[0].commands.is_empty());
+    for znodes in snapshot.probes.iter_mut().flat_map(|probe| &mut probe.zookeeper.result) {
+        znodes.migration = Some(MigrationZnode { offset: Some(-1), controller_epoch: None });
+    }
+    let advice = &gate(&QUORUM_PROVISIONED, None, &snapshot).actions[0].text;
+    assert!(advice.contains("delete /migration with the command of kraft-check gate rollback"), "{advice}");
+    let done = rollback(None, &snapshot);
+    assert_eq!((done.verdict_word(), next(&done)), ("done", Some("remove-controllers")));
+    assert!(matches!(&*done.actions[0].commands, [only] if only.ends_with(" delete /migration")), "{:?}", done.actions);
 }
 
 #[tokio::test(start_paused = true)]

@@ -50,12 +50,18 @@ impl Operator<'_> {
         let answers: Vec<&Answer> = permission.iter().chain([answer]).filter(|it| it.code == OPEN).collect();
         let nodes = action.nodes();
         match (action.id(), nodes.first().copied()) {
-            ("start-node", _) => return self.start_as_advised(action),
-            ("start-zookeeper", _) => {
-                let servers = self.site.zookeeper_servers();
-                let hung = servers.iter().filter(|id| self.site.frozen.contains(id) && action.text().contains("hang"));
-                self.site.stop(&hung.copied().collect::<Vec<_>>());
-                return Ok(self.start_intact(&servers));
+            ("start-node", _) => {
+                let has_flag = nodes.iter().any(|id| self.site.has_migration_flag(*id));
+                if has_flag && action.text().contains("unless ZooKeeper responds") {
+                    self.start_zookeeper(true);
+                }
+                return self.start_as_advised(action);
+            }
+            ("start-zookeeper", _) => return Ok(self.start_zookeeper(action.text().contains("hang"))),
+            ("choose-direction", _) if self.site.controllers().is_empty() && action.text().contains("rolled back") => {
+                let actions = self.ask("gate rollback").actions();
+                let Some(action) = actions.iter().find(|it| !it.commands().is_empty()) else { return Ok(false) };
+                self.run_commands(action)?;
             }
             ("check-quorum" | "choose-direction" | "confirm-stop", _) => {
                 return Ok(!self.site.has_left_controllers() && self.start_intact(&self.site.controllers()));
@@ -136,6 +142,13 @@ impl Operator<'_> {
     pub(super) fn start_intact(&mut self, nodes: &[i32]) -> bool {
         let is_intact = |id: &i32| self.site.can_start(*id) && !self.site.lost_disks.contains(id);
         self.start_all(&nodes.iter().copied().filter(is_intact).collect::<Vec<_>>())
+    }
+
+    fn start_zookeeper(&mut self, restarts_hung: bool) -> bool {
+        let servers = self.site.zookeeper_servers();
+        let hung = servers.iter().filter(|id| restarts_hung && self.site.frozen.contains(id));
+        self.site.stop(&hung.copied().collect::<Vec<_>>());
+        self.start_intact(&servers)
     }
 
     /// The next answer deals with a node that doesn't start.

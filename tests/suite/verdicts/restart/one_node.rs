@@ -34,9 +34,13 @@ fn after_both(one: fn(&mut Cluster), other: fn(&mut Cluster)) -> Snapshot {
 }
 
 fn soon_after(accident: impl Fn(&mut Cluster), ms: u64) -> Snapshot {
+    in_phase("metadata-copied", accident, ms)
+}
+
+fn in_phase(id: &str, accident: impl Fn(&mut Cluster), ms: u64) -> Snapshot {
     let mut cluster = cluster(Version::V3_9, 3, 3, 1);
     let phases = phases(&BROKERS, &CONTROLLERS);
-    let last = phases.iter().position(|phase| phase.id == "metadata-copied").expect("a phase");
+    let last = phases.iter().position(|phase| phase.id == id).expect("a phase");
     phases.iter().take(last + 1).for_each(|phase| phase.enter(&mut cluster));
     accident(&mut cluster);
     cluster.advance(ms);
@@ -56,6 +60,28 @@ fn a_restart_is_allowed_while_its_own_problem_closes_every_other_gate() {
     let snapshot = after(|cluster| cluster.restart_broker(3, Mode::Zookeeper));
     assert_eq!(gate(STAGES[2], None, &snapshot).verdict, Verdict::Blocked);
     assert_eq!(summary(Subject::Broker(3), &snapshot), "Open: you can restart broker 3 now.");
+}
+
+fn stop_controllers(cluster: &mut Cluster) {
+    for id in CONTROLLERS {
+        cluster.stop(id);
+    }
+}
+
+#[test]
+fn a_broker_in_migration_mode_needs_no_controller_before_the_metadata_migration() {
+    let verdict = |phase| restart(&[Subject::Broker(2)], &in_phase(phase, stop_controllers, 20_000)).verdict;
+    assert_eq!(["broker-2-in-migration-mode", "metadata-copied"].map(verdict), [Verdict::Complete, Verdict::NotYet]);
+}
+
+#[test]
+fn the_start_of_all_controllers_mentions_a_zookeeper_that_no_broker_knows() {
+    let mut snapshot = in_phase("broker-3-on-kraft", stop_controllers, 20_000);
+    for probe in &mut snapshot.probes {
+        probe.zookeeper = Response::default();
+    }
+    let advice = &status(&snapshot, None).actions[0].text;
+    assert!(advice.contains("A controller with the migration flag exits unless ZooKeeper responds."), "{advice}");
 }
 
 #[test]
