@@ -281,7 +281,8 @@ impl<'a> Operator<'a> {
     /// Takes the first action that is possible. Returns false if there is none.
     fn follow_once(&mut self, answer: &Answer, idle: Duration) -> Result<bool, Stuck> {
         for action in answer.actions() {
-            if action.is_last_resort() && idle < PATIENCE / 3 || !self.take(&action, answer)? {
+            let may_wait = answer.code != BLOCKED && idle < PATIENCE / 3;
+            if action.is_last_resort() && may_wait || !self.take(&action, answer)? {
                 continue;
             }
             if !self.may_repeat(&format!("{} {:?} {:?}", action.id(), action.nodes(), action.commands())) {
