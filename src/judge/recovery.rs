@@ -54,13 +54,8 @@ pub(crate) fn start_nodes(outages: &[Outage], view: &ClusterView<'_>) -> Vec<Act
         nodes,
         ..Action::new(START_NODE.id, explain, text)
     });
-    let mut direction = Action::advise(&CHOOSE_DIRECTION);
-    if view.phase() == Phase::GoingBack {
-        DIRECTION_WITHOUT_MIGRATION_ZNODE.clone_into(&mut direction.text);
-    } else if has_unused_migration_znode(view) {
-        DIRECTION_AFTER_ROLLBACK.clone_into(&mut direction.text);
-    }
-    start_unnamed_controllers(&down, view).into_iter().chain(start).chain(may_go_back.then_some(direction)).collect()
+    let direction = may_go_back.then(|| choose_direction(view));
+    start_unnamed_controllers(&down, view).into_iter().chain(start).chain(direction).collect()
 }
 
 /// Without ZooKeeper, a node that uses it can't start, and no replica gets in sync again. Its check can be unknown: silence
@@ -120,6 +115,15 @@ fn may_go_back(view: &ClusterView<'_>) -> bool {
             .iter()
             .all(|node| node.api_versions.result.as_ref().is_err_and(|error| is_connection_error(error.kind)))
         && !any_in_mode(view, BrokerMode::Kraft)
+}
+
+fn choose_direction(view: &ClusterView<'_>) -> Action {
+    let text = match view.phase() {
+        Phase::GoingBack => DIRECTION_WITHOUT_MIGRATION_ZNODE,
+        _ if has_unused_migration_znode(view) => DIRECTION_AFTER_ROLLBACK,
+        _ => CHOOSE_DIRECTION.advice,
+    };
+    Action::new(CHOOSE_DIRECTION.id, CHOOSE_DIRECTION.id, text)
 }
 
 /// After `/controller` is deleted in a rollback, a KRaft controller must not start again.

@@ -7,10 +7,11 @@ use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio::net::TcpStream;
+
+use crate::kafka::tcp::Stream;
 
 pub(crate) struct ReadTracker {
-    pub(crate) tcp: TcpStream,
+    pub(crate) tcp: Box<dyn Stream>,
     pub(crate) read_any: bool,
 }
 

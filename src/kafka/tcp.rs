@@ -34,7 +34,7 @@ impl Stream for TcpStream {
 
 impl Stream for TlsStream<ReadTracker> {
     fn peer(&self) -> Option<SocketAddr> {
-        self.get_ref().0.tcp.peer_addr().ok()
+        self.get_ref().0.tcp.peer()
     }
 
     fn expiry(&self) -> Option<Expiry> {
@@ -42,13 +42,13 @@ impl Stream for TlsStream<ReadTracker> {
     }
 }
 
-pub async fn connect(endpoint: &Endpoint, security: &Security) -> Result<Box<dyn Stream>, Error> {
-    secure(connect_tcp(endpoint).await?, endpoint, security).await
-}
-
 /// Adds TLS if it is configured.
-pub(crate) async fn secure(tcp: TcpStream, endpoint: &Endpoint, security: &Security) -> Result<Box<dyn Stream>, Error> {
-    let Some(tls) = &security.tls else { return Ok(Box::new(tcp)) };
+pub(crate) async fn secure(
+    tcp: Box<dyn Stream>,
+    endpoint: &Endpoint,
+    security: &Security,
+) -> Result<Box<dyn Stream>, Error> {
+    let Some(tls) = &security.tls else { return Ok(tcp) };
     let name = match IpAddr::from_str(&endpoint.host) {
         Ok(address) => ServerName::from(address),
         Err(_) => ServerName::try_from(endpoint.host.clone())

@@ -24,12 +24,21 @@ const ZOOKEEPER_HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(3);
 pub trait Network: Send + Sync + 'static {
     type Stream: AsyncRead + AsyncWrite + Unpin + Send;
 
-    /// Includes the TLS handshake if TLS is configured for this kind of node.
     fn connect(
         &self,
         node_kind: NodeKind,
         endpoint: &Endpoint,
     ) -> impl Future<Output = Result<Self::Stream, Error>> + Send;
+
+    /// Adds TLS to a new connection if it is configured for this kind of node.
+    fn secure(
+        &self,
+        stream: Self::Stream,
+        _: NodeKind,
+        _: &Endpoint,
+    ) -> impl Future<Output = Result<Self::Stream, Error>> + Send {
+        std::future::ready(Ok(stream))
+    }
 
     /// `uses_tls` is what the brokers do. The settings for ZooKeeper have precedence.
     fn zookeeper(
@@ -87,8 +96,12 @@ impl TcpNetwork {
 impl Network for TcpNetwork {
     type Stream = Box<dyn Stream>;
 
-    async fn connect(&self, node_kind: NodeKind, endpoint: &Endpoint) -> Result<Self::Stream, Error> {
-        tcp::connect(endpoint, self.security.of(node_kind)).await
+    async fn connect(&self, _: NodeKind, endpoint: &Endpoint) -> Result<Self::Stream, Error> {
+        Ok(Box::new(tcp::connect_tcp(endpoint).await?))
+    }
+
+    async fn secure(&self, tcp: Self::Stream, node_kind: NodeKind, endpoint: &Endpoint) -> Result<Self::Stream, Error> {
+        tcp::secure(tcp, endpoint, self.security.of(node_kind)).await
     }
 
     async fn zookeeper(&self, server: &Endpoint, uses_tls: bool) -> Result<Self::Stream, Error> {
@@ -99,7 +112,7 @@ impl Network for TcpNetwork {
             return Err(Error::new(ErrorKind::TlsExpected, message));
         }
         // A firewall drops the connection, while a server that hangs accepts it at first. So the two timeouts differ.
-        let tcp = connect_inner(server).await?;
+        let tcp = Box::new(connect_inner(server).await?);
         let security = Security { tls, ..Security::default() };
         let stream = timeout(ZOOKEEPER_HANDSHAKE_TIMEOUT, tcp::secure(tcp, server, &security)).await;
         stream.map_err(|_| Error::new(ErrorKind::TimedOut, "no TLS handshake within 3 s"))?

@@ -182,6 +182,7 @@ pub(crate) async fn probe_node<N: Network>(
     let mut node = Node { node_kind: kind, configured_id, endpoint, found: discovered_via, ..Node::default() };
     let (api_versions, pooled) = connect(context, &node).await;
     node.api_versions = api_versions;
+    node.certificate = pooled.as_ref().and_then(|pooled| N::expiry(pooled.connection.stream()));
     let (Ok(versions), Some(mut pooled)) = (&node.api_versions.result, pooled) else { return node };
     pooled.connection.limits = context.limits;
     let security = context.security(&node);
@@ -190,7 +191,6 @@ pub(crate) async fn probe_node<N: Network>(
         let has_name = security.tls.is_some() && node.endpoint.host.parse::<IpAddr>().is_err();
         Peer { address: address.to_string(), server_name: has_name.then(|| node.endpoint.host.clone()) }
     });
-    node.certificate = N::expiry(pooled.connection.stream());
     let is_broker = match (kind, versions.role()) {
         (NodeKind::Broker, Some(Role::ZookeeperBroker | Role::KraftBroker)) => true,
         (NodeKind::Controller, Some(Role::Controller)) => false,

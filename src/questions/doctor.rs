@@ -86,7 +86,11 @@ fn connection_hops(node: &Node, security: &Security) -> Vec<Hop> {
     // The probe doesn't log in to a node with another role.
     let wrong_role = node_error(node).filter(|error| error.kind == ErrorKind::WrongTarget);
     let error = wrong_role.as_ref().or_else(|| failing(node));
-    let failed_at = error.map(|error| failed_step(error.kind));
+    let lacks_handshake = security.tls.is_some() && node.certificate.is_none();
+    let failed_at = error.map(|error| match error.kind {
+        ErrorKind::TimedOut if lacks_handshake => ConnectStep::Tls,
+        kind => failed_step(kind),
+    });
     let is_address = IpAddr::from_str(&node.endpoint.host).is_ok();
     let steps = [
         (ConnectStep::Dns, "dns", !is_address, "host name resolved".to_owned()),

@@ -1,7 +1,9 @@
 //! `doctor` reports each passed or failed hop, and the permission that fixes a denied request.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
+use kraft_check::kafka::security::Security;
 use kraft_check::probe::security::ClientSecurity;
 use kraft_check::probe::snapshot::{Depth, Error, ErrorKind, Node, NodeKind, Quorum, Snapshot};
 use kraft_check::questions::doctor::examine;
@@ -16,6 +18,7 @@ use crate::harness::binary::run;
 use crate::harness::host::Host;
 use crate::harness::schema;
 use crate::simulator::rehearsed::HeldRehearsal;
+use crate::wire::connect::trusting;
 
 fn examined(snapshot: &Snapshot) -> Diagnosis {
     examine(snapshot, &ClientSecurity::default())
@@ -178,6 +181,16 @@ fn doctor_reports_the_first_failed_hop() {
             assert!(named.contains(&(behind, HopStatus::NotTried)), "{named:?}");
         }
     }
+}
+
+#[test]
+fn a_timeout_before_the_certificate_fails_the_tls_hop() {
+    let brokers = Security { tls: Some(Arc::new(trusting(Vec::new()))), ..Security::default() };
+    let (_, mut snapshot) = healthy().next().expect("a recording");
+    let node = &mut snapshot.probes.last_mut().expect("a probe").nodes[0];
+    node.api_versions.result = Err(Error::new(ErrorKind::TimedOut, "no TLS handshake within 5 s"));
+    let failed = failed(&examine(&snapshot, &ClientSecurity { brokers, ..ClientSecurity::default() }));
+    assert!(failed[0].ends_with(" tls: timed-out"), "{failed:?}");
 }
 
 #[test]
