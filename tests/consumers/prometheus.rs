@@ -1,11 +1,12 @@
 //! Reads the metrics with `promtool` and a real `node_exporter`, and tests the alerts in `docs/recipes/prometheus.yml`.
 
 use std::io::{Read, Write};
-use std::net::{TcpListener, TcpStream};
+use std::net::TcpStream;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 use std::{fs, thread};
 
+use support::ports::free_address;
 use support::programs::prometheus;
 use support::project;
 
@@ -60,7 +61,7 @@ fn node_exporter_collects_the_file() {
     assert_eq!(status(&["--from", "/no/such/recording"]).code, 78);
     assert_eq!(fs::read_to_string(&file).expect("the metrics"), written);
 
-    let port = TcpListener::bind("127.0.0.1:0").expect("a port").local_addr().expect("an address").port();
+    let port = free_address().port();
     let address = format!("127.0.0.1:{port}");
     let mut exporter = Command::new("setpriv")
         .args(["--pdeathsig", "KILL"])

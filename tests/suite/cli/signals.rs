@@ -7,6 +7,7 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use serde_json::Value;
+use support::ports::free_address;
 
 use crate::harness::schema;
 
@@ -28,7 +29,7 @@ pub(crate) fn with_default_signals() -> Command {
 
 /// Sends the signal once the binary has connected to a node that never responds.
 fn interrupted(signal: &str, format: &[&str]) -> (Option<i32>, String) {
-    let silent = TcpListener::bind("127.0.0.1:0").expect("a port");
+    let silent = TcpListener::bind(free_address()).expect("a port");
     let address = silent.local_addr().expect("an address").to_string();
     let child = with_default_signals()
         .arg(env!("CARGO_BIN_EXE_kraft-check"))

@@ -6,6 +6,7 @@ use std::io;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
+use support::ports::free_address;
 
 use bytes::BytesMut;
 use kraft_check::kafka::protocol::RawRequest;
@@ -346,7 +347,7 @@ async fn pool_keeps_at_most_128_connections() {
 }
 
 async fn listen(nodes: &Nodes, id: NodeId) -> Endpoint {
-    let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
+    let listener = TcpListener::bind(free_address()).await.expect("a port");
     let port = listener.local_addr().expect("an address").port();
     let nodes = nodes.clone();
     tokio::spawn(async move {

@@ -8,13 +8,14 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 use support::errors::errors;
+use support::ports::free_address;
 use tokio::net::TcpSocket;
 
 use crate::harness::binary::{RunOutput, run};
 
 /// Serves each connection on a thread and returns the port.
 pub(crate) fn peer(serve: impl Fn(TcpStream) + Send + Sync + 'static) -> u16 {
-    let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
+    let listener = TcpListener::bind(free_address()).expect("a port");
     let port = listener.local_addr().expect("an address").port();
     let serve = Arc::new(serve);
     thread::spawn(move || {

@@ -17,6 +17,7 @@ use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Error, ErrorKind, NodeId, NodeKind, Probe};
 use kraft_check::simulator::{SharedCluster, Version};
+use support::ports::free_address;
 use support::secrets;
 
 use crate::harness::host::Host;
@@ -269,7 +270,7 @@ fn binary_logs_in_with_a_jaas_file_from_kafka_opts() {
 
 /// A simulated broker on a real socket.
 pub(crate) fn listening_broker() -> u16 {
-    let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
+    let listener = TcpListener::bind(free_address()).expect("a port");
     let port = listener.local_addr().expect("an address").port();
     listener.set_nonblocking(true).expect("a socket for Tokio");
     thread::spawn(move || {

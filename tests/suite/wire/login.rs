@@ -16,6 +16,7 @@ use kraft_check::simulator::{Fault, Mode, NodeFault, SharedCluster, Version, pag
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
+use support::ports::free_address;
 
 use tokio::io::{DuplexStream, duplex};
 use tokio::net::TcpListener;
@@ -371,7 +372,7 @@ async fn scram_login_works_over_tls() {
     let mut cluster = cluster(Version::V3_9, 1, 1, 0);
     cluster.advance(5_000);
     let (cluster, guard) = (SharedCluster::new(cluster), Arc::new(Guard::with(&["SCRAM-SHA-512"])));
-    let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
+    let listener = TcpListener::bind(free_address()).await.expect("a port");
     let port = listener.local_addr().expect("an address").port();
     let served = Arc::clone(&guard);
     tokio::spawn(async move {

@@ -13,6 +13,7 @@ use kraft_check::probe::snapshot::{ApiVersions, Depth, Endpoint, Error, ErrorKin
 use kraft_check::probe::{Address, ContentPlan, Plan, probe};
 use rcgen::{BasicConstraints, ExtendedKeyUsagePurpose, IsCa, date_time_ymd};
 use rustls::version::{TLS12, TLS13};
+use support::ports::free_address;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 use tokio::time::Instant;
@@ -253,7 +254,7 @@ async fn tls_version_or_cipher_mismatch_is_reported_as_an_alert() {
 
 /// A listener without TLS that sends `answer` after the first bytes and closes the connection.
 async fn plain(answer: &'static [u8]) -> u16 {
-    let listener = TcpListener::bind((HOST, 0)).await.expect("a port");
+    let listener = TcpListener::bind(free_address()).await.expect("a port");
     let port = listener.local_addr().expect("an address").port();
     tokio::spawn(async move {
         while let Ok((mut tcp, _)) = listener.accept().await {
@@ -280,6 +281,14 @@ async fn listener_without_tls_is_detected() {
     ] {
         assert_probe_error(&trusting, plain(answer).await, ErrorKind::TlsNotSpoken, words).await;
     }
+}
+
+/// The kernel accepts connections for a frozen process.
+#[tokio::test]
+async fn node_without_handshake_hangs() {
+    let frozen = TcpListener::bind(free_address()).await.expect("a port");
+    let port = frozen.local_addr().expect("an address").port();
+    assert_probe_error(&Authority::new("Test CA").trusted(), port, ErrorKind::TimedOut, "no TLS handshake").await;
 }
 
 #[tokio::test]
