@@ -8,14 +8,12 @@ use std::task::{Context, Poll, ready};
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-use crate::kafka::tcp::Stream;
-
-pub(crate) struct ReadTracker {
-    pub(crate) tcp: Box<dyn Stream>,
+pub(crate) struct ReadTracker<S> {
+    pub(crate) tcp: S,
     pub(crate) read_any: bool,
 }
 
-impl AsyncRead for ReadTracker {
+impl<S: AsyncRead + Unpin> AsyncRead for ReadTracker<S> {
     fn poll_read(mut self: Pin<&mut Self>, context: &mut Context, buffer: &mut ReadBuf) -> Poll<Result<()>> {
         let before = buffer.filled().len();
         ready!(Pin::new(&mut self.tcp).poll_read(context, buffer))?;
@@ -24,7 +22,7 @@ impl AsyncRead for ReadTracker {
     }
 }
 
-impl AsyncWrite for ReadTracker {
+impl<S: AsyncWrite + Unpin> AsyncWrite for ReadTracker<S> {
     fn poll_write(mut self: Pin<&mut Self>, context: &mut Context, bytes: &[u8]) -> Poll<Result<usize>> {
         Pin::new(&mut self.tcp).poll_write(context, bytes)
     }

@@ -32,7 +32,7 @@ impl Stream for TcpStream {
     }
 }
 
-impl Stream for TlsStream<ReadTracker> {
+impl Stream for TlsStream<ReadTracker<Box<dyn Stream>>> {
     fn peer(&self) -> Option<SocketAddr> {
         self.get_ref().0.tcp.peer()
     }
