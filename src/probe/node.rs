@@ -29,6 +29,8 @@ const CONTROLLER_ID_REQUESTS: usize = 24;
 
 /// How often to try a new connection while a node is silent.
 const RETRY_INTERVAL: Duration = Duration::from_millis(500);
+/// A busy node also pays for the handshakes that we give up, so frequent ones would keep it from responding.
+const TLS_RETRY_INTERVAL: Duration = Duration::from_millis(1_750);
 
 /// Kafka omits properties that the release doesn't know, and the values of secrets.
 const PROPERTIES: [&str; 17] = [
@@ -248,11 +250,12 @@ type Opened<S> = (Response<ApiVersions>, Option<PooledConnection<S>>);
 /// are tried as well. The first one keeps the whole timeout, because a slow node needs it.
 async fn connect<N: Network>(context: &ProbeContext<N>, node: &Node) -> Opened<N::Stream> {
     let newer = async {
-        let mut attempts = interval_at(Instant::now() + RETRY_INTERVAL, RETRY_INTERVAL);
+        let interval = if context.security(node).tls.is_some() { TLS_RETRY_INTERVAL } else { RETRY_INTERVAL };
+        let mut attempts = interval_at(Instant::now() + interval, interval);
         loop {
             attempts.tick().await;
             // In a box, because few nodes need it.
-            if let Ok(found) = timeout(RETRY_INTERVAL, Box::pin(open(context, node))).await
+            if let Ok(found) = timeout(interval, Box::pin(open(context, node))).await
                 && found.0.result.is_ok()
             {
                 return found;

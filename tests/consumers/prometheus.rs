@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 use std::{fs, thread};
 
-use support::ports::free_address;
+use support::ports::blocking_listener;
 use support::programs::prometheus;
 use support::project;
 
@@ -61,7 +61,7 @@ fn node_exporter_collects_the_file() {
     assert_eq!(status(&["--from", "/no/such/recording"]).code, 78);
     assert_eq!(fs::read_to_string(&file).expect("the metrics"), written);
 
-    let port = free_address().port();
+    let port = blocking_listener().local_addr().expect("an address").port();
     let address = format!("127.0.0.1:{port}");
     let mut exporter = Command::new("setpriv")
         .args(["--pdeathsig", "KILL"])

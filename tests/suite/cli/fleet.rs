@@ -5,8 +5,7 @@ use std::process::Command;
 
 use kraft_check::simulator::Rehearsal;
 use serde_json::Value;
-use support::ports::free_address;
-use tokio::net::TcpListener;
+use support::ports::async_listener;
 use tokio::task::spawn_blocking;
 
 use crate::harness::binary::run_command;
@@ -50,7 +49,7 @@ async fn one_report_covers_50_clusters() {
         add(&name, &addresses);
     }
     // The system accepts connections, but nobody answers.
-    let hanging = TcpListener::bind(free_address()).await.expect("a port");
+    let hanging = async_listener();
     add("hanging", &format!("bootstrap-server = '{}'\n", hanging.local_addr().expect("an address")));
     add("unreachable", "bootstrap-server = '127.0.0.1:1'\n");
     add("wrong-file", "bootstrap-server = '127.0.0.1:1'\ncommand-config = 'missing.properties'\n");

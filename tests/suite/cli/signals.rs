@@ -1,13 +1,12 @@
 //! SIGINT and SIGTERM during a probe: one document, and the process dies by that signal at once.
 
 use std::io::Read;
-use std::net::TcpListener;
 use std::os::unix::process::ExitStatusExt;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use serde_json::Value;
-use support::ports::free_address;
+use support::ports::blocking_listener;
 
 use crate::harness::schema;
 
@@ -29,7 +28,7 @@ pub(crate) fn with_default_signals() -> Command {
 
 /// Sends the signal once the binary has connected to a node that never responds.
 fn interrupted(signal: &str, format: &[&str]) -> (Option<i32>, String) {
-    let silent = TcpListener::bind(free_address()).expect("a port");
+    let silent = blocking_listener();
     let address = silent.local_addr().expect("an address").to_string();
     let child = with_default_signals()
         .arg(env!("CARGO_BIN_EXE_kraft-check"))

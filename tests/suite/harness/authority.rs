@@ -10,8 +10,7 @@ use rustls::crypto::{CryptoProvider, ring};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::server::WebPkiClientVerifier;
 use rustls::{RootCertStore, ServerConfig, SupportedProtocolVersion};
-use support::ports::free_address;
-use tokio::net::TcpListener;
+use support::ports::async_listener;
 use tokio_rustls::TlsAcceptor;
 
 use crate::harness::in_memory_network::{Behavior, serve};
@@ -140,7 +139,7 @@ pub(crate) fn builder(
 /// Serves a broker over TLS and returns the port.
 pub(crate) async fn listen(config: ServerConfig) -> u16 {
     let acceptor = TlsAcceptor::from(Arc::new(config));
-    let listener = TcpListener::bind(free_address()).await.expect("a port");
+    let listener = async_listener();
     let port = listener.local_addr().expect("an address").port();
     tokio::spawn(async move {
         while let Ok((tcp, _)) = listener.accept().await {

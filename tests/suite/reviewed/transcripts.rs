@@ -15,7 +15,7 @@ use kraft_check::report::FindingStatus;
 use kraft_check::simulator::{
     Cluster, Fault, MigrationState, NodeFault, Rehearsal, SharedCluster, Version, node_ids, phases,
 };
-use support::ports::free_address;
+use support::ports::async_listener;
 use support::recordings::snapshots;
 use tokio::io::AsyncReadExt;
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
@@ -972,7 +972,7 @@ fn values_of(prefix: &str, rehearsal: &Rehearsal) -> Vec<(String, String)> {
 
 /// The only broker of a cluster, with a SASL listener.
 async fn listen_with_login() -> u16 {
-    let listener = TcpListener::bind(free_address()).await.expect("a port");
+    let listener = async_listener();
     let port = listener.local_addr().expect("an address").port();
     let endpoint = Endpoint { host: "127.0.0.1".to_owned(), port };
     let cluster = Cluster::new(Version::V3_9, [(1, endpoint)], Vec::<(NodeId, Endpoint)>::new(), BEGIN_MS, 0);
@@ -986,7 +986,7 @@ async fn listen_with_login() -> u16 {
 
 /// ZooKeeper closes the connection if the first request isn't a session request.
 async fn listen_as_zookeeper() -> u16 {
-    let listener = TcpListener::bind(free_address()).await.expect("a port");
+    let listener = async_listener();
     let port = listener.local_addr().expect("an address").port();
     accept(listener, |mut tcp| async move {
         let mut request = vec![0; tcp.read_u32().await? as usize];

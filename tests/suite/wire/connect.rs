@@ -13,9 +13,8 @@ use kraft_check::probe::{Address, ContentPlan, Plan, probe};
 use rustls::crypto::{CryptoProvider, ring};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::{ClientConfig, RootCertStore, ServerConfig};
-use support::ports::free_address;
+use support::ports::async_listener;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpListener;
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 use tokio::task::AbortHandle;
 use tokio::time::{Instant, sleep};
@@ -40,7 +39,7 @@ pub(crate) fn acceptor() -> (TlsAcceptor, CertificateDer<'static>) {
 
 async fn broker_behind_tls() -> (u16, CertificateDer<'static>) {
     let (acceptor, certificate) = acceptor();
-    let listener = TcpListener::bind(free_address()).await.expect("a port");
+    let listener = async_listener();
     let port = listener.local_addr().expect("an address").port();
     tokio::spawn(async move {
         while let Ok((tcp, _)) = listener.accept().await {
@@ -135,7 +134,7 @@ async fn plaintext_client_detects_a_tls_port() {
 
 /// Serves metrics over persistent connections, and sends a handle for each connection's task.
 async fn exporter() -> (String, UnboundedReceiver<AbortHandle>) {
-    let listener = TcpListener::bind(free_address()).await.expect("a port");
+    let listener = async_listener();
     let port = listener.local_addr().expect("an address").port();
     let (sender, receiver) = unbounded_channel();
     tokio::spawn(async move {

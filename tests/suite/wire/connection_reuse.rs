@@ -6,7 +6,7 @@ use std::io;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
-use support::ports::free_address;
+use support::ports::async_listener;
 
 use bytes::BytesMut;
 use kraft_check::kafka::protocol::RawRequest;
@@ -17,7 +17,6 @@ use kraft_check::probe::snapshot::{Endpoint, Error, ErrorKind, Node, NodeId, Nod
 use kraft_check::probe::{Plan, probe};
 use kraft_check::simulator::{Cluster, Mode, SharedCluster, Version, answer, phases};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, DuplexStream, duplex};
-use tokio::net::TcpListener;
 use tokio::task::AbortHandle;
 use tokio::time::{Instant, sleep};
 
@@ -347,7 +346,7 @@ async fn pool_keeps_at_most_128_connections() {
 }
 
 async fn listen(nodes: &Nodes, id: NodeId) -> Endpoint {
-    let listener = TcpListener::bind(free_address()).await.expect("a port");
+    let listener = async_listener();
     let port = listener.local_addr().expect("an address").port();
     let nodes = nodes.clone();
     tokio::spawn(async move {

@@ -5,9 +5,8 @@ use kraft_check::probe::security::ClientSecurity;
 use kraft_check::probe::snapshot::{Endpoint, Error, Expiry, Timestamp};
 use rcgen::date_time_ymd;
 use rustls::version::{TLS12, TLS13};
-use support::ports::free_address;
+use support::ports::async_listener;
 use tokio::io::AsyncWriteExt;
-use tokio::net::TcpListener;
 
 use crate::harness::authority::{Authority, Leaf, listen, mutual};
 
@@ -34,7 +33,7 @@ async fn dates_are_read_in_every_tls_version() {
 #[tokio::test]
 async fn listener_without_tls_is_an_error() {
     for response in [&b""[..], b"HTTP/1.1 400 Bad Request\r\n\r\n"] {
-        let listener = TcpListener::bind(free_address()).await.expect("a port");
+        let listener = async_listener();
         let port = listener.local_addr().expect("an address").port();
         tokio::spawn(async move { listener.accept().await.expect("a client").0.write_all(response).await });
         assert!(read(port).await.is_err());

@@ -1,21 +1,21 @@
 //! Broken and malicious peers over real sockets. The binary reports unknown with a reason, and never crashes.
 
 use std::io::{Read, Write};
-use std::net::{TcpListener, TcpStream};
+use std::net::TcpStream;
 use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
 
 use serde_json::Value;
 use support::errors::errors;
-use support::ports::free_address;
+use support::ports::blocking_listener;
 use tokio::net::TcpSocket;
 
 use crate::harness::binary::{RunOutput, run};
 
 /// Serves each connection on a thread and returns the port.
 pub(crate) fn peer(serve: impl Fn(TcpStream) + Send + Sync + 'static) -> u16 {
-    let listener = TcpListener::bind(free_address()).expect("a port");
+    let listener = blocking_listener();
     let port = listener.local_addr().expect("an address").port();
     let serve = Arc::new(serve);
     thread::spawn(move || {

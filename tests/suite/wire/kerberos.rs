@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::io::Read;
-use std::net::{TcpListener, UdpSocket};
+use std::net::UdpSocket;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
@@ -17,7 +17,7 @@ use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Error, ErrorKind, NodeId, NodeKind, Probe};
 use kraft_check::simulator::{SharedCluster, Version};
-use support::ports::free_address;
+use support::ports::blocking_listener;
 use support::secrets;
 
 use crate::harness::host::Host;
@@ -270,7 +270,7 @@ fn binary_logs_in_with_a_jaas_file_from_kafka_opts() {
 
 /// A simulated broker on a real socket.
 pub(crate) fn listening_broker() -> u16 {
-    let listener = TcpListener::bind(free_address()).expect("a port");
+    let listener = blocking_listener();
     let port = listener.local_addr().expect("an address").port();
     listener.set_nonblocking(true).expect("a socket for Tokio");
     thread::spawn(move || {

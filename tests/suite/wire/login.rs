@@ -16,10 +16,9 @@ use kraft_check::simulator::{Fault, Mode, NodeFault, SharedCluster, Version, pag
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
-use support::ports::free_address;
+use support::ports::async_listener;
 
 use tokio::io::{DuplexStream, duplex};
-use tokio::net::TcpListener;
 use tokio::time::{Instant, sleep};
 
 use crate::harness::in_memory_network::refused;
@@ -372,7 +371,7 @@ async fn scram_login_works_over_tls() {
     let mut cluster = cluster(Version::V3_9, 1, 1, 0);
     cluster.advance(5_000);
     let (cluster, guard) = (SharedCluster::new(cluster), Arc::new(Guard::with(&["SCRAM-SHA-512"])));
-    let listener = TcpListener::bind(free_address()).await.expect("a port");
+    let listener = async_listener();
     let port = listener.local_addr().expect("an address").port();
     let served = Arc::clone(&guard);
     tokio::spawn(async move {

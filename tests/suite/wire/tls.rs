@@ -13,9 +13,8 @@ use kraft_check::probe::snapshot::{ApiVersions, Depth, Endpoint, Error, ErrorKin
 use kraft_check::probe::{Address, ContentPlan, Plan, probe};
 use rcgen::{BasicConstraints, ExtendedKeyUsagePurpose, IsCa, date_time_ymd};
 use rustls::version::{TLS12, TLS13};
-use support::ports::free_address;
+use support::ports::{async_listener, blocking_listener};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpListener;
 use tokio::time::Instant;
 
 use crate::harness::authority::{Authority, Leaf, builder, listen, mutual, server, store};
@@ -254,7 +253,7 @@ async fn tls_version_or_cipher_mismatch_is_reported_as_an_alert() {
 
 /// A listener without TLS that sends `answer` after the first bytes and closes the connection.
 async fn plain(answer: &'static [u8]) -> u16 {
-    let listener = TcpListener::bind(free_address()).await.expect("a port");
+    let listener = async_listener();
     let port = listener.local_addr().expect("an address").port();
     tokio::spawn(async move {
         while let Ok((mut tcp, _)) = listener.accept().await {
@@ -285,10 +284,13 @@ async fn listener_without_tls_is_detected() {
 
 /// The kernel accepts connections for a frozen process.
 #[tokio::test]
-async fn node_without_handshake_hangs() {
-    let frozen = TcpListener::bind(free_address()).await.expect("a port");
+async fn node_without_handshake_hangs_and_gets_few_connections() {
+    let frozen = blocking_listener();
     let port = frozen.local_addr().expect("an address").port();
     assert_probe_error(&Authority::new("Test CA").trusted(), port, ErrorKind::TimedOut, "no TLS handshake").await;
+    frozen.set_nonblocking(true).expect("a socket");
+    let connections = frozen.incoming().map_while(Result::ok).count();
+    assert!((2..=6).contains(&connections), "{connections} connections for two roles");
 }
 
 #[tokio::test]

@@ -9,9 +9,8 @@ use kraft_check::kafka::security::{Login, Secret, TokenSource};
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Error, ErrorKind, NodeKind, Probe};
 use kraft_check::simulator::SharedCluster;
-use support::ports::free_address;
+use support::ports::async_listener;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpListener;
 
 use crate::harness::host::Host;
 use crate::harness::sasl_server::Guard;
@@ -101,7 +100,7 @@ async fn invalid_sasl_extensions_are_rejected() {
 
 /// A token endpoint with a fixed response. Returns its URL, the number of requests and the last request.
 async fn endpoint(answer: String) -> (String, Arc<AtomicUsize>, Arc<Mutex<String>>) {
-    let listener = TcpListener::bind(free_address()).await.expect("a port");
+    let listener = async_listener();
     let port = listener.local_addr().expect("an address").port();
     let (asked, last) = (Arc::new(AtomicUsize::new(0)), Arc::new(Mutex::new(String::new())));
     let (count, heard) = (Arc::clone(&asked), Arc::clone(&last));
