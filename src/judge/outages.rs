@@ -33,11 +33,14 @@ pub(crate) struct Outage {
     pub(crate) sign_of_life: Option<SignOfLife>,
     /// Whether only the settings of the brokers name this controller, as an address without an id.
     pub(crate) is_unnamed_controller: bool,
+    /// Whether its process can still exist. The cluster drops a frozen node, and its port times out like a dead host.
+    pub(crate) may_hang: bool,
 }
 
 impl Outage {
     fn new(node: Option<Subject>, kind: NodeKind, endpoint: Option<Endpoint>, error: Error) -> Self {
-        Self { node, kind, endpoint, error, sign_of_life: None, is_unnamed_controller: false }
+        let may_hang = error.kind.is_timeout() || error.kind == ErrorKind::NoAddress;
+        Self { node, kind, endpoint, error, sign_of_life: None, is_unnamed_controller: false, may_hang }
     }
 
     /// The check that the node fails by not responding.
@@ -129,13 +132,15 @@ fn broker_outage(view: &ClusterView<'_>, id: NodeId) -> Option<Outage> {
     let Some(first) = nodes.first() else {
         // Brokers list only live brokers.
         let is_listed_by_none = view.brokers().any(|node| node.metadata.result.is_ok());
-        let mut silent = view.unidentified_brokers().filter_map(|node| Some((&node.endpoint, node_error(node)?)));
-        let message = match silent.next() {
+        let silent: Vec<_> =
+            view.unidentified_brokers().filter_map(|node| Some((&node.endpoint, node_error(node)?))).collect();
+        let may_hang = silent.is_empty() || silent.iter().any(|(_, error)| error.kind.is_timeout());
+        let message = match silent.first() {
             Some((endpoint, error)) => format!("no broker lists it ({endpoint}: {})", error.message),
             None => "no broker lists it".to_owned(),
         };
         let error = Error::new(ErrorKind::NoAddress, message);
-        return is_listed_by_none.then_some(Outage::new(node, kind, None, error));
+        return is_listed_by_none.then_some(Outage { may_hang, ..Outage::new(node, kind, None, error) });
     };
     if nodes.iter().any(|node| node_error(node).is_none()) {
         return None;

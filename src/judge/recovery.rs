@@ -44,9 +44,9 @@ pub(crate) fn start_nodes(outages: &[Outage], view: &ClusterView<'_>) -> Vec<Act
         (true, [_]) => format!("Check or restart {names} before you restart another node."),
         (true, _) => format!("Check {names}. If a restart is necessary, restart one node at a time."),
     };
-    // The queue of a frozen process fills up, and then its port looks like that of a dead host.
-    let may_hang = down.iter().any(|outage| outage.error.kind == ErrorKind::ConnectTimedOut);
-    let if_running = if may_hang { " If the process is still running, it hangs, so restart it." } else { "" };
+    let may_hang = down.iter().any(|outage| outage.may_hang);
+    let if_running =
+        if may_hang { " If the process is running, read its log, and restart it if it hangs." } else { "" };
     let text = if have_hung { text } else { text + if_running + &obstacles(&roles, view) };
     let explain = down.first().map_or(START_NODE.id, |outage| outage.id());
     let start = (!nodes.is_empty()).then(|| Action {

@@ -1,6 +1,7 @@
 //! Every command calls a stopped node down, and finds a node through any broker.
 
 use serde_json::Value;
+use support::ports::blocking_listener;
 
 use crate::harness::binary::run;
 use crate::simulator::rehearsed::HeldRehearsal;
@@ -16,6 +17,20 @@ fn plain_zookeeper_cluster_gets_an_answer_about_the_upgrade() {
     let held = HeldRehearsal::at("nothing-begun", "--brokers 3");
     for controllers in ["", "-C 3001@127.0.0.1:1"] {
         assert_eq!(ask(&held, &format!("gate upgrade 3.9 {controllers}"))["verdict"], "done", "{controllers}");
+    }
+}
+
+/// The cluster also drops a frozen broker, and starting that one does nothing.
+#[test]
+fn the_advice_for_an_unlisted_broker_covers_a_hang_unless_its_port_is_closed() {
+    let held = HeldRehearsal::at("nothing-begun", "--brokers 3 --fault 3=down");
+    let silent = blocking_listener();
+    let frozen = format!("-b {} --request-timeout 1s", silent.local_addr().expect("an address"));
+    for (flags, may_hang) in [("", true), (&frozen, true), ("-b 127.0.0.1:1", false)] {
+        let status = ask(&held, &format!("status {flags}"));
+        let advice = status["next_actions"][0]["text"].as_str().expect("a text");
+        assert!(advice.starts_with("Start broker 3 "), "{advice}");
+        assert_eq!(advice.contains("restart it if it hangs"), may_hang, "{flags}: {advice}");
     }
 }
 

@@ -165,8 +165,9 @@ impl Operator<'_> {
     fn start_as_advised(&mut self, action: &Action) -> Result<bool, Stuck> {
         let mut starting = Vec::new();
         let must_keep_disk = action.quote("Don't start ", " with an empty disk").unwrap_or_default();
+        let restarts_hung = action.text().starts_with("Check ") || action.text().contains("if it hangs");
         for id in action.nodes() {
-            if self.site.frozen.contains(&id) {
+            if restarts_hung && self.site.frozen.contains(&id) {
                 self.site.stop(&[id]);
             }
             if !self.site.can_start(id) {
