@@ -23,13 +23,14 @@ pub(crate) fn obstacles(nodes: &[Subject], view: &ClusterView<'_>) -> String {
     let controllers = &view.known_controllers;
     let has_no_controller =
         !controllers.is_empty() && controllers.iter().all(|id| nodes.contains(&Subject::Controller(*id)));
-    let disk = if has_no_controller {
-        Some(without_controllers(view))
-    } else {
-        last_replicas(nodes, view).or_else(|| new_disk(single?, view))
-    };
+    let mut disk: Vec<String> = has_no_controller.then(|| without_controllers(view)).into_iter().collect();
+    let last_replicas = last_replicas(nodes, view);
+    match single.filter(|_| last_replicas.is_none()).and_then(|id| new_disk(id, view)) {
+        Some(steps) => disk.push(steps),
+        None => disk.extend(last_replicas.into_iter().chain(unknown_replicas(nodes, view))),
+    }
     let release = single.and_then(|_| older_release(view));
-    let space = single.filter(|id| disk.is_some() && view.has_broker_role(*id)).map(|_| FULL_DISK.to_owned());
+    let space = single.filter(|id| !disk.is_empty() && view.has_broker_role(*id)).map(|_| FULL_DISK.to_owned());
     disk.into_iter().chain(release).chain(space).fold(String::new(), |text, sentence| text + " " + &sentence)
 }
 
@@ -72,6 +73,12 @@ fn last_replicas(nodes: &[Subject], view: &ClusterView<'_>) -> Option<String> {
     })
 }
 
+/// While the partitions aren't known, any broker can have the last in-sync replica of one.
+fn unknown_replicas(nodes: &[Subject], view: &ClusterView<'_>) -> Option<String> {
+    let is_unknown = |node: &Subject| matches!(node, Subject::Broker(id) if held_by(view, *id).is_err());
+    nodes.iter().any(is_unknown).then(|| "If a disk was replaced, first read kraft-check explain lost-disk.".to_owned())
+}
+
 /// A broker that uses ZooKeeper needs no formatted disk.
 fn new_disk(id: NodeId, view: &ClusterView<'_>) -> Option<String> {
     if view.known_controllers.contains(&id) {
@@ -83,12 +90,8 @@ fn new_disk(id: NodeId, view: &ClusterView<'_>) -> Option<String> {
         return None;
     }
     let is_only_broker = view.log().is_ok() && view.known_brokers.iter().all(|other| *other == id);
-    Some(if is_only_broker || held_by(view, id).is_ok() {
-        let format = format!("kafka-storage.sh format {} -c FILE --ignore-formatted", cluster_id_option(view));
-        format!("If a disk was replaced, first run {format}.")
-    } else {
-        "If a disk was replaced, first read kraft-check explain lost-disk.".to_owned()
-    })
+    let format = format!("kafka-storage.sh format {} -c FILE --ignore-formatted", cluster_id_option(view));
+    (is_only_broker || held_by(view, id).is_ok()).then(|| format!("If a disk was replaced, first run {format}."))
 }
 
 /// During an upgrade, the former release still works.

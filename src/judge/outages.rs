@@ -119,6 +119,8 @@ pub(crate) fn outages(view: &ClusterView<'_>) -> Vec<Outage> {
             outages.push(Outage { is_unnamed_controller, ..outage });
         }
     }
+    // The advice begins with them, because no broker starts without them.
+    outages.sort_by_key(|outage| !outage.is_unnamed_controller);
     outages
 }
 

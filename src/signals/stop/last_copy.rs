@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::probe::snapshot::{ErrorKind, NodeId, Partition};
+use crate::probe::snapshot::{ErrorKind, NodeId, Partition, ReplicaSet};
 use crate::signals::subject::Subject;
 use crate::signals::topics::{ALL_TOPICS_SHOWN, holders, is_online, reported_topics};
 use crate::signals::view::ClusterView;
@@ -51,6 +51,15 @@ pub(crate) fn held_by<'a>(view: &ClusterView<'a>, broker: NodeId) -> Known<Vec<&
         let (responses, failure) = reported_topics(view);
         if responses.iter().any(|(_, topics)| topics.degraded_omitted > 0) {
             return unknown(ErrorKind::TooLarge, "only the first degraded partitions were recorded", None);
+        }
+        // Without a controller, partitions look healthy although all their brokers are down.
+        let is_deserted = |set: ReplicaSet<'_>| {
+            set.in_sync.len() > 1
+                && set.in_sync.contains(&broker)
+                && set.in_sync.iter().all(|id| view.broker(*id).is_err())
+        };
+        if responses.iter().flat_map(|(_, topics)| topics.replica_sets()).any(is_deserted) {
+            return unknown(ErrorKind::NotConfirmed, "no in-sync replica of a partition responds", None);
         }
         failure.map_or(Ok(()), Err)?;
     }

@@ -34,7 +34,7 @@ pub(super) struct Operator<'a> {
     deferred: Vec<Action>,
     /// Topics whose loss the operator has confirmed, for the removal or replacement of this node only.
     lost_topics: BTreeSet<(i32, String)>,
-    /// Whether the last advice referred to a gate that needs a person.
+    /// Whether the last advice referred to a question that needs a person.
     is_referral_blocked: bool,
     /// How often the operator has done each thing.
     repeats: BTreeMap<String, usize>,

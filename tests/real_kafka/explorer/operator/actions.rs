@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use super::{GRACE, Operator, Stuck};
+use super::{GRACE, Operator, Stuck, says_wait};
 use crate::by_actions::allow_zookeeper;
 use crate::explorer::answers::{Action, Answer, BLOCKED, DENIED, OPEN};
 use crate::explorer::disturbances::Disturbance;
@@ -65,6 +65,11 @@ impl Operator<'_> {
             }
             ("check-quorum" | "choose-direction" | "confirm-stop", _) => {
                 return Ok(!self.site.has_left_controllers() && self.start_intact(&self.site.controllers()));
+            }
+            ("wait-to-restart", _) if self.trouble.is_empty() && action.text().contains("kraft-check status") => {
+                let status = self.ask("status");
+                self.is_referral_blocked = status.code != OPEN && !says_wait(&status);
+                return Ok(false);
             }
             ("wait-for-reassignment", _) => return Ok(self.lift_throttle()),
             ("save-copies", Some(id)) if self.site.lost_disks.contains(&id) => {
@@ -166,7 +171,11 @@ impl Operator<'_> {
         let mut starting = Vec::new();
         let must_keep_disk = action.quote("Don't start ", " with an empty disk").unwrap_or_default();
         let restarts_hung = action.text().starts_with("Check ") || action.text().contains("if it hangs");
-        for id in action.nodes() {
+        let may_lose_records = action.text().contains("first read kraft-check explain lost-disk");
+        let mut by_address = self.site.controllers();
+        let addresses = action.quote("Start the controller", " before ").unwrap_or_default();
+        by_address.retain(|id| addresses.split([' ', ',']).any(|it| it == self.site.lab.controller(*id).to_string()));
+        for id in action.nodes().into_iter().chain(by_address) {
             if restarts_hung && self.site.frozen.contains(&id) {
                 self.site.stop(&[id]);
             }
@@ -182,7 +191,7 @@ impl Operator<'_> {
                 starting.push(id);
             } else if let Some(gate) = action.quote("follow kraft-check gate ", ". ") {
                 return self.consult(&format!("gate {gate}"));
-            } else if self.site.is_on_zookeeper(id) {
+            } else if self.site.is_on_zookeeper(id) && !may_lose_records {
                 // A KRaft node would exit, because its disk isn't formatted.
                 starting.push(id);
             }

@@ -1,6 +1,8 @@
 //! No answer advises an empty disk for a broker that has the last in-sync replica of a partition.
 
-use kraft_check::probe::snapshot::{EligibleLeaders, LogEnd, Node, NodeId, Partition, Snapshot};
+use kraft_check::probe::snapshot::{
+    DiscoveredVia, EligibleLeaders, LogEnd, Node, NodeId, NodeKind, Partition, Placement, Snapshot,
+};
 use kraft_check::questions::migration::status::status;
 use kraft_check::report::Report;
 use kraft_check::simulator::Fault;
@@ -50,6 +52,30 @@ async fn format_command_needs_all_partitions_and_a_leader_for_each() {
     assert!(report.actions[0].text.contains("Don't start broker 3 with an empty disk"), "{:?}", report.actions);
 }
 
+/// A broker that uses ZooKeeper starts with an empty disk without any command.
+#[tokio::test(start_paused = true)]
+async fn start_advice_warns_of_an_empty_disk_until_other_leaders_are_known() {
+    let warns = |snapshot: &Snapshot| {
+        let actions = status(snapshot, None).actions;
+        actions.iter().find(|it| it.id == "start-node").expect("advice").text.contains("explain lost-disk")
+    };
+    for phase in ["nothing-begun", "upgrade-finalized"] {
+        let mut snapshot = snapshot(phase, &[(3, Fault::Down)]).await;
+        assert!(!warns(&snapshot), "{phase}");
+        nodes(&mut snapshot).flat_map(|node| &mut node.topics.result).for_each(|topics| topics.degraded_omitted = 1);
+        assert!(warns(&snapshot), "{phase}: some partitions are unknown");
+
+        for (replicas, expected) in [([1, 3], false), ([2, 3], true)] {
+            let mut unnoticed = self::snapshot(phase, &[(2, Fault::Refuse), (3, Fault::Refuse)]).await;
+            for topics in nodes(&mut unnoticed).flat_map(|node| &mut node.topics.result) {
+                let placement = Placement { topic: "ledger".into(), width: 2, brokers: replicas.into() };
+                (topics.degraded, topics.placement) = (Vec::new(), Some([placement].into()));
+            }
+            assert_eq!(warns(&unnoticed), expected, "{phase}: Kafka still lists {replicas:?} as in sync");
+        }
+    }
+}
+
 #[tokio::test(start_paused = true)]
 async fn election_waits_for_a_copy_on_another_stopped_broker() {
     let report = status(&without_leader(&[2, 3], &[3, 1, 2], &[3]).await, None);
@@ -91,4 +117,19 @@ async fn only_replica_on_a_running_broker_is_elected() {
     assert!(report.actions[0].commands[0].contains(r#"[{"partition":0,"topic":"ledger"}]"#), "{:?}", report.actions);
     // Another replica can have records that the elected one lacks.
     assert_eq!(steps(&status(&without_leader(&[], &[3, 2], &[3]).await, None))[0], "bring-replicas-back");
+}
+
+/// In a dynamic quorum, the settings of a broker have only the addresses of the controllers.
+#[tokio::test(start_paused = true)]
+async fn controllers_without_ids_come_before_brokers() {
+    let mut snapshot = snapshot("upgrade-finalized", &[3, 3001, 3002, 3003].map(|id| (id, Fault::Down))).await;
+    for node in nodes(&mut snapshot) {
+        (node.quorum, node.configs) = Default::default();
+        if node.node_kind == NodeKind::Controller {
+            (node.configured_id, node.found) = (None, Some(DiscoveredVia::Configuration));
+        }
+    }
+    let report = status(&snapshot, None);
+    assert!(report.problems[0].message.starts_with("The controllers at "), "{:?}", report.problems);
+    assert!(report.actions[0].text.starts_with("Start the controllers at "), "{:?}", report.actions);
 }
