@@ -35,7 +35,7 @@ pub struct RehearseArgs {
     /// Inject a fault into a node, such as 2=silent or 3001=slow:3s. `help` lists all faults. Can be repeated
     #[arg(long = "fault", value_name = "NODE=FAULT", value_parser = fault)]
     pub faults: Vec<NodeFault>,
-    /// Port of the first node. The others get the next ones. Default: free ports of the system
+    /// Port of the first node. The others get the next ones. Default: free ports from 10000 on
     #[arg(long, value_name = "PORT", value_parser = clap::value_parser!(u16).range(1..))]
     pub first_port: Option<u16>,
     /// Command to run on the cluster that --hold starts, such as status. The cluster ends with it

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
+use std::ops::Range;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -23,6 +24,8 @@ use crate::simulator::{node, page, zookeeper};
 
 /// Id of the first controller. The second value applies if a broker already has the first one.
 const FIRST_CONTROLLERS: [NodeId; 2] = [3001, 30_001];
+/// Above the usual ports of Kafka. Even the largest cluster stays below those of outgoing connections (32768 and up).
+const FIRST_PORTS: Range<u16> = 10_000..17_000;
 const BACKLOG: u32 = 1024;
 /// A fixed seed makes all rehearsals identical.
 const SEED: u64 = 866;
@@ -159,18 +162,21 @@ impl Rehearsal {
         Self::start_at(None, version, brokers, controllers, node_faults).await
     }
 
-    /// The first broker listens on `port`, and everything else on the next ones. `None` leaves the choice to the system.
+    /// The first broker listens on `port`, and everything else on the next ones. `None` takes free ports.
     pub async fn start_at(
-        mut port: Option<u16>,
+        port: Option<u16>,
         version: Version,
         brokers: u16,
         controllers: u16,
         node_faults: &[NodeFault],
     ) -> io::Result<Self> {
+        let mut ports = (port.unwrap_or_else(|| fastrand::u16(FIRST_PORTS))..=u16::MAX).map(Listening::reserve);
+        let is_skipped = |error: &io::Error| {
+            port.is_none() && matches!(error.kind(), io::ErrorKind::AddrInUse | io::ErrorKind::PermissionDenied)
+        };
         let mut next = || {
-            let reserved = Listening::reserve(port.unwrap_or(0))?;
-            port = port.map(|port| port.checked_add(1).ok_or(io::ErrorKind::AddrNotAvailable)).transpose()?;
-            io::Result::Ok(reserved)
+            let reserved = ports.find(|reserved| !reserved.as_ref().is_err_and(is_skipped));
+            reserved.unwrap_or_else(|| Err(io::ErrorKind::AddrNotAvailable.into()))
         };
         let (mut brokers, controllers) = node_ids(brokers, controllers);
         brokers.extend(node_faults.iter().filter(|it| it.fault == Fault::Unexpected).map(|it| it.node));
@@ -257,15 +263,14 @@ where
 impl Listening {
     fn reserve(port: u16) -> io::Result<Self> {
         let address = (Ipv4Addr::LOCALHOST, port).into();
-        if port != 0 {
-            // SO_REUSEPORT would share the port with another rehearsal. Without it, the bind fails if the port is taken.
-            let exclusive = TcpSocket::new_v4()?;
-            exclusive.set_reuseaddr(true)?;
-            exclusive.bind(address)?;
-        }
+        // SO_REUSEPORT would share the port with another rehearsal. Without it, the bind fails if the port is taken.
+        let exclusive = TcpSocket::new_v4()?;
+        exclusive.set_reuseaddr(true)?;
+        exclusive.bind(address)?;
+        drop(exclusive);
         let reserved = shared_socket()?;
         reserved.bind(address)?;
-        Ok(Self { address: reserved.local_addr()?, _reserved: reserved, task: None })
+        Ok(Self { address, _reserved: reserved, task: None })
     }
 
     async fn set<F>(&mut self, open: bool, serve: impl Fn(TcpStream) -> F + Send + 'static) -> io::Result<()>

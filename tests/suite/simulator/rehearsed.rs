@@ -110,9 +110,17 @@ fn table_fits_80_columns_and_ends_with_a_command_for_a_real_cluster() {
 }
 
 #[test]
+fn free_ports_are_below_those_of_outgoing_connections() {
+    let status = HeldRehearsal::at("finalized", "--brokers 3").ask("status");
+    let nodes = status["nodes"].as_array().expect("nodes");
+    let ports = nodes.iter().filter_map(|node| node["endpoint"].as_str()?.strip_prefix("127.0.0.1:")?.parse().ok());
+    assert_eq!(ports.filter(|port: &u16| (10_000..32_768).contains(port)).count(), 6, "{status:#}");
+}
+
+#[test]
 fn fixed_ports_belong_to_one_rehearsal_at_a_time() {
-    // The system assigns only higher ports. The process id separates test runs on one machine.
-    let flags = format!("--brokers 2 --first-port {}", 10_000 + std::process::id() % 400 * 20);
+    // Above the ports of real clusters and below those of the system. The process id separates test runs on one machine.
+    let flags = format!("--brokers 2 --first-port {}", 32_000 + std::process::id() % 38 * 20);
     // No controller listens in this phase, but their ports are reserved.
     let held = HeldRehearsal::at("nothing-begun", &flags);
     let second = run(&format!("rehearse {flags}"));
