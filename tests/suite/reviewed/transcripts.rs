@@ -899,8 +899,8 @@ async fn simulate(cluster: &str, command: &str) -> RunOutput {
     unused.bind(([127, 0, 0, 1], 0).into()).expect("a port");
     let ports = [
         ("tls", listen(server(&Authority::new("Test CA").issue(&["127.0.0.1"]))).await),
-        ("sasl", listen_with_login().await),
-        ("zookeeper", listen_as_zookeeper().await),
+        ("sasl", listen_with_login()),
+        ("zookeeper", listen_as_zookeeper()),
         ("unused", unused.local_addr().expect("an address").port()),
     ];
     let ports = ports.map(|(name, port)| (format!(":<{name}>"), format!(":{port}")));
@@ -971,7 +971,7 @@ fn values_of(prefix: &str, rehearsal: &Rehearsal) -> Vec<(String, String)> {
 }
 
 /// The only broker of a cluster, with a SASL listener.
-async fn listen_with_login() -> u16 {
+fn listen_with_login() -> u16 {
     let listener = async_listener();
     let port = listener.local_addr().expect("an address").port();
     let endpoint = Endpoint { host: "127.0.0.1".to_owned(), port };
@@ -985,7 +985,7 @@ async fn listen_with_login() -> u16 {
 }
 
 /// ZooKeeper closes the connection if the first request isn't a session request.
-async fn listen_as_zookeeper() -> u16 {
+fn listen_as_zookeeper() -> u16 {
     let listener = async_listener();
     let port = listener.local_addr().expect("an address").port();
     accept(listener, |mut tcp| async move {

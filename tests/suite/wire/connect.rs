@@ -37,7 +37,7 @@ pub(crate) fn acceptor() -> (TlsAcceptor, CertificateDer<'static>) {
     (TlsAcceptor::from(Arc::new(config)), certificate)
 }
 
-async fn broker_behind_tls() -> (u16, CertificateDer<'static>) {
+fn broker_behind_tls() -> (u16, CertificateDer<'static>) {
     let (acceptor, certificate) = acceptor();
     let listener = async_listener();
     let port = listener.local_addr().expect("an address").port();
@@ -97,7 +97,7 @@ pub(crate) fn trusting(certificates: Vec<CertificateDer<'static>>) -> ClientConf
 
 #[tokio::test]
 async fn tls_broker_responds_if_its_certificate_is_trusted() {
-    let (port, certificate) = broker_behind_tls().await;
+    let (port, certificate) = broker_behind_tls();
     let probe = probe_with_tls(Some(trusting(vec![certificate])), port).await;
     assert!(probe.nodes[0].metadata.result.is_ok(), "{:?}", probe.nodes[0]);
 }
@@ -105,7 +105,7 @@ async fn tls_broker_responds_if_its_certificate_is_trusted() {
 #[tokio::test]
 async fn tls_connections_are_reused() {
     // This broker serves one connection at a time, so a second connection would block.
-    let (port, certificate) = broker_behind_tls().await;
+    let (port, certificate) = broker_behind_tls();
     let network = Arc::new(ConnectionPool::new(network(Some(trusting(vec![certificate])))));
     for _ in 0..3 {
         let probe = probe_with_pool(&network, port).await;
@@ -115,7 +115,7 @@ async fn tls_connections_are_reused() {
 
 #[tokio::test]
 async fn untrusted_certificate_is_a_tls_error() {
-    let (port, _) = broker_behind_tls().await;
+    let (port, _) = broker_behind_tls();
     let stranger = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).expect("a certificate");
     let probe = probe_with_tls(Some(trusting(vec![stranger.cert.der().clone()])), port).await;
     let error = probe.nodes[0].api_versions.result.as_ref().expect_err("not trusted");
@@ -125,7 +125,7 @@ async fn untrusted_certificate_is_a_tls_error() {
 
 #[tokio::test]
 async fn plaintext_client_detects_a_tls_port() {
-    let (port, _) = broker_behind_tls().await;
+    let (port, _) = broker_behind_tls();
     let probe = probe_with_tls(None, port).await;
     let error = probe.nodes[0].api_versions.result.as_ref().expect_err("not Kafka");
     assert_eq!(error.kind, ErrorKind::TlsExpected);
@@ -133,7 +133,7 @@ async fn plaintext_client_detects_a_tls_port() {
 }
 
 /// Serves metrics over persistent connections, and sends a handle for each connection's task.
-async fn exporter() -> (String, UnboundedReceiver<AbortHandle>) {
+fn exporter() -> (String, UnboundedReceiver<AbortHandle>) {
     let listener = async_listener();
     let port = listener.local_addr().expect("an address").port();
     let (sender, receiver) = unbounded_channel();
@@ -154,7 +154,7 @@ async fn exporter() -> (String, UnboundedReceiver<AbortHandle>) {
 
 #[tokio::test]
 async fn metrics_connection_is_reused_until_the_exporter_restarts() {
-    let (url, mut connections) = exporter().await;
+    let (url, mut connections) = exporter();
     let network = network(None);
     for _ in 0..2 {
         assert_eq!(network.page(&HttpRequest::get(&url)).await, Ok(HttpResponse::ok("[1.0]\n")));

@@ -345,7 +345,7 @@ async fn pool_keeps_at_most_128_connections() {
     }
 }
 
-async fn listen(nodes: &Nodes, id: NodeId) -> Endpoint {
+fn listen(nodes: &Nodes, id: NodeId) -> Endpoint {
     let listener = async_listener();
     let port = listener.local_addr().expect("an address").port();
     let nodes = nodes.clone();
@@ -360,7 +360,7 @@ async fn listen(nodes: &Nodes, id: NodeId) -> Endpoint {
 #[tokio::test]
 async fn restarted_node_is_reconnected_over_tcp() {
     let nodes = Nodes::new(cluster(Version::V3_9, 1, 1, 0));
-    let at = listen(&nodes, 1).await;
+    let at = listen(&nodes, 1);
     let mut plan = plan(&BTreeSet::from([1]), &BTreeSet::new(), false);
     plan.brokers[0].endpoint = at.clone();
     let network = Arc::new(ConnectionPool::new(TcpNetwork::new(ClientSecurity::default())));

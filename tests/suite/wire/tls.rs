@@ -252,7 +252,7 @@ async fn tls_version_or_cipher_mismatch_is_reported_as_an_alert() {
 }
 
 /// A listener without TLS that sends `answer` after the first bytes and closes the connection.
-async fn plain(answer: &'static [u8]) -> u16 {
+fn plain(answer: &'static [u8]) -> u16 {
     let listener = async_listener();
     let port = listener.local_addr().expect("an address").port();
     tokio::spawn(async move {
@@ -278,7 +278,7 @@ async fn listener_without_tls_is_detected() {
         (b"HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\n", "doesn't speak TLS"),
         (b"\0\0\0\x0a\0\0\0\x01\0\x23\0\0\0\0", "doesn't speak TLS"),
     ] {
-        assert_probe_error(&trusting, plain(answer).await, ErrorKind::TlsNotSpoken, words).await;
+        assert_probe_error(&trusting, plain(answer), ErrorKind::TlsNotSpoken, words).await;
     }
 }
 
@@ -296,6 +296,6 @@ async fn node_without_handshake_hangs_and_gets_few_connections() {
 #[tokio::test]
 async fn aborted_handshake_is_not_reported_as_plaintext() {
     // The start of a TLS handshake record.
-    let port = plain(b"\x16\x03\x03\0\x7a\x02\0\0").await;
+    let port = plain(b"\x16\x03\x03\0\x7a\x02\0\0");
     assert_probe_error(&Authority::new("Test CA").trusted(), port, ErrorKind::Closed, "closed").await;
 }

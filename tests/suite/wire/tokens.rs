@@ -99,7 +99,7 @@ async fn invalid_sasl_extensions_are_rejected() {
 }
 
 /// A token endpoint with a fixed response. Returns its URL, the number of requests and the last request.
-async fn endpoint(answer: String) -> (String, Arc<AtomicUsize>, Arc<Mutex<String>>) {
+fn endpoint(answer: String) -> (String, Arc<AtomicUsize>, Arc<Mutex<String>>) {
     let listener = async_listener();
     let port = listener.local_addr().expect("an address").port();
     let (asked, last) = (Arc::new(AtomicUsize::new(0)), Arc::new(Mutex::new(String::new())));
@@ -142,7 +142,7 @@ fn http(code: &str, body: &str) -> String {
 async fn endpoint_token_is_reused_until_it_expires() {
     let body = |expires_in: u32| format!("{{\"access_token\":\"{TOKEN}\",\"expires_in\":{expires_in}}}");
     for (expires_in, requests) in [(3_600, 1), (5, 8)] {
-        let (url, asked, last) = endpoint(http("201 Created", &body(expires_in))).await;
+        let (url, asked, last) = endpoint(http("201 Created", &body(expires_in)));
         let login = of_endpoint(&url);
         assert_eq!((login.user(), login.mechanism()), (Some("gate"), "OAUTHBEARER"));
         assert_eq!(error(login).await, None);
@@ -159,7 +159,7 @@ async fn endpoint_token_is_reused_until_it_expires() {
 #[tokio::test]
 async fn refused_secret_is_never_sent_again() {
     for (status, requests) in [("401 Unauthorized", 1), ("503 Service Unavailable", 3)] {
-        let (url, asked, _) = endpoint(http(status, "{}")).await;
+        let (url, asked, _) = endpoint(http(status, "{}"));
         for _ in 0..3 {
             assert!(error(of_endpoint(&url)).await.is_some_and(|error| error.message.ends_with(&status[..3])));
         }
@@ -182,7 +182,7 @@ async fn failed_token_request_is_sent_once_for_all_nodes() {
         ("no HTTP at all".to_owned(), "doesn't respond"),
     ];
     for (answer, words) in cases {
-        let (url, asked, _) = endpoint(answer).await;
+        let (url, asked, _) = endpoint(answer);
         let error = error(of_endpoint(&url)).await.expect("no token");
         assert!(error.kind == ErrorKind::NoToken && error.message.contains(words), "{words}: {error:?}");
         assert_eq!(asked.load(Ordering::Relaxed), 1, "{words}");
@@ -195,7 +195,7 @@ async fn failed_token_request_is_sent_once_for_all_nodes() {
 #[tokio::test]
 async fn metadata_service_returns_a_token_for_a_user() {
     let body = format!("{{\"auth_token\":\"{TOKEN}\",\"token_type\":\"Bearer\",\"expires_in\":3600}}");
-    let (url, asked, last) = endpoint(http("200 OK", &body)).await;
+    let (url, asked, last) = endpoint(http("200 OK", &body));
     let (_socket, closed) = refusing();
     let text = format!(
         "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=OAUTHBEARER\nsasl.login.callback.handler.class=\
