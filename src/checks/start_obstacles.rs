@@ -7,7 +7,7 @@ use crate::kafka::releases::metadata_version::{level_name, release};
 use crate::probe::snapshot::{Generation, NodeId};
 use crate::signals::generation;
 use crate::signals::releases::{NEWEST_LEVEL_FINALIZED, metadata_version};
-use crate::signals::stop::last_copy::{Rescue, held_by, last_copies};
+use crate::signals::stop::last_copy::{LastCopy, Rescue, held_by, last_copies, rule_out_unseen_copies};
 use crate::signals::subject::{Subject, join, list};
 use crate::signals::values::Phase;
 use crate::signals::view::ClusterView;
@@ -24,10 +24,11 @@ pub(crate) fn obstacles(nodes: &[Subject], view: &ClusterView<'_>) -> String {
     let has_no_controller =
         !controllers.is_empty() && controllers.iter().all(|id| nodes.contains(&Subject::Controller(*id)));
     let mut disk: Vec<String> = has_no_controller.then(|| without_controllers(view)).into_iter().collect();
-    let last_replicas = last_replicas(nodes, view);
+    let copies = last_copies(view);
+    let last_replicas = last_replicas(nodes, &copies);
     match single.filter(|_| last_replicas.is_none()).and_then(|id| new_disk(id, view)) {
         Some(steps) => disk.push(steps),
-        None => disk.extend(last_replicas.into_iter().chain(unknown_replicas(nodes, view))),
+        None => disk.extend(last_replicas.into_iter().chain(unknown_replicas(nodes, &copies, view))),
     }
     let release = single.and_then(|_| older_release(view));
     let space = single.filter(|id| !disk.is_empty() && view.has_broker_role(*id)).map(|_| FULL_DISK.to_owned());
@@ -50,10 +51,9 @@ pub(crate) fn without_controllers(view: &ClusterView<'_>) -> String {
 }
 
 /// Also for a broker that uses ZooKeeper, which starts with an empty disk without any command.
-fn last_replicas(nodes: &[Subject], view: &ClusterView<'_>) -> Option<String> {
+fn last_replicas(nodes: &[Subject], copies: &[LastCopy<'_>]) -> Option<String> {
     let is_starting = |id: &NodeId| nodes.contains(&Subject::Broker(*id)) || nodes.contains(&Subject::Controller(*id));
-    let mut copies = last_copies(view);
-    copies.retain(|copy| copy.holders.iter().any(is_starting));
+    let copies: Vec<_> = copies.iter().filter(|copy| copy.holders.iter().any(is_starting)).collect();
     let holders: BTreeSet<NodeId> = copies.iter().flat_map(|copy| &copy.holders).copied().filter(is_starting).collect();
     let holders: Vec<Subject> = holders.into_iter().map(Subject::Broker).collect();
     let partitions: Vec<String> = copies.iter().map(|copy| copy.partition.to_string()).collect();
@@ -74,9 +74,12 @@ fn last_replicas(nodes: &[Subject], view: &ClusterView<'_>) -> Option<String> {
 }
 
 /// While the partitions aren't known, any broker can have the last in-sync replica of one.
-fn unknown_replicas(nodes: &[Subject], view: &ClusterView<'_>) -> Option<String> {
-    let is_unknown = |node: &Subject| matches!(node, Subject::Broker(id) if held_by(view, *id).is_err());
-    nodes.iter().any(is_unknown).then(|| "If a disk was replaced, first read kraft-check explain lost-disk.".to_owned())
+fn unknown_replicas(nodes: &[Subject], copies: &[LastCopy<'_>], view: &ClusterView<'_>) -> Option<String> {
+    let holders: BTreeSet<&NodeId> = copies.iter().flat_map(|copy| &copy.holders).collect();
+    let brokers = nodes.iter().filter(|node| matches!(node, Subject::Broker(_))).filter_map(|node| node.id());
+    let others: Vec<NodeId> = brokers.filter(|id| !holders.contains(id)).collect();
+    let is_unknown = !others.is_empty() && rule_out_unseen_copies(view, &others).is_err();
+    is_unknown.then(|| "If a disk was replaced, first read kraft-check explain lost-disk.".to_owned())
 }
 
 /// A broker that uses ZooKeeper needs no formatted disk.

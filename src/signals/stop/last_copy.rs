@@ -47,23 +47,28 @@ pub(crate) fn held_by<'a>(view: &ClusterView<'a>, broker: NodeId) -> Known<Vec<&
     let copies = last_copies(view).into_iter().filter(|copy| copy.holders.contains(&broker));
     let partitions: Vec<&Partition> = copies.map(|copy| copy.partition).collect();
     if partitions.is_empty() {
-        ALL_TOPICS_SHOWN.read(view, Subject::Cluster)?;
-        let (responses, failure) = reported_topics(view);
-        if responses.iter().any(|(_, topics)| topics.degraded_omitted > 0) {
-            return unknown(ErrorKind::TooLarge, "only the first degraded partitions were recorded", None);
-        }
-        // Without a controller, partitions look healthy although all their brokers are down.
-        let is_deserted = |set: ReplicaSet<'_>| {
-            set.in_sync.len() > 1
-                && set.in_sync.contains(&broker)
-                && set.in_sync.iter().all(|id| view.broker(*id).is_err())
-        };
-        if responses.iter().flat_map(|(_, topics)| topics.replica_sets()).any(is_deserted) {
-            return unknown(ErrorKind::NotConfirmed, "no in-sync replica of a partition responds", None);
-        }
-        failure.map_or(Ok(()), Err)?;
+        rule_out_unseen_copies(view, &[broker])?;
     }
     Ok(partitions)
+}
+
+/// Fails if one of these brokers can have a last copy that [`last_copies`] doesn't list.
+pub(crate) fn rule_out_unseen_copies(view: &ClusterView<'_>, brokers: &[NodeId]) -> Known<()> {
+    ALL_TOPICS_SHOWN.read(view, Subject::Cluster)?;
+    let (responses, failure) = reported_topics(view);
+    if responses.iter().any(|(_, topics)| topics.degraded_omitted > 0) {
+        return unknown(ErrorKind::TooLarge, "only the first degraded partitions were recorded", None);
+    }
+    // Without a controller, partitions look healthy although all their brokers are down.
+    let is_deserted = |set: ReplicaSet<'_>| {
+        set.in_sync.len() > 1
+            && set.in_sync.iter().any(|id| brokers.contains(id))
+            && set.in_sync.iter().all(|id| view.broker(*id).is_err())
+    };
+    if responses.iter().flat_map(|(_, topics)| topics.replica_sets()).any(is_deserted) {
+        return unknown(ErrorKind::NotConfirmed, "no in-sync replica of a partition responds", None);
+    }
+    failure.map_or(Ok(()), Err)
 }
 
 /// For a controller that is also a broker.
