@@ -1,15 +1,16 @@
 //! `docs/recipes/roll.yml` with real Ansible, on a real cluster.
 
+use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::thread::sleep;
 use std::time::Duration;
-use std::{env, fs};
 
 use support::programs::ansible;
 use support::project;
 
 use crate::KAFKA;
+use crate::harness::binary;
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
 use crate::sidecar::{command, nodes, owners, prepare};
@@ -109,7 +110,7 @@ pub(crate) fn start_playbook(cluster: &Cluster, nodes: &[(i32, PathBuf)], variab
     fs::write(&inventory, hosts(nodes)).expect("the inventory");
     let defaults = serde_json::json!({
         "kraft_args": without(&whole(cluster), "--metrics"),
-        "kraft_check_executable": env!("CARGO_BIN_EXE_kraft-check"),
+        "kraft_check_executable": binary::path(),
         "kraft_delay": 1,
         "kraft_stable_for": "1s",
         "ansible_become": false,
@@ -130,7 +131,9 @@ pub(crate) fn start_playbook(cluster: &Cluster, nodes: &[(i32, PathBuf)], variab
 
 /// The output of the last play.
 pub(crate) fn output(cluster: &Cluster) -> String {
-    fs::read_to_string(cluster.folder().join("ansible.log")).unwrap_or_default()
+    let log = fs::read_to_string(cluster.folder().join("ansible.log")).unwrap_or_default();
+    support::secrets::search("the output of Ansible", log.as_bytes());
+    log
 }
 
 fn hosts(nodes: &[(i32, PathBuf)]) -> String {

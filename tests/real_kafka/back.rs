@@ -3,7 +3,7 @@
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
 use crate::harness::node::{BrokerMode, ControllerMode};
-use crate::verdicts::Verdict::{Complete, NotYet, Unknown};
+use crate::harness::verdict::Verdict::{Complete, NotYet, Unknown};
 use crate::verdicts::{Expected, PhaseTable, whole};
 use crate::{KAFKA, MIGRATION, POST_MIGRATION};
 
@@ -61,7 +61,6 @@ const BACK_AND_AGAIN: &[Expected] = &[
 ];
 
 #[test]
-#[ignore = "the suite replays its recordings, so only the release tier repeats it"]
 fn rollback_to_zookeeper_and_second_migration() {
     let kafka = Distribution::fetch(KAFKA);
     let mut walk = PhaseTable::along("back", BACK_AND_AGAIN, whole);

@@ -6,8 +6,9 @@ use std::process::Command;
 use serde_json::{Value, json};
 
 use crate::KAFKA;
-use crate::by_actions::{asked, kraft_check, restart, run_commands};
+use crate::by_actions::{asked, restart, run_commands};
 use crate::everyday::{ids, is_yes, until};
+use crate::harness::binary::kraft_check;
 use crate::harness::cluster::{Cluster, SMALLEST};
 use crate::harness::distribution::Distribution;
 use crate::harness::jvm::Jvm;

@@ -3,22 +3,24 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
-use std::process::{Command, Output};
+use std::process::Output;
 use std::thread::sleep;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use serde_json::{Value, json};
 
+use crate::harness::binary::kraft_check;
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
 use crate::harness::node::BrokerMode;
+use crate::harness::polling::eventually;
+use crate::harness::properties::edited;
 use crate::harness::{ask, settings, tools};
 use crate::{KAFKA, membership};
 
 const RECORDS: u32 = 5_000;
 /// For the cluster to become healthy after a restart, and for Kafka to migrate the metadata.
 const PATIENCE: Duration = Duration::from_mins(2);
-const POLL: Duration = Duration::from_secs(1);
 
 /// The test knows no property: every change comes from `next_actions`. Users notice nothing, although the controllers take
 /// over settings of the brokers.
@@ -214,55 +216,51 @@ pub(crate) fn allow_zookeeper(directory: &Path) {
 
 /// Waits until the gate is open. None if every broker uses ZooKeeper again.
 pub(crate) fn next_step_back(cluster: &Cluster) -> Option<Value> {
-    let deadline = Instant::now() + PATIENCE;
     let mut question = vec!["gate", "rollback", "-o", "json"];
-    loop {
+    eventually(PATIENCE, || {
         let output = asked(cluster, &question);
         let document: Value = serde_json::from_slice(&output.stdout).expect("one document");
         match output.status.code() {
-            Some(0) => return Some(document["next_actions"][0].clone()),
-            Some(4) => return None,
+            Some(0) => Ok(Some(document["next_actions"][0].clone())),
+            Some(4) => Ok(None),
             Some(2) if document["next_actions"][0]["id"] == "confirm-stop" && question.len() == 4 => {
                 assert!(!cluster.runs_controllers(), "{document:#}");
                 question.push("--controllers-stopped");
-                continue;
+                Err(format!("the stop isn't confirmed: {document:#}"))
             }
-            Some(1 | 3) => assert!(Instant::now() < deadline, "the gate stays closed: {document:#}"),
+            Some(1 | 3) => Err(format!("the gate stays closed: {document:#}")),
             code => panic!("{code:?}: {document:#}"),
         }
-        sleep(POLL);
-    }
+    })
 }
 
 /// Waits until the cluster is healthy and the next restart is allowed. None if the migration is finalized.
 pub(crate) fn next_restart(cluster: &Cluster) -> Option<Value> {
-    let deadline = Instant::now() + PATIENCE;
     let json = |question: &[&str]| -> Value {
         let output = asked(cluster, &[question, &["-o", "json"]].concat());
         serde_json::from_slice(&output.stdout).expect("one document")
     };
-    loop {
+    eventually(PATIENCE, || {
         let document = json(&["status"]);
         let problems = document["problems"].as_array().expect("a list");
         // The first restart without the migration flag could be a mistake. Only this gate plans the next one.
         if problems.iter().any(|problem| problem["id"] == "controller-keeps-flag") {
             let document = json(&["gate", "finalized"]);
             if document["verdict"] == "open" {
-                return Some(document["next_actions"][0].clone());
+                return Ok(Some(document["next_actions"][0].clone()));
             }
         } else if document["verdict"] == "ok" {
             let stage = &document["stage"];
             if stage["id"] == "finalized" && stage["verdict"] == "complete" {
-                return None;
+                return Ok(None);
             }
             let action = &document["next_actions"][0];
             if !action["config"].is_null() && is_allowed(action) {
-                return Some(action.clone());
+                return Ok(Some(action.clone()));
             }
         }
-        assert!(Instant::now() < deadline, "no restart is advised: {document:#}");
-        sleep(POLL);
-    }
+        Err(format!("no restart is advised: {document:#}"))
+    })
 }
 
 /// Runs the command that must succeed before the action.
@@ -277,34 +275,6 @@ fn is_allowed(action: &Value) -> bool {
         Some(1 | 3) => false,
         code => panic!("{words:?}: {code:?}\n{}", String::from_utf8_lossy(&output.stdout)),
     }
-}
-
-/// `KRAFT_CHECK_TEST_BINARY` selects another build, to prove that a new test fails on an earlier release.
-pub(crate) fn kraft_check(words: &[String]) -> Output {
-    let binary =
-        std::env::var_os("KRAFT_CHECK_TEST_BINARY").unwrap_or_else(|| env!("CARGO_BIN_EXE_kraft-check").into());
-    Command::new(binary).env_clear().args(words).output().expect("the binary starts")
-}
-
-/// Applies a configuration change to the text of a properties file.
-pub(crate) fn edited(properties: &str, config: &Value) -> String {
-    let text = |value: &Value| value.as_str().unwrap_or_else(|| panic!("no text: {config:#}")).to_owned();
-    let mut lines: BTreeMap<String, String> = properties
-        .lines()
-        .filter_map(|line| line.split_once('='))
-        .map(|(key, value)| (key.to_owned(), value.to_owned()))
-        .collect();
-    for (old, new) in config["rename"].as_object().expect("an object") {
-        let value = lines.remove(old).unwrap_or_else(|| panic!("no {old} in\n{properties}"));
-        lines.insert(text(new), value);
-    }
-    for key in config["remove"].as_array().expect("a list") {
-        lines.remove(&text(key));
-    }
-    for (key, value) in config["set"].as_object().expect("an object") {
-        lines.insert(key.clone(), text(value));
-    }
-    lines.iter().map(|(key, value)| format!("{key}={value}")).collect::<Vec<_>>().join("\n")
 }
 
 /// Names and numbers of partitions, without Kafka's own topics.

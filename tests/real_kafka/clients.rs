@@ -17,6 +17,7 @@ use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::{Distribution, client_class_path, need};
 use crate::harness::exporter::Flavour;
 use crate::harness::jvm::{Jvm, java, mortal};
+use crate::harness::polling::{eventually, require, within};
 use crate::verdicts::run;
 
 const SOURCES: &str = "tests/real_kafka/old_clients";
@@ -72,23 +73,22 @@ fn command(name: &str, classes: &Path) -> Command {
         _ => {
             let program = cache_folder().join("sarama/client");
             assert!(program.is_file(), "the Sarama client is missing; install it with: sh tests/install.sh full");
-            mortal(&program.display().to_string())
+            mortal(program)
         }
     }
 }
 
 fn finished(name: &'static str, mut process: Jvm, log: &Path) -> Client {
     let began = Instant::now();
-    loop {
+    let text = eventually(LIMIT, || {
+        let has_ended = process.ended().is_some();
         let text = fs::read_to_string(log).unwrap_or_default();
-        if text.lines().any(|line| line == "done") || process.ended().is_some() {
-            let outcome = ["produced", "consumed", "committed"].map(|it| text.contains(&format!("{it}=true")));
-            println!("{name}: {outcome:?} after {:?}", began.elapsed());
-            return Client { name, outcome, _process: process };
-        }
-        assert!(began.elapsed() < LIMIT, "{name} doesn't finish:\n{text}");
-        thread::sleep(Duration::from_millis(50));
-    }
+        require(has_ended || text.lines().any(|line| line == "done"), || format!("{name} doesn't finish:\n{text}"))?;
+        Ok(text)
+    });
+    let outcome = ["produced", "consumed", "committed"].map(|it| text.contains(&format!("{it}=true")));
+    println!("{name}: {outcome:?} after {:?}", began.elapsed());
+    Client { name, outcome, _process: process }
 }
 
 fn compile(folder: &Path) {
@@ -148,10 +148,7 @@ fn clients_that_fail_on_kafka_4_are_found_before() {
     // Sarama only commits after it has received a record.
     let producer = start(&["java-2.0.1"], &cluster);
     // The commit waits behind a fetch on the same connection.
-    let began = Instant::now();
-    while !OLD.iter().all(|name| logged(&cluster).iter().any(|id| id == name)) && began.elapsed() < LIMIT {
-        thread::sleep(Duration::from_millis(100));
-    }
+    _ = within(LIMIT, || OLD.iter().all(|name| logged(&cluster).iter().any(|id| id == name)).then_some(()).ok_or(()));
     by_hand::run(off, &kafka, cluster.folder());
     let logged_requests = logged(&cluster);
     thread::sleep(Duration::from_secs(1));

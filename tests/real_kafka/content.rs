@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::{self, sleep};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use serde_json::{Value, json};
 use support::secrets;
@@ -15,6 +15,7 @@ use crate::harness::ask::{self, DESCRIBE, TOPIC};
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
 use crate::harness::node::{BrokerMode, ControllerMode, ZOOKEEPER};
+use crate::harness::polling::eventually;
 use crate::harness::tools;
 use crate::record::{Recordings, Snapshot};
 use crate::{KAFKA, MIGRATION};
@@ -81,15 +82,10 @@ impl Soak {
     }
 
     fn until(&self, question: &str, is_right: impl Fn(&Value) -> bool) -> Value {
-        let deadline = Instant::now() + PATIENCE;
-        loop {
+        eventually(PATIENCE, || {
             let answer = self.ask(question);
-            if is_right(&answer) {
-                return answer;
-            }
-            assert!(Instant::now() < deadline, "{question}: {answer:#}");
-            sleep(Duration::from_secs(1));
-        }
+            if is_right(&answer) { Ok(answer) } else { Err(format!("{question}: {answer:#}")) }
+        })
     }
 
     /// Waits until the answer has this exit code, and a problem or warning with this id that contains the text.

@@ -5,8 +5,8 @@ use std::net::SocketAddr;
 
 use serde_json::Value;
 
-use crate::by_actions::kraft_check;
 use crate::everyday::ids;
+use crate::harness::binary::kraft_check;
 use crate::harness::distribution::Distribution;
 use crate::harness::lab::{Lab, Quorum};
 

@@ -8,8 +8,9 @@ use bytes::Bytes;
 use serde_json::Value;
 
 use crate::KAFKA;
-use crate::by_actions::{kraft_check, run_commands};
+use crate::by_actions::run_commands;
 use crate::everyday::{ids, is_yes, until};
+use crate::harness::binary::kraft_check;
 use crate::harness::cluster::{Cluster, SMALLEST, Shape, new_folder};
 use crate::harness::distribution::Distribution;
 use crate::harness::jvm::{launch, mortal};

@@ -1,17 +1,17 @@
 //! Clusters without a migration: outages, new disks, a power failure and a removed broker, all by the printed steps.
 
 use std::fs;
-use std::path::Path;
 use std::process::Command;
-use std::thread::sleep;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use serde_json::Value;
 
 use crate::KAFKA;
-use crate::by_actions::{asked, kraft_check, run_commands};
+use crate::by_actions::{asked, run_commands};
+use crate::harness::binary::{self, kraft_check};
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
+use crate::harness::polling::eventually;
 use crate::harness::{ask as client, tools};
 use crate::membership::ask;
 
@@ -110,7 +110,6 @@ fn recipes(cluster: &Cluster) -> [i32; 3] {
         between("command: [sh, -c, '", "']").to_owned(),
         between("ExecStartPost=-/usr/bin/", "\n").replace("5m", "5s"),
     ];
-    let folder = Path::new(env!("CARGO_BIN_EXE_kraft-check")).parent().expect("a folder");
     commands.map(|command| {
         let command = command.replace("localhost:9092", &cluster.endpoint(1).to_string());
         let command = command.replace("localhost:9093", &cluster.endpoint(3001).to_string());
@@ -118,9 +117,9 @@ fn recipes(cluster: &Cluster) -> [i32; 3] {
         sh.args(["-c", &command])
             .current_dir(cluster.folder())
             .env_clear()
-            .env("PATH", folder)
+            .env("PATH", binary::folder())
             .env("HOSTNAME", "kafka-3001");
-        sh.output().expect("sh starts").status.code().expect("an exit code")
+        binary::output(&mut sh).status.code().expect("an exit code")
     })
 }
 
@@ -162,15 +161,10 @@ fn older_release_cant_start_after_the_upgrade() {
 
 /// Asks until the document fits.
 pub(crate) fn until(cluster: &Cluster, question: &[&str], fits: impl Fn(&Value) -> bool) -> Value {
-    let deadline = Instant::now() + PATIENCE;
-    loop {
+    eventually(PATIENCE, || {
         let (_, document) = ask(cluster, question);
-        if fits(&document) {
-            return document;
-        }
-        assert!(Instant::now() < deadline, "{question:?}: {document:#}");
-        sleep(Duration::from_secs(1));
-    }
+        if fits(&document) { Ok(document) } else { Err(format!("{question:?}: {document:#}")) }
+    })
 }
 
 pub(crate) fn is_yes(document: &Value) -> bool {

@@ -1,18 +1,19 @@
 //! A regular migration, judged in every stage and phase, including outages.
 //! The expected verdicts follow from how Kafka migrates, not from the output of kraft-check.
 
-use std::process::Command;
 use std::thread::sleep;
 use std::time::Duration;
 
 use serde_json::Value;
 
+use crate::harness::binary;
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
 use crate::harness::node::{BrokerMode, ControllerMode};
+use crate::harness::verdict::Verdict;
+use crate::harness::verdict::Verdict::{Complete, NotYet, Unknown};
 use crate::sampling::ask_without_log;
-use crate::verdicts::Verdict::{Complete, NotYet, Unknown};
-use crate::verdicts::{Expected, PhaseTable, STAGES, Verdict, ask, findings, whole, without};
+use crate::verdicts::{Expected, PhaseTable, STAGES, ask, findings, whole, without};
 use crate::{KAFKA, MIGRATION, POST_MIGRATION};
 
 const WHOLE_WAY: &[Expected] = &[
@@ -174,8 +175,7 @@ fn assert_rolling_restart_proceeds_node_by_node(cluster: &Cluster) {
         Verdict::of(&ask("brokers-migrated", &flags))
     };
     assert_eq!((only("broker/1"), only("broker/2"), only("broker/9")), (Complete, NotYet, Unknown));
-    let mut status = Command::new(env!("CARGO_BIN_EXE_kraft-check"));
-    let output = status.args(["status", "-o", "json"]).args(whole(cluster)).output().expect("the binary starts");
+    let output = binary::output(binary::command().args(["status", "-o", "json"]).args(whole(cluster)));
     let document: Value = serde_json::from_slice(&output.stdout).expect("one document");
     assert_eq!(
         (output.status.code(), document["stage"]["id"].as_str()),

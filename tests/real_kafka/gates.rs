@@ -1,13 +1,14 @@
 //! Gates before each step: wrong settings, and a dual write that has stopped although every metric looks healthy.
 
 use std::thread::sleep;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use serde_json::Value;
 
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
 use crate::harness::node::{BrokerMode, ZOOKEEPER};
+use crate::harness::polling::{eventually, require, within};
 use crate::harness::{ask, tools};
 use crate::verdicts::{run, whole, without};
 use crate::{KAFKA, MIGRATION};
@@ -118,13 +119,12 @@ fn stop_dual_write(cluster: &mut Cluster, flags: &[String]) -> Value {
         sleep(SESSION_EXPIRES);
         cluster.hold(ZOOKEEPER, false);
         cluster.start_again(leader);
-        let deadline = Instant::now() + PATIENCE / 3;
-        while Instant::now() < deadline {
+        let blocked = within(PATIENCE / 3, || {
             let document = run(&["gate", "brokers-migrated"], flags);
-            if exit(&document) == 2 {
-                return document;
-            }
-            sleep(Duration::from_secs(1));
+            if exit(&document) == 2 { Ok(document) } else { Err(()) }
+        });
+        if let Ok(document) = blocked {
+            return document;
         }
     }
     panic!("the controllers write to ZooKeeper after five elections without it");
@@ -141,15 +141,11 @@ fn open(stage: &str, flags: &[String]) -> Value {
 }
 
 pub(crate) fn until(look: impl Fn() -> Value, expected: u64) -> Value {
-    let deadline = Instant::now() + PATIENCE;
-    loop {
+    eventually(PATIENCE, || {
         let document = look();
-        if exit(&document) == expected {
-            return document;
-        }
-        assert!(Instant::now() < deadline, "exit code {expected} not reached in time: {document:#}");
-        sleep(Duration::from_secs(1));
-    }
+        require(exit(&document) == expected, || format!("expected exit code {expected}: {document:#}"))?;
+        Ok(document)
+    })
 }
 
 pub(crate) fn exit(document: &Value) -> u64 {

@@ -9,11 +9,12 @@ use crate::harness::ask;
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
 use crate::harness::node::{BrokerMode, ControllerMode};
+use crate::harness::polling::poll;
 use crate::harness::tools;
 use crate::harness::tools::Move;
+use crate::harness::verdict::Verdict::{Complete, NotYet};
 use crate::node_identity::{assert_silent_broker_is_expected, verdicts_by_addresses};
 use crate::record::{Recordings, Snapshot};
-use crate::verdicts::Verdict::{Complete, NotYet};
 use crate::verdicts::{brokers, findings, run, whole};
 use crate::{KAFKA, MIGRATION, POST_MIGRATION};
 
@@ -43,7 +44,7 @@ fn every_phase_of_a_migration_is_healthy() {
     let document = ails("a deletion that waits", "not_yet", &without_controllers);
     assert_eq!(findings(&document, "no-topic-deletion"), ["cluster not_yet"]);
     cluster.start_again(other);
-    eventually("the topic is deleted", &without_controllers, |document| document["verdict"] == "complete");
+    await_report("the topic is deleted", &without_controllers, |document| document["verdict"] == "complete");
 
     cluster.provision_controllers();
     healthy("controllers up", &everything(&cluster));
@@ -148,10 +149,10 @@ fn health_is_unknown_without_topic_permissions() {
     healthy("all rights", &everything(&cluster));
     ask::deny_describe(cluster.endpoint(3001), "payments").expect("a rule");
     // An ACL takes a moment to reach the broker.
-    let document = eventually("one topic hidden", &everything(&cluster), |document| document["verdict"] == "unknown");
+    let document = await_report("one topic hidden", &everything(&cluster), |document| document["verdict"] == "unknown");
     assert_eq!(findings(&document, "all-topics-shown"), ["cluster unknown"]);
     ask::deny_describe(cluster.endpoint(3001), "*").expect("a rule");
-    let document = eventually("every topic hidden", &everything(&cluster), |document| {
+    let document = await_report("every topic hidden", &everything(&cluster), |document| {
         findings(document, "topics-shown") == ["cluster unknown"]
     });
     assert_eq!(document["verdict"], "unknown");
@@ -196,7 +197,7 @@ fn without_election(check: impl Fn() -> Value) -> Value {
 }
 
 fn await_healthy(phase: &str, cluster: &Cluster) {
-    eventually(phase, &everything(cluster), |document| document["verdict"] == "complete");
+    await_report(phase, &everything(cluster), |document| document["verdict"] == "complete");
 }
 
 fn ails(phase: &str, verdict: &str, flags: &[String]) -> Value {
@@ -214,16 +215,15 @@ fn assert_unhealthy_or_unknown(phase: &str, flags: &[String]) -> String {
     verdict
 }
 
-fn eventually(phase: &str, flags: &[String], is_so: impl Fn(&Value) -> bool) -> Value {
+fn await_report(phase: &str, flags: &[String], is_so: impl Fn(&Value) -> bool) -> Value {
     let began = Instant::now();
-    loop {
+    let document = poll(PATIENCE, Duration::ZERO, || {
         let document = run_and_record(phase, flags);
-        if is_so(&document) {
-            println!("{phase}: {} after {:.1} s", document["verdict"], began.elapsed().as_secs_f64());
-            return document;
-        }
-        assert!(began.elapsed() < PATIENCE, "{phase}: {document:#}");
-    }
+        if is_so(&document) { Ok(document) } else { Err(document) }
+    });
+    let document = document.unwrap_or_else(|document| panic!("{phase}: {document:#}"));
+    println!("{phase}: {} after {:.1} s", document["verdict"], began.elapsed().as_secs_f64());
+    document
 }
 
 /// Runs `health`, keeps the recording, and checks that its replay gives the same report.

@@ -1,8 +1,7 @@
 //! Takes each restart that a gate allows: the node comes back, and writes fail only for the topics that the answer names.
 
 use std::collections::BTreeSet;
-use std::thread::sleep;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use serde_json::Value;
 
@@ -10,6 +9,7 @@ use crate::harness::ask;
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
 use crate::harness::node::BrokerMode;
+use crate::harness::polling::{eventually, poll, require};
 use crate::verdicts::{run, whole};
 use crate::{KAFKA, MIGRATION};
 
@@ -70,14 +70,11 @@ fn ask_gate(cluster: &Cluster, node: &str, gate: &str) -> Value {
 
 /// Stops the node as soon as the gate is open, and compares the named topics with those that refuse writes.
 fn stop_when_allowed(cluster: &mut Cluster, node: &str, gate: &str) {
-    let deadline = Instant::now() + PATIENCE;
-    let answer = loop {
+    let answer = poll(PATIENCE, Duration::ZERO, || {
         let answer = ask_gate(cluster, node, gate);
-        if answer["exit_code"] == 0 {
-            break answer;
-        }
-        assert!(Instant::now() < deadline, "{node}: {answer:#}");
-    };
+        if answer["exit_code"] == 0 { Ok(answer) } else { Err(answer) }
+    });
+    let answer = answer.unwrap_or_else(|answer| panic!("{node}: {answer:#}"));
     let warnings = answer["warnings"].as_array().expect("a list").iter();
     let warnings: Vec<&str> = warnings.filter_map(|warning| warning["message"].as_str()).collect();
     let named: BTreeSet<&str> =
@@ -88,13 +85,10 @@ fn stop_when_allowed(cluster: &mut Cluster, node: &str, gate: &str) {
     let other = cluster.broker_ids().find(|other| *other != id).expect("another broker");
     let refusing =
         || TOPICS.map(|(name, ..)| name).into_iter().filter(|name| refuses_writes(cluster, other, name)).collect();
-    let deadline = Instant::now() + ELECTION;
-    let mut refused: BTreeSet<&str> = refusing();
-    while refused != named && Instant::now() < deadline {
-        sleep(Duration::from_millis(200));
-        refused = refusing();
-    }
-    assert_eq!(refused, named, "{node}: {warnings:?}");
+    eventually(ELECTION, || {
+        let refused: BTreeSet<&str> = refusing();
+        require(refused == named, || format!("{node}: {refused:?} refuse writes, not {named:?}: {warnings:?}"))
+    });
     println!("{node}: interrupts {named:?}");
 }
 

@@ -1,39 +1,19 @@
 //! Jolokia agents of both major versions, with and without access policies, as the only metrics endpoint.
 //! `tests/suite` covers other response formats without Kafka.
 
-use std::fs;
-use std::net::SocketAddr;
-use std::path::Path;
-
 use crate::KAFKA;
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
+use crate::harness::jolokia::Jolokia;
 use crate::harness::node::BrokerMode;
+use crate::harness::verdict::Verdict;
+use crate::harness::verdict::Verdict::{Complete, NotYet};
 use crate::sampling::ask_without_log;
-use crate::verdicts::Verdict::{Complete, NotYet};
-use crate::verdicts::{STAGES, Verdict, brokers, controllers};
-
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Jolokia {
-    agent: &'static str,
-    policy: Option<&'static str>,
-}
+use crate::verdicts::{STAGES, brokers, controllers};
 
 /// The two major versions in use. Version 2 doesn't include stack traces in its responses.
 const ONE: &str = "jolokia-jvm-1.7.2.jar";
 const TWO: &str = "jolokia-agent-jvm-2.1.1-javaagent.jar";
-
-impl Jolokia {
-    pub(crate) fn argument(self, software: &Distribution, folder: &Path, address: SocketAddr) -> String {
-        let jar = software.agent(self.agent);
-        let policy = self.policy.map_or_else(String::new, |policy| {
-            let file = folder.join("jolokia-access.xml");
-            fs::write(&file, policy).expect("a written policy");
-            format!(",policyLocation=file://{}", file.display())
-        });
-        format!("-javaagent:{}=host={},port={}{policy}", jar.display(), address.ip(), address.port())
-    }
-}
 
 /// The default of cp-ansible allows one bean and no commands.
 const ONE_BEAN: Option<&str> = Some(

@@ -4,7 +4,7 @@
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
 use crate::harness::node::{BrokerMode, ControllerMode};
-use crate::verdicts::Verdict::{Blocked, Complete};
+use crate::harness::verdict::Verdict::{Blocked, Complete};
 use crate::verdicts::{Expected, PhaseTable, STAGES, ask, by_id, findings, whole};
 use crate::{KAFKA, POST_MIGRATION};
 

@@ -5,16 +5,17 @@ use std::fs;
 use std::net::{SocketAddr, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::thread::sleep;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use serde_json::Value;
 
 use crate::KAFKA;
-use crate::by_actions::edited;
+use crate::harness::binary;
 use crate::harness::distribution::Distribution;
 use crate::harness::jvm::Jvm;
+use crate::harness::polling::eventually;
 use crate::harness::ports::Ports;
+use crate::harness::properties::edited;
 use crate::harness::security::kdc::Kdc;
 
 pub(crate) const MODULE: &str = "com.sun.security.auth.module.Krb5LoginModule required";
@@ -158,12 +159,11 @@ impl Cluster {
         java.arg(self.folder.join(format!("{id}.properties")));
         let log = self.folder.join(format!("{id}.log"));
         let mut jvm = Jvm::start(java, &log);
-        let deadline = Instant::now() + PATIENCE;
-        while TcpStream::connect(self.addresses[&id]).is_err() {
-            let is_running = jvm.ended().is_none() && Instant::now() < deadline;
-            assert!(is_running, "node {id} doesn't listen: {}", fs::read_to_string(&log).unwrap_or_default());
-            sleep(Duration::from_millis(100));
-        }
+        eventually(PATIENCE, || {
+            let text = || fs::read_to_string(&log).unwrap_or_default();
+            assert!(jvm.ended().is_none(), "node {id} has exited: {}", text());
+            TcpStream::connect(self.addresses[&id]).map_err(|_| format!("node {id} doesn't listen: {}", text()))
+        });
         self.running.insert(id, jvm);
     }
 
@@ -213,26 +213,22 @@ impl Cluster {
 
     /// Returns the exit code and the document.
     fn ask(&self, words: &[&str], client: &Path) -> (i32, Value) {
-        let mut kraft_check = Command::new(env!("CARGO_BIN_EXE_kraft-check"));
-        kraft_check.env_clear().env("KAFKA_OPTS", self.kdc.jvm_option()).args(words).args(["-o", "json"]);
+        let mut kraft_check = binary::command();
+        kraft_check.env("KAFKA_OPTS", self.kdc.jvm_option()).args(words).args(["-o", "json"]);
         kraft_check.args(["--expect-brokers", "1", "-b"]).arg(format!("localhost:{}", self.port(BROKER)));
         kraft_check.arg("-C").arg(format!("{CONTROLLER}@localhost:{}", self.port(CONTROLLER)));
-        let output = kraft_check.arg("--command-config").arg(client).output().expect("the binary starts");
+        let output = binary::output(kraft_check.arg("--command-config").arg(client));
         let document = serde_json::from_slice(&output.stdout);
         (output.status.code().expect("an exit code"), document.unwrap_or_else(|error| panic!("{error}: {output:?}")))
     }
 
     /// Returns the next action when the gate is open.
     fn await_open(&self, gate: &str, client: &Path) -> Value {
-        let deadline = Instant::now() + PATIENCE;
-        loop {
-            match self.ask(&["gate", gate], client) {
-                (0, document) => return document["next_actions"][0].clone(),
-                (1 | 3, document) => assert!(Instant::now() < deadline, "{gate} stays closed: {document:#}"),
-                (code, document) => panic!("{code}: {document:#}"),
-            }
-            sleep(Duration::from_millis(500));
-        }
+        eventually(PATIENCE, || match self.ask(&["gate", gate], client) {
+            (0, document) => Ok(document["next_actions"][0].clone()),
+            (1 | 3, document) => Err(format!("{gate} stays closed: {document:#}")),
+            (code, document) => panic!("{code}: {document:#}"),
+        })
     }
 }
 

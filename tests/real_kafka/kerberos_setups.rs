@@ -5,14 +5,17 @@ use std::net::{SocketAddr, TcpListener, TcpStream, UdpSocket};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 use std::thread::{self, sleep};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use std::{env, fs, process};
 
 use serde_json::Value;
+use support::secrets;
 
 use crate::KAFKA;
+use crate::harness::binary;
 use crate::harness::distribution::Distribution;
 use crate::harness::jvm::Jvm;
+use crate::harness::polling::{eventually, require};
 use crate::harness::ports::Ports;
 use crate::harness::security::kdc::{Kdc, program, run};
 use crate::harness::security::samba::{PASSWORD, Samba};
@@ -69,11 +72,10 @@ impl Broker {
         let mut java = broker.java(256);
         java.args(["-Dlog4j.configuration=file:log4j.properties", "kafka.Kafka", "server.properties"]);
         let mut jvm = Jvm::start(java, &broker.folder.join("broker.log"));
-        let deadline = Instant::now() + PATIENCE;
-        while !broker.log().contains("Kafka Server started") {
-            assert!(jvm.ended().is_none() && Instant::now() < deadline, "{}", broker.log());
-            sleep(Duration::from_millis(200));
-        }
+        eventually(PATIENCE, || {
+            assert!(jvm.ended().is_none(), "{}", broker.log());
+            require(broker.log().contains("Kafka Server started"), || broker.log())
+        });
         broker.process = Some(jvm);
         broker
     }
@@ -107,15 +109,15 @@ impl Broker {
     }
 
     fn kraft_check(&self, words: &str) -> Command {
-        let mut kraft_check = Command::new(env!("CARGO_BIN_EXE_kraft-check"));
-        kraft_check.current_dir(&self.folder).env_clear().env("KAFKA_OPTS", JVM_OPTIONS.join(" "));
+        let mut kraft_check = binary::command();
+        kraft_check.current_dir(&self.folder).env("KAFKA_OPTS", JVM_OPTIONS.join(" "));
         kraft_check.args(words.split(' ')).args(["--command-config", "client.properties", "--request-timeout", "20s"]);
         kraft_check.args(["-b", &format!("localhost:{}", self.port)]);
         kraft_check
     }
 
     fn doctor(&self) -> Output {
-        self.kraft_check("doctor -o json").output().expect("the binary starts")
+        binary::output(&mut self.kraft_check("doctor -o json"))
     }
 
     /// The user of the last login, according to the broker.
@@ -173,19 +175,17 @@ fn watch_with_an_old_keytab_does_not_lock_the_account() {
     broker.configure(&conf, &keytab_login("kdc/batch.keytab", "batch"));
     let _watch = Jvm::start(broker.kraft_check("status --watch -o json=report.json"), &folder.join("watch.log"));
     let is_key_wrong = || {
-        let (file, deadline) = (folder.join("report.json"), Instant::now() + PATIENCE);
-        while !file.exists() {
-            assert!(Instant::now() < deadline, "no report");
-            sleep(Duration::from_millis(100));
-        }
-        let report = fs::read_to_string(&file).expect("a report");
+        let file = folder.join("report.json");
+        let report = eventually(PATIENCE, || fs::read_to_string(&file).map_err(|error| format!("no report: {error}")));
         fs::remove_file(file).expect("a report");
         report.contains("in the keytab is wrong")
     };
     assert_eq!([(); 4].map(|()| is_key_wrong()), [true; 4]);
     fs::rename(folder.join("new.keytab"), kdc.keytab("batch")).expect("a new keytab");
     assert_eq!(broker.user_of(is_key_wrong), (Some("batch@LAB.TEST".to_owned()), false));
-    println!("{}", fs::read_to_string(folder.join("watch.log")).expect("the output"));
+    let printed = fs::read_to_string(folder.join("watch.log")).expect("the output");
+    secrets::search("the output", printed.as_bytes());
+    println!("{printed}");
 }
 
 #[test]
@@ -303,11 +303,9 @@ fn assert_printed_acls_take_effect(broker: &Broker) {
         let grant = grant.replace(&broker.port.to_string(), &broker.admin_port.to_string());
         broker.tool(&grant.replace("kafka-acls.sh", "kafka.admin.AclCommand"));
     }
-    let deadline = Instant::now() + Duration::from_secs(20);
-    while grants().iter().any(|grant| missing.contains(grant)) {
-        assert!(Instant::now() < deadline, "no effect: {missing:#?}");
-        sleep(Duration::from_millis(200));
-    }
+    eventually(Duration::from_secs(20), || {
+        require(!grants().iter().any(|grant| missing.contains(grant)), || format!("no effect: {missing:#?}"))
+    });
 }
 
 /// Delays each TCP connection to the KDC. UDP is quick, but too small for the tickets of Active Directory.

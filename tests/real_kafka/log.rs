@@ -9,10 +9,12 @@ use crate::harness::ask;
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
 use crate::harness::node::BrokerMode;
+use crate::harness::polling::{eventually, require};
+use crate::harness::verdict::Verdict;
+use crate::harness::verdict::Verdict::{Complete, NotYet, Unknown};
 use crate::record::Snapshot;
 use crate::sampling::probe_while;
-use crate::verdicts::Verdict::{Complete, NotYet, Unknown};
-use crate::verdicts::{Expected, PhaseTable, STAGES, Verdict, by_one_address, run};
+use crate::verdicts::{Expected, PhaseTable, STAGES, by_one_address, run};
 use crate::{KAFKA, PRE_MIGRATION};
 
 /// In half of the probes the log has a snapshot.
@@ -96,16 +98,11 @@ fn probe(cluster: &Cluster, times: usize, over_a_snapshot: bool) {
 
 /// Waits until the leader has written a snapshot. If `served`, also waits until Fetch refers to it.
 fn await_snapshot(cluster: &Cluster, leader: i32, served: bool) {
-    let deadline = Instant::now() + Duration::from_secs(20);
-    loop {
+    eventually(Duration::from_secs(20), || {
         let written = cluster.metadata_log(leader).1.is_some();
         let sent = ask::log::snapshot(cluster.endpoint(leader)).expect("an answer").is_some();
-        if written && sent == served {
-            return;
-        }
-        assert!(Instant::now() < deadline, "no snapshot: written {written}, served {sent}");
-        sleep(Duration::from_millis(100));
-    }
+        require(written && sent == served, || format!("no snapshot: written {written}, served {sent}"))
+    });
 }
 
 fn grow_metadata_log(cluster: &Cluster, leader: i32, bytes: usize) {

@@ -50,22 +50,26 @@ mod versions;
 mod waiting;
 mod zookeeper_outages;
 
-/// Starts clusters, and queries them without kraft-check.
+/// Starts clusters and kraft-check, and queries clusters without kraft-check. It imports nothing from the tests.
 mod harness {
     pub(crate) mod ask;
+    pub(crate) mod binary;
     pub(crate) mod by_hand;
     pub(crate) mod class_archive;
     pub(crate) mod cluster;
     pub(crate) mod distribution;
     pub(crate) mod exporter;
+    pub(crate) mod jolokia;
     pub(crate) mod jvm;
     pub(crate) mod lab;
     pub(crate) mod node;
+    pub(crate) mod polling;
     pub(crate) mod ports;
     pub(crate) mod properties;
     pub(crate) mod security;
     pub(crate) mod settings;
     pub(crate) mod tools;
+    pub(crate) mod verdict;
     pub(crate) mod waiter;
     pub(crate) mod writer;
     pub(crate) mod zookeeper;

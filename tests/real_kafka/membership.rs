@@ -1,13 +1,14 @@
 //! Replaces controllers by following the output literally.
 
-use std::thread::sleep;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::by_actions::{asked, kraft_check, restart};
+use crate::by_actions::{asked, restart};
+use crate::harness::binary::kraft_check;
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
+use crate::harness::polling::eventually;
 use crate::harness::tools;
 
 const RECORDS: u32 = 20_000;
@@ -54,14 +55,11 @@ fn advice_followed_literally_replaces_every_controller() {
 /// Returns the ids of the actions.
 pub(crate) fn replace(kafka: &Distribution, cluster: &mut Cluster, id: i32) -> Vec<String> {
     let question = ["gate", "replace-controller", &id.to_string()];
-    let deadline = Instant::now() + PATIENCE;
-    let document = loop {
-        match ask(cluster, &question) {
-            (0, document) => break document,
-            (code, document) => assert!(code != 2 && Instant::now() < deadline, "{document:#}"),
-        }
-        sleep(Duration::from_secs(1));
-    };
+    let document = eventually(PATIENCE, || match ask(cluster, &question) {
+        (0, document) => Ok(document),
+        (2, document) => panic!("{document:#}"),
+        (_, document) => Err(format!("{document:#}")),
+    });
     let actions = document["next_actions"].as_array().expect("a list");
     for action in actions {
         println!("{} {}", action["id"], action["commands"]);
@@ -87,17 +85,17 @@ pub(crate) fn ask(cluster: &Cluster, question: &[&str]) -> (i32, Value) {
 }
 
 fn await_permission(action: &Value) {
-    let deadline = Instant::now() + PATIENCE;
     let Some(words) = action["only_if"].as_array() else { return };
     let words: Vec<String> = words[1..].iter().map(|word| word.as_str().expect("a word").to_owned()).collect();
-    loop {
+    eventually(PATIENCE, || {
         let output = kraft_check(&words);
+        let reason = format!("{words:?}: {}\n{}", output.status, String::from_utf8_lossy(&output.stdout));
         match output.status.code() {
-            Some(0) => return,
-            Some(1 | 3) if Instant::now() < deadline => sleep(Duration::from_secs(1)),
-            code => panic!("{words:?}: {code:?}\n{}", String::from_utf8_lossy(&output.stdout)),
+            Some(0) => Ok(()),
+            Some(1 | 3) => Err(reason),
+            _ => panic!("{reason}"),
         }
-    }
+    });
 }
 
 fn run_commands(kafka: &Distribution, cluster: &Cluster, action: &Value, controller: i32) {

@@ -1,17 +1,16 @@
 //! Mistakes that no safety check covers, such as leftover migration flags and registrations of dead brokers.
 //! Also controllers that can't reach the brokers or have no vote, and combined nodes.
 
-use std::thread::sleep;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use crate::harness::cluster::{Cluster, SMALLEST, Shape, Voters};
 use crate::harness::distribution::Distribution;
 use crate::harness::node::{BrokerMode, ControllerMode};
+use crate::harness::polling::{eventually, require};
+use crate::harness::verdict::Verdict;
+use crate::harness::verdict::Verdict::{Complete, NotYet, Unknown};
 use crate::sampling::ask_without_log;
-use crate::verdicts::Verdict::{Complete, NotYet, Unknown};
-use crate::verdicts::{
-    Expected, LAST, LATER, PhaseTable, STAGES, Verdict, ask, brokers, findings, run, whole, without,
-};
+use crate::verdicts::{Expected, LAST, LATER, PhaseTable, STAGES, ask, brokers, findings, run, whole, without};
 use crate::{KAFKA, MIGRATION, POST_MIGRATION};
 
 const LEFTOVER_FLAG: &[Expected] = &[
@@ -231,9 +230,8 @@ fn assert_removed_controller_is_ignored(cluster: &mut Cluster) {
         format!("--expect-controllers={}-{}", cluster.controller_ids().start(), cluster.controller_ids().end());
     assert_eq!(verdict("quorum-provisioned", &left, &[&expected]).0, NotYet, "it was declared");
     // For half a minute, it still counts as an observer.
-    let deadline = Instant::now() + Duration::from_mins(1);
-    while !verdict("health", &left, &[]).1.to_string().contains("can't be upgraded beyond 3.9-IV0") {
-        assert!(Instant::now() < deadline, "no warning about controller {removed}");
-        sleep(Duration::from_secs(1));
-    }
+    eventually(Duration::from_mins(1), || {
+        let warns = verdict("health", &left, &[]).1.to_string().contains("can't be upgraded beyond 3.9-IV0");
+        require(warns, || format!("no warning about controller {removed}"))
+    });
 }

@@ -1,12 +1,12 @@
 //! The options of `docs/migration.md` for large fleets: a dynamic quorum, and a new broker in each stage.
 
 use std::fs;
-use std::thread::sleep;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use crate::harness::cluster::{Cluster, SMALLEST, Shape, Voters};
 use crate::harness::distribution::Distribution;
 use crate::harness::node::{BrokerMode, ControllerMode};
+use crate::harness::polling::eventually;
 use crate::verdicts::{run, whole};
 use crate::{KAFKA, MIGRATION};
 
@@ -46,13 +46,8 @@ fn brokers_join_a_migration_with_a_dynamic_quorum() {
 }
 
 pub(crate) fn await_success(cluster: &Cluster, command: &[&str]) -> serde_json::Value {
-    let deadline = Instant::now() + Duration::from_mins(1);
-    loop {
+    eventually(Duration::from_mins(1), || {
         let answer = run(command, &whole(cluster));
-        if answer["exit_code"] == 0 {
-            return answer;
-        }
-        assert!(Instant::now() < deadline, "{answer:#}");
-        sleep(Duration::from_millis(500));
-    }
+        if answer["exit_code"] == 0 { Ok(answer) } else { Err(format!("{answer:#}")) }
+    })
 }

@@ -8,9 +8,10 @@ use crate::KAFKA;
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
 use crate::harness::exporter::Flavour;
+use crate::harness::verdict::Verdict;
+use crate::harness::verdict::Verdict::{Blocked, Complete, NotYet, Unknown};
 use crate::sampling::ask_without_log;
-use crate::verdicts::Verdict::{Blocked, Complete, NotYet, Unknown};
-use crate::verdicts::{Expected, PhaseTable, STAGES, Verdict, ask, brokers, controllers, findings, whole};
+use crate::verdicts::{Expected, PhaseTable, STAGES, ask, brokers, controllers, findings, whole};
 
 const TWO_CLUSTERS: &[Expected] = &[
     Expected {

@@ -5,7 +5,7 @@ use std::fs;
 use serde_json::Value;
 
 use crate::KAFKA;
-use crate::by_actions::kraft_check;
+use crate::harness::binary::kraft_check;
 use crate::harness::distribution::Distribution;
 use crate::harness::lab::{Lab, Quorum};
 use crate::harness::security::clients::Client;

@@ -1,7 +1,6 @@
 //! Faults of the controllers that no metric shows: lost metadata, and a quorum that can't survive the next failure.
 
-use std::thread::sleep;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use serde_json::Value;
 
@@ -10,6 +9,7 @@ use crate::gates::{assert_problem, exit, until};
 use crate::harness::ask;
 use crate::harness::cluster::{Cluster, SMALLEST, Shape, Voters};
 use crate::harness::distribution::Distribution;
+use crate::harness::polling::eventually;
 use crate::verdicts::{findings, run, whole};
 
 /// More than two empty controllers write within a minute.
@@ -56,16 +56,12 @@ fn controller_without_the_static_voters_is_reported() {
         text.replace(line, &format!("controller.quorum.bootstrap.servers={}", places.join(",")))
     });
     // Kafka sometimes stops such a controller: "Expected to be Follower, but the current state is Unattached".
-    let deadline = Instant::now() + Duration::from_mins(1);
-    let sick = loop {
+    let sick = eventually(Duration::from_mins(1), || {
         cluster.start_if_exited(standby);
         let document = run(&["health"], &flags);
-        if findings(&document, "controller-knows-voters") == [format!("controller {standby} not_yet")] {
-            break document;
-        }
-        assert!(Instant::now() < deadline, "{document:#}");
-        sleep(Duration::from_secs(1));
-    };
+        let is_found = findings(&document, "controller-knows-voters") == [format!("controller {standby} not_yet")];
+        if is_found { Ok(document) } else { Err(format!("{document:#}")) }
+    });
     assert_problem(&sick, "controller-knows-voters", "Set controller.quorum.voters");
 
     cluster.restart_edited(standby, |text| {

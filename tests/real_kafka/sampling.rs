@@ -7,8 +7,9 @@ use std::time::Duration;
 
 use serde_json::Value;
 
+use crate::harness::verdict::Verdict;
 use crate::record::Snapshot;
-use crate::verdicts::{STAGES, Verdict, ask};
+use crate::verdicts::{STAGES, ask};
 
 /// Number of parallel probes. A probe that needs a confirmation takes two seconds, and one in dual write five.
 const AT_ONCE: u32 = 6;

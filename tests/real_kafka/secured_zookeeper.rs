@@ -2,8 +2,7 @@
 
 use std::fs;
 use std::path::PathBuf;
-use std::thread::sleep;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use serde_json::Value;
 
@@ -12,6 +11,7 @@ use crate::by_actions::{asked, next_restart, next_step_back, provisioning, resta
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
 use crate::harness::jvm::Jvm;
+use crate::harness::polling::{eventually, require};
 use crate::harness::security::zookeeper::Access;
 use crate::harness::settings::printed_file;
 use crate::harness::tools;
@@ -107,12 +107,8 @@ impl Producer {
     /// The number of acknowledged records, and the longest time that one took.
     fn stop(self) -> (u32, Duration) {
         let before = self.windows().len();
-        let deadline = Instant::now() + PATIENCE;
         // The first window can have begun before the last restart.
-        while self.windows().len() < before + 2 {
-            assert!(Instant::now() < deadline, "the producer is stuck");
-            sleep(Duration::from_millis(100));
-        }
+        eventually(PATIENCE, || require(self.windows().len() >= before + 2, || "the producer is stuck".into()));
         let windows = self.windows();
         self.jvm.stop();
         let slowest = windows.iter().map(|(_, latency)| *latency).max().expect("a window");

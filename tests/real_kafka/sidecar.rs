@@ -12,6 +12,7 @@ use std::thread::{scope, sleep};
 use std::time::{Duration, Instant};
 
 use crate::KAFKA;
+use crate::harness::binary;
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
 use crate::harness::node::ZOOKEEPER;
@@ -133,16 +134,14 @@ pub(crate) fn nodes(cluster: &Cluster) -> Vec<(i32, PathBuf)> {
 
 pub(crate) fn sidecar(id: i32, folder: &Path, flags: &[String]) -> Output {
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/recipes/sidecar.sh");
-    let own = Path::new(env!("CARGO_BIN_EXE_kraft-check")).parent().expect("a folder").display();
     let kind = if id < 3001 { "broker" } else { "controller" };
-    Command::new("sh")
-        .arg(script)
+    let mut sh = Command::new("sh");
+    sh.arg(script)
         .arg(format!("{kind}/{id}"))
         .args([folder.join("server.properties"), folder.join("service")])
         .args(flags)
-        .env("PATH", format!("{own}:{}", std::env::var("PATH").unwrap_or_default()))
-        .output()
-        .expect("sh starts")
+        .env("PATH", format!("{}:{}", binary::folder().display(), std::env::var("PATH").unwrap_or_default()));
+    binary::output(&mut sh)
 }
 
 /// Starts and restarts nodes as the scripts demand, until the migration is finalized. Returns the restarted nodes.

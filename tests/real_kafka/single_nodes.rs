@@ -6,7 +6,7 @@ use std::process::{self, Command};
 use std::{env, fs, thread};
 
 use crate::KAFKA;
-use crate::by_actions::kraft_check;
+use crate::harness::binary::kraft_check;
 use crate::harness::distribution::Distribution;
 use crate::harness::jvm::Jvm;
 use crate::harness::ports::Ports;

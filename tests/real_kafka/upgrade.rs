@@ -1,8 +1,7 @@
 //! Upgrades clusters by following the gates literally.
 
 use std::process::Output;
-use std::thread::sleep;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use serde_json::Value;
 
@@ -11,6 +10,7 @@ use crate::by_actions::{asked, next_restart, provisioning, restart, run_commands
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
 use crate::harness::jvm::Jvm;
+use crate::harness::polling::eventually;
 use crate::harness::{settings, tools};
 
 const TO: &str = "4.4.0";
@@ -77,18 +77,16 @@ fn follow(gate: &[&str], new: &Distribution, cluster: &mut Cluster, traffic: &mu
 
 /// Waits while a gate isn't open yet. None if everything is done.
 fn next_step(gate: &[&str], cluster: &Cluster) -> Option<Value> {
-    let deadline = Instant::now() + PATIENCE;
-    loop {
+    eventually(PATIENCE, || {
         let output = asked(cluster, &[&["gate"], gate, &["-o", "json"]].concat());
         let document: Value = serde_json::from_slice(&output.stdout).expect("one document");
         match output.status.code() {
-            Some(0 | 2) => return Some(document["next_actions"][0].clone()),
-            Some(4) => return None,
-            Some(1 | 3) => assert!(Instant::now() < deadline, "the gate stays closed: {document:#}"),
+            Some(0 | 2) => Ok(Some(document["next_actions"][0].clone())),
+            Some(4) => Ok(None),
+            Some(1 | 3) => Err(format!("the gate stays closed: {document:#}")),
             code => panic!("{code:?}: {document:#}"),
         }
-        sleep(Duration::from_secs(1));
-    }
+    })
 }
 
 fn first_node(action: &Value) -> i32 {

@@ -2,17 +2,17 @@
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
-use std::process::Command;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use serde_json::Value;
-use support::secrets;
 
 use crate::KAFKA;
+use crate::harness::binary;
 use crate::harness::by_hand::ByHand;
 use crate::harness::cluster::Cluster;
 use crate::harness::distribution::Distribution;
+use crate::harness::verdict::Verdict;
 use crate::record::{Recordings, Snapshot, min_incident_probes};
 use crate::sampling::probe_while;
 
@@ -30,50 +30,6 @@ pub(crate) struct Expected {
     pub(crate) phase: &'static str,
     pub(crate) verdicts: [Verdict; 4],
     pub(crate) why: &'static str,
-}
-
-/// A verdict, short enough for a table.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Verdict {
-    Complete,
-    NotYet,
-    Blocked,
-    Unknown,
-    /// Unknown because of a missing permission or a rejected login.
-    Refused,
-}
-
-impl Verdict {
-    pub(crate) fn of(document: &Value) -> Self {
-        match document["verdict"].as_str() {
-            Some("complete") => Self::Complete,
-            Some("not_yet") => Self::NotYet,
-            Some("blocked") => Self::Blocked,
-            Some("unknown") if document["exit_code"] == 77 => Self::Refused,
-            Some("unknown") => Self::Unknown,
-            other => panic!("unexpected verdict {other:?}: {document}"),
-        }
-    }
-
-    fn code(self) -> i32 {
-        match self {
-            Self::Complete => 0,
-            Self::NotYet => 1,
-            Self::Blocked => 2,
-            Self::Unknown => 3,
-            Self::Refused => 77,
-        }
-    }
-
-    pub(crate) fn word(self) -> &'static str {
-        match self {
-            Self::Complete => "complete",
-            Self::NotYet => "not yet",
-            Self::Blocked => "blocked",
-            Self::Unknown => "unknown",
-            Self::Refused => "refused",
-        }
-    }
 }
 
 /// Compares each phase of a migration with its row in the table.
@@ -413,14 +369,7 @@ pub(crate) fn ask(stage: &str, flags: &[String]) -> Value {
 /// Runs kraft-check and checks what every report must fulfil.
 pub(crate) fn run(command: &[&str], flags: &[String]) -> Value {
     let began = Instant::now();
-    let mut tool = Command::new(env!("CARGO_BIN_EXE_kraft-check"));
-    // kraft-check would warn about the environment variables of the tests.
-    for (variable, _) in std::env::vars().filter(|(name, _)| name.starts_with("KRAFT_CHECK_")) {
-        tool.env_remove(variable);
-    }
-    let output = tool.args(command).args(["-o", "json", "--findings"]).args(flags).output().expect("the binary starts");
-    secrets::search("standard output", &output.stdout);
-    secrets::search("standard error", &output.stderr);
+    let output = binary::output(binary::command().args(command).args(["-o", "json", "--findings"]).args(flags));
     assert!(began.elapsed() < Duration::from_secs(40), "a probe took longer than its 30 s timeout");
     let document: Value = serde_json::from_slice(&output.stdout).expect("one JSON document");
     assert_eq!(Some(&document["exit_code"]), output.status.code().map(Value::from).as_ref());

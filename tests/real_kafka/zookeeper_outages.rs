@@ -5,8 +5,8 @@ use std::time::Duration;
 use std::{fs, thread};
 
 use crate::KAFKA;
-use crate::by_actions::kraft_check;
 use crate::everyday::ids;
+use crate::harness::binary::kraft_check;
 use crate::harness::distribution::Distribution;
 use crate::harness::lab::{Lab, ZOOKEEPER_IDS};
 

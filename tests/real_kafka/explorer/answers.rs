@@ -5,7 +5,7 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use crate::by_actions::kraft_check;
+use crate::harness::binary::kraft_check;
 
 pub(super) const OPEN: i32 = 0;
 pub(super) const NOT_YET: i32 = 1;

@@ -8,9 +8,10 @@ use fastrand::Rng;
 use super::content::{self, Content};
 use super::layouts::USER;
 use super::referees::Referees;
-use super::site::{PATIENCE, Site, within};
+use super::site::{PATIENCE, Site};
 use crate::harness::ask;
 use crate::harness::ask::admin::{self, Owner};
+use crate::harness::polling::within;
 
 const THROTTLE: &str = "follower.replication.throttled.rate";
 /// A throttle only applies after the first fetch, which has up to 1 MB.

@@ -11,8 +11,9 @@ use std::time::Duration;
 use self::clients::{Clients, Partition};
 use super::content::Content;
 use super::history::{Fault, History};
-use super::site::{PATIENCE, Site, within};
+use super::site::{PATIENCE, Site};
 use crate::harness::ask;
+use crate::harness::polling::within;
 
 /// Longer than any election of a leader.
 pub(super) const OUTAGE: Duration = Duration::from_secs(40);

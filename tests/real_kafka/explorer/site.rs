@@ -3,34 +3,21 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::net::SocketAddr;
-use std::thread::sleep;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use std::{fs, io};
 
 use super::layouts::{Layout, Origin};
 use crate::harness::ask;
 use crate::harness::lab::{Lab, ZOOKEEPER_IDS};
+use crate::harness::polling::within;
 
 /// For what takes seconds on an idle machine. Only a fault uses it up.
 pub(super) const PATIENCE: Duration = Duration::from_mins(2);
-const POLL: Duration = Duration::from_millis(500);
 /// ZooKeeper refuses a broker until the session of its previous process has expired.
 const STARTS_MAX: usize = 4;
 /// With the default, a busy machine makes many answers unknown.
 const REQUEST_TIMEOUT: &str = "--request-timeout=8s";
 const MIGRATION_FLAG: &str = "zookeeper.metadata.migration.enable";
-
-/// Repeats the attempt until it succeeds. Returns its last error after the limit.
-pub(super) fn within<T, E>(limit: Duration, mut attempt: impl FnMut() -> Result<T, E>) -> Result<T, E> {
-    let deadline = Instant::now() + limit;
-    loop {
-        let result = attempt();
-        if result.is_ok() || Instant::now() > deadline {
-            return result;
-        }
-        sleep(POLL);
-    }
-}
 
 pub(super) struct Site {
     pub(super) lab: Lab,

@@ -2,13 +2,14 @@
 //! Kafka's own Docker image also has one (KIP-974).
 
 use std::path::Path;
-use std::time::{Duration, Instant};
-use std::{fs, io, thread};
+use std::time::Duration;
+use std::{fs, io};
 
 use crate::harness::ask;
 use crate::harness::distribution::Distribution;
 use crate::harness::jvm;
 use crate::harness::jvm::Jvm;
+use crate::harness::polling::within;
 use crate::harness::ports::Ports;
 
 pub(crate) const FILE: &str = "kafka.jsa";
@@ -36,13 +37,7 @@ pub(crate) fn create(kafka: &Distribution, folder: &Path) -> io::Result<()> {
     let format = ["kafka.tools.StorageTool", "format", "--cluster-id=kraft-check-test-bornA", "--config"];
     run(&[], &format).finish(PATIENCE).map_err(io::Error::other)?;
     let server = run(&[format!("-XX:ArchiveClassesAtExit={}", folder.join(FILE).display())], &["kafka.Kafka"]);
-    let deadline = Instant::now() + PATIENCE;
-    while let Err(error) = ask::api_versions(broker) {
-        if Instant::now() > deadline {
-            return Err(error);
-        }
-        thread::sleep(Duration::from_millis(100));
-    }
+    within(PATIENCE, || ask::api_versions(broker))?;
     server.stop();
     fs::remove_dir_all(data)
 }

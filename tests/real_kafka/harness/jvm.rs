@@ -1,13 +1,16 @@
 //! A child process, usually a JVM, that never outlives the test process.
 
+use std::ffi::OsStr;
 use std::fs::OpenOptions;
 use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::OnceLock;
 use std::sync::mpsc::{self, Sender};
-use std::time::{Duration, Instant, SystemTime};
+use std::time::{Duration, SystemTime};
 use std::{io, thread};
+
+use crate::harness::polling::poll;
 
 const PATIENCE: Duration = Duration::from_secs(40);
 const POLL: Duration = Duration::from_millis(20);
@@ -82,14 +85,7 @@ impl Jvm {
     }
 
     fn end_within(&mut self, limit: Duration) -> Option<ExitStatus> {
-        let deadline = Instant::now() + limit;
-        loop {
-            let exit = self.ended();
-            if exit.is_some() || Instant::now() > deadline {
-                return exit;
-            }
-            thread::sleep(POLL);
-        }
+        poll(limit, POLL, || self.ended().ok_or(())).ok()
     }
 }
 
@@ -128,9 +124,9 @@ pub(crate) fn java(heap_mib: u32) -> Command {
 ///
 /// `setpriv` asks the kernel to kill it when the parent dies, then becomes the program and keeps its pid. The separate
 /// process group keeps Ctrl-C from reaching the child before the test process.
-pub(crate) fn mortal(program: &str) -> Command {
+pub(crate) fn mortal(program: impl AsRef<OsStr>) -> Command {
     let mut command = Command::new("setpriv");
-    command.args(["--pdeathsig", "KILL", program]).stdin(Stdio::null()).process_group(0);
+    command.args(["--pdeathsig", "KILL"]).arg(program).stdin(Stdio::null()).process_group(0);
     command
 }
 

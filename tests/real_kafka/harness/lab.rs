@@ -7,17 +7,19 @@ use std::fs;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::thread::{self, sleep};
-use std::time::{Duration, Instant};
+use std::thread;
+use std::time::Duration;
 
 use kafka_protocol::messages::metadata_response::MetadataResponsePartition;
 use serde_json::Value;
 
-use crate::by_actions::{edited, kraft_check};
+use crate::harness::binary::kraft_check;
 use crate::harness::cluster::new_folder;
 use crate::harness::distribution::Distribution;
 use crate::harness::jvm::Jvm;
+use crate::harness::polling::eventually;
 use crate::harness::ports::Ports;
+use crate::harness::properties::edited;
 use crate::harness::{ask, node, tools};
 
 const PATIENCE: Duration = Duration::from_mins(2);
@@ -321,16 +323,10 @@ impl Lab {
         *self.running_brokers().values().next().expect("a running broker")
     }
 
-    /// Repeats the attempt until it has a result. Its error is for the message after the timeout.
+    /// The message after a timeout names the folder with the logs of the nodes.
+    #[track_caller]
     pub(crate) fn eventually<T>(&self, mut attempt: impl FnMut() -> Result<T, String>) -> T {
-        let deadline = Instant::now() + PATIENCE;
-        loop {
-            match attempt() {
-                Ok(result) => return result,
-                Err(reason) => assert!(Instant::now() < deadline, "{}: {reason}", self.folder.display()),
-            }
-            sleep(Duration::from_millis(300));
-        }
+        eventually(PATIENCE, || attempt().map_err(|reason| format!("{}: {reason}", self.folder.display())))
     }
 
     /// Waits until the running brokers list exactly each other.

@@ -8,6 +8,7 @@ use std::process::Command;
 
 use crate::harness::distribution::{Distribution, last_lines};
 use crate::harness::exporter::Flavour;
+use crate::harness::jolokia::Jolokia;
 use crate::harness::jvm::Jvm;
 use crate::harness::properties::properties;
 use crate::harness::security::ExtraListeners;
@@ -15,7 +16,6 @@ use crate::harness::security::certificates::Certificates;
 use crate::harness::security::properties::first_scram_user;
 use crate::harness::security::zookeeper::{Access, jaas};
 use crate::harness::settings;
-use crate::jolokia::Jolokia;
 
 /// Node id of the ZooKeeper server within the test harness.
 pub(crate) const ZOOKEEPER: i32 = 0;

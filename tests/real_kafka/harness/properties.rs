@@ -1,7 +1,10 @@
 //! The `server.properties` of every role in every step of a migration.
 //! Additional settings keep a cluster small and fast.
 
+use std::collections::BTreeMap;
 use std::path::Path;
+
+use serde_json::Value;
 
 use crate::harness::node::{BrokerMode, ControllerMode, Neighbours, Node, Role};
 use crate::harness::security::properties as secured;
@@ -166,4 +169,25 @@ fn zookeeper(neighbours: &Neighbours) -> String {
          zookeeper.connection.timeout.ms=18000\n",
         neighbours.zookeeper
     ) + &secured_zookeeper::client(neighbours)
+}
+
+/// Applies a configuration change to the text of a properties file.
+pub(crate) fn edited(properties: &str, config: &Value) -> String {
+    let text = |value: &Value| value.as_str().unwrap_or_else(|| panic!("no text: {config:#}")).to_owned();
+    let mut lines: BTreeMap<String, String> = properties
+        .lines()
+        .filter_map(|line| line.split_once('='))
+        .map(|(key, value)| (key.to_owned(), value.to_owned()))
+        .collect();
+    for (old, new) in config["rename"].as_object().expect("an object") {
+        let value = lines.remove(old).unwrap_or_else(|| panic!("no {old} in\n{properties}"));
+        lines.insert(text(new), value);
+    }
+    for key in config["remove"].as_array().expect("a list") {
+        lines.remove(&text(key));
+    }
+    for (key, value) in config["set"].as_object().expect("an object") {
+        lines.insert(key.clone(), text(value));
+    }
+    lines.iter().map(|(key, value)| format!("{key}={value}")).collect::<Vec<_>>().join("\n")
 }

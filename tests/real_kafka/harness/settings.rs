@@ -3,14 +3,13 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::thread;
-use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
 use crate::harness::cluster::Cluster;
 use crate::harness::distribution::{Distribution, need};
 use crate::harness::node::Node;
+use crate::harness::polling::eventually;
 use crate::harness::security::certificates::STORE;
 use crate::harness::security::clients::Client;
 use crate::harness::security::password;
@@ -142,16 +141,12 @@ pub(crate) fn observe(kafka: &Distribution, cluster: &Cluster, when: &str) -> BT
 
 /// Numbers of partitions and replicas. Brokers learn of a new topic a moment after its creation.
 fn shape(cluster: &Cluster, topic: &str) -> String {
-    let deadline = Instant::now() + tools::LIMIT;
-    loop {
+    eventually(tools::LIMIT, || {
         let metadata = ask::metadata(cluster.any_broker()).expect("metadata");
         let found = metadata.topics.iter().find(|it| it.name.as_ref().is_some_and(|name| name.as_str() == topic));
-        if let Some(found) = found {
-            return format!("{} and {}", found.partitions.len(), found.partitions[0].replica_nodes.len());
-        }
-        assert!(Instant::now() < deadline, "no topic {topic}");
-        thread::sleep(Duration::from_millis(100));
-    }
+        let found = found.ok_or_else(|| format!("no topic {topic}"))?;
+        Ok(format!("{} and {}", found.partitions.len(), found.partitions[0].replica_nodes.len()))
+    })
 }
 
 fn has(output: &str, text: &str) -> String {

@@ -7,9 +7,10 @@ use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
 use serde_json::Value;
+use support::secrets;
 
-use crate::harness::jvm;
-use crate::verdicts::Verdict;
+use crate::harness::verdict::Verdict;
+use crate::harness::{binary, jvm};
 
 /// Maximum time between two events. A probe takes at most 30 seconds.
 const PATIENCE: Duration = Duration::from_mins(1);
@@ -51,7 +52,7 @@ pub(crate) struct WaitResult {
 
 impl Waiter {
     pub(crate) fn begin(goal: &str, flags: &[String], more: &[&str]) -> Self {
-        let mut tool = jvm::mortal(env!("CARGO_BIN_EXE_kraft-check"));
+        let mut tool = binary::command();
         tool.args(["wait", goal, "-o", "jsonl"]).args(flags).args(more).stdout(Stdio::piped()).stderr(Stdio::null());
         let mut child = jvm::launch(tool).expect("the binary starts");
         let stdout = child.stdout.take().expect("its standard output");
@@ -156,6 +157,7 @@ impl Probe {
 fn listen(stdout: ChildStdout, ear: &Sender<ReceivedDocument>) -> Instant {
     for line in BufReader::new(stdout).lines() {
         let line = line.expect("text");
+        secrets::search("standard output", line.as_bytes());
         let document = serde_json::from_str(&line).unwrap_or_else(|error| panic!("{error}: {line}"));
         // The test may have stopped listening.
         let _ = ear.send(ReceivedDocument { at: Instant::now(), document });

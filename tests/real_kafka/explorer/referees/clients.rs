@@ -8,8 +8,9 @@ use std::time::Duration;
 use bytes::Bytes;
 
 use crate::explorer::content::{Content, OFFSETS_TOPIC};
-use crate::explorer::site::{Site, within};
+use crate::explorer::site::Site;
 use crate::harness::ask::{self, groups};
+use crate::harness::polling::within;
 
 /// Their hash codes are 99, 97 and 98, so each partition of `__consumer_offsets` has one group.
 const GROUPS: [&str; 3] = ["c", "a", "b"];

@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 
 use super::OUTAGE;
 use crate::explorer::content::{Content, LIMITED_CLIENT};
-use crate::explorer::site::{Site, within};
+use crate::explorer::site::Site;
 use crate::harness::ask::admin::{self, Owner};
+use crate::harness::polling::within;
 
 /// One sentence for each setting that a broker lacks, except for those that are `known`.
 pub(super) fn missing(site: &Site, content: &Content, known: &BTreeSet<String>) -> BTreeSet<String> {

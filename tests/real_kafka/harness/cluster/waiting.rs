@@ -1,10 +1,10 @@
 //! Waits with a deadline, and fails early if a node exits.
 
-use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use super::Cluster;
 use crate::harness::jvm::Jvm;
+use crate::harness::polling::poll;
 
 const PATIENCE: Duration = Duration::from_mins(2);
 const POLL: Duration = Duration::from_millis(50);
@@ -27,18 +27,7 @@ impl Cluster {
         goal: &str,
         attempt: impl Fn(&Self) -> Result<T, String>,
     ) -> Result<T, String> {
-        let deadline = Instant::now() + limit;
-        loop {
-            let outcome = attempt(self);
-            if outcome.is_ok() {
-                return outcome;
-            }
-            self.all_alive(goal);
-            if Instant::now() > deadline {
-                return outcome;
-            }
-            thread::sleep(POLL);
-        }
+        poll(limit, POLL, || attempt(self).inspect_err(|_| self.all_alive(goal)))
     }
 
     fn all_alive(&mut self, goal: &str) {

@@ -4,12 +4,12 @@ use std::fs;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::thread::sleep;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use support::programs::cache_folder;
 
 use crate::harness::jvm::{Jvm, mortal};
+use crate::harness::polling::{eventually, require};
 
 const PATIENCE: Duration = Duration::from_secs(10);
 
@@ -52,13 +52,11 @@ impl Kdc {
         let mut kdc = program("sbin/krb5kdc", folder);
         kdc.args(["-n", "-r", realm]);
         let process = Jvm::start(kdc, &folder.join("kdc.log"));
-        let deadline = Instant::now() + PATIENCE;
         let mut kinit = program("bin/kinit", folder);
         kinit.args(["-k", "-t"]).arg(keytab(folder, users[0])).arg("-c").arg(folder.join("cache")).arg(users[0]);
-        while !kinit.status().expect("kinit starts").success() {
-            assert!(Instant::now() < deadline, "the KDC doesn't respond");
-            sleep(Duration::from_millis(100));
-        }
+        eventually(PATIENCE, || {
+            require(kinit.status().expect("kinit starts").success(), || "the KDC doesn't respond".into())
+        });
         Self { realm, folder: folder.to_owned(), _process: process }
     }
 

@@ -4,11 +4,11 @@ use std::fs;
 use std::net::{SocketAddr, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::thread::sleep;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use crate::harness::distribution::need;
 use crate::harness::jvm::{Jvm, mortal};
+use crate::harness::polling::eventually;
 
 /// With the three kinds of characters that Active Directory requires.
 pub(crate) const PASSWORD: &str = "Hush-1-hushhush";
@@ -58,11 +58,10 @@ impl Samba {
         let mut samba = mortal("samba");
         samba.args(["-i", "-M", "single", "--debug-stdout", "-s"]).arg(folder.join("etc/smb.conf"));
         let mut process = Jvm::start(samba, &folder.join("samba.log"));
-        let deadline = Instant::now() + PATIENCE;
-        while TcpStream::connect(kdc).is_err() {
-            assert!(process.ended().is_none() && Instant::now() < deadline, "Samba doesn't listen: {path}/samba.log");
-            sleep(Duration::from_millis(100));
-        }
+        eventually(PATIENCE, || {
+            assert!(process.ended().is_none(), "Samba has exited: {path}/samba.log");
+            TcpStream::connect(kdc).map_err(|error| format!("Samba doesn't listen ({error}): {path}/samba.log"))
+        });
         Self { folder: folder.to_owned(), _process: process }
     }
 

@@ -1,0 +1,42 @@
+//! Starts the binary under test, and searches its output for secrets.
+
+use std::env;
+use std::ffi::OsStr;
+use std::path::{self, PathBuf};
+use std::process::{Command, Output};
+
+use support::secrets;
+
+use crate::harness::jvm;
+
+/// `KRAFT_CHECK_TEST_BINARY` selects another build, to prove that a new test fails on an earlier release.
+pub(crate) fn path() -> PathBuf {
+    let binary = env::var_os("KRAFT_CHECK_TEST_BINARY").unwrap_or_else(|| env!("CARGO_BIN_EXE_kraft-check").into());
+    path::absolute(binary).expect("the path of the binary")
+}
+
+/// For the `PATH` of a script that calls `kraft-check`.
+pub(crate) fn folder() -> PathBuf {
+    let binary = path();
+    assert!(binary.ends_with("kraft-check"), "scripts can't find {} by the name kraft-check", binary.display());
+    binary.parent().expect("a folder").to_owned()
+}
+
+/// The environment is empty, because kraft-check warns about the variables of the tests.
+pub(crate) fn command() -> Command {
+    let mut command = jvm::mortal(path());
+    command.env_clear();
+    command
+}
+
+/// Runs [`command`], or a script that calls the binary.
+pub(crate) fn output(command: &mut Command) -> Output {
+    let output = command.output().expect("the program starts");
+    secrets::search("standard output", &output.stdout);
+    secrets::search("standard error", &output.stderr);
+    output
+}
+
+pub(crate) fn kraft_check(words: &[impl AsRef<OsStr>]) -> Output {
+    output(command().args(words))
+}
