@@ -76,8 +76,7 @@ python3 -m venv "$work/python"
 "$work/python/bin/pip" install --quiet --disable-pip-version-check wheel==0.45.1
 
 echo "man pages, completions and documents" >&2
-cp Cargo.lock packaging/manual/Cargo.lock
-CARGO_TARGET_DIR=$target cargo run --quiet --manifest-path packaging/manual/Cargo.toml -- "$work"
+CARGO_TARGET_DIR=$target cargo run --quiet --locked --package kraft-check-manual -- "$work"
 sh packaging/documents.sh "$work/documents"
 
 # Times and modes depend neither on the build nor on the checkout.

@@ -16,21 +16,20 @@ scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 
 if [ "$sizes" = smoke ]; then
-    cargo build --quiet --locked
-    cargo build --quiet --locked --manifest-path tests/figures/Cargo.toml
+    cargo build --quiet --locked --package kraft-check --package kraft-check-figures
     "$target/debug/kraft-check-figures" "$target/debug/kraft-check" "$scratch" smoke
     exit
 fi
 
 for tool in java mvn musl-gcc kcat; do
     command -v "$tool" >/dev/null || {
-        echo "$tool is missing. Install it with: sh tests/install.sh release" >&2
+        echo "$tool is missing. Install it with: sh tests/install.sh packages" >&2
         exit 1
     }
 done
 musl=$(uname -m)-unknown-linux-musl
 rustup target list --installed | grep -qx "$musl" || {
-    echo "The Rust target $musl is missing. Install it with: sh tests/install.sh release" >&2
+    echo "The Rust target $musl is missing. Install it with: sh tests/install.sh packages" >&2
     exit 1
 }
 # Each simulated node needs two sockets, and each connection another one.
@@ -42,7 +41,7 @@ ulimit -n 8192 2>/dev/null || {
 
 echo "building; this takes several minutes" >&2
 cargo build --quiet --locked --profile dist --target "$musl"
-cargo build --quiet --locked --profile dist --manifest-path tests/figures/Cargo.toml
+cargo build --quiet --locked --release --package kraft-check-figures
 [ "$sizes" = content ] || cargo build --quiet --locked --test real_kafka
 
-"$target/dist/kraft-check-figures" "$target/$musl/dist/kraft-check" "$scratch" "$sizes"
+"$target/release/kraft-check-figures" "$target/$musl/dist/kraft-check" "$scratch" "$sizes"

@@ -299,13 +299,3 @@ fn example_config_file_equals_the_example_flags() {
     assert_eq!(host.show(&[], "--cluster staging")["cluster"]["name"], "staging");
     assert_eq!(host.show(&[("KRAFT_CHECK_OUTPUT", "json")], "")["file"], "kraft-check.toml");
 }
-
-#[test]
-fn measurements_use_the_profile_of_the_packages() {
-    let profile = |manifest: &str| {
-        let manifest: toml::Table = read(manifest).parse().expect("a manifest");
-        // `dist` inherits from `release`.
-        ["release", "dist"].map(|name| manifest["profile"][name].clone())
-    };
-    assert_eq!(profile("tests/figures/Cargo.toml"), profile("Cargo.toml"));
-}
