@@ -16,6 +16,7 @@ use rustls::sign::CertifiedKey;
 use rustls::{ClientConfig, ClientConnection, ServerConfig, ServerConnection, SignatureScheme};
 use support::programs::on_path;
 use support::project;
+use support::random;
 
 pub(crate) const PASSWORD: &str = "hushhush";
 const KEY_PASSWORD: &str = "hushhush-of-the-key";
@@ -204,21 +205,38 @@ fn unencrypted_pkcs12_truststore_needs_no_password() {
     }
 }
 
+/// The length of the SHA-1 digest at the end of a JKS file.
+const DIGEST: usize = 20;
+
+/// Opens the truststore and the keystore after a change of one of them. Returns the property that the error names.
+fn refused_property(is_keystore: bool, change: impl FnOnce(&mut Store)) -> Option<String> {
+    let mut truststore = JKS.0.store("trust.store", Some(PASSWORD), None);
+    let mut keystore = JKS.0.store("node.store", Some(PASSWORD), Some(KEY_PASSWORD));
+    change(if is_keystore { &mut keystore } else { &mut truststore });
+    client_config(&settings(truststore, Some(keystore))).err().map(|error| error.property.to_string())
+}
+
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(2_000))]
+    #![proptest_config(random::config(30_000))]
     #[test]
-    fn a_damaged_jks_is_refused(
-        which in 0_usize..2, at in any::<prop::sample::Index>(), flip in 1_u8.., cut in any::<bool>(), proved in any::<bool>(),
-    ) {
-        let whole = [("node.store", Some(KEY_PASSWORD)), ("trust.store", None)][which];
-        let mut damaged = JKS.0.store(whole.0, Some(PASSWORD), whole.1);
-        let at = at.index(damaged.bytes.len());
-        if cut { damaged.bytes.truncate(at) } else { damaged.bytes[at] ^= flip }
-        if !proved {
-            damaged.password = None;
-        }
-        let opened = client_config(&settings(damaged.clone(), Some(damaged)));
-        // Without a store password there is no integrity check, so damage can go unnoticed.
-        prop_assert!(opened.is_err() || !proved);
+    fn a_damaged_jks_is_refused(is_keystore: bool, at: prop::sample::Index, flip in 1_u8.., is_cut: bool) {
+        prop_assert_eq!(refused_property(is_keystore, |_| ()), None);
+        let refused = refused_property(is_keystore, |store| {
+            let at = at.index(store.bytes.len());
+            if is_cut { store.bytes.truncate(at) } else { store.bytes[at] ^= flip }
+        });
+        let prefix = if is_keystore { "ssl.keystore." } else { "ssl.truststore." };
+        prop_assert!(refused.as_ref().is_some_and(|property| property.starts_with(prefix)), "{refused:?}");
+    }
+
+    /// Without a password there is no integrity check, so only a broken structure shows.
+    #[test]
+    fn a_truncated_jks_is_refused_without_a_password(at: prop::sample::Index) {
+        prop_assert_eq!(refused_property(false, |store| store.password = None), None);
+        let refused = refused_property(false, |store| {
+            store.password = None;
+            store.bytes.truncate(at.index(store.bytes.len() - DIGEST));
+        });
+        prop_assert!(refused.as_ref().is_some_and(|property| property.starts_with("ssl.truststore.")), "{refused:?}");
     }
 }
