@@ -1,19 +1,21 @@
 #!/bin/sh
-# Installs what the tests need and is missing, by name: from Debian's packages, Maven Central, PyPI and crates.io.
+# Installs what the tests need and is missing, by name: from Debian's packages, Maven Central, PyPI, crates.io, npm and
+# Go's module proxy, and from conda-forge if micromamba is installed.
 # `tests/run.sh` starts with this script.
 #
-#   sh tests/install.sh            for `sh tests/run.sh`: Java, Maven, OpenSSL, Kafka's jars
-#   sh tests/install.sh full       for `sh tests/run.sh full`: also ShellCheck, jq, Ansible, Nagios, Prometheus, MCP, cargo-deny, old Kafka clients,
-#                                  a Kerberos server
-#   sh tests/install.sh release    for `sh tests/run.sh release`: also Samba and what builds packages
+#   sh tests/install.sh             for `sh tests/run.sh`: Java, Maven, OpenSSL, Kafka's jars
+#   sh tests/install.sh full        for `sh tests/run.sh full`: also linters, jq, Ansible, Nagios, Prometheus, MCP, cargo-deny,
+#                                   old Kafka clients, a Kerberos server
+#   sh tests/install.sh packages    the first group, and what builds, tests and measures the packages
+#   sh tests/install.sh release     all of these, Samba and the MCP inspector
 set -eu
 cd "$(dirname "$0")/.."
 
 tier=${1:-default}
 case $tier in
-default | full | release) ;;
+default | full | packages | release) ;;
 *)
-    echo "unknown tier '$tier': use no argument, full or release" >&2
+    echo "unknown tier '$tier': use no argument, full, packages or release" >&2
     exit 64
     ;;
 esac
@@ -22,6 +24,10 @@ if ! command -v cargo >/dev/null; then
     echo "Rust is missing: install it from https://rustup.rs and open a new shell." >&2
     exit 1
 fi
+
+wants() { # group
+    [ "$tier" = "$1" ] || [ "$tier" = release ]
+}
 
 as_root=
 [ "$(id -u)" = 0 ] || as_root=sudo
@@ -39,21 +45,21 @@ need openssl command -v openssl
 need util-linux command -v setpriv
 need bsdutils command -v script
 need build-essential command -v cc
-if [ "$tier" != default ]; then
-    need g++ command -v c++
+need g++ command -v c++
+if wants full; then
+    need git command -v git
     need shellcheck command -v shellcheck
     need jq command -v jq
     need busybox command -v busybox
     # They write key stores.
     need libnss3-tools command -v pk12util
     need libbcprov-java test -e /usr/share/java/bcprov.jar
-    # For a client with Sarama.
+    # For a client with Sarama, and for actionlint.
     need golang-go command -v go
     need python3-venv python3 -c 'import ensurepip, venv'
     need libmonitoring-plugin-perl perl -e 'use Monitoring::Plugin::Performance'
 fi
-if [ "$tier" = release ]; then
-    need kcat command -v kcat
+if wants release; then
     # An Active Directory. The test starts its own server, so the packages must not start theirs.
     if ! test -e /usr/sbin/samba && command -v systemctl >/dev/null; then
         $as_root systemctl mask --quiet smbd nmbd winbind samba-ad-dc
@@ -61,7 +67,11 @@ if [ "$tier" = release ]; then
     need samba-ad-dc test -e /usr/sbin/samba
     need samba-ad-provision test -d /usr/share/samba/setup/ad-schema
     need ldb-tools command -v ldbmodify
-    # For the packages.
+    need npm command -v npm
+fi
+if wants packages; then
+    need kcat command -v kcat
+    need python3-venv python3 -c 'import ensurepip, venv'
     need musl-tools command -v musl-gcc
     need gcc-aarch64-linux-gnu command -v aarch64-linux-gnu-gcc
     need libc6-dev-arm64-cross test -e /usr/aarch64-linux-gnu/include/stdio.h
@@ -72,7 +82,6 @@ if [ "$tier" = release ]; then
     need cpio command -v cpio
     need dnf command -v dnf
     need podman command -v podman
-    need npm command -v npm
 fi
 
 if [ -n "$missing" ]; then
@@ -93,14 +102,30 @@ done
 # Other versions are downloaded by the tests that need them.
 sh tests/jars.sh 3.9.2 4.0.2 4.4.0
 
-[ "$tier" = release ] && rustup target add x86_64-unknown-linux-musl aarch64-unknown-linux-musl
-[ "$tier" != default ] || exit 0
+if wants packages; then
+    rustup target add x86_64-unknown-linux-musl aarch64-unknown-linux-musl
+fi
+wants full || exit 0
 
 # Their parsers judge settings in tests/consumers/releases.rs.
 sh tests/jars.sh 2.8.2 4.1.2 4.2.1 4.3.1
 
-# Earlier versions expect --config in another place than tests/advisories.sh.
-cargo deny --version 2>/dev/null | grep -qv ' 0\.1\?[0-9]\.' || cargo install cargo-deny --force --locked --version '^0.20'
+# Compiling cargo-deny takes several minutes, so the build of conda-forge comes first.
+download_cargo_deny() (
+    command -v micromamba >/dev/null || return 1
+    partial=$(mktemp -d)
+    trap 'rm -rf "$partial"' EXIT
+    micromamba create --quiet --yes --prefix "$partial/env" --override-channels --channel conda-forge 'cargo-deny>=0.19' &&
+        install -D "$partial/env/bin/cargo-deny" "${CARGO_HOME:-$HOME/.cargo}/bin/cargo-deny"
+)
+# Versions before 0.19 can't read all of today's advisories.
+has_cargo_deny() {
+    cargo deny --version 2>/dev/null | grep -Eqv ' 0\.([0-9]|1[0-8])\.'
+}
+if ! has_cargo_deny; then
+    echo "installing: cargo-deny"
+    { download_cargo_deny && has_cargo_deny; } || cargo install cargo-deny --force --locked --version '^0.20'
+fi
 
 # The same folder as in tests/consumers/programs.rs.
 cache=${KRAFT_CHECK_TEST_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/kraft-check}/consumers
@@ -120,6 +145,13 @@ install_python python "ansible-core, kubernetes-validate" tests/consumers/requir
 install_python sanity "what ansible-test needs" tests/consumers/requirements-sanity.txt
 install_python mcp "the MCP SDK" tests/consumers/requirements-mcp.txt
 install_python mcp-1 "an earlier MCP SDK" tests/consumers/requirements-mcp-1.txt
+install_python linters "ruff, mypy" tests/consumers/requirements-linters.txt
+
+# The last version that the Go of Debian 12 can build.
+if [ ! -x "$cache/actionlint/actionlint" ]; then
+    echo "building: actionlint"
+    GOBIN=$cache/actionlint go install github.com/rhysd/actionlint/cmd/actionlint@v1.7.7
+fi
 
 # Kafka clients of several ages. Those for Java are downloaded by the test.
 clients=tests/real_kafka/old_clients
@@ -168,7 +200,7 @@ if [ ! -d "$cache/krb5" ]; then
     $as_root rm -r "$partial"
 fi
 
-if [ "$tier" = release ] && [ ! -d "$cache/inspector" ]; then
+if wants release && [ ! -d "$cache/inspector" ]; then
     echo "installing: the MCP inspector"
     npm install --silent --no-audit --no-fund --prefix "$cache/inspector" @modelcontextprotocol/inspector@0.15.0
 fi

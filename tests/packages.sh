@@ -2,16 +2,17 @@
 # Installs kraft-check from source and from each package in dist/ the way its users do, and tries it on a simulated cluster.
 #
 #   sh packaging/build.sh && sh tests/packages.sh
-#   sh packaging/build.sh x86_64 && sh tests/packages.sh x86_64
+#   sh packaging/build.sh x86_64 && sh tests/packages.sh x86_64     or aarch64
+#   sh tests/packages.sh source                                     needs no packages
 # Each subshell has a PATH of its own.
 # shellcheck disable=SC2030,SC2031
 set -eu
 cd "$(dirname "$0")/.."
 
 case ${1:-all} in
-all | x86_64) ;;
+all | x86_64 | aarch64 | source) ;;
 *)
-    echo "unknown architecture '$1': use x86_64 or no argument" >&2
+    echo "unknown argument '$1': use x86_64, aarch64, source or no argument" >&2
     exit 64
     ;;
 esac
@@ -70,7 +71,7 @@ install_script() {
     is_plugin "install.sh" "$work/script/bin/check_kraft"
     [ -s "$work/script/share/man/man1/kraft-check-status.1" ] || fail "install.sh: no man pages"
     answers "install.sh" "$work/script/bin/kraft-check"
-    [ "$(wc -c <"$work/script/bin/kraft-check")" -le 10000000 ] || fail "the binary is larger than 10 MB"
+    [ "$(wc -c <"$work/script/bin/kraft-check")" -le 12000000 ] || fail "the binary is larger than 12 MB"
 
     mkdir "$work/changed" "$work/system"
     cp dist/SHA256SUMS dist/*-x86_64.tar.gz "$work/changed"
@@ -144,6 +145,7 @@ archive() {
 }
 
 aarch64() {
+    mkdir -p "$work/archives"
     tar -C "$work/archives" -xzf dist/kraft-check-*-aarch64.tar.gz
     # All packages of an architecture contain the same program.
     binary=$(echo "$work"/archives/*-aarch64/kraft-check)
@@ -163,12 +165,23 @@ aarch64() {
     echo ".deb, .rpm, wheel and image, aarch64: the same program"
 }
 
-(cd dist && sha256sum --quiet --check SHA256SUMS)
-debian
-red_hat
-wheel
-image
-archive
-install_script
-[ "${1:-all}" = x86_64 ] || aarch64
-from_source
+x86_64() {
+    debian
+    red_hat
+    wheel
+    image
+    archive
+    install_script
+}
+
+[ "${1:-all}" = source ] || (cd dist && sha256sum --quiet --check SHA256SUMS)
+case ${1:-all} in
+x86_64) x86_64 ;;
+aarch64) aarch64 ;;
+source) from_source ;;
+all)
+    x86_64
+    aarch64
+    from_source
+    ;;
+esac

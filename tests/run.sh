@@ -1,15 +1,52 @@
 #!/bin/sh
 # The tests, in three tiers. Each tier first installs what it needs. CONTRIBUTING.md lists their durations.
 #
-#   sh tests/run.sh            what every change needs
-#   sh tests/run.sh full       what CI runs
-#   sh tests/run.sh release    the rest: other versions of Kafka, rare situations, an hour of fuzzing, packages, the figures of docs/performance.md
+#   sh tests/run.sh                 what every change needs
+#   sh tests/run.sh full            what CI runs
+#   sh tests/run.sh release         the rest, which is all slices of tests/slices.txt
+#   sh tests/run.sh release NAME    one slice, or several
+#   sh tests/run.sh slices          lists the slices
 set -eu
 cd "$(dirname "$0")/.."
 
+list_slices() {
+    awk '/^[a-z]/ && !seen[$1]++ { print $1 }' tests/slices.txt
+}
+
+usage_error() {
+    echo "$1" >&2
+    exit 64
+}
+
+# The installation mostly waits for downloads, so the tests are compiled meanwhile.
+install_and_build() {
+    # Lets rustup install the toolchain once, not from two processes.
+    if cargo --version >/dev/null 2>&1 && command -v cc >/dev/null; then
+        # The step that runs the tests reports a compile error.
+        cargo test --locked --no-run --lib --test '*' >/dev/null 2>&1 &
+    fi
+    code=0
+    sh tests/install.sh full || code=$?
+    wait
+    return "$code"
+}
+
 tier=${1:-default}
-# This also rejects an unknown tier.
-sh tests/install.sh "$tier"
+[ $# -eq 0 ] || shift
+case $tier in
+slices)
+    list_slices
+    exit
+    ;;
+default | full) [ $# -eq 0 ] || usage_error "only the release tier has slices" ;;
+release)
+    for slice; do
+        list_slices | grep -Fqx -e "$slice" || usage_error "unknown slice '$slice': sh tests/run.sh slices lists them"
+    done
+    ;;
+*) usage_error "unknown tier '$tier': use no argument, full, release or slices" ;;
+esac
+[ "$tier" != default ] || sh tests/install.sh
 
 scratch=$(mktemp -d)
 began=$(date +%s)
@@ -66,20 +103,18 @@ run_tests() {
 
 check_format() {
     step cargo fmt --all --check
-    for package in fuzz figures; do
-        step cargo fmt --check --manifest-path "tests/$package/Cargo.toml"
-    done
+    step cargo fmt --check --manifest-path tests/fuzz/Cargo.toml
 }
 
 check_lints() {
     step cargo clippy --locked --workspace --all-targets -- -D warnings
     # --all-targets leaves out the targets with `test = false`.
-    step cargo clippy --locked --test '*' -- -D warnings
+    step cargo clippy --locked --workspace --test '*' -- -D warnings
 }
 
 # Includes the tests that plain `cargo test` ignores, because they need more than Rust.
-run_suite() { # arguments of cargo test
-    set -- "$@" -- --include-ignored
+run_suite() { # arguments of cargo test, --, arguments of the test programs
+    set -- "$@" --include-ignored
     if ! unshare --map-root-user --pid --fork --mount-proc true 2>/dev/null; then
         echo "    -  not run: wait_as_pid_1, because this machine doesn't allow PID namespaces" >>"$scratch/steps"
         set -- "$@" --skip wait_as_pid_1
@@ -91,24 +126,23 @@ run_default() {
     check_format
     check_lints
     RUSTDOCFLAGS='-D warnings' step cargo doc --locked --no-deps --lib
-    run_suite --lib --test suite
+    run_suite --lib --test suite --
     step run_tests --test real_kafka -- --test-threads=2 smallest_migration lost_migration_flags left_over_from_an_earlier \
-        created_in_kraft_mode
+        created_in_kraft_mode slices::
 }
 
 run_full() {
+    step install_and_build
     check_format
     check_lints
     # The fuzz targets use the same versions of all crates as the program, and some of their own.
     cp Cargo.lock tests/fuzz/Cargo.lock
-    for package in fuzz figures; do
-        # Clippy doesn't link, so the variable only keeps libFuzzer from being compiled.
-        CUSTOM_LIBFUZZER_PATH=$PWD/Cargo.lock step cargo clippy --manifest-path "tests/$package/Cargo.toml" --target-dir target --all-targets -- -D warnings
-    done
+    # Clippy doesn't link, so the variable only keeps libFuzzer from being compiled.
+    CUSTOM_LIBFUZZER_PATH=$PWD/Cargo.lock step cargo clippy --manifest-path tests/fuzz/Cargo.toml --target-dir target --all-targets -- -D warnings
     RUSTDOCFLAGS='-D warnings' step cargo doc --locked --no-deps
     step cargo deny check licenses bans sources
     step report_advisories
-    run_suite --lib --test suite
+    run_suite --lib --test suite --
     step run_tests --test consumers --
     # Two clusters at a time. Alone run those that measure time, or that an election would disturb.
     step run_tests --test real_kafka -- --test-threads=2 --skip waiting:: --skip transients:: --skip fifty_probes
@@ -120,22 +154,44 @@ report_advisories() {
     sh tests/advisories.sh || echo "the release tier fails on these vulnerabilities"
 }
 
-run_release() {
-    step sh tests/advisories.sh
-    # The figures are measured last, so an error must show before.
-    step sh tests/figures/run.sh smoke
-    step run_tests --test real_kafka -- --test-threads=2 --ignored --skip random_seeds
-    # New random cases, and many more. A million command lines need optimized code.
-    export KRAFT_CHECK_TEST_CASES=1000 KRAFT_CHECK_TEST_SEED="$began"
-    run_suite --profile dist --test suite
-    step run_tests --test real_kafka -- --ignored random_seeds
-    step run_tests --test consumers -- --ignored
-    step run_tests --test consumers -- releases::
-    step sh packaging/build.sh
-    step sh tests/packages.sh
-    step sh tests/reproducible.sh
-    step sh tests/fuzz/run.sh 600
-    step sh tests/figures/run.sh
+# For tests/slices.txt.
+tests() { # test program, its arguments
+    program=$1
+    shift
+    case $program in
+    # A million command lines need optimized code.
+    suite) run_suite --release --test suite -- "$@" ;;
+    *) step run_tests --test "$program" -- --test-threads=2 "$@" ;;
+    esac
 }
 
-"run_$tier"
+# For tests/slices.txt.
+random() ( # command
+    export KRAFT_CHECK_TEST_CASES=1000 KRAFT_CHECK_TEST_SEED="${KRAFT_CHECK_TEST_SEED:-$began}"
+    echo "KRAFT_CHECK_TEST_SEED=$KRAFT_CHECK_TEST_SEED"
+    "$@"
+)
+
+run_slice() { # name
+    printf '\n== Slice %s\n' "$1"
+    installed=
+    while read -r name needs command <&3; do
+        [ "$name" = "$1" ] || continue
+        [ "$needs" = "$installed" ] || step sh tests/install.sh "$needs" 3<&-
+        installed=$needs
+        case $command in
+        sh\ *) eval "step $command" 3<&- ;;
+        *) eval "$command" 3<&- ;;
+        esac
+    done 3<tests/slices.txt
+}
+
+run_release() { # slices
+    # shellcheck disable=SC2046 # the names are words
+    [ $# -gt 0 ] || set -- $(list_slices)
+    for slice; do
+        run_slice "$slice"
+    done
+}
+
+"run_$tier" "$@"

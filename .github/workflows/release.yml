@@ -7,19 +7,49 @@ on:
 permissions: {}
 
 jobs:
-  test:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 180
+  full:
+    uses: ./.github/workflows/ci.yml
     permissions:
       contents: read
+
+  list:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
+    permissions:
+      contents: read
+    outputs:
+      slices: ${{ steps.list.outputs.slices }}
     steps:
       - uses: actions/checkout@9c091bb21b7c1c1d1991bb908d89e4e9dddfe3e0 # v7.0.0
         with:
           persist-credentials: false
-      - run: sh tests/run.sh full
+      - id: list
+        shell: bash
+        run: |
+          slices=$(sh tests/run.sh slices | jq --raw-input --null-input --compact-output '[inputs]')
+          echo "slices=$slices" >>"$GITHUB_OUTPUT"
+
+  slice:
+    needs: list
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    permissions:
+      contents: read
+    strategy:
+      fail-fast: false
+      matrix:
+        slice: ${{ fromJSON(needs.list.outputs.slices) }}
+    steps:
+      - uses: actions/checkout@9c091bb21b7c1c1d1991bb908d89e4e9dddfe3e0 # v7.0.0
+        with:
+          persist-credentials: false
+      # Samba, the small disks and the installation of packages need root.
+      - run: sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" sh tests/run.sh release "$SLICE"
+        env:
+          SLICE: ${{ matrix.slice }}
 
   publish:
-    needs: test
+    needs: [full, slice]
     runs-on: ubuntu-24.04
     timeout-minutes: 180
     permissions:

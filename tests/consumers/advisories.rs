@@ -10,10 +10,8 @@ use support::project;
 const DATABASE: &str = "https://github.com/RustSec/advisory-db";
 
 fn check(folder: &Path, database: &str) -> (Option<i32>, String) {
-    let config = folder.join("deny.toml");
-    fs::write(&config, format!("[advisories]\ndb-path = \"{}/fetched\"\n", folder.display())).expect("a file");
     let mut script = Command::new("sh");
-    script.arg(project("tests/advisories.sh")).arg("--config").arg(config);
+    script.arg(project("tests/advisories.sh")).env("CARGO_TARGET_DIR", folder);
     script.env("GIT_CONFIG_COUNT", "1").env("GIT_CONFIG_KEY_0", format!("url.{database}.insteadOf"));
     let ran = script.env("GIT_CONFIG_VALUE_0", DATABASE).output().expect("a shell");
     let output = [ran.stdout, ran.stderr].concat();

@@ -1,5 +1,5 @@
 //! Tests kraft-check together with Ansible, Nagios, Prometheus, Kubernetes, MCP clients, the shell, Java's properties files and
-//! keystores, and Kafka's parsers.
+//! keystores, and Kafka's parsers. Also runs the linters for everything but Rust.
 
 #![forbid(unsafe_code)]
 
@@ -8,12 +8,14 @@ mod ansible;
 mod busybox;
 mod java;
 mod kubernetes;
+mod linters;
 mod mcp;
 mod nagios;
 mod openssl_stores;
 mod prometheus;
 mod releases;
 mod shell;
+mod slices;
 mod stores;
 mod tls_logins;
 

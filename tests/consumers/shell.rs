@@ -1,5 +1,4 @@
 //! Runs `kraft-check wait … && NEXT` from `docs/recipes` against a simulated cluster.
-//! Also runs shellcheck on our scripts.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -8,10 +7,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use support::programs::{example, on_path};
-use support::project;
-
-use crate::recorded::Recorded;
+use support::programs::example;
 
 const KRAFT_CHECK: &str = env!("CARGO_BIN_EXE_kraft-check");
 
@@ -109,30 +105,4 @@ fn readme_script_continues_only_after_the_stage() {
         let stdout = String::from_utf8_lossy(&ran.stdout);
         assert_eq!((ran.status.code(), stdout.ends_with("next\n")), (Some(code), code == 0), "{ran:?}");
     }
-}
-
-#[test]
-fn shellcheck_reports_no_issues() {
-    let mut command = Command::new(on_path("shellcheck"));
-    command.args(
-        [
-            "docs/recipes/sidecar.sh",
-            "packaging/build.sh",
-            "packaging/documents.sh",
-            "packaging/install.sh",
-            "quickstart.sh",
-            "tests/install.sh",
-            "tests/jars.sh",
-            "tests/packages.sh",
-            "tests/reproducible.sh",
-            "tests/run.sh",
-            "tests/consumers/stores.sh",
-            "tests/fuzz/run.sh",
-            "tests/figures/run.sh",
-            ".ci/run",
-        ]
-        .map(project),
-    );
-    let ran = Recorded::absent().run(command);
-    assert_eq!((ran.code, ran.stdout.as_str()), (0, ""), "{}", ran.stderr);
 }

@@ -15,7 +15,7 @@ use crate::harness::node::BrokerMode;
 #[test]
 #[ignore = "not a test: used by sh tests/figures/run.sh"]
 fn a_cluster_to_be_measured() {
-    let Some(file) = env::var_os("KRAFT_CHECK_FIGURES").map(PathBuf::from) else { return };
+    let file = PathBuf::from(env::var_os("KRAFT_CHECK_FIGURES").expect("sh tests/figures/run.sh sets the variable"));
     let kafka = Distribution::fetch(KAFKA);
     let classes = kafka.class_path().display().to_string();
     let mut cluster = Cluster::migrating(&kafka, Shape { brokers: 3, controllers: 3, topics: true, ..SMALLEST });

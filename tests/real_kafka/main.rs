@@ -42,6 +42,7 @@ mod secured;
 mod secured_zookeeper;
 mod sidecar;
 mod single_nodes;
+mod slices;
 mod stops;
 mod transients;
 mod upgrade;

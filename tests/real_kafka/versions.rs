@@ -119,19 +119,19 @@ fn forward_on_3_5() {
 }
 
 #[test]
-#[ignore = "another minor than the one that every run takes; run with --include-ignored"]
+#[ignore = "a further release, so only the release tier runs it"]
 fn forward_on_3_6() {
     forward("3.6.2");
 }
 
 #[test]
-#[ignore = "another minor than the one that every run takes; run with --include-ignored"]
+#[ignore = "a further release, so only the release tier runs it"]
 fn forward_on_3_7() {
     forward("3.7.2");
 }
 
 #[test]
-#[ignore = "another minor than the one that every run takes; run with --include-ignored"]
+#[ignore = "a further release, so only the release tier runs it"]
 fn forward_on_3_8() {
     forward("3.8.1");
 }
@@ -181,7 +181,7 @@ const ON_3_4: &[Expected] = &[
 ];
 
 #[test]
-#[ignore = "another minor than the one that every run takes; run with --include-ignored"]
+#[ignore = "a further release, so only the release tier runs it"]
 fn forward_on_3_4() {
     let mut walk = PhaseTable::on("3.4.1", "forward", ON_3_4, whole);
     walk_forward("3.4.1", &mut walk);

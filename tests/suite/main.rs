@@ -4,6 +4,7 @@
 
 mod architecture;
 mod reviewed;
+mod slices;
 
 /// What is sent to nodes and read from them: the protocol, connections, logins, metrics endpoints, and hostile peers.
 mod wire {

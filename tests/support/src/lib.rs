@@ -10,6 +10,7 @@ pub mod programs;
 pub mod random;
 pub mod recordings;
 pub mod secrets;
+pub mod slices;
 pub mod verify_page;
 
 use std::path::{Path, PathBuf};

@@ -27,6 +27,12 @@ pub fn mcp_inspector() -> PathBuf {
     program
 }
 
+pub fn actionlint() -> PathBuf {
+    let program = cache_folder().join("actionlint/actionlint");
+    assert!(program.is_file(), "`actionlint` is missing; {INSTALL}");
+    program
+}
+
 pub fn nagios() -> PathBuf {
     let daemon = cache_folder().join("nagios4/usr/sbin/nagios4");
     assert!(daemon.is_file(), "`nagios4` is missing and the tests of the recipes need it; {INSTALL}");

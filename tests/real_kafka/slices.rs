@@ -1,0 +1,11 @@
+//! The full tier runs the tests that aren't ignored, and the slices of the release tier run the others.
+
+use support::slices::unsliced_tests;
+
+#[test]
+fn every_ignored_test_is_in_a_slice() {
+    let mut unsliced = unsliced_tests("real_kafka");
+    // The slice `figures` starts this cluster from its own program.
+    unsliced.retain(|test| !include_str!("../figures/src/kafka.rs").contains(&format!("\"{test}\"")));
+    assert!(unsliced.is_empty(), "add these tests to tests/slices.txt: {unsliced:#?}");
+}
