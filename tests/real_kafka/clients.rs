@@ -66,7 +66,7 @@ fn command(name: &str, classes: &Path) -> Command {
         }
         ("python", _) => {
             let python = python("kafka-python", "../real_kafka/old_clients/requirements.txt").join("python");
-            let mut command = mortal(&python.display().to_string());
+            let mut command = mortal(python);
             command.arg(project(SOURCES).join("client.py"));
             command
         }
