@@ -140,18 +140,18 @@ fn forward_on_3_8() {
 const ON_3_4: &[Expected] = &[
     Expected {
         phase: "pure ZooKeeper",
-        verdicts: [Unknown, Unknown, NotYet, NotYet],
-        why: "3.4 doesn't report the migration flag, and the brokers don't run KRaft",
+        verdicts: [Unknown, NotYet, NotYet, NotYet],
+        why: "no controller answers, and no broker has joined the migration",
     },
     Expected {
         phase: "controllers up",
-        verdicts: [Unknown, Unknown, NotYet, NotYet],
-        why: "the controllers don't report the migration flag either",
+        verdicts: [Unknown, NotYet, NotYet, NotYet],
+        why: "the controllers don't report the migration flag, and no broker has joined",
     },
     Expected {
         phase: "one broker flagged",
-        verdicts: [Unknown, Unknown, NotYet, NotYet],
-        why: "3.4 still reports neither flag nor state",
+        verdicts: [Unknown, NotYet, NotYet, NotYet],
+        why: "the other broker hasn't joined the migration",
     },
     Expected {
         phase: "all in migration mode",
