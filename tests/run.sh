@@ -127,8 +127,8 @@ run_default() {
     check_lints
     RUSTDOCFLAGS='-D warnings' step cargo doc --locked --no-deps --lib
     run_suite --lib --test suite --
-    step run_tests --test real_kafka -- --test-threads=2 smallest_migration lost_migration_flags left_over_from_an_earlier \
-        created_in_kraft_mode slices::
+    step run_tests --test real_kafka -- --test-threads=2 --include-ignored smallest_migration lost_migration_flags \
+        left_over_from_an_earlier created_in_kraft_mode slices::
 }
 
 run_full() {
