@@ -122,6 +122,8 @@ fn replicas_only_move_to_disks_with_room() {
         };
         let mut lab = Lab::with_lines(&Distribution::fetch("4.4.0"), &[1, 2, 3], &[3], Quorum::Static, lines);
         create(&lab, "orders", &[&[1, 3], &[3, 2]]);
+        // `create` repeats its write until all partitions accept it, so it can leave several records.
+        let records = lab.records("orders") + 60;
         assert!(produce(&lab, 1, "orders", 30));
         assert_eq!(ids(&lab.until("health", 0)["warnings"]), [""; 0]);
 
@@ -151,7 +153,7 @@ fn replicas_only_move_to_disks_with_room() {
         lab.until("gate remove-broker 1", 0);
         assert_eq!(replicas(&lab, "orders"), [[2, 3], [3, 2]]);
         assert!(used.join("orders-0").exists());
-        assert_eq!(lab.records("orders"), 61);
+        assert_eq!(lab.records("orders"), records);
 
         mentions(&advised(&lab, "gate remove-broker 2", "add-broker")["summary"], "apart from the cordoned broker 1");
         assert_eq!(finish_removal(&mut lab, 1), ["remove-throttle", "stop-broker", "unregister-broker"]);
