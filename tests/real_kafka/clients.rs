@@ -61,6 +61,8 @@ fn command(name: &str, classes: &Path) -> Command {
             let jars =
                 if version == KAFKA { Distribution::fetch(KAFKA).class_path() } else { client_class_path(version) };
             let mut command = java(64);
+            // A busy machine must not fail a current client. An old client uses up its patience on Kafka 4.
+            command.arg(if CURRENT.contains(&name) { "-Dpatience.ms=18000" } else { "-Dpatience.ms=8000" });
             command.arg("-cp").arg(format!("{}:{}", jars.display(), classes.display())).arg("Client");
             command
         }

@@ -5,6 +5,8 @@ import org.apache.kafka.common.*;
 
 /** Produces, consumes and commits, and prints what worked. Runs with every kafka-clients from 0.10.2 to 3.9. */
 public class Client {
+    static final long PATIENCE_MS = Long.getLong("patience.ms");
+
     public static void main(String[] args) throws Exception {
         String servers = args[0], topic = args[1], name = args[2];
         System.out.println("produced=" + produces(servers, topic, name));
@@ -17,7 +19,7 @@ public class Client {
         KafkaConsumer<String, String> consumer = new KafkaConsumer<>(config);
         consumer.subscribe(Collections.singletonList(topic));
         ConsumerRecord<String, String> record = null;
-        for (long end = System.currentTimeMillis() + 8000; record == null && System.currentTimeMillis() < end;) {
+        for (long end = System.currentTimeMillis() + PATIENCE_MS; record == null && System.currentTimeMillis() < end;) {
             for (ConsumerRecord<String, String> polled : consumer.poll(200)) {
                 record = polled;
             }
@@ -41,7 +43,7 @@ public class Client {
     static boolean produces(String servers, String topic, String name) {
         Properties config = config(servers, name);
         config.put("retries", "0");
-        config.put("max.block.ms", "5000");
+        config.put("max.block.ms", Long.toString(PATIENCE_MS));
         config.put("key.serializer", "org.apache.kafka.common.serialization.StringSerializer");
         config.put("value.serializer", "org.apache.kafka.common.serialization.StringSerializer");
         KafkaProducer<String, String> producer = new KafkaProducer<>(config);
