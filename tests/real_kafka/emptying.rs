@@ -191,6 +191,7 @@ fn full_disk_is_named_before_and_after_the_broker_exits() {
 fn two_brokers_leave_although_one_is_dead() {
     let mut lab = Lab::on_kraft(&Distribution::fetch("4.3.1"), &[1, 2, 3, 4], &[1], Quorum::Static);
     create(&lab, "orders", &[&[4, 3], &[1, 2]]);
+    let records = lab.records("orders");
     // Broker 3 begins to leave first, and keeps its replica while that of broker 4 moves.
     let closed = advised(&lab, "gate remove-broker 3", "move-replicas");
     lab.paste(3, closed["next_actions"][0]["commands"][0].as_str().expect("the cordon"));
@@ -201,7 +202,7 @@ fn two_brokers_leave_although_one_is_dead() {
     lab.forget(4);
     lab.run_commands(3, &advised(&lab, "gate remove-broker 3", "move-replicas")["next_actions"][0]);
     finish_removal(&mut lab, 3);
-    assert_eq!(lab.records("orders"), 1);
+    assert_eq!(lab.records("orders"), records);
 }
 
 #[test]

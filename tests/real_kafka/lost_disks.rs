@@ -15,16 +15,16 @@ const TOPICS: [(&str, &[i32]); 2] = [("pair", &[3, 2]), ("trio", &[3, 1, 2])];
 #[ignore = "a fixed seed of the explorer covers two replicas, so only the release tier runs it"]
 fn lost_disk_on_zookeeper_keeps_the_other_copies() {
     let mut lab = Lab::on_zookeeper(&Distribution::fetch(KAFKA), 1, &BROKERS, "");
-    lose_last_replica(&mut lab);
+    let kept = lose_last_replica(&mut lab);
     let restore = save_copies(&lab, &rescue(&lab));
     lab.start(3);
-    assert_all_copies_kept(&lab, &restore);
+    assert_all_copies_kept(&lab, &restore, kept);
 }
 
 #[test]
 fn lost_disk_on_kafka_3_keeps_the_other_copies() {
     let mut lab = Lab::on_kraft(&Distribution::fetch(KAFKA), &BROKERS, &[9], Quorum::Static);
-    lose_last_replica(&mut lab);
+    let kept = lose_last_replica(&mut lab);
     let restore = save_copies(&lab, &rescue(&lab));
     let format = lab.eventually(|| {
         let answer = lab.ask("status");
@@ -34,7 +34,7 @@ fn lost_disk_on_kafka_3_keeps_the_other_copies() {
     });
     lab.paste(3, &format);
     lab.start(3);
-    assert_all_copies_kept(&lab, &restore);
+    assert_all_copies_kept(&lab, &restore, kept);
 }
 
 /// Kafka 4.4 has eligible leader replicas, so the ISR of these partitions is empty.
@@ -42,7 +42,7 @@ fn lost_disk_on_kafka_3_keeps_the_other_copies() {
 #[ignore = "a further release, so only the release tier runs it"]
 fn lost_disk_of_a_combined_node_on_kafka_4_keeps_the_other_copies() {
     let mut lab = Lab::on_kraft(&Distribution::fetch("4.4.0"), &BROKERS, &[3, 8, 9], Quorum::Static);
-    lose_last_replica(&mut lab);
+    let kept = lose_last_replica(&mut lab);
     let status = rescue(&lab);
     assert!(lab.partitions("pair")[0].isr_nodes.is_empty());
     assert!(status["problems"][0]["message"].to_string().contains("pair-0 on broker 3"), "{status:#}");
@@ -53,22 +53,33 @@ fn lost_disk_of_a_combined_node_on_kafka_4_keeps_the_other_copies() {
     assert_eq!(ids(&open["next_actions"]), ["format-again"]);
     lab.run_commands(3, &open["next_actions"][0]);
     lab.start(3);
-    assert_all_copies_kept(&lab, &restore);
+    assert_all_copies_kept(&lab, &restore, kept);
 }
 
 /// Broker 1 gets 10 records, and broker 2 gets 20. Only broker 3 gets all 25, and then loses its disk.
-fn lose_last_replica(lab: &mut Lab) {
+///
+/// Returns the number of records that broker 2 has of each topic. A write that timed out can have added one.
+fn lose_last_replica(lab: &mut Lab) -> [i64; 2] {
     lab.create_topics(&TOPICS.map(|(name, replicas)| (name.to_owned(), vec![replicas.to_vec()], None)));
-    for (records, stopping, isr) in [(10, &[][..], &[1, 2, 3][..]), (10, &[1], &[2, 3]), (5, &[2], &[3])] {
-        lab.stop(stopping);
-        lab.await_isr("trio", isr);
-        for (topic, _) in TOPICS.repeat(records) {
-            lab.eventually(|| if lab.write(topic) { Ok(()) } else { Err(format!("{topic} refuses a record")) });
-        }
-    }
+    write(lab, 10, &[1, 2, 3]);
+    lab.stop(&[1]);
+    write(lab, 10, &[2, 3]);
+    let kept = TOPICS.map(|(topic, _)| lab.records(topic));
+    assert!(kept.iter().all(|records| *records >= 20), "{kept:?}");
+    lab.stop(&[2]);
+    write(lab, 5, &[3]);
     lab.lose_disk(3);
     lab.start(1);
     lab.start(2);
+    kept
+}
+
+/// Writes to each topic, as soon as `trio` has these in-sync replicas.
+fn write(lab: &Lab, records: usize, isr: &[i32]) {
+    lab.await_isr("trio", isr);
+    for (topic, _) in TOPICS.repeat(records) {
+        lab.eventually(|| if lab.write(topic) { Ok(()) } else { Err(format!("{topic} refuses a record")) });
+    }
 }
 
 /// Asks until `status` has the commands. No answer on the way may advise formatting.
@@ -90,12 +101,12 @@ fn save_copies(lab: &Lab, answer: &Value) -> Value {
     answer["next_actions"][2].clone()
 }
 
-fn assert_all_copies_kept(lab: &Lab, restore: &Value) {
+fn assert_all_copies_kept(lab: &Lab, restore: &Value, kept: [i64; 2]) {
     lab.await_brokers();
     lab.run_commands(3, restore);
-    for (topic, replicas) in TOPICS {
+    for ((topic, replicas), records) in TOPICS.into_iter().zip(kept) {
         lab.await_isr(topic, replicas);
-        assert_eq!(lab.records(topic), 20, "{topic}");
+        assert_eq!(lab.records(topic), records, "{topic}");
     }
     lab.until("health", 0);
 }
