@@ -46,6 +46,7 @@ fn make_dynamic(lab: &mut Lab) {
 fn add_replace_and_remove(lab: &mut Lab) {
     lab.create_topics(&[("kept".to_owned(), vec![vec![3, 2]], None)]);
     lab.eventually(|| if lab.write("kept") { Ok(()) } else { Err("no record".to_owned()) });
+    let records = lab.records("kept");
 
     let address = lab.ports.take_local();
     let question = format!("gate add-controller 4@{address}");
@@ -80,7 +81,7 @@ fn add_replace_and_remove(lab: &mut Lab) {
     lab.forget(2);
     lab.until("health", 0);
     lab.until("gate restart --only 1", 0);
-    assert_eq!(lab.records("kept"), 1);
+    assert_eq!(lab.records("kept"), records);
 }
 
 #[test]

@@ -82,13 +82,14 @@ fn lose_broker(lab: &mut Lab, login: &[String]) {
     lab.await_brokers();
     lab.create_topics(&[("pair".to_owned(), vec![vec![2, 1]], None)]);
     lab.eventually(|| lab.write("pair").then_some(()).ok_or("pair refuses a record".to_owned()));
+    let records = lab.records("pair");
     lab.stop(&[1]);
     lab.await_isr("pair", &[2]);
     lab.lose_disk(2);
     lab.start(1);
     lab.run_commands(1, &action(lab, "status", login, "save-copies"));
     lab.await_isr("pair", &[1]);
-    assert_eq!(lab.records("pair"), 1);
+    assert_eq!(lab.records("pair"), records);
 }
 
 /// Also returns the flags for the listener with the login.
