@@ -43,7 +43,7 @@ jobs:
       - uses: actions/checkout@9c091bb21b7c1c1d1991bb908d89e4e9dddfe3e0 # v7.0.0
         with:
           persist-credentials: false
-      # Samba, the small disks and the installation of packages need root.
+      # Samba and the installation of packages need root, and so do namespaces on Ubuntu.
       - run: sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" sh tests/run.sh release "$SLICE"
         env:
           SLICE: ${{ matrix.slice }}
