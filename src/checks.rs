@@ -3,9 +3,7 @@
 pub mod catching_up;
 pub mod cause;
 pub mod certificates;
-pub mod commands;
 pub mod conditions;
-pub mod config_changes;
 pub mod controller_lists;
 pub mod controller_settings;
 pub mod documentation;
@@ -15,11 +13,8 @@ pub mod health;
 pub mod known_defects;
 pub mod manual_steps;
 pub mod notice;
-pub mod remedy;
-pub mod rescue;
 pub mod scope;
 pub mod shared;
-pub mod start_obstacles;
 pub mod step;
 pub mod stop;
 pub mod zookeeper;
@@ -31,15 +26,16 @@ use strum::IntoStaticStr;
 use crate::checks::cause::Cause;
 use crate::checks::conditions::Condition;
 use crate::checks::manual_steps::ManualStep;
-use crate::checks::remedy::{Alternative, Remedy};
 use crate::checks::scope::Scope;
+use crate::remedies::{Alternative, Remedy};
 use crate::signals::assertion::Assertion;
 use crate::signals::view::ClusterView;
 
 /// What every check must state. [`check`] turns it into a [`Check`], whose methods add the optional parts.
 ///
 /// `passed`, `failed` and `unknown` are sentences without the final period. `{node}` becomes a name such as `broker 2`,
-/// `{value}` the observed value, and `{examples}` the first few items behind that value.
+/// `{value}` the observed value, and `{examples}` the first few items behind that value. `explain` leaves out
+/// what stands in square brackets.
 pub(crate) struct Definition {
     /// Scripts use the id, so it never changes and is never reused.
     pub(crate) id: &'static str,
@@ -92,6 +88,8 @@ pub struct Check {
     pub is_optional: bool,
     pub when: Option<&'static Condition>,
     pub causes: &'static [Cause],
+    /// The checks whose failure can make this one fail.
+    pub symptom_of: &'static [Check],
     pub cheaper: Option<Alternative>,
     pub never: Option<&'static str>,
 }
@@ -113,6 +111,8 @@ pub enum Failure {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, IntoStaticStr)]
 #[strum(serialize_all = "snake_case")]
 pub enum Severity {
+    /// Nothing is wrong. A step is due, or must wait.
+    Pending,
     /// A node is down, or the cluster isn't healthy.
     Error,
     /// Clients or data are affected: offline partitions, a lost quorum, or a dangerous situation.
@@ -137,6 +137,7 @@ pub(crate) const fn check(definition: Definition) -> Check {
         is_optional: false,
         when: None,
         causes: &[],
+        symptom_of: &[],
         cheaper: None,
         never: None,
     }
@@ -173,6 +174,11 @@ impl Check {
     /// Lists the possible causes of a failure, if there are several.
     pub(crate) const fn causes(self, causes: &'static [Cause]) -> Self {
         Self { causes, ..self }
+    }
+
+    /// If one of these checks also fails, every answer names it first, and advises no restart for this one.
+    pub(crate) const fn symptom_of(self, symptom_of: &'static [Self]) -> Self {
+        Self { symptom_of, ..self }
     }
 
     /// Advises another remedy where a fact is proven.

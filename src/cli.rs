@@ -12,27 +12,32 @@ pub mod output_flag;
 pub mod rehearse;
 pub(crate) mod spellings;
 pub mod streams;
+pub mod usage;
 pub mod values;
 pub mod waiting;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 use std::iter::once;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::error::ErrorKind;
-use clap::{ArgAction, Args, CommandFactory, FromArgMatches, Parser, Subcommand};
+use clap::{Arg, ArgAction, Args, CommandFactory, FromArgMatches, Parser, Subcommand};
 use clap_complete::Shell;
+use strum::IntoStaticStr;
 
+use crate::cli::args::wait_flags::flags_of_wait;
 use crate::cli::args::{ClientsArgs, FileArgs, GateArgs, HealthArgs, ProbeArgs, StageArgs, StatusArgs};
 use crate::cli::config::{CliError, error_at, usage_error};
 use crate::cli::errors::to_cli_error;
 use crate::cli::flags::Flag;
 use crate::cli::output_flag::OutputArgs;
 use crate::cli::rehearse::RehearseArgs;
-use crate::cli::waiting::{ConfigArgs, WaitArgs};
-use strum::IntoStaticStr;
+use crate::cli::usage::Usage;
+use crate::cli::values::word_or_gate_argument;
+use crate::cli::waiting::{ConfigArgs, WaitArgs, question_id};
+use crate::report::settings::Origin;
 
 /// Default `--timeout` of `wait`, as text and as a value.
 pub(crate) const WAIT_TIMEOUT: (&str, Duration) = ("15m", Duration::from_mins(15));
@@ -79,6 +84,9 @@ pub enum Command {
     Schema,
     /// Print the completions for a shell
     Completions(CompletionsArgs),
+    /// Print the version
+    #[command(hide = true)]
+    Version,
 }
 
 #[derive(Debug, Args)]
@@ -86,6 +94,9 @@ pub struct ExplainArgs {
     /// Id from a report, name of a stage or gate, or exit code. Without it, the main topics are listed
     #[arg(value_name = "ID")]
     pub topic: Option<String>,
+    /// After `gate` or `stage`
+    #[arg(value_name = "NAME", hide = true)]
+    name: Option<String>,
 }
 
 #[derive(Debug, Args)]
@@ -111,6 +122,34 @@ impl Command {
             _ => Vec::new(),
         };
         once(<&str>::from(self).to_owned()).chain(arguments).collect()
+    }
+
+    /// Gives each question one form. The error is a message for the user.
+    fn resolved(self) -> Result<Self, String> {
+        Ok(match self {
+            Self::Stage(args) if args.flags.wait => Self::Wait(Box::new((*args).into())),
+            Self::Gate(args) if args.flags.wait => Self::Wait(Box::new((*args).into())),
+            Self::Health(args) if args.flags.wait => Self::Wait(Box::new((*args).into())),
+            Self::Wait(mut args) => {
+                args.resolve_goal()?;
+                Self::Wait(args)
+            }
+            Self::Explain(ExplainArgs { topic: Some(kind), name: Some(name) }) => {
+                let id =
+                    question_id(&kind, Some(&name)).unwrap_or_else(|| Err(format!("unexpected argument '{name}'")));
+                Self::Explain(ExplainArgs { topic: Some(id?), name: None })
+            }
+            command => command,
+        })
+    }
+
+    /// The flags that this command knows, but that only count with `--wait`.
+    fn idle_flags(&self) -> BTreeSet<String> {
+        match self {
+            Self::Stage(_) => flags_of_wait(),
+            Self::Gate(_) | Self::Health(_) => flags_of_wait().into_iter().chain(["health".to_owned()]).collect(),
+            _ => BTreeSet::new(),
+        }
     }
 
     /// Whether the command repeats until a signal arrives.
@@ -153,14 +192,29 @@ pub fn parse(
     };
     let args = flags::with(args, elsewhere);
     let matches = grammar.try_get_matches_from_mut(&args).map_err(to_early_exit)?;
-    let flags = flags::subcommand_flags(grammar, &matches, elsewhere);
+    let mut flags = flags::subcommand_flags(grammar, &matches, elsewhere);
     // Not every command has this flag.
     let snapshot =
         matches.subcommand().and_then(|(_, matches)| matches.try_get_one::<PathBuf>("snapshot").ok()?.cloned());
     let mut cli = Cli::from_arg_matches(&matches).map_err(to_early_exit)?;
+    if matches!(cli.command, Command::Version) {
+        return Err(EarlyExit::Asked(grammar.render_version()));
+    }
+    cli.command = cli.command.resolved().map_err(|message| EarlyExit::Error(usage_error(message)))?;
+    remove_idle_flags(&mut flags, &cli.command).map_err(|usage| EarlyExit::Error(usage.into()))?;
     cli.output.output = output_flag::output_args(&args, snapshot.as_deref())
         .map_err(|message| EarlyExit::Error(error_at(errors::origin(elsewhere, "output"), message)))?;
     Ok((cli, flags))
+}
+
+/// The environment and the config file have settings for waits, which other commands ignore.
+fn remove_idle_flags(flags: &mut Vec<Flag>, command: &Command) -> Result<(), Usage> {
+    let idle = command.idle_flags();
+    let mut removed = flags.extract_if(.., |flag| idle.contains(&flag.setting.key));
+    match removed.find(|flag| flag.setting.origin == Origin::Flag) {
+        Some(typed) => Err(Usage::NeedsWait { flag: typed.setting.key }),
+        None => Ok(()),
+    }
 }
 
 pub fn every_flag() -> BTreeMap<String, ArgAction> {
@@ -187,11 +241,11 @@ fn with_args(command: clap::Command) -> clap::Command {
     let about = command.get_about().cloned().unwrap_or_default();
     let command = match command.get_name() {
         "status" => StatusArgs::augment_args(command),
-        "stage" => StageArgs::augment_args(command.arg(help::wait_flag())),
-        "gate" => GateArgs::augment_args(command.arg(help::wait_flag())),
-        "health" => HealthArgs::augment_args(command.arg(help::wait_flag())),
+        "stage" => StageArgs::augment_args(command).mut_args(longer_with_wait),
+        "gate" => GateArgs::augment_args(command).mut_args(longer_with_wait),
+        "health" => HealthArgs::augment_args(command).mut_args(longer_with_wait),
         "clients" => ClientsArgs::augment_args(command),
-        "wait" => WaitArgs::augment_args(command).mut_arg("timeout", |timeout| timeout.default_value(WAIT_TIMEOUT.0)),
+        "wait" => WaitArgs::augment_args(command).mut_args(for_wait),
         "explain" => ExplainArgs::augment_args(command),
         "doctor" => ProbeArgs::augment_args(command),
         "config" => ConfigArgs::augment_args(command),
@@ -200,4 +254,16 @@ fn with_args(command: clap::Command) -> clap::Command {
         _ => command,
     };
     help::for_command(command.about(about))
+}
+
+fn longer_with_wait(arg: Arg) -> Arg {
+    if arg.get_id() == "timeout" { arg.default_value_if("wait", "true", WAIT_TIMEOUT.0) } else { arg }
+}
+
+fn for_wait(arg: Arg) -> Arg {
+    match arg.get_id().as_str() {
+        "timeout" => arg.default_value(WAIT_TIMEOUT.0),
+        "node" => arg.value_parser(word_or_gate_argument),
+        _ => arg,
+    }
 }

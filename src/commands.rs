@@ -1,18 +1,20 @@
 //! Dispatches parsed arguments to the command that they name.
 
 pub mod clients;
+mod connection;
 pub(crate) mod fleet;
 pub mod goal;
 pub mod hooks;
 pub mod interrupt;
 pub mod invoke;
-mod kafka_login;
+
 pub mod mcp;
 mod observe;
 mod one_shot;
-pub(crate) mod pause;
+
 pub mod rehearse;
 mod runtime;
+mod soak;
 pub mod wait;
 pub mod watch;
 
@@ -47,7 +49,7 @@ impl<D: Document + 'static> From<D> for CommandOutput {
 
 /// `listener` receives the events of `wait`.
 pub fn run(command: &Command, settings: Settings, listener: &mut dyn Listener) -> RunResult {
-    pause::refuse_elsewhere(&command.words(), &settings)?;
+    soak::refuse_elsewhere(&command.words(), &settings)?;
     match command {
         Command::Stage(args) => {
             let goal = Goal::stage(config::stage(&args.stage)?, args.health).only(args.node.selected())?;
@@ -73,8 +75,10 @@ pub fn run(command: &Command, settings: Settings, listener: &mut dyn Listener) -
         Command::Rehearse(args) => rehearse::run(args),
         Command::Mcp => match mcp::serve(&settings) {
             Ok(()) => Ok(Literal(String::new()).into()),
-            Err(error) => Err(CliError { exit: &exit::OUTPUT, message: format!("can't talk to the client: {error}") }),
+            Err(error) => Err(CliError::new(&exit::OUTPUT, format!("can't talk to the client: {error}"))),
         },
+        // The parser has printed it.
+        Command::Version => Ok(Literal(String::new()).into()),
         Command::Schema => Ok(Literal(SCHEMA.to_owned()).into()),
         Command::Completions(args) => Ok(Literal(cli::completions(args.shell)).into()),
     }
@@ -98,5 +102,5 @@ fn explain_topic(name: Option<&str>) -> RunResult {
 }
 
 fn internal(message: String) -> CliError {
-    CliError { exit: &exit::INTERNAL, message }
+    CliError::new(&exit::INTERNAL, message)
 }

@@ -15,9 +15,7 @@ pub mod releases;
 pub mod response;
 pub mod sasl;
 pub mod security;
-pub mod shell;
 pub mod tcp;
-pub mod text;
 
 pub use endpoint::{Endpoint, NodeId};
 pub use error::{Error, ErrorKind};

@@ -4,6 +4,8 @@
 
 #![cfg_attr(not(test), deny(clippy::unwrap_used, clippy::expect_used, clippy::panic, clippy::indexing_slicing))]
 
+pub mod advice;
+pub mod answer;
 pub mod checks;
 pub mod cli;
 pub mod commands;
@@ -11,7 +13,9 @@ pub mod judge;
 pub mod kafka;
 pub mod probe;
 pub mod questions;
+pub mod remedies;
 pub mod render;
 pub mod report;
 pub mod signals;
 pub mod simulator;
+pub mod text;

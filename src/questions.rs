@@ -6,7 +6,7 @@ pub mod membership;
 pub mod migration;
 pub mod restart;
 pub mod rollback;
-pub mod rounds;
+
 pub mod second_probe;
 pub mod since;
 #[cfg(test)]
@@ -14,6 +14,8 @@ mod tests;
 pub mod upgrade;
 pub mod wait;
 
+use crate::answer::coverage::Coverage;
+use crate::answer::gate::answer;
 use crate::checks::controller_lists::{KNOWS_OTHER_CONTROLLER, KNOWS_RUNNING_CONTROLLER};
 use crate::checks::health::health_checks;
 use crate::checks::notice::{self, Notice};
@@ -21,8 +23,7 @@ use crate::checks::shared::notices::NOTICES;
 use crate::checks::step::{Stage, Step};
 use crate::checks::stop::{INTERRUPTIONS_CHECKED, NO_TOPIC_INTERRUPTED, STOP_NOTICES};
 use crate::checks::{Check, unique};
-use crate::judge::answer::Coverage;
-use crate::judge::gate::answer;
+use crate::judge::addendum::Addendum;
 use crate::judge::question::{Arguments, Gate, GateQuery};
 use crate::probe::snapshot::Snapshot;
 use crate::questions::health::cluster::health_coverage;
@@ -32,14 +33,8 @@ use crate::questions::membership::dynamic_quorum::QUORUM_DYNAMIC;
 use crate::questions::migration::position::stage_status;
 use crate::questions::migration::stages::STAGES;
 use crate::questions::migration::status_checks::STATUS_CHECKS;
-use crate::questions::rounds::{beside_restarts, with_rounds};
 use crate::questions::since::RECORDED_TOPICS_KEPT;
-use crate::report::comparison::{Comparison, Counterpart};
-use crate::report::{Report, Verdict};
-use crate::signals::content::with_zookeeper;
-use crate::signals::migration_state::MIGRATION_STATE;
-use crate::signals::subject::Subject;
-use crate::signals::values::ZkMigrationState;
+use crate::report::Report;
 
 /// In the order of the help.
 pub static GATES: &[&Gate] = &[
@@ -59,31 +54,16 @@ pub static GATES: &[&Gate] = &[
 
 /// Whether the step of this gate may be taken now.
 pub fn ask(gate: &'static Gate, arguments: &Arguments, snapshot: &Snapshot) -> Report {
-    let answer = |query: &GateQuery<'_>| {
-        let coverage = gate.stage.map(|stage| Coverage {
-            stage: stage_status(stage, &query.evaluator),
-            ..health_coverage().after(stage.checks)
-        });
-        answer(query, coverage.unwrap_or_default())
-    };
-    let query = GateQuery::new(gate, arguments, snapshot);
-    let report = answer(&query);
-    let report = match query.node() {
-        None => with_rounds(report, &query),
-        Some(node) => beside_restarts(report, node, &query, |rest| answer(&GateQuery::new(gate, arguments, rest))),
-    };
-    Report { comparisons: comparison_with_zookeeper(report.verdict, &query).into_iter().collect(), ..report }
+    ask_with(gate, arguments, Addendum::default(), snapshot)
 }
 
-/// Only an open gate says why it has compared nothing. A closed one has more urgent things to say.
-fn comparison_with_zookeeper(verdict: Verdict, query: &GateQuery<'_>) -> Option<Comparison> {
-    let view = query.view();
-    let is_dual_write = MIGRATION_STATE.is(ZkMigrationState::Migration).holds(view, Subject::Quorum).ok()?.value;
-    if !query.gate.compares_content || !is_dual_write || verdict == Verdict::Done {
-        return None;
-    }
-    let result = with_zookeeper(view);
-    (result.is_ok() || verdict == Verdict::Complete).then(|| Comparison::new(Counterpart::Zookeeper, result))
+pub fn ask_with(gate: &'static Gate, arguments: &Arguments, addendum: Addendum, snapshot: &Snapshot) -> Report {
+    let query = GateQuery::new(gate, arguments, snapshot);
+    let coverage = gate.stage.map(|stage| Coverage {
+        stage: stage_status(stage, &query.evaluator),
+        ..health_coverage().after(stage.checks)
+    });
+    answer(&query, arguments, coverage.unwrap_or_default(), addendum)
 }
 
 /// The stages of the migration, and then the others.

@@ -2,6 +2,7 @@
 
 #![allow(non_camel_case_types, reason = "object! names type parameters like JSON keys")]
 
+pub mod advice;
 pub mod clients;
 pub mod diagnosis;
 pub mod explain;
@@ -18,10 +19,10 @@ pub mod status_line;
 
 use clap::ValueEnum;
 
-use crate::kafka::shell::is_invisible;
 use crate::report::exit::{self, Exit};
 use crate::report::warning::SettingsWarning;
 use crate::report::{Report, Warning};
+use crate::text::shell::is_invisible;
 
 pub use crate::render::status_line::status_line;
 

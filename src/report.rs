@@ -4,6 +4,7 @@
 
 pub mod action;
 pub mod comparison;
+pub mod connection;
 pub mod diagnosis;
 pub mod exit;
 pub mod settings;
@@ -17,8 +18,11 @@ use strum::IntoStaticStr;
 
 use crate::checks::Severity;
 use crate::checks::cause::{Cause, CauseStatus, DriverCondition};
+use crate::kafka::model::SIMULATED_ID_PREFIX;
 use crate::probe::snapshot::{Endpoint, Error, ErrorKind, NodeId, Timestamp};
+use crate::remedies::question::{Question, Topic};
 use crate::report::action::Action;
+use crate::report::connection::Connection;
 use crate::report::summary::{Clause, Summary};
 use crate::report::wait::WaitSummary;
 use crate::signals::evidence::Evidence;
@@ -26,7 +30,6 @@ use crate::signals::quorum::UpgradeLimit;
 use crate::signals::rollback_step::Rollback;
 use crate::signals::subject::Subject;
 use crate::signals::values::BrokerMode;
-use crate::simulator::SIMULATED;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, IntoStaticStr)]
 #[strum(serialize_all = "snake_case")]
@@ -47,6 +50,10 @@ impl Verdict {
     /// The words are a stable API.
     pub fn word(self) -> &'static str {
         self.into()
+    }
+
+    pub fn is_yes(self) -> bool {
+        matches!(self, Self::Complete | Self::Done)
     }
 }
 
@@ -92,15 +99,20 @@ pub struct Finding {
     /// Boxed to save memory: large clusters have thousands of findings, mostly of guards without evidence.
     pub evidence: Option<Box<Evidence>>,
     pub message: String,
+    /// Whether the message itself says that something is unknown.
+    pub names_doubt: bool,
     /// Only the confirmed causes if there are any, otherwise every cause with its status.
     pub causes: Vec<FindingCause>,
 }
 
 impl Finding {
+    pub(crate) fn clause(&self) -> Clause {
+        Clause { text: text::clause(&self.message), about: Some(self.id), names_doubt: self.names_doubt }
+    }
     /// The first condition of Kafka's migration driver that is known to be unmet, with the nodes that don't meet it.
-    pub(crate) fn unmet_driver_condition(&self) -> Option<(DriverCondition, &[Subject])> {
+    pub(crate) fn unmet_driver_condition(&self) -> Option<(&'static DriverCondition, &[Subject])> {
         self.causes.iter().find_map(|cause| match &cause.status {
-            CauseStatus::Confirmed(_, nodes) => Some((cause.cause.driver_condition?, nodes.as_slice())),
+            CauseStatus::Confirmed(_, nodes) => Some((cause.cause.driver_condition.as_ref()?, nodes.as_slice())),
             _ => None,
         })
     }
@@ -121,7 +133,7 @@ pub struct Warning {
     pub message: String,
 }
 
-/// A root cause that a person must fix. What follows from it isn't listed.
+/// Why the answer isn't yes. What follows from a node that is down isn't listed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Problem {
     /// The id of a check, a safety check or an error.
@@ -133,22 +145,52 @@ pub struct Problem {
     pub severity: Severity,
     pub nodes: Vec<Subject>,
     /// The message as a clause, for use in a summary.
-    pub clause: String,
+    pub clause: Clause,
     pub message: String,
     pub fix: Fix,
 }
 
 impl Problem {
+    pub(crate) fn new(finding: &Finding, severity: Severity, fix: Action) -> Self {
+        Self {
+            id: finding.id,
+            check: None,
+            error: None,
+            severity,
+            nodes: finding.subject.as_nodes(),
+            clause: finding.clause(),
+            message: finding.message.clone(),
+            fix: fix.into(),
+        }
+    }
+
+    /// For a problem whose cause has an id of its own.
+    pub(crate) fn renamed(mut self, id: &'static str) -> Self {
+        self.id = id;
+        self.clause.about = Some(id);
+        self
+    }
     pub(crate) fn is_described_by(&self, clause: &Clause) -> bool {
         clause.about.is_some_and(|id| id == self.id || Some(id) == self.check)
+    }
+
+    /// Whether something is wrong. Otherwise, a step is due.
+    pub fn is_fault(&self) -> bool {
+        self.severity != Severity::Pending
     }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Fix {
-    Text(String),
+    Advice(Box<Action>),
     /// The renderer has a text for each kind of error.
     Error(ErrorKind),
+}
+
+impl From<Action> for Fix {
+    fn from(action: Action) -> Self {
+        Self::Advice(Box::new(action))
+    }
 }
 
 /// The name of every simulated cluster.
@@ -222,19 +264,6 @@ pub struct NodeLatency {
     pub us: u64,
 }
 
-/// What a report answers.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ReportKind {
-    /// Is this stage complete?
-    Stage,
-    /// Is the cluster healthy?
-    Health,
-    /// Which stage is the cluster in, and what is wrong?
-    Status,
-    /// May the steps towards this stage be taken now?
-    Gate,
-}
-
 /// The stage that a report is about.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct StageStatus {
@@ -254,7 +283,8 @@ pub struct Report {
     /// The nodes that restart together. Only with `--at-once`, if the gate is open for the whole cluster.
     pub rounds: Option<Vec<Vec<Subject>>>,
     pub comparisons: Vec<comparison::Comparison>,
-    pub kind: ReportKind,
+    pub question: Question,
+    pub connection: Connection,
     /// `None` for health, and if the stage is unknown.
     pub stage: Option<StageStatus>,
     /// Whether the cluster can roll back to ZooKeeper. `None` if unknown, or before the migration.
@@ -319,29 +349,45 @@ pub struct InterruptedTopics {
 impl Report {
     /// Names the cluster in the first line, also in events and for hooks.
     pub fn begin_with(&mut self, cluster: Option<&str>) {
-        let is_simulated = self.cluster_id.as_ref().is_some_and(|id| id.starts_with(SIMULATED));
+        let is_simulated = self.cluster_id.as_ref().is_some_and(|id| id.starts_with(SIMULATED_ID_PREFIX));
         self.summary.cluster = cluster.or(is_simulated.then_some(SIMULATED_NAME)).map(ToOwned::to_owned);
     }
 
     /// The words are a stable API.
     pub fn verdict_word(&self) -> &'static str {
-        match (self.kind, self.verdict) {
-            (ReportKind::Gate, Verdict::Complete) => "open",
-            (ReportKind::Status, Verdict::Complete) => "ok",
-            (ReportKind::Status, Verdict::NotYet) => "problem",
+        match (self.question.topic, self.verdict) {
+            (Topic::Gate(_), Verdict::Complete) => "open",
+            (Topic::Status, Verdict::Complete) => "ok",
+            (Topic::Status, Verdict::NotYet) => "problem",
             (_, verdict) => verdict.word(),
         }
     }
 
-    /// The command of the gate that prints the steps, if this only answers whether a stage is complete.
-    pub(crate) fn gate_with_steps(&self) -> Option<&[String]> {
-        let command = self.actions.first()?.only_if.as_deref()?;
-        let is_of_stage = command.get(2).is_some_and(|gate| gate == self.subject_id());
-        (self.kind == ReportKind::Stage && self.problems.is_empty() && is_of_stage).then_some(command)
+    pub fn is_status(&self) -> bool {
+        self.question.topic == Topic::Status
+    }
+
+    pub fn is_open_gate(&self) -> bool {
+        matches!(self.question.topic, Topic::Gate(_)) && self.verdict == Verdict::Complete
+    }
+
+    /// The problems that a person must fix.
+    pub fn faults(&self) -> impl Iterator<Item = &Problem> {
+        self.problems.iter().filter(|problem| problem.is_fault())
+    }
+
+    /// The gate that prints the steps, if this only answers whether a stage is complete.
+    pub(crate) fn gate_with_steps(&self) -> Option<&Question> {
+        let Topic::Stage(stage) = self.question.topic else { return None };
+        let gate = self.actions.first()?.only_if.as_ref()?;
+        (gate.topic == Topic::Gate(stage) && self.faults().next().is_none()).then_some(gate)
     }
 
     /// The stage's id, or `health`.
     pub fn subject_id(&self) -> &'static str {
-        self.stage.map_or("health", |stage| stage.id)
+        match self.question.topic {
+            Topic::Stage(id) => id,
+            _ => self.stage.map_or("health", |stage| stage.id),
+        }
     }
 }

@@ -22,8 +22,10 @@ pub mod migration_state;
 pub mod min_isr;
 pub mod phase;
 pub mod process;
+pub(crate) mod proposal;
 pub mod quorum;
 pub mod releases;
+pub(crate) mod roles;
 pub mod rollback_step;
 pub mod split_quorum;
 pub mod stop;
@@ -36,13 +38,13 @@ pub mod values;
 pub mod view;
 pub mod zookeeper;
 
+use std::borrow::Cow;
+use std::fmt;
+
 use crate::probe::snapshot::{ApiVersions, Error, ErrorKind, Generation, Node, NodeId, Response};
 use crate::signals::evidence::{Evidence, Source};
 use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;
-
-use std::borrow::Cow;
-use std::fmt;
 
 /// A value, or why it is unknown.
 pub type Known<T> = Result<T, Box<Unavailable>>;

@@ -19,7 +19,7 @@ pub mod types;
 pub mod version;
 pub mod zookeeper;
 
-pub use crate::simulator::cluster::{Broker, Cluster, MetadataCache, SIMULATED};
+pub use crate::simulator::cluster::{Broker, Cluster, MetadataCache};
 pub use crate::simulator::fault::{Fault, FaultTarget, Faults, NodeFault};
 pub use crate::simulator::node::answer;
 pub use crate::simulator::page::text as page;

@@ -4,15 +4,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::json;
 
-use crate::checks::commands::bootstrap_server;
 use crate::checks::manual_steps::ManualStep;
 use crate::checks::notice::{Notice, Occasion, WarningText, warn};
-use crate::checks::remedy::Remedy;
 use crate::checks::scope::Scope::Cluster;
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
-use crate::kafka::shell;
 use crate::probe::snapshot::{Disk, ErrorKind, NodeId};
 use crate::probe::throttles::{FOLLOWER, LEADER};
+use crate::remedies::Remedy;
+use crate::remedies::caution::When;
+use crate::remedies::commands::{alter, bootstrap_server, reassign};
+use crate::remedies::tool_command::{Target, ToolCommand};
 use crate::signals::configuration::broker_configs;
 use crate::signals::disks::{almost_full, free_space};
 use crate::signals::subject::{Subject, join, list};
@@ -36,7 +37,7 @@ pub(crate) const NO_THROTTLED_REPLICA: Check = check(Definition {
     failure: Failure::Problem(Severity::Error),
     predicate: "has no throttle that delays a replica",
     passed: "no throttle delays a replica",
-    failed: "replicas that a leftover throttle delays: {value}{examples}",
+    failed: "replicas that a leftover throttle delays[: {value}]{examples}",
     unknown: "can't tell whether a throttle delays a replica",
     because: "A replica never catches up if producers write faster than its throttle allows.",
     source: "KIP-73; DescribeConfigs: follower.replication.throttled.replicas, leader.replication.throttled.replicas",
@@ -47,36 +48,36 @@ pub(crate) const NO_THROTTLED_REPLICA: Check = check(Definition {
 
 pub(crate) const REMOVE_THROTTLE: Remedy = Remedy::new(
     "remove-throttle",
-    "Remove the throttle with the command below, unless it is intended. Replicas then catch up at full speed.",
+    "Remove the throttle with {command}, unless it is intended. Replicas then catch up at full speed.",
 )
 .commands(|view, _| {
     let slowed = Throttles::of(view).map(|throttles| throttles.slowed_replicas()).unwrap_or_default();
-    remove_throttle(view, &bootstrap_server(view), &slowed.iter().map(|(it, ..)| &*it.topic).collect())
-});
+    remove_throttle(view, bootstrap_server(view), &slowed.iter().map(|(it, ..)| &*it.topic).collect())
+})
+.when(When::Unintended);
 
 /// `--verify` removes the rates of all brokers and the lists of the topics in its file, unless a reassignment is running.
 /// The file has no replicas, so `--execute` would refuse it.
-pub(crate) fn remove_throttle(view: &ClusterView<'_>, server: &str, topics: &BTreeSet<&str>) -> Vec<String> {
-    if let Some(zookeeper) = zookeeper_option(view) {
-        let alter = format!("kafka-configs.sh {zookeeper} --alter --entity-type topics --entity-name");
-        let delete = format!("--delete-config {},{}", LEADER.replicas, FOLLOWER.replicas);
-        return topics.iter().map(|topic| format!("{alter} {} {delete}", shell::quote(topic))).collect();
+pub(crate) fn remove_throttle(view: &ClusterView<'_>, server: Target, topics: &BTreeSet<&str>) -> Vec<ToolCommand> {
+    if let Some(zookeeper) = zookeeper_target(view) {
+        let lists = format!("{},{}", LEADER.replicas, FOLLOWER.replicas);
+        let alter = alter(zookeeper, "topics");
+        return topics
+            .iter()
+            .map(|topic| alter.clone().args(["--entity-name", topic, "--delete-config", &lists]))
+            .collect();
     }
     let partitions: Vec<_> =
         topics.iter().map(|topic| json!({"topic": topic, "partition": 0, "replicas": []})).collect();
-    let file = shell::quote(&json!({"version": 1, "partitions": partitions}).to_string());
-    vec![format!(
-        "printf %s {file} >throttled.json && kafka-reassign-partitions.sh --bootstrap-server {server} --verify \
-         --reassignment-json-file throttled.json"
-    )]
+    vec![reassign(server, &["--verify"], "throttled.json", &partitions)]
 }
 
 /// Before Kafka 2.6, the tools for reassignments and for the settings of topics write to ZooKeeper (KIP-455).
-pub(crate) fn zookeeper_option(view: &ClusterView<'_>) -> Option<String> {
+pub(crate) fn zookeeper_target(view: &ClusterView<'_>) -> Option<Target> {
     let mut releases = view.brokers().filter_map(|node| node.versions()?.release_before_migration());
     releases.find(|release| release.minor() < (2, 6))?;
     let address = broker_configs(view).ok().and_then(|configs| configs.value("zookeeper.connect"));
-    Some(format!("--zookeeper {}", address.map_or_else(|| "$ZOOKEEPER".to_owned(), shell::quote)))
+    Some(Target::Zookeeper(address.map(ToOwned::to_owned)))
 }
 
 pub(crate) const THROTTLE_LEFT: Notice = Notice {
@@ -93,7 +94,7 @@ pub(crate) const THROTTLE_LEFT: Notice = Notice {
 
 fn throttles_before_stop(view: &ClusterView<'_>, occasion: Occasion<'_>) -> Vec<WarningText> {
     let ids = occasion.nodes.iter().filter_map(|node| node.id());
-    let brokers: BTreeSet<NodeId> = ids.filter(|id| view.has_broker_role(*id)).collect();
+    let brokers: BTreeSet<NodeId> = ids.filter(|id| view.knows_broker(*id)).collect();
     if brokers.is_empty() || occasion.problems.contains(&NO_THROTTLED_REPLICA.id) {
         return Vec::new();
     }
@@ -145,7 +146,7 @@ pub(crate) const DISK_WAS_ALMOST_FULL: Notice = Notice {
     find: |view, _| {
         let has_failed = |(id, disk): &(NodeId, &Disk)| match view.broker(*id) {
             Ok((node, _)) => node.log_dirs.result.as_ref().is_ok_and(|it| it.failed.contains(&disk.path)),
-            Err(_) => view.has_broker_role(*id),
+            Err(_) => view.knows_broker(*id),
         };
         let describe = |(id, disk): (NodeId, &Disk)| {
             let free = free_space(disk);

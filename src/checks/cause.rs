@@ -1,6 +1,9 @@
 //! The possible causes of a failed check.
 
+use std::fmt;
+
 use crate::checks::Severity;
+use crate::remedies::Remedy;
 use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;
 
@@ -18,17 +21,33 @@ pub struct Cause {
 /// A condition that Kafka's `KRaftMigrationDriver` checks before it migrates the metadata.
 #[derive(Debug, Clone, Copy)]
 pub struct DriverCondition {
-    pub id: &'static str,
-    /// `{nodes}` is replaced by the nodes that the confirmed cause names.
-    pub advice: &'static str,
+    /// Has the id of the condition, and applies to the nodes that the confirmed cause names.
+    pub remedy: Remedy,
     /// `None` if the condition is met by waiting, or by the next step of the migration.
     pub severity: Option<Severity>,
+}
+
+/// What confirms a cause.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Proof {
+    Clause(String),
+    /// A subject and its predicate. A finding about the same subject doesn't repeat the name.
+    About(Subject, &'static str),
+}
+
+impl fmt::Display for Proof {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Clause(clause) => f.write_str(clause),
+            Self::About(subject, predicate) => write!(f, "{subject} {predicate}"),
+        }
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum CauseStatus {
     /// A clause that can follow "because", and the affected nodes if they differ from the finding's subject.
-    Confirmed(String, Vec<Subject>),
+    Confirmed(Proof, Vec<Subject>),
     Possible,
     RuledOut(&'static str),
 }
@@ -42,11 +61,11 @@ impl CauseStatus {
         }
     }
 
-    pub fn proof(&self) -> Option<&str> {
+    pub fn proof(&self) -> Option<String> {
         match self {
-            Self::Confirmed(proof, _) => Some(proof),
+            Self::Confirmed(proof, _) => Some(proof.to_string()),
             Self::Possible => None,
-            Self::RuledOut(proof) => Some(proof),
+            Self::RuledOut(proof) => Some((*proof).to_owned()),
         }
     }
 

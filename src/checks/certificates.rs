@@ -2,9 +2,9 @@
 
 use crate::checks::manual_steps::CERTIFICATE_DATES;
 use crate::checks::notice::{Notice, WarningText, warn};
-use crate::checks::remedy::{Remedy, Targets};
 use crate::checks::scope::Scope;
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
+use crate::remedies::{Remedy, Targets};
 use crate::signals::certificates::{CERTIFICATE_EXPIRED, date, expiring, needed_listeners};
 use crate::signals::subject::{Subject, dedup_nodes, list};
 
@@ -59,7 +59,8 @@ pub(crate) const CERTIFICATE_EXPIRES: Notice = Notice {
 pub(crate) static CERTIFICATE_NOT_CHECKED: Notice = Notice {
     id: "certificate-not-checked",
     find: |view, _| {
-        let is_down = |node: Subject| matches!(node, Subject::Controller(id) if view.live_leader().is_ok_and(|leader| leader.has_lost(id)));
+        let is_lost = |id| view.live_leader().is_ok_and(|leader| leader.has_lost(id));
+        let is_down = |node: Subject| matches!(node, Subject::Controller(id) if is_lost(id));
         let listeners = needed_listeners(view);
         let mut unread = listeners.iter().filter(|(node, ..)| !is_down(*node));
         let Some((node, address, error)) =

@@ -139,3 +139,12 @@ pub(crate) static BROKER_NEEDS_ZOOKEEPER: Condition = applies("while a broker us
     let uses_it = BROKER_ON_ZOOKEEPER.read(view, subject);
     if uses_it.is_err() && view.known_brokers.iter().any(used_it) { measured(true, None) } else { uses_it }
 });
+
+/// Before the metadata migration, brokers correctly follow the ZooKeeper controller.
+pub(crate) static MIGRATED_AND_ON_ZOOKEEPER: Condition =
+    applies("to brokers in migration mode, once the metadata has been migrated", |view, subject| {
+        all([
+            BROKER_MODE.is(BrokerMode::Migration).holds(view, subject),
+            MIGRATION_STATE.at_least(ZkMigrationState::Migration).holds(view, subject),
+        ])
+    });

@@ -2,12 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use crate::checks::config_changes::own_value;
 use crate::checks::manual_steps::{CONTROLLER_LIST, STATUS};
 use crate::checks::notice::{Notice, warn};
-use crate::checks::remedy::{ConfigChange, Remedy};
 use crate::checks::scope::Scope::KnownBrokers;
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
+use crate::remedies::caution::When;
+use crate::remedies::config_changes::own_value;
+use crate::remedies::question::Question;
+use crate::remedies::{ConfigChange, Pace, Remedy};
 use crate::signals::quorum::{BOOTSTRAP_SERVERS, VOTERS};
 use crate::signals::stop::controller_lists::{
     Contact, LISTS_ONLY_GONE, LISTS_ONLY_STOPPING, complete_list, controller_list, dependent_brokers, stops_controller,
@@ -29,12 +31,10 @@ pub(crate) const KNOWS_OTHER_CONTROLLER: Check = check(Definition {
     because: "A broker finds a new leader only through the controllers in its own list. Otherwise, it is fenced.",
     source: SOURCE,
     manual_steps: &[CONTROLLER_LIST, STATUS],
-    remedy: Remedy::new(
-        "extend-controller-list",
-        "First restart {nodes} with the configuration below, one broker at a time (kraft-check gate restart {id}).",
-    )
-    .config(list_all_voters)
-    .one_at_a_time(),
+    remedy: Remedy::new("extend-controller-list", "First restart {nodes} with {config}{in_turn} ({question}).")
+        .config(list_all_voters)
+        .stops(Pace::InTurn)
+        .refers_to(|node| Question::gate("restart").about_id(node)),
 });
 
 /// The restart with a corrected file is the repair. So the remedy has no precondition, which would never be met.
@@ -53,10 +53,12 @@ pub(crate) const KNOWS_RUNNING_CONTROLLER: Check = check(Definition {
     manual_steps: &[CONTROLLER_LIST, STATUS],
     remedy: Remedy::new(
         "correct-controller-list",
-        "Start a controller of this list, unless you have removed it. Otherwise, restart {nodes} with the configuration \
-         below, one broker at a time. The gate stays closed until then, so check that it reports no other problem.",
+        "Start a controller of this list, unless you have removed it. Otherwise, restart {nodes} with \
+         {config}{in_turn}. The gate stays closed until then, so check that it reports no other problem.",
     )
-    .config(list_all_voters),
+    .config(list_all_voters)
+    .when(When::Removed)
+    .pace(Pace::InTurn),
 });
 
 pub(crate) fn list_all_voters(view: &ClusterView<'_>, node: Subject) -> ConfigChange {

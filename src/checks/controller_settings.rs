@@ -1,12 +1,12 @@
 //! Whether the controllers have the settings that they take over from the brokers.
 
 use crate::checks::conditions::{Condition, applies, reports_configuration};
-use crate::checks::config_changes::add_settings;
 use crate::checks::manual_steps::CONTROLLER_SETTINGS;
-use crate::checks::remedy::Remedy;
 use crate::checks::scope::Scope::Controllers;
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::probe::snapshot::ErrorKind;
+use crate::remedies::config_changes::add_settings;
+use crate::remedies::{Pace, Remedy};
 use crate::signals::assertion::Assertion;
 use crate::signals::controller_settings::{MISSING_CRITICAL_SETTINGS, MISSING_SETTINGS, configs_with_sources};
 use crate::signals::measured;
@@ -32,13 +32,9 @@ const fn settings_check(assertion: Assertion, failure: Failure) -> Check {
             report the old values. New topics can have a single replica, for example.",
         source: "KAFKA-18886, KAFKA-19655; ControllerServer.scala; observed on 3.9.1",
         manual_steps: &[CONTROLLER_SETTINGS],
-        remedy: Remedy::new(
-            "add-settings",
-            "Add the settings below to the properties file of {nodes}. Restart one controller at a time, the \
-             active controller last.",
-        )
-        .config(add_settings)
-        .one_at_a_time(),
+        remedy: Remedy::new("add-settings", "Add {settings} to the properties file of {nodes}. Then {restart}.")
+            .config(add_settings)
+            .stops(Pace::LeaderLast),
     })
     .when(&SETTINGS_REPORTED)
 }

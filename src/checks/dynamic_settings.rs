@@ -3,11 +3,12 @@
 use crate::checks::conditions::{Condition, applies, reports_configuration};
 use crate::checks::manual_steps::DYNAMIC_SETTINGS;
 use crate::checks::notice::{Notice, WarningText};
-use crate::checks::remedy::{ConfigChange, Remedy};
 use crate::checks::scope::Scope::{ExpectedBrokers, Nodes};
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
 use crate::kafka::dynamic_settings::{LISTENERS, THREAD_COUNTS};
 use crate::probe::snapshot::{Role, Waiver};
+use crate::remedies::config_changes::further_lines;
+use crate::remedies::{ConfigChange, Pace, Remedy};
 use crate::signals::dynamic_settings::{DROPPED_SETTINGS, MISSING_LINES, missing_lines, role};
 use crate::signals::subject::{Subject, join, list};
 use crate::signals::view::ClusterView;
@@ -29,19 +30,20 @@ pub(crate) const DYNAMIC_SETTINGS_APPLIED: Check = check(Definition {
     remedy: Remedy::new(
         "find-refused-setting",
         "Search the log of {nodes} for \"configs could not be applied\". Write the setting that it names into the \
-         properties file, and restart one broker at a time. Until then, the retention of the file applies.",
-    ),
+         properties file, and {restart}. Until then, the retention of the file applies.",
+    )
+    .pace(Pace::InTurn),
 })
 .when(&SETTINGS_REPORTED)
 .or_cheaper(are_causes_known, RESTORE_SETTINGS);
 
 pub(crate) const RESTORE_SETTINGS: Remedy = Remedy::new(
     "restore-dynamic-settings",
-    "Add the settings below to the properties file of {nodes}, and restart one broker at a time. Until then, the \
+    "Add {settings} to the properties file of {nodes}, and {restart}. Until then, the \
      retention of the file applies, which can delete records.",
 )
 .config(add_lines)
-.one_at_a_time();
+.stops(Pace::InTurn);
 
 /// For a step after which each broker has the mode that it has now.
 pub(crate) const DYNAMIC_SETTINGS_KEPT: Check = KEPT.when(&RUNS_KRAFT);
@@ -63,7 +65,7 @@ const KEPT: Check = check(Definition {
     manual_steps: &[DYNAMIC_SETTINGS],
     remedy: Remedy::new(
         "add-dynamic-settings",
-        "Add the settings below to the properties file of {nodes}. Then ask again with --accept dynamic-settings-kept, \
+        "Add {settings} to the properties file of {nodes}. Then ask again with --accept dynamic-settings-kept, \
          because a running broker doesn't report changes of its file.",
     )
     .config(add_lines),
@@ -128,6 +130,6 @@ pub(crate) fn add_lines(view: &ClusterView<'_>, node: Subject) -> ConfigChange {
             None => of_listeners.push(format!("{name}={value}")),
         }
     }
-    change.note = (!of_listeners.is_empty()).then(|| format!("Also set {}.", join(&of_listeners)));
+    change.cautions.extend(further_lines(&of_listeners));
     change
 }

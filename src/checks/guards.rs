@@ -4,14 +4,14 @@ use crate::checks::manual_steps::{
     BROKER_APIS, BROKER_FLAG, CLUSTER_ID_OF_BROKERS, CLUSTER_ID_OF_CONTROLLERS, CLUSTER_ID_ON_DISK, CONTROLLER_FLAG,
     CONTROLLER_ZNODE, KAFKA_VERSION, MIGRATION_ZNODE, STATE, STATE_RECORDS, STATUS,
 };
-use crate::checks::remedy::Remedy;
 use crate::checks::scope::Scope::{Controllers, KnownBrokers, PossibleVoters, Quorum};
 use crate::checks::shared::KEEP_CONTROLLER_DATA;
 use crate::checks::shared::causes::{BROKER_LOST_FLAG, any_broker_uses_quorum};
-use crate::checks::shared::remedies::{
+use crate::checks::{Check, Danger, guard};
+use crate::remedies::shared::{
     CHECK_ADDRESSES, FLAG_OR_FORMAT, FORMAT_CONTROLLERS, RESTART_IN_MIGRATION_MODE, RESTART_WITH_FLAG,
 };
-use crate::checks::{Check, Danger, guard};
+use crate::remedies::{Pace, Remedy};
 use crate::signals::brokers::{BROKER_ON_ZOOKEEPER, LAST_KNOWN_BROKER_MODE};
 use crate::signals::cluster::CLUSTER_MATCH;
 use crate::signals::migration_state::{MIGRATION_STATE, POST_MIGRATION_OBSERVED, UNFINISHED_MIGRATION_OBSERVED};
@@ -130,10 +130,10 @@ pub static GUARDS: &[Check] = &[
         manual_steps: &[KAFKA_VERSION, STATE],
         remedy: Remedy::new(
             "downgrade-controllers",
-            "Install the previous release of Kafka 3 on {nodes} again, one controller at a time. Finalize the \
+            "Install the previous release of Kafka 3 on {nodes} again{in_turn}. Finalize the \
              migration before you upgrade to Kafka 4.",
         )
-        .one_at_a_time(),
+        .stops(Pace::InTurn),
     })
     .never("Don't upgrade another controller or restart the active controller before that."),
 ];

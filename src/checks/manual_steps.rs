@@ -155,9 +155,9 @@ pub(crate) const ZOOKEEPER_LOG: &ManualStep = &manual_step(
 );
 
 pub(crate) const TO_BROKERS_LOG: &ManualStep = &manual_step(
-    "grep -e 'failed authentication due to' \\\n  -e 'active migration, but the ZK state does not' $LOG",
-    "Shows whether the controllers can't log in to a broker, or are left over from an earlier attempt. Use the log of \
-     the active controller.",
+    "grep -e 'failed authentication due to' \\\n  -e CLUSTER_AUTHORIZATION_FAILED -e 'could not be established' \\\n  -e 'active migration, but the ZK state does not' $LOG",
+    "Shows whether the controllers can't reach a broker, can't log in, aren't authorized, or are left over from an \
+     earlier attempt. Use the log of the active controller.",
 );
 
 pub(crate) const CLUSTER_ID_OF_BROKERS: &ManualStep = &manual_step(

@@ -78,13 +78,13 @@ impl Scope {
         }
     }
 
-    pub fn one(self) -> &'static str {
+    /// The noun for one of the nodes. `None` for the quorum and the cluster.
+    pub fn singular(self) -> Option<&'static str> {
         match self {
-            Self::Quorum => "the controller quorum",
-            Self::Cluster => "the cluster",
-            Self::ExpectedBrokers | Self::KnownBrokers => "a broker",
-            Self::ExpectedControllers | Self::Controllers | Self::Voters | Self::PossibleVoters => "a controller",
-            Self::Nodes => "a node",
+            Self::Quorum | Self::Cluster => None,
+            Self::ExpectedBrokers | Self::KnownBrokers => Some("broker"),
+            Self::ExpectedControllers | Self::Controllers | Self::Voters | Self::PossibleVoters => Some("controller"),
+            Self::Nodes => Some("node"),
         }
     }
 

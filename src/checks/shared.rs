@@ -2,7 +2,7 @@
 
 pub mod causes;
 pub mod notices;
-pub mod remedies;
+pub mod root_causes;
 
 use crate::checks::conditions::{
     BROKER_ANSWERS, BROKER_LIST_INCOMPLETE, BROKER_NEEDS_ZOOKEEPER, BROKERS_AND_LEADER, BROKERS_DECLARED,
@@ -12,15 +12,17 @@ use crate::checks::manual_steps::{
     BROKERS, CLUSTER_ID_OF_BROKERS, CLUSTER_ID_OF_CONTROLLERS, CLUSTER_ID_ON_DISK, CONTROLLER_ZNODE, MIGRATION_ZNODE,
     REPLICATION, STATE, STATUS, TOPICS, ZOOKEEPER_BROKERS,
 };
-use crate::checks::remedy::Remedy;
 use crate::checks::scope::Scope::{Cluster, ExpectedBrokers, ExpectedControllers, KnownBrokers, Quorum, Voters};
 use crate::checks::shared::causes::{NO_VOTE, REGISTRATION_REMAINS, any_broker_uses_quorum};
-use crate::checks::shared::remedies::{
-    CHECK_ADDRESSES, CHECK_BROKER, CHECK_QUORUM, CHECK_VOTER, CONNECT_CONTROLLERS, FORMAT_CONTROLLERS, RESTART_LEADER,
-    START_NODE, START_ZOOKEEPER,
-};
+use crate::checks::shared::root_causes::{BROKER_FOLLOWS_QUORUM, BROKERS_NOT_COMMANDED};
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::probe::snapshot::Znodes;
+use crate::remedies::Remedy;
+use crate::remedies::question::Question;
+use crate::remedies::shared::{
+    CHECK_ADDRESSES, CHECK_BROKER, CHECK_QUORUM, CHECK_VOTER, CONNECT_CONTROLLERS, FORMAT_CONTROLLERS, RESTART_LEADER,
+    START_NODE, START_ZOOKEEPER, finish_removal,
+};
 use crate::signals::brokers::{BOOTSTRAP_BROKERS_IDENTIFIED, BROKER_LIST_READ};
 use crate::signals::cluster::{CLUSTER_ID_MATCHES, CLUSTER_MATCH, DECLARED};
 use crate::signals::leader::FETCH_MAX;
@@ -55,9 +57,10 @@ pub(crate) const CONTROLLER_VOTES: Check = check(Definition {
     manual_steps: &[REPLICATION, STATUS],
     remedy: Remedy::new(
         "add-controller",
-        "Add {nodes} to the quorum (kraft-check gate add-controller {id}). In a static quorum, correct \
+        "Add {nodes} to the quorum ({question}). In a static quorum, correct \
          controller.quorum.voters.",
-    ),
+    )
+    .refers_to(|node| Question::gate("add-controller").about_id(node)),
 })
 .causes(NO_VOTE)
 .never(
@@ -92,10 +95,8 @@ pub(crate) const VOTER_HAS_DISK: Check = check(Definition {
         vote.",
     source: "KIP-853: ReplicaDirectoryId",
     manual_steps: &[REPLICATION],
-    remedy: Remedy::new(
-        "replace-voter",
-        "Continue with kraft-check gate replace-controller {id}, which shows the commands.",
-    ),
+    remedy: Remedy::new("replace-voter", "Continue with {question}, which shows the commands.")
+        .refers_to(|node| Question::gate("replace-controller").about_id(node)),
 })
 .never("Don't restart another controller before that.");
 
@@ -178,6 +179,7 @@ pub(crate) const BROKER_LISTS_OTHERS: Check = check(Definition {
     manual_steps: &[BROKERS],
     remedy: CHECK_BROKER,
 })
+.symptom_of(BROKERS_NOT_COMMANDED)
 .when(&BROKER_ANSWERS);
 
 pub(crate) const BROKERS_KNOWN: Check = check(Definition {
@@ -327,10 +329,8 @@ pub(crate) const NO_REGISTRATION_LEFT: Check = check(Definition {
     source: "RegisterBrokerRecord of the metadata log: IsMigratingZkBroker; ControllerMetadataMetrics.java: \
         MigratingZkBrokerCount, Kafka 3.6 to 3.9",
     manual_steps: &[STATE, ZOOKEEPER_BROKERS],
-    remedy: Remedy::new(
-        "move-or-unregister",
-        "Start the registered broker in KRaft mode. If you have removed this broker, follow kraft-check gate remove-broker ID.",
-    ),
+    remedy: Remedy::new("move-or-unregister", "Start the registered broker in KRaft mode.")
+        .cautions(|_, _| vec![finish_removal("If you have removed this broker, follow {question}.")]),
 })
 .optional()
 .when(&NO_BROKER_ON_ZOOKEEPER)
@@ -354,8 +354,7 @@ pub(crate) const MAY_RESTART: Check = check(Definition {
         and no election may finalize the migration.",
     source: "Metadata: IsrNodes; min.insync.replicas; DescribeQuorum",
     manual_steps: &[TOPICS, REPLICATION],
-    remedy: Remedy::new(
-        "wait-to-restart",
-        "Don't restart {nodes} yet. kraft-check status shows what must be done first.",
-    ),
-});
+    remedy: Remedy::new("wait-to-restart", "Don't restart {nodes} yet. {question} shows what must be done first.")
+        .refers_to(|_| Question::status()),
+})
+.symptom_of(&[BROKER_FOLLOWS_QUORUM]);

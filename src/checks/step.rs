@@ -3,9 +3,9 @@
 use crate::checks::health::{Health, health_checks_except};
 use crate::checks::manual_steps::REPLICATION;
 use crate::checks::notice::Notice;
-use crate::checks::remedy::Remedy;
 use crate::checks::scope::Scope;
 use crate::checks::{Check, Definition, Failure, check, unique};
+use crate::remedies::Remedy;
 use crate::signals::assertion::Assertion;
 use crate::signals::turn::Queue;
 use crate::signals::values::{BrokerMode, ZkMigrationState};
@@ -50,7 +50,8 @@ impl Stage {
 /// Something that an operator does to the cluster. [`Step::new`] has the safe value of each field.
 #[derive(Debug)]
 pub struct Step {
-    /// Follows `you can`. Contains `{node}` or `{release}` if that is the gate's argument.
+    /// Follows `you can`. Contains `{node}` or `{release}` if that is the gate's argument. What stands in square
+    /// brackets is left out if nodes restart in rounds.
     pub text: &'static str,
     /// The stage that must be complete first. While it isn't, the gate advises the steps towards it, in their order.
     pub after: Option<&'static Stage>,

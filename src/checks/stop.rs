@@ -4,9 +4,10 @@ use crate::checks::certificates::CERTIFICATE_NOT_CHECKED;
 use crate::checks::controller_lists::CONTROLLER_LIST_NOT_CHECKED;
 use crate::checks::manual_steps::{REPLICATION, TOPIC_REPLICAS, TOPICS};
 use crate::checks::notice::{Notice, WarningText};
-use crate::checks::remedy::Remedy;
 use crate::checks::scope::Scope::Nodes;
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
+use crate::remedies::question::Question;
+use crate::remedies::{Pace, Remedy};
 use crate::signals::stop::harms::NEEDED_FOR_GOOD;
 use crate::signals::stop::interruptions::{INTERRUPTED_TOPICS, Interruptions, MIN_ISR_ARRIVED, SHARED_TOPICS};
 use crate::signals::stop::majority::ENOUGH_VOTERS_REMAIN;
@@ -23,7 +24,7 @@ pub(crate) const NO_SHARED_PARTITION: Check = check(Definition {
     failure: Failure::Blocker(Severity::Error),
     predicate: "share no partition",
     passed: "no partition has two replicas on these nodes",
-    failed: "topics with two replicas of a partition on these nodes: {value}{examples}",
+    failed: "topics with two replicas of a partition on these nodes[: {value}]{examples}",
     unknown: "can't tell whether these nodes share a partition",
     because: "A partition that loses two replicas at once refuses writes, or survives no further failure.",
     source: "Metadata: ReplicaNodes",
@@ -31,7 +32,8 @@ pub(crate) const NO_SHARED_PARTITION: Check = check(Definition {
     remedy: Remedy::new(
         "restart-separately",
         "Restart these nodes one at a time, and ask for each of them before its restart.",
-    ),
+    )
+    .pace(Pace::InTurn),
 });
 
 pub(crate) const MAJORITY_REMAINS: Check = check(Definition {
@@ -55,9 +57,10 @@ pub(crate) const MAJORITY_REMAINS: Check = check(Definition {
 
 pub(crate) const REPLACE_REMOVED_REPLICA: Remedy = Remedy::new(
     "replace-removed-replica",
-    "Move these replicas to other brokers (kraft-check gate remove-broker ID), or delete the topics. If these topics \
+    "Move these replicas to other brokers ({question}), or delete the topics. If these topics \
      don't matter, add --ignore-topic NAME.",
-);
+)
+.refers_to(|_| Question::gate("remove-broker").about_id(None));
 
 pub(crate) const REPLICAS_CAN_RETURN: Check = check(Definition {
     id: "replicas-can-return",
@@ -66,7 +69,8 @@ pub(crate) const REPLICAS_CAN_RETURN: Check = check(Definition {
     failure: Failure::Blocker(Severity::Error),
     predicate: "aren't needed in place of a removed broker",
     passed: "no topic needs {node} in place of a removed broker",
-    failed: "topics that need {node}, because another replica is on a broker that no longer exists: {value}{examples}",
+    failed: "topics that need {node}, because another replica is on a broker that no longer exists[: \
+        {value}]{examples}",
     unknown: "can't tell whether a topic needs {node} in place of a removed broker",
     because: "A replica on an unregistered broker never returns, so waiting doesn't help.",
     source: "Metadata: ReplicaNodes; UnregisterBrokerRecord",
@@ -82,7 +86,7 @@ pub(crate) const NO_TOPIC_INTERRUPTED: Check = check(Definition {
     failure: Failure::Blocker(Severity::Error),
     predicate: "have no topic that needs them",
     passed: "every topic can be used without {node}",
-    failed: "topics that can't be used while {node} is down: {value}{examples}",
+    failed: "topics that can't be used while {node} is down[: {value}]{examples}",
     unknown: "can't tell whether a topic needs {node}",
     because: "Waiting doesn't help a topic that has a single replica, or as many as min.insync.replicas.",
     source: "Metadata: ReplicaNodes; min.insync.replicas",

@@ -7,9 +7,10 @@ use crate::checks::manual_steps::{CONTROLLER_ZNODE, MIGRATION_ZNODE, ZOOKEEPER_B
 use crate::checks::notice::{Notice, Occasion, WarningText, warn};
 use crate::checks::scope::Scope::Quorum;
 use crate::checks::shared::ZOOKEEPER_RUNS;
-use crate::checks::shared::remedies::RESTART_LEADER;
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
 use crate::probe::snapshot::{Error, ErrorKind};
+use crate::remedies::shared::RESTART_LEADER;
+use crate::remedies::zookeeper::read_znode;
 use crate::signals::SignalResult;
 use crate::signals::brokers::BROKER_ON_ZOOKEEPER;
 use crate::signals::migration_state::{MIGRATION_STATE, is_migrated};
@@ -17,7 +18,7 @@ use crate::signals::subject::Subject;
 use crate::signals::values::ZkMigrationState;
 use crate::signals::view::ClusterView;
 use crate::signals::zookeeper::{
-    CONTROLLERS_USE_ZOOKEEPER, DUAL_WRITE_ACTIVE, ZOOKEEPER_REFUSES, commands_by_hand, must_respond,
+    CONTROLLERS_USE_ZOOKEEPER, DUAL_WRITE_ACTIVE, ZOOKEEPER_REFUSES, must_respond, needs_broker_settings,
 };
 
 /// For a gate before the metadata migration.
@@ -79,7 +80,7 @@ const fn not_checked(find: fn(&ClusterView<'_>, Occasion<'_>) -> Vec<WarningText
 }
 
 fn unread(effect: &str, error: &Error, view: &ClusterView<'_>) -> Vec<WarningText> {
-    let by_hand = commands_by_hand(view).and_then(|(_, commands)| commands.into_iter().last());
+    let by_hand = needs_broker_settings(view).map(|_| read_znode(view, "/migration"));
     let by_hand = by_hand.map(|command| format!(". To check by hand, run {command} with the settings of a broker"));
     warn(format!("{effect}: {}{}", error.message, by_hand.unwrap_or_default()))
 }

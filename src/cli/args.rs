@@ -2,6 +2,8 @@
 //!
 //! `-h` shows at most ten flags per command. All others have `hide_short_help`.
 
+pub mod wait_flags;
+
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -9,6 +11,7 @@ use std::time::Duration;
 use clap::Args;
 use clap::builder::PossibleValuesParser;
 
+use crate::cli::args::wait_flags::WaitFlags;
 use crate::cli::config::metrics_endpoints::{MetricsUrls, broker_template, metrics_urls};
 use crate::cli::help::{ADVANCED, CLUSTER, METRICS, OUTPUT, SECURITY, TIMING};
 use crate::cli::values::{
@@ -48,30 +51,43 @@ pub struct StageArgs {
     pub health: bool,
     #[command(flatten)]
     pub probe: ProbeArgs,
+    #[command(flatten)]
+    pub flags: WaitFlags,
 }
 
 #[derive(Debug, Args)]
 pub struct HealthArgs {
     #[command(flatten)]
     pub node: NodeArgs,
-    #[arg(long, conflicts_with = "from", help = WATCH)]
+    #[arg(long, conflicts_with_all = ["from", "wait"], help = WATCH)]
     pub watch: bool,
+    /// With --wait, also wait until the cluster is healthy
+    #[arg(long, hide_short_help = true)]
+    pub health: bool,
     #[command(flatten)]
     pub probe: ProbeArgs,
+    #[command(flatten)]
+    pub flags: WaitFlags,
 }
 
 #[derive(Debug, Args)]
 pub struct NodeArgs {
     /// Check only this node, such as 2, broker/2 or controller/3001
-    #[arg(value_name = "NODE", value_parser = node)]
-    pub node: Option<Selector>,
-    #[arg(long, value_name = "NODE", hide = true, conflicts_with = "node", value_parser = node)]
-    only: Option<Selector>,
+    #[arg(value_name = "NODE", value_delimiter = ',', value_parser = node)]
+    pub node: Vec<Selector>,
+    #[arg(long, value_name = "NODE", hide = true, conflicts_with = "node", value_delimiter = ',', value_parser = node)]
+    only: Vec<Selector>,
 }
 
 impl NodeArgs {
     pub(crate) fn selected(&self) -> &[Selector] {
-        if self.node.is_some() { self.node.as_slice() } else { self.only.as_slice() }
+        if self.node.is_empty() { &self.only } else { &self.node }
+    }
+}
+
+impl From<NodeArgs> for StepArgs {
+    fn from(NodeArgs { node, only }: NodeArgs) -> Self {
+        Self { arguments: node.into_iter().map(GateArgument::Node).collect(), only, ..Self::default() }
     }
 }
 
@@ -82,12 +98,17 @@ pub struct GateArgs {
     pub gate: String,
     #[command(flatten)]
     pub step: StepArgs,
+    /// With --wait, also wait until the cluster is healthy
+    #[arg(long, hide_short_help = true)]
+    pub health: bool,
     #[command(flatten)]
     pub probe: ProbeArgs,
+    #[command(flatten)]
+    pub flags: WaitFlags,
 }
 
 // What `gate` and `wait` know about the step. The completions for zsh show the ids of positional arguments.
-#[derive(Debug, Args)]
+#[derive(Debug, Default, Args)]
 pub struct StepArgs {
     /// Node that takes the step, such as 2 or broker/2
     ///
@@ -110,11 +131,11 @@ pub struct StepArgs {
     pub without_interruption: bool,
 }
 
-fn stage_names() -> impl Iterator<Item = &'static str> {
+pub(crate) fn stage_names() -> impl Iterator<Item = &'static str> {
     every_stage().map(|stage| stage.id)
 }
 
-fn gate_names() -> impl Iterator<Item = &'static str> {
+pub(crate) fn gate_names() -> impl Iterator<Item = &'static str> {
     GATES.iter().map(|gate| gate.name())
 }
 

@@ -16,12 +16,12 @@ use std::time::Duration;
 use crate::checks::step::Stage;
 use crate::cli::WAIT_TIMEOUT;
 use crate::cli::args::ProbeArgs;
+use crate::cli::args::wait_flags::WaitingArgs;
 use crate::cli::config::client::{Client, ConfigMessages, trust};
+use crate::cli::usage::Usage;
 use crate::cli::values::Argv;
-use crate::cli::waiting::WaitingArgs;
 use crate::kafka::client_properties::notes::PropertyWarning;
 use crate::kafka::endpoint::is_local;
-use crate::kafka::text;
 use crate::probe::security::ClientSecurity;
 use crate::probe::snapshot::{Depth, Expected, Snapshot, Waiver, recording};
 use crate::probe::{Address, ContentPlan, Plan};
@@ -33,9 +33,7 @@ use crate::report::exit::{self, Exit};
 use crate::report::settings::{Origin, Settings};
 use crate::report::text::sentence;
 use crate::report::warning::SettingsWarning;
-
-pub(crate) const NO_ADDRESS: &str =
-    "no address given. Set a broker with -b HOST:PORT, or a cluster of the config file with --cluster";
+use crate::text::encoding;
 
 /// In bytes. Format 4 repeats the list of brokers for each broker, so two probes of 1,000 brokers need half of it.
 const RECORDING_LIMIT: u64 = 256 * 1024 * 1024;
@@ -44,6 +42,20 @@ const RECORDING_LIMIT: u64 = 256 * 1024 * 1024;
 pub struct CliError {
     pub exit: &'static Exit,
     pub message: String,
+    /// The same as `message`, for those who word it differently.
+    pub usage: Option<Usage>,
+}
+
+impl CliError {
+    pub fn new(exit: &'static Exit, message: String) -> Self {
+        Self { exit, message, usage: None }
+    }
+}
+
+impl From<Usage> for CliError {
+    fn from(usage: Usage) -> Self {
+        Self { exit: &exit::USAGE, message: usage.for_command_line(), usage: Some(usage) }
+    }
 }
 
 impl Document for CliError {
@@ -56,7 +68,7 @@ impl Document for CliError {
     }
 
     fn json(&self, command: &[String], _: bool) -> String {
-        json::line(command, Some(self.exit), "error", json::error(self.exit, &self.message))
+        json::line(command, Some(self.exit), "error", json::error(self.exit, &self.message, &self.usage))
     }
 
     fn nagios(&self, _: bool) -> String {
@@ -198,7 +210,7 @@ fn unencrypted(access: &ClientSecurity, plan: &Plan) -> Vec<String> {
 impl Live {
     fn require_address(self) -> Result<Self, CliError> {
         let has_no_address = self.plan.brokers.is_empty() && self.plan.controllers.is_empty();
-        if has_no_address { Err(usage_error(NO_ADDRESS.to_owned())) } else { Ok(self) }
+        if has_no_address { Err(Usage::NoAddress.into()) } else { Ok(self) }
     }
 }
 
@@ -210,7 +222,7 @@ pub(crate) fn recording(flag: &str, file: &Path, depth: Depth) -> Result<Snapsho
     if bytes.len() as u64 > RECORDING_LIMIT {
         return Err(cli_error(&format!("the file is larger than {RECORDING_LIMIT} bytes")));
     }
-    let snapshot = text::decode(&bytes).and_then(recording::read).map_err(|reason| cli_error(&reason))?;
+    let snapshot = encoding::decode(&bytes).and_then(recording::read).map_err(|reason| cli_error(&reason))?;
     if snapshot.depth < depth {
         return Err(cli_error(match depth {
             Depth::Upgrade => {
@@ -223,11 +235,11 @@ pub(crate) fn recording(flag: &str, file: &Path, depth: Depth) -> Result<Snapsho
 }
 
 pub fn usage_error(message: String) -> CliError {
-    CliError { exit: &exit::USAGE, message }
+    CliError::new(&exit::USAGE, message)
 }
 
 pub(crate) fn config_error(message: String) -> CliError {
-    CliError { exit: &exit::CONFIG, message }
+    CliError::new(&exit::CONFIG, message)
 }
 
 /// Errors in the config file exit with 78 instead of 64.
@@ -245,7 +257,7 @@ pub struct Waiting {
 /// Rejects recordings, and a timeout that is too short for `--stable-for` and `--samples`.
 pub fn waiting(probe: &ProbeArgs, depth: Depth, args: &WaitingArgs, settings: &Settings) -> Result<Waiting, CliError> {
     if probe.from.is_some() {
-        return Err(usage_error("--from: a snapshot never changes, so there is nothing to wait for".to_owned()));
+        return Err(Usage::invalid("from", "a snapshot never changes, so there is nothing to wait for").into());
     }
     let mut timeout = probe.timeout;
     let mut probe_timeout = ("probe-timeout", args.probe_timeout);

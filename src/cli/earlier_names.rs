@@ -1,4 +1,4 @@
-//! Names that programs written for commit 8c9fd29 use. Help and documentation don't mention them.
+//! Names that programs written for release 0.1.0 use. Help and documentation don't mention them.
 
 use std::borrow::Cow;
 use std::ffi::OsString;

@@ -4,10 +4,11 @@ use std::error::Error;
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 
+use crate::cli::args::wait_flags::flags_of_wait;
 use crate::cli::config::{CliError, error_at};
 use crate::cli::flags::Flag;
+use crate::cli::usage::Usage;
 use crate::cli::values::{InvalidValue, did_you_mean, one_of};
-use crate::cli::waiting::needs_wait;
 use crate::report::settings::Origin;
 
 /// Names the setting as at its origin, such as an environment variable.
@@ -26,34 +27,31 @@ pub(crate) fn to_cli_error(error: &clap::Error, elsewhere: &[Flag]) -> CliError 
                 hint.unwrap_or("kraft-check --help lists all commands".to_owned())
             )
         }
-        ErrorKind::UnknownArgument if needs_wait(flag) => format!("{arg} needs --wait, with stage, gate or health"),
+        ErrorKind::UnknownArgument if flags_of_wait().contains(flag) => {
+            return Usage::NeedsWait { flag: flag.to_owned() }.into();
+        }
         ErrorKind::UnknownArgument if arg.starts_with('-') => {
-            let hint = suggestion(error, ContextKind::SuggestedArg);
-            format!("unknown flag '{arg}'. {}", hint.unwrap_or("--help lists all flags".to_owned()))
+            let hint = suggestion(error, ContextKind::SuggestedArg).unwrap_or("--help lists all flags".to_owned());
+            if arg != flag {
+                return Usage::UnknownFlag { flag: flag.to_owned(), hint }.into();
+            }
+            format!("unknown flag '{arg}'. {hint}")
         }
         ErrorKind::UnknownArgument => format!("unexpected argument '{}'", text(error, ContextKind::InvalidArg)),
         ErrorKind::InvalidValue if value.is_empty() => format!("{name_at_origin}: no value given"),
-        ErrorKind::InvalidValue => {
-            let valid = texts(error, ContextKind::ValidValue);
-            let hint = did_you_mean(value, valid.iter().map(String::as_str));
-            format!("unknown value '{value}'. {}", hint.unwrap_or_else(|| format!("Use {}", one_of(valid))))
-        }
+        ErrorKind::InvalidValue => unknown_value(value, texts(error, ContextKind::ValidValue)),
         ErrorKind::ValueValidation => match error.source() {
             // The reason quotes the word, which says more than the name of its place.
             Some(reason) if !arg.starts_with('-') => reason.to_string(),
+            Some(reason) if reason.is::<InvalidValue>() && *origin == Origin::Flag => {
+                return Usage::invalid(flag, reason.to_string()).into();
+            }
             Some(reason) if reason.is::<InvalidValue>() => format!("{name_at_origin}: {reason}"),
             Some(reason) => format!("{name_at_origin}: invalid value '{value}' ({reason})"),
             None => format!("{name_at_origin}: invalid value '{value}'"),
         },
         ErrorKind::MissingRequiredArgument => {
-            let missing = texts(error, ContextKind::InvalidArg).first().map_or("", |arg| name(arg));
-            let hint = match missing {
-                "GATE" => "kraft-check gate lists all gates",
-                "STAGE" => "kraft-check status names the current one, and --help lists all",
-                "QUESTION" => "Name a stage, a gate or health",
-                _ => "--help lists the valid values",
-            };
-            format!("{} is missing. {hint}", noun(missing))
+            missing(texts(error, ContextKind::InvalidArg).first().map_or("", |arg| name(arg)))
         }
         ErrorKind::ArgumentConflict => {
             let others: Vec<&str> = texts(error, ContextKind::PriorArg).iter().map(|other| noun(name(other))).collect();
@@ -66,6 +64,22 @@ pub(crate) fn to_cli_error(error: &clap::Error, elsewhere: &[Flag]) -> CliError 
         _ => error.to_string().lines().next().unwrap_or_default().trim_start_matches("error: ").to_owned(),
     };
     error_at(origin, message)
+}
+
+pub(crate) fn unknown_value(value: &str, valid: &[String]) -> String {
+    let hint = did_you_mean(value, valid.iter().map(String::as_str));
+    format!("unknown value '{value}'. {}", hint.unwrap_or_else(|| format!("Use {}", one_of(valid))))
+}
+
+/// `placeholder` is that of a positional argument.
+pub(crate) fn missing(placeholder: &str) -> String {
+    let hint = match placeholder {
+        "GATE" => "kraft-check gate lists all gates",
+        "STAGE" => "kraft-check status names the current one, and --help lists all",
+        "QUESTION" => "Name a stage, a gate or health",
+        _ => "--help lists the valid values",
+    };
+    format!("{} is missing. {hint}", noun(placeholder))
 }
 
 pub(crate) fn origin<'a>(elsewhere: &'a [Flag], key: &str) -> &'a Origin {

@@ -31,9 +31,10 @@ const RARE: [&str; 6] =
 fn useless_flags(command: &str) -> &'static [&'static str] {
     match command {
         "status" => &["at-once"],
-        "stage" => &["soak", "at-once"],
+        "stage" => &["soak", "at-once", "restarted-since"],
+        "gate" => &["restarted-since"],
         "health" => &["soak", "at-once", "accept"],
-        "wait" => &["all", "from"],
+        "wait" => &["all", "from", "wait"],
         "clients" => &["soak", "at-once", "accept", "ignore-topic", "zookeeper", "metric", "color"],
         "doctor" => &["soak", "at-once", "accept", "ignore-topic", "all", "from", "color"],
         "config" => &["accept", "ignore-topic", "all", "from", "snapshot", "color"],
@@ -84,13 +85,6 @@ pub(crate) fn for_command(command: Command) -> Command {
     let has_more = command.get_arguments().any(|arg| arg.is_hide_short_help_set() && !arg.is_hide_set());
     let more = if has_more { format!("\nkraft-check {name} --help lists all flags.") } else { String::new() };
     command.after_help(format!("{text}{more}").trim_start().to_owned()).after_long_help(text)
-}
-
-/// `spellings` has turned a command with this flag into `wait` before clap parses it.
-pub(crate) fn wait_flag() -> Arg {
-    let help = "Ask again until the answer is yes, for up to 15m or --timeout";
-    let more = "kraft-check wait --help lists the flags that you can add then, such as --stable-for.";
-    Arg::new("wait").long("wait").action(ArgAction::SetTrue).help(help).long_help(format!("{help}\n\n{more}"))
 }
 
 /// One line for each gate.

@@ -118,6 +118,14 @@ pub enum GateArgument {
     NewNode(Member),
     #[strum(transparent)]
     Release(TargetRelease),
+    /// Only after `wait`, where the name of a gate or stage can come first.
+    #[strum(transparent)]
+    Word(String),
+}
+
+#[expect(clippy::unnecessary_wraps, reason = "clap needs a result")]
+pub(crate) fn word_or_gate_argument(text: &str) -> Result<GateArgument, InvalidValue> {
+    Ok(gate_argument(text).unwrap_or_else(|_| GateArgument::Word(text.to_owned())))
 }
 
 pub(crate) fn gate_argument(text: &str) -> Result<GateArgument, InvalidValue> {

@@ -1,16 +1,17 @@
-//! Arguments of `wait`.
-
-use std::path::PathBuf;
-use std::time::Duration;
+//! Arguments of `wait`. The other commands become this one with `--wait`.
 
 use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser};
 
 use crate::checks::health::HEALTH;
-use crate::cli::args::{ProbeArgs, StepArgs};
-use crate::cli::help::{HOOKS, TIMING};
-use crate::cli::values::{Argv, duration, duration_or_zero, hook};
-use crate::questions::{GATES, every_stage};
+use crate::cli::args::wait_flags::{WaitFlags, WaitingArgs};
+use crate::cli::args::{GateArgs, HealthArgs, ProbeArgs, StageArgs, StepArgs, gate_names, stage_names};
+use crate::cli::errors::{missing, unknown_value};
+use crate::cli::values::{GateArgument, gate_argument};
+use crate::questions::GATES;
+
+const GATE: &str = "gate";
+const STAGE: &str = "stage";
 
 #[derive(Debug, Args)]
 pub struct WaitArgs {
@@ -22,80 +23,73 @@ pub struct WaitArgs {
     /// Also wait until the cluster is healthy
     #[arg(long)]
     pub health: bool,
-    /// For health with a node: wait until it has restarted since this file from --snapshot, and the cluster is healthy
-    #[arg(long, value_name = "FILE", hide_short_help = true)]
-    pub restarted_since: Option<PathBuf>,
-    /// Don't run the commands that --on-complete and similar settings specify
-    #[arg(long, help_heading = HOOKS, hide_short_help = true)]
-    pub no_hooks: bool,
     #[command(flatten)]
     pub probe: ProbeArgs,
     #[command(flatten)]
-    pub waiting: WaitingArgs,
+    pub flags: WaitFlags,
 }
 
-/// `gate NAME` has become `gate:NAME` before clap parses it.
+/// A gate is `gate NAME`, `gate:NAME`, or only its name unless a stage has the same.
 fn goals() -> impl Iterator<Item = PossibleValue> {
-    let gates = GATES.iter().map(|gate| PossibleValue::new(gate.id).hide(true));
-    every_stage().map(|stage| stage.id).chain([HEALTH]).map(PossibleValue::new).chain(gates)
+    let gates = GATES.iter().flat_map(|gate| [gate.id, gate.name()]).filter(|name| !is_stage(name));
+    let hidden = gates.chain([GATE, STAGE]).map(|name| PossibleValue::new(name).hide(true));
+    stage_names().chain([HEALTH]).map(PossibleValue::new).chain(hidden)
 }
 
-/// Whether the flag, without `--`, only has an effect on a wait.
-pub(crate) fn needs_wait(flag: &str) -> bool {
-    let command = WaitingArgs::augment_args(clap::Command::new("wait"));
-    ["restarted-since", "no-hooks"].contains(&flag) || command.get_arguments().any(|arg| arg.get_long() == Some(flag))
+fn is_stage(name: &str) -> bool {
+    stage_names().any(|stage| stage == name)
 }
 
-#[derive(Debug, Args)]
-#[command(next_help_heading = TIMING)]
-pub struct WaitingArgs {
-    /// Timeout of each probe
-    #[arg(long, value_name = "DURATION", hide_short_help = true, default_value = "30s", value_parser = duration)]
-    pub probe_timeout: Duration,
-    /// Pause between two probes. Default: 0.5s to 5s, depending on the cluster
-    ///
-    /// The pause varies randomly by up to 20%. While no node responds, it can grow to 5s.
-    #[arg(long, value_name = "DURATION", hide_short_help = true, value_parser = duration)]
-    pub interval: Option<Duration>,
-    /// How long the answer must stay yes
-    #[arg(long, value_name = "DURATION", hide_short_help = true, default_value = "0s", value_parser = duration_or_zero)]
-    pub stable_for: Duration,
-    /// Number of consecutive probes that must find the stage complete
-    #[arg(
-        long, value_name = "N", hide_short_help = true, default_value_t = 2,
-        value_parser = clap::value_parser!(u16).range(1..)
-    )]
-    pub samples: u16,
-    /// Number of consecutive probes that must find the stage blocked before the wait ends
-    #[arg(
-        long, value_name = "N", hide_short_help = true, default_value_t = 1,
-        value_parser = clap::value_parser!(u16).range(1..)
-    )]
-    pub blocked_samples: u16,
-    /// End the wait if nothing changes for this long
-    #[arg(long, value_name = "DURATION", hide_short_help = true, value_parser = duration)]
-    pub no_progress: Option<Duration>,
-    /// Report the wait as slow after this time, but continue
-    #[arg(long, value_name = "DURATION", hide_short_help = true, value_parser = duration)]
-    pub slow_after: Option<Duration>,
-    /// Repeat the slow report at this interval. Without this flag, it is reported once
-    #[arg(long, value_name = "DURATION", hide_short_help = true, value_parser = duration)]
-    pub slow_repeat: Option<Duration>,
-    /// Command to run when the wait is slow
-    ///
-    /// The command receives the event as JSON on standard input. It runs without a shell and is killed after 10
-    /// seconds. Its exit code doesn't affect the wait.
-    #[arg(long, value_name = "COMMAND", help_heading = HOOKS, hide_short_help = true, value_parser = hook)]
-    pub on_slow: Option<Argv>,
-    /// Command to run when the verdict or a failing check changes
-    #[arg(long, value_name = "COMMAND", help_heading = HOOKS, hide_short_help = true, value_parser = hook)]
-    pub on_change: Option<Argv>,
-    /// Command to run when the wait ends as blocked
-    #[arg(long, value_name = "COMMAND", help_heading = HOOKS, hide_short_help = true, value_parser = hook)]
-    pub on_blocked: Option<Argv>,
-    /// Command to run when the wait ends as complete
-    #[arg(long, value_name = "COMMAND", help_heading = HOOKS, hide_short_help = true, value_parser = hook)]
-    pub on_complete: Option<Argv>,
+/// The id of the gate or stage in two words such as `gate restart`. `None` if the first word names no such kind.
+pub(crate) fn question_id(kind: &str, name: Option<&str>) -> Option<Result<String, String>> {
+    let (placeholder, prefix, names): (_, _, Vec<String>) = match kind {
+        GATE => ("GATE", "gate:", gate_names().map(ToOwned::to_owned).collect()),
+        STAGE => ("STAGE", "", stage_names().map(ToOwned::to_owned).collect()),
+        _ => return None,
+    };
+    Some(match name {
+        None => Err(missing(placeholder)),
+        Some(name) if names.iter().any(|known| known == name) => Ok(format!("{prefix}{name}")),
+        Some(name) => Err(unknown_value(name, &names)),
+    })
+}
+
+impl WaitArgs {
+    /// Makes `goal` the id of a stage, of a gate or of health. The error is a message for the user.
+    pub(crate) fn resolve_goal(&mut self) -> Result<(), String> {
+        let arguments = &mut self.step.arguments;
+        let name = arguments.first().map(ToString::to_string);
+        if let Some(id) = question_id(&self.goal, name.as_deref()) {
+            self.goal = id?;
+            arguments.remove(0);
+        } else if !is_stage(&self.goal) && gate_names().any(|gate| gate == self.goal) {
+            self.goal = format!("gate:{}", self.goal);
+        }
+        for argument in arguments.iter() {
+            if let GateArgument::Word(word) = argument {
+                gate_argument(word).map_err(|error| error.to_string())?;
+            }
+        }
+        Ok(())
+    }
+}
+
+impl From<GateArgs> for WaitArgs {
+    fn from(GateArgs { gate, step, health, probe, flags }: GateArgs) -> Self {
+        Self { goal: format!("gate:{gate}"), step, health, probe, flags }
+    }
+}
+
+impl From<StageArgs> for WaitArgs {
+    fn from(StageArgs { stage, node, health, probe, flags }: StageArgs) -> Self {
+        Self { goal: stage, step: node.into(), health, probe, flags }
+    }
+}
+
+impl From<HealthArgs> for WaitArgs {
+    fn from(HealthArgs { node, health, probe, flags, .. }: HealthArgs) -> Self {
+        Self { goal: HEALTH.to_owned(), step: node.into(), health, probe, flags }
+    }
 }
 
 #[derive(Debug, Args)]

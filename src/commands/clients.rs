@@ -6,7 +6,7 @@ use tokio::time::Instant;
 
 use crate::cli::args::ClientsArgs;
 use crate::cli::config::{self, CliError, Input, Live};
-use crate::commands::kafka_login::add_login;
+use crate::commands::connection::connection;
 use crate::commands::observe::{recorded, remark};
 use crate::commands::runtime::with_runtime;
 use crate::commands::{CommandOutput, RunResult};
@@ -37,16 +37,14 @@ pub(crate) fn run(args: &ClientsArgs, settings: Settings, listener: &mut dyn Lis
         let has_requests = pages.any(|page| page.page.result.as_ref().is_ok_and(|page| page.requests.is_some()));
         if snapshot.is_some() && !has_requests {
             let message = "this snapshot has no request metrics. Save one with kraft-check clients --snapshot FILE";
-            return Err(CliError { exit: &exit::CONFIG, message: format!("{flag}: {message}") });
+            return Err(CliError::new(&exit::CONFIG, format!("{flag}: {message}")));
         }
     }
     let (last, to) = (snapshot.probes.last(), args.release.or(args.to).unwrap_or_else(TargetRelease::newest));
     let clients = find_old_clients(&snapshot, earlier.as_ref(), to, args.observed);
-    let mut action = client_advice::action(&clients);
-    // Its only tool has the same option in every release.
-    add_login(action.as_mut_slice(), &[], &settings);
     let report = ClientsReport {
-        action,
+        action: client_advice::action(&clients),
+        connection: connection(&snapshot.expected, &settings),
         clients,
         label: settings.label().map(ToOwned::to_owned),
         cluster_name: settings.cluster,

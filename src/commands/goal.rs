@@ -9,10 +9,12 @@ use crate::checks::health::HEALTH;
 use crate::checks::step::Stage;
 use crate::cli::args::{ProbeArgs, StepArgs};
 use crate::cli::config::{self, CliError, usage_error};
+use crate::cli::usage::Usage;
 use crate::cli::values::Selector;
 use crate::cli::waiting::WaitArgs;
 use crate::commands::observe::recorded;
-use crate::commands::pause::{self, Pause};
+use crate::commands::soak::{self, RequiredSoak};
+use crate::judge::addendum::Addendum;
 use crate::judge::question::{Arguments, Gate, Parameter};
 use crate::probe::snapshot::{Depth, Error, Expected, Incarnation, NodeId, NodeKind, Snapshot};
 use crate::probe::{ContentPlan, Plan};
@@ -22,9 +24,9 @@ use crate::questions::health::restarted::{RESTARTED_CHECKS, former_processes};
 use crate::questions::migration::complete::{Options, evaluate_with};
 use crate::questions::migration::gates::needs_health;
 use crate::questions::migration::stages::STAGES;
-use crate::questions::rounds::restart_in_rounds;
-use crate::questions::since::{compared, other_cluster};
-use crate::questions::{GATES, ask};
+use crate::questions::restart::restart_in_rounds;
+use crate::questions::since::{changes, other_cluster};
+use crate::questions::{GATES, ask_with};
 use crate::report::settings::Settings;
 use crate::report::{Report, Verdict, exit};
 use crate::signals::process::brokers_in_rack;
@@ -39,7 +41,7 @@ pub struct Goal {
     /// `--health` for a gate or a single node, whose own checks don't cover the whole cluster.
     with_health: bool,
     /// Only before the migration is finalized.
-    pause: Option<Pause>,
+    soak: Option<RequiredSoak>,
     /// The snapshot in `--since`.
     since: Option<Arc<Snapshot>>,
     controllers_stopped: bool,
@@ -70,7 +72,7 @@ impl Goal {
             question,
             only: Vec::new(),
             with_health: false,
-            pause: None,
+            soak: None,
             since: None,
             controllers_stopped: false,
             without_interruption: false,
@@ -85,14 +87,14 @@ impl Goal {
     pub(crate) fn gate(name: &str, step: &StepArgs, probe: &ProbeArgs, settings: &Settings) -> Result<Self, CliError> {
         let gate = GATES.iter().find(|gate| gate.name() == name);
         let gate = gate.ok_or_else(|| usage_error(format!("unknown gate '{name}'")))?;
-        let (arguments, nodes) = arguments::of_gate(gate, step).map_err(usage_error)?;
+        let (arguments, nodes) = arguments::of_gate(gate, step)?;
         let goal = Self::of_gate(gate, arguments).only_or_rounds(&nodes, probe.at_once)?;
         if step.without_interruption && !goal.names_stop() {
-            return Err(usage_error(arguments::WITHOUT_NODE.to_owned()));
+            return Err(arguments::without_node());
         }
         let since = recorded(step.since.as_deref())?;
         let StepArgs { controllers_stopped, without_interruption, .. } = *step;
-        let goal = goal.after(pause::required(probe, since.as_ref(), settings)?);
+        let goal = goal.after(soak::required(probe, since.as_ref(), settings)?);
         Ok(Self { since: since.map(Arc::new), controllers_stopped, without_interruption, ..goal })
     }
 
@@ -109,8 +111,8 @@ impl Goal {
         args: &WaitArgs,
         settings: &Settings,
     ) -> Result<(Self, BTreeMap<NodeId, Incarnation>), CliError> {
-        let WaitArgs { goal, step, probe, health: with_health, restarted_since, .. } = args;
-        let goal = match (goal.strip_prefix("gate:"), restarted_since) {
+        let WaitArgs { goal, step, probe, health: with_health, flags } = args;
+        let goal = match (goal.strip_prefix("gate:"), &flags.restarted_since) {
             (Some(name), None) => Self { with_health: *with_health, ..Self::gate(name, step, probe, settings)? },
             (None, None) => {
                 let question = if goal == HEALTH {
@@ -118,12 +120,14 @@ impl Goal {
                 } else {
                     Self::stage(config::stage(goal)?, *with_health)
                 };
-                question.only(&arguments::without_gate(step).map_err(usage_error)?)?
+                question.only(&arguments::without_gate(step)?)?
             }
             (_, Some(file)) => {
-                let nodes = arguments::without_gate(step).map_err(usage_error)?;
+                let nodes = arguments::without_gate(step)?;
                 if goal != HEALTH || nodes.is_empty() {
-                    return Err(usage_error("--restarted-since needs health with a node, such as health 2".to_owned()));
+                    return Err(
+                        Usage::misplaced("restarted-since", "needs health with a node, such as health 2").into()
+                    );
                 }
                 return Self::after_restart(nodes, &config::recording("--restarted-since", file, Depth::Stage)?);
             }
@@ -153,7 +157,7 @@ impl Goal {
     pub(crate) fn only(self, only: &[Selector]) -> Result<Self, CliError> {
         let is_restart = self.is_restart();
         match only {
-            [] if is_restart => Err(usage_error("gate restart needs a node, such as gate restart 2".to_owned())),
+            [] if is_restart => Err(Usage::NeedsNode { gate: "restart".to_owned() }.into()),
             [_, _, ..] | [Selector::Rack(_)] if !is_restart => {
                 Err(usage_error("name one node. Only gate restart takes several".to_owned()))
             }
@@ -169,7 +173,10 @@ impl Goal {
     ) -> Result<(Self, BTreeMap<NodeId, Incarnation>), CliError> {
         let nodes = Self { only, ..Self::healthy() }.nodes(before)?;
         let former = former_processes(&nodes, before).map_err(|reason| {
-            usage_error(format!("--restarted-since: this snapshot can't prove a restart, because {reason}"))
+            CliError::from(Usage::invalid(
+                "restarted-since",
+                format!("this snapshot can't prove a restart, because {reason}"),
+            ))
         })?;
         Ok((Self::about(Question::HealthAfterRestart), former))
     }
@@ -189,10 +196,10 @@ impl Goal {
         matches!(self.question, Question::Health | Question::HealthAfterRestart)
     }
 
-    /// Keeps the gate of the last stage closed until the pause is over.
-    fn after(self, pause: Option<Pause>) -> Self {
+    /// Keeps the gate of the last stage closed until the soak period is over.
+    fn after(self, soak: Option<RequiredSoak>) -> Self {
         let is_last = self.is_gate() && self.heading().zip(STAGES.last()).is_some_and(|(it, last)| it.id == last.id);
-        Self { pause: pause.filter(|_| is_last), ..self }
+        Self { soak: soak.filter(|_| is_last), ..self }
     }
 
     /// Every answer begins with the name of the cluster, if the config file has several.
@@ -274,20 +281,21 @@ impl Goal {
         let snapshot = &*whole.without_ignored_topics();
         let nodes = self.nodes(snapshot)?;
         let only = nodes.first().copied();
+        let addendum = addendum(self.soak.as_ref(), self.since.as_deref(), whole)?;
         let report = match &self.question {
             &Question::Stage { stage, with_health } => evaluate_with(stage, Options { only, with_health }, snapshot),
             Question::Health => only.map_or_else(|| health(snapshot), |node| node_health(node, snapshot)),
-            Question::HealthAfterRestart => health_with(RESTARTED_CHECKS, snapshot),
-            Question::Rounds(at_once) => restart_in_rounds(*at_once, snapshot)
+            Question::HealthAfterRestart => health_with(RESTARTED_CHECKS, Addendum::default(), snapshot),
+            Question::Rounds(at_once) => restart_in_rounds(*at_once, addendum.clone(), snapshot)
                 .map_err(|failure| unreadable("--at-once: can't plan the rounds", &failure.error))?,
-            Question::Gate(gate, arguments) => ask(gate, &Arguments { nodes, ..arguments.clone() }, snapshot),
+            Question::Gate(gate, arguments) => {
+                ask_with(gate, &Arguments { nodes, ..arguments.clone() }, addendum.clone(), snapshot)
+            }
         };
-        let is_yes = matches!(report.verdict, Verdict::Complete | Verdict::Done);
-        let health = (self.with_health && is_yes).then(|| health(snapshot));
-        let report = health.filter(|health| health.verdict != Verdict::Complete).unwrap_or(report);
-        let mut report = if let Some(pause) = &self.pause { pause.enforce(report)? } else { report };
+        let health = (self.with_health && report.verdict.is_yes()).then(|| health_with(&[], addendum, snapshot));
+        let mut report = health.filter(|health| health.verdict != Verdict::Complete).unwrap_or(report);
         report.begin_with(self.cluster.as_deref());
-        since_recording(report, self.since.as_deref(), whole)
+        Ok(report)
     }
 
     fn nodes(&self, snapshot: &Snapshot) -> Result<Vec<Subject>, CliError> {
@@ -344,16 +352,19 @@ impl Goal {
     }
 }
 
-/// Adds what has changed since the snapshot in `--since`.
-pub(super) fn since_recording(
-    report: Report,
+/// What the soak period and the snapshot in `--since` add to an answer.
+pub(super) fn addendum(
+    soak: Option<&RequiredSoak>,
     since: Option<&Snapshot>,
     current: &Snapshot,
-) -> Result<Report, CliError> {
-    let Some(recorded) = since else { return Ok(report) };
+) -> Result<Addendum, CliError> {
+    let of_soak = soak.map(|soak| soak.addendum(current)).transpose()?.unwrap_or_default();
+    let Some(recorded) = since else { return Ok(of_soak) };
     match other_cluster(recorded, current) {
-        Some(id) => Err(usage_error(format!("--since: this is a snapshot of another cluster, {id}"))),
-        None => Ok(compared(report, recorded, current)),
+        Some(id) => {
+            Err(CliError::from(Usage::invalid("since", format!("this is a snapshot of another cluster, {id}"))))
+        }
+        None => Ok(of_soak.and(changes(recorded, current))),
     }
 }
 
@@ -371,11 +382,11 @@ fn rack_members(rack: &str, snapshot: &Snapshot) -> Result<Vec<Subject>, CliErro
     let down = view.known_brokers.iter().copied().filter(|id| view.broker(*id).is_err());
     match down.map(Subject::Broker).collect::<Vec<_>>().as_slice() {
         [] => Err(usage_error(message)),
-        down => Err(CliError { exit: &exit::UNKNOWN, message: format!("{message}. Start {} first", list(down)) }),
+        down => Err(CliError::new(&exit::UNKNOWN, format!("{message}. Start {} first", list(down)))),
     }
 }
 
 fn unreadable(what: &str, error: &Error) -> CliError {
     let exit = if error.kind.is_access_denied() { &exit::DENIED } else { &exit::UNKNOWN };
-    CliError { exit, message: format!("{what}: {}", error.message) }
+    CliError::new(exit, format!("{what}: {}", error.message))
 }

@@ -58,8 +58,7 @@ pub fn invoke_with(
     live_output: &mut dyn LiveOutput,
     run: impl FnOnce(&Command, Settings, &mut dyn Listener) -> RunResult,
 ) -> CommandResult {
-    let error_outcome =
-        |exit, message| outcome(Err(CliError { exit, message }), &output_args_fallback(args), (&[], &[]), terminal, "");
+    let error_outcome = |error| outcome(Err(error), &output_args_fallback(args), (&[], &[]), terminal, "");
     let file = ConfigCache::new();
     let attempt = || match load(args, None, &file) {
         Ok((Cli { command, output, .. }, settings)) => {
@@ -78,11 +77,11 @@ pub fn invoke_with(
         }
         Err(EarlyExit::Asked(stdout)) => CommandResult::help(&exit::COMPLETE, stdout, String::new()),
         Err(EarlyExit::NoCommand(stderr)) => CommandResult::help(&exit::USAGE, String::new(), stderr),
-        Err(EarlyExit::Error(CliError { exit, message })) => error_outcome(exit, message),
+        Err(EarlyExit::Error(error)) => error_outcome(error),
     };
     catch_unwind(AssertUnwindSafe(attempt)).unwrap_or_else(|_| {
         let message = "a bug in kraft-check. Please report it";
-        error_outcome(&exit::INTERNAL, message.to_owned())
+        error_outcome(CliError::new(&exit::INTERNAL, message.to_owned()))
     })
 }
 

@@ -9,7 +9,7 @@ use crate::cli::args::ProbeArgs;
 use crate::cli::config::client::ConfigMessages;
 use crate::cli::config::{self, CliError, Input, Live};
 use crate::commands::runtime::with_runtime;
-use crate::commands::{Goal, pause, watch};
+use crate::commands::{Goal, soak, watch};
 use crate::probe::network::{Network, TcpNetwork};
 use crate::probe::pool::ConnectionPool;
 use crate::probe::security::ClientSecurity;
@@ -55,7 +55,7 @@ pub(super) fn observe_or_load(
     settings: &Settings,
     listener: &mut dyn Listener,
 ) -> Result<Observation, CliError> {
-    pause::refuse_replacement(args)?;
+    soak::refuse_replacement(args)?;
     let (mut snapshot, warnings, access) = match config::resolve(args, depth, settings)? {
         Input::Recorded(snapshot) => (snapshot, Vec::new(), None),
         Input::Live(Live { plan, expected, timeout, access, notices }) => {

@@ -1,15 +1,15 @@
 //! Runs the commands that judge a single snapshot: `status`, `gate`, `stage`, `health` and `doctor`.
 
 use crate::cli::args::{ProbeArgs, StatusArgs};
-use crate::cli::config;
-use crate::commands::goal::since_recording;
-use crate::commands::kafka_login::add_login;
+use crate::cli::usage::Usage;
+use crate::commands::connection::connection;
+use crate::commands::goal::addendum;
 use crate::commands::observe::{Needs, Observation, observe_or_load, recorded};
-use crate::commands::{CommandOutput, Goal, RunResult, pause};
+use crate::commands::{CommandOutput, Goal, RunResult, soak};
 use crate::probe::ContentPlan;
 use crate::probe::snapshot::{Depth, Expected};
 use crate::questions::doctor::examine;
-use crate::questions::migration::status::status;
+use crate::questions::migration::status::status_with;
 use crate::questions::wait::event::Listener;
 use crate::report::Report;
 use crate::report::diagnosis::Diagnosis;
@@ -23,12 +23,11 @@ pub(super) fn run_status(args: &StatusArgs, settings: &Settings, listener: &mut 
     let content = if is_compared { ContentPlan::Always } else { ContentPlan::Never };
     let needs = Needs { depth, content, registration_time: args.slow_after.is_some(), watches: args.watch };
     let observation = observe_or_load(&args.probe, needs, None, settings, listener)?;
-    let mut report = status(&observation.snapshot.without_ignored_topics(), args.slow_after);
-    if let Some(pause) = pause::required(&args.probe, None, settings)? {
-        report = pause.enforce(report)?;
-    }
+    let soak = soak::required(&args.probe, None, settings)?;
+    let addendum = addendum(soak.as_ref(), since.as_ref(), &observation.snapshot)?;
+    let mut report = status_with(&observation.snapshot.without_ignored_topics(), args.slow_after, addendum);
     report.begin_with(settings.label());
-    Ok(finish(since_recording(report, since.as_ref(), &observation.snapshot)?, observation, settings))
+    Ok(finish(report, observation, settings))
 }
 
 pub(super) fn run_evaluation(
@@ -54,20 +53,15 @@ fn finish(report: Report, observation: Observation, settings: &Settings) -> Comm
 }
 
 /// The commands in the advice query the same cluster as this one, and ignore the same topics.
-pub(crate) fn with_connection(mut report: Report, expected: &Expected, settings: &Settings) -> Report {
-    for command in report.actions.iter_mut().filter_map(|action| action.only_if.as_mut()) {
-        command.extend(expected.ignored_topics.iter().map(|topic| format!("--ignore-topic={topic}")));
-        command.extend(settings.connection_args());
-    }
-    add_login(&mut report.actions, &report.kafka_versions, settings);
-    Report { cluster_name: settings.cluster.clone(), ..report }
+pub(crate) fn with_connection(report: Report, expected: &Expected, settings: &Settings) -> Report {
+    Report { connection: connection(expected, settings), cluster_name: settings.cluster.clone(), ..report }
 }
 
 pub(super) fn run_doctor(probe: &ProbeArgs, settings: Settings, listener: &mut dyn Listener) -> RunResult {
     let Observation { snapshot, recording, warnings, access } =
         observe_or_load(probe, Needs::of(Depth::Health), None, &settings, listener)?;
     let Some(access) = access else {
-        return Err(config::usage_error("--from: doctor needs a live cluster".to_owned()));
+        return Err(Usage::invalid("from", "doctor needs a live cluster").into());
     };
     let label = settings.label().map(ToOwned::to_owned);
     let mut diagnosis = Diagnosis { cluster_name: settings.cluster, label, ..examine(&snapshot, &access) };

@@ -16,6 +16,7 @@ use crate::cli::config::layers::{VARIABLE_PREFIX as PREFIX, variable};
 use crate::cli::config::{self, CliError, Input, Live};
 use crate::cli::rehearse::{FIRST, RehearseArgs};
 use crate::cli::streams::{self, TemporaryFile};
+use crate::cli::usage::Usage;
 use crate::cli::values::did_you_mean;
 use crate::commands::observe::take_snapshot;
 use crate::commands::runtime::block_on;
@@ -50,9 +51,9 @@ pub(crate) fn run(args: &RehearseArgs) -> RunResult {
         return Err(config::usage_error("a command needs a phase, such as: kraft-check rehearse --hold broker-1-on-kraft status. --hold help lists all phases".to_owned()));
     }
     if hold_from.is_none() && args.faults.iter().any(|it| it.fault == Fault::Down) {
-        return Err(config::usage_error("--fault: down requires --hold".to_owned()));
+        return Err(Usage::invalid("fault", "down requires --hold").into());
     }
-    let interrupted = |exit: &'static Exit| CliError { exit, message: exit.name.to_owned() };
+    let interrupted = |exit: &'static Exit| CliError::new(exit, exit.name.to_owned());
     block_on(walk(args, &phases, hold_from))?.map_err(interrupted)?
 }
 
@@ -104,8 +105,7 @@ async fn walk(args: &RehearseArgs, phases: &[Phase], hold_from: Option<usize>) -
         .map_err(port_error)?;
     let settings = settings(&rehearsal);
     let (plan, expected, timeout) = plan(&settings)?;
-    let write_error =
-        |error: std::io::Error| CliError { exit: &exit::OUTPUT, message: format!("{error}. Try another directory") };
+    let write_error = |error: std::io::Error| CliError::new(&exit::OUTPUT, format!("{error}. Try another directory"));
     let mut hold = match hold_from {
         Some(_) if args.command.is_empty() => {
             Some((TemporaryFile::claim(Path::new(CONFIG_FILE), HEADING).map_err(write_error)?, lines()))

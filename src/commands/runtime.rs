@@ -24,5 +24,5 @@ pub(super) fn block_on<T>(work: impl Future<Output = T>) -> Result<Result<T, &'s
 }
 
 pub(super) fn interrupted_error(exit: &'static Exit) -> CliError {
-    CliError { exit, message: format!("{} before the first result", exit.name) }
+    CliError::new(exit, format!("{} before the first result", exit.name))
 }

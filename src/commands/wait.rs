@@ -12,7 +12,7 @@ use crate::commands::hooks::Hooks;
 use crate::commands::observe::{remark, snapshot_for};
 use crate::commands::one_shot::with_connection;
 use crate::commands::runtime::{block_on, interrupted_error};
-use crate::commands::{CommandOutput, Goal, RunResult, pause};
+use crate::commands::{CommandOutput, Goal, RunResult, soak};
 use crate::probe::network::{Network, TcpNetwork};
 use crate::probe::pool::ConnectionPool;
 use crate::probe::snapshot::{Depth, Snapshot, recording};
@@ -31,13 +31,13 @@ use crate::report::{Report, Verdict, exit};
 const TICK: Duration = Duration::from_millis(250);
 
 pub(crate) fn run(args: &WaitArgs, settings: &Settings, listener: &mut dyn Listener) -> RunResult {
-    pause::refuse_replacement(&args.probe)?;
+    soak::refuse_replacement(&args.probe)?;
     let (goal, former_processes) = Goal::of_wait(args, settings)?;
     let goal = goal.named(settings);
-    let mut waiting = config::waiting(&args.probe, goal.depth(), &args.waiting, settings)?;
+    let mut waiting = config::waiting(&args.probe, goal.depth(), &args.flags.waiting, settings)?;
     goal.declare(&mut waiting.live.expected);
     waiting.live.expected.former_processes = former_processes;
-    if args.no_hooks {
+    if args.flags.no_hooks {
         waiting.hooks.clear();
     }
     if goal.is_gate() && *settings.origin("samples") == Origin::Default {

@@ -3,9 +3,9 @@
 use std::rc::Rc;
 
 use crate::checks::Check;
-use crate::checks::cause::{Cause, CauseStatus};
+use crate::checks::cause::{Cause, CauseStatus, Proof};
 use crate::checks::conditions::Condition;
-use crate::judge::compare::{Comparison, compare};
+use crate::judge::compare::{Outcome, compare};
 use crate::judge::placeholders::fill_finding;
 use crate::probe::snapshot::{Error, ErrorKind};
 use crate::report::text::sentence;
@@ -39,6 +39,11 @@ impl CheckResult {
 
     pub(crate) fn has_passed(&self) -> bool {
         self.finding.status == FindingStatus::Pass
+    }
+
+    /// Whether the check has failed in a way that waiting or a step can change.
+    pub(crate) fn has_failed(&self) -> bool {
+        self.finding.status == FindingStatus::NotYet
     }
 
     /// Whether the check has failed, or is unknown.
@@ -75,27 +80,29 @@ pub(crate) fn evaluate_node(checks: &[&'static Check], view: &ClusterView<'_>, n
 }
 
 pub(crate) fn evaluate_subject(check: &'static Check, view: &ClusterView<'_>, subject: Subject) -> CheckResult {
-    let comparison = compare(&check.assertion, view, subject);
+    let outcome = compare(&check.assertion, view, subject);
     let applies = Applies::read(check, view, subject);
-    let (status, text) = decide(check, &applies, &comparison, view);
+    let (status, text) = decide(check, &applies, &outcome, view);
+    let names_doubt = matches!(text, Text::Unknown(_));
     let message = match text {
-        Text::Passed => fill_finding(check.passed, subject, &comparison),
-        Text::Failed => fill_finding(check.failed, subject, &comparison),
-        Text::Unknown(reason) => format!("{}: {reason}", fill_finding(check.unknown, subject, &comparison)),
+        Text::Passed => fill_finding(check.passed, subject, &outcome),
+        Text::Failed => fill_finding(check.failed, subject, &outcome),
+        Text::Unknown(reason) => format!("{}: {reason}", fill_finding(check.unknown, subject, &outcome)),
         Text::NotApplicable(condition) => format!("not checked for {subject}: applies only {}", condition.text),
     };
     let causes = if status == FindingStatus::NotYet { causes(check.causes, view, subject) } else { Vec::new() };
     let error = match applies {
-        Applies::Yes => comparison.error,
+        Applies::Yes => outcome.error,
         Applies::No(_) => None,
-        Applies::Unknown(_, error) => comparison.error.or(Some(error)),
+        Applies::Unknown(_, error) => outcome.error.or(Some(error)),
     };
     let message = with_confirmed_cause(message, &causes, subject);
     CheckResult {
         finding: Rc::new(Finding {
-            expected: comparison.expected,
-            observed: comparison.observed,
-            evidence: comparison.evidence.map(Box::new),
+            expected: outcome.expected,
+            observed: outcome.observed,
+            evidence: outcome.evidence.map(Box::new),
+            names_doubt,
             causes,
             ..finding(check.id, status, subject, message)
         }),
@@ -133,35 +140,34 @@ enum Text {
     NotApplicable(&'static Condition),
 }
 
-fn decide(check: &Check, applies: &Applies, comparison: &Comparison, view: &ClusterView<'_>) -> (FindingStatus, Text) {
+fn decide(check: &Check, applies: &Applies, outcome: &Outcome, view: &ClusterView<'_>) -> (FindingStatus, Text) {
     match applies {
         Applies::No(condition) => (FindingStatus::Skipped, Text::NotApplicable(condition)),
-        _ if comparison.holds == Some(true) => (FindingStatus::Pass, Text::Passed),
-        Applies::Yes if comparison.holds == Some(false) => {
+        _ if outcome.holds == Some(true) => (FindingStatus::Pass, Text::Passed),
+        Applies::Yes if outcome.holds == Some(false) => {
             (if check.blocks() { FindingStatus::Blocked } else { FindingStatus::NotYet }, Text::Failed)
         }
         Applies::Unknown(condition, error) if condition.is_reported_elsewhere => {
             (FindingStatus::Skipped, Text::Unknown(error.message.to_string()))
         }
-        Applies::Unknown(condition, error) if comparison.holds == Some(false) => {
+        Applies::Unknown(condition, error) if outcome.holds == Some(false) => {
             let reason = format!("it matters only {}, and that is unknown ({})", condition.text, error.message);
             (FindingStatus::Unknown, Text::Unknown(reason))
         }
         // The value is unknown.
         Applies::Yes | Applies::Unknown(..) => {
-            let is_lost =
-                matches!(applies, Applies::Yes) && comparison.error_kind().is_some_and(|it| is_needed(view, it));
+            let is_lost = matches!(applies, Applies::Yes) && outcome.error_kind().is_some_and(|it| is_needed(view, it));
             let status = if check.is_optional && !is_lost { FindingStatus::Skipped } else { FindingStatus::Unknown };
-            (status, Text::Unknown(comparison.reason().to_owned()))
+            (status, Text::Unknown(outcome.reason().to_owned()))
         }
     }
 }
 
 fn with_confirmed_cause(message: String, causes: &[FindingCause], subject: Subject) -> String {
     let Some(CauseStatus::Confirmed(proof, _)) = causes.first().map(|cause| &cause.status) else { return message };
-    match proof.strip_prefix(&format!("{subject} ")) {
-        Some(predicate) => format!("{message}, because it {predicate}"),
-        None => format!("{message}, because {proof}"),
+    match proof {
+        Proof::About(other, predicate) if *other == subject => format!("{message}, because it {predicate}"),
+        _ => format!("{message}, because {proof}"),
     }
 }
 
@@ -222,6 +228,7 @@ pub(crate) fn finding(id: &'static str, status: FindingStatus, subject: Subject,
         observed: None,
         evidence: None,
         message: sentence(clause),
+        names_doubt: false,
         causes: Vec::new(),
     }
 }

@@ -12,7 +12,7 @@ use crate::signals::view::ClusterView;
 use crate::signals::{Measurement, Signal, Test, is_hidden};
 
 #[derive(Default)]
-pub(crate) struct Comparison {
+pub(crate) struct Outcome {
     /// `None` if the value is unknown or its bounds are too wide.
     pub(crate) holds: Option<bool>,
     pub(crate) expected: Option<Value>,
@@ -28,7 +28,7 @@ pub(crate) struct Comparison {
     pub(crate) is_hidden: bool,
 }
 
-impl Comparison {
+impl Outcome {
     pub(crate) fn reason(&self) -> &str {
         self.error.as_ref().map_or("", |error| &error.message)
     }
@@ -38,7 +38,7 @@ impl Comparison {
     }
 }
 
-pub(crate) fn compare(assertion: &Assertion, view: &ClusterView<'_>, subject: Subject) -> Comparison {
+pub(crate) fn compare(assertion: &Assertion, view: &ClusterView<'_>, subject: Subject) -> Outcome {
     match assertion {
         Assertion::NotAll(conditions) => compare_all(conditions, view, subject),
         Assertion::Truth(signal, test) => compare_signal(signal, test, view, subject),
@@ -53,14 +53,14 @@ pub(crate) fn compare(assertion: &Assertion, view: &ClusterView<'_>, subject: Su
 }
 
 /// One false condition rules the danger out, even if others are unknown.
-fn compare_all(conditions: &[Assertion], view: &ClusterView<'_>, subject: Subject) -> Comparison {
-    let mut all = Comparison { holds: Some(false), ..Comparison::default() };
+fn compare_all(conditions: &[Assertion], view: &ClusterView<'_>, subject: Subject) -> Outcome {
+    let mut all = Outcome { holds: Some(false), ..Outcome::default() };
     for condition in conditions {
         let one = compare(condition, view, subject);
         // Brokers list only live brokers, so a broker without an address is down.
         let is_down = one.error_kind() == Some(ErrorKind::NoAddress) && matches!(condition, Assertion::Broker(..));
         match one.holds {
-            Some(false) => return Comparison { holds: Some(true), ..all },
+            Some(false) => return Outcome { holds: Some(true), ..all },
             Some(true) => {
                 all.evidence = all.evidence.or(one.evidence);
                 all.examples.push_str(&one.examples);
@@ -86,14 +86,14 @@ fn compare_signal<T: ReportValue>(
     test: &Test<T>,
     view: &ClusterView<'_>,
     subject: Subject,
-) -> Comparison {
+) -> Outcome {
     let (Test::Is(expected) | Test::LowerBoundIs(expected) | Test::AtLeast(expected) | Test::AtMost(expected)) = *test;
     let expected = Some(expected.value());
     match signal.read(view, subject) {
         Ok(measurement) => {
             let holds = measurement.passes(*test);
             let error = measurement.upper.as_ref().map(|(_, error)| error).filter(|_| holds.is_none());
-            Comparison {
+            Outcome {
                 holds,
                 expected,
                 observed: (measurement.upper.is_none() || holds.is_some()).then(|| measurement.value.value()),
@@ -104,12 +104,12 @@ fn compare_signal<T: ReportValue>(
                 evidence: measurement.evidence,
             }
         }
-        Err(unavailable) => Comparison {
+        Err(unavailable) => Outcome {
             expected,
             is_hidden: is_hidden(unavailable.error.kind),
             error: Some(unavailable.error),
             evidence: unavailable.evidence,
-            ..Comparison::default()
+            ..Outcome::default()
         },
     }
 }

@@ -6,7 +6,7 @@ use std::rc::Rc;
 
 use crate::checks::Check;
 use crate::judge::check_result::{CheckResult, causes, finding, without_value};
-use crate::judge::compare::{Comparison, compare};
+use crate::judge::compare::{Outcome, compare};
 use crate::judge::placeholders::fill_finding;
 use crate::probe::snapshot::{Error, ErrorKind};
 use crate::report::{Finding, FindingStatus};
@@ -33,16 +33,16 @@ pub(crate) fn triggers_for_any(guard: &Check, view: &ClusterView<'_>) -> bool {
     guard.scope.resolve(view).into_iter().any(|subject| has_triggered(&compare(&guard.assertion, view, subject)))
 }
 
-fn has_triggered(comparison: &Comparison) -> bool {
-    comparison.holds == Some(false)
+fn has_triggered(outcome: &Outcome) -> bool {
+    outcome.holds == Some(false)
 }
 
 /// `None` if the guard rules this subject out.
 fn evaluate_guard(guard: &'static Check, last: &ClusterView<'_>, subject: Subject) -> Option<CheckResult> {
     let now = compare(&guard.assertion, last, subject);
     let before = last.earlier.as_ref().map(|view| compare(&guard.assertion, view, subject)).filter(has_triggered);
-    let danger = |comparison: &Comparison| fill_finding(guard.failed, subject, comparison);
-    let unconfirmed = |comparison: &Comparison| format!("{} ({})", danger(comparison), ONE_PROBE.message);
+    let danger = |outcome: &Outcome| fill_finding(guard.failed, subject, outcome);
+    let unconfirmed = |outcome: &Outcome| format!("{} ({})", danger(outcome), ONE_PROBE.message);
     let is_doubt = now.holds.is_none() && before.is_none() && now.is_hidden && !is_declared_gone(subject, last);
     let (status, message, evidence) = match (before, now.holds) {
         (Some(_), Some(false)) => (FindingStatus::Blocked, danger(&now), now.evidence),
@@ -59,6 +59,7 @@ fn evaluate_guard(guard: &'static Check, last: &ClusterView<'_>, subject: Subjec
     Some(CheckResult {
         finding: Rc::new(Finding {
             evidence: evidence.map(Box::new),
+            names_doubt: is_doubt,
             causes: if has_causes { causes(guard.causes, last, subject) } else { Vec::new() },
             ..finding(guard.id, status, subject, message)
         }),

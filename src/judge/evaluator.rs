@@ -1,6 +1,7 @@
 //! Evaluates each check and each guard once for the last probe. Every question about this probe shares the results.
 
 use std::cell::{OnceCell, RefCell};
+use std::rc::Rc;
 
 use crate::checks::Check;
 use crate::checks::guards::GUARDS;
@@ -103,6 +104,8 @@ fn wrong_ids(view: &ClusterView<'_>) -> impl Iterator<Item = CheckResult> {
         let error = wrong_id(node, ids)?;
         let check = if node.node_kind == NodeKind::Broker { &BROKERS_KNOWN } else { &CONTROLLERS_KNOWN };
         let message = format!("{}: {}: {}", check.unknown, node.endpoint, error.message);
-        Some(CheckResult { is_doubt: true, ..without_value(check, FindingStatus::Unknown, Subject::Cluster, &message) })
+        let mut result = without_value(check, FindingStatus::Unknown, Subject::Cluster, &message);
+        Rc::make_mut(&mut result.finding).names_doubt = true;
+        Some(CheckResult { is_doubt: true, ..result })
     })
 }

@@ -7,6 +7,7 @@ use crate::report::{ControllerRole, NodeStatus};
 use crate::signals::brokers::BROKER_MODE;
 use crate::signals::cluster::kafka_versions;
 use crate::signals::process::rack;
+use crate::signals::roles::roles;
 use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;
 
@@ -29,7 +30,7 @@ pub(crate) fn nodes(view: &ClusterView<'_>) -> Vec<NodeStatus> {
             reachable: node.is_some_and(is_reachable),
             is_down: node.map_or(has_broker_list, |node| !is_reachable(node)),
             mode: BROKER_MODE.read(view, subject).ok().filter(|mode| mode.upper.is_none()).map(|mode| mode.value),
-            role: if view.is_combined(*id) { role(view, *id) } else { None },
+            role: if roles(view, *id).is_combined() { role(view, *id) } else { None },
             kafka_version: version(subject),
             rack: rack(view, *id).ok().flatten().map(ToOwned::to_owned),
         }

@@ -5,22 +5,24 @@ use std::collections::BTreeSet;
 use crate::checks::Severity;
 use crate::checks::certificates::CERTIFICATES_VALID;
 use crate::checks::guards::{OTHER_CLUSTER, SEPARATE_QUORUMS};
-use crate::checks::remedy::Remedy;
-use crate::checks::shared::SAME_CLUSTER;
-use crate::checks::shared::remedies::START_ZOOKEEPER;
 use crate::judge::check_result::CheckResult;
 use crate::judge::outages::{Outage, outages_explain};
-use crate::judge::placeholders::fill_advice;
 use crate::kafka::error::is_connection_error;
 use crate::probe::snapshot::{ErrorKind, NodeId};
-use crate::report::text::{clause, sentence};
+use crate::remedies::outages::{CHECK_METRICS_ENDPOINT, CORRECT_ID_OF_ADDRESS, REACH_CONTROLLER_PORT, START};
+use crate::remedies::shared::START_ZOOKEEPER;
+use crate::report::action::Action;
+use crate::report::summary::Clause;
+use crate::report::text::sentence;
 use crate::report::{FindingStatus, Fix, Problem, Verdict};
-use crate::signals::brokers::{BROKER_MODE, any_in_mode};
-use crate::signals::cluster::is_one_cluster;
+use crate::signals::brokers::BROKER_MODE;
 use crate::signals::evidence::Source;
-use crate::signals::subject::{Subject, count_nodes, join, list};
+use crate::signals::subject::{Subject, count_nodes, join, list, list_processes};
 use crate::signals::values::{BrokerMode, Phase};
 use crate::signals::view::ClusterView;
+
+/// Chooses the fix for a result. That is the job of `advice/`, which builds on this module.
+pub(crate) type ChooseFix = fn(&CheckResult, &ClusterView<'_>) -> Action;
 
 /// Dangers first, then by severity. The reasons for unknown values are only problems if `verdict` is unknown.
 pub(crate) fn find_problems(
@@ -28,16 +30,18 @@ pub(crate) fn find_problems(
     results: &[CheckResult],
     outages: &[Outage],
     view: &ClusterView<'_>,
+    fix: ChooseFix,
 ) -> Vec<Problem> {
     let mut problems = outage_problems(results, outages, view);
     let of_outages = problems.len();
     for danger in dangers(results) {
-        add(&mut problems, finding_problem(danger, danger.check.severity().unwrap_or(Severity::Critical), view));
+        let severity = danger.check.severity().unwrap_or(Severity::Critical);
+        add(&mut problems, finding_problem(danger, severity, fix(danger, view)));
     }
     for result in results.iter().filter(|it| !outages.iter().any(|outage| stands_for(outage, it))) {
         let problem = match result.finding.status {
-            FindingStatus::NotYet => failure_problem(result, outages, view),
-            FindingStatus::Unknown if verdict == Verdict::Unknown => unknown_problem(result, outages, view),
+            FindingStatus::NotYet => failure_problem(result, outages, view, fix),
+            FindingStatus::Unknown if verdict == Verdict::Unknown => unknown_problem(result, outages, view, fix),
             _ => None,
         };
         if let Some(problem) = problem {
@@ -48,15 +52,27 @@ pub(crate) fn find_problems(
     if !problems.is_empty() {
         let of_zookeeper = results.iter().filter(|it| it.check.remedy.id == START_ZOOKEEPER.id && it.closes_gate());
         let silent = of_zookeeper.filter(|it| it.error_kind() == Some(ErrorKind::ZookeeperFailed));
-        for problem in silent.filter_map(|result| unknown_problem(result, &[], view)) {
+        for problem in silent.filter_map(|result| unknown_problem(result, &[], view, fix)) {
             add(&mut problems, problem);
         }
     }
     problems.iter_mut().skip(of_outages).for_each(mention_other_nodes);
     keep_root_causes(&mut problems);
+    raise_causes(&mut problems, results);
     let dangers: BTreeSet<&str> = dangers(results).map(|danger| danger.finding.id).collect();
     problems.sort_by_key(|problem| std::cmp::Reverse((dangers.contains(problem.id), problem.severity)));
     problems
+}
+
+/// A cause is as severe as its worst symptom, so that it stays ahead of it.
+fn raise_causes(problems: &mut [Problem], results: &[CheckResult]) {
+    for symptom in results.iter().filter(|it| it.has_failed()) {
+        let Some(severity) = symptom.check.severity() else { continue };
+        let is_cause = |id: &str| symptom.check.symptom_of.iter().any(|cause| cause.id == id);
+        for cause in problems.iter_mut().filter(|problem| is_cause(problem.id)) {
+            cause.severity = cause.severity.max(severity);
+        }
+    }
 }
 
 /// The outage of a node stands for all its findings.
@@ -82,15 +98,12 @@ fn keep_root_causes(problems: &mut Vec<Problem>) {
 
 /// The message of a check is about the first node that has failed it.
 fn mention_other_nodes(problem: &mut Problem) {
-    if let (Fix::Text(_), [_, others @ ..]) = (&problem.fix, problem.nodes.as_slice())
+    if let (Fix::Advice(_), [_, others @ ..]) = (&problem.fix, problem.nodes.as_slice())
         && !others.is_empty()
     {
         problem.message = format!("{} The same applies to {}.", problem.message, list(others));
     }
 }
-
-const CONTROLLER_PORT: &str = "Run kraft-check where the controller port can be reached, such as in a container of the \
-    same network. Or publish this port, and add -C ID@HOST:PORT.";
 
 /// What blocks the next step. Guards outweigh checks, and nodes of two clusters outweigh every other danger.
 pub(crate) fn dangers(results: &[CheckResult]) -> impl Iterator<Item = &CheckResult> {
@@ -110,7 +123,7 @@ fn outage_problems(results: &[CheckResult], outages: &[Outage], view: &ClusterVi
         }
     }
     let mut problems: Vec<Problem> =
-        groups.iter().filter_map(|group| Some(group_problem(group.first()?, group))).collect();
+        groups.iter().filter_map(|group| Some(group_problem(group.first()?, group, view))).collect();
     let consequences = critical_consequences(results, outages, view);
     if let Some(first) =
         problems.first_mut().filter(|_| !consequences.is_empty() || has_lost_all_brokers(outages, view))
@@ -146,7 +159,7 @@ fn critical_consequences<'a>(results: &'a [CheckResult], outages: &[Outage], vie
     }
 }
 
-fn group_problem(first: &Outage, group: &[&Outage]) -> Problem {
+fn group_problem(first: &Outage, group: &[&Outage], view: &ClusterView<'_>) -> Problem {
     let kind = first.error.kind;
     let nodes: Vec<Subject> = group.iter().filter_map(|outage| outage.node).collect();
     let addresses = group.iter().filter_map(|outage| Some(outage.endpoint.as_ref()?.to_string()));
@@ -160,7 +173,7 @@ fn group_problem(first: &Outage, group: &[&Outage]) -> Problem {
     let state = if group.len() == 1 || count_nodes(&nodes) == 1 { one } else { several };
     let is_running = group.iter().all(|outage| outage.responds_as_broker());
     let clause = if is_running {
-        format!("this host reaches only the broker port of {}", names.replacen("controller", "node", 1))
+        format!("this host reaches only the broker port of {}", list_processes(&nodes))
     } else {
         format!("{names} {state}")
     };
@@ -172,20 +185,21 @@ fn group_problem(first: &Outage, group: &[&Outage]) -> Problem {
         _ if nodes.is_empty() && !first.is_unnamed_controller => format!("{names}: {reason}"),
         _ => format!("{clause}: {reason}"),
     };
+    let fix = match kind {
+        _ if is_running => Action::plain(&REACH_CONTROLLER_PORT).into(),
+        ErrorKind::NoAddress => Action::new(&START, &nodes, view).into(),
+        ErrorKind::Ambiguous => Action::plain(&CORRECT_ID_OF_ADDRESS).into(),
+        kind => Fix::Error(kind),
+    };
     Problem {
         id: first.id(),
         check: first.is_missing().then(|| first.check()),
         error: Some(first.error.clone()),
         severity: Severity::Error,
         nodes,
-        clause,
+        clause: Clause { about: Some(first.id()), ..Clause::new(clause) },
         message: sentence(message),
-        fix: match kind {
-            _ if is_running => Fix::Text(CONTROLLER_PORT.to_owned()),
-            ErrorKind::NoAddress => Fix::Text(format!("Start {names} before you restart another node.")),
-            ErrorKind::Ambiguous => Fix::Text("Correct the id before the @ of this address.".to_owned()),
-            kind => Fix::Error(kind),
-        },
+        fix,
     }
 }
 
@@ -223,55 +237,52 @@ fn has_lost_all_brokers(outages: &[Outage], view: &ClusterView<'_>) -> bool {
 }
 
 /// `None` if the failure only means that the next step is due, or if a node that is down explains it.
-fn failure_problem(result: &CheckResult, outages: &[Outage], view: &ClusterView<'_>) -> Option<Problem> {
+fn failure_problem(
+    result: &CheckResult,
+    outages: &[Outage],
+    view: &ClusterView<'_>,
+    fix: ChooseFix,
+) -> Option<Problem> {
     let is_explained = is_node_missing(outages);
     let severity = result.check.severity().filter(|_| !(is_explained && outages_explain(outages, result.check, view)));
     if let Some(severity) = severity {
-        return Some(finding_problem(result, severity, view));
+        return Some(finding_problem(result, severity, fix(result, view)));
     }
     let (condition, nodes) = result.finding.unmet_driver_condition().filter(|_| !is_explained)?;
-    let problem = finding_problem(result, condition.severity?, view);
-    let fix = Fix::Text(fill_advice(condition.advice, nodes, view));
-    Some(Problem { id: condition.id, nodes: nodes.to_vec(), fix, ..problem })
+    let problem = finding_problem(result, condition.severity?, Action::new(&condition.remedy, nodes, view));
+    Some(Problem { nodes: nodes.to_vec(), ..problem.renamed(condition.remedy.id) })
 }
 
-fn finding_problem(result: &CheckResult, severity: Severity, view: &ClusterView<'_>) -> Problem {
-    let finding = &result.finding;
-    let (remedy, _, subject) = safe_advice(result, view);
-    let fix = fill_advice(remedy.advice, &nodes_of(subject), view);
+pub(crate) fn finding_problem(result: &CheckResult, severity: Severity, fix: Action) -> Problem {
     Problem {
-        id: finding.id,
-        check: Some(finding.id),
+        check: Some(result.finding.id),
         error: result.error.as_deref().cloned(),
-        severity,
-        nodes: nodes_of(finding.subject),
-        clause: clause(&finding.message),
-        message: finding.message.clone(),
-        fix: Fix::Text(fix),
+        ..Problem::new(&result.finding, severity, fix)
     }
 }
 
 /// `None` if an outage explains why the value is unknown.
-fn unknown_problem(result: &CheckResult, outages: &[Outage], view: &ClusterView<'_>) -> Option<Problem> {
+fn unknown_problem(
+    result: &CheckResult,
+    outages: &[Outage],
+    view: &ClusterView<'_>,
+    fix: ChooseFix,
+) -> Option<Problem> {
     let has_own_cause =
         matches!(result.error_kind(), Some(ErrorKind::Ambiguous | ErrorKind::Denied | ErrorKind::NotListed));
     if !outages.is_empty() && !has_own_cause {
         return None;
     }
-    let problem = finding_problem(result, Severity::Error, view);
+    let problem = finding_problem(result, Severity::Error, fix(result, view));
     let Some(kind) = result.error_kind() else { return Some(problem) };
     let fix = match result.finding.evidence.as_ref().map(|evidence| &evidence.source) {
         // The text of the error is about Kafka's listeners.
         Some(Source::Page { url, .. }) if is_connection_error(kind) => {
-            Fix::Text(format!("Make sure that {url} returns metrics within --page-timeout."))
+            Action::plain(&CHECK_METRICS_ENDPOINT).with("url", url).into()
         }
         _ => Fix::Error(kind),
     };
-    Some(Problem { id: kind.id(), fix, ..problem })
-}
-
-pub(crate) fn nodes_of(subject: Subject) -> Vec<Subject> {
-    if matches!(subject, Subject::Quorum | Subject::Cluster) { Vec::new() } else { vec![subject] }
+    Some(Problem { fix, ..problem.renamed(kind.id()) })
 }
 
 /// With a wrong id in an address, the node that has this id is missing too.
@@ -287,32 +298,10 @@ fn add(problems: &mut Vec<Problem>, problem: Problem) {
     }
 }
 
-pub(crate) fn add_new(nodes: &mut Vec<Subject>, others: Vec<Subject>) {
-    for node in others {
-        if !nodes.contains(&node) {
-            nodes.push(node);
+pub(crate) fn add_new<T: PartialEq>(items: &mut Vec<T>, new_items: impl IntoIterator<Item = T>) {
+    for item in new_items {
+        if !items.contains(&item) {
+            items.push(item);
         }
     }
-}
-
-/// The remedy that applies, its topic for `explain`, and its subject. A remedy that deletes data needs proof that all
-/// nodes belong to one cluster, because a mistyped `-C` would otherwise delete the data of another cluster.
-pub(crate) fn safe_advice(result: &CheckResult, view: &ClusterView<'_>) -> (&'static Remedy, &'static str, Subject) {
-    let CheckResult { finding, check, .. } = result;
-    let cheaper = check.cheaper.as_ref().filter(|cheaper| (cheaper.only_where)(view));
-    let remedy = cheaper.map_or(&check.remedy, |cheaper| &cheaper.remedy);
-    let remedy = remedy.unless.iter().find(|it| (it.only_where)(view)).map_or(remedy, |it| &it.remedy);
-    if !remedy.deletes_data || !has_kraft_broker(view) && is_one_cluster(view) {
-        (remedy, finding.id, finding.subject)
-    } else {
-        (&SAME_CLUSTER.remedy, SAME_CLUSTER.id, Subject::Quorum)
-    }
-}
-
-/// Such a broker loses its replicas with the controllers' data, also if it is down now.
-fn has_kraft_broker(view: &ClusterView<'_>) -> bool {
-    let is_stopped = |id: &NodeId| {
-        view.broker(*id).is_err() && view.log().is_ok_and(|log| log.broker(*id).is_some_and(|broker| !broker.migrating))
-    };
-    any_in_mode(view, BrokerMode::Kraft) || view.known_brokers.iter().any(is_stopped)
 }

@@ -2,22 +2,24 @@
 
 use std::collections::BTreeSet;
 
-use crate::checks::documentation;
 use crate::checks::scope::Scope;
 use crate::checks::step::{Stage, Step};
-use crate::judge::actions::merge_remedies;
+use crate::checks::{Check, documentation};
+use crate::judge::addendum::Addendum;
 use crate::judge::check_result::evaluate_subject;
 use crate::judge::evaluator::Evaluator;
-use crate::judge::plan::failures;
 use crate::kafka::TargetRelease;
 use crate::probe::snapshot::{Depth, NodeId, Snapshot};
-use crate::report::Report;
+use crate::remedies::question::Question;
+use crate::report::Verdict;
 use crate::report::action::Action;
-use crate::signals::process::has_both_roles;
+use crate::signals::proposal::{Proposal, Stop};
+use crate::signals::roles::roles;
 use crate::signals::subject::{Member, Subject, dedup_nodes};
 use crate::signals::view::ClusterView;
+use crate::text::template::{Details, fill};
 
-/// Answers whether a step may be taken now. [`crate::judge::gate`] does everything that the fields don't describe.
+/// Answers whether a step may be taken now. `answer/gate.rs` does everything that the fields don't describe.
 #[derive(Debug)]
 pub struct Gate {
     /// The name for `explain` and MCP, such as `gate:restart`.
@@ -25,6 +27,8 @@ pub struct Gate {
     pub steps: Steps,
     /// What the operator must do. Only called if the gate is open.
     pub(crate) actions: fn(&GateQuery<'_>) -> Vec<Action>,
+    /// What the operator must do if the gate is closed or done. Gets the remedies of the failed checks.
+    pub(crate) other_actions: fn(&GateQuery<'_>, Verdict, Vec<Action>) -> Vec<Action>,
     pub parameter: Parameter,
     pub depth: Depth,
     /// The chapter of Kafka's documentation about the step.
@@ -33,8 +37,10 @@ pub struct Gate {
     pub compares_content: bool,
     /// The stage that the step leads to. Reports show how far it is.
     pub stage: Option<&'static Stage>,
-    /// Adds to the finished report what no check can express.
-    pub(crate) amend: Option<fn(Report, &GateQuery<'_>) -> Report>,
+    /// Hands in what no check can express. Gets the verdict of the checks.
+    pub(crate) addendum: fn(&GateQuery<'_>, Verdict) -> Addendum,
+    /// The notices of the step also matter while this check fails.
+    pub(crate) warns_while: Option<&'static Check>,
     /// The gate that answers instead if the node is both broker and controller.
     pub(crate) for_combined_node: Option<&'static Self>,
 }
@@ -96,17 +102,18 @@ pub struct GateQuery<'a> {
 impl Gate {
     /// A gate for the whole cluster.
     pub const fn new(id: &'static str, steps: Steps, actions: fn(&GateQuery<'_>) -> Vec<Action>) -> Self {
-        let (parameter, depth) = (Parameter::None, Depth::Health);
         Self {
             id,
             steps,
             actions,
-            parameter,
-            depth,
+            other_actions: |_, _, remedies| remedies,
+            parameter: Parameter::None,
+            depth: Depth::Health,
             documentation: documentation::OPERATIONS,
             compares_content: false,
             stage: None,
-            amend: None,
+            addendum: |_, _| Addendum::default(),
+            warns_while: None,
             for_combined_node: None,
         }
     }
@@ -134,7 +141,7 @@ impl Gate {
             _ => self.steps.all().first().map_or("", |step| step.text),
         };
         let node = if self.parameter == Parameter::Broker { "a broker" } else { "a controller" };
-        text.trim_end_matches(", one at a time").replace("{node}", node).replace("{release}", "a newer release")
+        fill(text, Details::Omit, |name, text| text.push_str(if name == "node" { node } else { "a newer release" }))
     }
 }
 
@@ -168,7 +175,7 @@ impl<'a> GateQuery<'a> {
         let mut evaluator = Evaluator::new(snapshot);
         let view = &mut evaluator.view;
         let member = arguments.member.as_ref();
-        let is_combined = member.is_some_and(|member| has_both_roles(view, member.id));
+        let is_combined = member.is_some_and(|member| roles(view, member.id).is_combined());
         let gate = gate.for_combined_node.filter(|_| is_combined).unwrap_or(gate);
         let mut nodes = match member {
             Some(member) if gate.parameter == Parameter::Broker => vec![Subject::Broker(member.id)],
@@ -176,20 +183,19 @@ impl<'a> GateQuery<'a> {
             None => arguments.nodes.clone(),
         };
         dedup_nodes(&mut nodes);
-        view.upgrade_to = arguments.to;
-        view.new_address = member.and_then(|member| member.endpoint.clone());
-        view.in_question = nodes.iter().filter_map(|node| node.id()).collect();
-        view.is_leaving = member.is_some();
-        if nodes.len() > 1 {
-            view.stopping_together = view.in_question.clone();
-        }
+        let stopping = match member {
+            Some(member) => Stop::Leaving(member.clone()),
+            None if nodes.is_empty() => Stop::Nobody,
+            None => Stop::Together(nodes.iter().filter_map(|node| node.id()).collect()),
+        };
+        view.proposal = Proposal { stop: stopping, upgrade_to: arguments.to };
         let step = match gate.steps {
             Steps::One(step) => step,
             Steps::Variants { choose, .. } | Steps::Sequence { choose, .. } => choose(view, nodes.first().copied()),
         };
         if nodes.is_empty() && step.turn.is_some() {
-            view.in_question = due_restarts(step, view);
-            view.in_turn = !view.in_question.is_empty();
+            let due = due_restarts(step, view);
+            view.proposal.stop = if due.is_empty() { Stop::Nobody } else { Stop::InTurn(due) };
         }
         Self { gate, step, nodes, snapshot, evaluator }
     }
@@ -203,22 +209,25 @@ impl<'a> GateQuery<'a> {
         self.nodes.first().copied()
     }
 
-    /// The remedies of the checks in `done` that still fail, for all nodes or only for the one in the question.
-    pub(crate) fn remaining_actions(&self) -> Vec<Action> {
-        let results = match self.node() {
-            Some(node) => {
-                let checks = self.step.done.iter().filter(|check| check.scope.includes(node));
-                checks.map(|check| evaluate_subject(check, self.view(), node)).collect()
-            }
-            None => self.evaluator.results(self.step.done),
+    pub(crate) fn question(&self) -> Question {
+        let view = self.view();
+        let gate = Question {
+            release: view.proposal.upgrade_to,
+            controllers_stopped: view.declared.controllers_stopped,
+            at_once: view.declared.at_once,
+            accepted: view.declared.accepted.clone(),
+            ..Question::gate(self.gate.name())
         };
-        merge_remedies(failures(&results), self.view())
+        match &view.proposal.stop {
+            Stop::Leaving(member) => gate.about_member(member.clone()),
+            _ => gate.about(&self.nodes),
+        }
     }
 }
 
 /// The nodes that haven't been seen to take the step.
 fn due_restarts(step: &'static Step, view: &ClusterView<'_>) -> BTreeSet<NodeId> {
-    let restarts = step.done.iter().filter(|check| check.remedy.one_at_a_time);
+    let restarts = step.done.iter().filter(|check| check.remedy.stops_nodes);
     let nodes = restarts.flat_map(|check| check.scope.resolve(view).into_iter().map(move |node| (check, node)));
     nodes
         .filter(|(check, node)| !evaluate_subject(check, view, *node).has_passed())

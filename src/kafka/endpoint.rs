@@ -5,7 +5,7 @@ use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
 
-use crate::kafka::shell;
+use crate::text::shell;
 
 /// `node.id` or `broker.id`: brokers and controllers share one namespace.
 pub type NodeId = i32;

@@ -505,3 +505,6 @@ pub struct GroupMember {
     /// IP address.
     pub address: String,
 }
+
+/// Begins the id of every simulated cluster, so that no report about one is taken for a real one.
+pub const SIMULATED_ID_PREFIX: &str = "simulated-";

@@ -7,12 +7,11 @@ pub mod permissions;
 use std::net::IpAddr;
 use std::str::FromStr;
 
+use crate::answer::coverage::find_warnings;
 use crate::checks::certificates::CERTIFICATE_EXPIRES;
 use crate::checks::notice::Occasion;
-use crate::judge::answer::find_warnings;
 use crate::judge::outages::outages;
 use crate::kafka::security::{Login, Security};
-use crate::kafka::shell;
 use crate::probe::security::ClientSecurity;
 use crate::probe::snapshot::{Error, ErrorKind, Gauge, Generation, MetricsPage, Node, NodeKind, Snapshot};
 use crate::questions::doctor::permissions::{Attempt, LOG, METADATA, PERMISSIONS, Permission};
@@ -22,6 +21,7 @@ use crate::signals::migration_state::state_is_exact;
 use crate::signals::subject::Subject;
 use crate::signals::topics::{TOPICS_SHOWN, missing_topics};
 use crate::signals::view::ClusterView;
+use crate::text::shell;
 
 /// The name of the hop to a metrics endpoint.
 pub const METRICS: &str = "metrics";

@@ -1,5 +1,7 @@
 //! Whether a node may restart now, whatever the restart is for. A danger that the restart cures doesn't matter.
 
+use crate::advice::rounds::Rounds;
+use crate::answer::gate::answer_in_rounds;
 use crate::checks::documentation;
 use crate::checks::dynamic_settings::{DYNAMIC_SETTINGS_KEPT, DYNAMIC_SETTINGS_UNCONFIRMED};
 use crate::checks::health::Health;
@@ -10,9 +12,14 @@ use crate::checks::shared::MAY_RESTART;
 use crate::checks::step::{Omission, Step};
 use crate::checks::stop::{MAJORITY_REMAINS, NO_SHARED_PARTITION, REPLICAS_CAN_RETURN};
 use crate::checks::zookeeper::ZOOKEEPER_NOT_REACHED;
-use crate::judge::question::{Gate, Parameter, Steps};
+use crate::judge::addendum::Addendum;
+use crate::judge::question::{Arguments, Gate, GateQuery, Parameter, Steps};
+use crate::probe::snapshot::Snapshot;
+use crate::report::Report;
+use crate::signals::Known;
 use crate::signals::brokers::zookeeper_controller;
 use crate::signals::subject::{Subject, list};
+use crate::signals::view::ClusterView;
 
 /// The operator knows what the restart is for, so an open gate has no actions.
 pub static GATE: Gate = Gate {
@@ -20,6 +27,14 @@ pub static GATE: Gate = Gate {
     documentation: documentation::RESTARTS,
     ..Gate::new("gate:restart", Steps::One(&RESTART), |_| Vec::new())
 };
+
+/// The rounds of an everyday restart, and whether the first one may begin.
+pub fn restart_in_rounds(at_once: usize, addendum: Addendum, snapshot: &Snapshot) -> Known<Report> {
+    let rounds = Rounds::of_all_nodes(at_once, &ClusterView::latest(snapshot))?;
+    let nodes = rounds.as_ref().map(|rounds| rounds.next().to_vec()).unwrap_or_default();
+    let arguments = Arguments { nodes, ..Arguments::default() };
+    Ok(answer_in_rounds(&GateQuery::new(&GATE, &arguments, snapshot), rounds, addendum))
+}
 
 static RESTART: Step = Step {
     checks: &[MAY_RESTART, REPLICAS_CAN_RETURN, DYNAMIC_SETTINGS_KEPT, NO_SHARED_PARTITION, MAJORITY_REMAINS],

@@ -2,23 +2,21 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::answer::coverage::find_warnings;
 use crate::checks::catching_up::DISK_WAS_ALMOST_FULL;
 use crate::checks::manual_steps::{REPLICATION, TOPICS_LISTED};
 use crate::checks::notice::{Notice, Occasion, warn};
 use crate::checks::scope::Scope;
-use crate::checks::shared::remedies::RESTORE_METADATA;
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
-use crate::judge::actions::merge_remedies;
-use crate::judge::answer::find_warnings;
-use crate::judge::check_result::evaluate_scope;
+use crate::judge::addendum::{Addendum, Objection, Weight};
+use crate::judge::check_result::evaluate_subject;
 use crate::judge::failed_requests::cluster_id;
-use crate::judge::problems::{dangers, find_problems};
-use crate::judge::summary::{first_clause, summarize};
 use crate::probe::snapshot::Snapshot;
+use crate::remedies::shared::RESTORE_METADATA;
+use crate::report::FindingStatus;
+use crate::report::action::Action;
 use crate::report::comparison::{Comparison, Counterpart};
-use crate::report::summary::Summary;
 use crate::report::text::format_age;
-use crate::report::{Report, Verdict};
 use crate::signals::brokers::any_in_mode;
 use crate::signals::content::with_recording;
 use crate::signals::subject::{Subject, list};
@@ -28,30 +26,23 @@ use crate::signals::{Signal, Unavailable, measured, signal};
 
 pub(crate) static NOTICES: &[Notice] = &[METADATA_LOST, DISK_WAS_ALMOST_FULL, NODES_NOT_COMPARED, NODES_CHANGED];
 
-/// Adds what has changed since the recording. Lost topics outweigh every other answer.
-pub fn compared(mut report: Report, recorded: &Snapshot, current: &Snapshot) -> Report {
+/// What has changed since the recording. Lost topics outweigh every other answer.
+pub fn changes(recorded: &Snapshot, current: &Snapshot) -> Addendum {
     let view = &ClusterView { earlier: Some(Box::new(ClusterView::latest(recorded))), ..ClusterView::latest(current) };
     let content = earlier(view).and_then(|recorded| with_recording(recorded, view));
-    report.comparisons.push(Comparison::new(Counterpart::Snapshot, content));
-    let lost = evaluate_scope(&RECORDED_TOPICS_KEPT, view);
-    if dangers(&lost).next().is_none() {
+    let mut addendum = Addendum::default();
+    addendum.comparisons.push(Comparison::new(Counterpart::Snapshot, content));
+    let kept = evaluate_subject(&RECORDED_TOPICS_KEPT, view, Subject::Quorum);
+    if kept.finding.status == FindingStatus::Blocked {
+        let restore = Action::new(&RESTORE_METADATA, &[], view).explained_by(kept.finding.id);
+        let mut objection = Objection::new((*kept.finding).clone(), Severity::Critical, restore, Weight::Overriding);
+        objection.problem.check = Some(kept.check.id);
+        addendum.objections.push(objection);
+    } else {
         // Only the worst notice counts.
-        report.warnings.extend(find_warnings(NOTICES, Occasion::default(), view).into_iter().next());
-        return report;
+        addendum.warnings.extend(find_warnings(NOTICES, Occasion::default(), view).into_iter().next());
     }
-    report.problems.splice(0..0, find_problems(Verdict::Blocked, &lost, &[], view));
-    report.findings.splice(0..0, lost.iter().map(|it| (*it.finding).clone()));
-    let summary = summarize(Verdict::Blocked, first_clause(&report.problems).unwrap_or_default());
-    let summary = Summary { cluster: report.summary.cluster, ..summary };
-    Report {
-        verdict: Verdict::Blocked,
-        access_denied: false,
-        summary,
-        actions: merge_remedies(lost.iter(), view),
-        interrupted: None,
-        rounds: None,
-        ..report
-    }
+    addendum
 }
 
 /// Topics that are missing while the metadata log continues have been deleted.
@@ -68,7 +59,7 @@ pub(crate) static RECORDED_TOPICS_KEPT: Check = check(Definition {
     failure: Failure::Blocker(Severity::Critical),
     predicate: "has the topics of the snapshot in --since",
     passed: "the controllers have the topics of the snapshot",
-    failed: "the controllers have lost their metadata. Topics of the snapshot that are missing: {value}",
+    failed: "the controllers have lost their metadata[. Topics of the snapshot that are missing: {value}]",
     unknown: "can't compare the topics with the snapshot",
     because: "The metadata log is shorter than in the snapshot, so the controllers have started with empty or old \
         disks.",

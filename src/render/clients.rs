@@ -7,12 +7,14 @@ use serde::Serialize;
 use crate::probe::snapshot::{GroupMember, Software, Timestamp};
 use crate::questions::upgrade::client_advice::summary;
 use crate::questions::upgrade::clients::{ClientVerdict, OldClients, OldRequests, for_clients};
-use crate::render::human::{Text, advice, instructions};
+use crate::render::advice::Wording;
+use crate::render::human::{Text, instructions};
 use crate::render::json::{self, line, minute, notes, object, time, times};
 use crate::render::nagios::{plain, plugin_output};
 use crate::render::prometheus::{Metrics, seconds};
 use crate::render::{Document, Row, Style, about_settings, sanitize};
 use crate::report::action::Action;
+use crate::report::connection::Connection;
 use crate::report::exit::Exit;
 use crate::report::{Verdict, Warning};
 use crate::signals::subject::{Subject, join, list};
@@ -24,6 +26,7 @@ const MEMBERS_MAX: usize = 8;
 pub struct ClientsReport {
     pub clients: OldClients,
     pub action: Option<Action>,
+    pub connection: Connection,
     /// The name of the cluster in the config file.
     pub cluster_name: Option<String>,
     /// The name with which the answer begins, if the config file has several clusters.
@@ -46,8 +49,7 @@ impl Document for ClientsReport {
             text.line("  ", &detail);
         }
         if let Some(action) = &self.action {
-            advice(&mut text, "Next: ", &action.text);
-            instructions(&mut text, action);
+            instructions(&mut text, "Next: ", action, self.wording());
         }
         for warning in &self.warnings {
             text.line("Warning: ", &warning.message);
@@ -73,7 +75,7 @@ impl Document for ClientsReport {
         let observed = self.clients.shortest().map(|(_, time)| format!(" observed={}s;;;0", time.as_secs()));
         let perfdata = format!("old_requests={};0;;0{}", self.clients.count(), observed.unwrap_or_default());
         let details = self.details(false).into_iter().map(|detail| plain(&detail) + "\n");
-        let next = self.action.iter().map(|action| format!("Next: {}\n", plain(&action.text)));
+        let next = self.action.iter().map(|action| format!("Next: {}\n", plain(&self.wording().text(action))));
         plugin_output(self.exit(), &self.summary(), &perfdata, details.chain(next))
     }
 
@@ -97,6 +99,11 @@ impl Document for ClientsReport {
 }
 
 impl ClientsReport {
+    /// The only tool has the same option for its login in every release.
+    fn wording(&self) -> Wording<'_> {
+        Wording::new(&self.connection, &[])
+    }
+
     fn summary(&self) -> String {
         let recorded = if self.is_recorded { format!(" Recorded {} UTC.", minute(self.ended)) } else { String::new() };
         let name = self.label.as_ref().map_or_else(String::new, |name| format!("{name}: "));
@@ -164,7 +171,7 @@ impl ClientsReport {
             possible_senders: members,
             connections: connections.collect::<Vec<_>>(),
             brokers: brokers.collect::<Vec<_>>(),
-            next_actions: self.action.iter().map(json::action).collect::<Vec<_>>(),
+            next_actions: self.action.iter().map(|it| json::action::action(it, self.wording())).collect::<Vec<_>>(),
             warnings: notes(&self.warnings),
             #[serde(flatten)]
             times: times(self.began, self.ended),

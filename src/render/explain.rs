@@ -6,6 +6,7 @@ mod actions;
 mod chapters;
 pub mod errors;
 pub mod output;
+mod sentences;
 pub mod warnings;
 
 use serde::Serialize;
@@ -21,26 +22,27 @@ use crate::checks::manual_steps::{
     STATE_RECORDS, ZOOKEEPER_BROKERS,
 };
 use crate::checks::notice::Notice;
-use crate::checks::remedy::{ConfigChange, Remedy};
 use crate::checks::scope::Scope;
 use crate::checks::step::{Omission, Stage};
 use crate::checks::{Check, unique};
+use crate::judge::problems::add_new;
 use crate::judge::question::{Gate, Steps};
-use crate::probe::snapshot::{Depth, ErrorKind, Expected, Probe, Snapshot};
+use crate::probe::snapshot::ErrorKind;
 use crate::questions::health::cluster;
 use crate::questions::migration::driver::DRIVER_STALLED;
-use crate::questions::migration::slow_stage::{SLOW_STAGE, SLOW_STAGE_FIX};
+use crate::questions::migration::slow_stage::{RESUME_STAGE, SLOW_STAGE};
 use crate::questions::migration::stages::STAGES;
 use crate::questions::upgrade::client_advice::OLD_CLIENTS;
 use crate::questions::{GATES, every_check, every_notice, every_stage};
+use crate::remedies::ConfigChange;
 use crate::render::explain::errors::{LAST_LINES, OPEN_PORTS, Texts, texts};
+use crate::render::explain::sentences::{advice, configuration, one, sentence};
 use crate::report::exit::{self, EXITS, Exit};
 use crate::report::warning::SettingsWarning;
-use crate::report::{Fix, Problem};
 use crate::signals::Test;
 use crate::signals::assertion::Assertion;
-use crate::signals::subject::{Subject, join};
-use crate::signals::view::ClusterView;
+use crate::signals::subject::join;
+use crate::text::template::uses;
 
 /// The number of suggestions for an unknown topic.
 const SUGGESTIONS: usize = 3;
@@ -155,13 +157,6 @@ pub fn fix(kind: ErrorKind) -> &'static str {
     errors::of_error(kind).fix
 }
 
-pub fn fix_of(problem: &Problem) -> &str {
-    match &problem.fix {
-        Fix::Text(text) => text,
-        Fix::Error(kind) => fix(*kind),
-    }
-}
-
 /// Grouped by kind.
 pub fn topics() -> Vec<Topic> {
     let checks = every_check();
@@ -181,14 +176,14 @@ pub fn topics() -> Vec<Topic> {
     topics.extend(actions::actions());
     topics.extend(EXITS.into_iter().map(of_exit));
     for topic in &mut topics {
-        let is_used = |name| topic.manual_steps.iter().any(|step| uses(step.command, name));
+        let is_used = |name| topic.manual_steps.iter().any(|step| uses_variable(step.command, name));
         let variables = VARIABLES.into_iter().filter(|(name, _)| is_used(name));
         topic.variables = variables.map(|(id, brief)| SeeAlso { id, brief: brief.to_owned() }).collect();
     }
     topics
 }
 
-fn uses(command: &str, variable: &str) -> bool {
+fn uses_variable(command: &str, variable: &str) -> bool {
     let mut names = command.split('$').skip(1).map(|rest| rest.split(|c: char| !c.is_ascii_uppercase()).next());
     names.any(|name| name == Some(variable))
 }
@@ -212,44 +207,6 @@ pub fn find(word: &str) -> Result<Topic, Vec<&'static str>> {
 
 fn plain(word: &str) -> String {
     word.trim().to_lowercase().replace([' ', ':', '_'], "-")
-}
-
-/// Makes a sentence from a text of the tables. Placeholders get a wording that fits every cluster.
-fn sentence(text: &str, of: Scope, value: &str) -> String {
-    let one = if text.starts_with("{node}") { of.one().to_owned() } else { of.one().replacen("a ", "this ", 1) };
-    let nodes = of.one().replacen("a ", "the ", 1);
-    // A last sentence that only introduces the value says nothing without it.
-    let text = text.rsplit_once(". ").filter(|(_, last)| last.contains(": {value}")).map_or(text, |(rest, _)| rest);
-    let text = text
-        .replace("no {node}", &of.one().replacen("a ", "no such ", 1))
-        .replace("{node}", &one)
-        .replace("{nodes}", &nodes)
-        .replace("{controllers}", "all controllers")
-        .replace("{leader}", "the active controller")
-        .replace("{id}", "ID")
-        // They depend on the cluster.
-        .replace("command below", "command in the report")
-        .replace("commands below", "commands in the report")
-        .replace(": {value}", "")
-        .replace("{value}", value)
-        .replace("{examples}", "");
-    let period = if text.ends_with('.') { "" } else { "." };
-    // Names such as `metadata.version` keep their first letter.
-    let is_name = text.split(' ').next().is_some_and(|word| word.trim_end_matches('.').contains('.'));
-    match text.chars().next() {
-        Some(first) if !is_name => format!("{}{}{period}", first.to_uppercase(), &text[first.len_utf8()..]),
-        _ => text + period,
-    }
-}
-
-/// What the action changes in the properties file of a node. Values that depend on the cluster are `None`.
-fn configuration(remedy: &Remedy) -> Option<ConfigChange> {
-    let snapshot =
-        Snapshot { depth: Depth::Stage, expected: Expected::default(), metric_names: Vec::new(), probes: Vec::new() };
-    let probe = Probe::default();
-    let change = remedy.config?;
-    Some(change(&ClusterView::new(&snapshot, &probe), Subject::Quorum))
-        .filter(|change| *change != ConfigChange::default())
 }
 
 /// Guides with a text of their own.
@@ -345,7 +302,7 @@ fn of_gate(gate: &Gate) -> Topic {
         "kraft-check gate {} is open if these checks pass, and done if the step has been taken.",
         gate.usage()
     )];
-    add(
+    add_new(
         &mut meaning,
         steps.iter().flat_map(|step| step.omits).map(|Omission { groups, because }| {
             let names: Vec<String> = groups.iter().map(ToString::to_string).collect();
@@ -367,7 +324,7 @@ fn requirements(checks: impl IntoIterator<Item = &'static Check>) -> Vec<SeeAlso
 
 /// What must be true for the check to pass.
 pub(crate) fn requirement(check: &Check) -> String {
-    if check.scope.is_singleton() && !check.passed.contains("{value}") {
+    if check.scope.is_singleton() && !uses(check.passed, "value") {
         return sentence(check.passed, check.scope, "");
     }
     sentence(&format!("{} {}", check.scope.words(), check.predicate), check.scope, "")
@@ -394,16 +351,14 @@ fn of_check(check: &'static Check) -> Topic {
     let see: Vec<SeeAlso> = containing.map(|stage| SeeAlso { id: stage.id, brief: stage.title.to_owned() }).collect();
     let (id, of) = (check.id, check.scope);
     let causes = check.causes.iter().map(|cause| TopicCause {
-        id: cause.driver_condition.map(|condition| condition.id),
+        id: cause.driver_condition.map(|condition| condition.remedy.id),
         text: sentence(cause.text, of, ""),
         identified_by: sentence(cause.identified_by, of, ""),
     });
-    // Reports refer to this explanation.
-    let reference = format!(" (kraft-check explain {id})");
     Topic {
         meaning: Some(meaning),
         manual_steps: steps_of(id).unwrap_or(check.manual_steps).to_vec(),
-        fix: vec![sentence(&check.remedy.advice.replace(&reference, ""), of, "")],
+        fix: vec![advice(&check.remedy, &one("the", of), of)],
         config: configuration(&check.remedy),
         never: check.never.iter().map(|never| sentence(never, of, "")).collect(),
         causes: causes.collect(),
@@ -425,7 +380,7 @@ fn slow_stage() -> Topic {
     Topic {
         meaning: Some(meaning.to_owned()),
         manual_steps: vec![REGISTRATIONS],
-        fix: vec![SLOW_STAGE_FIX.to_owned()],
+        fix: vec![RESUME_STAGE.advice.to_owned()],
         source: Some("RegisterBrokerRecord.json"),
         documentation: MIGRATION,
         ..new(SLOW_STAGE, Kind::Check, "The current stage has made no progress for a long time.".to_owned())
@@ -433,28 +388,21 @@ fn slow_stage() -> Topic {
 }
 
 fn of_condition(check: &'static Check, cause: &'static Cause) -> Option<Topic> {
-    let DriverCondition { id, advice, .. } = cause.driver_condition?;
+    let DriverCondition { remedy, .. } = cause.driver_condition?;
+    let id = remedy.id;
     let bugs = driver_bug_lines().filter(|_| id == DRIVER_STALLED);
     // The condition can concern other nodes than the check.
-    let advice = advice.replace("{nodes}", "the nodes in the report");
+    let advice = advice(&remedy, "the nodes in the report", check.scope);
     Some(Topic {
         meaning: Some(format!("Sign: {}", sentence(cause.identified_by, check.scope, ""))),
         manual_steps: steps_of(id).unwrap_or(check.manual_steps).to_vec(),
-        fix: std::iter::once(advice).chain(bugs).map(|advice| sentence(&advice, check.scope, "")).collect(),
+        fix: [advice].into_iter().chain(bugs.map(crate::report::text::sentence)).collect(),
         never: check.never.iter().map(|never| sentence(never, check.scope, "")).collect(),
         source: Some("KRaftMigrationDriver.java and QuorumFeatures.java, Kafka 3.4 to 3.9"),
         documentation: MIGRATION,
         see: vec![SeeAlso { id: check.id, brief: failure(check) }],
         ..new(id, Kind::Condition, format!("Kafka has not migrated the metadata yet: {}.", cause.text))
     })
-}
-
-fn add<T: PartialEq>(items: &mut Vec<T>, new_items: impl IntoIterator<Item = T>) {
-    for item in new_items {
-        if !items.contains(&item) {
-            items.push(item);
-        }
-    }
 }
 
 fn of_exit(exit: &'static Exit) -> Topic {

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use serde_json::value::RawValue;
 
-use crate::kafka::shell;
 use crate::probe::snapshot::Timestamp;
 use crate::render::human::Text;
 use crate::render::json::{line, notes, object, times};
@@ -15,6 +14,7 @@ use crate::report::Warning;
 use crate::report::exit::{self, Exit};
 use crate::report::warning::SettingsWarning;
 use crate::signals::subject::join;
+use crate::text::shell;
 
 /// Worst first. Any other exit code counts as unknown.
 const ORDER: [&Exit; 4] = [&exit::BLOCKED, &exit::NOT_YET, &exit::UNKNOWN, &exit::COMPLETE];

@@ -3,8 +3,8 @@
 use crate::checks::guards::GUARDS;
 use crate::probe::snapshot::ErrorKind;
 use crate::report::summary::{Label, Summary};
-use crate::report::text::{lowercase_first, sentence};
-use crate::report::{Problem, Report, ReportKind, Verdict};
+use crate::report::text::{capitalize, lowercase_first, sentence};
+use crate::report::{Problem, Report, Verdict};
 use crate::signals::subject::Subject;
 
 pub(crate) struct Headline<'a> {
@@ -22,34 +22,33 @@ impl Headline<'_> {
         let is_cause = |it: &Problem| self.cause.is_some_and(|cause| std::ptr::eq(cause, it));
         let has_answer = self.answer.is_some() || self.cause.is_none();
         let is_described = move |it: &Problem| has_answer && it.is_described_by(&report.summary.clause);
-        report.problems.iter().filter(move |it| !is_cause(it) && !is_described(it))
+        report.faults().filter(move |it| !is_cause(it) && !is_described(it))
     }
 }
 
 pub(crate) fn headline(report: &Report) -> Headline<'_> {
     let Summary { label, clause, .. } = &report.summary;
     let answer = report.summary.answer();
-    let is_open = matches!(report.verdict, Verdict::Complete | Verdict::Done);
-    let Some(cause) = cause(report).filter(|_| !is_open) else {
+    let Some(cause) = cause(report).filter(|_| !report.verdict.is_yes()) else {
         return Headline { text: answer, cause: None, answer: None };
     };
     if !report.any_response {
         // The answer is about the brokers.
         let is_about_brokers = |it: &&Problem| !matches!(it.nodes.first(), Some(Subject::Controller(_)));
         let cause = report.problems.iter().find(is_about_brokers).unwrap_or(cause);
-        let text = format!("{}: {}", answer.trim_end_matches('.'), lowercase_first(&cause.message));
+        let text = format!("{}: {}", capitalize(&clause.text), lowercase_first(&cause.message));
         return Headline { text, cause: Some(cause), answer: None };
     }
     let is_described = cause.is_described_by(clause);
     let (label, rest) = match label {
-        Some(Label::Verdict(word)) if report.kind != ReportKind::Status || report.verdict == Verdict::Blocked => {
+        Some(Label::Verdict(word)) if !report.is_status() || report.verdict == Verdict::Blocked => {
             let is_problem = report.problems.iter().any(|problem| problem.is_described_by(clause));
             (Some(word), (!is_problem).then(|| sentence(clause.text.as_str())))
         }
         // The stage isn't part of the cause.
         Some(Label::Position(position)) if is_described => (None, Some(sentence(position.as_str()))),
         _ if is_described => (None, None),
-        _ if report.kind == ReportKind::Status => (None, Some(answer)),
+        _ if report.is_status() => (None, Some(answer)),
         _ => return Headline { text: answer, cause: None, answer: None },
     };
     let text = match label {
@@ -62,8 +61,8 @@ pub(crate) fn headline(report: &Report) -> Headline<'_> {
 /// The problem that the next step solves, because others can be its consequences. A danger always comes first.
 fn cause(report: &Report) -> Option<&Problem> {
     let solved = report.actions.first().filter(|_| report.verdict != Verdict::Blocked);
-    let solved = solved.and_then(|action| report.problems.iter().find(|problem| problem.id == action.explain));
-    solved.or(report.problems.first())
+    let solved = solved.and_then(|action| report.faults().find(|problem| action.solves.contains(&problem.id)));
+    solved.or(report.faults().next())
 }
 
 /// The id for `explain`, as it follows a message. The id of a check names what must be true, so it is marked as failed.

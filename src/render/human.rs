@@ -8,13 +8,12 @@ pub mod nodes;
 use crate::kafka::releases::metadata_version::level_name;
 use crate::questions::health::releases::{RELEASE_WITH_DEFECTS, UPGRADE_UNFINISHED};
 use crate::questions::migration::stages::STAGES;
+use crate::remedies::question::Topic;
 use crate::render::headline::{headline, tag};
 use crate::render::json::minute;
 use crate::render::{Row, Style, about_settings, escape, sanitize};
 use crate::report::text::sentence;
-use crate::report::{
-    Finding, FindingStatus, Fix, NodeLatency, NodeStatus, Problem, Report, ReportKind, Verdict, Warning,
-};
+use crate::report::{Finding, FindingStatus, Fix, NodeLatency, NodeStatus, Problem, Report, Verdict, Warning};
 use crate::signals::quorum::UpgradeLimit;
 use crate::signals::rollback_step::Rollback;
 use crate::signals::subject;
@@ -23,7 +22,7 @@ use crate::signals::values::BrokerMode;
 
 use crate::render::human::actions::next;
 
-pub(crate) use crate::render::human::actions::{advice, instructions};
+pub(crate) use crate::render::human::actions::instructions;
 pub use crate::render::human::event::event;
 pub(crate) use crate::render::human::event::{format_duration, wait_failure};
 
@@ -49,20 +48,19 @@ pub(crate) fn report(report: &Report, style: Style) -> String {
     let recorded = if cluster.is_none() { recording_suffix(report) } else { String::new() };
     text.line("", &format!("{name}{}{recorded}{id}", headline.text));
     // A step that damages metadata must not hide its warning behind the configuration.
-    let (important, warnings): (Vec<&Warning>, Vec<&Warning>) = report.warnings.iter().partition(|warning| {
-        report.kind == ReportKind::Gate && report.verdict == Verdict::Complete && warning.id == RELEASE_WITH_DEFECTS.id
-    });
+    let (important, warnings): (Vec<&Warning>, Vec<&Warning>) =
+        report.warnings.iter().partition(|warning| report.is_open_gate() && warning.id == RELEASE_WITH_DEFECTS.id);
     let messages =
         |warnings: Vec<&Warning>| warnings.into_iter().map(|warning| warning.message.clone()).collect::<Vec<_>>();
     text.list("Warning: ", &messages(important), LINES_MAX);
     for (number, round) in (1..).zip(report.rounds.iter().flatten()) {
         text.line("", &format!("Round {number}: {}", subject::list(round)));
     }
-    let has_problem = !report.problems.is_empty();
+    let has_problem = report.faults().next().is_some();
     if has_problem {
         next(&mut text, report, headline.other_problems(report).collect(), style);
     }
-    let has_nodes = report.any_response && (report.kind == ReportKind::Status || style.times);
+    let has_nodes = report.any_response && (report.is_status() || style.times);
     if has_problem && has_nodes {
         text.text.push('\n');
     }
@@ -99,10 +97,12 @@ fn nodes(text: &mut Text, report: &Report, style: Style) {
         text.text += &nodes::table(&report.nodes);
         return;
     }
-    let groups = nodes::groups(&report.nodes);
-    let width = groups.iter().map(|(state, _)| state.chars().count()).max().unwrap_or(0);
+    let down = if style.coloured { format!("{RED}{}{NO_COLOUR}", nodes::DOWN) } else { nodes::DOWN.to_owned() };
+    let groups = nodes::groups(&report.nodes, &down);
+    let width = groups.iter().map(|(state, _)| visible_width(state)).max().unwrap_or(0);
     for (state, members) in groups {
-        text.literal_words(&format!("  {state:width$}   "), &members);
+        let padding = " ".repeat(width - visible_width(&state));
+        text.literal_words(&format!("  {state}{padding}   "), &members);
     }
 }
 
@@ -122,7 +122,7 @@ pub(crate) fn row(report: &Report) -> Row {
     }
 }
 
-/// Colours the first clause, after the name of the cluster, and the nodes that are down.
+/// Colours the first clause, after the name of the cluster.
 fn coloured(text: &str, report: &Report) -> String {
     let (name, text) = text.split_at(report.summary.name().len());
     let verdict = report.verdict;
@@ -135,8 +135,15 @@ fn coloured(text: &str, report: &Report) -> String {
     // Addresses contain colons and periods.
     let ends = [": ", ". ", ".\n", "\n"].into_iter().filter_map(|end| text.find(end));
     let (head, rest) = text.split_at(ends.min().unwrap_or(text.len()));
-    let rest = rest.replace("\n  down ", &format!("\n  {RED}down{NO_COLOUR} "));
-    format!("{name}{colour}{head}{NO_COLOUR}{}", rest.replace("(down)", &format!("({RED}down{NO_COLOUR})")))
+    format!("{name}{colour}{head}{NO_COLOUR}{rest}")
+}
+
+/// In characters, without the codes for colours.
+fn visible_width(text: &str) -> usize {
+    let mut pieces = text.split('\u{1b}');
+    let first = pieces.next().unwrap_or_default();
+    let after_codes = pieces.filter_map(|piece| Some(piece.split_once('m')?.1));
+    [first].into_iter().chain(after_codes).map(|piece| piece.chars().count()).sum()
 }
 
 /// Marks recorded snapshots in the first line.
@@ -153,7 +160,7 @@ pub(crate) fn word(verdict: Verdict) -> &'static str {
 
 /// Only for `status`, and if the config file or a variable selected a cluster that the command line doesn't name.
 fn cluster(report: &Report) -> Option<String> {
-    let is_named = report.kind == ReportKind::Status || report.cluster_name.is_some();
+    let is_named = report.is_status() || report.cluster_name.is_some();
     let name = match (&report.cluster_name, &report.cluster_id) {
         (Some(name), Some(id)) => Some(format!("Cluster {name} ({id})")),
         (Some(name), None) | (None, Some(name)) => Some(format!("Cluster {name}")),
@@ -172,7 +179,7 @@ fn rollback(text: &mut Text, report: &Report) {
     let is_possible = matches!(report.rollback, Some(Rollback::Possible | Rollback::Lossy));
     let count = |mode| report.nodes.iter().filter(|node| node.mode == Some(mode)).count();
     let restarts = 2 * count(BrokerMode::Kraft) + count(BrokerMode::Migration);
-    if report.kind == ReportKind::Status && is_possible && restarts > 0 {
+    if report.is_status() && is_possible && restarts > 0 {
         let is_broker = |node: &&NodeStatus| matches!(node.node, Some(Subject::Broker(_)));
         let at_least =
             if report.nodes.iter().filter(is_broker).any(|node| node.mode.is_none()) { "at least " } else { "" };
@@ -186,10 +193,10 @@ fn rollback(text: &mut Text, report: &Report) {
 
 /// How far `metadata.version` can be upgraded, which matters from the last step on.
 fn upgrades(text: &mut Text, report: &Report) {
-    let is_last_step = report.stage.is_some_and(|stage| match report.kind {
-        ReportKind::Status => stage.verdict == Verdict::Complete && stage.number + 1 >= STAGES.len(),
-        ReportKind::Gate => matches!(report.verdict, Verdict::Complete | Verdict::Done) && stage.number == STAGES.len(),
-        ReportKind::Stage | ReportKind::Health => false,
+    let is_last_step = report.stage.is_some_and(|stage| match report.question.topic {
+        Topic::Status => stage.verdict == Verdict::Complete && stage.number + 1 >= STAGES.len(),
+        Topic::Gate(_) => report.verdict.is_yes() && stage.number == STAGES.len(),
+        Topic::Stage(_) | Topic::Health => false,
     });
     // The warning says the same.
     let is_unfinished = report.warnings.iter().any(|warning| warning.id == UPGRADE_UNFINISHED.id);
@@ -207,7 +214,7 @@ fn upgrades(text: &mut Text, report: &Report) {
     if current != highest {
         text.line("", &format!("The metadata.version is {}. {limit}", level_name(*current)));
     }
-    if report.kind == ReportKind::Status && *highest < FIRST_LEVEL_OF_4 {
+    if report.is_status() && *highest < FIRST_LEVEL_OF_4 {
         text.line("", "Before you upgrade to Kafka 4, run kraft-check gate upgrade 4.4.");
     }
 }
@@ -288,16 +295,16 @@ pub(crate) fn wrapped(text: &mut String, prefix: &str, entry: &str) {
 /// Indents continuation lines by the width of the prefix. Long words aren't split.
 fn wrapped_at(text: &mut String, prefix: &str, entry: &str, width: usize) {
     let limit = width;
-    let indent = if prefix.is_empty() { 2 } else { prefix.chars().count() };
+    let indent = if prefix.is_empty() { 2 } else { visible_width(prefix) };
     text.push_str(prefix);
-    let mut column = prefix.chars().count();
+    let mut column = visible_width(prefix);
     for word in entry.split_whitespace() {
-        let width = word.chars().count();
+        let width = visible_width(word);
         if column > indent && column + 1 + width > limit {
             text.push('\n');
             text.push_str(&" ".repeat(indent));
             column = indent;
-        } else if column > prefix.chars().count() {
+        } else if column > visible_width(prefix) {
             text.push(' ');
             column += 1;
         }

@@ -2,6 +2,7 @@
 //!
 //! Unknown values are null, names contain the unit, and times are RFC 3339 in UTC.
 
+pub(crate) mod action;
 pub mod event;
 
 use std::collections::BTreeMap;
@@ -10,15 +11,15 @@ use std::time::Duration;
 
 use serde::Serialize;
 
-use crate::kafka::shell::is_invisible;
 use crate::probe::snapshot::Timestamp;
 use crate::questions::migration::stages::STAGES;
-use crate::render::{explain, sanitize};
-use crate::report::action::Action;
+use crate::render::advice::{Wording, fix_text};
+use crate::render::sanitize;
 use crate::report::exit::Exit;
 use crate::report::wait::WaitSummary;
 use crate::report::{Finding, FindingCause, NodeStatus, Problem, Report, StageStatus, Warning};
 use crate::signals::evidence::Source;
+use crate::text::shell::is_invisible;
 
 pub use crate::render::json::event::event;
 pub(crate) use crate::report::text::time;
@@ -80,8 +81,8 @@ pub(crate) fn visible(json: String) -> String {
     text
 }
 
-pub(crate) fn error(exit: &Exit, message: &str) -> impl Serialize {
-    object! { verdict: (), error: object! { id: exit.name, message: sanitize(message) } }
+pub(crate) fn error(exit: &Exit, message: &str, usage: impl Serialize) -> impl Serialize {
+    object! { verdict: (), error: object! { id: exit.name, message: sanitize(message), usage } }
 }
 
 pub(crate) fn report(report: &Report, exit: &Exit, with_findings: bool) -> impl Serialize {
@@ -107,11 +108,11 @@ pub(crate) fn report(report: &Report, exit: &Exit, with_findings: bool) -> impl 
         comparisons: &report.comparisons,
         stage: report.stage.map(stage),
         rollback: report.rollback.map(<&str>::from),
-        problems: report.problems.iter().map(problem).collect::<Vec<_>>(),
+        problems: report.problems.iter().map(|it| problem(it, report)).collect::<Vec<_>>(),
         nodes: report.nodes.iter().map(node).collect::<Vec<_>>(),
         stages: report.stages.iter().map(|(id, verdict)| object! { id, verdict: verdict.word() }).collect::<Vec<_>>(),
         findings: findings.map(finding).collect::<Vec<_>>(),
-        next_actions: report.actions.iter().map(action).collect::<Vec<_>>(),
+        next_actions: report.actions.iter().map(|it| action::action(it, Wording::of(report))).collect::<Vec<_>>(),
         warnings: notes(&report.warnings),
         wait: report.wait.map(|WaitSummary { ended_by, probes, elapsed, stable }| object! {
             ended_by: ended_by.word(),
@@ -128,13 +129,13 @@ fn stage(StageStatus { id, number, verdict, position, next }: StageStatus) -> im
     object! { id, number, of: STAGES.len(), verdict: verdict.word(), position, next }
 }
 
-fn problem(problem: &Problem) -> impl Serialize {
+fn problem(problem: &Problem, report: &Report) -> impl Serialize {
     object! {
         id: problem.id,
         severity: <&str>::from(problem.severity),
         nodes: &problem.nodes,
         message: sanitize(&problem.message),
-        fix: explain::fix_of(problem),
+        fix: fix_text(problem, report),
     }
 }
 
@@ -150,31 +151,16 @@ fn node(node: &NodeStatus) -> impl Serialize {
     }
 }
 
-pub(crate) fn action(action: &Action) -> impl Serialize {
-    object! {
-        id: action.id,
-        nodes: &action.nodes,
-        text: &action.text,
-        explain: action.explain,
-        one_at_a_time: action.one_at_a_time,
-        irreversible: action.irreversible,
-        deletes_data: action.deletes_data,
-        config: &action.config,
-        commands: &action.commands,
-        only_if: &action.only_if,
-    }
-}
-
 fn finding(finding: &Finding) -> impl Serialize {
     let evidence = finding.evidence.as_ref();
     let endpoint = evidence.and_then(|evidence| evidence.endpoint.as_ref());
     let causes = finding.causes.iter().map(|FindingCause { cause, status }| {
         object! {
-            id: cause.driver_condition.map(|condition| condition.id),
+            id: cause.driver_condition.map(|condition| condition.remedy.id),
             nodes: status.subjects(),
             text: cause.text,
             status: status.word(),
-            proof: status.proof().map(sanitize),
+            proof: status.proof().as_deref().map(sanitize),
         }
     });
     object! {

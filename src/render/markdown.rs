@@ -2,8 +2,8 @@
 
 use serde_json::Value;
 
-use crate::kafka::shell;
 use crate::render::{Document, Style};
+use crate::text::shell;
 
 /// `command` contains all flags.
 pub(crate) fn report(document: &dyn Document, command: &[String]) -> String {

@@ -2,16 +2,19 @@
 //!
 //! Old receivers read only 4 KiB and display only the start of the first line.
 
-use crate::kafka::shell;
+use crate::render::advice::{Medium, Wording};
 use crate::render::headline::headline;
 use crate::render::human::{nodes, wait_failure};
-use crate::render::{escape, explain, sanitize};
+use crate::render::{escape, sanitize};
 use crate::report::exit::Exit;
-use crate::report::{Problem, Progress, Report, ReportKind};
+use crate::report::{Progress, Report};
 use crate::signals::subject::Subject;
+use crate::text::shell;
 
 /// In characters, including performance data.
 const FIRST_LINE_MAX: usize = 250;
+const SEPARATOR: &str = " | ";
+const ELLIPSIS: &str = "...";
 /// In bytes, for the whole output.
 const TEXT_MAX: usize = 4096;
 /// Reserved for the line that counts omitted problems, in bytes.
@@ -25,29 +28,42 @@ pub(crate) fn report(report: &Report, exit: &Exit, is_verbose: bool) -> String {
     let headline = headline(report);
     let answer = headline.answer.as_ref().map_or_else(String::new, |answer| format!(" {answer}"));
     let summary = format!("{name}{prefix}{}{answer}", headline.text);
-    // The configuration doesn't fit into the output.
-    let action =
-        |text: &str| plain(text).replace("the configuration below", "the configuration from kraft-check status");
-    let fix = report.problems.first().filter(|_| report.actions.is_empty()).map(explain::fix_of);
-    let fix = fix.map(|fix| format!("Next: {}\n", plain(fix)));
-    let gate = report.gate_with_steps().map(shell::command);
-    let fix = fix
-        .or_else(|| Some(format!("Next: Ask the gate for the steps: {}\n", escape(gate.as_ref()?).replace('|', " "))));
-    let actions = report.actions.iter().filter(|_| gate.is_none()).flat_map(|it| {
-        // Never truncated, because a part of a command could do harm.
-        let commands = it.commands.iter().map(|command| format!("  {}\n", escape(command).replace('|', " ")));
-        [format!("Next: {}\n", action(&it.text))].into_iter().chain(commands)
-    });
     let perfdata = perfdata(report);
-    let first_line = first_line(&with_state(exit, &summary), &perfdata);
-    let is_cut = |_: &&Problem| !first_line.contains(&single_line(&headline.text));
-    let problems = headline.cause.filter(is_cut).into_iter().chain(headline.other_problems(report));
+    let end_of_cause = with_state(exit, &format!("{name}{prefix}{}", headline.text));
+    let is_too_long = |text: &str, limit| single_line(text).chars().count() > limit;
+    let room = room(&perfdata);
+    let is_cut = is_too_long(&with_state(exit, &summary), room)
+        && is_too_long(&end_of_cause, room.saturating_sub(ELLIPSIS.len()));
+    let problems = headline.cause.filter(|_| is_cut).into_iter().chain(headline.other_problems(report));
     let problems = problems.map(|problem| format!("Problem: {}\n", plain(&problem.message)));
     let warnings = report.warnings.iter().map(|warning| format!("Warning: {}\n", plain(&warning.message)));
-    let nodes = nodes::groups(&report.nodes).into_iter().map(|(state, nodes)| format!("{state}: {nodes}\n"));
+    let nodes =
+        nodes::groups(&report.nodes, nodes::DOWN).into_iter().map(|(state, nodes)| format!("{state}: {nodes}\n"));
     let details = warnings.chain(nodes).filter(|_| is_verbose);
-    let lines = fix.into_iter().chain(actions).chain(problems).chain(details);
+    let lines = next_steps(report).into_iter().chain(problems).chain(details);
     plugin_output(exit, &summary, &perfdata, lines)
+}
+
+/// The configuration doesn't fit into the output, so the text names the command that prints it.
+fn next_steps(report: &Report) -> Vec<String> {
+    let wording = Wording::of(report).for_medium(Medium::Plugin(&report.question));
+    if let Some(gate) = report.gate_with_steps() {
+        let command = shell::command(&wording.tools.ask(gate));
+        return vec![format!("Next: Ask the gate for the steps: {}\n", whole(&command))];
+    }
+    let mut lines = Vec::new();
+    for action in &report.actions {
+        lines.push(format!("Next: {}\n", plain(&wording.text(action))));
+        let of_cautions = action.all_cautions().flat_map(|caution| wording.tools.lines(&caution.commands));
+        let commands = of_cautions.chain(wording.tools.lines(&action.commands));
+        lines.extend(commands.map(|command| format!("  {}\n", whole(&command))));
+    }
+    lines
+}
+
+/// Never truncated, because a part of a command could do harm.
+fn whole(command: &str) -> String {
+    escape(command).replace('|', " ")
 }
 
 /// `lines` end in a line feed. Those that no longer fit are only counted.
@@ -79,14 +95,19 @@ pub(crate) fn error(name: &str, message: &str) -> String {
 
 /// Truncates the summary, so that the performance data fits.
 fn first_line(summary: &str, perfdata: &str) -> String {
-    let perfdata = if perfdata.is_empty() { String::new() } else { format!(" | {perfdata}") };
-    let room = FIRST_LINE_MAX - perfdata.len().min(FIRST_LINE_MAX);
+    let room = room(perfdata);
     let summary = single_line(summary);
     let summary = match summary.char_indices().nth(room) {
         None => summary,
-        Some(_) => summary.chars().take(room.saturating_sub(3)).chain("...".chars()).collect(),
+        Some(_) => summary.chars().take(room.saturating_sub(ELLIPSIS.len())).chain(ELLIPSIS.chars()).collect(),
     };
-    format!("{summary}{perfdata}\n")
+    if perfdata.is_empty() { summary + "\n" } else { format!("{summary}{SEPARATOR}{perfdata}\n") }
+}
+
+/// For the summary, in characters.
+fn room(perfdata: &str) -> usize {
+    let used = if perfdata.is_empty() { 0 } else { SEPARATOR.len() + perfdata.len() };
+    FIRST_LINE_MAX.saturating_sub(used)
 }
 
 /// Nagios Core displays a semicolon in the first line as a colon.
@@ -98,7 +119,7 @@ fn single_line(text: &str) -> String {
 fn perfdata(report: &Report) -> String {
     let mut data = Vec::new();
     // Before the migration, status has no stage to measure.
-    let is_measured = report.kind != ReportKind::Status || report.stage.is_some();
+    let is_measured = !report.is_status() || report.stage.is_some();
     if let Some(Progress { passed, of: total }) = report.progress.filter(|_| is_measured) {
         data.push(format!("{}={passed};{total}:;;0;{total}", report.subject_id().replace('-', "_")));
     }

@@ -30,7 +30,7 @@ pub(crate) fn report(report: &Report, exit: &Exit) -> String {
         (vec![("stage", (*stage).to_owned())], u8::from(*verdict == Verdict::Complete).to_string())
     });
     metrics.add("stage_complete", "Whether the stage is complete.", stages);
-    let problems = report.problems.iter().map(|problem| {
+    let problems = report.faults().map(|problem| {
         let severity: &str = problem.severity.into();
         let labels = vec![("id", problem.id.to_owned()), ("severity", severity.to_owned())];
         (labels, problem.nodes.len().max(1))

@@ -2,10 +2,10 @@
 
 use std::fmt::Write as _;
 
-use crate::kafka::shell::is_invisible;
 use crate::render::json::{line, object};
 use crate::render::{Document, Style, sanitize};
 use crate::report::settings::{Settings, Value};
+use crate::text::shell::is_invisible;
 
 impl Document for Settings {
     fn human(&self, _: Style) -> String {

@@ -1,49 +1,137 @@
-//! What to do next.
+//! What to do next. An action is a value: only `render/` turns it into sentences.
 
-use crate::checks::remedy::{ConfigChange, Remedy};
-use crate::signals::subject::Subject;
+use crate::checks::scope::Scope;
+use crate::probe::snapshot::{Endpoint, ErrorKind};
+use crate::remedies::caution::{Caution, Phrase, When};
+use crate::remedies::question::Question;
+use crate::remedies::tool_command::ToolCommand;
+use crate::remedies::{ConfigChange, Pace, Remedy, Soak};
+use crate::signals::subject::{Subject, count_nodes, dedup_nodes};
+use crate::signals::view::ClusterView;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Action {
     pub id: &'static str,
-    /// In the order in which the nodes must be restarted.
+    /// In the order in which the nodes must be restarted. A combined node occurs once.
     pub nodes: Vec<Subject>,
-    pub text: String,
-    /// Set if `text` begins with a soak period. Replaces `text` once that period is over.
-    pub after_pause: Option<String>,
+    /// For nodes whose ids are unknown.
+    pub addresses: Vec<Endpoint>,
     /// The topic for `kraft-check explain`.
     pub explain: &'static str,
-    pub one_at_a_time: bool,
+    /// The ids of problems and failed checks.
+    pub solves: Vec<&'static str>,
+    /// `None` if the action applies now.
+    pub when: Option<When>,
+    pub pace: Pace,
+    pub stops_nodes: bool,
     pub irreversible: bool,
     pub deletes_data: bool,
     pub config: Option<ConfigChange>,
     /// In the order in which they must run.
-    pub commands: Vec<String>,
-    /// The command that must return 0 before each node.
-    pub only_if: Option<Vec<String>>,
+    pub commands: Vec<ToolCommand>,
+    /// Without those of `config`.
+    pub cautions: Vec<Caution>,
+    /// The answer must be yes before each node.
+    pub only_if: Option<Question>,
+    /// The answer continues the advice.
+    pub refers_to: Option<Question>,
+    /// The number of this step and of all steps, if the actions are one procedure.
+    pub step: Option<(usize, usize)>,
+    pub soak: Option<Soak>,
+    pub instruction: Instruction,
+    pub names: Names,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Instruction {
+    Phrase(Phrase),
+    /// The renderer has a text for each kind of error.
+    Error(ErrorKind),
+}
+
+/// The nodes that an instruction can name, besides those of its action.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Names {
+    /// The nodes of the action. A combined node can occur in both roles.
+    pub roles: Vec<Subject>,
+    pub controllers: Vec<Subject>,
+    pub leader: Option<Subject>,
 }
 
 impl Action {
-    /// An action that touches no node.
-    pub(crate) fn new(id: &'static str, explain: &'static str, text: impl Into<String>) -> Self {
+    /// For a remedy that needs nothing from the cluster.
+    pub(crate) fn plain(remedy: &Remedy) -> Self {
         Self {
-            id,
+            id: remedy.id,
             nodes: Vec::new(),
-            text: text.into(),
-            after_pause: None,
-            explain,
-            one_at_a_time: false,
-            irreversible: false,
-            deletes_data: false,
+            addresses: Vec::new(),
+            explain: remedy.id,
+            solves: Vec::new(),
+            when: remedy.when,
+            pace: remedy.pace,
+            stops_nodes: remedy.stops_nodes,
+            irreversible: remedy.irreversible,
+            deletes_data: remedy.deletes_data,
             config: None,
             commands: Vec::new(),
+            cautions: Vec::new(),
             only_if: None,
+            refers_to: remedy.refers_to.map(|question| question(None)),
+            step: None,
+            soak: remedy.soak,
+            instruction: Instruction::Phrase(Phrase::new(remedy.advice)),
+            names: Names::default(),
         }
     }
 
-    /// For a remedy that belongs to no check, and whose advice has no placeholders.
-    pub(crate) fn advise(remedy: &Remedy) -> Self {
-        let Remedy { id, advice, irreversible, deletes_data, .. } = *remedy;
-        Self { irreversible, deletes_data, ..Self::new(id, id, advice) }
+    /// Applies the remedy to these nodes. The first one determines the configuration and the commands.
+    pub(crate) fn new(remedy: &Remedy, roles: &[Subject], view: &ClusterView<'_>) -> Self {
+        let first = roles.first().copied();
+        let only = first.filter(|_| count_nodes(roles) == 1);
+        let subject = first.unwrap_or(Subject::Cluster);
+        let mut nodes = roles.to_vec();
+        dedup_nodes(&mut nodes);
+        Self {
+            nodes,
+            config: remedy.config.zip(first).map(|(config, node)| config(view, node)),
+            commands: remedy.commands.map(|commands| commands(view, subject)).unwrap_or_default(),
+            cautions: remedy.cautions.map(|cautions| cautions(view, roles)).unwrap_or_default(),
+            refers_to: remedy.refers_to.map(|question| question(only)),
+            names: Names {
+                roles: roles.to_vec(),
+                controllers: Scope::Controllers.resolve(view),
+                leader: view.live_leader().ok().map(|leader| Subject::Controller(leader.id())),
+            },
+            ..Self::plain(remedy)
+        }
+    }
+
+    /// The problem or check is also the topic for `explain`.
+    pub(crate) fn solving(mut self, id: &'static str) -> Self {
+        self.explain = id;
+        self.solves.push(id);
+        self
+    }
+
+    pub(crate) fn explained_by(self, explain: &'static str) -> Self {
+        Self { explain, ..self }
+    }
+
+    /// Adds the value for a placeholder of the instruction.
+    pub(crate) fn with(mut self, placeholder: &'static str, value: impl Into<String>) -> Self {
+        if let Instruction::Phrase(phrase) = &mut self.instruction {
+            phrase.values.push((placeholder, value.into()));
+        }
+        self
+    }
+
+    pub(crate) fn with_cautions(mut self, cautions: impl IntoIterator<Item = Caution>) -> Self {
+        self.cautions.extend(cautions);
+        self
+    }
+
+    /// Those of the configuration come first.
+    pub fn all_cautions(&self) -> impl Iterator<Item = &Caution> {
+        self.config.iter().flat_map(|config| &config.cautions).chain(&self.cautions)
     }
 }

@@ -7,7 +7,7 @@ use crate::kafka::error::is_connection_error;
 use crate::probe::snapshot::ErrorKind;
 use crate::report::diagnosis::Diagnosis;
 use crate::report::wait::{WaitEnd, WaitSummary};
-use crate::report::{Fix, Problem, Report, ReportKind, Verdict};
+use crate::report::{Fix, Problem, Report, Verdict};
 
 #[derive(Debug, PartialEq, Eq)]
 pub struct Exit {
@@ -87,7 +87,7 @@ pub fn for_wait(ended_by: WaitEnd) -> &'static Exit {
 /// The state of a monitoring plugin.
 pub fn for_monitoring(report: &Report) -> &'static Exit {
     match for_report(report) {
-        _ if report.kind == ReportKind::Status => for_status(report),
+        _ if report.is_status() => for_status(report),
         // Monitoring plugins have no code for it.
         exit if exit == &DONE => &COMPLETE,
         exit => exit,
@@ -98,7 +98,7 @@ pub fn for_monitoring(report: &Report) -> &'static Exit {
 pub fn for_plugin(report: &Report) -> &'static Exit {
     let is_down = |problem: &Problem| matches!(problem.fix, Fix::Error(kind) if is_connection_error(kind));
     let are_all_down = !report.any_response && !report.problems.is_empty() && report.problems.iter().all(is_down);
-    if report.kind == ReportKind::Status && are_all_down { &BLOCKED } else { for_monitoring(report) }
+    if report.is_status() && are_all_down { &BLOCKED } else { for_monitoring(report) }
 }
 
 /// The migration may take weeks, so an incomplete stage is fine.
@@ -106,7 +106,7 @@ fn for_status(report: &Report) -> &'static Exit {
     match report.problems.iter().map(|problem| problem.severity).max() {
         _ if report.verdict == Verdict::Unknown => for_report(report),
         Some(Severity::Critical) => &BLOCKED,
-        Some(Severity::Error) => &NOT_YET,
+        Some(Severity::Error | Severity::Pending) => &NOT_YET,
         None => &COMPLETE,
     }
 }

@@ -9,6 +9,7 @@ use serde::Serialize;
 
 use crate::kafka::security::secret::{MASK, SECRET_WORDS, redact_url};
 use crate::report::Warning;
+use crate::report::connection::ConnectionFlag;
 
 /// The long name of `-X`. Its values are client properties (`KEY=VALUE`), which can be secrets.
 pub(crate) const PROPERTY: &str = "property";
@@ -66,13 +67,28 @@ impl Settings {
 
     /// The flags with which another kraft-check command queries the same cluster from the same directory and
     /// environment. Flags with secrets are left out.
+    pub fn connection_flags(&self) -> Vec<ConnectionFlag> {
+        let mut flags = Vec::new();
+        for (key, name) in CONNECTION {
+            let values = match self.typed_without_secret(key) {
+                Some(Value::Text(text)) => std::slice::from_ref(text),
+                Some(Value::List(texts)) => texts,
+                Some(Value::Truth(_)) | None => &[],
+            };
+            flags.extend(values.iter().map(|value| ConnectionFlag { key, name, value: value.clone() }));
+        }
+        flags
+    }
+
+    /// [`Settings::connection_flags`] as words of a command line.
     pub fn connection_args(&self) -> Vec<String> {
-        let typed = |key: &str| {
-            let mut settings = self.selection.iter().chain(&self.all);
-            let setting = settings.find(|setting| setting.key == key && setting.origin == Origin::Flag)?;
-            setting.value.as_ref().filter(|value| setting.redacted().as_ref() == Some(*value))
-        };
-        CONNECTION.into_iter().flat_map(|(key, flag)| to_args(flag, typed(key))).collect()
+        self.connection_flags().into_iter().flat_map(|flag| [flag.name.to_owned(), flag.value]).collect()
+    }
+
+    fn typed_without_secret(&self, key: &str) -> Option<&Value> {
+        let mut settings = self.selection.iter().chain(&self.all);
+        let setting = settings.find(|setting| setting.key == key && setting.origin == Origin::Flag)?;
+        setting.value.as_ref().filter(|value| setting.redacted().as_ref() == Some(*value))
     }
 
     /// The flags as typed, without secrets.

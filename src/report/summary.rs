@@ -10,11 +10,13 @@ pub struct Clause {
     pub text: String,
     /// The id of the problem or check that this text is about. `None` if it says something else.
     pub about: Option<&'static str>,
+    /// Whether the text itself says that something is unknown.
+    pub names_doubt: bool,
 }
 
 impl Clause {
     pub(crate) fn new(text: impl Into<String>) -> Self {
-        Self { text: text.into(), about: None }
+        Self { text: text.into(), about: None, names_doubt: false }
     }
 }
 
@@ -39,11 +41,6 @@ pub struct Summary {
 impl Summary {
     pub(crate) fn new(label: Option<Label>, clause: Clause) -> Self {
         Self { cluster: None, label, clause }
-    }
-
-    /// Adds a sentence, which has no final period yet.
-    pub(crate) fn append(&mut self, sentence: &str) {
-        self.clause.text = format!("{}. {sentence}", self.clause.text);
     }
 
     /// Begins a line about this cluster.

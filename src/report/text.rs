@@ -8,16 +8,22 @@ use crate::probe::snapshot::Timestamp;
 /// Names that keep their first letter within a sentence.
 const PROPER: [&str; 6] = ["Kafka", "KRaft", "ZooKeeper", "Metadata", "DescribeQuorum", "ApiVersions"];
 
-/// Capitalizes the first letter unless the text starts with an address, and adds a period.
+/// Capitalizes the first letter, and adds a period.
 pub(crate) fn sentence(clause: impl Into<String>) -> String {
+    let mut text = capitalize(clause);
+    if !matches!(text.chars().last(), Some('.' | '!' | '?')) {
+        text.push('.');
+    }
+    text
+}
+
+/// An address or the name of a setting keeps its first letter.
+pub(crate) fn capitalize(clause: impl Into<String>) -> String {
     let mut text: String = clause.into();
     let word = text.split(' ').next().unwrap_or_default();
     let is_address = word.trim_end_matches([':', ',', '.']).contains([':', '.']);
     if let Some(first) = text.get_mut(..1).filter(|_| !is_address) {
         first.make_ascii_uppercase();
-    }
-    if !text.ends_with(['.', '!', '?']) {
-        text.push('.');
     }
     text
 }

@@ -45,13 +45,13 @@ fn inner_listeners<'a>(view: &ClusterView<'a>) -> impl Iterator<Item = Listener<
 
 /// A stop moves leaders, so the other nodes also open new connections. A node that leaves needs no valid certificate.
 pub(crate) fn needed_listeners<'a>(view: &ClusterView<'a>) -> Vec<Listener<'a>> {
-    let any_stopping = |is_match: &dyn Fn(NodeId) -> bool| view.in_question.iter().copied().any(is_match);
+    let any_stopping = |is_match: &dyn Fn(NodeId) -> bool| view.proposal.stop.ids().into_iter().any(is_match);
     // During the migration, the controllers connect to the brokers.
     let is_migrating = BROKER_ON_ZOOKEEPER.read(view, Subject::Quorum).is_ok_and(|it| it.value);
-    let needs_brokers = is_migrating || any_stopping(&|id| view.has_broker_role(id));
+    let needs_brokers = is_migrating || any_stopping(&|id| view.knows_broker(id));
     let needs_controllers = any_stopping(&|id| !uses_plain_zookeeper(view, id));
     let is_needed = |node: Subject| {
-        let leaves = view.is_leaving && node.id().is_some_and(|id| view.in_question.contains(&id));
+        let leaves = node.id().is_some_and(|id| view.proposal.stop.removes(id));
         !leaves && if matches!(node, Subject::Broker(_)) { needs_brokers } else { needs_controllers }
     };
     inner_listeners(view).filter(|(node, ..)| is_needed(*node)).collect()

@@ -6,6 +6,7 @@ use crate::probe::snapshot::{Configs, Endpoint, Error, ErrorKind, Node, NodeId, 
 use crate::signals::identity::is_one_host;
 use crate::signals::leader::Leader;
 use crate::signals::log::LeaderLog;
+use crate::signals::roles::roles;
 use crate::signals::subject::Subject;
 use crate::signals::values::{ClusterIds, ClusterMatch};
 use crate::signals::view::ClusterView;
@@ -243,7 +244,7 @@ pub fn nodes_in_other_cluster<'a>(view: &ClusterView<'a>) -> impl Iterator<Item 
 /// `DescribeQuorum` to its own leader, so a matching response proves the registration.
 pub(crate) fn has_registered_broker(view: &ClusterView<'_>) -> bool {
     let (Ok(leader), Some((id, quorum_info))) = (view.live_leader(), broker_quorum(view)) else { return false };
-    is_one(quorum_info, leader.quorum_info) && !view.is_combined(id)
+    is_one(quorum_info, leader.quorum_info) && !roles(view, id).is_combined()
 }
 
 /// Whether the log registers a responding broker at the probed address. An unfenced broker sends heartbeats to this
@@ -269,7 +270,7 @@ fn broker_quorum<'a>(view: &ClusterView<'a>) -> Option<(NodeId, &'a QuorumInfo)>
 /// Whether `--expect-brokers` or `--expect-controllers` lists the node. False means that the list is incomplete.
 pub const DECLARED: Signal<bool> = signal("entry in --expect-brokers or --expect-controllers", |view, subject| {
     let (declared, id, unset) = match subject {
-        Subject::Broker(id) if view.is_combined(id) => return measured(true, None),
+        Subject::Broker(id) if roles(view, id).is_combined() => return measured(true, None),
         Subject::Broker(id) => (&view.declared.brokers, id, "--expect-brokers isn't set"),
         Subject::Controller(id) => (&view.declared.controllers, id, "--expect-controllers isn't set"),
         Subject::Quorum | Subject::Cluster => return not_applicable(subject),

@@ -4,6 +4,7 @@
 use crate::probe::snapshot::log::{MIGRATION, NONE, POST_MIGRATION, PRE_MIGRATION};
 use crate::probe::snapshot::{ApiVersions, Error, ErrorKind, Gauge, Generation, Node, NodeId, Role};
 use crate::signals::leader::Leader;
+use crate::signals::roles::roles;
 use crate::signals::values::ZkMigrationState;
 use crate::signals::view::ClusterView;
 use crate::signals::{
@@ -173,10 +174,9 @@ fn infer_state(view: &ClusterView<'_>, leader: &Node, error: &Error) -> Option<M
 
 /// False if any known broker or unidentified address could use ZooKeeper.
 fn all_on_kraft(view: &ClusterView<'_>) -> bool {
-    // A combined node can't use ZooKeeper, so its registrations tell its mode while it is down.
-    let is_combined = |id: NodeId| {
-        view.log().is_ok_and(|log| log.controller(id).is_some() && log.broker(id).is_some_and(|it| !it.migrating))
-    };
+    // A combined node can't use ZooKeeper, so its registration tells its mode while it is down.
+    let is_registered = |id: NodeId| view.log().is_ok_and(|log| log.broker(id).is_some_and(|it| !it.migrating));
+    let is_combined = |id: NodeId| roles(view, id).is_combined() && is_registered(id);
     let is_on_kraft = |id: &NodeId| {
         view.broker(*id).map_or_else(|_| is_combined(*id), |(_, role)| role == Role::KraftBroker)
             || brokers::runs_kafka_4(view, *id)

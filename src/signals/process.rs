@@ -1,4 +1,4 @@
-//! A node is a process with one or two roles.
+//! The process of a node: whether it has restarted or is shutting down, and its rack.
 
 use crate::probe::node::BROKER_RACK;
 use crate::probe::snapshot::{ErrorKind, Incarnation, NodeId, Role};
@@ -8,20 +8,6 @@ use crate::signals::configuration::configs;
 use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;
 use crate::signals::{Known, Measurement, Signal, signal, unavailable, unknown};
-
-/// Whether one process has both roles, also while it is down or has left the quorum. Registrations outlive a change of
-/// `process.roles`, so the setting of a running node decides.
-pub(crate) fn has_both_roles(view: &ClusterView<'_>, id: NodeId) -> bool {
-    let nodes = [Subject::Broker(id), Subject::Controller(id)];
-    if let Some(roles) = nodes.into_iter().find_map(|node| configs(view, node).ok()?.0.value("process.roles")) {
-        return roles.contains("broker") && roles.contains("controller");
-    }
-    let log = view.log().ok();
-    let is_broker = view.has_broker_role(id) || log.as_ref().is_some_and(|log| log.broker(id).is_some());
-    let is_controller =
-        view.known_controllers.contains(&id) || log.as_ref().is_some_and(|log| log.controller(id).is_some());
-    is_broker && is_controller
-}
 
 /// Whether a KRaft broker is in its controlled shutdown. It still responds then, and its controller still votes. The
 /// mark stays in the registration of a stopped broker, so it only counts while the broker runs, or ran a moment ago.
@@ -40,7 +26,7 @@ pub(crate) fn incarnation(view: &ClusterView<'_>, id: NodeId) -> Known<Incarnati
     // A broker without the migration flag doesn't renew the registration that it may still have.
     let log = view.log().ok().filter(|_| !uses_plain_zookeeper(view, id));
     let of_broker =
-        log.as_ref().filter(|_| view.has_broker_role(id)).and_then(|log| Some(log.broker(id)?.incarnation.clone()));
+        log.as_ref().filter(|_| view.knows_broker(id)).and_then(|log| Some(log.broker(id)?.incarnation.clone()));
     let in_log = of_broker.or_else(|| log?.controller(id)?.incarnation.clone());
     let is_running = view.broker(id).is_ok() || view.controller(id).is_ok();
     if in_zookeeper.is_some() || in_log.is_some() || !is_running {

@@ -22,7 +22,7 @@ pub(crate) fn metadata_version(view: &ClusterView<'_>) -> Option<i16> {
 /// The release from `--to`, or else the newest that any node runs.
 pub(crate) fn target(view: &ClusterView<'_>) -> Option<Minor> {
     let newest = || newest_level(view).map(|level| Release::of_level(level).minor());
-    view.upgrade_to.map(TargetRelease::minor).or_else(newest)
+    view.proposal.upgrade_to.map(TargetRelease::minor).or_else(newest)
 }
 
 /// The oldest release that the node can have. Zero if unknown, so that every change since then counts.

@@ -10,15 +10,17 @@ pub mod majority;
 use std::collections::BTreeSet;
 
 use crate::probe::snapshot::NodeId;
+use crate::signals::proposal::Stop;
 use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;
 use crate::signals::{Measurement, SignalResult};
 
 /// The node, and the others that the question stops at the same time. For the cluster, those that restart in turn.
 pub(crate) fn stopping(view: &ClusterView<'_>, node: Subject) -> BTreeSet<NodeId> {
-    match node.id() {
-        None if view.in_turn => view.in_question.clone(),
-        id => view.stopping_together.iter().copied().chain(id).collect(),
+    match (&view.proposal.stop, node.id()) {
+        (Stop::InTurn(ids), None) => ids.clone(),
+        (Stop::Together(ids), id) if ids.len() > 1 => ids.iter().copied().chain(id).collect(),
+        (_, id) => BTreeSet::from_iter(id),
     }
 }
 

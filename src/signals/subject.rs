@@ -36,10 +36,7 @@ const NAMES_MAX: usize = 8;
 pub fn list(subjects: &[Subject]) -> String {
     let roles: BTreeSet<&Subject> = subjects.iter().filter(|subject| subject.id().is_some()).collect();
     if count_nodes(subjects) < roles.len() {
-        let mut nodes = subjects.to_vec();
-        dedup_nodes(&mut nodes);
-        let ids: Vec<String> = nodes.iter().filter_map(|node| Some(node.id()?.to_string())).collect();
-        return format!("{} {}", if ids.len() == 1 { "node" } else { "nodes" }, join(&ids));
+        return list_processes(subjects);
     }
     let of_kind = |noun: &str, is_kind: fn(&Subject) -> Option<NodeId>| {
         let ids: Vec<String> = subjects.iter().filter_map(is_kind).map(|id| id.to_string()).collect();
@@ -61,6 +58,14 @@ pub fn list(subjects: &[Subject]) -> String {
         Some(subject) if nodes.is_empty() => subject.to_string(),
         _ => nodes,
     }
+}
+
+/// Lists nodes without their roles, such as `nodes 1 and 2`.
+pub(crate) fn list_processes(subjects: &[Subject]) -> String {
+    let mut nodes = subjects.to_vec();
+    dedup_nodes(&mut nodes);
+    let ids: Vec<String> = nodes.iter().filter_map(|node| Some(node.id()?.to_string())).collect();
+    format!("{} {}", if ids.len() == 1 { "node" } else { "nodes" }, join(&ids))
 }
 
 /// Such as `1-3` and `7`. Two consecutive ids stay separate.
@@ -111,6 +116,11 @@ impl Subject {
             Self::Broker(id) | Self::Controller(id) => Some(id),
             Self::Quorum | Self::Cluster => None,
         }
+    }
+
+    /// Empty for the quorum and the cluster.
+    pub(crate) fn as_nodes(self) -> Vec<Self> {
+        Vec::from_iter(self.id().map(|_| self))
     }
 
     /// As in JSON and for `--only`, such as `broker/1` or `quorum`.

@@ -4,15 +4,15 @@ use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
-use crate::kafka::TargetRelease;
 use crate::probe::snapshot::{
-    ApiVersions, BrokerList, Endpoint, Error, ErrorKind, Expected, Gauge, MetricsPage, Node, NodeId, NodeKind, Probe,
-    Role, Snapshot, Topics,
+    ApiVersions, BrokerList, Error, ErrorKind, Expected, Gauge, MetricsPage, Node, NodeId, NodeKind, Probe, Role,
+    Snapshot, Topics,
 };
 use crate::signals::gauge::Gauges;
 use crate::signals::identity::NodeIndex;
 use crate::signals::leader::{Leader, LeaderResult, LeaderSearch};
 use crate::signals::log::LeaderLog;
+use crate::signals::proposal::Proposal;
 use crate::signals::subject::Subject;
 use crate::signals::values::{BrokerSetting, ClusterIds, ClusterMatch, MinIsrs, Phase, ZkMigrationState};
 use crate::signals::{Known, SignalResult, api_versions_evidence, not_applicable, unavailable, unknown};
@@ -37,18 +37,8 @@ pub struct ClusterView<'a> {
     /// Declared, voting and responding controllers. While the voters are unknown, every probed controller counts.
     pub known_controllers: BTreeSet<NodeId>,
     pub(crate) earlier: Option<Box<ClusterView<'a>>>,
-    /// From `--to`.
-    pub(crate) upgrade_to: Option<TargetRelease>,
-    /// Of the controller that a gate is about.
-    pub(crate) new_address: Option<Endpoint>,
-    /// The nodes that a gate stops at the same time. Empty for a single node.
-    pub(crate) stopping_together: BTreeSet<NodeId>,
-    /// All nodes that a gate is about.
-    pub(crate) in_question: BTreeSet<NodeId>,
-    /// Whether these restart one after the other, because the question about a rolling restart names no node.
-    pub(crate) in_turn: bool,
-    /// Whether these are removed or replaced, instead of being restarted.
-    pub(crate) is_leaving: bool,
+    /// The only field that isn't a response.
+    pub(crate) proposal: Proposal,
     pub(crate) once: Once<'a>,
 }
 
@@ -112,12 +102,7 @@ impl<'a> ClusterView<'a> {
             voters,
             broker_lists,
             earlier: None,
-            upgrade_to: None,
-            new_address: None,
-            stopping_together: BTreeSet::new(),
-            in_question: BTreeSet::new(),
-            in_turn: false,
-            is_leaving: false,
+            proposal: Proposal::default(),
             once: Once::default(),
         }
     }
@@ -169,13 +154,8 @@ impl<'a> ClusterView<'a> {
         })
     }
 
-    /// A combined node has `process.roles=broker,controller`.
-    pub(crate) fn is_combined(&self, id: NodeId) -> bool {
-        self.known_controllers.contains(&id)
-    }
-
-    /// A broker that is down is in no list, but still has its replicas.
-    pub(crate) fn has_broker_role(&self, id: NodeId) -> bool {
+    /// Whether the brokers list this id, or assign replicas to it. A broker that is down is in no list.
+    pub(crate) fn knows_broker(&self, id: NodeId) -> bool {
         let mut assigned = self.brokers().flat_map(|node| &node.topics.result).flat_map(|topics| &topics.assigned);
         self.known_brokers.contains(&id) || assigned.any(|assigned| assigned.contains_key(&id))
     }
@@ -283,7 +263,7 @@ impl<'a> ClusterView<'a> {
 
     pub(crate) fn page_owner(&self, page: &MetricsPage) -> Option<Subject> {
         let id = self.index.page_owner(page)?;
-        let is_broker = self.known_brokers.contains(&id) && !self.is_combined(id);
+        let is_broker = self.known_brokers.contains(&id) && !self.known_controllers.contains(&id);
         Some(if is_broker { Subject::Broker(id) } else { Subject::Controller(id) })
     }
 }

@@ -1,7 +1,6 @@
 //! Signals from the znodes of the migration.
 
-use crate::kafka::shell::quote;
-use crate::probe::snapshot::{Configs, Error, ErrorKind, Response, Znodes};
+use crate::probe::snapshot::{Error, ErrorKind, Response, Znodes};
 use crate::probe::zookeeper::as_zookeeper_error;
 use crate::signals::cluster::cluster_ids;
 use crate::signals::evidence::{Evidence, Source};
@@ -111,12 +110,10 @@ fn without_address(view: &ClusterView<'_>, error: &Error) -> Error {
     )
 }
 
-/// Commands that read the znodes, if only somebody with the settings of a broker can do that. The error says why.
-pub(crate) fn commands_by_hand(view: &ClusterView<'_>) -> Option<(Error, Vec<String>)> {
-    let error = CONTROLLERS_USE_ZOOKEEPER.read(view, Subject::Quorum).err()?.error;
-    let needs_settings = matches!(error.kind, ErrorKind::ZookeeperLogin | ErrorKind::ZookeeperTls);
-    let commands = || ["get /controller", "get /migration"].map(|command| shell(view, command)).to_vec();
-    needs_settings.then(|| (error, commands()))
+/// The error, if only somebody with the settings of a broker can read the znodes.
+pub(crate) fn needs_broker_settings(view: &ClusterView<'_>) -> Option<ErrorKind> {
+    let kind = CONTROLLERS_USE_ZOOKEEPER.read(view, Subject::Quorum).err()?.error.kind;
+    matches!(kind, ErrorKind::ZookeeperLogin | ErrorKind::ZookeeperTls).then_some(kind)
 }
 
 /// Whether ZooKeeper must respond: it has an address in `--zookeeper`, or it responded earlier in the same wait.
@@ -135,22 +132,4 @@ pub(crate) fn is_readable(view: &ClusterView<'_>) -> SignalResult<bool> {
         Err(failure) if is_hidden(failure.error.kind) || failure.error.kind == ErrorKind::Denied => Err(failure),
         Err(_) => measured(false, None),
     }
-}
-
-/// Whether the znodes have ACLs, so that only a user with the brokers' login can write to them.
-pub(crate) fn requires_login(view: &ClusterView<'_>) -> bool {
-    configs(view).any(|configs| configs.value("zookeeper.set.acl") == Some("true"))
-}
-
-/// People and agents run this command, so it contains no other text from the cluster than an address.
-pub(crate) fn shell(view: &ClusterView<'_>, command: &str) -> String {
-    let is_address = |text: &&str| text.bytes().all(|it| it.is_ascii_alphanumeric() || b".-_:,/[]".contains(&it));
-    let address = configs(view).find_map(|configs| configs.value("zookeeper.connect")).filter(is_address);
-    let uses_tls = configs(view).any(|configs| configs.value("zookeeper.ssl.client.enable") == Some("true"));
-    let tls = if uses_tls { " -zk-tls-config-file server.properties" } else { "" };
-    format!("zookeeper-shell.sh {}{tls} {command}", address.map_or_else(|| "$ZOOKEEPER".to_owned(), quote))
-}
-
-fn configs<'a>(view: &ClusterView<'a>) -> impl Iterator<Item = &'a Configs> {
-    view.probe.nodes.iter().flat_map(|node| &node.configs.result)
 }

@@ -7,6 +7,7 @@ use std::sync::{Arc, OnceLock};
 use kafka_protocol::messages::metadata_response::MetadataResponseBroker;
 use kafka_protocol::protocol::StrBytes;
 
+use crate::kafka::model::SIMULATED_ID_PREFIX;
 use crate::kafka::protocol;
 use crate::probe::snapshot::{Endpoint, NodeId};
 use crate::simulator::content::{self, Znodes};
@@ -107,13 +108,10 @@ pub struct Cluster {
     ready_since: Option<u64>,
 }
 
-/// The cluster ids of all simulated clusters begin like this.
-pub const SIMULATED: &str = "simulated-";
-
 /// As long as a real one, and made of the same characters.
 pub(crate) fn random_cluster_id(random: &mut fastrand::Rng) -> String {
     let id = protocol::uuid(random.u128(..).to_be_bytes());
-    format!("{SIMULATED}{}", id.get(SIMULATED.len()..).unwrap_or_default())
+    format!("{SIMULATED_ID_PREFIX}{}", id.get(SIMULATED_ID_PREFIX.len()..).unwrap_or_default())
 }
 
 impl Cluster {

@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use crate::KAFKA;
 use crate::by_actions::{asked, run_commands};
-use crate::harness::binary::{self, kraft_check};
+use crate::harness::binary::{self, format_command, kraft_check};
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
 use crate::harness::polling::eventually;
@@ -57,8 +57,7 @@ fn format_as_advised(kafka: &Distribution, cluster: &mut Cluster) {
     assert!(cluster.fail_to_start(2).contains("meta.properties"));
     let (code, document) = ask(cluster, &["status"]);
     assert_eq!((code, &document["summary"]), (1, &"Not healthy: broker 2 is down.".into()));
-    let advice = document["next_actions"][0]["text"].as_str().expect("an advice");
-    let command = advice.split_once("first run ").and_then(|(_, rest)| rest.split(". ").next()).expect(advice);
+    let command = format_command(&document).unwrap_or_else(|| panic!("no command: {document:#}"));
     tools::run(kafka, cluster, &command.replace("FILE", &cluster.configuration(2).display().to_string()));
     cluster.start_again(2);
 }

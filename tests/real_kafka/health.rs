@@ -5,14 +5,14 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
-use crate::harness::ask;
+use crate::harness::binary::without_connection;
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
 use crate::harness::node::{BrokerMode, ControllerMode};
 use crate::harness::polling::poll;
-use crate::harness::tools;
 use crate::harness::tools::Move;
 use crate::harness::verdict::Verdict::{Complete, NotYet};
+use crate::harness::{ask, tools};
 use crate::node_identity::{assert_silent_broker_is_expected, verdicts_by_addresses};
 use crate::record::{Recordings, Snapshot};
 use crate::verdicts::{brokers, findings, run, whole};
@@ -232,19 +232,11 @@ fn run_and_record(phase: &str, flags: &[String]) -> Value {
     let document = run(&["health"], &[flags, &[snapshot.flag()]].concat());
     let replayed = snapshot.replay_health();
     assert_eq!(
-        without_commands(replayed),
-        without_commands(document.clone()),
+        without_connection(replayed),
+        without_connection(document.clone()),
         "the replay differs from the live report"
     );
     RECORDINGS.keep(&snapshot, phase);
-    document
-}
-
-/// Only the live report has the addresses of the cluster in its commands.
-fn without_commands(mut document: Value) -> Value {
-    for action in document["next_actions"].as_array_mut().expect("a list") {
-        action["only_if"].take();
-    }
     document
 }
 

@@ -4,6 +4,7 @@ use serde_json::Value;
 
 use crate::KAFKA;
 use crate::everyday::ids;
+use crate::harness::binary::format_command;
 use crate::harness::distribution::Distribution;
 use crate::harness::lab::{Lab, Quorum};
 
@@ -28,9 +29,7 @@ fn lost_disk_on_kafka_3_keeps_the_other_copies() {
     let restore = save_copies(&lab, &rescue(&lab));
     let format = lab.eventually(|| {
         let answer = lab.ask("status");
-        let advice = answer["next_actions"][0]["text"].as_str().unwrap_or_default();
-        let command = advice.split_once("first run ").and_then(|(_, rest)| rest.split(". ").next());
-        command.map(|command| command.trim_end_matches('.').to_owned()).ok_or_else(|| format!("{answer:#}"))
+        format_command(&answer).ok_or_else(|| format!("{answer:#}"))
     });
     lab.paste(3, &format);
     lab.start(3);

@@ -118,6 +118,11 @@ fn controllers_that_cannot_reach_brokers_are_detected() {
     walk.judge("controllers that no broker hears", &cluster);
     let document = ask("brokers-in-migration", &whole(&cluster));
     assert_eq!(findings(&document, "broker-follows-quorum"), ["broker 1 not_yet", "broker 2 not_yet"]);
+    for question in [&["status"][..], &["health"], &["gate", "brokers-migrated"]] {
+        let answer = run(question, &whole(&cluster));
+        assert_eq!(answer["problems"][0]["id"], "broker-follows-quorum", "{answer:#}");
+        assert_eq!(answer["next_actions"][0]["cautions"][0]["id"], "reach-brokers", "{answer:#}");
+    }
     walk.end(1);
 }
 

@@ -12,11 +12,10 @@ use std::thread::{scope, sleep};
 use std::time::{Duration, Instant};
 
 use crate::KAFKA;
-use crate::harness::binary;
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
 use crate::harness::distribution::Distribution;
 use crate::harness::node::ZOOKEEPER;
-use crate::harness::tools;
+use crate::harness::{binary, tools};
 use crate::verdicts::{ask, run, whole, without};
 
 const RECORDS: u32 = 1_000;

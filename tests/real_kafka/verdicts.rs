@@ -9,6 +9,7 @@ use serde_json::Value;
 
 use crate::KAFKA;
 use crate::harness::binary;
+use crate::harness::binary::without_connection;
 use crate::harness::by_hand::ByHand;
 use crate::harness::cluster::Cluster;
 use crate::harness::distribution::Distribution;
@@ -206,14 +207,7 @@ impl PhaseTable {
         let snapshot = Snapshot::new();
         let stage = self.live_stage();
         let document = ask(stage, &[flags, &[snapshot.flag()]].concat());
-        // Only a live report knows with which flags to query the cluster again.
-        let without_flags = |mut document: Value| {
-            for action in document["next_actions"].as_array_mut().expect("actions") {
-                action["only_if"].take();
-            }
-            document
-        };
-        let (replayed, live) = (without_flags(snapshot.replay(stage)), without_flags(document));
+        let (replayed, live) = (without_connection(snapshot.replay(stage)), without_connection(document));
         assert_eq!(replayed, live, "the replay differs from the live report");
         snapshot
     }

@@ -5,11 +5,27 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// From top to bottom, as in docs/developers/architecture.md.
-const FOLDERS: [&str; 11] =
-    ["commands", "cli", "render", "questions", "judge", "report", "checks", "signals", "simulator", "probe", "kafka"];
+const FOLDERS: [&str; 15] = [
+    "commands",
+    "cli",
+    "render",
+    "questions",
+    "answer",
+    "advice",
+    "judge",
+    "report",
+    "checks",
+    "remedies",
+    "signals",
+    "simulator",
+    "probe",
+    "kafka",
+    "text",
+];
 /// The same for the folders of `questions`.
 const SUBJECTS: [&str; 5] = ["rollback", "migration", "upgrade", "membership", "health"];
-const WITHOUT_IO: [&str; 6] = ["render", "questions", "judge", "report", "checks", "signals"];
+const WITHOUT_IO: [&str; 9] =
+    ["render", "questions", "answer", "advice", "judge", "report", "checks", "remedies", "signals"];
 const IO: [&str; 8] =
     ["tokio", "std::net::Tcp", "std::fs", "std::env", "std::process", "reqwest", "::now(", "println!"];
 

@@ -62,6 +62,7 @@ mod signals {
 
 /// The answers are right, for recordings and for random clusters. The folders are those of `src/questions`.
 mod verdicts {
+    mod advice;
     mod broker_settings;
     mod confirmation;
     mod content;
@@ -177,4 +178,5 @@ mod harness {
     pub(crate) mod schema;
     pub(crate) mod simulated;
     pub(crate) mod truth;
+    pub(crate) mod worded;
 }

@@ -3,9 +3,10 @@
 use crate::checks::certificates::CERTIFICATES_VALID;
 use crate::checks::manual_steps::BROKERS;
 use crate::checks::scope::Scope::ExpectedBrokers;
-use crate::checks::shared::remedies::{CHECK_BROKER, START_NODE};
+use crate::checks::shared::root_causes::BROKERS_NOT_COMMANDED;
 use crate::checks::shared::{BROKER_IN_EXPECTED_CLUSTER, BROKER_LISTS_OTHERS, BROKERS_KNOWN, NO_UNEXPECTED_BROKER};
 use crate::checks::{Check, Definition, Failure, Severity, check};
+use crate::remedies::shared::{CHECK_BROKER, START_NODE};
 use crate::signals::brokers::{ANSWERS_AS_BROKER, LISTED_BY_ALL_BROKERS};
 
 pub(crate) const BROKER_RESPONDS: Check = check(Definition {
@@ -38,7 +39,8 @@ pub(super) static CHECKS: &[Check] = &[
         source: "Metadata: Brokers; KRaftMetadataCache.scala lists brokers that are not fenced",
         manual_steps: &[BROKERS],
         remedy: CHECK_BROKER,
-    }),
+    })
+    .symptom_of(BROKERS_NOT_COMMANDED),
     NO_UNEXPECTED_BROKER,
     BROKER_LISTS_OTHERS,
     BROKERS_KNOWN,

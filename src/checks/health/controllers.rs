@@ -2,14 +2,14 @@
 
 use crate::checks::conditions::{CONFIGURATION_REPORTED, CONTROLLERS_DECLARED_IF_ANY, CONTROLLERS_EXPECTED};
 use crate::checks::manual_steps::{CONTROLLER_CONFIGURATION, GAUGES, REPLICATION, STATUS};
-use crate::checks::remedy::Remedy;
 use crate::checks::scope::Scope::{Controllers, Quorum, Voters};
-use crate::checks::shared::remedies::CHECK_VOTER;
 use crate::checks::shared::{
     CONTROLLER_ANSWERS, CONTROLLER_VOTES, CONTROLLERS_KNOWN, NO_UNEXPECTED_VOTER, ONE_VOTER_AT_A_TIME,
     QUORUM_HAS_LEADER, SAME_CLUSTER, VOTER_CAUGHT_UP, VOTER_HAS_DISK,
 };
 use crate::checks::{Check, Definition, Failure, Severity, check};
+use crate::remedies::shared::CHECK_VOTER;
+use crate::remedies::{Pace, Remedy};
 use crate::signals::configuration::KNOWS_VOTERS;
 use crate::signals::deltas::{LEADER_UNCHANGED, VOTER_FETCHES};
 use crate::signals::topics::METADATA_ERRORS;
@@ -38,10 +38,9 @@ pub(super) static CONTROLLERS: &[Check] = &[
         manual_steps: &[CONTROLLER_CONFIGURATION],
         remedy: Remedy::new(
             "restore-voters",
-            "Set controller.quorum.voters on {nodes} as on the other controllers. Restart one controller at a \
-             time, the active controller last.",
+            "Set controller.quorum.voters on {nodes} as on the other controllers. Then {restart}.",
         )
-        .one_at_a_time(),
+        .stops(Pace::LeaderLast),
     })
     .when(&CONFIGURATION_REPORTED)
     .never("Don't restart the other controllers before that."),
@@ -91,7 +90,7 @@ pub(super) static QUORUM: &[Check] = &[
         failure: Failure::Problem(Severity::Error),
         predicate: "has no metadata errors",
         passed: "the active controller has no metadata errors",
-        failed: "metadata errors on the active controller: {value}",
+        failed: "metadata errors on the active controller[: {value}]",
         unknown: "can't tell whether the active controller has metadata errors",
         because: "The active controller could not apply a metadata record, so its metadata can be wrong.",
         source: "ControllerMetadataMetrics.java: MetadataErrorCount, Kafka 3.3 and newer",

@@ -3,10 +3,11 @@
 use crate::checks::conditions::{BROKER_ANSWERS, CONTROLLERS_EXPECTED, USES_QUORUM};
 use crate::checks::dynamic_settings::DYNAMIC_SETTINGS_APPLIED;
 use crate::checks::manual_steps::{BROKERS, GAUGES, REPLICATION, STATUS, TOPICS_LISTED};
-use crate::checks::remedy::Remedy;
 use crate::checks::scope::Scope::{Cluster, ExpectedBrokers, Quorum};
-use crate::checks::shared::remedies::{CHECK_BROKER, RESTORE_METADATA};
 use crate::checks::{Check, Definition, Failure, Severity, check};
+use crate::remedies::Remedy;
+use crate::remedies::caution::{Caution, When};
+use crate::remedies::shared::{CHECK_BROKER, RESTORE_METADATA, finish_removal};
 use crate::signals::deltas::{APPLIED_LATE_MAX, LOST_RECORDS, METADATA_EXISTS, METADATA_LAG};
 use crate::signals::topics::{FENCED_BROKERS, TOPICS_ONLY_ON_BROKERS};
 
@@ -18,7 +19,7 @@ pub(super) static METADATA: &[Check] = &[
         failure: Failure::Symptom(Severity::Error),
         predicate: "has no fenced broker",
         passed: "no broker is fenced",
-        failed: "fenced brokers: {value}{examples}",
+        failed: "fenced brokers[: {value}]{examples}",
         unknown: "can't tell whether a broker is fenced",
         because: "A fenced broker can't lead partitions. It is down, or can't reach the controllers.",
         source: "BrokerRegistrationChangeRecord of the metadata log; ControllerMetadataMetrics.java: \
@@ -26,9 +27,9 @@ pub(super) static METADATA: &[Check] = &[
         manual_steps: &[GAUGES, BROKERS],
         remedy: Remedy::new(
             "find-fenced-broker",
-            "Start fenced brokers that are down, and restore the connection of the others to the controllers. If \
-             you have removed a broker, follow kraft-check gate remove-broker ID.",
-        ),
+            "Start fenced brokers that are down, and restore the connection of the others to the controllers.",
+        )
+        .cautions(|_, _| vec![finish_removal("If you have removed a broker, follow {question}.")]),
     })
     .optional()
     .when(&CONTROLLERS_EXPECTED),
@@ -66,8 +67,12 @@ pub(super) static METADATA: &[Check] = &[
         remedy: Remedy::new(
             "restore-or-begin",
             "If this cluster has data, don't start any broker. Restore the disk of a controller first (kraft-check \
-             explain controllers). If the cluster is new, start the brokers.",
-        ),
+             explain controllers).",
+        )
+        .when(When::ClusterHasData)
+        .cautions(|_, _| {
+            vec![Caution::new("start-brokers", "If the cluster is new, start the brokers.").when(When::Otherwise)]
+        }),
     })
     .optional()
     .never("Don't start a broker with data before the controllers have their metadata again."),
@@ -78,7 +83,7 @@ pub(super) static METADATA: &[Check] = &[
         failure: Failure::Blocker(Severity::Critical),
         predicate: "has the topics of the brokers",
         passed: "the controllers have the topics of the brokers",
-        failed: "the controllers have lost all metadata. Topics that only the running brokers still know: {value}",
+        failed: "the controllers have lost all metadata[. Topics that only the running brokers still know: {value}]",
         unknown: "can't tell whether the controllers have the topics of the brokers",
         because: "The controllers have started with empty disks. A broker that restarts deletes all its replicas, \
             or renames them to *-stray from Kafka 3.7 on.",

@@ -5,12 +5,14 @@ use crate::checks::conditions::TOPICS_COMPARED;
 use crate::checks::manual_steps::{
     CLUSTER_DEFAULTS, GAUGES, LOG_DIRS, REASSIGNMENTS_LISTED, REPLICATION, TOPICS, TOPICS_LISTED,
 };
-use crate::checks::remedy::{Alternative, Remedy};
-use crate::checks::rescue::{ELECT_ONLY_REPLICA, unelected};
 use crate::checks::scope::Scope::Cluster;
-use crate::checks::shared::remedies::{KEEP_MIN_ISR, WAIT_FOR_REASSIGNMENT};
+use crate::checks::shared::root_causes::BROKERS_NOT_COMMANDED;
 use crate::checks::stop::REPLACE_REMOVED_REPLICA;
 use crate::checks::{Check, Definition, Failure, Severity, check};
+use crate::remedies::question::Question;
+use crate::remedies::rescue::{ELECT_ONLY_REPLICA, unelected};
+use crate::remedies::shared::{KEEP_MIN_ISR, WAIT_FOR_REASSIGNMENT};
+use crate::remedies::{Alternative, Remedy};
 use crate::signals::configuration::MIN_ISR_OF_FILE_APPLIES;
 use crate::signals::inter_broker_protocol::has_misunderstood_protocol;
 use crate::signals::topics::{
@@ -25,8 +27,10 @@ const WAIT_FOR_REPLICAS: &str = "Wait until all replicas are in sync. If the num
 const CORRECT_PROTOCOL: Remedy = Remedy::new(
     "correct-protocol",
     "Correct inter.broker.protocol.version, because some brokers don't understand the others, so that their replicas never \
-     catch up. kraft-check status shows the change.",
-);
+     catch up. {question} shows the change.",
+).refers_to(|_| Question::status());
+
+pub(crate) const NO_OFFLINE_PARTITION: &str = "no-offline-partition";
 
 const GRANT_DESCRIBE: &str = "Grant this user the permission Describe on all topics.";
 
@@ -37,7 +41,7 @@ pub(crate) const NO_REASSIGNMENT: Check = check(Definition {
     failure: Failure::Problem(Severity::Error),
     predicate: "has no partition reassignment",
     passed: "no partition is being reassigned",
-    failed: "partitions being reassigned: {value}{examples}",
+    failed: "partitions being reassigned[: {value}]{examples}",
     unknown: "can't tell whether a partition is being reassigned",
     because: "A reassignment during a step of the migration can leave stray replicas, and restarts delay it.",
     source: "KIP-455: ListPartitionReassignments; KAFKA-16120",
@@ -84,7 +88,7 @@ pub(super) static PARTITIONS: &[Check] = &[
         failure: Failure::Problem(Severity::Error),
         predicate: "can use every log directory",
         passed: "the brokers can use their log directories",
-        failed: "failed log directories: {value}{examples}",
+        failed: "failed log directories[: {value}]{examples}",
         unknown: "can't tell whether a log directory has failed",
         because: "The broker keeps running without the replicas in this directory.",
         source: "DescribeLogDirs: KAFKA_STORAGE_ERROR",
@@ -113,13 +117,13 @@ pub(super) static PARTITIONS: &[Check] = &[
     })
     .optional(),
     check(Definition {
-        id: "no-offline-partition",
+        id: NO_OFFLINE_PARTITION,
         scope: Cluster,
         assertion: OFFLINE_PARTITIONS.at_most(0),
         failure: Failure::Symptom(Severity::Critical),
         predicate: "has a leader for every partition",
         passed: "every partition has a leader",
-        failed: "partitions without a leader: {value}{examples}",
+        failed: "partitions without a leader[: {value}]{examples}",
         unknown: "can't tell whether every partition has a leader",
         because: "Clients can't read or write a partition without a leader.",
         source: "Metadata: LeaderId",
@@ -130,7 +134,7 @@ pub(super) static PARTITIONS: &[Check] = &[
              their logs and disks.",
         )
         .unless(&[Alternative { only_where: |view| unelected(view).next().is_some(), remedy: ELECT_ONLY_REPLICA }]),
-    })
+    }).symptom_of(BROKERS_NOT_COMMANDED)
     .never(
         "Don't start such a broker with an empty disk, because the other brokers would delete their copies \
          (kraft-check explain lost-disk). While its disk is intact, don't elect an unclean leader, because records \
@@ -143,7 +147,7 @@ pub(super) static PARTITIONS: &[Check] = &[
         failure: Failure::Blocker(Severity::Error),
         predicate: "has no replica on a removed broker",
         passed: "no replica is on a removed broker",
-        failed: "topics with a replica on a broker that no longer exists: {value}{examples}",
+        failed: "topics with a replica on a broker that no longer exists[: {value}]{examples}",
         unknown: "can't tell whether a replica is on a removed broker",
         because: "A replica on an unregistered broker never returns, so waiting doesn't help.",
         source: "Metadata: ReplicaNodes; UnregisterBrokerRecord",
@@ -159,13 +163,13 @@ pub(super) static PARTITIONS: &[Check] = &[
         failure: Failure::Symptom(Severity::Error),
         predicate: "has all replicas in sync",
         passed: "all replicas are in sync",
-        failed: "under-replicated partitions: {value}{examples}",
+        failed: "under-replicated partitions[: {value}]{examples}",
         unknown: "can't tell whether all replicas are in sync",
         because: "Every restart takes another replica offline, so these partitions can lose their last one.",
         source: "Metadata: ReplicaNodes, IsrNodes",
         manual_steps: &[TOPICS],
         remedy: Remedy::new("wait-for-replicas", WAIT_FOR_REPLICAS),
-    })
+    }).symptom_of(BROKERS_NOT_COMMANDED)
     .or_cheaper(has_misunderstood_protocol, CORRECT_PROTOCOL)
     .never("Don't restart another broker before all replicas are in sync."),
     check(Definition {
@@ -175,13 +179,13 @@ pub(super) static PARTITIONS: &[Check] = &[
         failure: Failure::Symptom(Severity::Error),
         predicate: "has enough in-sync replicas of every partition",
         passed: "every partition has enough in-sync replicas",
-        failed: "partitions below min.insync.replicas: {value}{examples}",
+        failed: "partitions below min.insync.replicas[: {value}]{examples}",
         unknown: "can't tell whether every partition has enough in-sync replicas",
         because: "Producers with acks=all can't write to a partition below min.insync.replicas.",
         source: "Partition.scala: isUnderMinIsr; DescribeConfigs: min.insync.replicas",
         manual_steps: &[TOPICS],
         remedy: Remedy::new("wait-for-replicas", WAIT_FOR_REPLICAS),
-    })
+    }).symptom_of(BROKERS_NOT_COMMANDED)
     .never("Don't lower min.insync.replicas to continue with the migration."),
     check(Definition {
         id: "no-topic-deletion",
@@ -190,7 +194,7 @@ pub(super) static PARTITIONS: &[Check] = &[
         failure: Failure::Symptom(Severity::Error),
         predicate: "has no topic that waits for deletion",
         passed: "no topic is waiting for deletion",
-        failed: "topics waiting for deletion: {value}{examples}",
+        failed: "topics waiting for deletion[: {value}]{examples}",
         unknown: "can't tell whether a topic is waiting for deletion",
         because: "Kafka doesn't migrate a topic whose deletion waits for a failed broker, and no longer lists it.",
         source: "KafkaController.scala: TopicsToDeleteCount of ZooKeeper's controller; KAFKA-15605",

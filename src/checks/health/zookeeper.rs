@@ -1,10 +1,10 @@
 //! ZooKeeper runs while a broker needs it, and gets the changes of the controllers.
 
 use crate::checks::manual_steps::GAUGES;
-use crate::checks::remedy::Remedy;
 use crate::checks::scope::Scope::Quorum;
 use crate::checks::shared::{DUAL_WRITE_WORKS, ZOOKEEPER_RUNS};
 use crate::checks::{Check, Definition, Failure, Severity, check};
+use crate::remedies::Remedy;
 use crate::signals::deltas::ZK_WRITE_BEHIND_GROWS;
 use crate::signals::topics::ZK_WRITE_BEHIND;
 

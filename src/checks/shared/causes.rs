@@ -2,7 +2,7 @@
 //!
 //! Each cause was reproduced in a real migration with Kafka 3.9 (`tests/real_kafka`).
 
-use crate::checks::cause::{Cause, CauseStatus};
+use crate::checks::cause::{Cause, CauseStatus, Proof};
 use crate::checks::scope::Scope;
 use crate::signals::brokers::{BROKER_MODE, REPORTED_CONTROLLER, any_in_mode};
 use crate::signals::quorum::QUORUM_ROLE;
@@ -12,9 +12,9 @@ use crate::signals::view::ClusterView;
 
 pub(crate) static BROKER_NOT_FOLLOWING: &[Cause] = &[
     Cause {
-        text: "the controllers can't connect to the broker, or can't log in",
+        text: "the controllers can't connect to the broker, can't log in, or aren't authorized",
         identified_by: "the broker reports no active controller, or the log of the active controller has failed \
-            logins",
+            logins or CLUSTER_AUTHORIZATION_FAILED",
         assess: |view, subject| match controller_of(view, subject) {
             Some(ReportedController::Nobody) => confirmed(format!("no controller has sent metadata to {subject}")),
             _ => CauseStatus::Possible,
@@ -44,7 +44,7 @@ pub(crate) static BROKER_LOST_FLAG: &[Cause] = &[
             active",
         assess: |view, subject| {
             if any_broker_uses_quorum(view) {
-                confirmed(format!("{subject} was restarted without the migration flag"))
+                confirmed_for(subject, "was restarted without the migration flag")
             } else {
                 CauseStatus::Possible
             }
@@ -98,7 +98,7 @@ pub(crate) static NO_VOTE: &[Cause] = &[
         text: "the controller was never added to the quorum",
         identified_by: "the leader lists the controller as an observer",
         assess: |view, subject| match role(view, subject) {
-            Some(QuorumRole::Observer) => confirmed(format!("{subject} was never added to the quorum")),
+            Some(QuorumRole::Observer) => confirmed_for(subject, "was never added to the quorum"),
             Some(_) => CauseStatus::RuledOut("the controller isn't an observer"),
             None => CauseStatus::Possible,
         },
@@ -108,7 +108,7 @@ pub(crate) static NO_VOTE: &[Cause] = &[
         text: "the controller can't reach the leader, or isn't in controller.quorum.voters",
         identified_by: "the leader lists the controller neither as a voter nor as an observer",
         assess: |view, subject| match role(view, subject) {
-            Some(QuorumRole::Absent) => confirmed(format!("{subject} doesn't fetch the metadata log")),
+            Some(QuorumRole::Absent) => confirmed_for(subject, "doesn't fetch the metadata log"),
             Some(_) => CauseStatus::RuledOut("the controller fetches the metadata log"),
             None => CauseStatus::Possible,
         },
@@ -117,7 +117,11 @@ pub(crate) static NO_VOTE: &[Cause] = &[
 ];
 
 fn confirmed(proof: impl Into<String>) -> CauseStatus {
-    CauseStatus::Confirmed(proof.into(), Vec::new())
+    CauseStatus::Confirmed(Proof::Clause(proof.into()), Vec::new())
+}
+
+pub(crate) fn confirmed_for(subject: Subject, predicate: &'static str) -> CauseStatus {
+    CauseStatus::Confirmed(Proof::About(subject, predicate), Vec::new())
 }
 
 /// Whether the mode of every known broker is known.

@@ -21,6 +21,7 @@ use crate::signals::evidence::{Evidence, Source};
 use crate::signals::identity::unusable;
 use crate::signals::migration_state::{MIGRATING_BROKERS, MIGRATION_STATE, differing_gauges};
 use crate::signals::quorum::LIVE_LEADER;
+use crate::signals::roles::roles;
 use crate::signals::subject::{Subject, list};
 use crate::signals::values::Phase;
 use crate::signals::view::ClusterView;
@@ -125,7 +126,7 @@ const COMBINED_NODE: Notice = Notice {
     find: |view, _| {
         // Before the controllers are running, a common id is a mistake in -C.
         let is_migrating = matches!(view.phase(), Phase::Migrating | Phase::GoingBack | Phase::Unknown);
-        let combined = view.known_brokers.iter().filter(|id| is_migrating && view.is_combined(**id));
+        let combined = view.known_brokers.iter().filter(|id| is_migrating && roles(view, **id).is_combined());
         let text = "is also a controller, so its migration flag isn't checked";
         combined.map(|id| WarningText::new(Some(Subject::Broker(*id)), format!("broker {id} {text}"))).collect()
     },
@@ -261,7 +262,7 @@ const CLUSTER_NOT_PROVED: Notice = Notice {
 pub(crate) const RELEASE_UNKNOWN: Notice = Notice {
     id: "release-unknown",
     find: |view, _| {
-        let Some(to) = view.upgrade_to.filter(|to| to.is_unknown()) else { return Vec::new() };
+        let Some(to) = view.proposal.upgrade_to.filter(|to| to.is_unknown()) else { return Vec::new() };
         let (major, minor) = releases::newest();
         warn(format!(
             "this version of kraft-check knows Kafka up to {major}.{minor}, so what {to} changes wasn't checked. Upgrade \

@@ -1,6 +1,8 @@
 //! Checks the words after the name of a gate. Each of them can also be given with a flag.
 
 use crate::cli::args::StepArgs;
+use crate::cli::config::{CliError, usage_error};
+use crate::cli::usage::Usage;
 use crate::cli::values::{GateArgument, Selector};
 use crate::judge::question::{Arguments, Gate, Parameter};
 use crate::kafka::TargetRelease;
@@ -8,10 +10,16 @@ use crate::probe::snapshot::Endpoint;
 use crate::questions::rollback;
 use crate::signals::subject::{Member, Subject};
 
-pub(super) const WITHOUT_NODE: &str = "--without-interruption needs a gate with a node, such as gate restart 2";
 const NO_RELEASE: &str = "only gate upgrade takes a release";
 const NO_ADDRESS: &str = "only the gates that add, replace or remove a node take its address. Use the id alone";
-const NO_ROLLBACK: &str = "--controllers-stopped is only for gate rollback";
+
+pub(super) fn without_node() -> CliError {
+    Usage::misplaced("without-interruption", "needs a gate with a node, such as gate restart 2").into()
+}
+
+fn without_rollback() -> CliError {
+    Usage::misplaced("controllers-stopped", "is only for gate rollback").into()
+}
 
 struct Words {
     nodes: Vec<Selector>,
@@ -30,6 +38,8 @@ impl Words {
                     words.address = endpoint;
                 }
                 GateArgument::Release(release) => words.releases.push(release),
+                // The parser has taken it for the question, or refused it.
+                GateArgument::Word(_) => {}
             }
         }
         words.nodes.dedup();
@@ -38,22 +48,24 @@ impl Words {
     }
 }
 
-/// Also returns the nodes that restart. The error is a message for the user.
-pub(super) fn of_gate(gate: &Gate, step: &StepArgs) -> Result<(Arguments, Vec<Selector>), String> {
+/// Also returns the nodes that restart.
+pub(super) fn of_gate(gate: &Gate, step: &StepArgs) -> Result<(Arguments, Vec<Selector>), CliError> {
     let (name, Words { nodes, address, releases }) = (gate.name(), Words::of(step));
     if step.controllers_stopped && gate.id != rollback::gate::GATE.id {
-        return Err(NO_ROLLBACK.to_owned());
+        return Err(without_rollback());
     }
     let to = match (gate.parameter, releases.as_slice()) {
         (Parameter::Release, [release]) => Some(*release),
         // In `gate upgrade 4`, the number could be the node or the release.
         (Parameter::Release, []) if nodes.is_empty() => Some(TargetRelease::newest()),
-        (Parameter::Release, _) => return Err(format!("gate {name} needs one release, such as gate {name} 4.4")),
+        (Parameter::Release, _) => return Err(Usage::NeedsRelease { gate: name.to_owned() }.into()),
         (_, []) => None,
-        _ => return Err(NO_RELEASE.to_owned()),
+        _ => return Err(usage_error(NO_RELEASE.to_owned())),
     };
     if !gate.parameter.is_member() {
-        return address.map_or(Ok((Arguments { to, ..Arguments::default() }, nodes)), |_| Err(NO_ADDRESS.to_owned()));
+        return address.map_or(Ok((Arguments { to, ..Arguments::default() }, nodes)), |_| {
+            Err(usage_error(NO_ADDRESS.to_owned()))
+        });
     }
     let [Selector::Id(id) | Selector::Node(Subject::Broker(id) | Subject::Controller(id))] = *nodes.as_slice() else {
         let example = if gate.parameter == Parameter::Broker {
@@ -61,20 +73,25 @@ pub(super) fn of_gate(gate: &Gate, step: &StepArgs) -> Result<(Arguments, Vec<Se
         } else {
             "controller, such as 3004 or 3004@HOST:PORT"
         };
-        return Err(format!("gate {name} needs one {example}"));
+        return Err(Usage::NeedsMember { gate: name.to_owned(), example: example.to_owned() }.into());
     };
     Ok((Arguments { member: Some(Member { id, endpoint: address }), ..Arguments::default() }, Vec::new()))
 }
 
 /// The nodes for a stage or for health.
-pub(super) fn without_gate(step: &StepArgs) -> Result<Vec<Selector>, String> {
+pub(super) fn without_gate(step: &StepArgs) -> Result<Vec<Selector>, CliError> {
     let Words { nodes, address, releases } = Words::of(step);
-    let errors = [
-        (!releases.is_empty(), NO_RELEASE),
-        (address.is_some(), NO_ADDRESS),
-        (step.controllers_stopped, NO_ROLLBACK),
-        (step.without_interruption, WITHOUT_NODE),
-        (step.since.is_some(), "--since is only for status, gate and clients"),
-    ];
-    errors.into_iter().find(|(is_given, _)| *is_given).map_or(Ok(nodes), |(_, error)| Err(error.to_owned()))
+    if !releases.is_empty() {
+        Err(usage_error(NO_RELEASE.to_owned()))
+    } else if address.is_some() {
+        Err(usage_error(NO_ADDRESS.to_owned()))
+    } else if step.controllers_stopped {
+        Err(without_rollback())
+    } else if step.without_interruption {
+        Err(without_node())
+    } else if step.since.is_some() {
+        Err(Usage::misplaced("since", "is only for status, gate and clients").into())
+    } else {
+        Ok(nodes)
+    }
 }

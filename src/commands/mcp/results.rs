@@ -1,9 +1,11 @@
 //! Turns the JSON document of a command into the result of a tool.
 
+use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
-use crate::cli::config::NO_ADDRESS;
+use crate::cli::usage::{Usage, parameter_name};
 use crate::commands::mcp::tools::{Call, Tools};
+use crate::render::sanitize;
 
 /// In bytes, unless complete lists are requested.
 const RESULT_MAX: usize = 4096;
@@ -12,8 +14,8 @@ const PRECONDITION: &str = "only_if_check";
 
 /// An unfinished migration isn't an error.
 pub(super) fn tool_result(mut document: Map<String, Value>, call: &Call, tools: &Tools) -> Value {
-    if let Some(message) = document.get("error").and_then(|error| error.get("message")?.as_str()) {
-        return tool_error(&with_parameters(message, tools));
+    if let Some(message) = document.get("error").and_then(error_message) {
+        return tool_error(&message);
     }
     if document.contains_key("summary") {
         let verdict = verdict(document.get("exit_code"));
@@ -25,8 +27,11 @@ pub(super) fn tool_result(mut document: Map<String, Value>, call: &Call, tools: 
     }
     for action in document.get_mut("next_actions").and_then(Value::as_array_mut).into_iter().flatten() {
         let Value::Object(action) = action else { continue };
-        let arguments = action.get("only_if").and_then(Value::as_array).map(|command| check_arguments(command, tools));
-        action.extend(arguments.map(|arguments| (PRECONDITION.to_owned(), arguments)));
+        let question = action.remove("only_if_question").filter(Value::is_object);
+        action.extend(question.map(|question| (PRECONDITION.to_owned(), check_arguments(&question, tools))));
+        if call.may_be_shortened {
+            without_repetitions(action);
+        }
     }
     let document = if call.may_be_shortened { shortened(with_brief_clusters(document)) } else { document };
     let text = Value::Object(document.clone()).to_string();
@@ -45,56 +50,36 @@ fn verdict(exit_code: Option<&Value>) -> &'static str {
 }
 
 /// The messages of the command line name flags, which a client doesn't have.
-fn with_parameters(message: &str, tools: &Tools) -> String {
-    if message == NO_ADDRESS {
-        return "no cluster is selected. Set cluster, or ask a person for a config file with bootstrap-server"
-            .to_owned();
+fn error_message(error: &Value) -> Option<String> {
+    match error.get("usage").and_then(|usage| Usage::deserialize(usage).ok()) {
+        Some(usage) => Some(sanitize(&usage.for_mcp())),
+        None => Some(error.get("message")?.as_str()?.to_owned()),
     }
-    let unknown = message.strip_prefix("unknown flag '").and_then(|rest| rest.split('\'').next());
-    let message = unknown.map_or_else(|| message.to_owned(), |flag| format!("{flag} doesn't apply to this check"));
-    let message = match message.split_once(", such as gate ") {
-        Some((need, _)) if need.ends_with("release") => format!("{need} in the parameter to, such as 4.4"),
-        Some((need, _)) => format!("{need} in the parameter only, such as 2"),
-        None if message.contains(" needs one ") => format!("{message}, in the parameter only"),
-        None => message.replace("--no-hooks needs --wait, with", "--wait is only for"),
-    };
-    let parameter = |word: &str| {
-        let flag = word.strip_prefix("--")?;
-        let (name, rest) = flag.split_at(flag.find([':', ',', '.']).unwrap_or(flag.len()));
-        let name = if name == "wait" { "wait_seconds".to_owned() } else { name.replace('-', "_") };
-        tools.parameter(&name).map(|_| name + rest)
-    };
-    message.split(' ').map(|word| parameter(word).unwrap_or_else(|| word.to_owned())).collect::<Vec<_>>().join(" ")
 }
 
-/// `command` is such as `kraft-check gate restart broker/2 --cluster production`.
-fn check_arguments(command: &[Value], tools: &Tools) -> Value {
-    let mut words = command.iter().filter_map(Value::as_str).skip(1).peekable();
-    let check = match words.next() {
-        Some("gate") => format!("gate:{}", words.next().unwrap_or_default()),
-        other => other.unwrap_or_default().to_owned(),
-    };
-    let mut arguments = Map::new();
-    if let Some(argument) = words.next_if(|word| !word.starts_with('-')) {
-        arguments.insert(if check == "gate:upgrade" { "to" } else { "only" }.to_owned(), argument.into());
+/// The fields of a question have the names of the parameters. The server adds its own `--config` to every call.
+fn check_arguments(question: &Value, tools: &Tools) -> Value {
+    let connection = question.get("connection").and_then(Value::as_array).into_iter().flatten();
+    let flags = connection.filter_map(|flag| Some((parameter_name(flag.get("key")?.as_str()?), flag.get("value")?)));
+    let fields = question.as_object().into_iter().flatten().map(|(name, value)| (name.clone(), value));
+    let arguments = fields.chain(flags).filter(|(name, value)| tools.parameter(name).is_some() && !is_unset(value));
+    arguments.map(|(name, value)| (name, value.clone())).collect()
+}
+
+fn is_unset(value: &Value) -> bool {
+    value.is_null() || value == false || value.as_array().is_some_and(Vec::is_empty)
+}
+
+/// The result is short, so an action leaves out what its other fields already say.
+fn without_repetitions(action: &mut Map<String, Value>) {
+    action.remove("tool_commands");
+    action.remove("refers_to");
+    if let Some(Value::Array(cautions)) = action.get_mut("cautions") {
+        cautions.retain(|caution| caution.get("commands").is_some_and(|commands| !is_unset(commands)));
+        for caution in cautions.iter_mut().filter_map(Value::as_object_mut) {
+            caution.retain(|key, _| ["id", "when", "commands"].contains(&key.as_str()));
+        }
     }
-    arguments.insert("check".to_owned(), check.into());
-    while let Some(word) = words.next() {
-        let (flag, value) = word.split_once('=').unwrap_or_else(|| (word, words.next().unwrap_or_default()));
-        let name = flag.trim_start_matches('-').replace('-', "_");
-        let value = match tools.parameter(&name).and_then(|schema| schema.get("type")?.as_str()) {
-            Some("integer") => value.parse::<u64>().ok().into(),
-            Some("array") => {
-                let earlier = arguments.get(&name).and_then(Value::as_array).cloned().unwrap_or_default();
-                earlier.into_iter().chain(value.split(',').map(Value::from)).collect()
-            }
-            Some(_) => value.into(),
-            // The server adds its own `--config` to every call.
-            None => continue,
-        };
-        arguments.insert(name, value);
-    }
-    arguments.into()
 }
 
 /// Of several clusters, each keeps only its answer.
@@ -134,7 +119,7 @@ fn shortened(mut document: Map<String, Value>) -> Map<String, Value> {
 fn truncate(key: &str, value: &mut Value, length: usize) {
     match value {
         // A part of a configuration or of a command could do harm.
-        _ if ["config", "commands", "only_if", PRECONDITION].contains(&key) => {}
+        _ if ["config", "commands", "cautions", "only_if", PRECONDITION].contains(&key) => {}
         Value::Array(items) => {
             if key != "next_actions" {
                 items.truncate(length);

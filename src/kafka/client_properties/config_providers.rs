@@ -8,7 +8,7 @@ use std::{env, fs};
 use crate::kafka::client_properties::java_properties::{Properties, latin1};
 use crate::kafka::client_properties::{parse_file, resolve_path};
 use crate::kafka::files::read_limited;
-use crate::kafka::text;
+use crate::text::encoding;
 
 /// Which secrets outside of the properties a source of properties can refer to.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -110,7 +110,7 @@ impl Providers {
             return Err("contains a ${…:…} reference to an unknown config provider".to_owned());
         };
         let (path, key) = argument.split_once(':').unwrap_or(("", argument));
-        let decode = |bytes: Vec<u8>| text::decode(&bytes).map(ToOwned::to_owned);
+        let decode = |bytes: Vec<u8>| encoding::decode(&bytes).map(ToOwned::to_owned);
         match provider {
             Provider::Env if scope == Scope::WorkingDirectory => {
                 Err(not_allowed(&format_args!("the environment variable {key}")))

@@ -12,10 +12,10 @@ use crate::kafka::security::http::{client, innermost};
 use crate::kafka::security::observed::Observations;
 use crate::kafka::security::tls::TlsSettings;
 use crate::kafka::security::{Secret, tls};
-use crate::kafka::text::BYTE_ORDER_MARK;
 use crate::probe::metrics::{AGE_MAX, JSON_LIMIT, Lines, is_json, json_too_large};
 use crate::probe::security::PageSecurity;
 use crate::probe::snapshot::{Error, ErrorKind, MetricName};
+use crate::text::encoding::BYTE_ORDER_MARK;
 
 /// Error responses are truncated to this size, in bytes.
 const ERROR_BODY_LIMIT: usize = 64 * 1024;

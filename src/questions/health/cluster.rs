@@ -2,26 +2,27 @@
 
 use std::collections::BTreeSet;
 
+use crate::advice::stage_order::advise_in_order;
+use crate::answer::coverage::Coverage;
+use crate::answer::summary::{first_clause, no_response, summarize_health};
+use crate::answer::{Case, Inquiry, Judgement, conclude};
 use crate::checks::Check;
 use crate::checks::controller_lists::CONTROLLER_LIST_OUTDATED;
 use crate::checks::health::health_checks;
 use crate::checks::notice::Notice;
 use crate::checks::zookeeper::ZOOKEEPER_NOT_REACHED;
-use crate::judge::answer::{Coverage, ReportParts, build_report};
-use crate::judge::check_result::{CheckResult, verdict, worst_first};
+use crate::judge::addendum::Addendum;
 use crate::judge::evaluator::Evaluator;
-use crate::judge::outages::{Outage, outages};
-use crate::judge::problems::find_problems;
-use crate::judge::stage_order::advise_in_order;
-use crate::judge::summary::{first_clause, no_response, summarize_health};
+use crate::judge::outages::outages;
 use crate::probe::snapshot::Snapshot;
 use crate::questions::health::clients::{SAME_ADVERTISED_ADDRESS, TOO_FEW_BROKERS};
 use crate::questions::health::quorum::{EVEN_VOTERS, QUORUM_STILL_STATIC, STATIC_LIST_LEFT};
 use crate::questions::health::releases::{MIXED_VERSIONS, RELEASE_WITH_DEFECTS, UPGRADE_UNFINISHED, UPGRADES_LIMITED};
 use crate::questions::health::settings::{MIN_ISR_DIFFERS, SETTINGS_DIFFER, TOPICS_WITH_ONE_REPLICA};
-use crate::report::summary::Clause;
-use crate::report::{FindingStatus, Report, ReportKind, Verdict};
-use crate::signals::subject::Subject;
+use crate::remedies::question::Question;
+use crate::report::action::Action;
+use crate::report::summary::{Clause, Summary};
+use crate::report::{Report, Verdict};
 use crate::signals::values::Phase;
 use crate::signals::view::ClusterView;
 
@@ -49,41 +50,49 @@ static NOTICES: &[Notice] = &[
 
 /// What a report is about if it includes the health of the cluster.
 pub(crate) fn health_coverage() -> Coverage {
-    Coverage { stage: None, checks: health_checks().collect(), notices: NOTICES.iter().collect(), has_health: true }
+    Coverage {
+        checks: health_checks().collect(),
+        notices: NOTICES.iter().collect(),
+        has_health: true,
+        ..Coverage::default()
+    }
 }
 
 pub fn health(snapshot: &Snapshot) -> Report {
-    health_with(&[], snapshot)
+    health_with(&[], Addendum::default(), snapshot)
 }
 
 /// The cluster must be healthy, and also pass these checks.
-pub(crate) fn health_with(checks: &'static [Check], snapshot: &Snapshot) -> Report {
+pub(crate) fn health_with(checks: &'static [Check], addendum: Addendum, snapshot: &Snapshot) -> Report {
     let evaluator = &Evaluator::new(snapshot);
-    let (view, mut coverage) = (&evaluator.view, health_coverage());
+    let mut coverage = health_coverage();
     coverage.checks.extend(checks);
-    let (mut results, outages) = (evaluator.evaluate(coverage.checks.clone()), outages(view));
-    if view.any_response() {
-        fail_stopped_nodes(&mut results, &outages);
-    }
-    let verdict = verdict(&results);
-    let problems = find_problems(verdict, &results, &outages, view);
-    let clause = if verdict == Verdict::Complete { Some(Clause::new(describe(view))) } else { first_clause(&problems) };
-    let summary = no_response(view).unwrap_or_else(|| summarize_health(verdict, clause.unwrap_or_default()));
-    let actions = advise_in_order(None, true, &results, &outages, evaluator);
-    let parts = ReportParts { kind: ReportKind::Health, verdict, summary, problems, actions };
-    build_report(parts, coverage, &[], results, evaluator)
+    let case = Case {
+        question: Question::health(),
+        nodes: Vec::new(),
+        results: evaluator.evaluate(coverage.checks.clone()),
+        coverage,
+        outages: outages(&evaluator.view),
+        needs_running_nodes: evaluator.view.any_response(),
+        evaluator,
+    };
+    conclude(case, &ClusterHealth, addendum)
 }
 
-/// A node that has stopped leaves other questions open, but it decides the one about health.
-pub(crate) fn fail_stopped_nodes(results: &mut [CheckResult], outages: &[Outage]) {
-    for outage in outages.iter().filter(|outage| outage.has_stopped()) {
-        let subject = outage.node.unwrap_or(Subject::Quorum);
-        let is_about_it = |it: &&mut CheckResult| it.check.id == outage.check() && it.finding.subject == subject;
-        for result in results.iter_mut().filter(is_about_it).filter(|it| it.finding.status == FindingStatus::Unknown) {
-            result.set_status(FindingStatus::NotYet);
-        }
+struct ClusterHealth;
+
+impl Inquiry for ClusterHealth {
+    fn summarize(&self, case: &Case<'_>, Judgement { verdict, problems }: &Judgement) -> Summary {
+        let clause = match verdict {
+            Verdict::Complete => Clause::new(describe(case.view())),
+            _ => first_clause(problems).unwrap_or_default(),
+        };
+        no_response(case.view()).unwrap_or_else(|| summarize_health(*verdict, clause))
     }
-    worst_first(results);
+
+    fn advise(&self, case: &Case<'_>, _: &Judgement) -> Vec<Action> {
+        advise_in_order(None, true, &case.results, &case.outages, case.evaluator)
+    }
 }
 
 fn describe(view: &ClusterView<'_>) -> String {

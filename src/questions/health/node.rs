@@ -1,24 +1,26 @@
 //! Whether a single node is healthy, from the responses of this node and its leader. For the health checks of containers.
 
+use crate::advice::plan::next_actions;
+use crate::answer::coverage::Coverage;
+use crate::answer::summary::{first_clause, no_response, summarize_health};
+use crate::answer::{Case, Inquiry, Judgement, conclude};
 use crate::checks::health::brokers::BROKER_RESPONDS;
 use crate::checks::health::health_checks;
 use crate::checks::manual_steps::{BROKERS, STATUS};
 use crate::checks::scope::Scope;
 use crate::checks::shared::CONTROLLER_ANSWERS;
-use crate::checks::shared::remedies::{CHECK_ADDRESSES, CHECK_BROKER, CHECK_QUORUM};
 use crate::checks::{Check, Definition, Failure, Severity, check};
-use crate::judge::answer::{Coverage, ReportParts, build_report};
-use crate::judge::check_result::{evaluate_subject, verdict};
+use crate::judge::addendum::Addendum;
+use crate::judge::check_result::evaluate_subject;
 use crate::judge::evaluator::Evaluator;
 use crate::judge::outages::outages;
-use crate::judge::plan::next_actions;
-use crate::judge::problems::find_problems;
-use crate::judge::summary::{first_clause, no_response, summarize_health};
 use crate::probe::snapshot::{ClusterCheck, ErrorKind, Node, NodeKind, Snapshot};
 use crate::questions::health::clients::TOO_FEW_BROKERS;
-use crate::questions::health::cluster::fail_stopped_nodes;
-use crate::report::summary::Clause;
-use crate::report::{FindingStatus, Report, ReportKind, Verdict};
+use crate::remedies::question::Question;
+use crate::remedies::shared::{CHECK_ADDRESSES, CHECK_BROKER, CHECK_QUORUM};
+use crate::report::action::Action;
+use crate::report::summary::{Clause, Summary};
+use crate::report::{FindingStatus, Report, Verdict};
 use crate::signals::brokers::LISTED_BY_ALL_BROKERS;
 use crate::signals::configuration::configs;
 use crate::signals::leader::FETCH_MAX;
@@ -129,17 +131,35 @@ pub fn node_health(node: Subject, snapshot: &Snapshot) -> Report {
         results = vec![results.swap_remove(unidentified)];
     }
     let outages: Vec<_> = outages(view).into_iter().filter(|it| it.node.is_none_or(|other| other == node)).collect();
-    fail_stopped_nodes(&mut results, &outages);
-    let verdict = verdict(&results);
-    let problems = find_problems(verdict, &results, &outages, view);
-    let clause =
-        if verdict == Verdict::Complete { Some(Clause::new(describe(node, view))) } else { first_clause(&problems) };
-    let summary = no_response(view).filter(|_| outages.iter().all(|outage| outage.node.is_none()));
-    let summary = summary.unwrap_or_else(|| summarize_health(verdict, clause.unwrap_or_default()));
-    let actions = next_actions(&results, &outages, view);
-    let parts = ReportParts { kind: ReportKind::Health, verdict, summary, problems, actions };
     let coverage = Coverage { notices: vec![&TOO_FEW_BROKERS], ..Coverage::default() };
-    build_report(parts, coverage.after(NODE_CHECKS), &[node], results, evaluator)
+    let case = Case {
+        question: Question::health().about(&[node]),
+        nodes: vec![node],
+        coverage: coverage.after(NODE_CHECKS),
+        results,
+        outages,
+        needs_running_nodes: true,
+        evaluator,
+    };
+    conclude(case, &NodeHealth(node), Addendum::default())
+}
+
+struct NodeHealth(Subject);
+
+impl Inquiry for NodeHealth {
+    fn summarize(&self, case: &Case<'_>, Judgement { verdict, problems }: &Judgement) -> Summary {
+        let clause = match verdict {
+            Verdict::Complete => Clause::new(describe(self.0, case.view())),
+            _ => first_clause(problems).unwrap_or_default(),
+        };
+        let is_unidentified = case.outages.iter().all(|outage| outage.node.is_none());
+        let silence = no_response(case.view()).filter(|_| is_unidentified);
+        silence.unwrap_or_else(|| summarize_health(*verdict, clause))
+    }
+
+    fn advise(&self, case: &Case<'_>, _: &Judgement) -> Vec<Action> {
+        next_actions(&case.results, &case.outages, case.view())
+    }
 }
 
 /// Whether the only address that was probed might belong to another node than the one in the question.

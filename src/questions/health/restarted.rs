@@ -4,10 +4,10 @@
 use std::collections::BTreeMap;
 
 use crate::checks::manual_steps::REPLICATION;
-use crate::checks::remedy::Remedy;
 use crate::checks::scope::Scope;
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::probe::snapshot::{Incarnation, NodeId, Snapshot};
+use crate::remedies::Remedy;
 use crate::signals::process::{NOT_RESTARTED, incarnation};
 use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;
@@ -19,7 +19,7 @@ pub(crate) static RESTARTED_CHECKS: &[Check] = &[check(Definition {
     failure: Failure::Symptom(Severity::Error),
     predicate: "has restarted the nodes",
     passed: "the nodes have restarted",
-    failed: "nodes that haven't restarted yet: {value}{examples}",
+    failed: "nodes that haven't restarted yet[: {value}]{examples}",
     unknown: "can't tell whether the nodes have restarted",
     because: "If the next node stops before this one has even begun its restart, both are down together.",
     source: "RegisterBrokerRecord, RegisterControllerRecord: IncarnationId; /brokers/ids in ZooKeeper",
@@ -35,7 +35,7 @@ pub(crate) fn former_processes(nodes: &[Subject], before: &Snapshot) -> Result<B
     let view = &ClusterView::latest(before);
     let ids = nodes.iter().filter_map(|node| Some((node, node.id()?)));
     ids.map(|(node, id)| match incarnation(view, id) {
-        _ if !view.has_broker_role(id) && !view.known_controllers.contains(&id) => Err(format!("it has no {node}")),
+        _ if !view.knows_broker(id) && !view.known_controllers.contains(&id) => Err(format!("it has no {node}")),
         Ok(incarnation) => Ok((id, incarnation)),
         Err(failure) => Err(format!("it doesn't show the process of {node}: {}", failure.error.message)),
     })

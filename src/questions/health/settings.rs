@@ -43,8 +43,8 @@ pub(crate) const SETTINGS_DIFFER: Notice = Notice {
     meaning: "The controllers have other values of settings that they take over from the brokers. After the metadata \
         migration, the controllers' values apply.",
     manual_steps: &[CONTROLLER_SETTINGS],
-    advice: "If you didn't choose these values, copy those of the brokers to the files of the controllers. Restart one \
-        controller at a time, the active controller last.",
+    advice: "If you didn't choose these values, copy those of the brokers to the files of the controllers. Restart \
+        one controller at a time, the active controller last.",
     documentation: documentation::MIGRATION,
 };
 

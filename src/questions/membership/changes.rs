@@ -2,14 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use crate::checks::commands::{bootstrap_server, other_bootstrap_server};
-use crate::checks::config_changes::{CONTROLLER_LISTENER, cluster_id_option, controller_listener, quorum_member};
-use crate::checks::remedy::ConfigChange;
 use crate::checks::scope::Scope;
-use crate::kafka::shell;
 use crate::probe::node::ADVERTISED_LISTENERS;
 use crate::probe::snapshot::{Endpoint, Listener, NodeId};
 use crate::questions::membership::signals::listed_address;
+use crate::remedies::ConfigChange;
+use crate::remedies::caution::Caution;
+use crate::remedies::commands::{bootstrap_server, format_storage, other_bootstrap_server};
+use crate::remedies::config_changes::{CONTROLLER_LISTENER, controller_listener, quorum_member};
+use crate::remedies::tool_command::{Target, Tool, ToolCommand};
 use crate::signals::configuration::{HAS_STATIC_LIST, configs};
 use crate::signals::controller_id;
 use crate::signals::quorum::{BOOTSTRAP_SERVERS, VOTERS, is_dynamic};
@@ -17,9 +18,8 @@ use crate::signals::stop::controller_lists::{Contact, complete_list, controller_
 use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;
 
-pub(crate) fn make_dynamic(view: &ClusterView<'_>, _: Subject) -> Vec<String> {
-    let server = bootstrap_server(view);
-    vec![format!("kafka-features.sh --bootstrap-server {server} upgrade --feature kraft.version=1")]
+pub(crate) fn make_dynamic(view: &ClusterView<'_>, _: Subject) -> Vec<ToolCommand> {
+    vec![ToolCommand::new(Tool::Features, bootstrap_server(view)).args(["upgrade", "--feature", "kraft.version=1"])]
 }
 
 /// The addresses stay the same.
@@ -57,7 +57,7 @@ fn listener_name<'a>(view: &ClusterView<'a>) -> &'a str {
 /// The listeners that a combined node has registered as a broker, optionally on another host. Empty for a node that is
 /// only a controller, and `None` if they are unknown.
 fn broker_listeners(view: &ClusterView<'_>, id: NodeId, host: Option<&str>) -> Option<Vec<String>> {
-    if !view.has_broker_role(id) {
+    if !view.knows_broker(id) {
         return Some(Vec::new());
     }
     let listeners = view.log().ok()?.broker(id)?.listeners.iter().map(|Listener { name, endpoint, .. }| {
@@ -68,34 +68,33 @@ fn broker_listeners(view: &ClusterView<'_>, id: NodeId, host: Option<&str>) -> O
 }
 
 /// The directory id protects a controller that has joined again in the meantime.
-pub(crate) fn remove_voter(view: &ClusterView<'_>, controller: Subject) -> Vec<String> {
+pub(crate) fn remove_voter(view: &ClusterView<'_>, controller: Subject) -> Vec<ToolCommand> {
     let Some(id) = controller.id() else { return Vec::new() };
     let directory = view.live_leader().ok().and_then(|leader| leader.quorum_info.directories.get(&id));
-    let directory = shell::quote(directory.map_or("DIRECTORY_ID", String::as_str));
-    let bootstrap = bootstrap_option(view, id);
+    let directory = directory.map_or("DIRECTORY_ID", String::as_str);
+    let command = ToolCommand::new(Tool::MetadataQuorum, quorum_target(view, id));
+    let command = command.args(["remove-controller", "--controller-id", &id.to_string()]);
     // One id in 64 starts with a dash, and would otherwise be taken for an option.
-    vec![format!(
-        "kafka-metadata-quorum.sh {bootstrap} remove-controller --controller-id {id} \
-         --controller-directory-id={directory}"
-    )]
+    vec![command.arg(format!("--controller-directory-id={directory}"))]
 }
 
 /// The tool reads the id, the directory and the addresses of the controller from its properties file.
-pub(crate) fn add_voter(view: &ClusterView<'_>, controller: Subject) -> Vec<String> {
+pub(crate) fn add_voter(view: &ClusterView<'_>, controller: Subject) -> Vec<ToolCommand> {
     let Some(id) = controller.id() else { return Vec::new() };
-    vec![format!("kafka-metadata-quorum.sh --command-config FILE {} add-controller", bootstrap_option(view, id))]
+    let command = ToolCommand::new(Tool::MetadataQuorum, quorum_target(view, id)).arg("add-controller");
+    vec![ToolCommand { client_properties: Some("FILE"), ..command }]
 }
 
 /// The address for a command that adds or removes this voter. It is that of another voter if one responds, because a
 /// broker forwards the request to the last leader that it knew, and then fails with `NOT_LEADER_OR_FOLLOWER`
 /// (`RequestChannel.scala`: `shouldReturnNotController`).
-fn bootstrap_option(view: &ClusterView<'_>, changing: NodeId) -> String {
+fn quorum_target(view: &ClusterView<'_>, changing: NodeId) -> Target {
     let voters = view.live_leader().into_iter().flat_map(|leader| &leader.quorum_info.voters);
     let mut others =
         voters.filter(|voter| voter.id != changing).filter_map(|voter| view.index.controllers.get(&voter.id));
     match others.find(|node| node.versions().is_some()) {
-        Some(node) => format!("--bootstrap-controller {}", node.endpoint.quoted()),
-        None => format!("--bootstrap-server {}", other_bootstrap_server(view, changing)),
+        Some(node) => Target::Controller(Some(node.endpoint.clone())),
+        None => other_bootstrap_server(view, changing),
     }
 }
 
@@ -108,7 +107,7 @@ pub(crate) fn new_member(view: &ClusterView<'_>, controller: Subject) -> ConfigC
         change.set.extend([complete_list(view)]);
     }
     let Ok(id) = controller_id(controller) else { return change };
-    let listeners = view.new_address.as_ref().and_then(|endpoint| {
+    let listeners = view.proposal.stop.new_address().and_then(|endpoint| {
         let mut listeners = broker_listeners(view, id, Some(&endpoint.host))?;
         listeners.push(format!("{}://{endpoint}", listener_name(view)));
         Some(listeners.join(","))
@@ -119,14 +118,14 @@ pub(crate) fn new_member(view: &ClusterView<'_>, controller: Subject) -> ConfigC
         (ADVERTISED_LISTENERS, listeners),
     ]);
     // The copied file can have other roles than this node.
-    if view.known_controllers.iter().any(|other| view.has_broker_role(*other)) {
-        let roles = if view.has_broker_role(id) { "broker,controller" } else { "controller" };
-        change.set.insert("process.roles", Some(roles.to_owned()));
+    if view.known_controllers.iter().any(|other| view.knows_broker(*other)) {
+        let process_roles = if view.knows_broker(id) { "broker,controller" } else { "controller" };
+        change.set.insert("process.roles", Some(process_roles.to_owned()));
     }
-    if view.has_broker_role(id) {
+    if view.knows_broker(id) {
         let note = "The node is also a broker, so copy the file of a combined node. If clients use other addresses than \
                     those of the new host, correct advertised.listeners.";
-        change.note = Some(note.to_owned());
+        change.cautions.push(Caution::new("copy-combined-file", note));
     }
     change
 }
@@ -137,14 +136,14 @@ pub(crate) fn lacks_other_controller(view: &ClusterView<'_>, controller: Subject
         && controller_list(view, controller).is_ok_and(|list| list.is_some_and(|it| it.best <= Contact::Stopping))
 }
 
-pub(crate) fn format_observer(view: &ClusterView<'_>, _: Subject) -> Vec<String> {
-    vec![format!("kafka-storage.sh format {} -c FILE --no-initial-controllers", cluster_id_option(view))]
+pub(crate) fn format_observer(view: &ClusterView<'_>, _: Subject) -> Vec<ToolCommand> {
+    vec![format_storage(view, "FILE").arg("--no-initial-controllers")]
 }
 
 /// A static quorum has no observers among its controllers.
-pub(crate) fn format_again(view: &ClusterView<'_>, controller: Subject) -> Vec<String> {
+pub(crate) fn format_again(view: &ClusterView<'_>, controller: Subject) -> Vec<ToolCommand> {
     if is_dynamic(view) {
         return format_observer(view, controller);
     }
-    vec![format!("kafka-storage.sh format {} -c FILE", cluster_id_option(view))]
+    vec![format_storage(view, "FILE")]
 }

@@ -1,18 +1,15 @@
 //! Whether a controller may be added, removed or replaced now (KIP-853).
 
+use crate::advice::actions::gate_restart;
 use crate::checks::controller_lists::list_all_voters;
-use crate::checks::documentation;
 use crate::checks::dynamic_settings::{DYNAMIC_SETTINGS_KEPT, DYNAMIC_SETTINGS_UNCONFIRMED};
 use crate::checks::health::Health;
 use crate::checks::manual_steps::{REPLICATION, STATUS, TOPICS};
-use crate::checks::remedy::Remedy;
 use crate::checks::scope::Scope::Controllers;
-use crate::checks::shared::remedies::KEEP_DISK;
 use crate::checks::shared::{MAY_RESTART, QUORUM_HAS_LEADER, VOTER_HAS_DISK};
 use crate::checks::step::{Omission, Step};
 use crate::checks::stop::MAJORITY_REMAINS;
-use crate::checks::{Check, Definition, Failure, Severity, check};
-use crate::judge::actions::{apply_remedy, gate_command, gate_restart};
+use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
 use crate::judge::question::{Gate, GateQuery, Parameter, Steps};
 use crate::questions::membership::changes::{
     add_voter, format_again, format_observer, lacks_other_controller, new_member,
@@ -22,12 +19,15 @@ use crate::questions::membership::removal::{
 };
 use crate::questions::membership::remove_broker;
 use crate::questions::membership::signals::{FETCHES, IS_KNOWN, IS_NO_BROKER, OBSERVES, VOTES};
+use crate::remedies::caution::{Caution, When};
+use crate::remedies::question::Question;
+use crate::remedies::shared::KEEP_DISK;
+use crate::remedies::{Pace, Remedy};
 use crate::report::action::Action;
-use crate::report::text::lowercase_first;
 use crate::signals::Signal;
 use crate::signals::leader::FETCH_MAX;
-use crate::signals::process::has_both_roles;
 use crate::signals::quorum::{VOTER_LAG, is_dynamic};
+use crate::signals::roles::roles;
 use crate::signals::stop::last_copy::LAST_COPIES;
 use crate::signals::subject::{Member, Subject};
 use crate::signals::view::ClusterView;
@@ -63,23 +63,24 @@ fn removal_steps(query: &GateQuery<'_>) -> Vec<Action> {
 fn replacement_steps(query: &GateQuery<'_>) -> Vec<Action> {
     let view = query.view();
     let Some(node @ Subject::Controller(id)) = query.node() else { return Vec::new() };
-    let (is_running, is_new, votes) = (is_true(FETCHES, query), is_true(OBSERVES, query), is_true(VOTES, query));
+    let is_running = is_true(FETCHES, query);
+    let is_new = is_true(OBSERVES, query);
+    let votes = is_true(VOTES, query);
+    let stop = is_running.then_some(if votes { &STOP_UNLESS_REPLACED } else { &STOP_CONTROLLER });
     let mut actions = if is_dynamic(view) {
-        let stop = (is_running && !is_new).then_some(&STOP_CONTROLLER);
-        let start = if view.new_address.is_some() { &START_OBSERVER } else { &FORMAT_AGAIN };
-        apply([stop, votes.then_some(&REMOVE_VOTER), (!is_new).then_some(start), Some(&ADD_VOTER)], query)
+        let start = if view.proposal.stop.new_address().is_some() { &START_OBSERVER } else { &FORMAT_AGAIN };
+        apply(
+            [stop.filter(|_| !is_new), votes.then_some(&REMOVE_VOTER), (!is_new).then_some(start), Some(&ADD_VOTER)],
+            query,
+        )
     } else {
-        apply([is_running.then_some(&STOP_CONTROLLER), Some(&FORMAT_AGAIN)], query)
+        apply([stop, Some(&FORMAT_AGAIN)], query)
     };
     for action in &mut actions {
-        action.only_if = precondition(action, &Member { id, endpoint: view.new_address.clone() }, view);
+        action.only_if =
+            precondition(action, &Member { id, endpoint: view.proposal.stop.new_address().cloned() }, view);
         if action.id == FORMAT_AGAIN.id && is_dynamic(view) {
             add_other_controllers(action, node, view);
-        }
-        if action.id == STOP_CONTROLLER.id && votes {
-            let text = lowercase_first(&action.text);
-            action.text =
-                format!("If you have just replaced {node}, you are done, because it votes. Otherwise, {text}");
         }
     }
     number(actions)
@@ -89,7 +90,9 @@ fn replacement_steps(query: &GateQuery<'_>) -> Vec<Action> {
 fn add_other_controllers(action: &mut Action, node: Subject, view: &ClusterView<'_>) {
     if view.node(node).is_err() || lacks_other_controller(view, node) {
         action.config = Some(list_all_voters(view, node));
-        action.text += " Its file must list the other controllers, as below.";
+        action
+            .cautions
+            .push(Caution::new("list-controllers", "Its file must list the other controllers, as in {config}."));
     }
 }
 
@@ -99,46 +102,55 @@ fn is_true(signal: Signal<bool>, query: &GateQuery<'_>) -> bool {
 
 /// Applies the remedies that are needed to the controller in the question.
 fn apply<const N: usize>(remedies: [Option<&Remedy>; N], query: &GateQuery<'_>) -> Vec<Action> {
-    remedies.into_iter().filter_map(|remedy| Some(apply_remedy(remedy?, GUIDE, query.node()?, query.view()))).collect()
+    let actions = remedies.into_iter().flatten().map(|remedy| Action::new(remedy, &query.nodes, query.view()));
+    actions.map(|action| action.explained_by(GUIDE)).collect()
 }
 
-/// Adds `Step 1 of 2` if there are several actions.
+/// A single action needs no number.
 fn number(mut actions: Vec<Action>) -> Vec<Action> {
     let count = actions.len();
     for (index, action) in actions.iter_mut().enumerate().filter(|_| count > 1) {
-        action.text = format!("Step {} of {count}: {}", index + 1, lowercase_first(&action.text));
+        action.step = Some((index + 1, count));
     }
     actions
 }
 
-fn precondition(action: &Action, member: &Member, view: &ClusterView<'_>) -> Option<Vec<String>> {
+fn precondition(action: &Action, member: &Member, view: &ClusterView<'_>) -> Option<Question> {
     match action.id {
         // A combined node stays a broker, and can become the last in-sync replica while it stops.
-        it if has_both_roles(view, member.id)
+        it if roles(view, member.id).is_combined()
             && [REMOVE_VOTER.id, FORMAT_AGAIN.id, START_OBSERVER.id].contains(&it) =>
         {
-            Some(gate_command([REPLACE.name(), &member.to_string()]))
+            Some(Question::gate(REPLACE.name()).about_member(member.clone()))
         }
         it if it == STOP_CONTROLLER.id => Some(gate_restart(&[Subject::Controller(member.id)])),
-        it if it == REMOVE_VOTER.id => Some(gate_command([REMOVE.name(), &member.id.to_string()])),
-        it if it == ADD_VOTER.id => Some(gate_command([ADD.name(), &member.to_string()])),
+        it if it == REMOVE_VOTER.id => {
+            Some(Question::gate(REMOVE.name()).about_id(Some(Subject::Controller(member.id))))
+        }
+        it if it == ADD_VOTER.id => Some(Question::gate(ADD.name()).about_member(member.clone())),
         _ => None,
     }
 }
 
-pub(crate) const STOP_CONTROLLER: Remedy = Remedy::new("stop-controller", "Stop {nodes}.").one_at_a_time();
+pub(crate) const STOP_CONTROLLER: Remedy = Remedy::new("stop-controller", "Stop {nodes}.").stops(Pace::InTurn);
+
+/// A voter looks the same before and after its replacement.
+const STOP_UNLESS_REPLACED: Remedy = Remedy {
+    advice: "If you have just replaced {nodes}, you are done, because it votes. Otherwise, stop {nodes}.",
+    ..STOP_CONTROLLER.when(When::NotReplacedYet)
+};
 
 pub(crate) const START_OBSERVER: Remedy = Remedy::new(
     "start-observer",
-    "Copy the properties file of another controller for {nodes}, and change it as below. Then format an empty \
-     directory with the command below, and start the controller. It fetches the metadata, but doesn't vote yet.",
+    "Copy the properties file of another controller for {nodes}, and change it as in {config}. Then format an empty \
+     directory with {command}, and start the controller. It fetches the metadata, but doesn't vote yet.",
 )
 .config(new_member)
 .commands(format_observer);
 
 pub(crate) const ADD_VOTER: Remedy = Remedy::new(
     "add-voter",
-    "Run the command below on the host of {nodes}, with a copy of its properties file that has log.dirs and your \
+    "Run {command} on the host of {nodes}, with a copy of its properties file that has log.dirs and your \
      client properties for that address. If it reports BROKER_NOT_AVAILABLE, repeat it. Then add the address of the \
      controller to controller.quorum.bootstrap.servers of all nodes, for their next restart. From Kafka 4.2 on, the \
      controller joins without the command if it has controller.quorum.auto.join.enable=true.",
@@ -148,7 +160,7 @@ pub(crate) const ADD_VOTER: Remedy = Remedy::new(
 /// For a controller that keeps its id and its address.
 pub(crate) const FORMAT_AGAIN: Remedy = Remedy::new(
     "format-again",
-    "Format an empty directory with the command below, and start {nodes} with its former properties file and \
+    "Format an empty directory with {command}, and start {nodes} with its former properties file and \
      address. It fetches the metadata from the other controllers.",
 )
 .commands(format_again);
@@ -220,7 +232,7 @@ pub static REPLACE_CONTROLLER: Step = Step {
             failure: Failure::Blocker(Severity::Error),
             predicate: "are known",
             passed: "{node} is known",
-            failed: "there is no {node}{examples}",
+            failed: "there is {no_node}{examples}",
             unknown: "can't tell whether there is a {node}",
             because: "Only a controller that exists can be replaced.",
             source: "KIP-853: CurrentVoters in DescribeQuorum; RegisterControllerRecord",
@@ -248,7 +260,7 @@ const NO_LAST_REPLICA: Check = check(Definition {
     failure: Failure::Blocker(Severity::Critical),
     predicate: "have no partition's last in-sync replica",
     passed: "no partition has its last in-sync replica on {node}",
-    failed: "partitions whose last in-sync replica is on {node}: {value}{examples}",
+    failed: "partitions whose last in-sync replica is on {node}[: {value}]{examples}",
     unknown: "can't tell whether a partition has its last in-sync replica on {node}",
     because: "If this replica returns empty, Kafka elects it, and the other brokers delete their copies.",
     source: "Metadata: IsrNodes; KIP-966: EligibleLeaderReplicas, LastKnownElr; observed on 3.9.2 and 4.4.0",
@@ -266,7 +278,7 @@ const NOT_A_BROKER: Check = check(Definition {
     failure: Failure::Blocker(Severity::Error),
     predicate: "aren't brokers",
     passed: "{node} isn't a broker",
-    failed: "there is no {node}, because a broker has this id",
+    failed: "there is {no_node}, because a broker has this id",
     unknown: "can't tell whether {node} is a broker",
     because: "Brokers and controllers share one range of ids.",
     source: "observed on 4.0.2: process.roles did not contain 'controller'",

@@ -2,7 +2,6 @@
 
 use crate::checks::conditions::{Condition, applies};
 use crate::checks::manual_steps::{CONTROLLER_CONFIGURATION, STATUS};
-use crate::checks::remedy::Remedy;
 use crate::checks::scope::Scope::{Controllers, Nodes, Quorum};
 use crate::checks::shared::{CONTROLLER_VOTES, QUORUM_HAS_LEADER};
 use crate::checks::step::Stage;
@@ -10,6 +9,8 @@ use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::probe::snapshot::Waiver;
 use crate::questions::membership::changes::{advertise_listed_address, make_dynamic, replace_static_list};
 use crate::questions::membership::signals::ADVERTISES_LISTED_ADDRESS;
+use crate::remedies::question::Question;
+use crate::remedies::{Pace, Remedy};
 use crate::signals::configuration::HAS_STATIC_LIST;
 use crate::signals::measured;
 use crate::signals::quorum::{QUORUM_IS_DYNAMIC, can_become_dynamic, is_dynamic};
@@ -50,12 +51,9 @@ pub static QUORUM_DYNAMIC: Stage = Stage {
             because: "A dynamic quorum ignores this list, so it gets out of date without a warning.",
             source: "KIP-853",
             manual_steps: &[CONTROLLER_CONFIGURATION],
-            remedy: Remedy::new(
-                "replace-static-list",
-                "Restart {nodes} with the configuration below. Restart one node at a time, controllers first.",
-            )
-            .config(replace_static_list)
-            .one_at_a_time(),
+            remedy: Remedy::new("replace-static-list", "Restart {nodes} with {config}.{pace}")
+                .config(replace_static_list)
+                .stops(Pace::ControllersFirst),
         })
         .when(&ONCE_DYNAMIC)
         .never(
@@ -75,29 +73,30 @@ pub(crate) const ADDRESS_ADVERTISED: Check = check(Definition {
     predicate: "advertise the address that the other nodes know",
     passed: "{node} advertises its address in controller.quorum.voters",
     failed: "once the quorum is dynamic, {node} might not be found, because it advertises another address{examples}",
-    unknown: "the address that {node} advertises is unknown",
+    unknown: "can't tell which address {node} advertises",
     because: "In a dynamic quorum, nodes use the advertised address instead of controller.quorum.voters. If they can't \
         reach it, the controllers lose each other at their next restart.",
     source: "KAFKA-20380; observed on 4.1.2: UnknownHostException",
     manual_steps: &[CONTROLLER_CONFIGURATION, STATUS],
     remedy: Remedy::new(
         "advertise-address",
-        "Set advertised.listeners of {nodes} as below. Restart one controller at a time, the active controller last. If all nodes \
+        "Set advertised.listeners of {nodes} as in {config}. Then {restart}. If all nodes \
          can reach the advertised address, add --accept address-advertised instead.",
     )
     .config(advertise_listed_address)
-    .one_at_a_time(),
+    .stops(Pace::LeaderLast),
 })
 .optional()
 .when(&BECOMES_DYNAMIC);
 
 const UPGRADE_FIRST: Remedy = Remedy::new(
     "upgrade-for-dynamic-quorum",
-    "Only Kafka 4.1 and later can make this quorum dynamic. Upgrade all nodes first (kraft-check gate upgrade 4.4).",
-);
+    "Only Kafka 4.1 and later can make this quorum dynamic. Upgrade all nodes first ({question}).",
+)
+.refers_to(|_| Question::upgrade_to("4.4"));
 
 const MAKE_DYNAMIC: Remedy =
-    Remedy::new("make-dynamic", "Run the command below, which can't be undone.").commands(make_dynamic).irreversible();
+    Remedy::new("make-dynamic", "Run {command}, which can't be undone.").commands(make_dynamic).irreversible();
 
 static BECOMES_DYNAMIC: Condition = applies("while the quorum is static and can become dynamic", |view, _| {
     let is_accepted = view.declared.accepted.contains(&Waiver::AddressAdvertised);

@@ -3,12 +3,14 @@
 use crate::checks::conditions::{Condition, applies};
 use crate::checks::health::Health;
 use crate::checks::manual_steps::{STATUS, TOPICS};
-use crate::checks::remedy::Remedy;
 use crate::checks::scope::Scope::{Controllers, Quorum};
 use crate::checks::step::Omission;
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::questions::membership::changes::remove_voter;
 use crate::questions::membership::signals::{ONLY_REPLICAS, OTHER_VOTERS, VOTES};
+use crate::remedies::Remedy;
+use crate::remedies::caution::{Caution, When};
+use crate::remedies::question::Question;
 use crate::signals::measured;
 use crate::signals::quorum::QUORUM_IS_DYNAMIC;
 use crate::signals::subject::Subject;
@@ -24,7 +26,7 @@ pub(crate) static STOPS_FIRST: Condition =
 
 pub(crate) const REMOVE_VOTER: Remedy = Remedy::new(
     "remove-voter",
-    "Remove {nodes} from the quorum with the command below. Until another controller has been added, the quorum \
+    "Remove {nodes} from the quorum with {command}. Until another controller has been added, the quorum \
      tolerates fewer failures.",
 )
 .commands(remove_voter);
@@ -51,7 +53,7 @@ pub(crate) const NO_ONLY_REPLICA: Check = check(Definition {
     failure: Failure::Blocker(Severity::Critical),
     predicate: "have no topic's only replica",
     passed: "no topic has its only replica on {node}",
-    failed: "topics whose only replica is on {node}: {value}{examples}",
+    failed: "topics whose only replica is on {node}[: {value}]{examples}",
     unknown: "can't tell whether a topic has its only replica on {node}",
     because: "A node that is also a broker loses its replicas with its disk.",
     source: "Metadata: ReplicaNodes",
@@ -64,15 +66,17 @@ pub(crate) const NO_ONLY_REPLICA: Check = check(Definition {
 .or_cheaper(has_stopped_broker, GIVE_UP_TOPICS);
 
 /// Replicas can't be moved away from a broker that is down.
-const GIVE_UP_TOPICS: Remedy = Remedy::new(
-    "give-up-topics",
-    "Start {nodes} with its disk, and move these replicas to other brokers. If the disk is lost, so are their records. \
-     Then delete these topics, or confirm the loss with --ignore-topic NAME.",
-);
+const CONFIRM_LOSS: &str = "If the disk is lost, so are their records. Then delete these topics, or confirm the loss \
+    with --ignore-topic NAME.";
+
+const GIVE_UP_TOPICS: Remedy =
+    Remedy::new("give-up-topics", "Start {nodes} with its disk, and move these replicas to other brokers.")
+        .when(When::DiskIntact)
+        .cautions(|_, _| vec![Caution::new("confirm-loss", CONFIRM_LOSS).when(When::DiskLost)]);
 
 fn has_stopped_broker(view: &ClusterView<'_>) -> bool {
     let mut degraded = view.topics().into_iter().flat_map(|(_, topics)| &topics.degraded);
-    degraded.any(|it| it.leader < 0 && matches!(*it.replicas, [id] if view.in_question.contains(&id)))
+    degraded.any(|it| it.leader < 0 && matches!(*it.replicas, [id] if view.proposal.stop.includes(id)))
 }
 
 pub(crate) const CAN_CHANGE: Check = check(Definition {
@@ -89,10 +93,11 @@ pub(crate) const CAN_CHANGE: Check = check(Definition {
     manual_steps: &[STATUS],
     remedy: Remedy::new(
         "change-static-quorum",
-        "Make the quorum dynamic first, which needs Kafka 4.1 (kraft-check stage quorum-dynamic). For older releases, \
+        "Make the quorum dynamic first, which needs Kafka 4.1 ({question}). For older releases, \
          see kraft-check explain controllers. To replace a controller by one with the same id and address, run \
          kraft-check gate replace-controller.",
-    ),
+    )
+    .refers_to(|_| Question::stage("quorum-dynamic")),
 });
 
 pub(crate) const NOT_THE_ONLY_VOTER: Check = check(Definition {
@@ -107,10 +112,8 @@ pub(crate) const NOT_THE_ONLY_VOTER: Check = check(Definition {
     because: "The only voter has the only copy of the metadata, which the cluster can't do without.",
     source: "KIP-595",
     manual_steps: &[STATUS],
-    remedy: Remedy::new(
-        "add-another-first",
-        "Add another controller first (kraft-check gate add-controller ID@HOST:PORT).",
-    ),
+    remedy: Remedy::new("add-another-first", "Add another controller first ({question}).")
+        .refers_to(|_| Question::gate("add-controller").about_any("ID@HOST:PORT")),
 })
 .never("Don't delete the data of this controller.");
 

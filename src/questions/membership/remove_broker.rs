@@ -6,19 +6,13 @@ mod plan;
 
 use crate::checks::catching_up::{FREE_SPACE, REMOVE_THROTTLE};
 use crate::checks::conditions::{Condition, applies};
-use crate::checks::documentation;
 use crate::checks::health::partitions::NO_REASSIGNMENT;
 use crate::checks::manual_steps::{BROKER_APIS, REPLICATION, STATUS, TOPICS};
-use crate::checks::notice::Occasion;
-use crate::checks::remedy::Remedy;
 use crate::checks::scope::Scope;
 use crate::checks::shared::causes::any_broker_uses_quorum;
-use crate::checks::shared::remedies::{START_NODE, WAIT_FOR_REASSIGNMENT};
 use crate::checks::shared::{MAY_RESTART, QUORUM_HAS_LEADER, ZOOKEEPER_RUNS};
 use crate::checks::step::Step;
-use crate::checks::{Check, Definition, Failure, Severity, check};
-use crate::judge::actions::apply_remedy;
-use crate::judge::answer::find_warnings;
+use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
 use crate::judge::question::{Gate, GateQuery, Parameter, Steps};
 use crate::probe::snapshot::{ErrorKind, NodeId, Role};
 use crate::questions::membership::removal::{
@@ -30,10 +24,13 @@ use crate::questions::membership::remove_broker::notices::NOTICES;
 use crate::questions::membership::remove_broker::plan::{
     Outcome, cordoned_brokers, is_reassigning, plan, remaining_brokers,
 };
-use crate::report::Report;
+use crate::remedies::Remedy;
+use crate::remedies::caution::Caution;
+use crate::remedies::question::Question;
+use crate::remedies::shared::{START_NODE, WAIT_FOR_REASSIGNMENT};
 use crate::report::action::Action;
 use crate::signals::brokers::uses_plain_zookeeper;
-use crate::signals::process::has_both_roles;
+use crate::signals::roles::roles;
 use crate::signals::subject::{Subject, list};
 use crate::signals::topics::{HAS_REPLICAS, IS_REGISTERED, REASSIGNMENTS, reported_topics};
 use crate::signals::truth::{all, any, not};
@@ -43,7 +40,8 @@ use crate::signals::{Measurement, Signal, SignalResult, broker_id, measured, sig
 
 pub static GATE: Gate = Gate {
     parameter: Parameter::Broker,
-    amend: Some(with_plan),
+    other_actions: |query, _, remedies| with_plan(remedies, query),
+    warns_while: Some(&EMPTY),
     documentation: documentation::BROKER_REMOVAL,
     ..Gate::new(
         "gate:remove-broker",
@@ -105,7 +103,7 @@ static NEEDS_QUORUM: Condition = applies("once a broker uses the controllers, if
 const IS_NO_CONTROLLER: Signal<bool> = signal("id that no controller has", |view, subject| {
     let id = broker_id(subject)?;
     let is_registered = view.log().is_ok_and(|log| log.broker(id).is_some());
-    measured(!view.known_controllers.contains(&id) || view.has_broker_role(id) || is_registered, None)
+    measured(!view.known_controllers.contains(&id) || view.knows_broker(id) || is_registered, None)
 });
 
 const NOT_A_CONTROLLER: Check = check(Definition {
@@ -115,7 +113,7 @@ const NOT_A_CONTROLLER: Check = check(Definition {
     failure: Failure::Blocker(Severity::Error),
     predicate: "aren't controllers",
     passed: "{node} isn't a controller",
-    failed: "there is no {node}, because a controller has this id",
+    failed: "there is {no_node}, because a controller has this id",
     unknown: "can't tell whether {node} is a controller",
     because: "Brokers and controllers share one range of ids.",
     source: "KIP-631: node.id",
@@ -273,8 +271,9 @@ const CAN_UNREGISTER: Check = check(Definition {
     remedy: Remedy::new(
         "migrate-brokers-first",
         "Keep {nodes} running, or start it again. Continue with the migration until the other brokers run KRaft \
-         (kraft-check status), and then ask again.",
-    ),
+         ({question}), and then ask again.",
+    )
+    .refers_to(|_| Question::status()),
 });
 
 /// Without its registration, the broker is removed or down.
@@ -297,12 +296,19 @@ const EXISTS: Check = check(Definition {
 const MOVE_REPLICAS: Remedy = Remedy::new("move-replicas", "Move the replicas of {nodes} to other brokers.");
 pub(crate) const STOP: Remedy = Remedy::new("stop-broker", "Stop {nodes}, and leave it stopped.");
 const UNREGISTER: Remedy =
-    Remedy::new("unregister-broker", "Once {nodes} is stopped, remove its registration with the commands below.")
-        .commands(commands::unregister);
-const REPEAT: &str = " Repeat the command until it succeeds, because the tool can pick a broker that uses ZooKeeper.";
+    Remedy::new("unregister-broker", "Once {nodes} is stopped, remove its registration with {commands}.")
+        .commands(commands::unregister)
+        .cautions(repeat_on_zookeeper);
+
+fn repeat_on_zookeeper(view: &ClusterView<'_>, nodes: &[Subject]) -> Vec<Caution> {
+    let mut ids = nodes.iter().filter_map(|node| node.id());
+    let has_zookeeper_broker = ids.any(|id| other_brokers(view, id, Role::ZookeeperBroker).next().is_some());
+    let template = "Repeat the command until it succeeds, because the tool can pick a broker that uses ZooKeeper.";
+    Vec::from_iter(has_zookeeper_broker.then(|| Caution::new("repeat-command", template)))
+}
 
 fn votes(view: &ClusterView<'_>, node: Subject) -> bool {
-    node.id().is_some_and(|id| view.voters.contains(&id) && has_both_roles(view, id))
+    node.id().is_some_and(|id| view.voters.contains(&id) && roles(view, id).is_combined())
 }
 
 /// One of two voters leaves the quorum while it runs, because the change needs a majority.
@@ -314,43 +320,36 @@ fn steps(query: &GateQuery<'_>) -> Vec<Action> {
     let is_registered = is_registered_in_kraft(view, id).is_ok_and(|it| it.value);
     let first = if is_one_of_two_voters(view, node) { [leave, stop] } else { [stop, leave] };
     let remedies = first.into_iter().flatten().chain(is_registered.then_some(&UNREGISTER));
-    let mut actions: Vec<Action> = remedies.map(|remedy| apply_remedy(remedy, UNREGISTERED.id, node, view)).collect();
-    if let Some(last) = actions.last_mut().filter(|last| last.id == UNREGISTER.id)
-        && other_brokers(view, id, Role::ZookeeperBroker).next().is_some()
-    {
-        last.text += REPEAT;
-    }
+    let to_action = |remedy| Action::new(remedy, &[node], view).explained_by(UNREGISTERED.id);
+    let mut actions: Vec<Action> = remedies.map(to_action).collect();
     let commands = remove_own_throttle(view, id);
     if !commands.is_empty() {
-        actions.insert(0, Action { commands, ..Action::advise(&REMOVE_THROTTLE) });
+        actions.insert(0, Action { commands, ..Action::plain(&REMOVE_THROTTLE) });
     }
     actions
 }
 
-/// Adds the commands that move the replicas. The warnings matter before that move, so a closed gate has them too.
-fn with_plan(mut report: Report, query: &GateQuery<'_>) -> Report {
+/// Adds the commands that move the replicas, unless something else must come first.
+fn with_plan(mut actions: Vec<Action>, query: &GateQuery<'_>) -> Vec<Action> {
     let view = query.view();
-    let Some(node @ Subject::Broker(id)) = query.node() else { return report };
-    let has_action = |id: &str| report.actions.iter().any(|action| action.id == id);
-    if !has_action(MOVE_REPLICAS.id) {
-        return report;
+    let Some(node @ Subject::Broker(id)) = query.node() else { return actions };
+    let obstacles = [REPLACEABLE, ZOOKEEPER_RUNS, QUORUM_HAS_LEADER].map(|check| check.remedy.id);
+    if actions.iter().any(|action| obstacles.contains(&action.id)) {
+        actions.retain(|action| action.id != MOVE_REPLICAS.id);
     }
-    if [REPLACEABLE, ZOOKEEPER_RUNS, QUORUM_HAS_LEADER].iter().any(|check| has_action(check.remedy.id)) {
-        report.actions.retain(|action| action.id != MOVE_REPLICAS.id);
-    }
-    for action in report.actions.iter_mut().filter(|action| action.id == MOVE_REPLICAS.id) {
+    for action in actions.iter_mut().filter(|action| action.id == MOVE_REPLICAS.id) {
+        if is_reassigning(view) {
+            *action = Action::new(&WAIT_FOR_REASSIGNMENT, &[node], view).solving(EMPTY.id).solving(NO_REASSIGNMENT.id);
+            continue;
+        }
         match plan(view, id) {
-            _ if is_reassigning(view) => *action = apply_remedy(&WAIT_FOR_REASSIGNMENT, NO_REASSIGNMENT.id, node, view),
-            Ok(Outcome::Fits(plan)) => {
-                let (commands, notes) = move_replicas(view, id, &plan);
-                (action.commands, action.text) = (commands, format!("{} {}", action.text, notes.join(" ")));
-            }
+            Ok(Outcome::Fits(plan)) => (action.commands, action.cautions) = move_replicas(view, id, &plan),
             Ok(Outcome::TooLarge(_)) => {}
             Err(failure) => {
-                action.text = format!("{} kraft-check has no plan: {}.", action.text, failure.error.message);
+                let caution = Caution::new("no-plan", "kraft-check has no plan: {reason}.");
+                action.cautions.push(caution.with("reason", failure.error.message));
             }
         }
     }
-    report.warnings.extend(find_warnings(NOTICES, Occasion { nodes: &query.nodes, ..Occasion::default() }, view));
-    report
+    actions
 }

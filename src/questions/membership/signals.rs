@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use crate::probe::snapshot::{Configs, Endpoint, ErrorKind, NodeId};
 use crate::signals::identity::is_one_name;
-use crate::signals::process::has_both_roles;
 use crate::signals::quorum::VOTERS;
+use crate::signals::roles::roles;
 use crate::signals::subject::{Subject, list};
 use crate::signals::view::ClusterView;
 use crate::signals::{Measurement, Signal, controller_id, measured, node_id, response_evidence, signal, unknown};
@@ -13,7 +13,7 @@ use crate::signals::{Measurement, Signal, controller_id, measured, node_id, resp
 /// Hosts often have the id of their broker.
 pub const IS_NO_BROKER: Signal<bool> = signal("id that no broker has", |view, subject| {
     let id = controller_id(subject)?;
-    measured(!view.known_brokers.contains(&id) || view.is_combined(id) || has_both_roles(view, id), None)
+    measured(!view.known_brokers.contains(&id) || roles(view, id).is_controller, None)
 });
 
 /// A removed controller stays registered. The examples are the known controllers.
@@ -75,7 +75,7 @@ pub(crate) fn listed_address(view: &ClusterView<'_>, id: NodeId) -> Option<Endpo
 /// Topics that a combined node would lose with its disk.
 pub const ONLY_REPLICAS: Signal<u64> = signal("number of topics with their only replica", |view, subject| {
     let id = node_id(subject)?;
-    if !view.has_broker_role(id) {
+    if !view.knows_broker(id) {
         return measured(0, None);
     }
     let (node, topics) = view.topics()?;

@@ -2,22 +2,25 @@
 
 use std::collections::BTreeMap;
 
-use crate::checks::config_changes::{
-    ACL_AUTHORIZER, AUTHORIZER, CONTROL_PLANE_LISTENER, CONTROLLER_LISTENER, CONTROLLER_LISTENERS, ENCODER_SECRET,
-    EXIT_WITH_OTHER_SECRET, MIGRATION_FLAG, PROTOCOL_MAP, STANDARD_AUTHORIZER, ZOOKEEPER, cluster_id_option,
-    is_listener, own_configs, own_value, replace_unknown_authorizer, with_entry, zookeeper_properties,
-};
 use crate::checks::dynamic_settings::add_lines;
-use crate::checks::remedy::ConfigChange;
 use crate::kafka::endpoint::is_local;
 use crate::kafka::model::DYNAMIC_BROKER_CONFIG;
 use crate::kafka::releases::changed_settings;
 use crate::probe::certificates::inter_broker_listener;
 use crate::probe::node::ADVERTISED_LISTENERS;
 use crate::probe::snapshot::{Endpoint, NodeId};
+use crate::remedies::ConfigChange;
+use crate::remedies::caution::Caution;
+use crate::remedies::commands::{alter, bootstrap_server, format_storage};
+use crate::remedies::config_changes::{
+    ACL_AUTHORIZER, AUTHORIZER, CONTROL_PLANE_LISTENER, CONTROLLER_LISTENER, CONTROLLER_LISTENERS, ENCODER_SECRET,
+    EXIT_WITH_OTHER_SECRET, MIGRATION_FLAG, PROTOCOL_MAP, STANDARD_AUTHORIZER, ZOOKEEPER, is_listener, own_configs,
+    own_value, replace_unknown_authorizer, with_entry, zookeeper_properties,
+};
+use crate::remedies::tool_command::ToolCommand;
 use crate::signals::configuration::broker_configs;
 use crate::signals::controller_settings::broker_settings;
-use crate::signals::quorum::{BOOTSTRAP_SERVERS, VOTERS};
+use crate::signals::quorum::VOTERS;
 use crate::signals::subject::Subject;
 use crate::signals::values::AS_ON_BROKERS;
 use crate::signals::view::ClusterView;
@@ -57,7 +60,7 @@ pub fn new_controller(
         (MIGRATION_FLAG, Some(placeholder("true"))),
         ("log.dirs", Some(placeholder("<empty directory>"))),
     ]);
-    let mut notes = Vec::new();
+    let mut cautions = Vec::new();
     match value(AUTHORIZER).as_deref() {
         None => {}
         Some(ACL_AUTHORIZER) => _ = set.insert(AUTHORIZER, Some(STANDARD_AUTHORIZER.to_owned())),
@@ -67,64 +70,67 @@ pub fn new_controller(
         let users = value(SUPER_USERS).unwrap_or_else(|| "<users of the controllers and brokers>".to_owned());
         set.insert(SUPER_USERS, Some(users));
         // Until the controllers have a leader, they accept only super users, also from each other.
-        notes.push(format!(
-            "{SUPER_USERS} must contain the users of all controllers and brokers. Without a login, that is User:ANONYMOUS."
+        cautions.push(Caution::new(
+            "set-super-users",
+            "super.users must contain the users of all controllers and brokers. Without a login, that is \
+             User:ANONYMOUS.",
         ));
     }
     for broker_setting in broker_settings(view) {
         set.entry(broker_setting.setting.name).or_insert_with(|| Some(broker_setting.value()));
     }
     if set.iter().any(|(name, value)| name.ends_with(".class.name") && !is_from_kafka(value.as_deref())) {
-        notes.push("Install the classes of these settings on the controllers, too.".to_owned());
+        cautions
+            .push(Caution::new("install-classes", "Install the classes of these settings on the controllers, too."));
     }
-    add_zookeeper_login(view, &mut set, &mut notes);
+    add_zookeeper_login(view, &mut set, &mut cautions);
     if set.values().flatten().any(|value| value == AS_ON_BROKERS) {
-        notes.push(format!(
-            "Kafka hides some values: copy those marked {AS_ON_BROKERS} from server.properties of a broker."
-        ));
+        cautions.push(
+            Caution::new(
+                "copy-hidden-values",
+                "Kafka hides some values: copy those marked {mark} from server.properties of a broker.",
+            )
+            .with("mark", AS_ON_BROKERS),
+        );
     }
     if protocol != "PLAINTEXT" {
-        notes.push("Also copy the ssl and sasl properties of the listener between the brokers.".to_owned());
-        notes.push(format!("Set them for the listener {name}, too."));
+        let template = "Also copy the ssl and sasl properties of the listener between the brokers. Set them for the \
+            listener {name}, too.";
+        cautions.push(Caution::new("copy-listener-security", template).with("name", name));
     }
     if protocol.starts_with("SASL") {
         add_login(name, &mut set);
-        notes.push(
-            "Set sasl.mechanism.controller.protocol, but not to SCRAM: the controllers would never elect a leader."
-                .to_owned(),
-        );
+        cautions.push(Caution::new(
+            "controller-login",
+            "Set sasl.mechanism.controller.protocol, but not to SCRAM: the controllers would never elect a leader.",
+        ));
     }
-    ConfigChange {
-        set,
-        is_new_file: true,
-        note: (!notes.is_empty()).then(|| notes.join(" ")),
-        ..ConfigChange::default()
-    }
+    ConfigChange { set, is_new_file: true, cautions, ..ConfigChange::default() }
 }
 
 /// Formats the data directory of a new controller. People and agents run this command, so it contains no other text from
 /// the cluster than an id and a release.
-pub fn format_command(view: &ClusterView<'_>) -> String {
+pub fn format_command(view: &ClusterView<'_>) -> ToolCommand {
     let version = broker_configs(view).ok().and_then(|configs| configs.value("inter.broker.protocol.version"));
     // The option needs the release: `3.9-IV0` is the default of 3.9.
     let release = version.and_then(|version| version.split('-').next());
     let is_release = |release: &&str| release.bytes().all(|it| it.is_ascii_digit() || it == b'.');
     let release = release.filter(is_release).unwrap_or("<release of the brokers>");
-    format!("kafka-storage.sh format {} -c NEW_FILE --release-version {release}", cluster_id_option(view))
+    format_storage(view, "NEW_FILE").args(["--release-version", release])
 }
 
 /// What differs for a dynamic quorum (KIP-853), which needs Kafka 3.9. `controllers` are those with a known address.
-pub(crate) fn dynamic_quorum_option(view: &ClusterView<'_>, controllers: &[(NodeId, &Endpoint)]) -> Option<String> {
+pub(crate) fn dynamic_quorum_option(view: &ClusterView<'_>, controllers: &[(NodeId, &Endpoint)]) -> Option<Caution> {
     let version = broker_configs(view).ok()?.value("inter.broker.protocol.version")?;
     if version.split(['.', '-']).take(2).ne(["3", "9"]) {
         return None;
     }
     let servers = controllers.iter().map(|(_, endpoint)| endpoint.to_string()).collect::<Vec<_>>().join(",");
     let servers = if servers.is_empty() { "<host>:9093,..." } else { &servers };
-    Some(format!(
-        "For a dynamic quorum instead, replace {VOTERS} with {BOOTSTRAP_SERVERS}={servers} in the file. Then add \
-         --standalone to the format command of one controller only, and --no-initial-controllers for all others."
-    ))
+    let template = "For a dynamic quorum instead, replace controller.quorum.voters with \
+                    controller.quorum.bootstrap.servers={servers} in the file. Then add --standalone to the format \
+                    command of one controller only, and --no-initial-controllers for all others.";
+    Some(Caution::new("dynamic-quorum", template).with("servers", servers))
 }
 
 /// For a broker in migration mode that moves to KRaft.
@@ -141,14 +147,19 @@ pub fn move_to_kraft(view: &ClusterView<'_>, broker: Subject) -> ConfigChange {
     let configs = own_configs(view, broker);
     if let Some(configs) = configs.filter(|it| it.source(ADVERTISED_LISTENERS) == Some(DYNAMIC_BROKER_CONFIG)) {
         change.set.insert(ADVERTISED_LISTENERS, configs.value(ADVERTISED_LISTENERS).map(ToOwned::to_owned));
-        let dynamic = "First delete the dynamic advertised.listeners (kafka-configs.sh --alter --delete-config), because \
-                       KRaft would discard all dynamic settings of this broker.";
-        change.note = Some(change.note.map_or_else(|| dynamic.to_owned(), |note| format!("{note} {dynamic}")));
+        change.cautions.extend(broker.id().map(|id| delete_dynamic_listeners(view, id)));
     }
     let passwords = "Add passwords that are set only with kafka-configs.sh to the file, because the broker can't start \
                      without them.";
-    change.note = Some(change.note.map_or_else(|| passwords.to_owned(), |note| format!("{note} {passwords}")));
+    change.cautions.push(Caution::new("add-dynamic-passwords", passwords));
     change
+}
+
+fn delete_dynamic_listeners(view: &ClusterView<'_>, id: NodeId) -> Caution {
+    let template = "First delete the dynamic advertised.listeners with {command}, because KRaft would discard all \
+        dynamic settings of this broker.";
+    let command = alter(bootstrap_server(view), "brokers").args(["--entity-name", &id.to_string()]);
+    Caution::new("delete-dynamic-listeners", template).command(command.args(["--delete-config", ADVERTISED_LISTENERS]))
 }
 
 /// For a KRaft broker or a controller that still has the migration flag.
@@ -158,7 +169,10 @@ pub fn leave_zookeeper(view: &ClusterView<'_>, node: Subject) -> ConfigChange {
     match own_value(view, node, AUTHORIZER) {
         Some("" | STANDARD_AUTHORIZER) => {}
         Some(ACL_AUTHORIZER) => _ = change.set.insert(AUTHORIZER, Some(STANDARD_AUTHORIZER.to_owned())),
-        Some(other) => change.note = Some(format!("Ask the vendor of {other} for its KRaft version first.")),
+        Some(other) => {
+            let caution = Caution::new("replace-authorizer", "Ask the vendor of {class} for its KRaft version first.");
+            change.cautions.push(caution.with("class", other));
+        }
         None => replace_unknown_authorizer(&mut change, "AclAuthorizer", "StandardAuthorizer"),
     }
     change
@@ -202,27 +216,36 @@ pub(crate) fn is_from_kafka(class: Option<&str>) -> bool {
 pub(crate) fn add_zookeeper_login(
     view: &ClusterView<'_>,
     set: &mut BTreeMap<&'static str, Option<String>>,
-    notes: &mut Vec<String>,
+    cautions: &mut Vec<Caution>,
 ) {
     let Ok(broker) = broker_configs(view) else { return };
     if broker.sources.is_empty() {
-        notes.push("If a broker has password.encoder.secret or further zookeeper properties, copy them.".to_owned());
+        cautions.push(Caution::new(
+            "copy-zookeeper-properties",
+            "If a broker has password.encoder.secret or further zookeeper properties, copy them.",
+        ));
         return;
     }
     for (name, value) in zookeeper_properties(broker) {
         set.insert(name, Some(value.unwrap_or(AS_ON_BROKERS).to_owned()));
     }
     if set.contains_key(ENCODER_SECRET) {
-        notes.push(format!("With another {ENCODER_SECRET}, {EXIT_WITH_OTHER_SECRET}."));
-    }
-    if broker.value("zookeeper.set.acl") == Some("true") {
-        notes.push(
-            "ZooKeeper requires a login: start the controllers with -Djava.security.auth.login.config as on the brokers, \
-             because they also need the section Client. Otherwise the migration never starts."
-                .to_owned(),
+        cautions.push(
+            Caution::new("keep-encoder-secret", "With another password.encoder.secret, {effect}.")
+                .with("effect", EXIT_WITH_OTHER_SECRET),
         );
     }
+    if broker.value("zookeeper.set.acl") == Some("true") {
+        cautions.push(Caution::new(
+            "zookeeper-login",
+            "ZooKeeper requires a login: start the controllers with -Djava.security.auth.login.config as on the \
+             brokers, because they also need the section Client. Otherwise the migration never starts.",
+        ));
+    }
     if set.keys().any(|name| name.starts_with("zookeeper.ssl.") && name.ends_with(".location")) {
-        notes.push("Copy the files that zookeeper.ssl properties name to the host of each controller.".to_owned());
+        cautions.push(Caution::new(
+            "copy-zookeeper-files",
+            "Copy the files that zookeeper.ssl properties name to the host of each controller.",
+        ));
     }
 }

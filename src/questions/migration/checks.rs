@@ -5,12 +5,12 @@ use crate::checks::manual_steps::{
     BROKER_APIS, BROKER_FLAG, BROKERS, DRIVER_LOG, DYNAMIC_PASSWORDS, MIGRATION_ZNODE, NEW_CONFIGURATION, REPLICATION,
     STATE, ZOOKEEPER_BROKERS,
 };
-use crate::checks::remedy::Remedy;
 use crate::checks::scope::Scope::{ExpectedBrokers, Quorum};
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::questions::migration::changes::{leave_zookeeper, move_to_kraft};
 use crate::questions::migration::conditions::RUNS_KRAFT_AND_NOT_COMBINED;
 use crate::questions::migration::driver::METADATA_MIGRATION_BLOCKERS;
+use crate::remedies::{Pace, Remedy};
 use crate::signals::brokers::{BROKER_MODE, ZK_MIGRATION_READY};
 use crate::signals::migration_state::{ALL_BROKERS_KNOWN, MIGRATION_STATE};
 use crate::signals::values::{BrokerMode, ZkMigrationState};
@@ -31,7 +31,7 @@ pub(crate) const METADATA_MIGRATED: Check = check(Definition {
     manual_steps: &[STATE, DRIVER_LOG, REPLICATION, MIGRATION_ZNODE],
     remedy: Remedy::new(
         "wait-for-copy",
-        "Wait about a minute. If nothing changes, check the possible causes (kraft-check explain metadata-copied).",
+        "Wait about a minute. If nothing changes, check the possible causes[ (kraft-check explain metadata-copied)].",
     ),
 })
 .causes(METADATA_MIGRATION_BLOCKERS)
@@ -54,11 +54,10 @@ pub(crate) const BROKER_RUNS_KRAFT: Check = check(Definition {
     manual_steps: &[BROKER_APIS, NEW_CONFIGURATION, DYNAMIC_PASSWORDS],
     remedy: Remedy::new(
         "restart-in-kraft-mode",
-        "Restart {nodes} in KRaft mode with the configuration below. Restart one broker at a time, and wait until all \
-         replicas are in sync before the next restart.",
+        "Restart {nodes} in KRaft mode with {config}. {pace_in_sync}.",
     )
     .config(move_to_kraft)
-    .one_at_a_time(),
+    .stops(Pace::InTurn),
 })
 .never(
     "Don't format or replace the broker's log directories, because rolling back to ZooKeeper then needs a manual repair.",
@@ -76,13 +75,9 @@ pub(crate) const BROKER_FLAG_OFF: Check = check(Definition {
     because: "A KRaft broker doesn't need the migration flag. With it, the failure of a single disk stops the broker.",
     source: "ApiVersionsResponse tag 3 is the node's own configuration; ReplicaManager.scala, Kafka 3.5 to 3.9",
     manual_steps: &[BROKER_FLAG, NEW_CONFIGURATION],
-    remedy: Remedy::new(
-        "remove-flag",
-        "Restart {nodes} without the migration flag, with the configuration below. Restart one broker at a time, and \
-         wait until all replicas are in sync before the next restart.",
-    )
-    .config(leave_zookeeper)
-    .one_at_a_time(),
+    remedy: Remedy::new("remove-flag", "Restart {nodes} without the migration flag, with {config}. {pace_in_sync}.")
+        .config(leave_zookeeper)
+        .stops(Pace::InTurn),
 })
 .when(&RUNS_KRAFT_AND_NOT_COMBINED);
 

@@ -1,20 +1,23 @@
 //! Whether a stage is complete.
 
+use crate::advice::stage_order::advise_in_order;
+use crate::answer::coverage::Coverage;
+use crate::answer::summary::{failing_clause, first_clause, no_response, stage_clause, summarize, summarize_node};
+use crate::answer::{Case, Inquiry, Judgement, conclude};
 use crate::checks::health::health_checks;
 use crate::checks::step::Stage;
-use crate::judge::answer::{Coverage, ReportParts, build_report};
-use crate::judge::check_result::{CheckResult, evaluate_node, verdict};
+use crate::judge::addendum::Addendum;
+use crate::judge::check_result::{CheckResult, evaluate_node};
 use crate::judge::evaluator::Evaluator;
 use crate::judge::outages::outages;
-use crate::judge::problems::find_problems;
-use crate::judge::stage_order::advise_in_order;
-use crate::judge::summary::{failing_clause, first_clause, no_response, stage_clause, summarize, summarize_node};
 use crate::probe::snapshot::Snapshot;
-use crate::questions::health::cluster::{fail_stopped_nodes, health_coverage};
+use crate::questions::health::cluster::health_coverage;
 use crate::questions::migration::position::stage_status_from;
 use crate::questions::migration::stages::STAGES;
-use crate::report::summary::Clause;
-use crate::report::{Problem, Report, ReportKind, Verdict};
+use crate::remedies::question::Question;
+use crate::report::action::Action;
+use crate::report::summary::{Clause, Summary};
+use crate::report::{Problem, Report, Verdict};
 use crate::signals::migration_state::MIGRATION_STATE;
 use crate::signals::subject::Subject;
 use crate::signals::values::ZkMigrationState;
@@ -43,10 +46,10 @@ pub fn evaluate_stages(snapshot: &Snapshot) -> Vec<Report> {
     STAGES.iter().map(|stage| answer(stage, Options::default(), &evaluator)).collect()
 }
 
-fn answer(stage: &'static Stage, Options { only, with_health }: Options, evaluator: &Evaluator<'_>) -> Report {
+fn answer<'a>(stage: &'static Stage, Options { only, with_health }: Options, evaluator: &'a Evaluator<'a>) -> Report {
     let view = &evaluator.view;
     let mut coverage = if with_health { health_coverage() } else { Coverage::default() }.after(stage.checks);
-    let mut results = match only {
+    let results = match only {
         None => evaluator.evaluate(coverage.checks.clone()),
         Some(node) => {
             let (of_cluster, of_node): (Vec<_>, Vec<_>) =
@@ -55,21 +58,33 @@ fn answer(stage: &'static Stage, Options { only, with_health }: Options, evaluat
         }
     };
     coverage.stage = stage_status_from(stage, &results, view);
-    let outages = outages(view);
-    if with_health && view.any_response() {
-        fail_stopped_nodes(&mut results, &outages);
-    }
-    let verdict = verdict(&results);
-    let problems = find_problems(verdict, &results, &outages, view);
-    let summary = match only {
-        None => {
-            no_response(view).unwrap_or_else(|| summarize(verdict, describe(stage, verdict, &results, &problems, view)))
-        }
-        Some(node) => summarize_node(node, verdict, &results, &problems),
+    let case = Case {
+        question: Question { with_health, ..Question::stage(stage.id).about(only.as_slice()) },
+        nodes: Vec::from_iter(only),
+        coverage,
+        results,
+        outages: outages(view),
+        needs_running_nodes: with_health && view.any_response(),
+        evaluator,
     };
-    let actions = advise_in_order(coverage.stage.and(Some(stage)), with_health, &results, &outages, evaluator);
-    let parts = ReportParts { kind: ReportKind::Stage, verdict, summary, problems, actions };
-    build_report(parts, coverage, only.as_slice(), results, evaluator)
+    conclude(case, &StageInquiry(stage), Addendum::default())
+}
+
+struct StageInquiry(&'static Stage);
+
+impl Inquiry for StageInquiry {
+    fn summarize(&self, case: &Case<'_>, Judgement { verdict, problems }: &Judgement) -> Summary {
+        if let Some(node) = case.nodes.first() {
+            return summarize_node(*node, *verdict, &case.results, problems);
+        }
+        let clause = describe(self.0, *verdict, &case.results, problems, case.view());
+        no_response(case.view()).unwrap_or_else(|| summarize(*verdict, clause))
+    }
+
+    fn advise(&self, case: &Case<'_>, _: &Judgement) -> Vec<Action> {
+        let of_migration = case.coverage.stage.and(Some(self.0));
+        advise_in_order(of_migration, case.question.with_health, &case.results, &case.outages, case.evaluator)
+    }
 }
 
 fn describe(

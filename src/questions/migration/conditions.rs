@@ -5,6 +5,7 @@ use crate::probe::snapshot::NodeId;
 use crate::signals::brokers::{BROKER_MODE, BROKER_ON_ZOOKEEPER, ZK_MIGRATION_READY};
 use crate::signals::measured;
 use crate::signals::migration_state::MIGRATION_STATE;
+use crate::signals::roles::roles;
 use crate::signals::subject::Subject;
 use crate::signals::truth::{all, any, not};
 use crate::signals::values::{BrokerMode, ZkMigrationState};
@@ -21,7 +22,7 @@ pub(crate) static RUNS_KRAFT_AND_NOT_COMBINED: Condition = Condition {
     // `broker-runs-kraft` reports why the condition is unknown.
     is_reported_elsewhere: true,
     ..applies("to brokers that run KRaft and aren't controllers", |view, subject| {
-        let is_combined = matches!(subject, Subject::Broker(id) if view.is_combined(id));
+        let is_combined = matches!(subject, Subject::Broker(id) if roles(view, id).is_combined());
         all([measured(!is_combined, None), BROKER_MODE.is(BrokerMode::Kraft).holds(view, subject)])
     })
 };
@@ -30,15 +31,6 @@ pub(crate) static CONTROLLERS_CONFIGURED: Condition = Condition {
     allows_no_subjects: true,
     ..applies("with an address in -C", |view, _| measured(view.has_controllers(), None))
 };
-
-/// Before the metadata migration, brokers correctly follow the ZooKeeper controller.
-pub(crate) static MIGRATED_AND_ON_ZOOKEEPER: Condition =
-    applies("to brokers in migration mode, once the metadata has been migrated", |view, subject| {
-        all([
-            BROKER_MODE.is(BrokerMode::Migration).holds(view, subject),
-            MIGRATION_STATE.at_least(ZkMigrationState::Migration).holds(view, subject),
-        ])
-    });
 
 pub(crate) static ON_ZOOKEEPER: Condition = applies("to brokers that use ZooKeeper", |view, subject| {
     BROKER_MODE.at_most(BrokerMode::Migration).holds(view, subject)

@@ -1,9 +1,11 @@
 //! Signs that somebody is rolling the migration back, while both directions are still safe.
 
-use crate::checks::remedy::Remedy;
 use crate::probe::snapshot::NodeId;
 use crate::probe::snapshot::log::MIGRATION;
 use crate::questions::migration::checks::BROKER_RUNS_KRAFT;
+use crate::remedies::Remedy;
+use crate::remedies::caution::{Caution, When};
+use crate::remedies::question::Question;
 use crate::report::action::Action;
 use crate::signals::brokers;
 use crate::signals::log::LeaderLog;
@@ -44,7 +46,7 @@ pub(crate) fn forward_or_back(actions: Vec<Action>, view: &ClusterView<'_>) -> V
         return actions;
     }
     if rollback_may_have_begun(view) {
-        return vec![Action::advise(&FORWARD_OR_BACK)];
+        return vec![Action::new(&FORWARD_OR_BACK, &[], view)];
     }
     if direction_is_hidden(view) { actions.into_iter().map(mention_rollback).collect() } else { actions }
 }
@@ -57,13 +59,18 @@ pub(crate) fn mention_rollback(action: Action) -> Action {
     if !is_towards_kraft(&action) {
         return action;
     }
-    let warning = "If you are rolling back to ZooKeeper, run kraft-check gate rollback instead.";
-    Action { text: format!("{} {warning}", action.text), ..action }
+    let caution = Caution::new("ask-rollback", "If you are rolling back to ZooKeeper, run {question} instead.");
+    action.with_cautions([caution.when(When::RollingBack).refers_to(Question::gate("rollback"))])
 }
 
 /// Replaces a step towards KRaft if the cluster might be in a rollback.
-pub(crate) const FORWARD_OR_BACK: Remedy = Remedy::new(
-    "forward-or-back",
-    "If you are rolling back to ZooKeeper, continue with kraft-check gate rollback. Otherwise continue with kraft-check gate \
-     brokers-migrated.",
-);
+pub(crate) const FORWARD_OR_BACK: Remedy =
+    Remedy::new("forward-or-back", "If you are rolling back to ZooKeeper, continue with {question}.")
+        .when(When::RollingBack)
+        .cautions(|_, _| vec![continue_forward()])
+        .refers_to(|_| Question::gate("rollback"));
+
+fn continue_forward() -> Caution {
+    let caution = Caution::new("continue-forward", "Otherwise continue with {question}.");
+    caution.when(When::Otherwise).refers_to(Question::gate("brokers-migrated"))
+}

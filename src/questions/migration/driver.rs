@@ -7,10 +7,12 @@ pub mod signals;
 
 use crate::checks::Severity;
 use crate::checks::cause::{Cause, CauseStatus, DriverCondition};
+use crate::checks::shared::causes::confirmed_for;
 use crate::questions::migration::driver::assessment::{
     a_broker_registered, assigned_registered, brokers_fetch, brokers_flagged, brokers_registered, confirmed,
     controllers_ready, copy_ends, driver_polls, driver_stalled, metadata_version, protocol_versions, zookeeper_login,
 };
+use crate::remedies::{Pace, Remedy};
 use crate::signals::brokers::BROKER_ON_ZOOKEEPER;
 use crate::signals::migration_state::MIGRATION_STATE;
 use crate::signals::subject::Subject;
@@ -21,14 +23,19 @@ pub const DRIVER_STALLED: &str = "driver-stalled";
 pub(crate) const ZOOKEEPER_LOGIN: &str = "controllers-log-in-to-zookeeper";
 
 pub(crate) const CONNECT_TO_ZOOKEEPER: &str = "Give {controllers} every zookeeper.* property of the brokers, and their \
-    login (-Djava.security.auth.login.config). Restart one controller at a time, the active controller last.";
+    login (-Djava.security.auth.login.config). Then {restart}.";
 
 const fn clause(id: &'static str, advice: &'static str) -> DriverCondition {
-    DriverCondition { id, advice, severity: Some(Severity::Error) }
+    DriverCondition { remedy: Remedy::new(id, advice), severity: Some(Severity::Error) }
+}
+
+/// The gate is closed while the condition isn't met, so the restart has no precondition.
+const fn paced(pace: Pace, condition: DriverCondition) -> DriverCondition {
+    DriverCondition { remedy: condition.remedy.pace(pace), ..condition }
 }
 
 const fn expected_clause(id: &'static str, advice: &'static str) -> DriverCondition {
-    DriverCondition { id, advice, severity: None }
+    DriverCondition { remedy: Remedy::new(id, advice), severity: None }
 }
 
 /// In the order in which the driver checks them.
@@ -38,7 +45,7 @@ pub(crate) static METADATA_MIGRATION_BLOCKERS: &[Cause] = &[
         identified_by: "ZkMigrationState is NONE",
         assess: |view, _| match MIGRATION_STATE.read(view, Subject::Quorum) {
             Ok(state) if state.upper_bound() == ZkMigrationState::None => {
-                confirmed("the controller quorum was first started without the migration flag (state NONE)", Vec::new())
+                confirmed_for(Subject::Quorum, "was first started without the migration flag (state NONE)")
             }
             Ok(state) if state.value >= ZkMigrationState::PreMigration => {
                 CauseStatus::RuledOut("ZkMigrationState isn't NONE")
@@ -66,17 +73,20 @@ pub(crate) static METADATA_MIGRATION_BLOCKERS: &[Cause] = &[
         assess: metadata_version,
         driver_condition: Some(clause(
             "metadata-version-high-enough",
-            "Set up the controllers again, with the metadata.version of the brokers' release (kafka-storage.sh format \
-             --release-version).",
+            "Set up the controllers again, with the metadata.version of the brokers' release (the option \
+             --release-version of kafka-storage.sh).",
         )),
     },
     Cause {
         text: "no broker is registered with the controllers",
         identified_by: "no broker is in migration mode",
         assess: a_broker_registered,
-        driver_condition: Some(expected_clause(
-            "a-broker-registered",
-            "Restart the brokers in migration mode, one at a time (kraft-check explain broker-in-migration).",
+        driver_condition: Some(paced(
+            Pace::InTurn,
+            expected_clause(
+                "a-broker-registered",
+                "Restart the brokers in migration mode, one at a time (kraft-check explain broker-in-migration).",
+            ),
         )),
     },
     Cause {
@@ -97,9 +107,12 @@ pub(crate) static METADATA_MIGRATION_BLOCKERS: &[Cause] = &[
         text: "a broker isn't in migration mode yet",
         identified_by: "a broker lists LeaderAndIsr and has no migration flag",
         assess: brokers_flagged,
-        driver_condition: Some(expected_clause(
-            "brokers-flagged",
-            "Restart {nodes} in migration mode, one broker at a time (kraft-check explain broker-in-migration).",
+        driver_condition: Some(paced(
+            Pace::InTurn,
+            expected_clause(
+                "brokers-flagged",
+                "Restart {nodes} in migration mode{in_turn} (kraft-check explain broker-in-migration).",
+            ),
         )),
     },
     Cause {
@@ -117,10 +130,13 @@ pub(crate) static METADATA_MIGRATION_BLOCKERS: &[Cause] = &[
         text: "inter.broker.protocol.version of a broker differs from metadata.version of the controllers",
         identified_by: "the configuration of a broker, or a broker that fetches the metadata log but isn't registered",
         assess: protocol_versions,
-        driver_condition: Some(clause(
-            "brokers-protocol-version",
-            "Set inter.broker.protocol.version of the brokers to the release of metadata.version, and restart one \
-             broker at a time. Or set up the controllers again, with the release of the brokers.",
+        driver_condition: Some(paced(
+            Pace::InTurn,
+            clause(
+                "brokers-protocol-version",
+                "Set inter.broker.protocol.version of the brokers to the release of metadata.version, and restart one \
+                 broker at a time. Or set up the controllers again, with the release of the brokers.",
+            ),
         )),
     },
     Cause {
@@ -154,7 +170,7 @@ pub(crate) static METADATA_MIGRATION_BLOCKERS: &[Cause] = &[
         text: "the controllers can't write to ZooKeeper, because they have no login",
         identified_by: "the brokers have zookeeper.set.acl=true, and the log of the active controller contains NoAuth",
         assess: zookeeper_login,
-        driver_condition: Some(clause(ZOOKEEPER_LOGIN, CONNECT_TO_ZOOKEEPER)),
+        driver_condition: Some(paced(Pace::LeaderLast, clause(ZOOKEEPER_LOGIN, CONNECT_TO_ZOOKEEPER))),
     },
     Cause {
         text: "all conditions are met, and Kafka checks them again within a minute",

@@ -1,14 +1,16 @@
 //! The gates before the four stages of the migration.
 
+use crate::advice::gate::remaining_actions;
+use crate::answer::coverage::Coverage;
+use crate::answer::gate::evaluation::evaluate_turn;
 use crate::checks::documentation;
 use crate::checks::health::Health;
 use crate::checks::scope::Scope;
 use crate::checks::step::{Omission, Stage, Step};
-use crate::judge::answer::Coverage;
 use crate::judge::check_result::CheckResult;
-use crate::judge::gate::evaluation::evaluate_turn;
 use crate::judge::question::{Gate, GateQuery, Parameter, Steps};
 use crate::probe::snapshot::Snapshot;
+use crate::questions::migration::comparison::comparison_with_zookeeper;
 use crate::questions::migration::direction::{mention_rollback, rollback_may_have_begun};
 use crate::questions::migration::next_step::{provision, steps_towards};
 use crate::questions::migration::stages::brokers_in_migration::{self, ENTER_MIGRATION};
@@ -53,6 +55,7 @@ pub static BROKERS_MIGRATED: Gate = Gate {
     parameter: Parameter::Turn(Scope::ExpectedBrokers),
     stage: Some(&brokers_migrated::BROKERS_MIGRATED),
     compares_content: true,
+    addendum: comparison_with_zookeeper,
     documentation: documentation::MIGRATION,
     ..Gate::new("gate:brokers-migrated", Steps::One(&RUN_KRAFT), restarts)
 };
@@ -61,6 +64,7 @@ pub static FINALIZED: Gate = Gate {
     parameter: Parameter::Turn(Scope::Voters),
     stage: Some(&finalized::FINALIZED),
     compares_content: true,
+    addendum: comparison_with_zookeeper,
     documentation: documentation::MIGRATION,
     ..Gate::new("gate:finalized", Steps::One(&FINALIZE), restarts)
 };
@@ -68,7 +72,7 @@ pub static FINALIZED: Gate = Gate {
 fn restarts(query: &GateQuery<'_>) -> Vec<Action> {
     let actions = match query.gate.stage {
         Some(stage) if query.nodes.is_empty() => steps_towards(stage, &Coverage::default(), &[], &query.evaluator),
-        _ => query.remaining_actions(),
+        _ => remaining_actions(query),
     };
     // While a rollback might have begun, both directions are safe, so the gate stays open.
     if rollback_may_have_begun(query.view()) { actions.into_iter().map(mention_rollback).collect() } else { actions }

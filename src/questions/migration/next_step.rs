@@ -1,13 +1,14 @@
 //! The steps towards a stage.
 
-use crate::checks::shared::remedies::PROVISION_CONTROLLERS;
+use crate::advice::stage_order::{EARLIER_STAGE_FIRST, advise_in_order};
+use crate::answer::coverage::Coverage;
 use crate::checks::step::Stage;
-use crate::judge::answer::Coverage;
 use crate::judge::evaluator::Evaluator;
 use crate::judge::outages::Outage;
-use crate::judge::stage_order::{EARLIER_STAGE_FIRST, advise_in_order};
 use crate::probe::snapshot::{Endpoint, NodeId, NodeKind};
 use crate::questions::migration::changes::{dynamic_quorum_option, format_command, new_controller};
+use crate::remedies::Remedy;
+use crate::remedies::shared::PROVISION_CONTROLLERS;
 use crate::report::action::Action;
 use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;
@@ -35,23 +36,28 @@ pub(crate) fn with_stages(stage: &'static Stage, besides: &Coverage) -> Coverage
     besides.clone().after([stage].into_iter().chain(stage.earlier()).flat_map(|stage| stage.checks))
 }
 
+const CREATE_CONTROLLER: Remedy = Remedy::new(
+    PROVISION_CONTROLLERS.id,
+    "Create this properties file for {nodes}. Then run {command}, and start the controller.",
+)
+.commands(|view, _| vec![format_command(view)]);
+
+const CREATE_CONTROLLERS: Remedy = Remedy {
+    advice: "Create this properties file for each controller. Then run {command}, and start the controller.",
+    ..CREATE_CONTROLLER
+};
+
 /// One action for each controller in `-C`, or one with placeholders.
 pub(crate) fn provision(view: &ClusterView<'_>) -> Vec<Action> {
     let configured = view.probe.nodes_of(NodeKind::Controller);
     let mut controllers: Vec<(NodeId, &Endpoint)> =
         configured.filter_map(|node| Some((node.configured_id?, &node.endpoint))).collect();
     controllers.sort_by(Ord::cmp);
-    let option = dynamic_quorum_option(view, &controllers).map(|option| format!(" {option}")).unwrap_or_default();
     let action = |own: Option<(NodeId, &Endpoint)>| {
-        let controller = own.map_or_else(|| "each controller".to_owned(), |(id, _)| format!("controller {id}"));
-        let config = new_controller(view, own, &controllers);
-        let note = config.note.iter().fold(String::new(), |text, note| format!("{text} {note}"));
-        let format = format_command(view);
-        let text = format!(
-            "Create this properties file for {controller}.{note} Then run {format}, and start the controller.{option}"
-        );
-        let nodes = own.map(|(id, _)| Subject::Controller(id)).into_iter().collect();
-        Action { nodes, text, config: Some(config), ..Action::advise(&PROVISION_CONTROLLERS) }
+        let remedy = if own.is_some() { &CREATE_CONTROLLER } else { &CREATE_CONTROLLERS };
+        let nodes = Vec::from_iter(own.map(|(id, _)| Subject::Controller(id)));
+        let action = Action::new(remedy, &nodes, view).with_cautions(dynamic_quorum_option(view, &controllers));
+        Action { config: Some(new_controller(view, own, &controllers)), ..action }
     };
     if controllers.is_empty() {
         return vec![action(None)];

@@ -1,11 +1,11 @@
 //! What the open gates of the migration warn about.
 
-use crate::checks::config_changes::{ENCODER_SECRET, EXIT_WITH_OTHER_SECRET};
 use crate::checks::documentation;
 use crate::checks::manual_steps::{BROKER_CONFIGURATION, CLUSTER_ID_ON_DISK};
 use crate::checks::notice::{Notice, warn};
 use crate::checks::scope::Scope::{Controllers, KnownBrokers};
 use crate::kafka::model::STATIC_BROKER_CONFIG;
+use crate::remedies::config_changes::{ENCODER_SECRET, EXIT_WITH_OTHER_SECRET};
 use crate::signals::configuration::{broker_configs, configs};
 use crate::signals::controller_settings::broker_settings;
 use crate::signals::subject::{join, list};

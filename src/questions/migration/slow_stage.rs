@@ -5,15 +5,18 @@ use std::time::Duration;
 use crate::checks::Severity;
 use crate::probe::snapshot::NodeId;
 use crate::questions::migration::stages::STAGES;
+use crate::remedies::Remedy;
+use crate::report::action::Action;
+use crate::report::summary::Clause;
 use crate::report::text::{format_age, sentence};
-use crate::report::{Fix, Problem, StageStatus, Verdict};
+use crate::report::{Problem, StageStatus, Verdict};
 use crate::signals::brokers::BROKER_MODE;
 use crate::signals::subject::Subject;
 use crate::signals::values::BrokerMode;
 use crate::signals::view::ClusterView;
 
-pub(crate) const SLOW_STAGE_FIX: &str =
-    "Take the next step that kraft-check status shows. If the pause is intended, increase --slow-after.";
+pub(crate) const RESUME_STAGE: Remedy =
+    Remedy::fix("Take the next step that kraft-check status shows. If the pause is intended, increase --slow-after.");
 
 /// Each restart registers a broker, so the newest registration shows when the stage last made progress.
 pub(crate) fn slow_stage(stage: StageStatus, slow_after: Duration, view: &ClusterView<'_>) -> Option<Problem> {
@@ -36,8 +39,8 @@ pub(crate) fn slow_stage(stage: StageStatus, slow_after: Duration, view: &Cluste
         severity: Severity::Error,
         nodes: Vec::new(),
         message: sentence(&clause),
-        clause,
-        fix: Fix::Text(SLOW_STAGE_FIX.to_owned()),
+        clause: Clause { about: Some(SLOW_STAGE), ..Clause::new(clause) },
+        fix: Action::plain(&RESUME_STAGE).into(),
     })
 }
 

@@ -2,17 +2,20 @@
 
 use std::time::Duration;
 
-use crate::checks::remedy::Remedy;
-use crate::judge::summary::summarize;
+use crate::checks::Severity;
+use crate::judge::addendum::{Addendum, Objection, SoakState, Weight};
+use crate::judge::check_result::finding;
+use crate::judge::failed_requests::cluster_id;
 use crate::probe::snapshot::{Snapshot, Timestamp};
 use crate::questions::migration::complete::evaluate;
 use crate::questions::migration::stages::brokers_migrated::BROKERS_MIGRATED;
-use crate::report::action::Action;
-use crate::report::summary::Clause;
-use crate::report::text::{format_age, lowercase_first, minute};
-use crate::report::{Report, ReportKind, Verdict};
+use crate::remedies::tool_command::ToolCommand;
+use crate::report::text::{format_age, minute};
+use crate::report::{FindingStatus, Verdict};
+use crate::signals::subject::Subject;
+use crate::signals::view::ClusterView;
 
-/// The pause before the migration is finalized. Restarts don't matter.
+/// The time before the migration is finalized. Restarts don't matter.
 #[derive(Debug, Clone)]
 pub struct SoakPeriod {
     pub required: Duration,
@@ -36,50 +39,35 @@ impl SoakPeriod {
     ///
     /// # Errors
     /// Returns the reason if the proof belongs to another cluster.
-    pub fn enforce(&self, mut report: Report) -> Result<Report, String> {
+    pub fn addendum(&self, snapshot: &Snapshot) -> Result<Addendum, String> {
+        let view = ClusterView::latest(snapshot);
         let (began, id) = &self.proof;
-        if report.cluster_id.as_ref().is_some_and(|current| current != id) {
+        if cluster_id(&view).is_some_and(|current| current != *id) {
             return Err(format!("this is a snapshot of another cluster, {id}"));
         }
         let required = u64::try_from(self.required.as_millis()).unwrap_or(u64::MAX);
-        let ends = Timestamp(began.0.saturating_add(required));
-        let is_over = report.ended >= ends;
-        for action in &mut report.actions {
-            if let Some(text) = action.after_pause.take() {
-                let wait = format!("Wait until {}, because this cluster requires a soak period.", minute(ends));
-                action.text = if is_over { text } else { format!("{wait} Then {}", lowercase_first(&text)) };
-            }
-        }
-        if is_open(&report) && !is_over {
-            let age = format_age(report.ended.since(*began));
-            let required = format_age(self.required);
-            let reason = format!("all brokers have run KRaft for {age}, and --soak requires {required}");
-            report = closed(report, format!("{reason}. Opens on {}", minute(ends)));
-        }
-        Ok(report)
+        let end = Timestamp(began.0.saturating_add(required));
+        let state = if view.probe.ended < end { SoakState::Until(end) } else { SoakState::Over };
+        let age = format_age(view.probe.ended.since(*began));
+        let required = format_age(self.required);
+        let reason = format!("all brokers have run KRaft for {age}, and --soak requires {required}");
+        Ok(addendum(state, format!("{reason}. Opens on {}", minute(end))))
     }
 }
 
-/// Nothing proves when the pause began, so the gate stays closed. `command` creates the proof.
-pub fn without_proof(report: Report, reason: &str, command: String) -> Report {
-    let is_next = report.actions.iter().any(|action| action.after_pause.is_some());
-    let report = match is_open(&report) {
-        true => closed(report, format!("nothing proves how long all brokers have run KRaft ({reason})")),
-        false if is_next => report,
-        false => return report,
-    };
-    Report { actions: vec![Action { commands: vec![command], ..Action::advise(&BEGIN_PAUSE) }], ..report }
+/// The id of the finding, and the topic for `explain`.
+pub(crate) const SOAK_PERIOD: &str = "soak-period";
+
+/// Nothing proves when the soak period began, so the gate stays closed. `command` creates the proof.
+pub fn without_proof(reason: &str, command: ToolCommand) -> Addendum {
+    addendum(SoakState::Unproved(command), format!("nothing proves how long all brokers have run KRaft ({reason})"))
 }
 
-/// A gate whose steps are done needs no pause any more.
-fn is_open(report: &Report) -> bool {
-    report.kind == ReportKind::Gate && report.verdict == Verdict::Complete
+/// `reason` is only used while the period isn't over.
+fn addendum(state: SoakState, reason: String) -> Addendum {
+    let objection = state.action().map(|action| {
+        let finding = finding(SOAK_PERIOD, FindingStatus::NotYet, Subject::Cluster, reason);
+        Objection::new(finding, Severity::Pending, action, Weight::Last)
+    });
+    Addendum { objections: Vec::from_iter(objection), soak: Some(state), ..Addendum::default() }
 }
-
-fn closed(report: Report, reason: String) -> Report {
-    let summary = summarize(Verdict::NotYet, Clause::new(reason));
-    Report { verdict: Verdict::NotYet, actions: Vec::new(), summary, ..report }
-}
-
-pub(crate) const BEGIN_PAUSE: Remedy =
-    Remedy::new("begin-pause", "Save a snapshot with the command below. The soak period starts then.");

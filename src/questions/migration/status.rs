@@ -2,15 +2,15 @@
 
 use std::time::Duration;
 
-use crate::checks::remedy::Remedy;
+use crate::advice::stage_order::{advise_in_order, provision_hint};
+use crate::answer::coverage::Coverage;
+use crate::answer::summary::{count, first_clause, no_response, stage_clause, summarize_health};
+use crate::answer::{Case, Inquiry, Judgement, conclude};
 use crate::checks::step::Stage;
-use crate::judge::answer::{Coverage, ReportParts, build_report};
+use crate::judge::addendum::Addendum;
 use crate::judge::check_result::{CheckResult, verdict};
 use crate::judge::evaluator::Evaluator;
 use crate::judge::outages::{Outage, outages};
-use crate::judge::problems::find_problems;
-use crate::judge::stage_order::{advise_in_order, provision_hint};
-use crate::judge::summary::{count, first_clause, no_response, stage_clause, summarize_health};
 use crate::probe::snapshot::{Depth, Snapshot};
 use crate::questions::health::cluster::health_coverage;
 use crate::questions::migration::direction::forward_or_back;
@@ -21,21 +21,24 @@ use crate::questions::migration::stages::finalized::FINALIZED;
 use crate::questions::migration::stages::quorum_provisioned::QUORUM_PROVISIONED;
 use crate::questions::migration::stages::{STAGES, next_stage};
 use crate::questions::migration::status_checks::{CONTROLLER_KEEPS_FLAG, STATUS_CHECKS};
+use crate::remedies::Remedy;
+use crate::remedies::caution::{Caution, When};
+use crate::remedies::question::Question;
 use crate::report::action::Action;
 use crate::report::summary::{Clause, Label, Summary};
-use crate::report::{FindingStatus, Position, Problem, Report, ReportKind, StageStatus, Verdict};
+use crate::report::{FindingStatus, Position, Problem, Report, StageStatus, Verdict};
 use crate::signals::brokers::{BROKER_MODE, all_in_mode};
 use crate::signals::inter_broker_protocol::release_to_replace;
 use crate::signals::migration_state::MIGRATION_STATE;
 use crate::signals::quorum::RUNS_KAFKA_4;
-use crate::signals::subject::{Subject, list};
+use crate::signals::subject::Subject;
 use crate::signals::values::{BrokerMode, Phase, ZkMigrationState};
 use crate::signals::view::ClusterView;
 
-pub(crate) const CONTINUE_FINALIZING: Remedy = Remedy::new(
-    "continue-finalizing",
-    "If you are finalizing the migration, continue with kraft-check gate finalized.",
-);
+pub(crate) const CONTINUE_FINALIZING: Remedy =
+    Remedy::new("continue-finalizing", "If you are finalizing the migration, continue with {question}.")
+        .refers_to(|_| Question::gate("finalized"))
+        .when(When::Finalizing);
 
 pub(crate) const STOP_ZOOKEEPER: Remedy = Remedy::new(
     "stop-zookeeper",
@@ -44,17 +47,45 @@ pub(crate) const STOP_ZOOKEEPER: Remedy = Remedy::new(
 
 /// Includes the health checks if the snapshot is deep enough.
 pub fn status(snapshot: &Snapshot, slow_after: Option<Duration>) -> Report {
+    status_with(snapshot, slow_after, Addendum::default())
+}
+
+pub fn status_with(snapshot: &Snapshot, slow_after: Option<Duration>, addendum: Addendum) -> Report {
     let evaluator = &Evaluator::new(snapshot);
+    let view = &evaluator.view;
     let stages: Vec<StageStatus> = STAGES.iter().filter_map(|stage| stage_status(stage, evaluator)).collect();
-    let status = Status::evaluate(&stages, snapshot.depth, evaluator);
-    let (problems, source) = status.find_problems(slow_after);
-    let verdict = status.verdict(&problems, &source);
-    let actions = forward_or_back(status.actions(&problems, &source), &evaluator.view);
-    let summary = no_response(&evaluator.view).unwrap_or_else(|| status.summarize(verdict, &problems));
-    let coverage = Coverage { stage: status.stage, ..with_stages(status.current, &status.besides) };
-    let parts = ReportParts { kind: ReportKind::Status, verdict, summary, problems, actions };
-    let stages = stages.iter().map(|stage| (stage.id, stage.verdict)).collect();
-    Report { stages, ..build_report(parts, coverage, &[], status.results, evaluator) }
+    let place = place(&stages, view);
+    let current = current_stage(place, &stages);
+    let mut besides = if snapshot.depth >= Depth::Health { health_coverage() } else { Coverage::default() };
+    besides.checks.extend(STATUS_CHECKS);
+    let coverage = with_stages(current, &besides);
+    let results = evaluator.evaluate(coverage.checks.clone());
+    let stage = stage_status_from(current, &results, view).filter(|_| is_in_stage(place, view));
+    let mut case = Case {
+        question: Question::status(),
+        nodes: Vec::new(),
+        coverage: Coverage { stage, stages: Some(stages), ..coverage },
+        results,
+        outages: outages(view),
+        needs_running_nodes: false,
+        evaluator,
+    };
+    let slow = slow_after.and_then(|slow_after| slow_stage(stage?, slow_after, view));
+    let mut status = Status { evaluator, place, current, stage, besides, slow, source: ProblemSource::Results };
+    status.source = status.problem_source(&case);
+    if let ProblemSource::NextGate(blockers) = &status.source {
+        case.results.splice(0..0, blockers.iter().cloned());
+    }
+    conclude(case, &status, addendum)
+}
+
+fn is_in_stage(place: MigrationPlace, view: &ClusterView<'_>) -> bool {
+    view.any_response()
+        && match place {
+            MigrationPlace::In(_) => true,
+            MigrationPlace::OnKraft => MIGRATION_STATE.read(view, Subject::Quorum).is_ok(),
+            MigrationPlace::NotStarted | MigrationPlace::Unknown => false,
+        }
 }
 
 struct Status<'a> {
@@ -66,15 +97,15 @@ struct Status<'a> {
     stage: Option<StageStatus>,
     /// What was evaluated in addition to the stages.
     besides: Coverage,
-    results: Vec<CheckResult>,
-    outages: Vec<Outage>,
+    slow: Option<Problem>,
+    source: ProblemSource,
 }
 
 /// Where the problems of the report come from.
 enum ProblemSource {
     Results,
     /// Nothing has failed, but values that health needs can't be read.
-    HiddenValues,
+    HiddenValues(Vec<CheckResult>),
     /// The stage is complete, and these results close the next gate.
     NextGate(Vec<CheckResult>),
 }
@@ -89,23 +120,7 @@ enum MigrationPlace {
     Unknown,
 }
 
-impl<'a> Status<'a> {
-    fn evaluate(stages: &[StageStatus], depth: Depth, evaluator: &'a Evaluator<'a>) -> Self {
-        let view = &evaluator.view;
-        let place = place(stages, view);
-        let current = current_stage(place, stages);
-        let mut besides = if depth >= Depth::Health { health_coverage() } else { Coverage::default() };
-        besides.checks.extend(STATUS_CHECKS);
-        let results = evaluator.evaluate(with_stages(current, &besides).checks);
-        let is_in_stage = match place {
-            MigrationPlace::In(_) => true,
-            MigrationPlace::OnKraft => MIGRATION_STATE.read(view, Subject::Quorum).is_ok(),
-            MigrationPlace::NotStarted | MigrationPlace::Unknown => false,
-        };
-        let stage = stage_status_from(current, &results, view).filter(|_| is_in_stage && view.any_response());
-        Self { evaluator, place, current, stage, besides, results, outages: outages(view) }
-    }
-
+impl Status<'_> {
     fn is_place_unknown(&self) -> bool {
         matches!(self.place, MigrationPlace::Unknown) || !self.evaluator.view.any_response()
     }
@@ -114,28 +129,24 @@ impl<'a> Status<'a> {
         self.stage.is_some_and(|stage| stage.verdict == verdict)
     }
 
-    fn find_problems(&self, slow_after: Option<Duration>) -> (Vec<Problem>, ProblemSource) {
-        let view = &self.evaluator.view;
+    /// Values that are unknown are only problems if they hide the stage.
+    fn problems_of_results(&self, case: &Case<'_>) -> Vec<Problem> {
         let is_unknown = self.is_place_unknown() || self.stage_is(Verdict::Unknown);
         let verdict = if is_unknown { Verdict::Unknown } else { Verdict::NotYet };
-        let (mut problems, mut source) =
-            (find_problems(verdict, &self.results, &self.outages, view), ProblemSource::Results);
-        let hidden = if problems.is_empty() { self.hidden_values() } else { Vec::new() };
+        case.judge(verdict, &case.results).problems
+    }
+
+    fn problem_source(&self, case: &Case<'_>) -> ProblemSource {
+        if !self.problems_of_results(case).is_empty() {
+            return ProblemSource::Results;
+        }
+        let hidden = self.hidden_values();
         if !hidden.is_empty() {
-            (problems, source) =
-                (find_problems(Verdict::Unknown, &hidden, &self.outages, view), ProblemSource::HiddenValues);
+            return ProblemSource::HiddenValues(hidden);
         }
-        problems.extend(slow_after.and_then(|slow_after| slow_stage(self.stage?, slow_after, view)));
         // Report what closes the next gate, even if this stage is complete.
-        let blockers = if problems.is_empty() && self.stage_is(Verdict::Complete) {
-            self.next_gate_blockers()
-        } else {
-            Vec::new()
-        };
-        if blockers.is_empty() {
-            return (problems, source);
-        }
-        (find_problems(Verdict::NotYet, &blockers, &[], view), ProblemSource::NextGate(blockers))
+        let blockers = if self.stage_is(Verdict::Complete) { self.next_gate_blockers() } else { Vec::new() };
+        if blockers.is_empty() { ProblemSource::Results } else { ProblemSource::NextGate(blockers) }
     }
 
     /// A cluster isn't healthy if a health check can't be read. Hidden topics can have partitions without a leader.
@@ -155,14 +166,16 @@ impl<'a> Status<'a> {
     }
 
     /// A node that is down is a problem, not an open question, even if it leaves the stage unknown.
-    fn verdict(&self, problems: &[Problem], source: &ProblemSource) -> Verdict {
-        let is_undecided = match self.outages.as_slice() {
+    fn verdict(&self, case: &Case<'_>, problems: &[Problem]) -> Verdict {
+        let is_undecided = match case.outages.as_slice() {
             [] => self.stage_is(Verdict::Unknown),
             outages => outages.iter().all(Outage::responds_as_broker),
         };
-        if verdict(&self.results) == Verdict::Blocked {
+        // What only blocks the next gate doesn't block the cluster.
+        let is_blocked = matches!(self.source, ProblemSource::Results) && verdict(&case.results) == Verdict::Blocked;
+        if is_blocked {
             Verdict::Blocked
-        } else if self.is_place_unknown() || is_undecided || matches!(source, ProblemSource::HiddenValues) {
+        } else if self.is_place_unknown() || is_undecided || matches!(self.source, ProblemSource::HiddenValues(_)) {
             Verdict::Unknown
         } else if problems.is_empty() {
             Verdict::Complete
@@ -171,8 +184,8 @@ impl<'a> Status<'a> {
         }
     }
 
-    fn actions(&self, problems: &[Problem], source: &ProblemSource) -> Vec<Action> {
-        let Self { evaluator, current, besides, outages, .. } = self;
+    fn actions(&self, problems: &[Problem], outages: &[Outage]) -> Vec<Action> {
+        let Self { evaluator, current, besides, source, .. } = self;
         if let [problem] = problems
             && problem.id == CONTROLLER_KEEPS_FLAG.id
         {
@@ -180,7 +193,7 @@ impl<'a> Status<'a> {
         }
         match source {
             // Each problem says how to make its value readable.
-            ProblemSource::HiddenValues => Vec::new(),
+            ProblemSource::HiddenValues(_) => Vec::new(),
             ProblemSource::NextGate(blockers) => advise_in_order(Some(current), false, blockers, outages, evaluator),
             ProblemSource::Results if problems.is_empty() => self.next_steps(),
             ProblemSource::Results => steps_towards(current, besides, outages, evaluator),
@@ -193,32 +206,14 @@ impl<'a> Status<'a> {
         match (self.place, stage) {
             (MigrationPlace::NotStarted, _) => vec![provision_hint(&self.evaluator.view)],
             (MigrationPlace::OnKraft, _) => Vec::new(),
-            (_, Some(stage)) => steps_towards(stage, &self.besides, &self.outages, self.evaluator),
-            (_, None) => vec![Action::advise(&STOP_ZOOKEEPER)],
+            (_, Some(stage)) => steps_towards(stage, &self.besides, &[], self.evaluator),
+            (_, None) => vec![Action::plain(&STOP_ZOOKEEPER)],
         }
     }
 
-    fn summarize(&self, verdict: Verdict, problems: &[Problem]) -> Summary {
+    fn summarize_stage(&self, stage: StageStatus, results: &[CheckResult]) -> Summary {
         let view = &self.evaluator.view;
-        let first_problem = first_clause(problems).unwrap_or_default();
-        let known_stage = self.stage.filter(|stage| stage.verdict != Verdict::Unknown || has_known_broker(view));
-        match (self.place, known_stage) {
-            _ if verdict == Verdict::Blocked => summarize_health(verdict, first_problem),
-            (MigrationPlace::NotStarted, _) => at_position("Not started", Clause::new(describe_before_start(view))),
-            (MigrationPlace::OnKraft, _) if verdict == Verdict::Complete => {
-                let label = self.besides.has_health.then_some(Label::Verdict("Healthy"));
-                Summary::new(label, Clause::new(describe_after_end(view)))
-            }
-            (MigrationPlace::OnKraft, _) => summarize_health(verdict, first_problem),
-            (_, Some(stage)) => self.summarize_stage(stage),
-            _ if verdict == Verdict::NotYet => summarize_health(verdict, first_problem),
-            _ => at_position("Can't determine the stage", first_problem),
-        }
-    }
-
-    fn summarize_stage(&self, stage: StageStatus) -> Summary {
-        let view = &self.evaluator.view;
-        let clause = stage_clause(self.current.checks, stage.verdict, &self.results).unwrap_or_default();
+        let clause = stage_clause(self.current.checks, stage.verdict, results).unwrap_or_default();
         let leader = view.live_leader().map(|leader| Subject::Controller(leader.id()));
         let position = format!("Stage {} of {}, {}", stage.number, STAGES.len(), stage.id);
         if leader.is_ok_and(|leader| RUNS_KAFKA_4.read(view, leader).is_ok_and(|it| it.value)) {
@@ -230,6 +225,44 @@ impl<'a> Status<'a> {
         } else {
             at_position(position, clause)
         }
+    }
+}
+
+impl Inquiry for Status<'_> {
+    fn judge(&self, case: &Case<'_>) -> Judgement {
+        let mut problems = match &self.source {
+            ProblemSource::Results => self.problems_of_results(case),
+            ProblemSource::HiddenValues(hidden) => case.judge(Verdict::Unknown, hidden).problems,
+            ProblemSource::NextGate(blockers) => case.judge(Verdict::NotYet, blockers).problems,
+        };
+        problems.extend(self.slow.clone());
+        Judgement { verdict: self.verdict(case, &problems), problems }
+    }
+
+    fn summarize(&self, case: &Case<'_>, judgement: &Judgement) -> Summary {
+        let view = &self.evaluator.view;
+        if let Some(silence) = no_response(view) {
+            return silence;
+        }
+        let verdict = judgement.verdict;
+        let first_problem = first_clause(&judgement.problems).unwrap_or_default();
+        let known_stage = self.stage.filter(|stage| stage.verdict != Verdict::Unknown || has_known_broker(view));
+        match (self.place, known_stage) {
+            _ if verdict == Verdict::Blocked => summarize_health(verdict, first_problem),
+            (MigrationPlace::NotStarted, _) => at_position("Not started", Clause::new(describe_before_start(view))),
+            (MigrationPlace::OnKraft, _) if verdict == Verdict::Complete => {
+                let label = self.besides.has_health.then_some(Label::Verdict("Healthy"));
+                Summary::new(label, Clause::new(describe_after_end(view)))
+            }
+            (MigrationPlace::OnKraft, _) => summarize_health(verdict, first_problem),
+            (_, Some(stage)) => self.summarize_stage(stage, &case.results),
+            _ if verdict == Verdict::NotYet => summarize_health(verdict, first_problem),
+            _ => at_position("Can't determine the stage", first_problem),
+        }
+    }
+
+    fn advise(&self, case: &Case<'_>, judgement: &Judgement) -> Vec<Action> {
+        forward_or_back(self.actions(&judgement.problems, &case.outages), case.view())
     }
 }
 
@@ -256,13 +289,10 @@ fn current_stage(place: MigrationPlace, stages: &[StageStatus]) -> &'static Stag
 
 /// A controller without the migration flag is a mistake, or the first step to finalize the migration. Only a person knows.
 fn finalize_or_return(problem: &Problem) -> Action {
-    let text = format!(
-        "{} Otherwise, restart {} with the former properties file, which has the migration flag (kraft-check explain {}).",
-        CONTINUE_FINALIZING.advice,
-        list(&problem.nodes),
-        problem.id
-    );
-    Action { text, ..Action::advise(&CONTINUE_FINALIZING) }
+    let template = "Otherwise, restart {nodes} with the former properties file, which has the migration flag \
+        (kraft-check explain controller-keeps-flag).";
+    let restore = Caution::new("restore-flag", template).when(When::Otherwise).about(problem.nodes.clone());
+    Action { solves: vec![problem.id], ..Action::plain(&CONTINUE_FINALIZING).with_cautions([restore]) }
 }
 
 fn at_position(position: impl Into<String>, clause: Clause) -> Summary {

@@ -2,19 +2,22 @@
 
 use std::collections::BTreeMap;
 
-use crate::checks::config_changes::{
+use crate::kafka::releases::metadata_version::level_name;
+use crate::probe::snapshot::Znodes;
+use crate::remedies::ConfigChange;
+use crate::remedies::caution::Caution;
+use crate::remedies::config_changes::{
     ACL_AUTHORIZER, AUTHORIZER, CONTROLLER_LISTENERS, MIGRATION_FLAG, PROTOCOL_MAP, STANDARD_AUTHORIZER, ZOOKEEPER,
     configurations, own_value, replace_unknown_authorizer, restore_zookeeper_login, with_entry,
 };
-use crate::checks::remedy::ConfigChange;
-use crate::kafka::releases::metadata_version::level_name;
-use crate::probe::snapshot::Znodes;
+use crate::remedies::tool_command::ToolCommand;
+use crate::remedies::zookeeper::zookeeper_shell;
 use crate::signals::quorum::{BOOTSTRAP_SERVERS, VOTERS};
 use crate::signals::releases::metadata_version;
 use crate::signals::rollback_step::belongs_to_controllers;
 use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;
-use crate::signals::zookeeper::{shell, znodes};
+use crate::signals::zookeeper::znodes;
 
 /// For a KRaft broker in the rollback.
 pub(crate) fn return_to_migration_mode(view: &ClusterView<'_>, broker: Subject) -> ConfigChange {
@@ -39,7 +42,10 @@ pub(crate) fn return_to_migration_mode(view: &ClusterView<'_>, broker: Subject) 
         Some(ACL_AUTHORIZER | STANDARD_AUTHORIZER) => {
             change.set.insert(AUTHORIZER, Some(ACL_AUTHORIZER.to_owned()));
         }
-        Some(other) => change.note = Some(format!("Replace {other} by its version for ZooKeeper.")),
+        Some(other) => {
+            let caution = Caution::new("replace-authorizer", "Replace {class} by its version for ZooKeeper.");
+            change.cautions.push(caution.with("class", other));
+        }
         None => replace_unknown_authorizer(&mut change, "StandardAuthorizer", "AclAuthorizer"),
     }
     change
@@ -68,14 +74,15 @@ pub(crate) fn return_to_zookeeper(view: &ClusterView<'_>, broker: Subject) -> Co
 
 /// The commands that make a broker the controller, once all KRaft controllers are stopped. Empty if a broker is the
 /// controller.
-pub fn commands_to_leave_controllers(view: &ClusterView<'_>) -> Vec<String> {
+pub fn commands_to_leave_controllers(view: &ClusterView<'_>) -> Vec<ToolCommand> {
     let Ok((znodes, _)) = znodes(view, "/controller") else { return Vec::new() };
     if !belongs_to_controllers(znodes) {
         return Vec::new();
     }
-    let epoch = higher_epoch(znodes, view).map(|epoch| format!("set /controller_epoch {epoch}"));
-    let deletions = ["/controller", "/migration"].map(|path| format!("delete {path}"));
-    epoch.into_iter().chain(deletions).map(|command| shell(view, &command)).collect()
+    let epoch = higher_epoch(znodes, view).map(|epoch| epoch.to_string());
+    let set_epoch = epoch.map(|epoch| zookeeper_shell(view, &["set", "/controller_epoch", &epoch]));
+    let deletions = ["/controller", "/migration"].map(|path| zookeeper_shell(view, &["delete", path]));
+    set_epoch.into_iter().chain(deletions).collect()
 }
 
 /// More elections than there can be while the controllers are stopped.

@@ -1,21 +1,22 @@
 //! The rollback to ZooKeeper.
 
+use crate::advice::actions::gate_for;
+use crate::advice::gate::remaining_actions;
 use crate::checks::conditions::{Condition, applies};
 use crate::checks::health::Health;
 use crate::checks::manual_steps::{
     BROKER_APIS, BROKER_FLAG, CONTROLLER_ZNODE, DIRECTORY_VERSION, MIGRATION_ZNODE, STATE, STATUS,
 };
 use crate::checks::notice::{Notice, warn};
-use crate::checks::remedy::{Remedy, Targets};
 use crate::checks::scope::Scope::{ExpectedBrokers, Quorum};
 use crate::checks::step::{Omission, Step, Turn, turn};
 use crate::checks::zookeeper::ZOOKEEPER_GETS_CHANGES;
 use crate::checks::zookeeper::content::{DELETED_COMES_BACK, ZOOKEEPER_HAS_CONTENT};
 use crate::checks::zookeeper::obstacles::{ZOOKEEPER_CAN_STORE, ZOOKEEPER_HAS_PARTITIONS};
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
-use crate::judge::actions::gate_for;
 use crate::judge::question::{Gate, GateQuery, Parameter, Steps};
 use crate::probe::snapshot::{ErrorKind, NodeKind};
+use crate::questions::migration::comparison::comparison_with_zookeeper;
 use crate::questions::migration::status_checks::CONTROLLER_KEEPS_FLAG;
 use crate::questions::rollback::changes::{
     commands_to_leave_controllers, return_to_migration_mode, return_to_zookeeper,
@@ -24,9 +25,12 @@ use crate::questions::rollback::signals::{
     CONTROLLERS_STOPPED, MIGRATION_ZNODE_UNCHANGED, MISSING_IN_ZOOKEEPER, ON_PLAIN_ZOOKEEPER, ROLLBACK_STEP_KNOWN,
     STOPPED_ON_PURPOSE, TURN_TO_GO_BACK, WITHOUT_KRAFT_CONTROLLER, queue_to_go_back,
 };
-use crate::report::action::Action;
-use crate::report::text::sentence;
-use crate::report::{Report, Verdict};
+use crate::remedies::caution::{Caution, Phrase, When};
+use crate::remedies::question::Question;
+use crate::remedies::zookeeper::{zookeeper_login, zookeeper_shell};
+use crate::remedies::{Pace, Remedy, Targets};
+use crate::report::Verdict;
+use crate::report::action::{Action, Instruction};
 use crate::signals::brokers::BROKER_MODE;
 use crate::signals::migration_state::MIGRATION_STATE;
 use crate::signals::rollback_step::{RollbackStep, has_unused_migration_znode, rollback_step};
@@ -34,12 +38,13 @@ use crate::signals::subject::Subject;
 use crate::signals::truth::not;
 use crate::signals::values::{BrokerMode, ZkMigrationState};
 use crate::signals::view::ClusterView;
-use crate::signals::zookeeper::{commands_by_hand, requires_login, shell};
+use crate::signals::zookeeper::needs_broker_settings;
 
 pub static GATE: Gate = Gate {
     parameter: Parameter::Turn(ExpectedBrokers),
     compares_content: true,
-    amend: Some(amend),
+    addendum: comparison_with_zookeeper,
+    other_actions,
     documentation: documentation::MIGRATION,
     ..Gate::new(
         "gate:rollback",
@@ -64,63 +69,67 @@ fn due_step(view: &ClusterView<'_>, _: Option<Subject>) -> &'static Step {
 }
 
 fn actions(query: &GateQuery<'_>) -> Vec<Action> {
-    let mut actions = query.remaining_actions();
+    let mut actions = remaining_actions(query);
     // With `--only`, this gate is the precondition, so it isn't added again.
-    for restart in actions.iter_mut().filter(|action| action.one_at_a_time && query.nodes.is_empty()) {
+    for restart in actions.iter_mut().filter(|action| action.stops_nodes && query.nodes.is_empty()) {
         restart.only_if = Some(gate_for(GATE.name(), &restart.nodes, query.view().declared.brokers.is_some()));
     }
     actions.into_iter().map(|action| with_commands(action, query.view())).collect()
 }
 
-fn amend(mut report: Report, query: &GateQuery<'_>) -> Report {
-    let action = match report.verdict {
+fn other_actions(query: &GateQuery<'_>, verdict: Verdict, remedies: Vec<Action>) -> Vec<Action> {
+    let action = match verdict {
+        _ if !query.nodes.is_empty() => None,
         Verdict::Done => remove_controllers(query.view()),
         Verdict::Unknown => by_hand(query.view()),
         _ => None,
     };
-    if let Some(action) = action.filter(|_| query.nodes.is_empty()) {
-        report.actions = vec![action];
-    }
-    report
+    action.map_or(remedies, |action| vec![action])
 }
 
 /// Going back without a look at ZooKeeper can lose topics.
 fn by_hand(view: &ClusterView<'_>) -> Option<Action> {
-    let (error, commands) = commands_by_hand(view)?;
-    let text = if error.kind == ErrorKind::ZookeeperLogin { ZOOKEEPER_LOGIN } else { ZOOKEEPER_TLS };
-    Some(Action { commands, ..Action::new(READ_ZOOKEEPER.id, error.kind.id(), text.to_owned()) })
+    let kind = needs_broker_settings(view)?;
+    let advice = if kind == ErrorKind::ZookeeperLogin { ZOOKEEPER_LOGIN } else { ZOOKEEPER_TLS };
+    let commands = ["/controller", "/migration"].map(|path| zookeeper_shell(view, &["get", path])).into();
+    Some(Action { commands, ..Action::plain(&Remedy { advice, ..READ_ZOOKEEPER }).solving(kind.id()) })
 }
 
 /// The cluster has no controller until these commands have run, so they are printed before the controllers stop.
 fn with_commands(action: Action, view: &ClusterView<'_>) -> Action {
-    if ![STOP_CONTROLLERS_ID, DELETE_ZNODES_ID].contains(&action.id) {
-        return action;
-    }
+    let template = match action.id {
+        STOP_CONTROLLERS_ID => STOP_AND_DELETE,
+        DELETE_ZNODES_ID => DELETE_AT_ONCE,
+        _ => return action,
+    };
     let commands = commands_to_leave_controllers(view);
     if commands.is_empty() {
         return action;
     }
-    let order = "run these commands at once, in this order. Until then, the cluster has no controller.";
-    let text =
-        if action.id == STOP_CONTROLLERS_ID { format!("{} After that, {order}", action.text) } else { sentence(order) };
-    Action { text: text + login(view), commands, irreversible: true, ..action }
+    let instruction = Instruction::Phrase(Phrase::new(template));
+    Action { instruction, commands, irreversible: true, refers_to: None, ..action }.with_cautions(zookeeper_login(view))
 }
 
-/// Follows a sentence about commands for ZooKeeper.
-fn login(view: &ClusterView<'_>) -> &'static str {
-    let hint = " Use the login of a broker: export KAFKA_OPTS=-Djava.security.auth.login.config=FILE.";
-    if requires_login(view) { hint } else { "" }
-}
+const STOP_AND_DELETE: &str = "Stop all automation of the migration. Then stop {controllers}, and leave {them} \
+    stopped. After that, run these commands at once, in this order. Until then, the cluster has no controller.";
+const DELETE_AT_ONCE: &str = "Run these commands at once, in this order. Until then, the cluster has no controller.";
 
 /// Controllers with the metadata of this attempt would prevent the next one.
 fn remove_controllers(view: &ClusterView<'_>) -> Option<Action> {
-    let has_controllers = view.probe.nodes_of(NodeKind::Controller).next().is_some();
-    let mut action = has_controllers.then(|| Action { deletes_data: true, ..Action::advise(&REMOVE_CONTROLLERS) })?;
+    view.probe.nodes_of(NodeKind::Controller).next()?;
+    let mut action = Action { deletes_data: true, ..Action::plain(&REMOVE_CONTROLLERS) };
     if has_unused_migration_znode(view) {
-        action.text = format!("{} After that, delete their znode with the command below.{}", action.text, login(view));
-        action.commands = vec![shell(view, "delete /migration")];
+        action.cautions.push(Caution::new("delete-migration-znode", "After that, delete their znode with {command}."));
+        action.cautions.extend(zookeeper_login(view));
+        action.commands.push(zookeeper_shell(view, &["delete", "/migration"]));
     }
     Some(action)
+}
+
+fn confirm_stop() -> Caution {
+    let template = "If you stopped them after step 2 was open, run {question}, which prints the commands.";
+    let question = Question { controllers_stopped: true, ..Question::gate(GATE.name()) };
+    Caution::new("confirm-stop", template).when(When::Otherwise).refers_to(question)
 }
 
 pub(crate) const STOP_CONTROLLERS_ID: &str = "stop-controllers";
@@ -161,8 +170,8 @@ static LEAVE_KRAFT: Step = Step {
             failure: Failure::Blocker(Severity::Error),
             predicate: "can roll back to ZooKeeper",
             passed: "the migration isn't finalized",
-            failed: "the migration is finalized or never took place, so the cluster can't roll back to ZooKeeper: \
-                {value}",
+            failed: "the migration is finalized or never took place, so the cluster can't roll back to ZooKeeper[: \
+                {value}]",
             unknown: "can't tell whether the cluster can roll back to ZooKeeper",
             because: "After the migration has been finalized, the controllers don't accept ZooKeeper brokers.",
             source: "ClusterControlManager.java; observed on 3.9.1: Controller does not support registering ZK brokers",
@@ -216,9 +225,10 @@ static DELETE_ZNODES: Step = Step {
         manual_steps: &[CONTROLLER_ZNODE, MIGRATION_ZNODE],
         remedy: Remedy::new(
             DELETE_ZNODES_ID,
-            "Delete /controller and /migration in ZooKeeper with the commands of kraft-check gate rollback.",
+            "Delete /controller and /migration in ZooKeeper with the commands of {question}.",
         )
-        .irreversible(),
+        .irreversible()
+        .refers_to(|_| Question::gate("rollback")),
     })
     .never("Don't start the controllers again, because the cluster would then have two controllers.")],
     checks: &[
@@ -236,12 +246,10 @@ static DELETE_ZNODES: Step = Step {
                 controllers, these are lost, such as new topics.",
             source: "observed on 3.9.1: a topic was lost after a crash of all controllers",
             manual_steps: &[MIGRATION_ZNODE],
-            remedy: Remedy::new(
-                "confirm-stop",
-                "If the controllers have failed, start them. If you stopped them after step 2 was open, run \
-                 kraft-check gate rollback --controllers-stopped, which prints the commands.",
-            )
-            .on(Targets::Nobody),
+            remedy: Remedy::new("confirm-stop", "If the controllers have failed, start them.")
+                .on(Targets::Nobody)
+                .when(When::ControllersFailed)
+                .cautions(|_, _| vec![confirm_stop()]),
         })
         .never("Don't delete /controller or /migration after a failure of the controllers."),
         check(Definition {
@@ -281,12 +289,11 @@ static LEAVE_MIGRATION: Step = Step {
         manual_steps: &[BROKER_FLAG],
         remedy: Remedy::new(
             "leave-migration-mode",
-            "Stop all automation of the migration. Then restart {nodes} with the configuration below. Restart one \
-             broker at a time, and wait until all replicas are in sync before the next restart (kraft-check gate \
-             rollback --wait). Without the controllers, kraft-check health can't succeed.",
+            "Stop all automation of the migration. Then restart {nodes} with {config}. {pace_in_sync} (kraft-check \
+             gate rollback --wait). Without the controllers, kraft-check health can't succeed.",
         )
         .config(return_to_zookeeper)
-        .one_at_a_time(),
+        .stops(Pace::InTurn),
     })],
     notices: &[FORMATTED_DIRECTORIES],
     omits: &[
@@ -342,11 +349,11 @@ const BROKER_LEFT_KRAFT: Check = check(Definition {
     manual_steps: &[BROKER_APIS],
     remedy: Remedy::new(
         "return-to-migration-mode",
-        "Stop all automation of the migration. Then restart {nodes} in migration mode with the configuration below. \
-         Restart one broker at a time, and wait until all replicas are in sync before the next restart.",
+        "Stop all automation of the migration. Then restart {nodes} in migration mode with {config}. \
+         {pace_in_sync}.",
     )
     .config(return_to_migration_mode)
-    .one_at_a_time(),
+    .stops(Pace::InTurn),
 })
 .never("Don't delete or format the broker's log directories, because they contain the topics.");
 
@@ -364,7 +371,7 @@ const ALL_CONTROLLERS_STOPPED: Check = check(Definition {
     manual_steps: &[STATUS],
     remedy: Remedy::new(
         STOP_CONTROLLERS_ID,
-        "Stop all automation of the migration. Then stop {controllers}, and leave them stopped.",
+        "Stop all automation of the migration. Then stop {controllers}, and leave {them} stopped.",
     )
     .on(Targets::Controllers),
 })
@@ -383,7 +390,7 @@ const ZOOKEEPER_HAS_CHANGES: Check = check(Definition {
     failure: Failure::Problem(Severity::Error),
     predicate: "has written all changes to ZooKeeper",
     passed: "ZooKeeper has all metadata changes",
-    failed: "ZooKeeper doesn't have the latest metadata changes yet: {value}",
+    failed: "ZooKeeper doesn't have the latest metadata changes yet[: {value}]",
     unknown: "can't tell whether ZooKeeper has all metadata changes",
     because: "Changes that ZooKeeper doesn't have are lost in a rollback, such as new topics.",
     source: "KRaftMigrationDriver.java; observed on 3.9.1",
@@ -425,4 +432,4 @@ pub(crate) const REMOVE_CONTROLLERS: Remedy = Remedy::new(
     "remove-controllers",
     "If you no longer need the KRaft controllers, stop them and delete their data. A new migration needs controllers with \
      empty data directories.",
-);
+).when(When::ControllersUnneeded);

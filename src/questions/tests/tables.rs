@@ -7,8 +7,11 @@ use crate::checks::cause::Cause;
 use crate::checks::guards::GUARDS;
 use crate::checks::health::health_checks;
 use crate::questions::migration::stages::STAGES;
-use crate::questions::{every_check, every_notice, every_stage};
+use crate::questions::{GATES, every_check, every_notice, every_stage};
+use crate::remedies::question::Topic;
+use crate::remedies::{Pace, Remedy};
 use crate::report::exit::EXITS;
+use crate::text::template::{Details, fill, uses};
 
 #[test]
 fn stage_ids_are_pinned() {
@@ -122,7 +125,9 @@ fn sentences() -> Vec<Text> {
     let mut sentences: Vec<Text> = checks().flat_map(of_check).collect();
     sentences
         .extend(every_notice().iter().flat_map(|notice| [(notice.id, notice.meaning), (notice.id, notice.advice)]));
-    sentences.extend(causes().filter_map(|(_, cause)| cause.driver_condition.map(|clause| (clause.id, clause.advice))));
+    sentences.extend(
+        causes().filter_map(|(_, cause)| cause.driver_condition.map(|clause| (clause.remedy.id, clause.remedy.advice))),
+    );
     sentences
 }
 
@@ -133,10 +138,12 @@ fn every_check_and_guard_is_documented() {
     }
     for (id, text) in sentences() {
         let has_capital = text.starts_with(char::is_uppercase) || text.starts_with("kraft-check");
-        assert!(text.ends_with('.') && has_capital, "{id}: {text:?}");
+        assert!((text.ends_with('.') || text.ends_with(".{pace}")) && has_capital, "{id}: {text:?}");
     }
     for check in checks() {
         assert!(!check.manual_steps.is_empty(), "{}", check.id);
+        // The summary has no label for such a sentence.
+        assert!(check.unknown.starts_with("can't "), "{}", check.id);
         assert!(check.never.is_none_or(|never| never.starts_with("Don't ")), "{}", check.id);
     }
 }
@@ -160,18 +167,58 @@ fn texts_have_plain_words_and_an_upper_bound() {
 
 #[test]
 fn placeholders_are_known() {
-    let without = |text: &str, names: &[&str]| names.iter().fold(text.to_owned(), |text, name| text.replace(name, ""));
-    for (id, text) in clauses() {
-        assert!(!without(text, &["{node}", "{value}", "{examples}"]).contains('{'), "{id}: {text}");
+    let require = |(id, text): Text, known: &[&str]| {
+        fill(text, Details::Keep, |name, _| assert!(known.contains(&name), "{id}: {text}"));
+    };
+    for text in clauses() {
+        require(text, &["node", "no_node", "value", "examples"]);
     }
-    for (id, text) in sentences() {
-        assert!(!without(text, &["{nodes}", "{controllers}", "{leader}", "{id}"]).contains('{'), "{id}: {text}");
+    let names = ["nodes", "controllers", "leader", "them", "question"];
+    let places = ["config", "settings", "command", "commands"];
+    let orders = ["restart", "in_turn", "pace", "pace_in_sync"];
+    for text in sentences() {
+        require(text, &[&names[..], &places, &orders].concat());
     }
     for check in checks().filter(|check| check.scope.is_singleton()) {
         let Check { passed, failed, unknown, .. } = check;
         let texts = if check.is_guard() { vec![failed] } else { vec![passed, failed, unknown] };
         assert!(texts.iter().all(|text| !text.contains("{node}")), "{}", check.id);
         assert!(!check.remedy.advice.contains("{nodes}"), "{}", check.id);
+    }
+}
+
+fn remedies() -> Vec<&'static Remedy> {
+    let of_checks =
+        checks().flat_map(|check| [&check.remedy].into_iter().chain(check.cheaper.iter().map(|it| &it.remedy)));
+    let of_driver = causes().filter_map(|(_, cause)| Some(&cause.driver_condition.as_ref()?.remedy));
+    let with_alternatives =
+        |remedy: &'static Remedy| [remedy].into_iter().chain(remedy.unless.iter().map(|it| &it.remedy));
+    of_checks.chain(of_driver).flat_map(with_alternatives).collect()
+}
+
+#[test]
+fn what_advice_says_is_also_in_its_fields() {
+    for remedy in remedies() {
+        let Remedy { id, advice, .. } = remedy;
+        let has_any = |names: &[&str]| names.iter().any(|name| uses(advice, name));
+        assert!(!has_any(&["restart", "in_turn", "pace", "pace_in_sync"]) || remedy.pace != Pace::Any, "{id}");
+        assert!(!has_any(&["config", "settings"]) || remedy.config.is_some(), "{id}");
+        assert!(!has_any(&["command", "commands"]) || remedy.commands.is_some(), "{id}");
+        assert_eq!(has_any(&["question"]), remedy.refers_to.is_some(), "{id}");
+        let is_conditional = ["If ", "Only if ", "When ", "Once the "].iter().any(|word| advice.starts_with(word));
+        assert!(!is_conditional || remedy.when.is_some(), "{id}");
+        assert!(!advice.contains("below"), "{id}");
+    }
+}
+
+#[test]
+fn advice_refers_to_gates_that_exist() {
+    for question in remedies().into_iter().filter_map(|remedy| Some((remedy.refers_to?)(None))) {
+        match question.topic {
+            Topic::Gate(name) => assert!(GATES.iter().any(|gate| gate.name() == name), "{name}"),
+            Topic::Stage(id) => assert!(every_stage().any(|stage| stage.id == id), "{id}"),
+            Topic::Status | Topic::Health => {}
+        }
     }
 }
 

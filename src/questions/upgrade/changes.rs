@@ -1,15 +1,18 @@
 //! Commands and configuration changes for an upgrade.
 
-use crate::checks::commands::{bootstrap_server, configure};
-use crate::checks::remedy::ConfigChange;
 use crate::kafka::model::STATIC_BROKER_CONFIG;
 use crate::kafka::releases::changed_settings::{Change, known_name};
 use crate::kafka::releases::metadata_version;
-use crate::probe::snapshot::Release;
+use crate::probe::snapshot::{NodeId, Release};
 use crate::probe::upgrade::{SEGMENT_BYTES, TIMESTAMP_AFTER_MAX};
 use crate::questions::upgrade::signals::{
     SEGMENT_BYTES_MIN, changed_settings, future_topics, limiting_controllers, topics_with_small_segments,
 };
+use crate::remedies::ConfigChange;
+use crate::remedies::caution::Caution;
+use crate::remedies::commands::{alter, bootstrap_server};
+use crate::remedies::config_changes::further_lines;
+use crate::remedies::tool_command::{Tool, ToolCommand};
 use crate::signals::configuration::configs;
 use crate::signals::releases::newest_level;
 use crate::signals::subject::Subject;
@@ -29,32 +32,32 @@ fn configure_topics<'a>(
     topics: impl IntoIterator<Item = &'a str>,
     setting: &str,
     value: i64,
-) -> Vec<String> {
+) -> Vec<ToolCommand> {
     let topics = topics.into_iter().filter(|topic| is_legal_topic(topic));
-    topics
-        .map(|topic| configure(view, &format!("--entity-type topics --entity-name {topic}"), setting, value))
-        .collect()
+    let line = format!("{setting}={value}");
+    let alter = alter(bootstrap_server(view), "topics");
+    topics.map(|topic| alter.clone().args(["--entity-name", topic, "--add-config", &line])).collect()
 }
 
-pub(crate) fn enlarge_segments(view: &ClusterView<'_>, _: Subject) -> Vec<String> {
+pub(crate) fn enlarge_segments(view: &ClusterView<'_>, _: Subject) -> Vec<ToolCommand> {
     configure_topics(view, topics_with_small_segments(view), SEGMENT_BYTES, SEGMENT_BYTES_MIN)
 }
 
-pub(crate) fn accept_future_timestamps(view: &ClusterView<'_>, _: Subject) -> Vec<String> {
+pub(crate) fn accept_future_timestamps(view: &ClusterView<'_>, _: Subject) -> Vec<ToolCommand> {
     configure_topics(view, future_topics(view).unwrap_or_default(), TIMESTAMP_AFTER_MAX, NO_LIMIT)
 }
 
-pub(crate) fn unregister_controllers(view: &ClusterView<'_>, _: Subject) -> Vec<String> {
-    let server = bootstrap_server(view);
-    let unregister = |id| format!("kafka-cluster.sh unregister-controller --bootstrap-server {server} --id {id}");
+pub(crate) fn unregister_controllers(view: &ClusterView<'_>, _: Subject) -> Vec<ToolCommand> {
+    let command = ToolCommand::new(Tool::Cluster, bootstrap_server(view)).subcommand("unregister-controller");
+    let unregister = |id: NodeId| command.clone().args(["--id", &id.to_string()]);
     limiting_controllers(view).unwrap_or_default().into_iter().map(unregister).collect()
 }
 
 /// `kafka-features.sh` has `--release-version` from Kafka 4.0 on.
-pub(crate) fn raise_features(view: &ClusterView<'_>, _: Subject) -> Vec<String> {
+pub(crate) fn raise_features(view: &ClusterView<'_>, _: Subject) -> Vec<ToolCommand> {
     let Some(release) = newest_level(view).and_then(metadata_version::release) else { return Vec::new() };
     let option = if runs_kafka_3(view) { "--metadata" } else { "--release-version" };
-    vec![format!("kafka-features.sh --bootstrap-server {} upgrade {option} {release}", bootstrap_server(view))]
+    vec![ToolCommand::new(Tool::Features, bootstrap_server(view)).args(["upgrade", option, release])]
 }
 
 /// Whether the newest node runs Kafka 3.
@@ -66,11 +69,11 @@ pub(crate) fn runs_kafka_3(view: &ClusterView<'_>) -> bool {
 pub(crate) fn correct_settings(view: &ClusterView<'_>, node: Subject) -> ConfigChange {
     let mut correction = ConfigChange::default();
     let Ok((configs, _)) = configs(view, node) else { return correction };
-    let (mut lines, mut notes) = (Vec::new(), Vec::new());
+    let mut lines = Vec::new();
     let is_in_file = |change: &Change| configs.source(&change.name) == Some(STATIC_BROKER_CONFIG);
     for change in changed_settings(view, node).into_iter().filter(is_in_file) {
         if change.set.is_empty() && change.remove {
-            notes.push(format!("{}.", change.message));
+            correction.cautions.push(Caution::new("removed-setting", "{effect}.").with("effect", &change.message));
         }
         for (name, value) in change.set {
             match known_name(&name) {
@@ -85,7 +88,6 @@ pub(crate) fn correct_settings(view: &ClusterView<'_>, node: Subject) -> ConfigC
             None => {}
         }
     }
-    notes.extend((!lines.is_empty()).then(|| format!("Also set {}.", lines.join(" and "))));
-    correction.note = (!notes.is_empty()).then(|| notes.join(" "));
+    correction.cautions.extend(further_lines(&lines));
     correction
 }

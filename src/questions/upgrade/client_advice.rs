@@ -3,8 +3,12 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use crate::probe::snapshot::{ErrorKind, NodeId};
+use crate::probe::snapshot::{Endpoint, ErrorKind, NodeId};
 use crate::questions::upgrade::clients::{ClientVerdict, OldClients, OldRequests, Sender};
+use crate::remedies::Remedy;
+use crate::remedies::caution::Caution;
+use crate::remedies::commands::alter;
+use crate::remedies::tool_command::{Target, Tool, ToolCommand};
 use crate::report::action::Action;
 use crate::report::text::format_age;
 use crate::signals::subject::{Subject, join, list};
@@ -82,61 +86,59 @@ fn senders(requests: &[OldRequests]) -> String {
 
 /// `None` if there is nothing to do.
 pub fn action(clients: &OldClients) -> Option<Action> {
-    let (text, commands) = match clients.answer() {
+    let action = match clients.answer() {
         ClientVerdict::NoneFound => return None,
         ClientVerdict::Found => upgrade_clients(clients),
-        ClientVerdict::Unknown => (complete_observation(clients)?, Vec::new()),
+        ClientVerdict::Unknown => complete_observation(clients)?,
     };
     let nodes = clients.brokers().into_iter().map(Subject::Broker).collect();
-    Some(Action { nodes, commands, ..Action::new(OLD_CLIENTS, OLD_CLIENTS, text) })
+    Some(Action { nodes, ..action })
 }
 
-fn complete_observation(clients: &OldClients) -> Option<String> {
+fn advise(advice: &'static str) -> Action {
+    Action::plain(&Remedy::new(OLD_CLIENTS, advice)).solving(OLD_CLIENTS)
+}
+
+fn complete_observation(clients: &OldClients) -> Option<Action> {
     if let Some((_, time)) = clients.shortest() {
         // Rounded up, because `format_age` rounds down.
         let seconds = clients.required.saturating_sub(time).as_secs() + 1;
         let unit = [86_400, 3_600, 60].into_iter().find(|unit| seconds >= 2 * unit).unwrap_or(1);
         let rest = Duration::from_secs(seconds.next_multiple_of(unit));
-        return Some(format!("Run this command again in {}.", format_age(rest)));
+        return Some(advise("Run this command again in {rest}.").with("rest", format_age(rest)));
     }
     let mut errors = clients.observed.values().filter_map(|time| time.as_ref().err());
-    Some(match errors.next()?.kind {
-        ErrorKind::WrongTarget => "Search the logs of these brokers for UnsupportedVersionException.".to_owned(),
-        ErrorKind::NotAsked => "Set the metrics endpoints of all brokers with --broker-metrics.".to_owned(),
+    Some(advise(match errors.next()?.kind {
+        ErrorKind::WrongTarget => "Search the logs of these brokers for UnsupportedVersionException.",
+        ErrorKind::NotAsked => "Set the metrics endpoints of all brokers with --broker-metrics.",
         ErrorKind::WithoutMetric | ErrorKind::NotShown => {
-            format!("Export RequestsPerSec on all brokers (kraft-check explain {OLD_CLIENTS}).")
+            "Export RequestsPerSec on all brokers (kraft-check explain old-clients)."
         }
-        _ => "Make sure that the metrics endpoints of all brokers respond (kraft-check doctor).".to_owned(),
-    })
+        _ => "Make sure that the metrics endpoints of all brokers respond (kraft-check doctor).",
+    }))
 }
 
 /// Old clients have no name in the metrics, but Kafka 3.9.1 and later can log their requests (KAFKA-18272).
-fn upgrade_clients(clients: &OldClients) -> (String, Vec<String>) {
-    let mut text = "Upgrade the old clients before the brokers. If they are already upgraded or no longer needed, add \
-                    --accept old-clients to kraft-check gate upgrade."
-        .to_owned();
+fn upgrade_clients(clients: &OldClients) -> Action {
+    let mut action = advise(
+        "Upgrade the old clients before the brokers. If they are already upgraded or no longer needed, add --accept \
+         old-clients to kraft-check gate upgrade.",
+    );
     if clients.requests.iter().any(|old| old.request.name == "OffsetCommit") {
-        text.extend([" ", SARAMA]);
+        action.cautions.push(Caution::new("replace-sarama", SARAMA));
     }
-    let Some(bootstrap_server) = &clients.log_via else {
-        return (
-            text + " To find the clients, upgrade the brokers to Kafka 3.9.2, which can log their addresses.",
-            vec![],
-        );
+    let Some(server) = &clients.log_via else {
+        let template = "To find the clients, upgrade the brokers to Kafka 3.9.2, which can log their addresses.";
+        return action.with_cautions([Caution::new("find-clients", template)]);
     };
-    let brokers: Vec<String> = clients.brokers().iter().map(ToString::to_string).collect();
-    let set_level = |level: &str| {
-        let command = |broker: &str| {
-            format!(
-                "kafka-configs.sh --bootstrap-server {bootstrap_server} --alter --entity-type broker-loggers \
-                 --entity-name {broker} --add-config kafka.request.logger={level}"
-            )
-        };
-        match brokers.as_slice() {
-            [broker] => command(broker),
-            brokers => format!("for id in {}; do {}; done", brokers.join(" "), command("$id")),
-        }
-    };
-    text += " To find the clients, log their addresses in kafka-request.log for an hour (Kafka 3.9.1 or later):";
-    (text, vec![set_level("INFO"), "sleep 3600".to_owned(), set_level("WARN")])
+    let sleep = ToolCommand::local(Tool::Sleep).arg("3600");
+    action.commands = vec![set_log_level(clients, server, "INFO"), sleep, set_log_level(clients, server, "WARN")];
+    let template = "To find the clients, log their addresses in kafka-request.log for an hour (Kafka 3.9.1 or later):";
+    action.with_cautions([Caution::new("find-clients", template)])
+}
+
+fn set_log_level(clients: &OldClients, server: &Endpoint, level: &str) -> ToolCommand {
+    let command = alter(Target::Broker(Some(server.clone())), "broker-loggers");
+    let command = command.args(["--add-config", &format!("kafka.request.logger={level}"), "--entity-name"]);
+    ToolCommand { for_each: clients.brokers().into_iter().collect(), ..command }
 }

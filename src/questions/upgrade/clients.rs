@@ -108,8 +108,8 @@ pub struct OldClients {
     pub members: Result<BTreeSet<GroupMember>, Error>,
     /// Open connections of each client library that might send old requests. Java clients since 2.4 and this one don't.
     pub connections: BTreeMap<Software, u64>,
-    /// Kafka 3.9.1 and later log old requests. Holds the quoted address of a broker if all brokers in `requests` run 3.9.
-    pub log_via: Option<String>,
+    /// Kafka 3.9.1 and later log old requests. Holds the address of a broker if all brokers in `requests` run 3.9.
+    pub log_via: Option<Endpoint>,
 }
 
 impl OldClients {
@@ -321,14 +321,14 @@ fn connections(responses: &Responses<'_>, requests: &[OldRequests]) -> BTreeMap<
     connections
 }
 
-fn log_via(responses: &Responses<'_>, requests: &[OldRequests]) -> Option<String> {
+fn log_via(responses: &Responses<'_>, requests: &[OldRequests]) -> Option<Endpoint> {
     let mut brokers = requests.iter().flat_map(|requests| &requests.brokers).map(|id| responses.nodes.get(id).copied());
     let can_log = |node: Option<&Node>| {
         let releases = node.and_then(|node| node.versions()?.releases());
         releases.is_some_and(|(oldest, _)| oldest.minor() == (3, 9))
     };
     let first = brokers.clone().next()??;
-    brokers.all(can_log).then(|| first.endpoint.quoted())
+    brokers.all(can_log).then(|| first.endpoint.clone())
 }
 
 /// Rejected credentials replace unknown.

@@ -1,50 +1,56 @@
 //! The gates of an upgrade to a newer release of Kafka.
 
+use crate::advice::gate::remaining_actions;
 use crate::checks::documentation;
-use crate::judge::actions::gate_command;
 use crate::judge::question::{Gate, GateQuery, Parameter, Steps};
 use crate::kafka::releases::changed_settings::defect;
 use crate::probe::snapshot::Depth;
-use crate::questions::upgrade::old_clients::with_old_clients;
+use crate::questions::upgrade::old_clients::old_clients;
 use crate::questions::upgrade::to_kafka_3_9::{INSTALL_3_9, UPGRADE_TO_3_9};
 use crate::questions::upgrade::to_kafka_4::{INSTALL_RELEASE, RAISE_FEATURES, UPGRADE_NODE, UPGRADE_TO_4};
+use crate::remedies::caution::Caution;
+use crate::remedies::question::Question;
 use crate::report::action::Action;
 
 pub static UPGRADE: Gate = Gate {
     parameter: Parameter::Release,
     depth: Depth::Upgrade,
-    amend: Some(with_old_clients),
+    addendum: old_clients,
     documentation: documentation::UPGRADE,
     ..Gate::new(
         "gate:upgrade",
         Steps::Variants {
             all: &[&UPGRADE_TO_4, &UPGRADE_TO_3_9],
             choose: |view, _| {
-                if view.upgrade_to.is_some_and(|to| to.minor() < (4, 0)) { &UPGRADE_TO_3_9 } else { &UPGRADE_TO_4 }
+                if view.proposal.upgrade_to.is_some_and(|to| to.minor() < (4, 0)) {
+                    &UPGRADE_TO_3_9
+                } else {
+                    &UPGRADE_TO_4
+                }
             },
         },
-        |query| query.remaining_actions().into_iter().map(|action| complete_installation(action, query)).collect(),
+        |query| remaining_actions(query).into_iter().map(|action| complete_installation(action, query)).collect(),
     )
 };
 
 /// The last step, which can't be undone. It is about the newest release that any node runs.
-#[expect(clippy::redundant_closure_for_method_calls, reason = "the method alone is bound to one lifetime")]
 pub static FINALIZE_UPGRADE: Gate = Gate {
     depth: Depth::Upgrade,
     documentation: documentation::UPGRADE,
-    ..Gate::new("gate:finalize-upgrade", Steps::One(&RAISE_FEATURES), |query| query.remaining_actions())
+    ..Gate::new("gate:finalize-upgrade", Steps::One(&RAISE_FEATURES), remaining_actions)
 };
 
 /// Adds the patch release and the precondition to an action that installs the new release.
 fn complete_installation(mut action: Action, query: &GateQuery<'_>) -> Action {
     let is_installation = [UPGRADE_NODE, INSTALL_RELEASE, INSTALL_3_9].contains(&action.id);
-    let Some(to) = query.view().upgrade_to.filter(|_| is_installation) else { return action };
+    let Some(to) = query.view().proposal.upgrade_to.filter(|_| is_installation) else { return action };
     if let Some(defect) = defect(to).filter(|_| to.patch.is_none()) {
-        action.text = format!("{} Install {} or later. Before, {}.", action.text, defect.fixed, defect.effect);
+        let caution = Caution::new("install-patch-release", "Install {fixed} or later. Before, {effect}.");
+        action.cautions.push(caution.with("fixed", defect.fixed.to_string()).with("effect", defect.effect));
     }
     // With `--only`, this gate is the precondition, so it isn't added again.
     if query.nodes.is_empty() {
-        action.only_if = Some(gate_command([UPGRADE.name(), &to.to_string()]));
+        action.only_if = Some(Question { release: Some(to), ..Question::gate(UPGRADE.name()) });
     }
     action
 }

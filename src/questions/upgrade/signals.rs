@@ -39,7 +39,10 @@ pub const LEFT_ZOOKEEPER: Signal<bool> = signal("end of the migration from ZooKe
 
 /// Also true if someone has accepted the defect.
 pub const TARGET_IS_SOUND: Signal<bool> = signal("release without a serious defect", |view, _| {
-    let to = view.upgrade_to.filter(|to| to.patch.is_some() && !view.declared.accepted.contains(&Waiver::ReleaseSound));
+    let to = view
+        .proposal
+        .upgrade_to
+        .filter(|to| to.patch.is_some() && !view.declared.accepted.contains(&Waiver::ReleaseSound));
     let defect = to.and_then(defect);
     let describe = |defect: &Defect| format!("{}. Use {} or later", defect.effect, defect.fixed);
     Ok(Measurement::new(defect.is_none(), None).with_examples(defect.map(describe)))

@@ -7,7 +7,6 @@ use crate::checks::conditions::{Condition, applies};
 use crate::checks::dynamic_settings::{DYNAMIC_SETTINGS_KEPT, DYNAMIC_SETTINGS_UNCONFIRMED};
 use crate::checks::health::Health;
 use crate::checks::manual_steps::{BROKER_CONFIGURATION, KAFKA_VERSION};
-use crate::checks::remedy::{ConfigChange, Remedy};
 use crate::checks::scope::Scope::{KnownBrokers, Nodes};
 use crate::checks::shared::{MAY_RESTART, NO_BROKER_FORGOTTEN};
 use crate::checks::step::{Omission, Step, Turn};
@@ -16,9 +15,10 @@ use crate::kafka::releases::changed_settings::is_set;
 use crate::questions::health::releases::UPGRADES_LIMITED;
 use crate::questions::upgrade::changes::correct_settings;
 use crate::questions::upgrade::notices::{METRICS_LOST, OLD_ZOOKEEPER, PLUGINS};
-use crate::questions::upgrade::signals::RUNS_TARGET;
-use crate::questions::upgrade::signals::queue_to_upgrade;
+use crate::questions::upgrade::signals::{RUNS_TARGET, queue_to_upgrade};
 use crate::questions::upgrade::to_kafka_4::TURN;
+use crate::remedies::caution::When;
+use crate::remedies::{ConfigChange, Pace, Remedy};
 use crate::signals::configuration::configs;
 use crate::signals::inter_broker_protocol::{
     PROTOCOL_UNDERSTOOD, PROTOCOL_VERSION, SPEAKS_3_9, all_run_3_9, common_protocol, uses_zookeeper,
@@ -60,10 +60,10 @@ const RUNS_3_9: Check = check(Definition {
     remedy: Remedy::new(
         INSTALL_3_9,
         "Stop {nodes}, apply the changes to the properties file that are printed here, if any, and start Kafka 3.9. \
-         Upgrade one node at a time, and wait until all replicas are in sync before the next one.",
+         {pace_in_sync}.",
     )
     .config(prepare)
-    .one_at_a_time(),
+    .stops(Pace::InTurn),
 })
 .when(&EXISTS);
 
@@ -81,12 +81,12 @@ const PROTOCOL_RAISED: Check = check(Definition {
     manual_steps: &[BROKER_CONFIGURATION],
     remedy: Remedy::new(
         "raise-protocol",
-        "When all brokers have run Kafka 3.9 for a few days, set inter.broker.protocol.version as below, and restart \
-         one broker at a time. After this, you can't roll back to the old release.",
+        "When all brokers have run Kafka 3.9 for a few days, set inter.broker.protocol.version as in {config}, and \
+         {restart}. After this, you can't roll back to the old release.",
     )
     .config(|_, _| set_protocol("3.9".to_owned()))
-    .one_at_a_time()
-    .irreversible(),
+    .stops(Pace::InTurn)
+    .irreversible().when(When::Soaked),
 })
 .when(&ALL_UPGRADED);
 
@@ -105,10 +105,10 @@ pub(crate) const PROTOCOL_FITS: Check = check(Definition {
     manual_steps: &[BROKER_CONFIGURATION],
     remedy: Remedy::new(
         "lower-protocol",
-        "Set inter.broker.protocol.version of {nodes} as below, and restart one broker at a time.",
+        "Set inter.broker.protocol.version of {nodes} as in {config}, and {restart}.",
     )
     .config(|view, _| common_protocol(view).map(set_protocol).unwrap_or_default())
-    .one_at_a_time(),
+    .stops(Pace::InTurn),
 });
 
 static ALL_UPGRADED: Condition = applies("once all brokers run Kafka 3.9", |view, _| all_run_3_9(view));

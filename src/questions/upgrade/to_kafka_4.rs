@@ -5,9 +5,7 @@ use crate::checks::dynamic_settings::{DYNAMIC_SETTINGS_KEPT, DYNAMIC_SETTINGS_UN
 use crate::checks::manual_steps::{
     CLUSTER_DEFAULTS, FEATURES, JAVA_VERSION, KAFKA_VERSION, NODE_SETTINGS, STATE, TIMESTAMPS, TOPIC_SETTINGS,
 };
-use crate::checks::remedy::Remedy;
 use crate::checks::scope::Scope::{Cluster, Nodes, Quorum};
-use crate::checks::shared::remedies::KEEP_MIN_ISR;
 use crate::checks::shared::{MAY_RESTART, NO_BROKER_FORGOTTEN};
 use crate::checks::step::{Step, Turn, turn};
 use crate::checks::stop::{MAJORITY_REMAINS, REPLICAS_CAN_RETURN};
@@ -19,13 +17,16 @@ use crate::questions::upgrade::changes::{
     accept_future_timestamps, correct_settings, enlarge_segments, raise_features, runs_kafka_3, unregister_controllers,
 };
 use crate::questions::upgrade::notices::{METRICS_LOST, PLUGINS};
-use crate::questions::upgrade::signals::queue_to_upgrade;
 use crate::questions::upgrade::signals::{
     FUTURE_TOPICS, HAS_JAVA_17, IGNORED_SETTINGS, LEFT_ZOOKEEPER, LEVEL_ALLOWS_UPGRADE, LIMITING_CONTROLLERS,
     MIN_ISR_KEPT, REFUSED_SETTINGS, RUNS_TARGET, SMALL_SEGMENTS, TARGET_IS_SOUND, TURN_TO_UPGRADE,
-    UNCONFIRMED_SETTINGS, can_unregister_controllers, runs_only_kafka_4, runs_release_before_3_6,
+    UNCONFIRMED_SETTINGS, can_unregister_controllers, queue_to_upgrade, runs_only_kafka_4, runs_release_before_3_6,
 };
 use crate::questions::upgrade::topic_settings::TOPIC_SETTINGS_KNOWN;
+use crate::remedies::caution::When;
+use crate::remedies::question::Question;
+use crate::remedies::shared::KEEP_MIN_ISR;
+use crate::remedies::{Pace, Remedy};
 use crate::signals::releases::{NEWEST_LEVEL_FINALIZED, SUPPORTS_NEWEST_LEVEL, target};
 use crate::signals::{measured, unknown};
 
@@ -50,10 +51,8 @@ pub static UPGRADE_TO_4: Step = Step {
             because: "Kafka 4 can't use ZooKeeper.",
             source: "KIP-833",
             manual_steps: &[STATE],
-            remedy: Remedy::new(
-                "finish-migration",
-                "Finish the migration first. kraft-check status shows the next step.",
-            ),
+            remedy: Remedy::new("finish-migration", "Finish the migration first. {question} shows the next step.")
+                .refers_to(|_| Question::status()),
         }),
         check(Definition {
             id: "metadata-version-supported",
@@ -82,7 +81,7 @@ pub static UPGRADE_TO_4: Step = Step {
                 broker.",
             source: "KIP-1030; observed on 4.1.2 and 4.4.0: Error starting LogManager",
             manual_steps: &[TOPIC_SETTINGS],
-            remedy: Remedy::new("enlarge-segments", "Raise segment.bytes of these topics with the commands below.")
+            remedy: Remedy::new("enlarge-segments", "Raise segment.bytes of these topics with {commands}.")
                 .commands(enlarge_segments),
         })
         .never(CURE_FIRST),
@@ -96,7 +95,7 @@ pub static UPGRADE_TO_4: Step = Step {
             failure: Failure::Blocker(Severity::Error),
             predicate: "has no records from the future",
             passed: "no topic has records from the future",
-            failed: "topics with records that are more than an hour in the future: {value}{examples}",
+            failed: "topics with records that are more than an hour in the future[: {value}]{examples}",
             unknown: "can't read the timestamps of all topics",
             because: "From Kafka 4.0 on, brokers refuse records that are more than an hour in the future, unless \
                 message.timestamp.after.max.ms allows them.",
@@ -105,9 +104,10 @@ pub static UPGRADE_TO_4: Step = Step {
             remedy: Remedy::new(
                 "allow-timestamps",
                 "Correct the clock or the program that writes these records. If they are intended, or until they \
-                 expire, allow them with the commands below.",
+                 expire, allow them with {commands}.",
             )
-            .commands(accept_future_timestamps),
+            .commands(accept_future_timestamps)
+            .when(When::Intended),
         })
         .or_cheaper(runs_release_before_3_6, UPGRADE_FOR_TIMESTAMPS),
         check(Definition {
@@ -122,7 +122,7 @@ pub static UPGRADE_TO_4: Step = Step {
             because: "A node doesn't start if a setting has a value that its release refuses.",
             source: "KIP-1030; observed on 4.0.2, 4.1.2 and 4.4.0",
             manual_steps: &[NODE_SETTINGS],
-            remedy: Remedy::new("correct-settings", CORRECT_SETTINGS).config(correct_settings).one_at_a_time(),
+            remedy: Remedy::new("correct-settings", CORRECT_SETTINGS).config(correct_settings).stops(Pace::InTurn),
         }),
         check(Definition {
             id: "settings-effective",
@@ -136,7 +136,7 @@ pub static UPGRADE_TO_4: Step = Step {
             because: "Without the new names, delegation tokens are off, and limits for timestamps don't apply.",
             source: "observed on 4.0.2, 4.1.2 and 4.4.0",
             manual_steps: &[NODE_SETTINGS],
-            remedy: Remedy::new("correct-settings", CORRECT_SETTINGS).config(correct_settings).one_at_a_time(),
+            remedy: Remedy::new("correct-settings", CORRECT_SETTINGS).config(correct_settings).stops(Pace::InTurn),
         }),
         check(Definition {
             id: "settings-confirmed",
@@ -217,10 +217,10 @@ const NODE_UPGRADED: Check = check(Definition {
     manual_steps: &[KAFKA_VERSION],
     remedy: Remedy::new(
         UPGRADE_NODE,
-        "Install Java 17 or later on every host. Then restart {nodes} with the new release. Restart one node at a \
-         time, controllers first. Wait until all replicas are in sync before the next restart.",
+        "Install Java 17 or later on every host. Then restart {nodes} with the new release.{pace} Wait until all \
+         replicas are in sync before the next restart.",
     )
-    .one_at_a_time(),
+    .stops(Pace::ControllersFirst),
 })
 .or_cheaper(runs_only_kafka_4, INSTALL);
 
@@ -228,10 +228,10 @@ const NODE_UPGRADED: Check = check(Definition {
 pub(crate) const INSTALL_RELEASE: &str = "install-release";
 const INSTALL: Remedy = Remedy::new(
     INSTALL_RELEASE,
-    "Restart {nodes} with the new release, one node at a time, controllers first. Wait until all replicas are in sync \
+    "Restart {nodes} with the new release{in_turn}. Wait until all replicas are in sync \
      before the next restart.",
 )
-.one_at_a_time();
+.stops(Pace::ControllersFirst);
 
 const METADATA_VERSION_NEWEST: Check = check(Definition {
     id: "metadata-version-newest",
@@ -247,19 +247,20 @@ const METADATA_VERSION_NEWEST: Check = check(Definition {
     manual_steps: &[FEATURES],
     remedy: Remedy::new(
         "raise-features",
-        "Once the new release has soaked for a few days, run the command below. You can't roll back afterward. From \
+        "Once the new release has soaked for a few days, run {command}. You can't roll back afterward. From \
          Kafka 4.1 on, it also turns a static quorum into a dynamic one (KAFKA-21426), and switches on new protocols \
          for transactions and consumer groups. To choose the features yourself, use --feature instead of \
          --release-version.",
     )
     .commands(raise_features)
-    .irreversible(),
+    .irreversible()
+    .when(When::Soaked),
 })
 .or_cheaper(runs_kafka_3, RAISE_METADATA_VERSION);
 
 /// Kafka 3 has no other features.
 const RAISE_METADATA_VERSION: Remedy =
-    Remedy::new("raise-metadata-version", "Raise metadata.version with the command below, which can't be undone.")
+    Remedy::new("raise-metadata-version", "Raise metadata.version with {command}, which can't be undone.")
         .irreversible()
         .commands(raise_features);
 
@@ -278,7 +279,8 @@ pub static RAISE_FEATURES: Step = Step {
             because: "Kafka refuses a metadata.version that one of the nodes doesn't support.",
             source: "KIP-584: SupportedFeatures in ApiVersions",
             manual_steps: &[KAFKA_VERSION],
-            remedy: Remedy::new("finish-upgrade", "Upgrade {nodes} first (kraft-check gate upgrade RELEASE)."),
+            remedy: Remedy::new("finish-upgrade", "Upgrade {nodes} first ({question}).")
+                .refers_to(|_| Question::gate("upgrade").about_any("RELEASE")),
         }),
         check(Definition {
             id: "no-limiting-controller",
@@ -287,8 +289,8 @@ pub static RAISE_FEATURES: Step = Step {
             failure: Failure::Blocker(Severity::Error),
             predicate: "has no former controller that limits metadata.version",
             passed: "no former controller limits metadata.version",
-            failed: "former controllers that are still registered, and don't support the new release: \
-                {value}{examples}",
+            failed: "former controllers that are still registered, and don't support the new release[: \
+                {value}]{examples}",
             unknown: "can't tell whether a former controller limits metadata.version",
             because: "Kafka refuses a metadata.version that a registered controller doesn't support.",
             source: "observed on 4.1.2: Controller 3003 only supports versions 1-21",
@@ -308,8 +310,9 @@ pub static RAISE_FEATURES: Step = Step {
 };
 
 const UNREGISTER: Remedy =
-    Remedy::new("unregister-controllers", "Remove these controllers with the commands below, unless they will return.")
-        .commands(unregister_controllers);
+    Remedy::new("unregister-controllers", "Remove these controllers with {commands}, unless they will return.")
+        .commands(unregister_controllers)
+        .when(When::Removed);
 
 const UPGRADE_FOR_TIMESTAMPS: Remedy = Remedy::new(
     "upgrade-for-timestamps",
@@ -317,7 +320,7 @@ const UPGRADE_FOR_TIMESTAMPS: Remedy = Remedy::new(
      older releases than 3.6 don't have message.timestamp.after.max.ms.",
 );
 
-const CORRECT_SETTINGS: &str = "Change the properties file of {nodes} as below. Restart one node at a time, still with the \
+const CORRECT_SETTINGS: &str = "Change the properties file of {nodes} as in {config}. Then {restart}, still with the \
                                 old release. What was set with kafka-configs.sh must be changed there.";
 
 /// In the default configuration, `kafka-features.sh` sets `min.insync.replicas` for all brokers.

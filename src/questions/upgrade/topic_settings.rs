@@ -2,16 +2,17 @@
 
 use std::collections::BTreeMap;
 
-use crate::checks::commands::bootstrap_server;
 use crate::checks::conditions::{Condition, applies};
 use crate::checks::manual_steps::REMOVED_TOPIC_SETTINGS;
-use crate::checks::remedy::Remedy;
 use crate::checks::scope::Scope::Cluster;
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::probe::snapshot::TopicSetting;
 use crate::probe::upgrade::{REMOVED_IN_4, TIMESTAMP_AFTER_MAX, TIMESTAMP_BEFORE_MAX, TIMESTAMP_DIFFERENCE_MAX};
 use crate::questions::upgrade::changes::is_legal_topic;
 use crate::questions::upgrade::signals::{runs_only_kafka_4, runs_release_before_3_6, topic_settings};
+use crate::remedies::Remedy;
+use crate::remedies::commands::{alter, bootstrap_server};
+use crate::remedies::tool_command::ToolCommand;
 use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;
 use crate::signals::{Measurement, Signal, measured, signal};
@@ -30,7 +31,7 @@ pub(crate) const TOPIC_SETTINGS_KNOWN: Check = check(Definition {
     manual_steps: &[REMOVED_TOPIC_SETTINGS],
     remedy: Remedy::new(
         "remove-topic-settings",
-        "Remove these settings with the commands below. Limits for timestamps stay, with their new names.",
+        "Remove these settings with {commands}. Limits for timestamps stay, with their new names.",
     )
     .commands(remove_settings),
 })
@@ -61,7 +62,7 @@ fn lacks_new_names(view: &ClusterView<'_>) -> bool {
 }
 
 /// One command for each topic, because Kafka 4 refuses a change that leaves one of these settings.
-fn remove_settings(view: &ClusterView<'_>, _: Subject) -> Vec<String> {
+fn remove_settings(view: &ClusterView<'_>, _: Subject) -> Vec<ToolCommand> {
     let mut of_topics: BTreeMap<&str, Vec<&TopicSetting>> = BTreeMap::new();
     for setting in topic_settings(view).into_iter().flat_map(|(settings, _)| settings) {
         of_topics.entry(&setting.topic).or_default().push(setting);
@@ -71,12 +72,11 @@ fn remove_settings(view: &ClusterView<'_>, _: Subject) -> Vec<String> {
     let command = |(topic, settings): (&str, Vec<&TopicSetting>)| {
         let removed: Vec<&str> = settings.iter().filter(|it| is_removed(it)).map(|it| it.name.as_str()).collect();
         let limits = new_limits(&settings);
-        let add = if limits.is_empty() { String::new() } else { format!(" --add-config {}", limits.join(",")) };
-        format!(
-            "kafka-configs.sh --bootstrap-server {server} --alter --entity-type topics --entity-name {topic}{add} \
-             --delete-config {}",
-            removed.join(",")
-        )
+        let mut command = alter(server.clone(), "topics").args(["--entity-name", topic]);
+        if !limits.is_empty() {
+            command = command.args(["--add-config", &limits.join(",")]);
+        }
+        command.args(["--delete-config", &removed.join(",")])
     };
     of_topics.into_iter().map(command).collect()
 }

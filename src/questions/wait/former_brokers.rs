@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use crate::probe::Address;
 use crate::probe::snapshot::{Depth, Endpoint, NodeId, Snapshot};
-use crate::report::{Report, ReportKind, Verdict};
+use crate::remedies::question::Topic;
+use crate::report::{Report, Verdict};
 use crate::signals::view::ClusterView;
 
 #[derive(Debug, Default)]
@@ -22,8 +23,9 @@ impl FormerBrokers {
     pub fn complete(&self, configured: &[Address], report: &Report, snapshot: &Snapshot) -> Option<Vec<Address>> {
         let view = ClusterView::latest(snapshot);
         let is_cut_off = view.brokers().all(|node| node.versions().is_none());
-        let counts_brokers =
-            report.kind == ReportKind::Stage && report.verdict == Verdict::NotYet && snapshot.depth == Depth::Stage;
+        let counts_brokers = matches!(report.question.topic, Topic::Stage(_))
+            && report.verdict == Verdict::NotYet
+            && snapshot.depth == Depth::Stage;
         if !(is_cut_off && report.verdict != Verdict::Complete || counts_brokers) {
             return None;
         }

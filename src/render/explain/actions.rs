@@ -1,30 +1,31 @@
 //! The explanations of the actions.
 
+use crate::advice::last_resort::{ASK_STATUS, SOLVE_PROBLEM};
+use crate::advice::soak::{BEGIN_SOAK, WAIT_FOR_SOAK};
+use crate::advice::stage_order::EARLIER_STAGE_FIRST;
+use crate::answer::gate::RESTART_IN_ROUNDS;
 use crate::checks::Check;
-use crate::checks::documentation::{BROKER_REMOVAL, CONTROLLER_CHANGES, LEADERS, MIGRATION, RESTARTS};
+use crate::checks::documentation::{BROKER_REMOVAL, CONTROLLER_CHANGES, LEADERS, MIGRATION, MONITORING, RESTARTS};
 use crate::checks::guards::GUARDS;
 use crate::checks::manual_steps::{
     BROKER_FLAG, BROKERS, CONTROLLER_FLAG, CONTROLLER_ZNODE, ManualStep, NEW_CONFIGURATION, REPLICATION, STATUS,
     TOPIC_REPLICAS,
 };
-use crate::checks::remedy::Remedy;
-use crate::checks::rescue::{ELECT_ONLY_REPLICA, RESTORE_REPLICAS, SAVE_COPIES};
 use crate::checks::scope::Scope;
-use crate::checks::shared::remedies::PROVISION_CONTROLLERS;
-use crate::judge::recovery::CHOOSE_DIRECTION;
-use crate::judge::stage_order::EARLIER_STAGE_FIRST;
+use crate::judge::problems::add_new;
 use crate::questions::every_check;
 use crate::questions::membership::controllers::FORMAT_AGAIN;
 use crate::questions::membership::remove_broker::STOP;
 use crate::questions::migration::direction::FORWARD_OR_BACK;
-use crate::questions::migration::soak::BEGIN_PAUSE;
 use crate::questions::migration::stages::STAGES;
 use crate::questions::migration::status::{CONTINUE_FINALIZING, STOP_ZOOKEEPER};
 use crate::questions::rollback::gate::{READ_ZOOKEEPER, REMOVE_CONTROLLERS};
-use crate::questions::rounds::RESTART_IN_ROUNDS;
-use crate::render::explain::{
-    Checklist, Kind, REGISTRATIONS, SeeAlso, Topic, add, chapters, configuration, failure, new, sentence, steps_of,
-};
+use crate::remedies::Remedy;
+use crate::remedies::outages::CHOOSE_DIRECTION;
+use crate::remedies::rescue::{ELECT_ONLY_REPLICA, RESTORE_REPLICAS, SAVE_COPIES};
+use crate::remedies::shared::PROVISION_CONTROLLERS;
+use crate::render::explain::sentences::{advice, configuration, one, sentence};
+use crate::render::explain::{Checklist, Kind, REGISTRATIONS, SeeAlso, Topic, chapters, failure, new, steps_of};
 
 const ZOOKEEPER_CLIENTS: &ManualStep = &ManualStep {
     command: "echo srvr | nc HOST 2181 | grep Connections",
@@ -32,8 +33,11 @@ const ZOOKEEPER_CLIENTS: &ManualStep = &ManualStep {
 };
 
 /// Actions that no check or safety check advises: their nodes, a command that helps to decide, and their chapter.
-const SIMPLE_ACTIONS: [(Remedy, Scope, &ManualStep, Option<&str>); 14] = [
-    (BEGIN_PAUSE, Scope::Nodes, REGISTRATIONS, MIGRATION),
+const SIMPLE_ACTIONS: [(Remedy, Scope, &ManualStep, Option<&str>); 17] = [
+    (BEGIN_SOAK, Scope::Nodes, REGISTRATIONS, MIGRATION),
+    (WAIT_FOR_SOAK, Scope::Nodes, REGISTRATIONS, MIGRATION),
+    (SOLVE_PROBLEM, Scope::Nodes, STATUS, MONITORING),
+    (ASK_STATUS, Scope::Nodes, STATUS, MONITORING),
     (PROVISION_CONTROLLERS, Scope::Nodes, NEW_CONFIGURATION, MIGRATION),
     (CHOOSE_DIRECTION, Scope::Nodes, CONTROLLER_ZNODE, MIGRATION),
     (FORWARD_OR_BACK, Scope::Nodes, BROKER_FLAG, MIGRATION),
@@ -52,9 +56,9 @@ const SIMPLE_ACTIONS: [(Remedy, Scope, &ManualStep, Option<&str>); 14] = [
 /// One topic per action, linked to every check and guard that recommends the action.
 pub(super) fn actions() -> Vec<Topic> {
     let mut actions = vec![earlier_stage_first()];
-    actions.extend(SIMPLE_ACTIONS.map(|(Remedy { id, advice, .. }, nodes, step, documentation)| {
-        let text = sentence(advice, nodes, "");
-        Topic { manual_steps: vec![step], fix: vec![text.clone()], documentation, ..new(id, Kind::Action, text) }
+    actions.extend(SIMPLE_ACTIONS.map(|(remedy, of, step, documentation)| {
+        let text = advice(&remedy, &one("the", of), of);
+        Topic { manual_steps: vec![step], fix: vec![text.clone()], documentation, ..new(remedy.id, Kind::Action, text) }
     }));
     let remedies = |check: &'static Check| {
         let cheaper = check.cheaper.as_ref().map(|cheaper| &cheaper.remedy);
@@ -63,9 +67,9 @@ pub(super) fn actions() -> Vec<Topic> {
     let checks = every_check();
     for (check, remedy) in checks.iter().copied().chain(GUARDS).flat_map(remedies) {
         let (id, of) = (check.id, check.scope);
-        let is_other = |check: &&Check| check.remedy.id == remedy.id && check.scope.one() != of.one();
-        let nodes = if checks.iter().any(is_other) { "the node" } else { "{nodes}" };
-        let advice = sentence(&remedy.advice.replace("{nodes}", nodes), of, "");
+        let is_other = |check: &&Check| check.remedy.id == remedy.id && one("the", check.scope) != one("the", of);
+        let nodes = if checks.iter().any(is_other) { Scope::Nodes } else { of };
+        let advice = advice(remedy, &one("the", nodes), of);
         let index = actions.iter().position(|action| action.id == remedy.id).unwrap_or_else(|| {
             actions.push(Topic {
                 documentation: chapters::of_check(check),
@@ -74,14 +78,14 @@ pub(super) fn actions() -> Vec<Topic> {
             actions.len() - 1
         });
         let Some(action) = actions.get_mut(index) else { continue };
-        add(&mut action.fix, [advice]);
+        add_new(&mut action.fix, [advice]);
         action.config = action.config.take().or_else(|| configuration(remedy));
-        add(&mut action.never, check.never.map(|never| sentence(never, of, "")));
+        add_new(&mut action.never, check.never.map(|never| sentence(never, of, "")));
         let steps = steps_of(remedy.id).unwrap_or(check.manual_steps);
         let has_step = |step: &&ManualStep| action.manual_steps.iter().any(|other| other.command == step.command);
         let new_steps: Vec<&'static ManualStep> = steps.iter().copied().filter(|step| !has_step(step)).collect();
         action.manual_steps.extend(new_steps);
-        add(&mut action.see, [SeeAlso { id, brief: failure(check) }]);
+        add_new(&mut action.see, [SeeAlso { id, brief: failure(check) }]);
     }
     actions
 }

@@ -6,8 +6,9 @@ use serde::Serialize;
 use strum::IntoEnumIterator;
 
 use crate::checks::guards::GUARDS;
-use crate::checks::remedy::ConfigChange;
 use crate::questions::migration::stages::STAGES;
+use crate::remedies::ConfigChange;
+use crate::render::explain::sentences::cautions;
 use crate::render::explain::{Checklist, Kind, Topic, checklists, failure, requirement};
 use crate::render::human::wrapped;
 use crate::render::json::{line, object};
@@ -159,7 +160,7 @@ fn check(text: &mut String, topic: &Topic) {
 }
 
 fn configuration(text: &mut String, config: Option<&ConfigChange>) {
-    let Some(ConfigChange { set, rename, remove, note, .. }) = config else { return };
+    let Some(change @ ConfigChange { set, rename, remove, .. }) = config else { return };
     text.push_str("\nConfiguration\n");
     for (key, value) in set {
         let _ = writeln!(text, "  set     {key}={}", value.as_deref().unwrap_or("..."));
@@ -170,8 +171,8 @@ fn configuration(text: &mut String, config: Option<&ConfigChange>) {
     for key in remove {
         let _ = writeln!(text, "  remove  {key}");
     }
-    if let Some(note) = note {
-        wrapped(text, "  ", note);
+    if let Some(cautions) = cautions(change) {
+        wrapped(text, "  ", &cautions);
     }
 }
 

@@ -2,15 +2,17 @@
 
 use std::collections::BTreeMap;
 
-use crate::checks::remedy::ConfigChange;
-use crate::kafka::shell;
 use crate::questions::restart;
+use crate::remedies::question::Topic;
+use crate::remedies::{ConfigChange, Pace};
+use crate::render::Style;
+use crate::render::advice::{Paragraph, Wording};
 use crate::render::human::{LINES_MAX, Text, describe};
-use crate::render::{Style, explain};
-use crate::report::action::Action;
+use crate::report::action::{Action, Names};
 use crate::report::text::lowercase_first;
-use crate::report::{Problem, Report, ReportKind, Verdict};
+use crate::report::{Problem, Report};
 use crate::signals::subject::{Subject, list as list_nodes};
+use crate::text::shell;
 
 /// The settings of a new properties file.
 type NewFile = BTreeMap<&'static str, Option<String>>;
@@ -28,32 +30,42 @@ fn sentences(text: &str) -> impl Iterator<Item = &str> {
 }
 
 /// One line for each sentence.
-pub(crate) fn advice(text: &mut Text, label: &str, advice: &str) {
-    for (index, sentence) in sentences(advice).enumerate() {
-        if index == 0 {
-            text.line(label, &lowercase_first(sentence));
-        } else {
-            text.line("      ", sentence);
+fn advice(text: &mut Text, label: &str, paragraphs: &[Paragraph]) {
+    let mut label = Some(label);
+    for paragraph in paragraphs {
+        for sentence in sentences(&paragraph.text) {
+            match label.take() {
+                Some(label) => text.line(label, &lowercase_first(sentence)),
+                None => text.line("      ", sentence),
+            }
         }
+        commands(text, &paragraph.commands);
+    }
+}
+
+fn commands(text: &mut Text, lines: &[String]) {
+    for line in lines {
+        text.literal("        ", line);
     }
 }
 
 /// `problems` are those that the first line doesn't name. Each stands before the action that solves it.
 pub(super) fn next(text: &mut Text, report: &Report, mut problems: Vec<&Problem>, style: Style) {
+    let wording = Wording::of(report);
     match (report.actions.as_slice(), report.gate_with_steps().filter(|_| !style.times)) {
-        (_, Some(gate)) => text.literal("Next: ask the gate for the steps: ", &shell::command(gate)),
-        ([], _) => report.problems.iter().take(1).for_each(|it| advice(text, "Next: ", explain::fix_of(it))),
+        (_, Some(gate)) => {
+            text.literal("Next: ask the gate for the steps: ", &shell::command(&wording.tools.ask(gate)));
+        }
         (actions @ [first, _, ..], _) if actions.iter().all(|it| new_file(it).is_some()) => {
-            new_files(text, first, actions);
+            new_files(text, first, actions, wording);
         }
         (actions, _) => {
             for (index, action) in actions.iter().enumerate() {
-                let solved = problems.iter().position(|problem| index > 0 && problem.id == action.explain);
+                let solved = problems.iter().position(|problem| index > 0 && action.solves.contains(&problem.id));
                 if let Some(position) = solved {
                     text.line("Problem: ", &describe(problems.remove(position)));
                 }
-                advice(text, if index == 0 || solved.is_some() { "Next: " } else { "Then: " }, &action.text);
-                instructions(text, action);
+                instructions(text, if index == 0 || solved.is_some() { "Next: " } else { "Then: " }, action, wording);
                 precondition(text, action, report);
             }
         }
@@ -66,9 +78,10 @@ fn new_file(action: &Action) -> Option<&NewFile> {
 }
 
 /// The lines that all new nodes share, then those of each node.
-fn new_files(text: &mut Text, first: &Action, actions: &[Action]) {
+fn new_files(text: &mut Text, first: &Action, actions: &[Action], wording: Wording<'_>) {
     let nodes: Vec<Subject> = actions.iter().flat_map(|action| action.nodes.clone()).collect();
-    advice(text, "Next: ", &first.text.replacen(&list_nodes(&first.nodes), &list_nodes(&nodes), 1));
+    let names = Names { roles: nodes.clone(), ..first.names.clone() };
+    advice(text, "Next: ", &wording.paragraphs(&Action { nodes, names, ..first.clone() }));
     let files = || actions.iter().filter_map(new_file);
     let lines = |text: &mut Text, file: &NewFile, shared: bool| {
         let is_shared = |line: &(&&'static str, &Option<String>)| files().all(|file| file.get(*line.0) == Some(line.1));
@@ -83,11 +96,14 @@ fn new_files(text: &mut Text, first: &Action, actions: &[Action]) {
         text.line("      ", &format!("Add these lines on {}:", list_nodes(&action.nodes)));
         lines(text, file, false);
     }
+    text.line("      ", "Then run on each controller:");
+    commands(text, &wording.tools.lines(&first.commands));
 }
 
-/// The changes to the properties file, and then the commands, which can depend on them.
-pub(crate) fn instructions(text: &mut Text, action: &Action) {
-    let Action { config, commands, .. } = action;
+/// The text, the changes to the properties file, and then the commands, which can depend on them.
+pub(crate) fn instructions(text: &mut Text, label: &str, action: &Action, wording: Wording<'_>) {
+    advice(text, label, &wording.paragraphs(action));
+    let config = &action.config;
     if let Some(ConfigChange { set, is_new_file: true, .. }) = config {
         for (key, value) in set {
             text.literal("        ", &format!("{key}={}", value.as_deref().unwrap_or_default()));
@@ -113,23 +129,21 @@ pub(crate) fn instructions(text: &mut Text, action: &Action) {
             text.line("      ", "Ignore \"formatted for legacy mode\" in its output, and don't format.");
         }
     }
-    for command in commands {
-        text.literal("        ", command);
-    }
+    commands(text, &wording.tools.lines(&action.commands));
 }
 
 fn precondition(text: &mut Text, action: &Action, report: &Report) {
-    let Some(command) = &action.only_if else { return };
-    let is_open = report.kind == ReportKind::Gate && report.verdict == Verdict::Complete;
-    let is_for_first_node = command.get(2).is_some_and(|gate| gate == restart::GATE.name());
-    let label = if !action.one_at_a_time || action.nodes.len() < 2 {
+    let Some(question) = &action.only_if else { return };
+    let label = if action.pace == Pace::Together {
+        return text.line("      ", "Run this gate again before each round.");
+    } else if !action.stops_nodes || action.nodes.len() < 2 {
         "Before that, this must return 0"
-    } else if is_for_first_node {
+    } else if question.topic == Topic::Gate(restart::GATE.name()) {
         "Before each restart, this must return 0 for that node"
-    } else if is_open {
+    } else if report.is_open_gate() {
         return text.line("      ", "Run this gate again before each restart.");
     } else {
         "Before each restart, this must return 0"
     };
-    text.literal(&format!("      {label}: "), &shell::command(command));
+    text.literal(&format!("      {label}: "), &shell::command(&Wording::of(report).tools.ask(question)));
 }

@@ -8,6 +8,8 @@ use crate::report::{ControllerRole, NodeStatus};
 use crate::signals::subject::{Subject, ranges};
 use crate::signals::values::BrokerMode;
 
+pub(crate) const DOWN: &str = "down";
+
 /// In the order of the lines.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Group {
@@ -26,8 +28,9 @@ enum Rank {
     Down,
 }
 
-/// A state and the nodes in it, such as `down` and `brokers 7, 12`.
-pub(crate) fn groups(nodes: &[NodeStatus]) -> Vec<(String, String)> {
+/// A state and the nodes in it, such as `down` and `brokers 7, 12`. `down` is the word for that state, which can
+/// have a colour.
+pub(crate) fn groups(nodes: &[NodeStatus], down: &str) -> Vec<(String, String)> {
     // One version is in the line about the cluster.
     let versions: Vec<&String> = nodes.iter().filter_map(|node| node.kafka_version.as_ref()).collect();
     let has_several = versions.iter().any(|version| Some(version) != versions.first());
@@ -38,12 +41,13 @@ pub(crate) fn groups(nodes: &[NodeStatus]) -> Vec<(String, String)> {
     }
     let to_text = |((group, version), nodes): ((Group, Option<&String>), Vec<&NodeStatus>)| {
         let (state, members) = match group {
+            Group::Brokers(Rank::Down, _) => (down, brokers(&nodes)),
             Group::Brokers(_, state) => (state, brokers(&nodes)),
             Group::Unidentified => {
                 ("unknown id", nodes.iter().map(|node| endpoint(node)).collect::<Vec<_>>().join(", "))
             }
             Group::Controllers => {
-                ("controllers", nodes.iter().map(|node| controller(node)).collect::<Vec<_>>().join(", "))
+                ("controllers", nodes.iter().map(|node| controller(node, down)).collect::<Vec<_>>().join(", "))
             }
         };
         let version = version.map_or_else(String::new, |version| format!(", {version}"));
@@ -77,10 +81,11 @@ fn brokers(nodes: &[&NodeStatus]) -> String {
     format!("{noun} {}{count}", ranges.join(", "))
 }
 
-fn controller(node: &NodeStatus) -> String {
+fn controller(node: &NodeStatus, down: &str) -> String {
     let id = id(node).map_or_else(String::new, |id| id.to_string());
     match state(node) {
         "voter" => id,
+        DOWN => format!("{id} ({down})"),
         state => format!("{id} ({state})"),
     }
 }
@@ -119,7 +124,7 @@ pub(crate) fn table(nodes: &[NodeStatus]) -> String {
 
 fn state(node: &NodeStatus) -> &'static str {
     match (node.is_down, node.mode, node.role) {
-        (true, ..) => "down",
+        (true, ..) => DOWN,
         (_, Some(BrokerMode::Kraft), Some(ControllerRole::Leader)) => "KRaft, leader",
         (_, Some(BrokerMode::Kraft), Some(ControllerRole::Voter)) => "KRaft, voter",
         (_, Some(BrokerMode::Kraft), Some(ControllerRole::Observer)) => "KRaft, observer",

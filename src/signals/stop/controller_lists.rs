@@ -47,8 +47,9 @@ pub(crate) fn controller_list(view: &ClusterView<'_>, node: Subject) -> Known<Op
         // A dynamic quorum ignores the ids in the list.
         let id = id.filter(|_| !leader.quorum_info.is_dynamic()).or_else(|| advertised_by(view, leader, &address));
         let contact = id.map_or_else(|| of_address(view, leader, &address), |id| of_id(view, leader, id));
-        let take_turns =
-            view.in_turn && contact == Contact::Stopping && stopping.replace(id).is_some_and(|it| it != id);
+        let take_turns = view.proposal.stop.is_in_turn()
+            && contact == Contact::Stopping
+            && stopping.replace(id).is_some_and(|it| it != id);
         best = best.max(Some(if take_turns { Contact::Running } else { contact }));
         if best == Some(Contact::Running) {
             break;
@@ -80,7 +81,7 @@ fn of_id(view: &ClusterView<'_>, leader: &Leader<'_>, id: NodeId) -> Contact {
     let observes = leader.is_live_observer(id) && view.known_controllers.contains(&id) && !is_refused;
     if !votes && !observes {
         Contact::Gone
-    } else if view.in_question.contains(&id) {
+    } else if view.proposal.stop.includes(id) {
         Contact::Stopping
     } else {
         Contact::Running
@@ -102,16 +103,20 @@ fn of_address(view: &ClusterView<'_>, leader: &Leader<'_>, address: &Endpoint) -
 /// Nothing helps a broker while the only voter restarts.
 pub(crate) fn dependent_brokers(view: &ClusterView<'_>) -> Vec<Subject> {
     let stops_controller = stops_controller(view);
-    let restarts = |id: &NodeId| view.in_question.contains(id) && !view.is_leaving;
-    let remains = |id: &NodeId| !view.in_question.contains(id) || !view.is_leaving;
+    let stop = &view.proposal.stop;
     let brokers = view.known_brokers.iter().filter(|id| !view.voters.contains(id));
-    brokers.filter(|id| restarts(id) || stops_controller && remains(id)).copied().map(Subject::Broker).collect()
+    brokers
+        .filter(|id| stop.restarts(**id) || stops_controller && !stop.removes(**id))
+        .copied()
+        .map(Subject::Broker)
+        .collect()
 }
 
 pub(crate) fn stops_controller(view: &ClusterView<'_>) -> bool {
     let Ok(leader) = view.live_leader() else { return false };
-    let is_only_voter = view.voters.len() == 1 && view.voters.is_subset(&view.in_question);
-    !is_only_voter && view.in_question.iter().any(|id| of_id(view, leader, *id) == Contact::Stopping)
+    let stopping = view.proposal.stop.ids();
+    let is_only_voter = view.voters.len() == 1 && view.voters.is_subset(&stopping);
+    !is_only_voter && stopping.iter().any(|id| of_id(view, leader, *id) == Contact::Stopping)
 }
 
 /// The example names the entries.

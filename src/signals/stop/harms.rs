@@ -12,6 +12,7 @@ use crate::signals::deltas::{LEADER_UNCHANGED, LOST_RECORDS, METADATA_EXISTS};
 use crate::signals::migration_state::{IN_DUAL_WRITE, MIGRATION_STATE, POST_MIGRATION_OBSERVED};
 use crate::signals::process::is_shutting_down;
 use crate::signals::quorum::{REGISTERED_MIGRATION_FLAG, VOTERS};
+use crate::signals::roles::roles;
 use crate::signals::stop::harmful;
 use crate::signals::stop::majority::majority_is_lost;
 use crate::signals::subject::Subject;
@@ -27,7 +28,7 @@ use crate::signals::{Signal, SignalResult, generation, is_hidden, measured, sign
 /// A harm that can't be ruled out leaves the answer unknown.
 pub const MAY_STOP: Signal<bool> = signal("no harm by a restart", |view, subject| {
     let (id, is_broker, is_controller) = match subject {
-        Subject::Broker(id) => (id, true, view.is_combined(id)),
+        Subject::Broker(id) => (id, true, roles(view, id).is_controller),
         Subject::Controller(id) => (id, view.known_brokers.contains(&id), true),
         Subject::Quorum | Subject::Cluster => return unknown(ErrorKind::NotAsked, "only a node can restart", None),
     };
@@ -188,7 +189,7 @@ fn waits_for_quorum(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
     match LAST_KNOWN_BROKER_MODE.read(view, Subject::Broker(id)) {
         Ok(mode) if mode.upper_bound() == BrokerMode::Zookeeper => measured(false, None),
         // The restart of a combined node can be what brings the leader back.
-        Ok(mode) if mode.value == BrokerMode::Kraft => measured(!view.is_combined(id), None),
+        Ok(mode) if mode.value == BrokerMode::Kraft => measured(!roles(view, id).is_combined(), None),
         // In migration mode, a broker is the active controller until Kafka migrates the metadata.
         _ if has_zookeeper_controller(view, id) => measured(false, None),
         Ok(_) => measured(true, None),

@@ -28,7 +28,7 @@ pub(crate) struct Interruptions<'a> {
 impl<'a> Interruptions<'a> {
     pub(crate) fn of(view: &ClusterView<'a>, node: Subject) -> Self {
         let stopping = &stopping(view, node);
-        if !stopping.iter().any(|id| view.has_broker_role(*id)) {
+        if !stopping.iter().any(|id| view.knows_broker(*id)) {
             return Self::default();
         }
         let (responses, failure) = reported_topics(view);
@@ -41,7 +41,8 @@ impl<'a> Interruptions<'a> {
             interruptions.unread = interruptions.unread.or_else(|| incomplete(topics, min_isrs));
             for set in topics.replica_sets() {
                 for id in set.in_sync.iter().filter(|id| stopping.contains(id)) {
-                    let is_down = |other: &NodeId| other == id || !view.in_turn && stopping.contains(other);
+                    let is_down =
+                        |other: &NodeId| other == id || !view.proposal.stop.is_in_turn() && stopping.contains(other);
                     interruptions.add(set, is_down, min_isrs);
                 }
             }
@@ -93,7 +94,7 @@ pub const INTERRUPTED_TOPICS: Signal<u64> = signal("topics that need these nodes
 /// Topics with a partition that has several replicas on the nodes. Racks don't matter, because Kafka doesn't enforce them.
 pub const SHARED_TOPICS: Signal<u64> = signal("topics with several replicas on these nodes", |view, subject| {
     let stopping = stopping(view, subject);
-    if stopping.iter().filter(|id| view.has_broker_role(**id)).count() < 2 {
+    if stopping.iter().filter(|id| view.knows_broker(**id)).count() < 2 {
         return measured(0, None);
     }
     let (node, topics) = view.topics()?;

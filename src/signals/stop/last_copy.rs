@@ -74,7 +74,7 @@ pub(crate) fn rule_out_unseen_copies(view: &ClusterView<'_>, brokers: &[NodeId])
 /// For a controller that is also a broker.
 pub const LAST_COPIES: Signal<u64> = signal("number of partitions with their last in-sync replica", |view, subject| {
     let id = controller_id(subject)?;
-    if !view.has_broker_role(id) {
+    if !view.knows_broker(id) {
         return measured(0, None);
     }
     let (partitions, (node, _)) = (held_by(view, id)?, view.topics()?);

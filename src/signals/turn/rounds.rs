@@ -10,6 +10,7 @@ use std::collections::{BTreeSet, HashMap};
 use crate::probe::snapshot::NodeId;
 use crate::signals::brokers::zookeeper_controller;
 use crate::signals::process::rack;
+use crate::signals::roles::roles;
 use crate::signals::stop::interruptions::WITHOUT_PLACEMENT;
 use crate::signals::subject::Subject;
 use crate::signals::topics::{ALL_TOPICS_SHOWN, reported_topics};
@@ -50,7 +51,7 @@ impl<'a> Line<'a> {
                 node,
                 rack: running.map(|id| rack(view, id)).transpose()?.flatten(),
                 is_restarting,
-                restarts_alone: broker.is_none_or(|id| view.is_combined(id) || Some(id) == controller),
+                restarts_alone: broker.is_none_or(|id| roles(view, id).is_combined() || Some(id) == controller),
             });
         }
         // The sort is stable, so the controllers keep their order, and the brokers of a rack stay sorted by id.

@@ -1,6 +1,7 @@
 //! Runs kraft-check, and reads its JSON as a script does.
 
 use std::collections::BTreeSet;
+use std::fmt;
 use std::path::Path;
 
 use serde_json::Value;
@@ -68,19 +69,39 @@ impl Answer {
 #[derive(Clone)]
 pub(super) struct Action(Value);
 
+impl fmt::Debug for Action {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} {:?}", self.id(), self.nodes())
+    }
+}
+
 impl Action {
     pub(super) fn id(&self) -> &str {
         self.0["id"].as_str().expect("an id")
     }
 
-    pub(super) fn text(&self) -> &str {
-        self.0["text"].as_str().expect("a text")
+    pub(super) fn when(&self) -> Option<&str> {
+        self.0["when"].as_str()
     }
 
-    /// The words between two phrases of the text, or between the first phrase and the end of its sentence.
-    pub(super) fn quote(&self, before: &str, after: &str) -> Option<&str> {
-        let (_, rest) = self.text().split_once(before)?;
-        Some(rest.split_once(after).map_or(rest.trim_end_matches('.'), |(words, _)| words))
+    /// A caution has the same fields for its nodes, its commands and its condition.
+    pub(super) fn cautions(&self) -> impl Iterator<Item = Self> {
+        list(&self.0["cautions"]).iter().cloned().map(Self)
+    }
+
+    pub(super) fn caution(&self, id: &str) -> Option<Self> {
+        self.cautions().find(|caution| caution.id() == id)
+    }
+
+    /// The command that continues the advice, without the name of the program and without flags.
+    pub(super) fn referral(&self) -> Option<String> {
+        let words = strings(&self.0["refers_to"]["command"]);
+        let words: Vec<&str> = words.iter().skip(1).map(String::as_str).take_while(|it| !it.starts_with('-')).collect();
+        (!words.is_empty()).then(|| words.join(" "))
+    }
+
+    pub(super) fn addresses(&self) -> Vec<String> {
+        strings(&self.0["addresses"])
     }
 
     pub(super) fn nodes(&self) -> Vec<i32> {

@@ -157,7 +157,7 @@ impl<'a> Operator<'a> {
                     return Ok(false);
                 }
                 if began.elapsed() > PATIENCE || action.precondition().is_none() {
-                    return Err(self.fail(Fault::EndlessAdvice, &format!("can't take the step {}", action.text())));
+                    return Err(self.fail(Fault::EndlessAdvice, &format!("can't take the step {action:?}")));
                 }
                 sleep(POLL);
             }
@@ -271,7 +271,7 @@ impl<'a> Operator<'a> {
                 idle if idle < limit => sleep(POLL),
                 _ if is_excused || !says_wait => return Ok(answer),
                 idle => {
-                    let advice: Vec<String> = answer.actions().iter().map(|it| it.text().to_owned()).collect();
+                    let advice = answer.actions();
                     return Err(self.fail(Fault::EndlessAdvice, &format!("no change in {idle:.0?}: {advice:?}")));
                 }
             }
@@ -286,7 +286,7 @@ impl<'a> Operator<'a> {
                 continue;
             }
             if !self.may_repeat(&format!("{} {:?} {:?}", action.id(), action.nodes(), action.commands())) {
-                return Err(self.fail(Fault::EndlessAdvice, &format!("{REPEATS_MAX} times: {}", action.text())));
+                return Err(self.fail(Fault::EndlessAdvice, &format!("{REPEATS_MAX} times: {action:?}")));
             }
             return Ok(true);
         }

@@ -5,6 +5,8 @@ use std::ffi::OsStr;
 use std::path::{self, PathBuf};
 use std::process::{Command, Output};
 
+use serde_json::Value;
+
 use support::secrets;
 
 use crate::harness::jvm;
@@ -39,4 +41,27 @@ pub(crate) fn output(command: &mut Command) -> Output {
 
 pub(crate) fn kraft_check(words: &[impl AsRef<OsStr>]) -> Output {
     output(command().args(words))
+}
+
+/// The command for the case that the node in the first action has a new disk.
+pub(crate) fn format_command(answer: &Value) -> Option<String> {
+    let mut cautions = answer["next_actions"][0]["cautions"].as_array()?.iter();
+    let format = cautions.find(|caution| caution["id"] == "format-disk" && caution["when"] == "disk-lost")?;
+    Some(format["commands"][0].as_str()?.to_owned())
+}
+
+/// Only a live report knows with which flags to query the cluster again.
+pub(crate) fn without_connection(mut document: Value) -> Value {
+    fn strip(value: &mut Value) {
+        match value {
+            Value::Object(fields) => {
+                fields.retain(|key, _| !["only_if", "connection", "command"].contains(&key.as_str()));
+                fields.values_mut().for_each(strip);
+            }
+            Value::Array(items) => items.iter_mut().for_each(strip),
+            _ => {}
+        }
+    }
+    strip(&mut document["next_actions"]);
+    document
 }

@@ -5,12 +5,11 @@ use std::path::Path;
 use std::time::Duration;
 use std::{fs, io};
 
-use crate::harness::ask;
 use crate::harness::distribution::Distribution;
-use crate::harness::jvm;
 use crate::harness::jvm::Jvm;
 use crate::harness::polling::within;
 use crate::harness::ports::Ports;
+use crate::harness::{ask, jvm};
 
 pub(crate) const FILE: &str = "kafka.jsa";
 const PATIENCE: Duration = Duration::from_mins(1);

@@ -13,14 +13,13 @@ use std::time::Duration;
 use std::{fs, thread};
 
 pub(crate) use self::layout::new_folder;
-use crate::harness::ask;
 use crate::harness::distribution::Distribution;
 use crate::harness::exporter::Flavour;
 use crate::harness::jolokia::Jolokia;
 use crate::harness::node::{BrokerMode, ControllerMode, Neighbours, Node, Role, ZOOKEEPER};
 use crate::harness::ports::Ports;
-use crate::harness::security;
 use crate::harness::security::zookeeper::Access;
+use crate::harness::{ask, security};
 use crate::{MIGRATION, PRE_MIGRATION};
 
 const TOPICS: [(&str, i32); 2] = [("orders", 6), ("payments", 3)];

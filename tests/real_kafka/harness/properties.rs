@@ -7,8 +7,7 @@ use std::path::Path;
 use serde_json::Value;
 
 use crate::harness::node::{BrokerMode, ControllerMode, Neighbours, Node, Role};
-use crate::harness::security::properties as secured;
-use crate::harness::security::zookeeper as secured_zookeeper;
+use crate::harness::security::{properties as secured, zookeeper as secured_zookeeper};
 use crate::harness::settings;
 
 const FLAG: &str = "zookeeper.metadata.migration.enable=true\n";

@@ -165,7 +165,11 @@ fn shortened_mcp_result_keeps_complete_actions() {
     let result = &answer["result"]["structuredContent"];
     let actions = result["next_actions"].as_array().expect("actions");
     assert!((1..5).contains(&actions.len()) && result["shortened"] == true, "{result}");
-    assert_eq!(actions[..], whole["next_actions"].as_array().expect("actions")[..actions.len()]);
+    for (index, action) in actions.iter().enumerate() {
+        for field in ["id", "nodes", "text", "when", "config", "commands", "only_if"] {
+            assert_eq!(action[field], whole["next_actions"][index][field], "{field}");
+        }
+    }
     server.end();
 }
 

@@ -61,7 +61,11 @@ fn health_of_a_node_is_found_through_another_broker() {
         assert_eq!(answer["exit_code"], code, "{question}: {answer:#}");
     }
     let address = held.ask("health 1")["nodes"][0]["endpoint"].as_str().expect("an address").to_owned();
-    assert_eq!(run(&format!("health 2 --wait -b {address}")).code, 0);
+    for (question, code) in
+        [("health 2 --wait", 0), ("wait health 2", 0), ("gate finalized --wait", 4), ("wait gate finalized", 4)]
+    {
+        assert_eq!(run(&format!("{question} -b {address}")).code, code, "{question}");
+    }
     let silent = run("health 2 -b 127.0.0.1:1");
     assert!(silent.code == 3 && silent.stdout.starts_with("Can't reach any broker: 127.0.0.1:1"), "{silent:?}");
 }

@@ -205,11 +205,11 @@ fn sixty_failing_brokers_fit_every_format() {
 
 #[test]
 fn nagios_error_is_one_line_without_performance_data() {
-    let error = CliError { exit: &exit::USAGE, message: "no such thing: 'a|b\nc' \u{1b}[2J".to_owned() };
+    let error = CliError::new(&exit::USAGE, "no such thing: 'a|b\nc' \u{1b}[2J".to_owned());
     let text = render(&error, Format::Nagios, Style::default(), &[]);
     assert_eq!(text, "KRAFT UNKNOWN - usage: no such thing: 'a b\\u{a}c' \\u{1b}[2J\n");
     let long = "x|y\n".repeat(400);
-    let error = CliError { exit: &exit::CONFIG, message: long };
+    let error = CliError::new(&exit::CONFIG, long);
     let (state, data) = parse(&render(&error, Format::Nagios, Style::default(), &[]));
     assert_eq!((state.as_str(), data.len()), ("KRAFT UNKNOWN", 0));
 }

@@ -30,7 +30,7 @@ fn words_from_a_snapshot_are_quoted() {
             "",
             "gate replace-controller 3002",
             "controller",
-            vec![(DIRECTORY, "a;true", "id='a;true'")],
+            vec![(DIRECTORY, "a;true", "-id 3002 '--controller-directory-id=a;true'")],
         ),
     ] {
         let held = HeldRehearsal::at(phase, &format!("--brokers 4 {faults}"));

@@ -3,9 +3,11 @@
 use std::collections::BTreeSet;
 
 use kraft_check::questions::migration::stages::STAGES;
+use kraft_check::remedies::caution::When;
 use kraft_check::render::SCHEMA;
 use kraft_check::report::exit::{EXITS, HUNG_UP, INTERRUPTED, TERMINATED};
 use serde_json::{Value, json};
+use strum::IntoEnumIterator;
 
 use crate::harness::binary::run;
 use crate::harness::schema::VALIDATOR;
@@ -18,6 +20,13 @@ fn schema_command_prints_a_valid_json_schema() {
         let ran = run(&format!("schema{format}"));
         assert_eq!((ran.code, ran.stdout.as_str(), ran.stderr.as_str()), (0, SCHEMA, ""));
     }
+}
+
+#[test]
+fn schema_lists_all_conditions() {
+    let schema: Value = serde_json::from_str(SCHEMA).expect("JSON");
+    let conditions: Vec<Option<When>> = When::iter().map(Some).chain([None]).collect();
+    assert_eq!(schema.pointer("/$defs/when/enum"), Some(&json!(conditions)));
 }
 
 #[test]
@@ -77,6 +86,8 @@ fn schema_rejects_contradictory_documents() {
         (&not_yet, "/verdict", json!("unknown")),
         (&not_yet, "/retry_after_seconds", json!(null)),
         (&not_yet, "/probed_at", json!("yesterday")),
+        (&not_yet, "/problems", json!([])),
+        (&not_yet, "/next_actions", json!([])),
         (&not_yet, "/stage/verdict", json!("problem")),
         (&not_yet, "/stage/of", json!(5)),
         (&not_yet, "/nodes/0/node", json!("quorum")),

@@ -5,8 +5,8 @@ use std::fmt::Write as _;
 use std::fs;
 use std::path::PathBuf;
 
+use kraft_check::advice::stage_order::EARLIER_STAGE_FIRST;
 use kraft_check::checks::guards::GUARDS;
-use kraft_check::judge::stage_order::EARLIER_STAGE_FIRST;
 use kraft_check::probe::snapshot::{Depth, ErrorKind, Waiver};
 use kraft_check::questions::doctor::permissions::{PERMISSIONS, Permission};
 use kraft_check::questions::migration::slow_stage::SLOW_STAGE;
@@ -29,13 +29,13 @@ fn defined() -> BTreeSet<&'static str> {
         ids.extend([check.id, check.remedy.id]);
         ids.extend(check.cheaper.map(|cheaper| cheaper.remedy.id));
     }
-    ids.extend(checks().flat_map(|check| check.causes).filter_map(|cause| Some(cause.driver_condition?.id)));
+    ids.extend(checks().flat_map(|check| check.causes).filter_map(|cause| Some(cause.driver_condition?.remedy.id)));
     ids.extend(ErrorKind::all().map(ErrorKind::id));
     ids.extend(every_notice().iter().map(|notice| notice.id));
     ids.extend(SettingsWarning::all().map(SettingsWarning::id));
     ids.extend(EXITS.map(|exit| exit.name));
     ids.extend([EARLIER_STAGE_FIRST, SLOW_STAGE]);
-    ids.extend(["choose-direction", "provision-controllers", "stop-zookeeper"]);
+    ids.extend(["choose-direction", "provision-controllers", "stop-zookeeper", "solve-problem", "ask-status"]);
     ids
 }
 
@@ -78,7 +78,7 @@ fn every_action_and_waiver_is_explained() {
     while let Some(path) = folders.pop() {
         folders.extend(fs::read_dir(&path).into_iter().flatten().map(|entry| entry.expect("a file").path()));
         let source = fs::read_to_string(&path).unwrap_or_default();
-        for rest in ["Remedy::new(", "Action::new("].into_iter().flat_map(|call| source.split(call).skip(1)) {
+        for rest in source.split("Remedy::new(").skip(1) {
             let Some(id) = rest.trim_start().strip_prefix('"').and_then(|rest| rest.split('"').next()) else {
                 continue;
             };

@@ -172,6 +172,7 @@ fn stage_with_health_has_the_worse_of_both_verdicts() {
 fn unhealthy_cluster_gets_no_stage_actions() {
     let is_of_health = |action: &kraft_check::report::action::Action| {
         ["start-node", "choose-direction", "connect-controllers", "reconnect-controllers"].contains(&action.id)
+            || action.id == "solve-problem" && !action.stops_nodes && action.config.is_none()
             || health_checks().any(|check| check.remedy.id == action.id)
             || GUARDS.iter().any(|guard| guard.remedy.id == action.id)
             || (action.id == "earlier-stage-first" && action.explain == HEALTH)

@@ -7,9 +7,10 @@ use kraft_check::probe::snapshot::{Error, NodeKind, Response, Snapshot, recordin
 use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::status::status;
+use kraft_check::render::advice::fix_text;
 use kraft_check::render::{Format, Style, render};
 use kraft_check::report::exit::for_report;
-use kraft_check::report::{FindingStatus, Fix, Report, Verdict};
+use kraft_check::report::{FindingStatus, Report, Verdict};
 use proptest::prelude::*;
 use proptest::sample::Index;
 use serde_json::Value;
@@ -202,11 +203,8 @@ fn problems_advise_deleting_data_only_if_an_action_does() {
         for snapshot in [snapshot, &unproved] {
             for report in STAGES.iter().map(|stage| evaluate(stage, snapshot)).chain([status(snapshot, None)]) {
                 let deletes = report.actions.iter().any(|action| action.deletes_data);
-                let fixes = report.problems.iter().filter_map(|problem| match &problem.fix {
-                    Fix::Text(text) => Some(text),
-                    Fix::Error(_) => None,
-                });
-                let deleting: Vec<&String> = fixes.filter(|fix| fix.contains("delete the controllers' data")).collect();
+                let fixes = report.problems.iter().map(|problem| fix_text(problem, &report));
+                let deleting: Vec<String> = fixes.filter(|fix| fix.contains("delete the controllers' data")).collect();
                 assert!(deletes || deleting.is_empty(), "{} of {name}: {deleting:?}", report.subject_id());
                 dangerous += usize::from(deletes);
             }
@@ -231,7 +229,7 @@ fn no_migration_step_is_advised_before_earlier_stages_pass() {
             assert!(!too_early || !has_step || is_cure, "{place}");
             if report.verdict < Verdict::NotYet {
                 // None of these actions restarts a running node.
-                let harmless = ["start-node", "choose-direction", "provision-controllers"];
+                let harmless = ["start-node", "choose-direction", "provision-controllers", "solve-problem"];
                 assert!(advised.iter().all(|id| harmless.contains(id)), "{place}");
             } else {
                 assert!(!advised.is_empty() || !report.problems.is_empty(), "{place}");

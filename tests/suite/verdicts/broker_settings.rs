@@ -3,8 +3,7 @@
 use kraft_check::kafka::dynamic_settings::DynamicSetting;
 use kraft_check::kafka::model::STATIC_BROKER_CONFIG;
 use kraft_check::kafka::{Error, ErrorKind};
-use kraft_check::probe::snapshot::Waiver;
-use kraft_check::probe::snapshot::{Node, NodeKind, Snapshot, TopicSetting};
+use kraft_check::probe::snapshot::{Node, NodeKind, Snapshot, TopicSetting, Waiver};
 use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::health::node::node_health;
 use kraft_check::questions::membership::controllers::REPLACE;
@@ -14,6 +13,7 @@ use kraft_check::signals::subject::Member;
 use kraft_check::signals::subject::Subject::Broker;
 
 use crate::harness::gates::{gate, membership, restart, upgrade};
+use crate::harness::worded::Worded;
 use crate::verdicts::migration::gates::{OF_2_8, limit_node, matches_schema};
 use crate::verdicts::upgrade::to_kafka_4::{nodes, problems, set, snapshot};
 
@@ -83,7 +83,7 @@ async fn zookeeper_broker_needs_the_lines_only_for_kraft_mode() {
     assert_eq!(lines(&report), ["listeners=A://:1,B://:2", "num.replica.fetchers=4"]);
     snapshot.expected.accepted = [Waiver::DynamicSettingsKept].into();
     let report = gate(&BROKERS_MIGRATED, None, &snapshot);
-    let only_if = report.actions[0].only_if.as_ref().expect("a precondition").join(" ");
+    let only_if = report.actions[0].precondition().expect("a precondition").join(" ");
     assert_eq!(only_if, "kraft-check gate brokers-migrated broker/1 --accept=dynamic-settings-kept");
 }
 
@@ -97,7 +97,7 @@ async fn dropped_settings_are_unhealthy() {
     set_dynamic(&mut snapshot, 1, FETCHERS, ["1", "4", "1"]);
     let report = health(&snapshot);
     assert_eq!(lines(&report), ["num.replica.fetchers=4"]);
-    let only_if = report.actions[0].only_if.as_ref().expect("a precondition").join(" ");
+    let only_if = report.actions[0].precondition().expect("a precondition").join(" ");
     assert_eq!(only_if, "kraft-check gate restart broker/1 --accept=dynamic-settings-kept");
 }
 
@@ -166,7 +166,8 @@ async fn removed_settings_of_topics_close_the_upgrade() {
     }
     let report = upgrade_to("4.0", &snapshot);
     assert_eq!((report.verdict, problems(&report)), (Verdict::Blocked, vec!["topic-settings-known"]));
-    let commands = report.actions[0].commands.iter().filter_map(|it| Some(it.split_once("--entity-name ")?.1));
+    let lines = report.actions[0].command_lines();
+    let commands = lines.iter().filter_map(|it| Some(it.split_once("--entity-name ")?.1));
     let expected = [
         "audit --delete-config message.format.version,message.downconversion.enable",
         "orders --add-config message.timestamp.after.max.ms=60000 --delete-config message.timestamp.difference.max.ms",

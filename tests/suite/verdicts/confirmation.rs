@@ -129,7 +129,7 @@ fn wrong_protocol_version_is_suspected_only_if_brokers_fetch() {
         copied
             .causes
             .into_iter()
-            .map(|cause| (cause.cause.driver_condition.map(|condition| condition.id), cause.status.word()))
+            .map(|cause| (cause.cause.driver_condition.map(|condition| condition.remedy.id), cause.status.word()))
             .collect::<Vec<_>>()
     };
     assert_eq!(likelihoods(true), [(Some("brokers-protocol-version"), "shown")]);

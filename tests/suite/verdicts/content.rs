@@ -16,9 +16,9 @@ use kraft_check::probe::snapshot::content::{Contents, Item, Kind};
 use kraft_check::probe::snapshot::{Error, ErrorKind, Expected, NodeId, Snapshot};
 use kraft_check::probe::{ContentPlan, Plan};
 use kraft_check::questions::migration::stages::STAGES;
-use kraft_check::questions::migration::status::status;
+use kraft_check::questions::migration::status::status_with;
 use kraft_check::questions::rollback::gate::GATE;
-use kraft_check::questions::since::compared;
+use kraft_check::questions::since::changes;
 use kraft_check::questions::wait::event::{Event, Listener};
 use kraft_check::report::Report;
 use kraft_check::simulator::content::Znodes;
@@ -28,6 +28,7 @@ use support::answers::RULES;
 
 use crate::harness::gates::{gate, rollback};
 use crate::harness::simulated::{Fate, Simulated, cluster, content_plan, two_probes};
+use crate::harness::worded::Worded;
 use crate::simulator::rehearsed::HeldRehearsal;
 use crate::verdicts::migration::gates::matches_schema;
 
@@ -157,7 +158,8 @@ async fn missing_partitions_are_created_before_any_restart() {
     });
     let report = rollback(None, &snapshot.await);
     assert_eq!(report.actions.iter().map(|it| it.id).collect::<Vec<_>>(), ["create-partition-znodes"]);
-    let paths: Vec<_> = report.actions[0].commands.iter().filter_map(|it| it.split(' ').nth(3)).collect();
+    let lines = report.actions[0].command_lines();
+    let paths: Vec<_> = lines.iter().filter_map(|it| it.split(' ').nth(3)).collect();
     assert_eq!(paths, [format!("{ORDERS}/partitions/2"), format!("{ORDERS}/partitions/2/state")]);
 }
 
@@ -215,12 +217,12 @@ async fn since_lists_what_the_migration_has_lost() {
         replace(znodes, ORDERS, "topic_id", "other");
     });
     let (mut before, after) = (before.await, snapshot("finalized", |_| ()).await);
-    let report = compared(status(&after, None), &before, &after);
+    let report = status_with(&after, None, changes(&before, &after));
     assert_eq!(differences(&report), ["Missing topic lost", "Different setting min.insync.replicas of topic payments"]);
     assert_eq!(report.verdict_word(), "ok");
 
     before.probes.iter_mut().for_each(|probe| probe.content = None);
-    let comparison = &compared(status(&after, None), &before, &after).comparisons[0];
+    let comparison = &status_with(&after, None, changes(&before, &after)).comparisons[0];
     assert!(
         comparison.compared.is_none() && comparison.not_compared[0].starts_with("in the snapshot"),
         "{comparison:?}"

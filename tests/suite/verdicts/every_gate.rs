@@ -12,6 +12,7 @@ use kraft_check::questions::migration::stages::finalized::FINALIZED;
 use kraft_check::report::{Report, Verdict};
 
 use crate::harness::gates::gate;
+use crate::harness::worded::Worded;
 use crate::unknown::hidden::{Addresses, clusters, questions, snapshot};
 
 /// The ids of the steps that come after the first stage that isn't complete.
@@ -25,7 +26,7 @@ fn premature_actions(snapshot: &Snapshot) -> Vec<&'static str> {
 fn assert_closed_safely(report: &Report, premature: &[&str], context: &str) {
     assert!(!report.summary.clause.text.is_empty(), "{context}: no reason");
     for action in &report.actions {
-        assert!(!premature.contains(&action.id), "{context}: {}", action.text);
+        assert!(!premature.contains(&action.id), "{context}: {}", action.text());
     }
 }
 

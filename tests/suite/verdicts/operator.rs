@@ -7,7 +7,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use kraft_check::judge::stage_order::EARLIER_STAGE_FIRST;
+use kraft_check::advice::stage_order::EARLIER_STAGE_FIRST;
 use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Expected, NodeId, Snapshot};
@@ -22,6 +22,7 @@ use tokio::time::{Instant, sleep};
 
 use crate::harness::gates::{gate, restart, rollback};
 use crate::harness::simulated::{Fate, Simulated, cluster, content_plan, two_probes};
+use crate::harness::worded::Worded;
 
 const BROKERS: NodeId = 3;
 /// The operator starts in one of these phases, up to the last one before the migration is finalized.
@@ -187,7 +188,7 @@ impl World {
                 return Outcome::BackOnZookeeper;
             }
             let action = report.actions.first().cloned();
-            self.told.push(format!("{} | {}", report.summary, action.as_ref().map_or("", |action| &action.text)));
+            self.told.push(format!("{} | {}", report.summary, action.as_ref().map(Worded::text).unwrap_or_default()));
             let mode = |mode| {
                 self.cluster.with(|cluster| cluster.brokers.values().all(|broker| broker.up && broker.mode == mode))
             };
@@ -239,7 +240,7 @@ impl World {
 
     /// Runs the command in `only_if`.
     async fn is_allowed(&mut self, action: &Action) -> bool {
-        let Some(words) = &action.only_if else { return true };
+        let Some(words) = action.precondition() else { return true };
         let words: Vec<&str> = words.iter().map(String::as_str).collect();
         let only = |node: &str| {
             let (kind, id) = node.split_once('/').expect("a node");
@@ -276,12 +277,12 @@ impl World {
             }
             _ => {}
         }
-        if action.id == "start-node" && !action.one_at_a_time {
+        if action.id == "start-node" && !action.stops_nodes {
             // All of them start together.
-            let one = Action { one_at_a_time: true, ..action.clone() };
+            let one = Action { stops_nodes: true, ..action.clone() };
             return action.nodes.iter().try_for_each(|node| self.apply(&one, Some(*node)));
         }
-        let (Some(node), true) = (node, action.one_at_a_time) else { return Err(Outcome::Person(action.id)) };
+        let (Some(node), true) = (node, action.stops_nodes) else { return Err(Outcome::Person(action.id)) };
         let config = action.config.clone().unwrap_or_default();
         let flag = "zookeeper.metadata.migration.enable";
         let (sets_flag, removes_flag) = (config.set.contains_key(flag), config.remove.contains(&flag));

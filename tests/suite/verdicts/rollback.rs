@@ -7,6 +7,7 @@ use kraft_check::report::Report;
 use kraft_check::signals::subject::Subject;
 
 use crate::harness::gates::{gate, rollback};
+use crate::harness::worded::Worded;
 use crate::verdicts::migration::gates::{matches_schema, snapshot};
 
 /// A phase of the rehearsal, its verdict, the next action, and the verdicts of brokers 1 to 3.
@@ -96,7 +97,7 @@ async fn zookeeper_gets_a_controller_that_can_change_every_partition() {
             let commands = raised.into_iter().chain(["delete /controller", "delete /migration"]);
             let commands: Vec<_> =
                 commands.map(|it| format!("zookeeper-shell.sh zookeeper.example:2181/kafka {it}")).collect();
-            assert_eq!(report.actions[0].commands, commands);
+            assert_eq!(report.actions[0].command_lines(), commands);
         }
     }
 }
@@ -109,11 +110,15 @@ async fn a_migration_can_begin_again_after_an_early_rollback() {
     for znodes in snapshot.probes.iter_mut().flat_map(|probe| &mut probe.zookeeper.result) {
         znodes.migration = Some(MigrationZnode { offset: Some(-1), controller_epoch: None });
     }
-    let advice = &gate(&QUORUM_PROVISIONED, None, &snapshot).actions[0].text;
+    let advice = &gate(&QUORUM_PROVISIONED, None, &snapshot).actions[0].text();
     assert!(advice.contains("delete /migration with the command of kraft-check gate rollback"), "{advice}");
     let done = rollback(None, &snapshot);
     assert_eq!((done.verdict_word(), next(&done)), ("done", Some("remove-controllers")));
-    assert!(matches!(&*done.actions[0].commands, [only] if only.ends_with(" delete /migration")), "{:?}", done.actions);
+    assert!(
+        matches!(&*done.actions[0].command_lines(), [only] if only.ends_with(" delete /migration")),
+        "{:?}",
+        done.actions
+    );
 }
 
 #[tokio::test(start_paused = true)]
@@ -124,7 +129,7 @@ async fn without_zookeeper_the_next_step_is_unknown() {
         probe.zookeeper = Response { result: Err(error), ..Default::default() };
     }
     let report = rollback(None, &snapshot);
-    assert_eq!((report.verdict_word(), next(&report)), ("unknown", None), "{}", report.summary);
+    assert_eq!((report.verdict_word(), next(&report)), ("unknown", Some("solve-problem")), "{}", report.summary);
     assert!(report.problems[0].message.contains("zk:2181"), "{:#?}", report.problems);
 }
 

@@ -2,12 +2,13 @@
 
 use std::sync::Arc;
 
+use kraft_check::judge::addendum::Addendum;
 use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;
-use kraft_check::probe::snapshot::Waiver;
-use kraft_check::probe::snapshot::{Depth, Expected, NodeId, Snapshot};
+use kraft_check::probe::snapshot::{Depth, Expected, NodeId, Snapshot, Waiver};
 use kraft_check::questions::migration::stages::STAGES;
-use kraft_check::questions::rounds::restart_in_rounds;
+use kraft_check::questions::restart::restart_in_rounds;
+use kraft_check::remedies::Pace;
 use kraft_check::report::{Report, Verdict};
 use kraft_check::signals::subject::Subject;
 use kraft_check::simulator::topics::{Partition, Topic};
@@ -15,6 +16,7 @@ use kraft_check::simulator::{Cluster, Fault, Mode, NodeFault, SharedCluster, Ver
 
 use crate::harness::gates::{gate, rollback, upgrade};
 use crate::harness::simulated::{Fate, Simulated, cluster, content_plan, two_probes};
+use crate::harness::worded::Worded;
 
 const MINUTE_MS: u64 = 60_000;
 
@@ -86,9 +88,19 @@ async fn first_broker_and_zookeeper_controller_restart_alone() {
         report.summary.to_string(),
         "Open: you can restart the brokers in migration mode. The next round has broker 4 of rack a. 5 rounds remain."
     );
-    let restart = report.actions.iter().find(|action| action.one_at_a_time).expect("a restart");
-    assert_eq!(restart.nodes, report.rounds.as_ref().expect("rounds").concat());
-    assert!(restart.only_if.as_ref().is_some_and(|command| command.contains(&"--at-once=3".to_owned())));
+    let restart = report.actions.iter().find(|action| action.stops_nodes).expect("a restart");
+    assert_eq!(restart.nodes, [Subject::Broker(4)]);
+    assert!(restart.precondition().is_some_and(|command| command.contains(&"--at-once=3".to_owned())));
+}
+
+#[tokio::test(start_paused = true)]
+async fn action_is_the_next_round() {
+    let report = gate(STAGES[2], None, &snapshot(&after_first_broker(9), 2).await);
+    let [restart] = report.actions.as_slice() else { panic!("{:?}", report.actions) };
+    assert_eq!((restart.nodes.as_slice(), restart.pace), (&[4, 7].map(Subject::Broker)[..], Pace::Together));
+    let text = restart.text();
+    assert!(text.starts_with("Restart brokers 4 and 7 in KRaft mode"), "{text}");
+    assert!(text.contains("together") && !text.contains("at a time"), "{text}");
 }
 
 #[tokio::test(start_paused = true)]
@@ -179,7 +191,9 @@ async fn three_racks_need_at_most_13_rounds_with_a_tenth_at_once() {
         add_topic(&mut cluster, pairs.filter(|pair| pair[0] % 3 != pair[1] % 3));
         cluster.advance(5 * MINUTE_MS);
         let at_once = usize::try_from(brokers / 10).expect("a count");
-        let mut planned = rounds(&restart_in_rounds(at_once, &snapshot(&cluster, at_once).await).expect("a plan"));
+        let mut planned = rounds(
+            &restart_in_rounds(at_once, Addendum::default(), &snapshot(&cluster, at_once).await).expect("a plan"),
+        );
         planned.retain(|round| round[0] <= brokers);
         assert!(planned.len() <= 13, "{brokers} brokers: {planned:?}");
         assert!(planned.iter().all(|round| round.len() <= at_once && round.iter().all(|id| id % 3 == round[0] % 3)));

@@ -2,15 +2,18 @@
 
 use std::time::Duration;
 
+use kraft_check::judge::addendum::Addendum;
+use kraft_check::judge::question::Arguments;
 use kraft_check::probe::snapshot::log::MetadataLog;
 use kraft_check::probe::snapshot::{Node, Quorum, Snapshot, Timestamp};
+use kraft_check::questions::ask_with;
+use kraft_check::questions::migration::gates::FINALIZED;
 use kraft_check::questions::migration::soak::SoakPeriod;
-use kraft_check::questions::migration::stages::STAGES;
-use kraft_check::questions::migration::status::status;
-use kraft_check::questions::since::compared;
+use kraft_check::questions::migration::status::status_with;
+use kraft_check::questions::since::changes;
 use kraft_check::report::Report;
 
-use crate::harness::gates::gate;
+use crate::harness::worded::Worded;
 use crate::verdicts::migration::gates::snapshot;
 
 const HOUR_MS: u64 = 3_600_000;
@@ -25,22 +28,27 @@ async fn recorded(hours: u64) -> Snapshot {
     recorded
 }
 
-fn open(current: &Snapshot) -> Report {
-    gate(STAGES[3], None, current)
+fn finalize(addendum: Addendum, current: &Snapshot) -> Report {
+    ask_with(&FINALIZED, &Arguments::default(), addendum, current)
 }
 
-fn soak(report: Report, recorded: &Snapshot, required: Duration) -> Result<Report, String> {
-    SoakPeriod::since(recorded, required)?.enforce(report)
+fn soak(current: &Snapshot, recorded: &Snapshot, required: Duration) -> Result<Report, String> {
+    Ok(finalize(SoakPeriod::since(recorded, required)?.addendum(current)?, current))
 }
 
 #[tokio::test(start_paused = true)]
 async fn the_gate_opens_after_the_pause() {
     let current = snapshot("broker-3-on-kraft").await;
-    let soaked = soak(open(&current), &recorded(73).await, THREE_DAYS).expect("the right recording");
+    let soaked = soak(&current, &recorded(73).await, THREE_DAYS).expect("the right recording");
     assert_eq!(soaked.verdict_word(), "open");
-    assert!(soaked.actions[0].text.starts_with("Finalize the migration, which can't be undone:"));
-    let young = soak(open(&current), &recorded(21).await, THREE_DAYS).expect("the right recording");
-    assert_eq!((young.verdict_word(), young.actions.len()), ("not_yet", 0));
+    assert!(soaked.actions[0].text().starts_with("Finalize the migration, which can't be undone:"));
+    let young = soak(&current, &recorded(21).await, THREE_DAYS).expect("the right recording");
+    assert_eq!(
+        (young.verdict_word(), young.findings[0].id, young.problems[0].id),
+        ("not_yet", "soak-period", "soak-period")
+    );
+    assert_eq!(young.actions.iter().map(|action| action.id).collect::<Vec<_>>(), ["wait-for-soak-period"]);
+    assert!(young.interrupted.is_none(), "nothing may stop");
     assert!(
         young.summary.to_string().contains("20 hours") && young.summary.to_string().contains("3 days"),
         "{}",
@@ -49,13 +57,14 @@ async fn the_gate_opens_after_the_pause() {
     assert!(young.summary.to_string().contains("Opens on 20"), "{}", young.summary);
 
     let too_early = snapshot("broker-2-on-kraft").await;
-    assert!(soak(open(&current), &too_early, THREE_DAYS).expect_err("an earlier phase").contains("brokers-migrated"));
-    let elsewhere = Report { cluster_id: Some("other".to_owned()), ..open(&current) };
-    assert!(soak(elsewhere, &recorded(73).await, THREE_DAYS).expect_err("another cluster").contains("another cluster"));
+    assert!(soak(&current, &too_early, THREE_DAYS).expect_err("an earlier phase").contains("brokers-migrated"));
+    let proof = SoakPeriod::since(&recorded(73).await, THREE_DAYS).expect("a proof");
+    let elsewhere = SoakPeriod { proof: (proof.proof.0, "other".to_owned()), ..proof };
+    assert!(elsewhere.addendum(&current).expect_err("another cluster").contains("another cluster"));
 }
 
 fn since(recorded: &Snapshot, current: &Snapshot) -> Report {
-    compared(status(current, None), recorded, current)
+    status_with(current, None, changes(recorded, current))
 }
 
 fn logs(snapshot: &mut Snapshot) -> impl Iterator<Item = &mut Box<MetadataLog>> {
@@ -100,7 +109,7 @@ async fn missing_topics_are_lost_only_if_the_metadata_log_has_begun_again() {
     change(&mut recorded, |node| node.topics.result.iter_mut().for_each(|topics| topics.topics += 2));
     assert_eq!(since(&recorded, &current).verdict_word(), "ok", "somebody has deleted them");
     change(&mut recorded, |node| node.quorum.result.iter_mut().for_each(lengthen));
-    for report in [since(&recorded, &current), compared(open(&current), &recorded, &current)] {
+    for report in [since(&recorded, &current), finalize(changes(&recorded, &current), &current)] {
         assert_eq!((report.verdict_word(), report.actions[0].id), ("blocked", "restore-metadata"));
         assert!(report.summary.to_string().ends_with("that are missing: 2."), "{}", report.summary);
     }

@@ -78,12 +78,14 @@ def explain(report: dict) -> str:
     if "error" in report:
         return report["error"]["message"]
     summary = report["summary"]
-    reasons = [problem["message"] for problem in report.get("problems", [])[:1]]
+    faults = [problem for problem in report.get("problems", []) if problem["severity"] != "pending"]
+    reasons = [problem["message"] for problem in faults[:1]]
     # The answer can contain the reason, but within a sentence.
     reasons = [reason for reason in reasons if reason[1:] not in summary]
-    steps = [f"Next: {action['text']}" for action in report.get("next_actions", [])[:1]]
-    # The configuration and the commands of an action aren't part of this text.
-    steps = [step.replace(" below", " in report.next_actions") for step in steps]
+    actions = report.get("next_actions", [])[:1]
+    steps = [f"Next: {action['text']}" for action in actions]
+    if any(action.get("config") or action.get("commands") for action in actions):
+        steps.append("The details are in report.next_actions.")
     return " ".join([summary, *reasons, *steps])
 
 

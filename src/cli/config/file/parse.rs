@@ -17,9 +17,9 @@ use crate::cli::earlier_names::{self, KEY};
 use crate::cli::every_flag;
 use crate::cli::flags::Flag;
 use crate::cli::values::{did_you_mean, is_bare_number};
-use crate::kafka::text;
 use crate::render::settings::quoted;
 use crate::report::settings::Value;
+use crate::text::encoding;
 
 /// In bytes.
 const LIMIT: u64 = 1024 * 1024;
@@ -108,7 +108,7 @@ impl Source {
         if bytes.len() as u64 > LIMIT {
             return Err(refuse(&self.path, &format!("the config file is larger than {LIMIT} bytes")));
         }
-        let text = text::decode(&bytes).map_err(|reason| refuse(&self.path, &reason))?;
+        let text = encoding::decode(&bytes).map_err(|reason| refuse(&self.path, &reason))?;
         // No TOML file starts with a brace.
         if self.path.extension().is_some_and(|extension| extension == "json") || text.trim_start().starts_with('{') {
             let value = serde_json::from_str(text);

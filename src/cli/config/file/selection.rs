@@ -7,11 +7,11 @@ use crate::cli::config::file::local::{drop_unsafe, ignored_keys};
 use crate::cli::config::file::{ConfigFile, DEFAULT_CLUSTER, Values, refuse};
 use crate::cli::config::keys::{ADDRESS, CONTROLLER_ADDRESS, FOR_REPORTS, OUTPUT};
 use crate::cli::values::did_you_mean;
-use crate::kafka::shell;
 use crate::report::Warning;
 use crate::report::settings::Settings;
 use crate::report::text::sentence;
 use crate::report::warning::SettingsWarning;
+use crate::text::shell;
 
 /// The clusters that a command is about.
 pub(crate) enum Selection {

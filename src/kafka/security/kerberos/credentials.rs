@@ -9,7 +9,7 @@ use crate::kafka::security::kerberos::krb5_conf::Krb5Conf;
 use crate::kafka::security::kerberos::messages::Ticket;
 use crate::kafka::security::kerberos::principal::Principal;
 use crate::kafka::security::kerberos::ticket_cache;
-use crate::kafka::shell::quote;
+use crate::text::shell::quote;
 
 /// In a message.
 const PRINCIPALS_MAX: usize = 3;

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use crate::kafka::Endpoint;
 use crate::kafka::files::read_limited;
-use crate::kafka::text::without_mark;
+use crate::text::encoding::without_mark;
 
 /// Levels of braces, and of files that include each other. Real files have three.
 const DEPTH_MAX: usize = 16;

@@ -6,7 +6,7 @@ use crate::kafka::security::kerberos::messages::KdcError;
 use crate::kafka::security::kerberos::principal::Principal;
 use crate::kafka::security::secret::Secret;
 use crate::kafka::security::token::sanitize_peer_text;
-use crate::kafka::shell::quote;
+use crate::text::shell::quote;
 
 /// Error codes of KDCs (RFC 4120, section 7.5.9).
 pub(crate) const PREAUTH_FAILED: i32 = 24;

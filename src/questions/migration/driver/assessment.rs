@@ -1,17 +1,18 @@
 //! Assesses each condition of Kafka's migration driver.
 
-use crate::checks::cause::CauseStatus;
+use crate::checks::cause::{CauseStatus, Proof};
 use crate::checks::shared::causes::{all_modes_known, brokers, brokers_that, role};
 use crate::kafka::releases::metadata_version::level_name;
 use crate::probe::snapshot::NodeId;
 use crate::questions::migration::driver::{DRIVER_STALLED, METADATA_MIGRATION_BLOCKERS, ZOOKEEPER_LOGIN, signals};
+use crate::remedies::zookeeper::requires_login;
 use crate::signals::brokers::{BROKER_MODE, ZK_MIGRATION_READY, uses_plain_zookeeper};
 use crate::signals::migration_state::{MIGRATING_BROKERS, MIGRATION_STATE};
 use crate::signals::quorum::is_caught_up;
 use crate::signals::subject::Subject;
 use crate::signals::values::{BrokerMode, QuorumRole, ZkMigrationState};
 use crate::signals::view::ClusterView;
-use crate::signals::zookeeper::{CONTROLLERS_USE_ZOOKEEPER, requires_login};
+use crate::signals::zookeeper::CONTROLLERS_USE_ZOOKEEPER;
 use crate::signals::{releases, topics};
 
 /// The driver polls again after 100 ms, then doubles the delay up to a minute
@@ -25,7 +26,7 @@ const TRANSACTIONS: i16 = 13;
 const CONTROLLERS_REGISTER: i16 = 15;
 
 pub(crate) fn confirmed(proof: impl Into<String>, subjects: Vec<Subject>) -> CauseStatus {
-    CauseStatus::Confirmed(proof.into(), subjects)
+    CauseStatus::Confirmed(Proof::Clause(proof.into()), subjects)
 }
 
 fn confirmed_for_brokers(ids: &[NodeId], singular: &str, plural: &str) -> CauseStatus {
@@ -271,7 +272,7 @@ fn confirmed_not_responding(ids: &[NodeId]) -> CauseStatus {
 fn all_met_before(id: &str, view: &ClusterView<'_>, subject: Subject) -> Option<bool> {
     let earlier_causes = METADATA_MIGRATION_BLOCKERS
         .iter()
-        .take_while(|cause| cause.driver_condition.is_none_or(|clause| clause.id != id));
+        .take_while(|cause| cause.driver_condition.is_none_or(|clause| clause.remedy.id != id));
     let mut all_met = true;
     for cause in earlier_causes {
         match (cause.assess)(view, subject) {

@@ -4,15 +4,11 @@ use crate::checks::conditions::CONFIGURATION_REPORTED;
 use crate::checks::controller_settings::CONTROLLER_HAS_SETTINGS;
 use crate::checks::health::Health;
 use crate::checks::manual_steps::{
-    BROKER_CONFIGURATION, BROKER_FLAG, CONTROLLER_CONFIGURATION, CONTROLLER_ZNODE, MIGRATION_ZNODE, NEW_CONFIGURATION,
-    REPLICATION, STATUS, TO_BROKERS_LOG, ZOOKEEPER_LOG,
+    BROKER_CONFIGURATION, BROKER_FLAG, CONTROLLER_CONFIGURATION, MIGRATION_ZNODE, NEW_CONFIGURATION, REPLICATION,
+    STATUS, ZOOKEEPER_LOG,
 };
-use crate::checks::remedy::Remedy;
 use crate::checks::scope::Scope::{Controllers, ExpectedBrokers, Quorum};
-use crate::checks::shared::causes::{BROKER_NOT_FOLLOWING, any_broker_uses_quorum};
-use crate::checks::shared::remedies::{
-    CHECK_BROKER, FORMAT_CONTROLLERS, FORMAT_FOR_RELEASE, RESTART_IN_MIGRATION_MODE,
-};
+use crate::checks::shared::root_causes::BROKER_FOLLOWS_QUORUM;
 use crate::checks::shared::{
     BROKER_IN_EXPECTED_CLUSTER, BROKER_LISTS_OTHERS, BROKERS_KNOWN, DUAL_WRITE_WORKS, NO_BROKER_FORGOTTEN,
     NO_UNEXPECTED_BROKER, QUORUM_HAS_LEADER, SAME_CLUSTER,
@@ -22,9 +18,7 @@ use crate::checks::zookeeper::MIGRATION_ZNODE_NOT_CHECKED;
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::probe::snapshot::NodeId;
 use crate::questions::migration::checks::METADATA_MIGRATED;
-use crate::questions::migration::conditions::{
-    AWAITS_MIGRATION, MIGRATED_AND_ON_ZOOKEEPER, NO_BROKER_IN_MIGRATION, ON_ZOOKEEPER,
-};
+use crate::questions::migration::conditions::{AWAITS_MIGRATION, NO_BROKER_IN_MIGRATION, ON_ZOOKEEPER};
 use crate::questions::migration::driver::CONNECT_TO_ZOOKEEPER;
 use crate::questions::migration::notices::{CONTROLLERS_NOT_CHECKED, SECRET_NOT_COMPARED};
 use crate::questions::migration::signals::{
@@ -32,11 +26,13 @@ use crate::questions::migration::signals::{
     TURN_TO_ENTER_MIGRATION, queue_to_enter_migration,
 };
 use crate::questions::migration::stages::quorum_provisioned::QUORUM_PROVISIONED;
-use crate::signals::brokers::{BROKER_MODE, REPORTED_CONTROLLER};
+use crate::remedies::shared::{FORMAT_CONTROLLERS, FORMAT_FOR_RELEASE, RESTART_IN_MIGRATION_MODE};
+use crate::remedies::{Pace, Remedy, Targets};
+use crate::signals::brokers::BROKER_MODE;
 use crate::signals::cluster::is_one_cluster;
 use crate::signals::quorum::REPLACED_CONTROLLERS;
 use crate::signals::subject::Subject;
-use crate::signals::values::{BrokerMode, ReportedController, ZkMigrationState};
+use crate::signals::values::{BrokerMode, ZkMigrationState};
 use crate::signals::view::ClusterView;
 use crate::signals::zookeeper::CONTROLLERS_USE_ZOOKEEPER;
 
@@ -74,34 +70,7 @@ pub static BROKERS_IN_MIGRATION: Stage = Stage {
         SAME_CLUSTER,
         METADATA_MIGRATED,
         DUAL_WRITE_WORKS,
-        check(Definition {
-            id: "broker-follows-quorum",
-            scope: ExpectedBrokers,
-            assertion: REPORTED_CONTROLLER.is(ReportedController::AnyBroker),
-            failure: Failure::Problem(Severity::Error),
-            predicate: "follow the KRaft controllers",
-            passed: "{node} follows the KRaft controllers",
-            failed: "{node} doesn't follow the KRaft controllers",
-            unknown: "can't tell whether {node} follows the KRaft controllers",
-            because: "No metric reveals a broker that doesn't follow the KRaft controllers. Its recent topics are lost \
-                when it moves to KRaft.",
-            source: "MetadataCache.scala: getRandomAliveBrokerId; observed on 3.9.1 with controllers of an earlier \
-                attempt",
-            manual_steps: &[CONTROLLER_ZNODE, TO_BROKERS_LOG],
-            remedy: Remedy::new(
-                "check-controllers",
-                "Check the log of the active controller for failed connections to {nodes}. If the controllers are \
-                 left over from an earlier attempt, set up new ones.",
-            ),
-        })
-        .optional()
-        .when(&MIGRATED_AND_ON_ZOOKEEPER)
-        .causes(BROKER_NOT_FOLLOWING)
-        .or_cheaper(any_broker_uses_quorum, CHECK_BROKER)
-        .never(
-            "Don't restart the broker in KRaft mode, because topics that the KRaft controllers don't know would be \
-             lost.",
-        ),
+        BROKER_FOLLOWS_QUORUM,
     ],
     milestone: Some(Milestone {
         step: &ENTER_MIGRATION,
@@ -130,11 +99,11 @@ pub static ENTER_MIGRATION: Step = Step {
             manual_steps: &[BROKER_CONFIGURATION],
             remedy: Remedy::new(
                 "match-protocol-version",
-                "Set inter.broker.protocol.version of {nodes} to the release of metadata.version, and restart one \
-                 broker at a time. Otherwise, the controllers reject the broker: Unable to register because the broker \
-                 does not support finalized version of metadata.version.",
+                "Set inter.broker.protocol.version of {nodes} to the release of metadata.version, and {restart}. \
+                 Otherwise, the controllers reject the broker: Unable to register because the broker does not support \
+                 finalized version of metadata.version.",
             )
-            .one_at_a_time(),
+            .stops(Pace::InTurn),
         })
         .when(&ON_ZOOKEEPER)
         .or_cheaper(differ_from_most_brokers, FORMAT_FOR_RELEASE),
@@ -153,10 +122,10 @@ pub static ENTER_MIGRATION: Step = Step {
             remedy: Remedy::new(
                 "correct-listener",
                 "Copy inter.broker.listener.name and its entry in listener.security.protocol.map from a broker to \
-                 {nodes}. Restart one controller at a time, the active controller last. Otherwise, the controllers reject every \
+                 {nodes}. Then {restart}. Otherwise, the controllers reject every \
                  broker: Broker does not have the current inter.broker.listener.",
             )
-            .one_at_a_time(),
+            .stops(Pace::LeaderLast),
         })
         .when(&CONFIGURATION_REPORTED),
         check(Definition {
@@ -174,10 +143,10 @@ pub static ENTER_MIGRATION: Step = Step {
             remedy: Remedy::new(
                 "add-authorizer",
                 "Set authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer and super.users on \
-                 {nodes}. Restart one controller at a time, the active controller last. Otherwise, every change of an ACL fails \
+                 {nodes}. Then {restart}. Otherwise, every change of an ACL fails \
                  after the migration: Security features are disabled.",
             )
-            .one_at_a_time(),
+            .stops(Pace::LeaderLast),
         })
         .when(&CONFIGURATION_REPORTED),
         CONTROLLER_HAS_SETTINGS,
@@ -193,7 +162,9 @@ pub static ENTER_MIGRATION: Step = Step {
             because: "Controllers that can't write to ZooKeeper never migrate the metadata.",
             source: "KRaftMigrationDriver.java: RecoverMigrationStateFromZKEvent; observed on 3.9.2: NoAuth",
             manual_steps: &[MIGRATION_ZNODE, ZOOKEEPER_LOG],
-            remedy: Remedy::new("connect-controllers", CONNECT_TO_ZOOKEEPER).one_at_a_time(),
+            remedy: Remedy::new("connect-controllers", CONNECT_TO_ZOOKEEPER)
+                .stops(Pace::LeaderLast)
+                .on(Targets::Controllers),
         })
         .optional()
         .when(&AWAITS_MIGRATION),
@@ -204,7 +175,7 @@ pub static ENTER_MIGRATION: Step = Step {
             failure: Failure::Blocker(Severity::Error),
             predicate: "has no replaced controller",
             passed: "no replaced controller is registered",
-            failed: "replaced controllers that are still registered: {value}{examples}",
+            failed: "replaced controllers that are still registered[: {value}]{examples}",
             unknown: "can't tell whether a replaced controller is still registered",
             because: "A replaced controller prevents later upgrades of metadata.version. Now the repair takes seconds. \
                 After the migration, it is difficult.",
@@ -228,7 +199,7 @@ pub static ENTER_MIGRATION: Step = Step {
             "{node} must not enter migration mode yet{examples}",
         )],
     }),
-    ..Step::new("restart the brokers in migration mode, one at a time")
+    ..Step::new("restart the brokers in migration mode[, one at a time]")
 };
 
 /// Whether it is easier to format the controllers again than to restart most brokers.

@@ -52,5 +52,5 @@ pub static RUN_KRAFT: Step = Step {
             "{node} must not move to KRaft yet{examples}",
         )],
     }),
-    ..Step::new("restart the brokers in KRaft mode, one at a time")
+    ..Step::new("restart the brokers in KRaft mode[, one at a time]")
 };

@@ -3,7 +3,6 @@
 use crate::checks::health::Health;
 use crate::checks::manual_steps::{CONTROLLER_FLAG, NEW_CONFIGURATION, STATE, STATE_RECORDS, STATUS};
 use crate::checks::notice::{Notice, warn};
-use crate::checks::remedy::{Remedy, Soak, Targets};
 use crate::checks::scope::Scope::{Controllers, Quorum, Voters};
 use crate::checks::shared::{
     BROKER_IN_EXPECTED_CLUSTER, BROKER_LISTS_OTHERS, BROKERS_KNOWN, CONTROLLERS_KNOWN, NO_BROKER_FORGOTTEN,
@@ -17,6 +16,7 @@ use crate::questions::migration::changes::leave_zookeeper;
 use crate::questions::migration::checks::{BROKER_FLAG_OFF, BROKER_RUNS_KRAFT, NO_BROKER_LEFT_OUT};
 use crate::questions::migration::signals::{TURN_TO_FINALIZE, WITHOUT_MIGRATION_FLAG, queue_to_finalize};
 use crate::questions::migration::stages::brokers_migrated::BROKERS_MIGRATED;
+use crate::remedies::{Alternative, Pace, Remedy, Soak, Targets};
 use crate::signals::brokers::ZK_MIGRATION_READY;
 use crate::signals::migration_state::MIGRATION_STATE;
 use crate::signals::values::{BrokerMode, ZkMigrationState};
@@ -25,8 +25,7 @@ use crate::signals::view::ClusterView;
 /// A macro, because `concat!` accepts no constants.
 macro_rules! finalize {
     () => {
-        "finalize the migration, which can't be undone: restart {controllers} with the configuration below. Restart one controller \
-         at a time, the active controller last."
+        "finalize the migration, which can't be undone: restart {controllers} with {config}.{pace}"
     };
 }
 
@@ -43,29 +42,36 @@ pub(crate) const MIGRATION_FINALIZED: Check = check(Definition {
     source: "KIP-866; ActivationRecordsGenerator.java: ZkMigrationStateRecord of the metadata log; metric \
         kafka.controller:ZkMigrationState, Kafka 3.5 to 3.9",
     manual_steps: &[STATE, STATE_RECORDS, NEW_CONFIGURATION],
-    remedy: Remedy::new(
-        "finalize",
-        concat!(
-            "Once the cluster has soaked for a few days, ",
-            finalize!(),
-            " Until then, you can still roll back (kraft-check explain soak-period)."
-        ),
-    )
-    .after_soak(Soak {
-        afterwards: finalize!(),
-        has_begun: any_controller_lacks_flag,
-        once_begun: "Restart {controllers} with the configuration below. Restart one controller \
-            at a time, the active controller last. Any election can finalize the migration now, and that can't be undone.",
-    })
-    .on(Targets::Controllers)
-    .config(leave_zookeeper)
-    .one_at_a_time()
-    .irreversible(),
+    remedy: FINALIZE_AFTER_SOAK,
 })
 .never(
     "Don't restart a controller without the migration flag while a broker is down or uses ZooKeeper. Kafka finalizes \
      the migration without checking the brokers.",
 );
+
+const FINISH_FINALIZING: Remedy = Remedy::new(
+    "finalize",
+    "Restart {controllers} with {config}.{pace} Any election can finalize the migration now, and that can't be undone.",
+)
+.on(Targets::Controllers)
+.config(leave_zookeeper)
+.stops(Pace::LeaderLast)
+.irreversible();
+
+const FINALIZE_AFTER_SOAK: Remedy = Remedy {
+    advice: concat!(
+        "Once the cluster has soaked for a few days, ",
+        finalize!(),
+        " Until then, you can still roll back (kraft-check explain soak-period)."
+    ),
+    ..FINISH_FINALIZING
+}
+.after_soak(Soak {
+    before_end: concat!("Wait until {end}, because this cluster requires a soak period. Then ", finalize!()),
+    after_end: finalize!(),
+})
+// Once a controller has taken the step, it is too late to wait.
+.unless(&[Alternative { only_where: any_controller_lacks_flag, remedy: FINISH_FINALIZING }]);
 
 fn any_controller_lacks_flag(view: &ClusterView<'_>) -> bool {
     Controllers.resolve(view).into_iter().any(|node| ZK_MIGRATION_READY.read(view, node).is_ok_and(|flag| !flag.value))
@@ -85,11 +91,11 @@ pub(crate) const CONTROLLER_FLAG_OFF: Check = check(Definition {
     manual_steps: &[CONTROLLER_FLAG, NEW_CONFIGURATION],
     remedy: Remedy::new(
         "restart-without-flag",
-        "Restart {nodes} without the migration flag, with the configuration below. Restart one controller at a time, \
-         the active controller last. This also finalizes the migration if it isn't finalized yet, which can't be undone.",
+        "Restart {nodes} without the migration flag, with {config}.{pace} This also finalizes the migration if it \
+         isn't finalized yet, which can't be undone.",
     )
     .config(leave_zookeeper)
-    .one_at_a_time()
+    .stops(Pace::LeaderLast)
     .irreversible(),
 });
 

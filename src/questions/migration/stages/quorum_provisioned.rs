@@ -6,9 +6,7 @@ use crate::checks::manual_steps::{
     BROKER_CONFIGURATION, CONTROLLER_FLAG, KAFKA_VERSION, MIGRATION_ZNODE, REPLICATION, STATE, STATE_RECORDS, TOPICS,
     ZOOKEEPER_BROKERS,
 };
-use crate::checks::remedy::Remedy;
 use crate::checks::scope::Scope::{Cluster, Controllers, ExpectedBrokers, Quorum};
-use crate::checks::shared::remedies::{FORMAT_CONTROLLERS, RESTART_WITH_FLAG, UPGRADE_BROKERS};
 use crate::checks::shared::{
     CONTROLLER_ANSWERS, CONTROLLER_VOTES, CONTROLLERS_KNOWN, KEEP_CONTROLLER_DATA, NO_UNEXPECTED_VOTER,
     QUORUM_HAS_LEADER, SAME_CLUSTER, VOTER_CAUGHT_UP, VOTER_HAS_DISK,
@@ -21,6 +19,9 @@ use crate::questions::migration::notices::BROKER_ID_GENERATED;
 use crate::questions::migration::signals::{
     ID_IS_FREE, LOG_DIRS_ALLOW_MIGRATION, PROTOCOL_ALLOWS_MIGRATION, RELEASE_CAN_MIGRATE, RELEASE_KEEPS_METADATA,
 };
+use crate::remedies::shared::{FORMAT_CONTROLLERS, RESTART_WITH_FLAG, UPGRADE_BROKERS};
+use crate::remedies::zookeeper::{zookeeper_login, zookeeper_shell};
+use crate::remedies::{Pace, Remedy};
 use crate::signals::brokers::ZK_MIGRATION_READY;
 use crate::signals::migration_state::MIGRATION_STATE;
 use crate::signals::quorum::QUORUM_IS_WHOLE;
@@ -151,10 +152,10 @@ pub static PROVISION_QUORUM: Step = Step {
             manual_steps: &[BROKER_CONFIGURATION],
             remedy: Remedy::new(
                 "raise-protocol-version",
-                "Set inter.broker.protocol.version to the installed release, and restart one broker at a time. \
+                "Set inter.broker.protocol.version to the installed release, and {restart}. \
                  Otherwise, the controllers or brokers can't start in migration mode.",
             )
-            .one_at_a_time(),
+            .stops(Pace::InTurn),
         })
         .when(&CAN_MIGRATE),
         check(Definition {
@@ -184,7 +185,7 @@ pub static PROVISION_QUORUM: Step = Step {
             failure: Failure::Problem(Severity::Error),
             predicate: "has no absent broker with replicas",
             passed: "every broker that has replicas is running",
-            failed: "brokers that have replicas but aren't running: {value}{examples}",
+            failed: "brokers that have replicas but aren't running[: {value}]{examples}",
             unknown: "can't tell whether every broker that has replicas is running",
             because: "Kafka doesn't migrate the metadata before every broker that has replicas is registered.",
             source: "KRaftMigrationDriver.java: areZkBrokersReadyForMigration",
@@ -226,11 +227,9 @@ pub static PROVISION_QUORUM: Step = Step {
             because: "New controllers would assume that the metadata has been migrated, and would never migrate it.",
             source: "KAFKA-17146, KAFKA-19480",
             manual_steps: &[MIGRATION_ZNODE],
-            remedy: Remedy::new(
-                "delete-migration-znode",
-                "Delete /migration with zookeeper-shell.sh $ZOOKEEPER delete /migration. If zookeeper.connect has a \
-                 path, add it to the address.",
-            ),
+            remedy: Remedy::new("delete-migration-znode", "Delete /migration with {command}.")
+                .commands(|view, _| vec![zookeeper_shell(view, &["delete", "/migration"])])
+                .cautions(|view, _| Vec::from_iter(zookeeper_login(view))),
         })
         .optional()
         .never("Don't delete /controller, because it belongs to a running broker."),

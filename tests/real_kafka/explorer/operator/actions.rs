@@ -18,6 +18,8 @@ use crate::harness::distribution::{Distribution, last_lines};
 const INSTALLATIONS: [&str; 2] = ["upgrade-node", "install-release"];
 /// Restarts that are advised if a person finds no other cause.
 const LAST_RESTARTS: [&str; 3] = ["check-broker", "check-voter", "restart-leader"];
+/// The cautions that send a person to the manual.
+const READINGS: [&str; 2] = ["read-lost-disk", "read-controllers"];
 
 impl Action {
     pub(super) fn is_restart(&self) -> bool {
@@ -29,11 +31,12 @@ impl Action {
 
     /// Advice for the case that waiting doesn't help.
     pub(super) fn is_last_resort(&self) -> bool {
-        LAST_RESTARTS.contains(&self.id()) || self.id() == "elect-only-replica"
+        self.when() == Some("no-cause-found") || LAST_RESTARTS.contains(&self.id())
     }
 
     pub(super) fn needs_no_person(&self) -> bool {
-        self.id().starts_with("wait-") || self.id() == "start-node" && !self.text().contains("kraft-check explain")
+        let needs_reading = self.cautions().any(|caution| READINGS.contains(&caution.id()));
+        self.id().starts_with("wait-") && self.id() != "wait-for-turn" || self.id() == "start-node" && !needs_reading
     }
 }
 
@@ -52,13 +55,13 @@ impl Operator<'_> {
         match (action.id(), nodes.first().copied()) {
             ("start-node", _) => {
                 let has_flag = nodes.iter().any(|id| self.site.has_migration_flag(*id));
-                if has_flag && action.text().contains("unless ZooKeeper responds") {
+                if has_flag && action.caution("needs-zookeeper").is_some() {
                     self.start_zookeeper(true);
                 }
                 return self.start_as_advised(action);
             }
-            ("start-zookeeper", _) => return Ok(self.start_zookeeper(action.text().contains("hang"))),
-            ("choose-direction", _) if self.site.controllers().is_empty() && action.text().contains("rolled back") => {
+            ("start-zookeeper", _) => return Ok(self.start_zookeeper(action.when() == Some("hanging"))),
+            ("choose-direction", _) if self.site.controllers().is_empty() && action.when() == Some("rolled-back") => {
                 let actions = self.ask("gate rollback").actions();
                 let Some(action) = actions.iter().find(|it| !it.commands().is_empty()) else { return Ok(false) };
                 self.run_commands(action)?;
@@ -66,7 +69,7 @@ impl Operator<'_> {
             ("check-quorum" | "choose-direction" | "confirm-stop", _) => {
                 return Ok(!self.site.has_left_controllers() && self.start_intact(&self.site.controllers()));
             }
-            ("wait-to-restart", _) if self.trouble.is_empty() && action.text().contains("kraft-check status") => {
+            ("wait-to-restart", _) if self.trouble.is_empty() && action.referral().is_some_and(|it| it == "status") => {
                 let status = self.ask("status");
                 self.is_referral_blocked = status.code != OPEN && !says_wait(&status);
                 return Ok(false);
@@ -166,15 +169,14 @@ impl Operator<'_> {
         !nodes.is_empty()
     }
 
-    /// The text says what to do first if a disk is lost.
+    /// The cautions say what to do first if a disk is lost.
     fn start_as_advised(&mut self, action: &Action) -> Result<bool, Stuck> {
         let mut starting = Vec::new();
-        let must_keep_disk = action.quote("Don't start ", " with an empty disk").unwrap_or_default();
-        let restarts_hung = action.text().starts_with("Check ") || action.text().contains("if it hangs");
-        let may_lose_records = action.text().contains("first read kraft-check explain lost-disk");
+        let must_keep_disk = action.caution("keep-disk").map(|caution| caution.nodes()).unwrap_or_default();
+        let restarts_hung = action.when() == Some("hanging") || action.caution("restart-if-hanging").is_some();
+        let may_lose_records = action.caution("read-lost-disk").is_some();
         let mut by_address = self.site.controllers();
-        let addresses = action.quote("Start the controller", " before ").unwrap_or_default();
-        by_address.retain(|id| addresses.split([' ', ',']).any(|it| it == self.site.lab.controller(*id).to_string()));
+        by_address.retain(|id| action.addresses().contains(&self.site.lab.controller(*id).to_string()));
         for id in action.nodes().into_iter().chain(by_address) {
             if restarts_hung && self.site.frozen.contains(&id) {
                 self.site.stop(&[id]);
@@ -184,13 +186,13 @@ impl Operator<'_> {
             }
             if !self.site.lost_disks.contains(&id) {
                 starting.push(id);
-            } else if must_keep_disk.split([' ', ',']).any(|word| word == id.to_string()) {
+            } else if must_keep_disk.contains(&id) {
                 self.history.note(&format!("node {id} must not start with an empty disk"));
-            } else if let Some(format) = action.quote("first run ", ". ") {
-                self.paste(id, format)?;
+            } else if let Some(format) = action.caution("format-disk") {
+                format.commands().iter().try_for_each(|command| self.paste(id, command))?;
                 starting.push(id);
-            } else if let Some(gate) = action.quote("follow kraft-check gate ", ". ") {
-                return self.consult(&format!("gate {gate}"));
+            } else if let Some(gate) = action.caution("replace-controller").and_then(|caution| caution.referral()) {
+                return self.consult(&gate);
             } else if self.site.is_on_zookeeper(id) && !may_lose_records {
                 // A KRaft node would exit, because its disk isn't formatted.
                 starting.push(id);
@@ -251,8 +253,9 @@ impl Operator<'_> {
     fn provision(&mut self, id: i32, action: &Action) -> Result<(), Stuck> {
         self.site.lab.add_host(id, None, Some(self.site.planned_controllers[&id]), "");
         self.configure(id, action);
-        let format = action.quote("Then run ", ", and start").expect("a format command");
-        self.paste(id, &format.replace("NEW_FILE", "FILE"))?;
+        for command in action.commands() {
+            self.paste(id, &command.replace("NEW_FILE", "FILE"))?;
+        }
         self.start_again(&[id])
     }
 

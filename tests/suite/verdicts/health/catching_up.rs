@@ -2,12 +2,14 @@
 
 use kraft_check::probe::snapshot::{NodeId, Snapshot, TopicSetting};
 use kraft_check::questions::health::cluster::health;
-use kraft_check::questions::since::compared;
+use kraft_check::questions::migration::status::status_with;
+use kraft_check::questions::since::changes;
 use kraft_check::report::{Report, Verdict};
 use kraft_check::signals::subject::Subject;
 use kraft_check::simulator::{Fault, NodeFault};
 
 use crate::harness::gates::restart;
+use crate::harness::worded::Worded;
 use crate::verdicts::membership::remove_broker::{GB, set, snapshot, warning, with_disks};
 
 const FOLLOWERS: &str = "follower.replication.throttled.replicas";
@@ -53,7 +55,7 @@ async fn throttle_is_the_cause_of_a_replica_that_stays_behind() {
     let cause = "replicas that a leftover throttle delays: 1 (broker 3 copies orders-1 at up to 100 kB/s)";
     assert_eq!(report.summary.to_string(), format!("Not healthy: {cause}."));
     assert_eq!(report.actions[0].id, "remove-throttle");
-    assert!(report.actions[0].commands[0].contains(r#""topic":"orders""#), "{:?}", report.actions[0]);
+    assert!(report.actions[0].command_lines()[0].contains(r#""topic":"orders""#), "{:?}", report.actions[0]);
     for other in [throttled(behind.clone(), 2, FOLLOWERS, "*"), behind] {
         assert_eq!(health(&other).actions[0].id, "wait-for-replicas");
     }
@@ -81,9 +83,10 @@ async fn only_a_disk_with_little_space_left_is_a_warning() {
 #[tokio::test(start_paused = true)]
 async fn earlier_snapshot_names_the_full_disk_of_a_stopped_broker() {
     let (before, down) = (snapshot(3, 0, |_| ()).await, snapshot(3, 0, |cluster| cluster.stop(3)).await);
-    assert!(health(&down).actions[0].text.ends_with("If it exits again, check whether its disk is full."));
+    assert!(health(&down).actions[0].text().ends_with("If it exits again, check whether its disk is full."));
     for (id, is_named) in [(3, true), (2, false)] {
-        let report = compared(health(&down), &with_disks(before.clone(), id, &[(40 * GB, GB * 18 / 10)]), &down);
+        let report =
+            status_with(&down, None, changes(&with_disks(before.clone(), id, &[(40 * GB, GB * 18 / 10)]), &down));
         let message = warning(&report, "disk-was-almost-full");
         assert_eq!(message.is_some_and(|it| it.contains("only 1.8 GB of 40 GB free")), is_named, "{message:?}");
     }

@@ -8,12 +8,14 @@ use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Error, ErrorKind, Expected, Node, NodeId, NodeKind, Quorum};
 use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::status::status;
+use kraft_check::report::action::Action;
 use kraft_check::report::{Report, Verdict};
 use kraft_check::signals::subject::Subject;
 use kraft_check::simulator::{Fault, SharedCluster, Version};
 
 use crate::harness::gates::{restart, upgrade};
 use crate::harness::simulated::{Fate, Simulated, cluster, content_plan, two_probes};
+use crate::harness::worded::{Worded, conditional_commands};
 use crate::simulator::rehearsed::HeldRehearsal;
 use crate::verdicts::upgrade::to_kafka_4::snapshot;
 use crate::wire::hostile_peers::refusing;
@@ -61,9 +63,9 @@ async fn nodes_start_together_after_a_power_failure() {
     let faults = [(2, Fault::Down), (3, Fault::Down), (3003, Fault::Down)];
     let report = status(&snapshot("upgrade-finalized", &faults).await, None);
     let [start] = report.actions.as_slice() else { panic!("{:?}", report.actions) };
-    assert_eq!((start.id, start.nodes.len(), start.one_at_a_time), ("start-node", 3, false));
+    assert_eq!((start.id, start.nodes.len(), start.stops_nodes), ("start-node", 3, false));
     let report = status(&snapshot("upgrade-finalized", &CONTROLLERS.map(|id| (id, Fault::Down))).await, None);
-    assert!(report.actions[0].text.contains("explain controllers before you format one"), "{:?}", report.actions);
+    assert!(report.actions[0].text().contains("explain controllers before you format one"), "{:?}", report.actions);
 }
 
 /// A single node in a container often publishes only its broker port.
@@ -113,7 +115,7 @@ async fn advice_names_the_controller_in_its_command() {
         [(Fault::NewDisk, "gate replace-controller 3003"), (Fault::NotAdded, "gate add-controller 3003")]
     {
         let report = status(&snapshot("upgrade-finalized", &[(3003, fault)]).await, None);
-        assert!(report.actions[0].text.contains(command), "{:?}", report.actions);
+        assert!(with_commands(&report.actions[0]).contains(command), "{:?}", report.actions);
     }
 }
 
@@ -161,9 +163,10 @@ fn plan_of_one_node_needs_its_address() {
 
 #[tokio::test(start_paused = true)]
 async fn advice_names_what_keeps_a_kraft_node_from_starting() {
-    let advice = async |phase, id| status(&snapshot(phase, &[(id, Fault::Down)]).await, None).actions.remove(0).text;
+    let advice =
+        async |phase, id| with_commands(&status(&snapshot(phase, &[(id, Fault::Down)]).await, None).actions[0]);
     let broker = advice("finalized", 2).await;
-    assert!(broker.contains("first run kafka-storage.sh format -t simulated-"), "{broker}");
+    assert!(broker.contains("first run the command below") && broker.contains(".sh format -t simulated-"), "{broker}");
     assert!(broker.contains("it needs Kafka 3.9 or later for metadata.version 3.9-IV0 (21)."), "{broker}");
     let controller = advice("broker-1-on-kraft", 3003).await;
     assert!(controller.ends_with("follow kraft-check gate replace-controller 3003."), "{controller}");
@@ -202,7 +205,11 @@ async fn brokers_start_after_a_power_failure_before_the_migration() {
 async fn the_last_step_of_an_upgrade_follows_a_soak_period() {
     let report = upgrade(None, None, &snapshot("kafka-4-installed", &[]).await);
     assert!(
-        report.actions[0].irreversible && report.actions[0].text.starts_with("Once the new release has soaked"),
+        report.actions[0].irreversible && report.actions[0].text().starts_with("Once the new release has soaked"),
         "{report:?}"
     );
+}
+
+fn with_commands(action: &Action) -> String {
+    [vec![action.text()], conditional_commands(action)].concat().join(" ")
 }

@@ -7,6 +7,7 @@ use kraft_check::questions::migration::status::status;
 use kraft_check::report::Report;
 use kraft_check::simulator::Fault;
 
+use crate::harness::worded::{Worded, conditional_commands};
 use crate::verdicts::upgrade::to_kafka_4::snapshot;
 
 fn nodes(snapshot: &mut Snapshot) -> impl Iterator<Item = &mut Node> {
@@ -44,12 +45,12 @@ fn steps(report: &Report) -> Vec<&str> {
 #[tokio::test(start_paused = true)]
 async fn format_command_needs_all_partitions_and_a_leader_for_each() {
     let mut snapshot = snapshot("upgrade-finalized", &[(3, Fault::Down)]).await;
-    assert!(status(&snapshot, None).actions[0].text.contains("first run kafka-storage.sh format"));
+    assert!(conditional_commands(&status(&snapshot, None).actions[0])[0].starts_with("kafka-storage.sh format"));
     nodes(&mut snapshot).flat_map(|node| &mut node.topics.result).for_each(|topics| topics.degraded_omitted = 1);
     assert_eq!(steps(&status(&snapshot, None)), ["start-node"]);
     let report = status(&without_leader(&[3], &[3, 2], &[3]).await, None);
     assert_eq!(steps(&report), ["start-node", "save-copies"]);
-    assert!(report.actions[0].text.contains("Don't start broker 3 with an empty disk"), "{:?}", report.actions);
+    assert!(report.actions[0].text().contains("Don't start broker 3 with an empty disk"), "{:?}", report.actions);
 }
 
 /// A broker that uses ZooKeeper starts with an empty disk without any command.
@@ -57,7 +58,7 @@ async fn format_command_needs_all_partitions_and_a_leader_for_each() {
 async fn start_advice_warns_of_an_empty_disk_until_other_leaders_are_known() {
     let warns = |snapshot: &Snapshot| {
         let actions = status(snapshot, None).actions;
-        actions.iter().find(|it| it.id == "start-node").expect("advice").text.contains("explain lost-disk")
+        actions.iter().find(|it| it.id == "start-node").expect("advice").text().contains("explain lost-disk")
     };
     for phase in ["nothing-begun", "upgrade-finalized"] {
         let mut snapshot = snapshot(phase, &[(3, Fault::Down)]).await;
@@ -80,7 +81,7 @@ async fn start_advice_warns_of_an_empty_disk_until_other_leaders_are_known() {
 async fn election_waits_for_a_copy_on_another_stopped_broker() {
     let report = status(&without_leader(&[2, 3], &[3, 1, 2], &[3]).await, None);
     assert_eq!(steps(&report), ["start-node"]);
-    assert!(report.actions[0].text.contains("If a disk is lost, start the other brokers"), "{:?}", report.actions);
+    assert!(report.actions[0].text().contains("If a disk is lost, start the other brokers"), "{:?}", report.actions);
 }
 
 #[tokio::test(start_paused = true)]
@@ -93,7 +94,7 @@ async fn longest_copy_is_elected() {
         }
         let report = status(&snapshot, None);
         assert_eq!(steps(&report)[1..], *expected);
-        assert_eq!(report.actions[1].commands[0].contains(r#""replicas":[2,1]"#), expected.len() > 1);
+        assert_eq!(report.actions[1].command_lines()[0].contains(r#""replicas":[2,1]"#), expected.len() > 1);
     }
 }
 
@@ -107,14 +108,18 @@ async fn eligible_leader_replicas_name_the_broker_with_the_records() {
     }
     let report = status(&snapshot, None);
     assert!(report.problems[0].message.contains("ledger-0 on broker 3"), "{:?}", report.problems);
-    assert!(report.actions[0].text.contains("Don't start broker 3 with"), "{:?}", report.actions);
+    assert!(report.actions[0].text().contains("Don't start broker 3 with"), "{:?}", report.actions);
 }
 
 #[tokio::test(start_paused = true)]
 async fn only_replica_on_a_running_broker_is_elected() {
     let report = status(&without_leader(&[], &[3], &[]).await, None);
     assert_eq!(steps(&report)[0], "elect-only-replica");
-    assert!(report.actions[0].commands[0].contains(r#"[{"partition":0,"topic":"ledger"}]"#), "{:?}", report.actions);
+    assert!(
+        report.actions[0].command_lines()[0].contains(r#"[{"partition":0,"topic":"ledger"}]"#),
+        "{:?}",
+        report.actions
+    );
     // Another replica can have records that the elected one lacks.
     assert_eq!(steps(&status(&without_leader(&[], &[3, 2], &[3]).await, None))[0], "bring-replicas-back");
 }
@@ -131,5 +136,5 @@ async fn controllers_without_ids_come_before_brokers() {
     }
     let report = status(&snapshot, None);
     assert!(report.problems[0].message.starts_with("The controllers at "), "{:?}", report.problems);
-    assert!(report.actions[0].text.starts_with("Start the controllers at "), "{:?}", report.actions);
+    assert!(report.actions[0].text().starts_with("Start the controllers at "), "{:?}", report.actions);
 }

@@ -10,8 +10,8 @@ use kraft_check::report::{Report, Verdict};
 use kraft_check::signals::subject::{Member, Subject};
 use kraft_check::simulator::Fault;
 
-use crate::harness::gates::membership;
-use crate::harness::gates::restart;
+use crate::harness::gates::{membership, restart};
+use crate::harness::worded::Worded;
 use crate::verdicts::health::lost_disks::add_leaderless;
 use crate::verdicts::migration::gates::matches_schema;
 use crate::verdicts::upgrade::to_kafka_4::snapshot;
@@ -53,7 +53,7 @@ async fn controllers_of_a_dynamic_quorum_can_change() {
 #[tokio::test(start_paused = true)]
 async fn steps_of_a_replacement_have_their_own_gates() {
     let report = ask(&REPLACE, 3002, &snapshot(DYNAMIC, &[]).await);
-    let only_if = report.actions.iter().map(|action| action.only_if.as_ref().map(|command| command.join(" ")));
+    let only_if = report.actions.iter().map(|action| action.precondition().map(|command| command.join(" ")));
     let expected = [
         Some("kraft-check gate restart controller/3002"),
         Some("kraft-check gate remove-controller 3002"),

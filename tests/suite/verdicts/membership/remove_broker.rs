@@ -15,6 +15,7 @@ use serde_json::Value;
 
 use crate::harness::gates::{membership, restart};
 use crate::harness::simulated::{Fate, Simulated, cluster, content_plan, endpoint, two_probes};
+use crate::harness::worded::Worded;
 use crate::verdicts::health::catching_up::throttled;
 use crate::verdicts::migration::gates::matches_schema;
 
@@ -82,7 +83,7 @@ pub(crate) fn warning<'a>(report: &'a Report, id: &str) -> Option<&'a str> {
 
 /// The entries of `plan.json`.
 fn plan(report: &Report) -> Vec<Value> {
-    let words = report.actions[0].commands.last().and_then(|command| shlex::split(command)).expect("a command");
+    let words = report.actions[0].command_lines().last().and_then(|command| shlex::split(command)).expect("a command");
     let file: Value = serde_json::from_str(&words[2]).expect("JSON");
     file["partitions"].as_array().expect("a list").clone()
 }
@@ -112,8 +113,9 @@ async fn a_broker_leaves_step_by_step() {
     assert_eq!(report.summary.to_string(), summary);
     let text = "Move the replicas of broker 3 to other brokers. The plan copies 18 GB to brokers 1, 2 and 4. Raise \
         --throttle if producers write more than 50 MB/s to a broker.";
-    assert_eq!(report.actions[0].text, text);
-    let [cordon, execute] = report.actions[0].commands.as_slice() else { panic!("{report:?}") };
+    assert_eq!(report.actions[0].text(), text);
+    let lines = report.actions[0].command_lines();
+    let [cordon, execute] = lines.as_slice() else { panic!("{report:?}") };
     assert!(cordon.ends_with("'cordoned.log.dirs=*'") && execute.ends_with("--throttle 50000000"), "{report:?}");
     assert!(report.warnings.is_empty(), "{:?}", report.warnings);
 
@@ -124,7 +126,7 @@ async fn a_broker_leaves_step_by_step() {
     assert_eq!(answer(3, &stopped), (Verdict::Complete, vec!["unregister-broker"]));
     assert_eq!(restart(&[Subject::Broker(1)], &stopped).verdict, Verdict::Complete);
     let health = health(&stopped);
-    assert!(health.actions[0].text.contains("kraft-check gate remove-broker 3"), "{}", health.actions[0].text);
+    assert!(health.actions[0].text().contains("kraft-check gate remove-broker 3"), "{}", health.actions[0].text());
 
     assert_eq!(answer(9, &running), (Verdict::Done, vec![]));
     assert_eq!(answer(3001, &running), (Verdict::Blocked, vec!["correct-broker-id"]));
@@ -158,7 +160,7 @@ async fn a_stopped_broker_with_replicas_stays_registered() {
     let report = ask(3, &snapshot(4, 3, |cluster| cluster.stop(3)).await);
     assert_eq!((report.verdict, plan(&report).len()), (Verdict::NotYet, 9));
     // Kafka's tools would send both settings to the stopped broker.
-    let commands = report.actions[0].commands.concat();
+    let commands = report.actions[0].command_lines().concat();
     assert!(!commands.contains("cordoned") && !commands.contains("--throttle"), "{commands}");
 }
 
@@ -184,13 +186,16 @@ async fn plan_only_replaces_this_broker_and_never_connects_to_it() {
     set(&mut empty, 1, "cordoned.log.dirs", "*");
     assert_eq!(answer(1, &empty), (Verdict::Complete, vec!["remove-throttle", "stop-broker", "unregister-broker"]));
     let open = ask(1, &empty);
-    assert!(open.actions[2].commands[0].ends_with("--entity-name 1 --delete-config cordoned.log.dirs"), "{open:?}");
-    for command in report.actions.iter().chain(&open.actions).flat_map(|action| &action.commands) {
+    assert!(
+        open.actions[2].command_lines()[0].ends_with("--entity-name 1 --delete-config cordoned.log.dirs"),
+        "{open:?}"
+    );
+    for command in report.actions.iter().chain(&open.actions).flat_map(Worded::command_lines) {
         assert!(!command.contains(&endpoint(1).to_string()), "{command}");
     }
     // The snapshot doesn't have the partitions of another broker.
     let other = ask(2, &running);
-    assert!(other.actions[0].commands.is_empty() && other.actions[0].text.contains("has no plan"), "{other:?}");
+    assert!(other.actions[0].commands.is_empty() && other.actions[0].text().contains("has no plan"), "{other:?}");
 }
 
 #[tokio::test(start_paused = true)]
@@ -203,9 +208,9 @@ async fn replicas_only_go_where_they_fit() {
     assert_eq!((report.summary.to_string(), report.actions.len()), (summary, 1));
     // Kafka can put all new replicas into one directory.
     let split = ask(3, &with_disks(few.clone(), 4, &[(100 * GB, 10 * GB); 2]));
-    assert!(split.actions[0].text.contains("It covers 8 of 9 replicas, so ask again afterwards."), "{split:?}");
+    assert!(split.actions[0].text().contains("It covers 8 of 9 replicas, so ask again afterwards."), "{split:?}");
     assert_eq!(plan(&split).len(), 8);
-    assert!(ask(3, &with_disks(few, 4, &[])).actions[0].text.contains("First check the free disk space"));
+    assert!(ask(3, &with_disks(few, 4, &[])).actions[0].text().contains("First check the free disk space"));
 
     let mut uneven = snapshot(6, 1, |_| ()).await;
     for id in 2..=6 {
@@ -251,10 +256,10 @@ async fn brokers_that_are_leaving_get_no_replicas() {
     set(&mut cordoned, 4, "cordoned.log.dirs", "/var/lib/kafka");
     let empty = ask(1, &emptied(4, many));
     assert_eq!([count(&ask(1, &cordoned), 4), count(&empty, 4)], [0, 0]);
-    assert!(empty.actions[0].text.contains("It leaves out broker 4"), "{empty:?}");
+    assert!(empty.actions[0].text().contains("It leaves out broker 4"), "{empty:?}");
 
     let mut few = emptied(4, snapshot(4, 3, |_| ()).await);
-    assert!(ask(3, &few).actions[0].text.contains("Don't run it if you are also removing broker 4"));
+    assert!(ask(3, &few).actions[0].text().contains("Don't run it if you are also removing broker 4"));
     set(&mut few, 4, "cordoned.log.dirs", "*");
     assert_eq!(answer(3, &few), (Verdict::NotYet, vec!["add-broker"]));
 }

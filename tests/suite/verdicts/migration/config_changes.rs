@@ -1,15 +1,17 @@
 //! The exact change for each kind of restart.
 
-use kraft_check::checks::config_changes::{add_settings, enter_migration_mode, restore_migration_flag};
-use kraft_check::checks::remedy::ConfigChange;
 use kraft_check::kafka::model::{DEFAULT_CONFIG, DYNAMIC_BROKER_CONFIG, STATIC_BROKER_CONFIG};
 use kraft_check::probe::snapshot::{Configs, Node};
 use kraft_check::questions::migration::changes::{format_command, leave_zookeeper, move_to_kraft, new_controller};
+use kraft_check::remedies::ConfigChange;
+use kraft_check::remedies::config_changes::{add_settings, enter_migration_mode, restore_migration_flag};
 use kraft_check::signals::subject::Subject;
 use kraft_check::signals::view::ClusterView;
 use support::answers::{
     ON_KRAFT, ON_ZOOKEEPER, broker, leader, leadership, place, probe, probe_response, snapshot, standby,
 };
+
+use crate::harness::worded::{caution_ids, wording};
 
 const VOTERS: &str = "3001@c1:9093,3002@c2:9093";
 const CONTROLLER: &[(&str, &str)] = &[
@@ -71,7 +73,7 @@ fn a_broker_enters_migration_mode_with_the_values_of_the_controllers() {
     let nodes = [configured(leader(3001, &[]), &[CONTROLLER]), on_zookeeper(1, &[]), on_zookeeper(2, &[])];
     let [one, other] = [1, 2].map(|id| change(nodes.clone(), enter_migration_mode, Subject::Broker(id)));
     assert_eq!(json(&one), expected);
-    assert_eq!((one.note.as_ref(), &one), (None, &other), "the same change can be reported once");
+    assert_eq!((caution_ids(&one), &one), (vec![], &other), "the same change can be reported once");
 
     // Before 3.7, only brokers report the controllers.
     let first = configured(broker(1, ON_ZOOKEEPER, true), &[BROKER, CONTROLLER]);
@@ -96,7 +98,7 @@ fn migration_config_adapts_to_listeners_and_quorum_type() {
     assert_eq!(map("CONTROLLER:SSL", ""), text("CONTROLLER:SSL"));
 
     let login = into_migration(&[("listener.security.protocol.map", "CONTROLLER:SASL_SSL")], &[]);
-    assert!(login.note.expect("a note").contains("sasl.mechanism.controller.protocol"));
+    assert_eq!(caution_ids(&login), ["controller-login"]);
 
     let dynamic = [("controller.quorum.voters", ""), ("controller.quorum.bootstrap.servers", "c1:9093,c2:9093")];
     let set = into_migration(&dynamic, &[]).set;
@@ -132,7 +134,10 @@ fn values_that_cannot_be_read_are_null() {
 
     let unread = change([broker(1, ON_ZOOKEEPER, true)], move_to_kraft, Subject::Broker(1));
     assert_eq!(unread.set["authorizer.class.name"], None);
-    assert!(unread.remove.contains(&"control.plane.listener.name") && unread.note.is_some(), "{unread:?}");
+    assert!(
+        unread.remove.contains(&"control.plane.listener.name") && caution_ids(&unread).contains(&"replace-authorizer"),
+        "{unread:?}"
+    );
 }
 
 #[test]
@@ -155,8 +160,8 @@ fn a_broker_moves_to_kraft() {
     assert_eq!(json(&moved(&[("authorizer.class.name", standard)])), expected);
     let other = moved(&[("authorizer.class.name", "com.example.MyAuthorizer")]);
     assert_eq!(json(&other), expected);
-    let note = other.note.expect("a note");
-    assert!(note.starts_with("Ask the vendor of com.example.MyAuthorizer for its KRaft version first. "), "{note}");
+    assert_eq!(caution_ids(&other)[0], "replace-authorizer");
+    assert_eq!(other.cautions[0].phrase.values, [("class", "com.example.MyAuthorizer".to_owned())]);
 }
 
 #[test]
@@ -205,7 +210,7 @@ fn new_controllers_can_elect_a_leader_and_keep_their_listener_name() {
     let map = "INTERNAL:SASL_SSL,CONTROLLER:SSL,KRAFT_CONTROLLER:SASL_SSL";
     assert_eq!(secured.set["listener.security.protocol.map"].as_deref(), Some(map));
     assert_eq!(secured.set["super.users"].as_deref(), Some("<users of the controllers and brokers>"));
-    let note = secured.note.expect("a note");
+    let note = cautions(&secured);
     assert!(note.contains("User:ANONYMOUS") && note.contains("SCRAM"), "{note}");
 }
 
@@ -248,7 +253,7 @@ fn brokers_with_settings() -> [Node; 2] {
 #[test]
 fn new_controllers_have_the_settings_that_they_take_over() {
     let snapshot = snapshot(&[], &[], [probe(brokers_with_settings(), [])]);
-    let ConfigChange { set, note, .. } = new_controller(&ClusterView::new(&snapshot, &snapshot.probes[0]), None, &[]);
+    let change = new_controller(&ClusterView::new(&snapshot, &snapshot.probes[0]), None, &[]);
     let expected = [
         ("default.replication.factor", Some("3")),
         ("num.partitions", Some("<1 as on broker 2, or 6 as on broker 1>")),
@@ -263,10 +268,10 @@ fn new_controllers_have_the_settings_that_they_take_over() {
         ("zookeeper.ssl.keystore.location", None),
     ];
     for (name, value) in expected {
-        assert_eq!(set.get(name).and_then(Option::as_deref), value, "{name}");
+        assert_eq!(change.set.get(name).and_then(Option::as_deref), value, "{name}");
     }
-    let note = note.expect("a note");
-    assert!(note.contains("section Client") && note.contains("Kafka hides some values"), "{note}");
+    let cautions = caution_ids(&change);
+    assert!(cautions.contains(&"zookeeper-login") && cautions.contains(&"copy-hidden-values"), "{cautions:?}");
 }
 
 #[test]
@@ -307,7 +312,7 @@ fn text_from_the_cluster_does_not_become_a_command() {
         let mut node = on_zookeeper(1, &[("inter.broker.protocol.version", version)]);
         node.metadata.result.as_mut().expect("metadata").cluster_id = Some(cluster_id.into());
         let snapshot = snapshot(&[], &[], [probe([node], [])]);
-        format_command(&ClusterView::new(&snapshot, &snapshot.probes[0]))
+        wording().tools.lines(&[format_command(&ClusterView::new(&snapshot, &snapshot.probes[0]))]).concat()
     };
     let harmless = "kafka-storage.sh format -t MkU3OEVBNTcwNTJENDM2Qg -c NEW_FILE --release-version 3.9";
     assert_eq!(command("MkU3OEVBNTcwNTJENDM2Qg", "3.9-IV0"), harmless);
@@ -315,7 +320,8 @@ fn text_from_the_cluster_does_not_become_a_command() {
     assert_eq!(command("-qYoBTcwNTJENDM2Qg3333", "3.9-IV0"), dashed);
     assert_eq!(
         command("$(reboot)", "3.9;reboot"),
-        "kafka-storage.sh format -t <cluster id of the brokers> -c NEW_FILE --release-version <release of the brokers>"
+        "kafka-storage.sh format -t '<cluster id of the brokers>' -c NEW_FILE --release-version '<release of the \
+         brokers>'"
     );
 }
 
@@ -327,7 +333,7 @@ fn dynamic_addresses_move_to_the_file_of_a_kraft_broker() {
         configs.sources = vec![source; configs.properties.len()];
         let change = change([node.clone()], move_to_kraft, Subject::Broker(1));
         assert_eq!(change.set.contains_key("advertised.listeners"), is_moved);
-        assert_eq!(change.note.expect("a note").contains("--delete-config"), is_moved);
+        assert_eq!(caution_ids(&change).contains(&"delete-dynamic-listeners"), is_moved);
     }
 }
 
@@ -344,4 +350,9 @@ fn new_controllers_get_addresses_and_logins_that_work_on_their_hosts() {
     let set = file(&[map, ("inter.broker.listener.name", "INTERNAL")]).set;
     let login = set["listener.name.controller.plain.sasl.jaas.config"].as_deref().expect("a template");
     assert!(login.contains("PlainLoginModule required username="), "{login}");
+}
+
+/// The templates of the cautions, and their values.
+fn cautions(change: &ConfigChange) -> String {
+    format!("{:?}", change.cautions.iter().map(|caution| &caution.phrase).collect::<Vec<_>>())
 }

@@ -62,7 +62,7 @@ fn explanation_of_a_stalled_driver_lists_known_defects() {
 fn causes_are_short_enough_to_never_be_truncated() {
     let check = STAGES[1].checks.iter().find(|check| check.id == "metadata-copied").expect("the check exists");
     for cause in check.causes {
-        let clause = cause.driver_condition.expect("a clause");
+        let clause = cause.driver_condition.expect("a clause").remedy;
         // Text from peers is truncated at 256 characters, and these texts come before it.
         assert!(clause.advice.chars().count() <= 256 && cause.text.chars().count() <= 128, "{}", clause.id);
     }

@@ -100,8 +100,8 @@ fn unmet_cause(change: impl FnOnce(&mut Probe)) -> Option<FindingCause> {
 pub(crate) fn unmet_requirement(change: impl FnOnce(&mut Probe)) -> (String, Vec<String>, String) {
     let Some(FindingCause { cause, status }) = unmet_cause(change) else { return Default::default() };
     let path = |node: &Subject| serde_json::to_value(node).expect("a path").as_str().expect("text").to_owned();
-    let id = cause.driver_condition.expect("an id").id.to_owned();
-    (id, status.subjects().iter().map(path).collect(), status.proof().expect("a proof").to_owned())
+    let id = cause.driver_condition.expect("an id").remedy.id.to_owned();
+    (id, status.subjects().iter().map(path).collect(), status.proof().expect("a proof"))
 }
 
 fn clause(change: impl FnOnce(&mut Probe)) -> String {
@@ -113,7 +113,7 @@ fn likelihoods(change: impl FnOnce(&mut Probe)) -> BTreeMap<&'static str, CauseS
     metadata_migration(change)
         .causes
         .into_iter()
-        .filter_map(|cause| Some((cause.cause.driver_condition?.id, cause.status)))
+        .filter_map(|cause| Some((cause.cause.driver_condition?.remedy.id, cause.status)))
         .collect()
 }
 
@@ -409,8 +409,11 @@ fn finding_starts_with_the_first_unmet_requirement() {
         log_of(probe).brokers.truncate(1);
     };
     assert_eq!(clause(both), "controllers-ready");
-    let ids: Vec<&str> =
-        metadata_migration(both).causes.iter().filter_map(|cause| Some(cause.cause.driver_condition?.id)).collect();
+    let ids: Vec<&str> = metadata_migration(both)
+        .causes
+        .iter()
+        .filter_map(|cause| Some(cause.cause.driver_condition?.remedy.id))
+        .collect();
     assert_eq!(ids, ["controllers-ready", "brokers-flagged"]);
     // After the metadata migration, there is nothing to wait for.
     let migrated = StateRecord { offset: Some(8), at: NOW, state: 1 };

@@ -14,6 +14,7 @@ use kraft_check::simulator::{Cluster, Fault, Mode, NodeFault, SharedCluster, Ver
 use crate::harness::binary::run;
 use crate::harness::gates::{gate, restart};
 use crate::harness::simulated::{Fate, Simulated, cluster, content_plan, two_probes};
+use crate::harness::worded::Worded;
 
 const BROKERS: [NodeId; 3] = [1, 2, 3];
 const CONTROLLERS: [NodeId; 3] = [3001, 3002, 3003];
@@ -80,7 +81,7 @@ fn the_start_of_all_controllers_mentions_a_zookeeper_that_no_broker_knows() {
     for probe in &mut snapshot.probes {
         probe.zookeeper = Response::default();
     }
-    let advice = &status(&snapshot, None).actions[0].text;
+    let advice = &status(&snapshot, None).actions[0].text();
     assert!(advice.contains("A controller with the migration flag exits unless ZooKeeper responds."), "{advice}");
 }
 

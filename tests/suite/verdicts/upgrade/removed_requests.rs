@@ -11,6 +11,8 @@ use kraft_check::questions::upgrade::client_advice::{action, summary};
 use kraft_check::questions::upgrade::clients::{ClientVerdict, OldClients, REMOVED, find_old_clients};
 use support::answers::{ON_ZOOKEEPER, broker, probe, probe_response, snapshot};
 
+use crate::harness::worded::Worded;
+
 const DAY: Duration = Duration::from_hours(24);
 const NOW: Timestamp = Timestamp(1_800_000_000_000);
 
@@ -108,7 +110,7 @@ fn a_missing_value_is_unknown() {
 
     let short = judge(&with_pages(vec![healthy()]), 11 * DAY);
     assert_eq!(summary(&short), "Unknown: broker 1 has counted requests for 10 days, but --observed requires 11 days.");
-    assert_eq!(action(&short).expect("advice").text, "Run this command again in 25 hours.");
+    assert_eq!(action(&short).expect("advice").text(), "Run this command again in 25 hours.");
 
     let mut without_page = with_pages(vec![healthy()]);
     without_page.probes[0].pages.clear();

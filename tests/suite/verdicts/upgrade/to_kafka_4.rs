@@ -6,20 +6,20 @@ use kraft_check::kafka::model::{DEFAULT_CONFIG, STATIC_BROKER_CONFIG};
 use kraft_check::kafka::releases::{REFUSED, Refused};
 use kraft_check::kafka::{Error, ErrorKind};
 use kraft_check::probe::pool::ConnectionPool;
-use kraft_check::probe::snapshot::Waiver;
 use kraft_check::probe::snapshot::{
-    ControllerRegistration, Depth, Expected, HighestTimestamp, Node, NodeId, NodeKind, Sample, Snapshot,
+    ControllerRegistration, Depth, Expected, HighestTimestamp, Node, NodeId, NodeKind, Sample, Snapshot, Waiver,
 };
 use kraft_check::probe::{PageTemplate, Plan};
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::status::status;
-use kraft_check::render::explain;
+use kraft_check::render::advice::fix_text;
 use kraft_check::report::{Report, Verdict};
 use kraft_check::signals::subject::Subject;
 use kraft_check::simulator::{Cluster, Fault, NodeFault, SharedCluster, Version, phases};
 
 use crate::harness::gates::{gate, upgrade};
 use crate::harness::simulated::{Fate, Simulated, cluster, content_plan, plan, two_probes};
+use crate::harness::worded::Worded;
 use crate::verdicts::migration::gates::matches_schema;
 
 const BROKERS: [NodeId; 3] = [1, 2, 3];
@@ -91,7 +91,7 @@ async fn finalized_cluster_can_be_upgraded() {
         let actions: Vec<_> = report.actions.iter().map(|action| (action.id, action.nodes.len())).collect();
         assert_eq!(actions, [("upgrade-node", 6)]);
         assert!(report.actions[0].nodes.ends_with(&BROKERS.map(Subject::Broker)), "the controllers come first");
-        let only_if = report.actions[0].only_if.as_ref().expect("a precondition");
+        let only_if = report.actions[0].precondition().expect("a precondition");
         assert_eq!(only_if.join(" "), format!("kraft-check gate upgrade {to}"));
     }
     let report = finalize(&snapshot);
@@ -116,7 +116,7 @@ async fn small_segments_stop_brokers_from_4_1_on() {
     let report = judge("4.1", &snapshot);
     assert_eq!((report.verdict, problems(&report)), (Verdict::Blocked, vec!["segments-large-enough"]));
     let command = "--alter --entity-type topics --entity-name audit --add-config segment.bytes=1048576";
-    assert!(report.actions[0].commands[0].ends_with(command), "{:?}", report.actions);
+    assert!(report.actions[0].command_lines()[0].ends_with(command), "{:?}", report.actions);
 }
 
 #[tokio::test(start_paused = true)]
@@ -205,7 +205,7 @@ async fn defective_and_unknown_releases_are_named() {
     assert_eq!((report.verdict, problems(&report)), (Verdict::Blocked, vec!["release-sound"]));
     let report = judge("4.2", &snapshot);
     assert_eq!(report.verdict, Verdict::Complete, "{}", report.summary);
-    assert!(report.actions[0].text.contains("Install 4.2.1 or later"), "{}", report.actions[0].text);
+    assert!(report.actions[0].text().contains("Install 4.2.1 or later"), "{}", report.actions[0].text());
     let report = judge("4.99", &snapshot);
     assert_eq!(report.verdict, Verdict::Complete, "{}", report.summary);
     assert!(report.warnings.iter().any(|warning| warning.id == "release-unknown"), "{:?}", report.warnings);
@@ -250,7 +250,7 @@ async fn min_insync_replicas_must_not_fall() {
     assert_eq!((report.verdict, problems(&report)), (Verdict::Blocked, vec!["min-isr-kept"]));
     assert!(report.summary.to_string().contains("from 2 to 1"), "{}", report.summary);
     let command = "--alter --entity-type brokers --entity-default --add-config min.insync.replicas=2";
-    assert!(report.actions[0].commands[0].ends_with(command), "{:?}", report.actions);
+    assert!(report.actions[0].command_lines()[0].ends_with(command), "{:?}", report.actions);
     // What the command sets.
     for responses in nodes(&mut snapshot, NodeKind::Broker).flat_map(|node| &mut node.upgrade) {
         let defaults = vec![("min.insync.replicas".to_owned(), "2".to_owned())];
@@ -292,7 +292,7 @@ async fn old_clients_close_the_gate() {
     snapshot.expected.accepted = Waiver::known_defects().collect();
     let report = judge("4.4", &snapshot);
     assert!(is_warned(&report));
-    let only_if = report.actions[0].only_if.as_ref().expect("a precondition");
+    let only_if = report.actions[0].precondition().expect("a precondition");
     assert!(only_if.iter().any(|word| word.starts_with("--accept=") && word.contains("release-sound")), "{only_if:?}");
 }
 
@@ -383,7 +383,7 @@ async fn upgrade_is_finalized_once_all_nodes_run_the_new_release() {
     let report = finalize(&snapshot);
     assert_eq!((report.verdict, problems(&report)), (Verdict::Complete, vec![]), "{}", report.summary);
     assert!(report.actions[0].irreversible);
-    assert!(report.actions[0].commands[0].ends_with("upgrade --release-version 4.4"), "{:?}", report.actions);
+    assert!(report.actions[0].command_lines()[0].ends_with("upgrade --release-version 4.4"), "{:?}", report.actions);
     let status = status(&snapshot, None);
     assert!(status.warnings.iter().any(|warning| warning.id == "upgrade-unfinished"), "{:?}", status.warnings);
     assert!(status.actions.is_empty(), "{:?}", status.actions);
@@ -408,7 +408,7 @@ async fn upgrade_is_finalized_once_all_nodes_run_the_new_release() {
     }
     let report = finalize(&snapshot);
     assert_eq!((report.verdict, problems(&report)), (Verdict::Blocked, vec!["no-limiting-controller"]));
-    assert!(report.actions[0].commands[0].ends_with(" --id 3009"), "{:?}", report.actions);
+    assert!(report.actions[0].command_lines()[0].ends_with(" --id 3009"), "{:?}", report.actions);
 }
 
 /// `--release-version` exists from Kafka 4.0 on.
@@ -420,7 +420,7 @@ async fn kafka_3_raises_metadata_version_with_its_own_option() {
     }
     let report = finalize(&snapshot);
     assert_eq!((report.verdict, problems(&report)), (Verdict::Complete, vec![]), "{}", report.summary);
-    let command = &report.actions[0].commands[0];
+    let command = &report.actions[0].command_lines()[0];
     assert!(command.starts_with("kafka-features.sh --bootstrap-server "), "{command}");
     assert!(command.ends_with(" upgrade --metadata 3.9"), "{command}");
 }
@@ -475,7 +475,7 @@ async fn advice_names_the_metrics_endpoint_that_does_not_respond() {
     }
     let report = judge("4.4", &snapshot);
     assert_eq!(report.verdict, Verdict::Unknown, "{}", report.summary);
-    assert!(explain::fix_of(&report.problems[0]).contains("http://simulated.example/1"), "{:?}", report.problems);
+    assert!(fix_text(&report.problems[0], &report).contains("http://simulated.example/1"), "{:?}", report.problems);
 }
 
 async fn with_two_voters(phase: &str) -> Snapshot {

@@ -4,14 +4,14 @@
 
 use std::collections::BTreeMap;
 
-use crate::checks::remedy::ConfigChange;
 use crate::kafka::model::DEFAULT_CONFIG;
 use crate::probe::node::ZOOKEEPER_PROPERTIES;
 use crate::probe::snapshot::{Configs, Endpoint};
-use crate::signals::cluster::cluster_ids;
+use crate::remedies::ConfigChange;
+use crate::remedies::caution::Caution;
 use crate::signals::controller_settings::differences;
 use crate::signals::quorum::{BOOTSTRAP_SERVERS, VOTERS};
-use crate::signals::subject::{Subject, join};
+use crate::signals::subject::{Subject, join, join_first};
 use crate::signals::values::BrokerSetting;
 use crate::signals::view::ClusterView;
 
@@ -46,19 +46,12 @@ pub fn add_settings(view: &ClusterView<'_>, controller: Subject) -> ConfigChange
     let settings: Vec<&BrokerSetting<'_>> = missing.map(|it| it.broker).collect();
     let mut effects: Vec<String> = settings.iter().map(|it| it.setting.effect.to_owned()).collect();
     effects.dedup();
+    let caution = Caution::new("effect-of-settings", "Otherwise, {effects}.").with("effects", join(&effects));
     ConfigChange {
         set: settings.iter().map(|it| (it.setting.name, it.known_value())).collect(),
-        note: (!effects.is_empty()).then(|| format!("Otherwise, {}.", join(&effects))),
+        cautions: Vec::from_iter((!effects.is_empty()).then_some(caution)),
         ..ConfigChange::default()
     }
-}
-
-/// For `kafka-storage.sh format`.
-pub(crate) fn cluster_id_option(view: &ClusterView<'_>) -> String {
-    let is_id = |id: &&str| id.len() <= 64 && id.bytes().all(|it| it.is_ascii_alphanumeric() || b"-_".contains(&it));
-    let id = cluster_ids(view).keys().copied().next().filter(is_id).unwrap_or("<cluster id of the brokers>");
-    // One generated id in 64 starts with a dash, and would otherwise be taken for an option.
-    if id.starts_with('-') { format!("--cluster-id={id}") } else { format!("-t {id}") }
 }
 
 /// For a ZooKeeper broker that enters migration mode.
@@ -88,25 +81,33 @@ pub fn enter_migration_mode(view: &ClusterView<'_>, broker: Subject) -> ConfigCh
         change.set.insert("broker.id", Some(id.to_string()));
         change.set.insert("broker.id.generation.enable", Some("false".to_owned()));
     }
-    let mut notes = Vec::new();
+
     if listener.is_some_and(|(name, _)| own_value(view, broker, CONTROL_PLANE_LISTENER) == Some(name)) {
-        notes.push(
-            "First give the listener of the controllers another name: control.plane.listener.name already has it, and the \
-             broker couldn't start in KRaft mode.",
-        );
+        change.cautions.push(Caution::new(
+            "rename-listener",
+            "First give the listener of the controllers another name: control.plane.listener.name already has it, and \
+             the broker couldn't start in KRaft mode.",
+        ));
     }
     if listener.is_some_and(|(_, protocol)| protocol.starts_with("SASL")) {
-        notes.push(
+        change.cautions.push(Caution::new(
+            "controller-login",
             "Also set sasl.mechanism.controller.protocol and its JAAS configuration: the controllers require a login.",
-        );
+        ));
     }
-    change.note = (!notes.is_empty()).then(|| notes.join(" "));
     change
 }
 
 pub(crate) fn replace_unknown_authorizer(change: &mut ConfigChange, old: &str, new: &str) {
     change.set.insert(AUTHORIZER, None);
-    change.note = Some(format!("If the node uses {old}, replace it by {new}."));
+    let caution = Caution::new("replace-authorizer", "If the node uses {old}, replace it by {new}.");
+    change.cautions.push(caution.with("old", old).with("new", new));
+}
+
+/// For properties whose names depend on the cluster. `lines` are such as `name=value`.
+pub(crate) fn further_lines(lines: &[String]) -> Option<Caution> {
+    let caution = Caution::new("set-further-properties", "Also set {lines}.");
+    (!lines.is_empty()).then(|| caution.with("lines", join_first(lines, usize::MAX)))
 }
 
 /// For a controller without the migration flag, before the migration is finalized.

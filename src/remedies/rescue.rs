@@ -2,9 +2,12 @@
 
 use serde_json::{Value, json};
 
-use crate::checks::commands::bootstrap_server;
-use crate::checks::remedy::Remedy;
 use crate::probe::snapshot::{NodeId, Partition};
+use crate::remedies::Remedy;
+use crate::remedies::caution::When;
+use crate::remedies::commands::{bootstrap_server, reassign};
+use crate::remedies::question::Question;
+use crate::remedies::tool_command::{Tool, ToolCommand};
 use crate::signals::stop::last_copy::{LastCopy, Rescue, last_copies};
 use crate::signals::subject::Subject;
 use crate::signals::topics::is_online;
@@ -15,28 +18,30 @@ const PARTITIONS_MAX: usize = 50;
 
 pub(crate) const SAVE_COPIES: Remedy = Remedy::new(
     "save-copies",
-    "Only if the disk of {nodes} is lost: elect the longest remaining copies with the commands below, before you \
-     start the broker. Records that only this disk had are lost, and this can't be undone. Then run kraft-check \
-     status again.",
+    "Only if the disk of {nodes} is lost: elect the longest remaining copies with {commands}, before you start the \
+     broker. Records that only this disk had are lost, and this can't be undone. Then run {question} again.",
 )
-.irreversible()
+.when(When::DiskLost)
 .commands(elect)
+.refers_to(|_| Question::status())
 .deletes_data();
 
 pub(crate) const RESTORE_REPLICAS: Remedy = Remedy::new(
     "restore-replicas",
-    "The commands of the previous action take replicas away from {nodes}. When the broker is running again, add them back with the \
-     commands below.",
+    "The commands of the previous action take replicas away from {nodes}. When the broker is running again, add them \
+     back with {commands}.",
 )
+.when(When::DiskLost)
 .commands(restore);
 
 /// After a new disk, Kafka sometimes elects no leader for such a partition (observed on 3.9.2 and 4.4.0).
 pub(crate) const ELECT_ONLY_REPLICA: Remedy = Remedy::new(
     "elect-only-replica",
     "The only replica of some of these partitions is on a running broker. If they have no leader a minute after its \
-     start, elect it with the commands below. No other broker has a copy that could be lost.",
+     start, elect it with {commands}. No other broker has a copy that could be lost.",
 )
-.commands(|view, _| unclean_election(view, unelected(view)));
+.when(When::NoCauseFound)
+.commands(|view, _| vec![unclean_election(view, unelected(view))]);
 
 /// Partitions without a leader whose only replica is online.
 pub(crate) fn unelected<'a>(view: &ClusterView<'a>) -> impl Iterator<Item = &'a Partition> {
@@ -89,39 +94,37 @@ fn elections<'a>(view: &ClusterView<'a>, broker: Subject) -> Vec<Election<'a>> {
 }
 
 /// Kafka's tool refuses an assignment with a broker that is down, so the new order omits the lost replica.
-fn elect(view: &ClusterView<'_>, broker: Subject) -> Vec<String> {
+fn elect(view: &ClusterView<'_>, broker: Subject) -> Vec<ToolCommand> {
     let elections = elections(view, broker);
     let reordered = elections.iter().filter(|election| election.needs_reassignment()).map(|election| {
         let mut replicas = election.others.clone();
         replicas.sort_by_key(|id| *id != election.winner);
         election.assignment(&replicas)
     });
-    let election = unclean_election(view, elections.iter().map(|it| it.partition));
-    [reassign(view, "longest.json", reordered.collect()), election].concat()
+    let mut commands = reassign_all(view, "longest.json", reordered);
+    commands.push(unclean_election(view, elections.iter().map(|it| it.partition)));
+    commands
 }
 
-fn unclean_election<'a>(view: &ClusterView<'_>, partitions: impl Iterator<Item = &'a Partition>) -> Vec<String> {
+fn unclean_election<'a>(view: &ClusterView<'_>, partitions: impl Iterator<Item = &'a Partition>) -> ToolCommand {
     let partitions: Vec<Value> = partitions.map(|it| json!({ "topic": it.topic, "partition": it.index })).collect();
-    let tool = format!("kafka-leader-election.sh --bootstrap-server {}", bootstrap_server(view));
-    let elect = format!("{tool} --election-type unclean --path-to-json-file elect.json");
-    vec![write(&json!({ "partitions": partitions }), "elect.json"), elect]
+    let command = ToolCommand::new(Tool::LeaderElection, bootstrap_server(view)).args(["--election-type", "unclean"]);
+    command.json_file("--path-to-json-file", "elect.json", &json!({ "partitions": partitions }))
 }
 
-fn restore(view: &ClusterView<'_>, broker: Subject) -> Vec<String> {
+fn restore(view: &ClusterView<'_>, broker: Subject) -> Vec<ToolCommand> {
     let reordered = elections(view, broker).into_iter().filter(Election::needs_reassignment);
-    reassign(view, "restore.json", reordered.map(|it| it.assignment(&it.partition.replicas)).collect())
+    reassign_all(view, "restore.json", reordered.map(|it| it.assignment(&it.partition.replicas)))
 }
 
-fn reassign(view: &ClusterView<'_>, file: &str, partitions: Vec<Value>) -> Vec<String> {
+fn reassign_all(
+    view: &ClusterView<'_>,
+    file: &'static str,
+    partitions: impl Iterator<Item = Value>,
+) -> Vec<ToolCommand> {
+    let partitions: Vec<Value> = partitions.collect();
     if partitions.is_empty() {
         return Vec::new();
     }
-    let tool = format!("kafka-reassign-partitions.sh --bootstrap-server {}", bootstrap_server(view));
-    let execute = format!("{tool} --execute --additional --reassignment-json-file {file}");
-    vec![write(&json!({ "version": 1, "partitions": Value::Array(partitions) }), file), execute]
-}
-
-/// The names come from a response, so a quote in one must not end the argument.
-fn write(content: &Value, file: &str) -> String {
-    format!("printf '%s' '{}' >{file}", content.to_string().replace('\'', "\\u0027"))
+    vec![reassign(bootstrap_server(view), &["--execute", "--additional"], file, &partitions)]
 }

@@ -2,6 +2,7 @@
 
 use std::rc::Rc;
 
+use crate::answer::summary::stage_clause;
 use crate::checks::Check;
 use crate::checks::certificates::CERTIFICATES_VALID;
 use crate::checks::controller_lists::{KNOWS_OTHER_CONTROLLER, KNOWS_RUNNING_CONTROLLER};
@@ -12,11 +13,10 @@ use crate::checks::stop::{INTERRUPTIONS_CHECKED, MAJORITY_REMAINS, NO_SHARED_PAR
 use crate::judge::check_result::{CheckResult, evaluate_subject, unknown_node, verdict, worst_first};
 use crate::judge::outages::{Outage, outages};
 use crate::judge::question::{GateQuery, Parameter, Steps};
-use crate::judge::summary::stage_clause;
 use crate::probe::snapshot::NodeKind;
 use crate::report::text::clause;
 use crate::report::{FindingStatus, Verdict};
-use crate::signals::process::has_both_roles;
+use crate::signals::roles::roles;
 use crate::signals::stop::controller_lists::{dependent_brokers, stops_controller};
 use crate::signals::stop::stopping;
 use crate::signals::subject::Subject;
@@ -48,8 +48,10 @@ impl GateEvaluation {
             evaluation.outages.retain(|outage| !is_of_controller(outage, view));
         }
         let is_due = evaluation.is_next && evaluation.done.is_none();
-        evaluation.stopping =
-            query.node().or(view.in_turn.then_some(Subject::Cluster)).filter(|_| is_due && stops_node(query.step));
+        evaluation.stopping = query
+            .node()
+            .or(view.proposal.stop.is_in_turn().then_some(Subject::Cluster))
+            .filter(|_| is_due && stops_node(query.step));
         evaluation.results.extend(evaluation.stopping.into_iter().flat_map(|node| check_interruptions(node, view)));
         if let Some(node) = evaluation.stopping {
             let mut failures = check_connections(node, view);
@@ -59,6 +61,14 @@ impl GateEvaluation {
         }
         worst_first(&mut evaluation.results);
         evaluation
+    }
+
+    pub(super) fn verdict(&self) -> Verdict {
+        if self.done.is_some() { Verdict::Done } else { verdict(&self.results) }
+    }
+
+    pub(super) fn has_failed(&self, check: &Check) -> bool {
+        self.results.iter().any(|it| it.check.id == check.id && it.has_failed())
     }
 }
 
@@ -76,7 +86,7 @@ fn evaluate_cluster(query: &GateQuery<'_>, checks: &[&'static Check], done: Opti
             results.extend(unread.filter(|it| checks.iter().all(|check| check.id != it.finding.id)));
         }
         results.extend(turn);
-        if query.view().in_turn && verdict(&results) == Verdict::Complete {
+        if query.view().proposal.stop.is_in_turn() && verdict(&results) == Verdict::Complete {
             results.extend(first_obstacle(query.step, query.view()));
         }
         None
@@ -93,15 +103,15 @@ fn evaluate_member(query: &GateQuery<'_>, node: Subject) -> GateEvaluation {
         .into_iter()
         .partition(|check| !check.scope.is_singleton() && step.checks.iter().any(|own| own.id == check.id));
     let GateEvaluation { mut results, mut outages, .. } = evaluate_cluster(query, &of_others, None);
-    let roles = roles(node, view);
-    results.retain(|it| !roles.contains(&it.finding.subject));
+    let names = names(node, view);
+    results.retain(|it| !names.contains(&it.finding.subject));
     results.extend(of_node.into_iter().map(|check| evaluate_subject(check, view, node)));
     let kind = if matches!(node, Subject::Broker(_)) { NodeKind::Broker } else { NodeKind::Controller };
     let needs_quorum = results.iter().any(|it| it.closes_gate() && it.check.id == QUORUM_HAS_LEADER.id);
     outages.retain(|outage| {
         let closes_gate = results.iter().any(|it| it.closes_gate() && Some(it.finding.subject) == outage.node);
         let is_needed = outage.kind == kind || closes_gate || needs_quorum && outage.kind == NodeKind::Controller;
-        is_needed && !outage.node.is_some_and(|down| roles.contains(&down))
+        is_needed && !outage.node.is_some_and(|down| names.contains(&down))
     });
     let proofs: Vec<CheckResult> = step.done.iter().map(|check| evaluate_subject(check, view, node)).collect();
     let done = proofs.first().filter(|_| verdict(&proofs) == Verdict::Complete).map(|it| clause(&it.finding.message));
@@ -109,9 +119,9 @@ fn evaluate_member(query: &GateQuery<'_>, node: Subject) -> GateEvaluation {
 }
 
 /// The names of this process. A combined node has two.
-fn roles(node: Subject, view: &ClusterView<'_>) -> Vec<Subject> {
+fn names(node: Subject, view: &ClusterView<'_>) -> Vec<Subject> {
     match node.id() {
-        Some(id) if has_both_roles(view, id) => vec![Subject::Broker(id), Subject::Controller(id)],
+        Some(id) if roles(view, id).is_combined() => vec![Subject::Broker(id), Subject::Controller(id)],
         _ => vec![node],
     }
 }
@@ -124,7 +134,7 @@ fn evaluate_stop(query: &GateQuery<'_>) -> GateEvaluation {
     let known = [Scope::KnownBrokers, Scope::Controllers].map(|scope| scope.resolve(view)).concat();
     let mut results = Vec::new();
     for node in query.nodes.iter().copied() {
-        if known.contains(&node) || roles(node, view).len() > 1 {
+        if known.contains(&node) || names(node, view).len() > 1 {
             results.extend(of_each.iter().map(|check| evaluate_subject(check, view, node)));
         } else {
             results.push(unknown_node(&MAY_RESTART, node));
@@ -150,7 +160,7 @@ pub(crate) fn evaluate_turn(step: &'static Step, node: Subject, view: &ClusterVi
 /// What the turn of a node requires, apart from the order. The cluster is healthy, so one broker stands for all.
 fn first_obstacle(step: &'static Step, view: &ClusterView<'_>) -> Option<CheckResult> {
     let (_order, checks) = step.turn.as_ref()?.next.split_last()?;
-    let due = all_nodes(view).into_iter().filter(|node| node.id().is_some_and(|id| view.in_question.contains(&id)));
+    let due = all_nodes(view).into_iter().filter(|node| node.id().is_some_and(|id| view.proposal.stop.includes(id)));
     let nodes = due.take(view.known_controllers.len() + 1);
     let mut results = nodes.flat_map(|node| checks.iter().map(move |check| evaluate_subject(check, view, node)));
     results.find(CheckResult::closes_gate)
@@ -212,7 +222,7 @@ fn stops_node(step: &Step) -> bool {
 
 /// Every gate that stops a node must know the interrupted topics. With `--without-interruption`, there must be none.
 fn check_interruptions(node: Subject, view: &ClusterView<'_>) -> Vec<CheckResult> {
-    let has_broker = stopping(view, node).iter().any(|id| view.has_broker_role(*id));
+    let has_broker = stopping(view, node).iter().any(|id| view.knows_broker(*id));
     let are_known = has_broker.then_some(&INTERRUPTIONS_CHECKED);
     let are_absent = view.declared.without_interruption.then_some(&NO_TOPIC_INTERRUPTED);
     let results = are_known.into_iter().chain(are_absent).map(|check| evaluate_subject(check, view, node));

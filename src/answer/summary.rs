@@ -2,12 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use crate::checks::Check;
+use crate::checks::{Check, Failure};
 use crate::judge::check_result::CheckResult;
 use crate::probe::snapshot::{NodeId, NodeKind};
 use crate::report::summary::{Clause, Label, Summary};
-use crate::report::text::clause;
-use crate::report::{Finding, FindingStatus, Problem, Progress, Verdict};
+use crate::report::{FindingStatus, Problem, Progress, Verdict};
 use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;
 
@@ -28,22 +27,17 @@ pub(crate) fn summarize_node(
         _ => findings().find(is_headline).or(findings().find(is_check)),
     };
     let problem = first_clause(problems).filter(|_| verdict == Verdict::Unknown);
-    let clause = problem.or_else(|| finding.map(|it| finding_clause(&it.finding)));
+    let clause = problem.or_else(|| finding.map(|it| it.finding.clause()));
     summarize(verdict, clause.unwrap_or_default())
 }
 
 pub(crate) fn first_clause(problems: &[Problem]) -> Option<Clause> {
-    problems.first().map(|problem| Clause { text: problem.clause.clone(), about: Some(problem.id) })
-}
-
-pub(crate) fn finding_clause(finding: &Finding) -> Clause {
-    Clause { text: clause(&finding.message), about: Some(finding.id) }
+    problems.first().map(|problem| problem.clause.clone())
 }
 
 pub(crate) fn summarize(verdict: Verdict, clause: Clause) -> Summary {
     let label = match verdict {
-        // The text already says that something is unknown.
-        Verdict::Unknown if clause.text.starts_with("can't") => return Summary::new(None, clause),
+        Verdict::Unknown if clause.names_doubt => return Summary::new(None, clause),
         Verdict::Complete | Verdict::Done => "Complete",
         Verdict::NotYet => "Not yet",
         Verdict::Blocked => "Blocked",
@@ -95,9 +89,10 @@ pub(crate) fn failing_clause(checks: &[Check], results: &[CheckResult]) -> Optio
     failed().find(is_partly_done).or(failed().next()).and_then(|check| describe(check, results))
 }
 
-/// Counts the nodes that pass the first check with several subjects.
+/// Counts the nodes that have taken the step, or else those that pass the first check with several subjects.
 pub(crate) fn progress(checks: &[&Check], results: &[CheckResult]) -> Option<Progress> {
-    let check = checks.iter().find(|check| !check.scope.is_singleton())?;
+    let of_nodes = || checks.iter().filter(|check| !check.scope.is_singleton());
+    let check = of_nodes().find(|check| check.failure == Failure::StepDue).or_else(|| of_nodes().next())?;
     let has_no_subjects = |it: &CheckResult| it.finding.id == check.id && it.finding.subject == Subject::Quorum;
     let progress = count_passed(check, results);
     (progress.of > 0 && !results.iter().any(has_no_subjects)).then_some(progress)
@@ -120,7 +115,7 @@ fn describe(check: &Check, results: &[CheckResult]) -> Option<Clause> {
     let Progress { passed, of: total } = count_passed(check, results);
     let is_unknown = passed == 0 && worst.status == FindingStatus::Unknown;
     if is_unknown || check.scope.is_singleton() || worst.subject == Subject::Quorum || total == 1 {
-        return Some(finding_clause(worst));
+        return Some(worst.clause());
     }
     Some(Clause::new(format!("{} {} {}", count(passed, total), check.scope.noun(), check.predicate)))
 }

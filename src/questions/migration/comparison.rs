@@ -1,0 +1,23 @@
+//! What a gate says about the comparison of ZooKeeper with KRaft.
+
+use crate::judge::addendum::Addendum;
+use crate::judge::question::GateQuery;
+use crate::report::Verdict;
+use crate::report::comparison::{Comparison, Counterpart};
+use crate::signals::content::with_zookeeper;
+use crate::signals::migration_state::MIGRATION_STATE;
+use crate::signals::subject::Subject;
+use crate::signals::values::ZkMigrationState;
+
+/// Only an open gate says why it has compared nothing. A closed one has more urgent things to say.
+pub(crate) fn comparison_with_zookeeper(query: &GateQuery<'_>, verdict: Verdict) -> Addendum {
+    let view = query.view();
+    let is_dual_write = MIGRATION_STATE.is(ZkMigrationState::Migration).holds(view, Subject::Quorum);
+    if verdict == Verdict::Done || !is_dual_write.is_ok_and(|it| it.value) {
+        return Addendum::default();
+    }
+    let result = with_zookeeper(view);
+    let is_shown = result.is_ok() || verdict == Verdict::Complete;
+    let comparison = is_shown.then(|| Comparison::new(Counterpart::Zookeeper, result));
+    Addendum { comparisons: Vec::from_iter(comparison), ..Addendum::default() }
+}

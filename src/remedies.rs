@@ -1,0 +1,188 @@
+//! What to do about a failed check, as data. The submodules have its parts, and the remedies that subjects share.
+
+pub mod caution;
+pub mod commands;
+pub mod config_changes;
+pub mod outages;
+pub mod question;
+pub mod rescue;
+pub mod shared;
+pub mod tool_command;
+pub mod zookeeper;
+
+use std::collections::BTreeMap;
+
+use serde::Serialize;
+
+use crate::remedies::caution::{Caution, When};
+use crate::remedies::question::Question;
+use crate::remedies::tool_command::ToolCommand;
+use crate::signals::subject::Subject;
+use crate::signals::view::ClusterView;
+
+/// What to do about a failed check or a danger. One id has one meaning, whatever needs the remedy.
+#[derive(Debug, Clone, Copy)]
+pub struct Remedy {
+    pub id: &'static str,
+    /// A template. `render/advice.rs` lists the placeholders.
+    pub advice: &'static str,
+    pub soak: Option<Soak>,
+    pub on: Targets,
+    pub when: Option<When>,
+    pub pace: Pace,
+    /// Whether the action stops the nodes, so that a gate must allow it.
+    pub stops_nodes: bool,
+    pub irreversible: bool,
+    /// Such a remedy is only advised if brokers and controllers are proved to be one cluster.
+    pub deletes_data: bool,
+    /// What the action changes in the properties file of this node.
+    pub config: Option<fn(&ClusterView<'_>, Subject) -> ConfigChange>,
+    /// In the order in which they must run.
+    pub commands: Option<fn(&ClusterView<'_>, Subject) -> Vec<ToolCommand>>,
+    pub cautions: Option<FindCautions>,
+    /// The question whose answer continues the advice. It gets the node if there is exactly one.
+    pub refers_to: Option<fn(Option<Subject>) -> Question>,
+    /// The first of these that applies replaces this remedy, which wouldn't help before.
+    pub unless: &'static [Alternative],
+}
+
+type FindCautions = fn(&ClusterView<'_>, &[Subject]) -> Vec<Caution>;
+
+impl Remedy {
+    pub(crate) const fn new(id: &'static str, advice: &'static str) -> Self {
+        Self {
+            id,
+            advice,
+            soak: None,
+            on: Targets::Failing,
+            when: None,
+            pace: Pace::Any,
+            stops_nodes: false,
+            irreversible: false,
+            deletes_data: false,
+            config: None,
+            commands: None,
+            cautions: None,
+            refers_to: None,
+            unless: &[],
+        }
+    }
+
+    /// For the fix of a problem that needs no action of its own.
+    pub(crate) const fn fix(advice: &'static str) -> Self {
+        Self::new("solve-problem", advice)
+    }
+
+    pub(crate) const fn on(self, on: Targets) -> Self {
+        Self { on, ..self }
+    }
+
+    pub(crate) const fn when(self, when: When) -> Self {
+        Self { when: Some(when), ..self }
+    }
+
+    pub(crate) const fn after_soak(self, soak: Soak) -> Self {
+        Self { soak: Some(soak), ..self.when(When::Soaked) }
+    }
+
+    pub(crate) const fn unless(self, unless: &'static [Alternative]) -> Self {
+        Self { unless, ..self }
+    }
+
+    /// For a restart that no gate can allow, because it cures what closes the gate.
+    pub(crate) const fn pace(self, pace: Pace) -> Self {
+        Self { pace, ..self }
+    }
+
+    pub(crate) const fn stops(self, pace: Pace) -> Self {
+        Self { stops_nodes: true, ..self.pace(pace) }
+    }
+
+    pub(crate) const fn irreversible(self) -> Self {
+        Self { irreversible: true, ..self }
+    }
+
+    pub(crate) const fn deletes_data(self) -> Self {
+        Self { deletes_data: true, ..self.irreversible() }
+    }
+
+    pub(crate) const fn config(self, config: fn(&ClusterView<'_>, Subject) -> ConfigChange) -> Self {
+        Self { config: Some(config), ..self }
+    }
+
+    pub(crate) const fn commands(self, commands: fn(&ClusterView<'_>, Subject) -> Vec<ToolCommand>) -> Self {
+        Self { commands: Some(commands), ..self }
+    }
+
+    pub(crate) const fn cautions(self, cautions: FindCautions) -> Self {
+        Self { cautions: Some(cautions), ..self }
+    }
+
+    pub(crate) const fn refers_to(self, question: fn(Option<Subject>) -> Question) -> Self {
+        Self { refers_to: Some(question), ..self }
+    }
+}
+
+/// How the nodes of an action follow each other.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Pace {
+    /// The order doesn't matter.
+    Any,
+    InTurn,
+    /// Controllers in turn. The active one comes last, which needs one election instead of several.
+    LeaderLast,
+    /// All nodes in turn.
+    ControllersFirst,
+    /// The nodes belong to one round of `--at-once`.
+    Together,
+}
+
+impl Pace {
+    pub fn is_one_at_a_time(self) -> bool {
+        !matches!(self, Self::Any | Self::Together)
+    }
+}
+
+/// The templates that replace the advice if the end of a soak period is known.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Soak {
+    /// `{end}` is the end of the period.
+    pub before_end: &'static str,
+    pub after_end: &'static str,
+}
+
+/// A remedy that is right only in some clusters. kraft-check never advises a change just to make it apply.
+#[derive(Debug, Clone, Copy)]
+pub struct Alternative {
+    pub only_where: fn(&ClusterView<'_>) -> bool,
+    pub remedy: Remedy,
+}
+
+/// The nodes that a remedy touches.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Targets {
+    /// The node of the finding. None if the finding is about the quorum or the cluster.
+    Failing,
+    Leader,
+    /// With a new configuration, only the controllers that still have the migration flag.
+    Controllers,
+    /// The advice names nodes, but doesn't touch them yet.
+    Nobody,
+}
+
+/// Changes to the properties file of a node.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+pub struct ConfigChange {
+    /// `None` if the value can't be read from a node.
+    pub set: BTreeMap<&'static str, Option<String>>,
+    /// From the old name to the new name. The value stays.
+    pub rename: BTreeMap<&'static str, &'static str>,
+    pub remove: Vec<&'static str>,
+    /// Whether `set` is a complete new file instead of changes to an existing one.
+    #[serde(skip)]
+    pub is_new_file: bool,
+    /// What no value can express, such as a third-party authorizer.
+    #[serde(skip)]
+    pub cautions: Vec<Caution>,
+}

@@ -1,0 +1,82 @@
+//! The remedies for nodes that are down, or that this host can't query.
+
+use crate::remedies::caution::{Caution, When};
+use crate::remedies::question::Question;
+use crate::remedies::shared::{START_NODE, START_ZOOKEEPER};
+use crate::remedies::{Pace, Remedy};
+
+pub(crate) const START: Remedy = Remedy::new(START_NODE.id, "Start {nodes} before you restart another node.");
+
+/// A broker that starts in KRaft mode before the metadata migration drops its replicas.
+pub(crate) const START_IN_MIGRATION_MODE: Remedy = Remedy::new(
+    START_NODE.id,
+    "Start {nodes} in migration mode, not in KRaft mode, because Kafka has not migrated the metadata. Don't delete \
+     directories that end in -stray or -delete. Wait until all replicas are in sync before you restart another node.",
+);
+
+pub(crate) const START_OR_REMOVE: Remedy =
+    Remedy::new(START_NODE.id, "Start {nodes}, or finish its removal with {question}. It has no replicas.")
+        .refers_to(|node| Question::gate("remove-broker").about_id(node));
+
+pub(crate) const RESTART_HANGING_NODE: Remedy =
+    Remedy::new(START_NODE.id, "Check or restart {nodes} before you restart another node.")
+        .when(When::Hanging)
+        .stops(Pace::InTurn);
+
+pub(crate) const RESTART_HANGING_NODES: Remedy =
+    Remedy { advice: "Check {nodes}. If a restart is necessary, {restart}.", ..RESTART_HANGING_NODE };
+
+/// For controllers whose ids are unknown.
+pub(crate) const START_ADDRESS: Remedy =
+    Remedy::new(START_NODE.id, "Start the controller at {addresses} before any other node.");
+
+pub(crate) const START_ADDRESSES: Remedy =
+    Remedy::new(START_NODE.id, "Start the controllers at {addresses} before any other node.");
+
+pub(crate) const CHECK_SILENT_ZOOKEEPER: Remedy = Remedy::new(
+    START_ZOOKEEPER.id,
+    "Check ZooKeeper first. Start its servers that are down, and restart those that hang, until they have a majority.",
+)
+.when(When::Hanging);
+
+pub(crate) const REACH_CONTROLLER_PORT: Remedy = Remedy::fix(
+    "Run kraft-check where the controller port can be reached, such as in a container of the same network. Or publish \
+     this port, and add -C ID@HOST:PORT.",
+);
+
+pub(crate) const CORRECT_ID_OF_ADDRESS: Remedy = Remedy::fix("Correct the id before the @ of this address.");
+
+pub(crate) const CHECK_METRICS_ENDPOINT: Remedy =
+    Remedy::fix("Make sure that {url} returns metrics within --page-timeout.");
+
+/// After `/controller` is deleted in a rollback, a KRaft controller must not start again.
+pub(crate) const CHOOSE_DIRECTION: Remedy = Remedy::new(
+    "choose-direction",
+    "If you are rolling back to ZooKeeper, leave the controllers stopped ({question}).",
+)
+.when(When::RollingBack)
+.refers_to(|_| Question::gate("rollback"))
+.cautions(|_, _| vec![start_controllers("Otherwise start the controllers before you restart another node.")]);
+
+/// If `/migration` doesn't exist, as after its deletion in a rollback.
+pub(crate) const DIRECTION_WITHOUT_MIGRATION_ZNODE: Remedy = Remedy {
+    advice: "Don't start the controllers if somebody is rolling back to ZooKeeper, because the cluster would have two \
+             ({question}).",
+    ..CHOOSE_DIRECTION.cautions(|_, _| {
+        let sign = Caution::new("no-migration-znode", "ZooKeeper has no /migration, as in a rollback.");
+        vec![start_controllers(START_THEM), sign]
+    })
+};
+
+/// If a rollback may have ended, and the controllers may have been removed.
+pub(crate) const DIRECTION_AFTER_ROLLBACK: Remedy = Remedy {
+    advice: "If you have rolled back to ZooKeeper, leave the controllers stopped, and delete /migration with the \
+             command of {question}.",
+    ..CHOOSE_DIRECTION.when(When::RolledBack).cautions(|_, _| vec![start_controllers(START_THEM)])
+};
+
+const START_THEM: &str = "Otherwise start them before you restart another node.";
+
+fn start_controllers(template: &'static str) -> Caution {
+    Caution::new("start-controllers", template).when(When::Otherwise)
+}

@@ -1,0 +1,138 @@
+//! Commands for ZooKeeper, and the repair of what keeps the controllers from writing to it.
+
+use std::collections::BTreeMap;
+
+use crate::probe::snapshot::Configs;
+use crate::probe::snapshot::content::{Acl, Item};
+use crate::remedies::caution::Caution;
+use crate::remedies::commands::{alter, kraft_bootstrap_server};
+use crate::remedies::tool_command::{Target, Tool, ToolCommand};
+use crate::remedies::{Alternative, Remedy, Targets};
+use crate::signals::content::{MissingZnodes, missing_znodes, unstorable};
+use crate::signals::subject::Subject;
+use crate::signals::view::ClusterView;
+use crate::text::shell;
+
+/// People and agents run this command, so it contains no other text from the cluster than an address.
+pub(crate) fn zookeeper_shell(view: &ClusterView<'_>, words: &[&str]) -> ToolCommand {
+    let address = configs(view).find_map(|configs| configs.value("zookeeper.connect"));
+    let address = address.filter(|address| is_address(address)).map(ToOwned::to_owned);
+    let uses_tls = is_enabled(view, "zookeeper.ssl.client.enable");
+    let tls: &[&str] = if uses_tls { &["-zk-tls-config-file", "server.properties"] } else { &[] };
+    ToolCommand::new(Tool::ZookeeperShell, Target::Zookeeper(address)).args(tls.iter().chain(words).copied())
+}
+
+/// For a warning, which has no commands of its own.
+pub(crate) fn read_znode(view: &ClusterView<'_>, path: &str) -> String {
+    let ToolCommand { tool, target, arguments, .. } = zookeeper_shell(view, &["get", path]);
+    let address = if let Some(Target::Zookeeper(Some(address))) = target {
+        shell::quote(&address)
+    } else {
+        "$ZOOKEEPER".to_owned()
+    };
+    format!("{} {address} {}", <&str>::from(tool), shell::command(&arguments))
+}
+
+fn is_address(text: &str) -> bool {
+    text.bytes().all(|it| it.is_ascii_alphanumeric() || b".-_:,/[]".contains(&it))
+}
+
+/// Whether the znodes have ACLs, so that only a user with the login of the brokers can write to them.
+pub(crate) fn requires_login(view: &ClusterView<'_>) -> bool {
+    is_enabled(view, "zookeeper.set.acl")
+}
+pub(crate) fn zookeeper_login(view: &ClusterView<'_>) -> Option<Caution> {
+    let template = "Use the login of a broker: export KAFKA_OPTS=-Djava.security.auth.login.config=FILE.";
+    requires_login(view).then(|| Caution::new("zookeeper-login", template))
+}
+
+fn is_enabled(view: &ClusterView<'_>, setting: &str) -> bool {
+    configs(view).any(|configs| configs.value(setting) == Some("true"))
+}
+
+fn configs<'a>(view: &ClusterView<'a>) -> impl Iterator<Item = &'a Configs> {
+    view.probe.nodes.iter().flat_map(|node| &node.configs.result)
+}
+
+/// These remedies replace the restart of the active controller.
+pub(crate) const OBSTACLES: &[Alternative] = &[
+    Alternative {
+        only_where: |view| unstorable(view).is_some_and(|items| !items.is_empty()),
+        remedy: DELETE_UNSTORABLE,
+    },
+    Alternative { only_where: |view| !missing_znodes(view).is_empty(), remedy: CREATE_ZNODES },
+];
+
+pub(crate) const DELETE_UNSTORABLE: Remedy = Remedy::new(
+    "delete-unstorable",
+    "Delete what ZooKeeper can't store, and add it again after you have finalized the migration. A restart doesn't help. \
+     Deleting an ACL changes what its user may do, so ask the owner of the application first.",
+)
+.on(Targets::Nobody)
+.commands(delete_commands);
+
+pub(crate) const CREATE_ZNODES: Remedy = Remedy::new(
+    "create-partition-znodes",
+    "Create the missing znodes, which the controllers then correct. A restart doesn't help (KAFKA-21142). With \
+     zookeeper.set.acl=true, these commands need the login of a broker.",
+)
+.on(Targets::Nobody)
+.commands(create_commands);
+
+fn delete_commands(view: &ClusterView<'_>, _: Subject) -> Vec<ToolCommand> {
+    let server = kraft_bootstrap_server(view);
+    let mut commands = Vec::new();
+    let mut subscriptions: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    for item in unstorable(view).unwrap_or_default() {
+        match item {
+            Item::Acl(acl) => {
+                let remove = ToolCommand::new(Tool::Acls, server.clone()).args(["--remove", "--force"]);
+                commands.push(remove.args(acl_options(acl)));
+            }
+            Item::Subscription { subscription, name } => subscriptions.entry(subscription).or_default().push(name),
+            _ => {}
+        }
+    }
+    for (subscription, names) in subscriptions {
+        let command = alter(server.clone(), "client-metrics").arg(format!("--entity-name={subscription}"));
+        commands.push(command.arg(format!("--delete-config={}", names.join(","))));
+    }
+    commands
+}
+
+/// With an equals sign, a value can't be taken for an option.
+fn acl_options(
+    Acl { resource_type, resource, is_prefix, principal, host, operation, permission }: &Acl,
+) -> [String; 5] {
+    let resource_option = match resource_type.as_str() {
+        "Group" => "group",
+        "TransactionalId" => "transactional-id",
+        "DelegationToken" => "delegation-token",
+        "User" => "user-principal",
+        // The cluster has a fixed name, which ZooKeeper can store.
+        _ => "topic",
+    };
+    let permission = permission.to_lowercase();
+    [
+        format!("--{permission}-principal={principal}"),
+        format!("--{permission}-host={host}"),
+        format!("--operation={operation}"),
+        format!("--{resource_option}={resource}"),
+        format!("--resource-pattern-type={}", if *is_prefix { "prefixed" } else { "literal" }),
+    ]
+}
+
+fn create_commands(view: &ClusterView<'_>, _: Subject) -> Vec<ToolCommand> {
+    /// It differs from every real state, so the controller replaces it.
+    const NO_LEADER: &str = r#"{"controller_epoch":1,"leader":-1,"version":1,"leader_epoch":0,"isr":[]}"#;
+    let mut commands = Vec::new();
+    for MissingZnodes { topic, lacks_parent, partitions } in missing_znodes(view) {
+        let parent = format!("/brokers/topics/{topic}/partitions");
+        commands.extend(lacks_parent.then(|| zookeeper_shell(view, &["create", &parent])));
+        for index in partitions {
+            commands.push(zookeeper_shell(view, &["create", &format!("{parent}/{index}")]));
+            commands.push(zookeeper_shell(view, &["create", &format!("{parent}/{index}/state"), NO_LEADER]));
+        }
+    }
+    commands
+}

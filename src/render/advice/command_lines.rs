@@ -1,0 +1,202 @@
+//! Prints the commands in the advice, so that they reach the same cluster with the same login.
+
+use crate::remedies::question::{Operand, Question, Topic};
+use crate::remedies::tool_command::{Target, Tool, ToolCommand};
+use crate::report::action::Action;
+use crate::report::connection::{Connection, Login};
+use crate::text::shell;
+
+/// Stands for a file that doesn't exist yet, because `-X` has a part of the login.
+const PLACEHOLDER: &str = "admin.properties";
+
+#[derive(Debug, Clone, Copy)]
+pub struct Tools<'a> {
+    pub(crate) connection: &'a Connection,
+    /// Each is such as `4.2`, or `4.1 or 4.2`.
+    pub(crate) kafka_versions: &'a [String],
+}
+
+/// An argument of a tool.
+enum Word {
+    Text(String),
+    /// A shell variable that the operator must set, such as `$BROKER`.
+    Variable(&'static str),
+}
+
+impl Word {
+    fn new(text: &str) -> Self {
+        Self::Text(text.to_owned())
+    }
+
+    fn quoted(&self) -> String {
+        match self {
+            Self::Text(text) => shell::quote(text),
+            Self::Variable(name) => (*name).to_owned(),
+        }
+    }
+
+    fn into_text(self) -> String {
+        match self {
+            Self::Text(text) => text,
+            Self::Variable(name) => name.to_owned(),
+        }
+    }
+}
+
+impl Tools<'_> {
+    pub fn lines(self, commands: &[ToolCommand]) -> Vec<String> {
+        commands.iter().map(|command| self.line(command)).collect()
+    }
+
+    /// One line for a shell, so that no output format can drop a file and keep the command that reads it.
+    fn line(self, command: &ToolCommand) -> String {
+        let arguments: Vec<String> = self.words(command).iter().map(Word::quoted).collect();
+        let call = format!("{} {}", <&str>::from(command.tool), arguments.join(" "));
+        let call = match command.for_each.as_slice() {
+            [] => call,
+            [id] => format!("{call} {id}"),
+            ids => {
+                let ids: Vec<String> = ids.iter().map(ToString::to_string).collect();
+                format!("for id in {}; do {call} $id; done", ids.join(" "))
+            }
+        };
+        match &command.file {
+            Some(file) => format!("printf %s {} >{} && {call}", shell::quote(&file.content), file.name),
+            None => call,
+        }
+    }
+
+    /// The arguments of each call of the tool, without quotes.
+    pub(crate) fn calls(self, command: &ToolCommand) -> Vec<Vec<String>> {
+        let arguments: Vec<String> = self.words(command).into_iter().map(Word::into_text).collect();
+        if command.for_each.is_empty() {
+            return vec![arguments];
+        }
+        command.for_each.iter().map(|id| [&arguments[..], &[id.to_string()]].concat()).collect()
+    }
+
+    /// The login follows the address, because some tools accept it only before their further arguments.
+    fn words(self, command: &ToolCommand) -> Vec<Word> {
+        let mut words = Vec::from_iter(command.subcommand.map(Word::new));
+        words.extend(command.target.iter().flat_map(|target| address(command.tool, target)));
+        if let Some(file) = self.client_properties(command) {
+            words.extend([Word::new(self.login_option(command.tool)), Word::new(&file)]);
+        }
+        words.extend(command.arguments.iter().map(|argument| Word::new(argument)));
+        words
+    }
+
+    fn client_properties(self, command: &ToolCommand) -> Option<String> {
+        if let Some(own) = command.client_properties {
+            return Some(own.to_owned());
+        }
+        match (&self.connection.login, command.target.as_ref()?) {
+            (Login::None, _) | (_, Target::Zookeeper(_)) => None,
+            (Login::NotInFile, _) => Some(PLACEHOLDER.to_owned()),
+            (Login::Files { brokers, .. }, Target::Broker(_)) => brokers.clone(),
+            (Login::Files { controllers, .. }, Target::Controller(_)) => Some(controllers.clone()),
+        }
+    }
+
+    /// Two tools got `--command-config` only with Kafka 4.2 (KIP-1147).
+    fn login_option(self, tool: Tool) -> &'static str {
+        let versions = self.kafka_versions;
+        let is_recent = !versions.is_empty() && versions.iter().all(|release| has_one_option(release));
+        match tool {
+            Tool::Cluster if !is_recent => "--config",
+            Tool::LeaderElection if !is_recent => "--admin.config",
+            _ => "--command-config",
+        }
+    }
+
+    /// Only if a command of the action needs a file that doesn't exist yet.
+    pub(super) fn login_hint(self, action: &Action) -> Option<String> {
+        let of_cautions = action.all_cautions().flat_map(|caution| &caution.commands);
+        let mut files = action.commands.iter().chain(of_cautions).filter_map(|command| self.client_properties(command));
+        let is_needed = self.connection.login == Login::NotInFile && files.any(|file| file == PLACEHOLDER);
+        is_needed.then(|| format!("Write your client properties into {PLACEHOLDER}, including those of -X."))
+    }
+
+    /// The command that asks this question about the same cluster, and ignores the same topics.
+    pub fn ask(self, question: &Question) -> Vec<String> {
+        let Connection { flags, ignored_topics, .. } = self.connection;
+        let mut words = question_words(question);
+        words.extend(ignored_topics.iter().map(|topic| format!("--ignore-topic={topic}")));
+        words.extend(flags.iter().flat_map(|flag| [flag.name.to_owned(), flag.value.clone()]));
+        words
+    }
+}
+
+fn address(tool: Tool, target: &Target) -> Vec<Word> {
+    let (option, address, variable) = match target {
+        Target::Broker(endpoint) => ("--bootstrap-server", endpoint.as_ref().map(ToString::to_string), "$BROKER"),
+        Target::Controller(endpoint) => {
+            ("--bootstrap-controller", endpoint.as_ref().map(ToString::to_string), "$CONTROLLER")
+        }
+        Target::Zookeeper(address) => ("--zookeeper", address.clone(), "$ZOOKEEPER"),
+    };
+    let address = address.map_or(Word::Variable(variable), Word::Text);
+    if tool == Tool::ZookeeperShell { vec![address] } else { vec![Word::new(option), address] }
+}
+
+fn has_one_option(release: &str) -> bool {
+    let mut numbers = release.split(['.', ' ']).map(|number| number.parse::<u32>().ok());
+    (numbers.next().flatten(), numbers.next().flatten()) >= (Some(4), Some(2))
+}
+
+/// Without the flags that connect to the cluster.
+pub(super) fn question_words(question: &Question) -> Vec<String> {
+    let command: &[&str] = match &question.topic {
+        Topic::Status => &["status"],
+        Topic::Health => &["health"],
+        Topic::Stage(id) => &["stage", id],
+        Topic::Gate(name) => &["gate", name],
+    };
+    let mut words: Vec<String> = ["kraft-check"].iter().chain(command).map(ToString::to_string).collect();
+    words.extend(question.release.map(|release| release.to_string()));
+    words.extend(operands(question));
+    words.extend(question.with_health.then(|| "--health".to_owned()));
+    words.extend(question.controllers_stopped.then(|| "--controllers-stopped".to_owned()));
+    if !question.accepted.is_empty() {
+        let ids: Vec<&str> = question.accepted.iter().map(|waiver| waiver.id()).collect();
+        words.push(format!("--accept={}", ids.join(",")));
+    }
+    words.extend(question.at_once.map(|at_once| format!("--at-once={at_once}")));
+    words
+}
+
+/// `None` if the question is about the whole cluster.
+pub(crate) fn operands(question: &Question) -> Option<String> {
+    let word = |operand: &Operand| match operand {
+        Operand::Node(node) => node.path(),
+        Operand::Member(member) => member.to_string(),
+        Operand::Placeholder(placeholder) => (*placeholder).to_owned(),
+    };
+    let words: Vec<String> = question.nodes.iter().map(word).collect();
+    (!words.is_empty()).then(|| words.join(","))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_tool_gets_the_login_option_of_its_release() {
+        let login = Login::Files { brokers: Some("c.properties".to_owned()), controllers: String::new() };
+        let connection = &Connection { login, ..Connection::default() };
+        for (tool, release, option) in [
+            (Tool::Configs, "3.9", "--command-config"),
+            (Tool::Cluster, "4.1 or 4.2", "--config"),
+            (Tool::Cluster, "4.2", "--command-config"),
+            (Tool::LeaderElection, "3.9", "--admin.config"),
+            (Tool::LeaderElection, "5.0", "--command-config"),
+        ] {
+            let tools = Tools { connection, kafka_versions: &[release.to_owned()] };
+            let line = tools.line(&ToolCommand::new(tool, Target::Broker(None)).args(["--id", "a b"]));
+            assert_eq!(
+                line,
+                format!("{} --bootstrap-server $BROKER {option} c.properties --id 'a b'", <&str>::from(tool))
+            );
+        }
+    }
+}

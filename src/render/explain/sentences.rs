@@ -1,0 +1,62 @@
+//! Words the templates of checks and remedies so that they fit every cluster.
+
+use crate::checks::scope::Scope;
+use crate::probe::snapshot::{Depth, Expected, Probe, Snapshot};
+use crate::remedies::{ConfigChange, Remedy};
+use crate::render::advice::{Medium, Wording};
+use crate::report::action::Action;
+use crate::report::connection::Connection;
+use crate::report::text;
+use crate::signals::subject::Subject;
+use crate::signals::view::ClusterView;
+use crate::text::template::{Details, fill};
+
+/// For a text of a check. `value` stands for the observed value.
+pub(super) fn sentence(template: &str, of: Scope, value: &str) -> String {
+    text::sentence(fill(template, Details::Omit, |name, text| {
+        let determiner = match name {
+            "node" if text.is_empty() => "a",
+            "node" => "this",
+            "no_node" => "no such",
+            "value" => return text.push_str(value),
+            _ => return,
+        };
+        text.push_str(&one(determiner, of));
+    }))
+}
+
+/// Such as `this broker`.
+pub(super) fn one(determiner: &str, of: Scope) -> String {
+    of.singular().map_or_else(|| of.words().to_owned(), |noun| format!("{determiner} {noun}"))
+}
+
+/// `nodes` stands for the nodes of the action.
+pub(super) fn advice(remedy: &Remedy, nodes: &str, of: Scope) -> String {
+    let action = without_cluster(|view| Action::new(remedy, &[], view));
+    word(nodes, of, |wording| wording.text(&action))
+}
+
+/// What the action changes in the properties file of a node. Values that depend on the cluster are `None`.
+pub(super) fn configuration(remedy: &Remedy) -> Option<ConfigChange> {
+    let change = remedy.config?;
+    let change = without_cluster(|view| change(view, Subject::Quorum));
+    (change != ConfigChange::default()).then_some(change)
+}
+
+/// `None` if the change has no cautions.
+pub(super) fn cautions(change: &ConfigChange) -> Option<String> {
+    let action = Action::plain(&Remedy::fix(""));
+    let texts = change.cautions.iter().map(|it| word("the node", Scope::Nodes, |wording| wording.caution(it, &action)));
+    (!change.cautions.is_empty()).then(|| texts.collect::<Vec<_>>().join(" "))
+}
+
+fn word(nodes: &str, of: Scope, write: impl FnOnce(Wording<'_>) -> String) -> String {
+    let medium = Medium::Manual { nodes, noun: of.singular().unwrap_or("broker") };
+    write(Wording::new(&Connection::default(), &[]).for_medium(medium))
+}
+
+fn without_cluster<T>(read: impl FnOnce(&ClusterView<'_>) -> T) -> T {
+    let snapshot =
+        Snapshot { depth: Depth::Stage, expected: Expected::default(), metric_names: Vec::new(), probes: Vec::new() };
+    read(&ClusterView::new(&snapshot, &Probe::default()))
+}

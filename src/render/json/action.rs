@@ -1,0 +1,79 @@
+//! An action as JSON. A script never needs its `text`.
+
+use serde::Serialize;
+
+use crate::remedies::caution::Caution;
+use crate::remedies::question::{Question, Topic};
+use crate::remedies::tool_command::ToolCommand;
+use crate::render::advice::Wording;
+use crate::render::advice::command_lines::{Tools, operands};
+use crate::render::json::object;
+use crate::render::sanitize;
+use crate::report::action::Action;
+
+pub(crate) fn action<'a>(action: &'a Action, wording: Wording<'a>) -> impl Serialize {
+    let tools = wording.tools;
+    let addresses = action.addresses.iter().map(|address| sanitize(&address.to_string()));
+    object! {
+        id: action.id,
+        nodes: &action.nodes,
+        addresses: addresses.collect::<Vec<_>>(),
+        text: wording.text(action),
+        explain: action.explain,
+        solves: &action.solves,
+        when: action.when,
+        pace: action.pace,
+        one_at_a_time: action.pace.is_one_at_a_time(),
+        irreversible: action.irreversible,
+        deletes_data: action.deletes_data,
+        config: &action.config,
+        commands: tools.lines(&action.commands),
+        tool_commands: tool_commands(&action.commands, tools),
+        cautions: action.all_cautions().map(|it| caution(it, action, wording)).collect::<Vec<_>>(),
+        only_if: action.only_if.as_ref().map(|question| tools.ask(question)),
+        only_if_question: action.only_if.as_ref().map(|it| question(it, tools)),
+        refers_to: action.refers_to.as_ref().map(|it| question(it, tools)),
+    }
+}
+
+fn caution<'a>(caution: &'a Caution, action: &'a Action, wording: Wording<'a>) -> impl Serialize {
+    let tools = wording.tools;
+    object! {
+        id: caution.id,
+        when: caution.when,
+        nodes: &caution.nodes,
+        text: wording.caution(caution, action),
+        commands: tools.lines(&caution.commands),
+        tool_commands: tool_commands(&caution.commands, tools),
+        refers_to: caution.refers_to.as_ref().map(|it| question(it, tools)),
+    }
+}
+
+fn tool_commands<'a>(commands: &'a [ToolCommand], tools: Tools<'a>) -> impl Serialize {
+    let calls = commands.iter().flat_map(|command| tools.calls(command).into_iter().map(move |call| (command, call)));
+    let to_json = |(command, arguments): (&'a ToolCommand, Vec<String>)| {
+        object! { tool: <&str>::from(command.tool), arguments, file: &command.file }
+    };
+    calls.map(to_json).collect::<Vec<_>>()
+}
+
+/// The names are those of the parameters for MCP.
+fn question<'a>(question: &'a Question, tools: Tools<'a>) -> impl Serialize {
+    let flags = tools.connection.flags.iter().map(|flag| object! { key: flag.key, value: &flag.value });
+    object! {
+        check: match question.topic {
+            Topic::Status => "status".to_owned(),
+            Topic::Health => "health".to_owned(),
+            Topic::Stage(id) => id.to_owned(),
+            Topic::Gate(name) => format!("gate:{name}"),
+        },
+        only: operands(question),
+        to: question.release.map(|release| release.to_string()),
+        at_once: question.at_once,
+        controllers_stopped: question.controllers_stopped,
+        accept: question.accepted.iter().map(|waiver| waiver.id()).collect::<Vec<_>>(),
+        ignore_topic: &tools.connection.ignored_topics,
+        connection: flags.collect::<Vec<_>>(),
+        command: tools.ask(question),
+    }
+}

@@ -1,0 +1,32 @@
+//! How the commands in a report reach the same cluster as the report.
+
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Connection {
+    /// For kraft-check.
+    pub flags: Vec<ConnectionFlag>,
+    pub ignored_topics: Vec<String>,
+    /// For Kafka's own tools.
+    pub login: Login,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ConnectionFlag {
+    /// The long name without `--`.
+    pub key: &'static str,
+    /// As people type it, such as `-b`.
+    pub name: &'static str,
+    pub value: String,
+}
+
+/// The client properties of kraft-check.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub enum Login {
+    #[default]
+    None,
+    Files {
+        brokers: Option<String>,
+        controllers: String,
+    },
+    /// `-X` has a part of the login, and Kafka's tools only read it from a file.
+    NotInFile,
+}

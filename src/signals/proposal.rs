@@ -1,0 +1,58 @@
+//! The step that a gate proposes. Signals read it to tell what would happen, not what is.
+
+use std::collections::BTreeSet;
+
+use crate::kafka::TargetRelease;
+use crate::probe::snapshot::{Endpoint, NodeId};
+use crate::signals::subject::Member;
+
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Proposal {
+    pub(crate) stop: Stop,
+    pub(crate) upgrade_to: Option<TargetRelease>,
+}
+
+/// The nodes that stop, and how.
+#[derive(Debug, Clone, Default)]
+pub(crate) enum Stop {
+    #[default]
+    Nobody,
+    /// One node restarts, or several at the same time.
+    Together(BTreeSet<NodeId>),
+    /// A rolling restart, with all nodes that are due.
+    InTurn(BTreeSet<NodeId>),
+    /// The node joins, leaves or is replaced.
+    Leaving(Member),
+}
+
+impl Stop {
+    pub(crate) fn ids(&self) -> BTreeSet<NodeId> {
+        match self {
+            Self::Nobody => BTreeSet::new(),
+            Self::Together(ids) | Self::InTurn(ids) => ids.clone(),
+            Self::Leaving(member) => BTreeSet::from([member.id]),
+        }
+    }
+
+    pub(crate) fn includes(&self, id: NodeId) -> bool {
+        self.restarts(id) || self.removes(id)
+    }
+
+    pub(crate) fn restarts(&self, id: NodeId) -> bool {
+        matches!(self, Self::Together(ids) | Self::InTurn(ids) if ids.contains(&id))
+    }
+
+    pub(crate) fn removes(&self, id: NodeId) -> bool {
+        matches!(self, Self::Leaving(member) if member.id == id)
+    }
+
+    pub(crate) fn is_in_turn(&self) -> bool {
+        matches!(self, Self::InTurn(_))
+    }
+
+    /// Of a controller that joins or moves.
+    pub(crate) fn new_address(&self) -> Option<&Endpoint> {
+        let Self::Leaving(member) = self else { return None };
+        member.endpoint.as_ref()
+    }
+}
