@@ -34,6 +34,7 @@ pub mod throttles;
 pub mod topics;
 pub(crate) mod truth;
 pub mod turn;
+pub(crate) mod unlisted;
 pub mod values;
 pub mod view;
 pub mod zookeeper;

@@ -1,4 +1,4 @@
-//! Reads topics and reassignments, for `health` and while the metadata migration waits for brokers.
+//! Reads topics and reassignments for `health`, and for a stage that must find the brokers by their replicas.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -26,7 +26,11 @@ struct RequestPlan {
 
 pub(crate) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nodes) {
     let plans = match context.plan.depth {
-        Depth::Stage => plan_for_stage(nodes),
+        Depth::Stage => {
+            let has_metrics = !context.plan.pages.is_empty() || context.plan.controller_pages.is_some();
+            let broker = waiting_broker(nodes).or_else(|| witness(nodes).filter(|_| has_metrics));
+            BTreeMap::from_iter(broker.map(|key| (key.clone(), RequestPlan { topics: true, reassignments: false })))
+        }
         Depth::Health | Depth::Upgrade => plan_for_health(nodes),
     };
     // Read before the topics, so that a new topic isn't taken for a hidden one.
@@ -59,7 +63,7 @@ pub(crate) fn has_reassignment(nodes: &Nodes) -> bool {
 }
 
 /// While the metadata migration waits for brokers, a ZooKeeper broker reports which of them have replicas.
-fn plan_for_stage(nodes: &Nodes) -> BTreeMap<NodeKey, RequestPlan> {
+fn waiting_broker(nodes: &Nodes) -> Option<&NodeKey> {
     let on_zookeeper = |node: &Node| node.role() == Some(Role::ZookeeperBroker);
     let in_migration = |node: &Node| {
         let flag = node.versions().and_then(|versions| versions.zk_migration_ready);
@@ -68,7 +72,16 @@ fn plan_for_stage(nodes: &Nodes) -> BTreeMap<NodeKey, RequestPlan> {
     let is_done = nodes.values().flat_map(|node| &node.log.result).any(|log| !log.awaits_migration());
     let broker = nodes.iter().find(|(_, node)| on_zookeeper(node) && broker_metadata(node).is_some());
     let broker = broker.filter(|_| !is_done && nodes.values().any(in_migration));
-    broker.map(|(key, _)| (key.clone(), RequestPlan { topics: true, ..RequestPlan::default() })).into_iter().collect()
+    broker.map(|(key, _)| key)
+}
+
+/// Without the metadata log, metrics claim that no broker is missing. The replicas that a KRaft broker reports can
+/// contradict them.
+fn witness(nodes: &Nodes) -> Option<&NodeKey> {
+    let has_log = nodes.values().any(|node| node.log.result.is_ok());
+    let is_on_zookeeper = nodes.values().any(|node| node.role() == Some(Role::ZookeeperBroker));
+    let broker = nodes.iter().find(|(_, node)| broker_metadata(node).is_some());
+    broker.filter(|_| !has_log && !is_on_zookeeper).map(|(key, _)| key)
 }
 
 /// Reads reassignments from the active controller and from the ZooKeeper controller. A KRaft broker only forwards the

@@ -5,6 +5,7 @@ use crate::probe::snapshot::log::{MIGRATION, NONE, POST_MIGRATION, PRE_MIGRATION
 use crate::probe::snapshot::{ApiVersions, Error, ErrorKind, Gauge, Generation, Node, NodeId, Role};
 use crate::signals::leader::Leader;
 use crate::signals::roles::roles;
+use crate::signals::unlisted::rule_out_unlisted_brokers;
 use crate::signals::values::ZkMigrationState;
 use crate::signals::view::ClusterView;
 use crate::signals::{
@@ -208,6 +209,10 @@ pub const ALL_BROKERS_KNOWN: Signal<bool> = signal("complete list of brokers", |
         return measured(true, None);
     }
     match migrating_brokers(view) {
+        Ok(count) if count.value == 0 && view.log().is_err() => {
+            rule_out_unlisted_brokers(view)?;
+            measured(true, count.evidence)
+        }
         Ok(count) => measured(count.value == 0, count.evidence),
         Err(mut failure) => {
             failure.error.message = format!(

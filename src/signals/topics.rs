@@ -12,6 +12,7 @@ use crate::signals::evidence::Evidence;
 use crate::signals::migration_state::migration_state;
 use crate::signals::subject::{Subject, list};
 use crate::signals::truth::{all, not};
+use crate::signals::unlisted::rule_out_unlisted_brokers;
 use crate::signals::values::{MinIsrs, Phase, ZkMigrationState};
 use crate::signals::view::{ClusterView, earlier};
 use crate::signals::zookeeper::znodes;
@@ -457,7 +458,10 @@ pub const EVERY_BROKER_FOUND: Signal<bool> = signal("every registered broker", |
         Err(failure) => failure,
     };
     match FENCED_BROKERS.read(view, subject) {
-        Ok(fenced) if fenced.value == 0 => measured(true, fenced.evidence),
+        Ok(fenced) if fenced.value == 0 => {
+            rule_out_unlisted_brokers(view)?;
+            measured(true, fenced.evidence)
+        }
         _ => Err(failure),
     }
 });

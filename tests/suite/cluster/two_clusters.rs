@@ -7,20 +7,21 @@ use std::sync::Arc;
 use kraft_check::kafka;
 use kraft_check::probe::network::{HttpRequest, HttpResponse, Network};
 use kraft_check::probe::pool::ConnectionPool;
-use kraft_check::probe::snapshot::{Endpoint, Error, Expected, NodeId, NodeKind, PageOwner, Snapshot};
+use kraft_check::probe::snapshot::{Endpoint, Error, Expected, Gauge, NodeId, NodeKind, PageOwner, Snapshot};
 use kraft_check::probe::{Address, Plan, probe};
 use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::second_probe::confirmation_delay;
 use kraft_check::report::{Report, Verdict};
-use kraft_check::simulator::{Cluster, Mode, SharedCluster, Version, page, phases, serve_connection};
+use kraft_check::simulator::{Cluster, Fault, Mode, NodeFault, SharedCluster, Version, page, phases, serve_connection};
 use support::random::sample;
 use tokio::io::{DuplexStream, duplex};
 use tokio::time::Instant;
 
 use crate::harness::in_memory_network::refused;
-use crate::harness::simulated::{BEGIN_MS, plan};
+use crate::harness::simulated::limited::{Hidden, Limited, Permission};
+use crate::harness::simulated::{self, BEGIN_MS, Fate, Simulated, plan, two_probes};
 
 const HOSTS: [&str; 2] = ["production.example", "staging.example"];
 const BROKERS: [NodeId; 2] = [1, 2];
@@ -143,4 +144,49 @@ async fn cloned_cluster_is_detected_by_its_addresses() {
             }
         }
     }
+}
+
+/// Clusters of the same age have the same offsets, so nothing in the metrics shows that they are foreign.
+#[tokio::test(start_paused = true)]
+async fn metrics_of_another_cluster_dont_hide_a_fenced_broker() {
+    let other = without_log(&in_phase("broker-3-on-kraft")).await;
+    assert_eq!(evaluate(STAGES[2], &other).verdict, Verdict::Complete, "its own metrics suffice");
+    let running = in_phase("broker-2-on-kraft");
+    running.with(|cluster| cluster.faults.add(NodeFault { node: 3, fault: Fault::Fenced }));
+    let stopped = in_phase("broker-2-on-kraft");
+    stopped.with(|cluster| cluster.stop(3));
+    for (cluster, wait_ms) in [(running, 10_000), (stopped, 600_000)] {
+        cluster.with(|cluster| cluster.advance(wait_ms));
+        let mut mixed = without_log(&cluster).await;
+        let pages = mixed.probes.iter_mut().flat_map(|probe| &mut probe.pages);
+        for sample in pages.flat_map(|page| &mut page.page.result).flat_map(|page| &mut page.samples) {
+            if [Gauge::FencedBrokerCount, Gauge::MigratingZkBrokerCount].iter().any(|gauge| gauge.matches(sample)) {
+                "0".clone_into(&mut sample.value);
+            }
+        }
+        let report = evaluate(STAGES[2], &mixed);
+        assert_eq!(report.verdict, Verdict::Unknown, "{}", report.summary);
+        assert!(report.summary.to_string().contains("node 3"), "{}", report.summary);
+    }
+}
+
+fn in_phase(id: &str) -> SharedCluster {
+    let brokers = [1, 2, 3];
+    let places = |ids: &[NodeId]| ids.iter().map(|id| (*id, simulated::endpoint(*id))).collect::<Vec<_>>();
+    let mut cluster = Cluster::new(Version::V3_9, places(&brokers), places(&CONTROLLERS), BEGIN_MS, 1);
+    for phase in phases(&brokers, &CONTROLLERS) {
+        phase.enter(&mut cluster);
+        if phase.id == id {
+            return SharedCluster::new(cluster);
+        }
+    }
+    panic!("no phase {id}")
+}
+
+/// A probe for a stage, by a user who isn't allowed to fetch the metadata log, and who only names broker 1.
+async fn without_log(cluster: &SharedCluster) -> Snapshot {
+    let cluster = Simulated::new(cluster.clone(), Box::new(|| Fate::Calm));
+    let hidden = Some(Hidden::Permission(Permission::ClusterAction));
+    let network = Arc::new(ConnectionPool::new(Limited { cluster, hidden, has_hidden: Arc::default() }));
+    two_probes(&network, &plan(&[1].into(), &CONTROLLERS.into(), true), &Expected::default()).await
 }
