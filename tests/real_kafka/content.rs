@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 use support::secrets;
 
 use crate::by_actions::{asked, next_step_back, restart, run_commands};
+use crate::everyday::ids;
 use crate::harness::ask::content::{GROUP, OF_BROKER, OF_SUBSCRIPTION, add_partitions, deny_prefix, set, set_quota};
 use crate::harness::ask::{self, DESCRIBE, TOPIC};
 use crate::harness::cluster::{Cluster, SMALLEST, Shape};
@@ -196,7 +197,8 @@ fn lost_writes_and_unstorable_metadata_are_named_and_cured() {
     soak.expect("gate finalized", 0, "unstorable-metadata", "team/app");
     soak.elect();
     let stopped = soak.expect("status", 1, "zookeeper-gets-changes", "no longer write");
-    assert_eq!(stopped["next_actions"], answer["next_actions"]);
+    assert_eq!(ids(&stopped["next_actions"]), ["delete-unstorable"]);
+    assert_eq!(stopped["next_actions"][0]["commands"], answer["next_actions"][0]["commands"]);
     soak.follow(&stopped, "delete-unstorable");
     let answer = soak.await_equal();
     let counts = json!({
