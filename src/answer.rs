@@ -163,7 +163,7 @@ fn fill_gaps(conclusion: &mut Conclusion, case: &Case<'_>) {
     }
 }
 
-/// Nothing is wrong, but a step is due. The first action becomes the fix.
+/// For a step that is due in a cluster without faults. The first action becomes the fix.
 fn pending_problem(actions: &mut Vec<Action>, case: &Case<'_>) -> Option<Problem> {
     let mut failing = case.results.iter().filter(|it| it.closes_gate());
     let is_solved = |it: &&CheckResult| actions.first().is_some_and(|action| action.solves.contains(&it.finding.id));

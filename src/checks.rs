@@ -35,7 +35,7 @@ use crate::signals::view::ClusterView;
 ///
 /// `passed`, `failed` and `unknown` are sentences without the final period. `{node}` becomes a name such as `broker 2`,
 /// `{value}` the observed value, and `{examples}` the first few items behind that value. `explain` leaves out
-/// what stands in square brackets.
+/// the text in square brackets.
 pub(crate) struct Definition {
     /// Scripts use the id, so it never changes and is never reused.
     pub(crate) id: &'static str,
@@ -111,7 +111,7 @@ pub enum Failure {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, IntoStaticStr)]
 #[strum(serialize_all = "snake_case")]
 pub enum Severity {
-    /// Nothing is wrong. A step is due, or must wait.
+    /// A step is due or must wait, without any fault.
     Pending,
     /// A node is down, or the cluster isn't healthy.
     Error,

@@ -68,7 +68,7 @@ impl Remedy {
         }
     }
 
-    /// For the fix of a problem that needs no action of its own.
+    /// For the fix of a problem that needs no separate action.
     pub(crate) const fn fix(advice: &'static str) -> Self {
         Self::new("solve-problem", advice)
     }

@@ -35,7 +35,7 @@ impl SoakState {
     }
 }
 
-/// `end` is `None` if the period is over.
+/// `end` is `None` if the period has ended.
 fn with_end(action: Action, end: Option<Timestamp>) -> Action {
     let Some(soak) = action.soak else { return action };
     let instruction = |template| Instruction::Phrase(Phrase::new(template));

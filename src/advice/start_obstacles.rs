@@ -83,7 +83,7 @@ fn last_replicas(nodes: &[Subject], copies: &[LastCopy<'_>]) -> Vec<Caution> {
     [Some(keep_disk), after_loss(&copies)].into_iter().flatten().collect()
 }
 
-/// `None` if an action of its own rescues the partitions.
+/// `None` if a separate action rescues the partitions.
 fn after_loss(copies: &[&LastCopy<'_>]) -> Option<Caution> {
     if copies.iter().any(|copy| matches!(copy.rescue, Rescue::Elect(_))) {
         return None;

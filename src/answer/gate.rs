@@ -169,7 +169,7 @@ impl<'a> GateInquiry<'a> {
 impl Inquiry for GateInquiry<'_> {
     fn judge(&self, case: &Case<'_>) -> Judgement {
         if self.verdict.is_yes() {
-            // What the gate doesn't check is no problem for its step.
+            // Faults that the gate doesn't check don't affect its step.
             return Judgement { verdict: self.verdict, problems: Vec::new() };
         }
         case.judge(self.verdict, &case.results)

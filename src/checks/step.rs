@@ -50,7 +50,7 @@ impl Stage {
 /// Something that an operator does to the cluster. [`Step::new`] has the safe value of each field.
 #[derive(Debug)]
 pub struct Step {
-    /// Follows `you can`. Contains `{node}` or `{release}` if that is the gate's argument. What stands in square
+    /// Follows `you can`. Contains `{node}` or `{release}` if that is the gate's argument. The text in square
     /// brackets is left out if nodes restart in rounds.
     pub text: &'static str,
     /// The stage that must be complete first. While it isn't, the gate advises the steps towards it, in their order.

@@ -196,7 +196,7 @@ impl Goal {
         matches!(self.question, Question::Health | Question::HealthAfterRestart)
     }
 
-    /// Keeps the gate of the last stage closed until the soak period is over.
+    /// Keeps the gate of the last stage closed until the soak period has ended.
     fn after(self, soak: Option<RequiredSoak>) -> Self {
         let is_last = self.is_gate() && self.heading().zip(STAGES.last()).is_some_and(|(it, last)| it.id == last.id);
         Self { soak: soak.filter(|_| is_last), ..self }
