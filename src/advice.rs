@@ -1,5 +1,6 @@
 //! Plans what to do about the problems: the order, the pace, the conditions and the commands. Knows no subject.
 
+pub(crate) mod acceptance;
 pub(crate) mod actions;
 pub(crate) mod gate;
 pub(crate) mod last_resort;

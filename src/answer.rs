@@ -115,7 +115,7 @@ pub(crate) fn conclude(mut case: Case<'_>, inquiry: &impl Inquiry, mut addendum:
     let mut conclusion = weigh(&case, inquiry, judgement, &addendum);
     fill_gaps(&mut conclusion, &case);
     for action in &mut conclusion.actions {
-        pass_on_waivers(action, case.view());
+        pass_on_waivers(action, &case.question, case.view());
     }
     report(case, inquiry, conclusion, addendum)
 }

@@ -13,6 +13,7 @@ pub mod health;
 pub mod known_defects;
 pub mod manual_steps;
 pub mod notice;
+pub mod risk;
 pub mod scope;
 pub mod shared;
 pub mod step;
@@ -26,6 +27,7 @@ use strum::IntoStaticStr;
 use crate::checks::cause::Cause;
 use crate::checks::conditions::Condition;
 use crate::checks::manual_steps::ManualStep;
+use crate::checks::risk::Risk;
 use crate::checks::scope::Scope;
 use crate::remedies::{Alternative, Remedy};
 use crate::signals::assertion::Assertion;
@@ -92,6 +94,7 @@ pub struct Check {
     pub symptom_of: &'static [Check],
     pub cheaper: Option<Alternative>,
     pub never: Option<&'static str>,
+    pub risk: Option<Risk>,
 }
 
 /// What it means if a check fails.
@@ -140,6 +143,7 @@ pub(crate) const fn check(definition: Definition) -> Check {
         symptom_of: &[],
         cheaper: None,
         never: None,
+        risk: None,
     }
 }
 
@@ -176,7 +180,7 @@ impl Check {
         Self { causes, ..self }
     }
 
-    /// If one of these checks also fails, every answer names it first, and advises no restart for this one.
+    /// If one of these checks also fails, every answer names it first, and advises nothing for this one.
     pub(crate) const fn symptom_of(self, symptom_of: &'static [Self]) -> Self {
         Self { symptom_of, ..self }
     }
@@ -189,6 +193,11 @@ impl Check {
     /// Names a tempting action that does harm.
     pub(crate) const fn never(self, never: &'static str) -> Self {
         Self { never: Some(never), ..self }
+    }
+
+    /// Lets a person open the gate with `--accept`.
+    pub(crate) const fn acceptable(self, risk: Risk) -> Self {
+        Self { risk: Some(risk), ..self }
     }
 
     /// `None` if a failure only means that the next step is due.

@@ -17,6 +17,7 @@ pub mod wait;
 use crate::answer::coverage::Coverage;
 use crate::answer::gate::answer;
 use crate::checks::controller_lists::{KNOWS_OTHER_CONTROLLER, KNOWS_RUNNING_CONTROLLER};
+use crate::checks::guards::GUARDS;
 use crate::checks::health::health_checks;
 use crate::checks::notice::{self, Notice};
 use crate::checks::shared::notices::NOTICES;
@@ -71,14 +72,15 @@ pub fn every_stage() -> impl Iterator<Item = &'static Stage> {
     STAGES.iter().copied().chain([&QUORUM_DYNAMIC])
 }
 
-/// Every check of a stage, of health and of a gate, once.
+/// Every check of a stage, of health and of a gate, once. A guard stands for a check with its id.
 pub fn every_check() -> Vec<&'static Check> {
     let of_stages = STAGES.iter().flat_map(|stage| stage.checks).chain(health_checks()).chain(QUORUM_DYNAMIC.checks);
     let of_steps = every_step()
         .flat_map(|step| step.done.iter().chain(step.checks).chain(step.turn.iter().flat_map(|turn| turn.next)));
     let others = [&RECORDED_TOPICS_KEPT, &NO_TOPIC_INTERRUPTED, &INTERRUPTIONS_CHECKED];
     let others = others.into_iter().chain([&KNOWS_OTHER_CONTROLLER, &KNOWS_RUNNING_CONTROLLER]);
-    unique(of_stages.chain(NODE_CHECKS).chain(RESTARTED_CHECKS).chain(of_steps).chain(others).chain(STATUS_CHECKS))
+    let all = of_stages.chain(NODE_CHECKS).chain(RESTARTED_CHECKS).chain(of_steps).chain(others).chain(STATUS_CHECKS);
+    unique(all.filter(|check| GUARDS.iter().all(|guard| guard.id != check.id)))
 }
 
 /// Every notice, once.

@@ -3,6 +3,7 @@
 pub mod caution;
 pub mod commands;
 pub mod config_changes;
+pub mod kraft_mode;
 pub mod outages;
 pub mod question;
 pub mod rescue;

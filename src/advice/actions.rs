@@ -82,9 +82,18 @@ fn leader(view: &ClusterView<'_>) -> Option<Subject> {
     view.live_leader().ok().map(|leader| Subject::Controller(leader.id()))
 }
 
-/// A precondition must not stay closed for what a person has accepted, or for lines that its action adds to the file.
-pub(crate) fn pass_on_waivers(action: &mut Action, view: &ClusterView<'_>) {
-    let Some(question) = &mut action.only_if else { return };
-    question.accepted.extend(&view.declared.accepted);
-    question.accepted.extend((action.id == RESTORE_SETTINGS.id).then_some(Waiver::DynamicSettingsKept));
+/// A precondition must not stay closed for what a person has decided, or for lines that its action adds to the file.
+/// Neither must the question that was `asked`, if the advice refers to it again.
+pub(crate) fn pass_on_waivers(action: &mut Action, asked: &Question, view: &ClusterView<'_>) {
+    let of_cautions = action.cautions.iter_mut().filter_map(|caution| caution.refers_to.as_mut());
+    let referrals = action.refers_to.iter_mut().chain(of_cautions).filter(|question| question.topic == asked.topic);
+    // The risk of a restart is accepted for one broker at a time.
+    let lasting = || view.declared.accepted.iter().filter(|waiver| **waiver != Waiver::MayRestart);
+    for question in referrals.chain(&mut action.only_if) {
+        question.accepted.extend(lasting());
+        question.controllers_stopped |= asked.controllers_stopped && question.topic == asked.topic;
+    }
+    if let Some(question) = action.only_if.as_mut().filter(|_| action.id == RESTORE_SETTINGS.id) {
+        question.accepted.insert(Waiver::DynamicSettingsKept);
+    }
 }

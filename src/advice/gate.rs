@@ -44,6 +44,7 @@ pub(crate) fn actions_while_closed(
         Parameter::Nodes if verdict == Verdict::Blocked => merge_remedies(dangers(&results), view),
         Parameter::Nodes => after_starts(before_restart(&results, view), view),
         _ if after.is_some() => advise_in_order(after, true, &results, outages, &query.evaluator),
+        _ if query.step.way_out.is_some() && view.any_response() => next_actions(&results, &[], view),
         _ => next_actions(&results, outages, view),
     }
 }

@@ -5,6 +5,7 @@ use crate::advice::recovery::{after_zookeeper, start_nodes};
 use crate::checks::Severity;
 use crate::checks::cause::DriverCondition;
 use crate::checks::health::partitions::NO_OFFLINE_PARTITION;
+use crate::checks::shared::MAY_RESTART;
 use crate::judge::check_result::CheckResult;
 use crate::judge::outages::{Outage, outages_explain};
 use crate::judge::problems::dangers;
@@ -126,10 +127,10 @@ fn has_driver_condition(result: &CheckResult) -> bool {
     result.finding.causes.iter().any(|cause| cause.cause.driver_condition.is_some())
 }
 
-/// The failures that deserve an action. A restart doesn't cure a symptom while its cause remains.
+/// The failures that deserve an action. Nothing cures a symptom while its cause remains.
 pub(crate) fn failures(results: &[CheckResult]) -> impl Iterator<Item = &CheckResult> {
     let failed = results.iter().filter(|it| it.has_failed());
-    failed.filter(|it| !(it.check.remedy.stops_nodes && is_symptom(it.check, results)))
+    failed.filter(|it| !is_symptom(it.check, results) || it.check.id == MAY_RESTART.id)
 }
 
 fn avert_dangers(results: &[CheckResult], outages: &[Outage], view: &ClusterView<'_>) -> Urgent {

@@ -2,7 +2,9 @@
 
 pub mod evaluation;
 mod summary;
+pub(crate) mod way_out;
 
+use crate::advice::acceptance::accept_risks;
 use crate::advice::gate::actions_while_closed;
 use crate::advice::rounds::{Rounds, restarting};
 use crate::answer::coverage::Coverage;
@@ -153,7 +155,8 @@ impl<'a> GateInquiry<'a> {
             evaluator: &query.evaluator,
         };
         let of_gate = (query.gate.addendum)(query, self.verdict);
-        conclude(case, &self, of_gate.and(addendum))
+        let accepted = Addendum { warnings: evaluation.accepted, ..Addendum::default() };
+        conclude(case, &self, accepted.and(of_gate).and(addendum))
     }
 
     fn steps(&self) -> Vec<Action> {
@@ -189,7 +192,11 @@ impl Inquiry for GateInquiry<'_> {
             _ if self.verdict == Verdict::Done || !self.is_next => Vec::new(),
             verdict => actions_while_closed(self.query, verdict, &case.results, &case.outages),
         };
-        (self.query.gate.other_actions)(self.query, self.verdict, repairs)
+        let mut actions = (self.query.gate.other_actions)(self.query, self.verdict, repairs);
+        if self.verdict != Verdict::Done && case.view().any_response() {
+            actions.extend(accept_risks(case.question.clone(), &case.results, case.view()));
+        }
+        actions
     }
 
     fn permit(&self) -> Permit {

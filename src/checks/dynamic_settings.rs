@@ -5,10 +5,9 @@ use crate::checks::manual_steps::DYNAMIC_SETTINGS;
 use crate::checks::notice::{Notice, WarningText};
 use crate::checks::scope::Scope::{ExpectedBrokers, Nodes};
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
-use crate::kafka::dynamic_settings::{LISTENERS, THREAD_COUNTS};
 use crate::probe::snapshot::{Role, Waiver};
-use crate::remedies::config_changes::further_lines;
-use crate::remedies::{ConfigChange, Pace, Remedy};
+use crate::remedies::kraft_mode::add_lines;
+use crate::remedies::{Pace, Remedy};
 use crate::signals::dynamic_settings::{DROPPED_SETTINGS, MISSING_LINES, missing_lines, role};
 use crate::signals::subject::{Subject, join, list};
 use crate::signals::view::ClusterView;
@@ -120,16 +119,4 @@ fn are_causes_known(view: &ClusterView<'_>) -> bool {
     let has_dropped = |node: &Subject| DROPPED_SETTINGS.read(view, *node).is_ok_and(|dropped| dropped.value > 0);
     let has_cause = |node| role(view, node) == Some(Role::KraftBroker) && !missing_lines(view, node).is_empty();
     ExpectedBrokers.resolve(view).into_iter().filter(has_dropped).all(has_cause)
-}
-
-pub(crate) fn add_lines(view: &ClusterView<'_>, node: Subject) -> ConfigChange {
-    let (mut change, mut of_listeners) = (ConfigChange::default(), Vec::new());
-    for (name, value) in missing_lines(view, node) {
-        match THREAD_COUNTS.into_iter().chain(LISTENERS).find(|known| *known == name) {
-            Some(name) => _ = change.set.insert(name, Some(value)),
-            None => of_listeners.push(format!("{name}={value}")),
-        }
-    }
-    change.cautions.extend(further_lines(&of_listeners));
-    change
 }

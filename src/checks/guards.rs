@@ -2,22 +2,29 @@
 
 use crate::checks::manual_steps::{
     BROKER_APIS, BROKER_FLAG, CLUSTER_ID_OF_BROKERS, CLUSTER_ID_OF_CONTROLLERS, CLUSTER_ID_ON_DISK, CONTROLLER_FLAG,
-    CONTROLLER_ZNODE, KAFKA_VERSION, MIGRATION_ZNODE, STATE, STATE_RECORDS, STATUS,
+    CONTROLLER_ZNODE, KAFKA_VERSION, MIGRATION_ZNODE, STATE, STATE_RECORDS, STATUS, ZOOKEEPER_BROKERS,
 };
 use crate::checks::scope::Scope::{Controllers, KnownBrokers, PossibleVoters, Quorum};
 use crate::checks::shared::KEEP_CONTROLLER_DATA;
-use crate::checks::shared::causes::{BROKER_LOST_FLAG, any_broker_uses_quorum};
+use crate::checks::shared::causes::BROKER_LOST_FLAG;
 use crate::checks::{Check, Danger, guard};
+use crate::remedies::caution::When;
+use crate::remedies::kraft_mode::move_to_kraft;
+use crate::remedies::question::Question;
 use crate::remedies::shared::{
-    CHECK_ADDRESSES, FLAG_OR_FORMAT, FORMAT_CONTROLLERS, RESTART_IN_MIGRATION_MODE, RESTART_WITH_FLAG,
+    CHANGE_CONTROLLER_ID, CHECK_ADDRESSES, FLAG_OR_FORMAT, FORMAT_CONTROLLERS, RESTART_IN_MIGRATION_MODE,
+    RESTART_WITH_FLAG, ROLL_BACK,
 };
 use crate::remedies::{Pace, Remedy};
-use crate::signals::brokers::{BROKER_ON_ZOOKEEPER, LAST_KNOWN_BROKER_MODE};
+use crate::signals::brokers::{BROKER_ON_ZOOKEEPER, LAST_KNOWN_BROKER_MODE, any_in_mode};
 use crate::signals::cluster::CLUSTER_MATCH;
+use crate::signals::control::{any_broker_uses_quorum, is_controlled_by};
 use crate::signals::migration_state::{MIGRATION_STATE, POST_MIGRATION_OBSERVED, UNFINISHED_MIGRATION_OBSERVED};
 use crate::signals::quorum::{KAFKA_4_CONTROLLER, REGISTERED_MIGRATION_FLAG, RUNS_KAFKA_4, TWO_LEADERS};
+use crate::signals::roles::ID_OF_ZOOKEEPER_BROKER;
 use crate::signals::split_quorum::STANDALONE_LEADERS;
-use crate::signals::values::{BrokerMode, ClusterMatch, ZkMigrationState};
+use crate::signals::values::{BrokerMode, ClusterMatch, Control, ZkMigrationState};
+use crate::signals::view::ClusterView;
 
 pub static GUARDS: &[Check] = &[
     guard(Danger {
@@ -35,31 +42,12 @@ pub static GUARDS: &[Check] = &[
              {nodes} with the metadata of the controllers before you restart a broker.",
         ),
     })
+    .or_cheaper(follow_finalized_controllers, JOIN_FINALIZED_CONTROLLERS)
     .never(
-        "Don't restart brokers, create topics or set the migration flag again. None of this reconnects the two parts \
-         of the cluster.",
+        "Don't restart a broker in migration mode, create topics or set the migration flag again. None of this \
+         reconnects the two parts of the cluster.",
     ),
-    guard(Danger {
-        id: "broker-lost-migration-flag",
-        scope: KnownBrokers,
-        conditions: &[
-            LAST_KNOWN_BROKER_MODE.is(BrokerMode::Zookeeper),
-            MIGRATION_STATE.lower_bound_is(ZkMigrationState::Migration),
-        ],
-        message: "{node} doesn't have the migration flag, although Kafka has migrated the metadata",
-        because: "The broker lost the migration flag, or the controllers are left over from an earlier attempt and \
-            have outdated metadata.",
-        source: "KIP-866; observed on 3.9.1: such controllers never migrate the metadata again, and newer topics are \
-            lost",
-        manual_steps: &[BROKER_FLAG, CONTROLLER_ZNODE, MIGRATION_ZNODE],
-        remedy: FLAG_OR_FORMAT,
-    })
-    .causes(BROKER_LOST_FLAG)
-    .or_cheaper(any_broker_uses_quorum, RESTART_IN_MIGRATION_MODE)
-    .never(
-        "Don't set the migration flag before you know the cause. With controllers of an earlier attempt, every check \
-         would pass on outdated metadata. Don't delete data of controllers that a KRaft broker uses.",
-    ),
+    BROKER_LOST_MIGRATION_FLAG,
     guard(Danger {
         id: "voter-without-flag",
         scope: PossibleVoters,
@@ -77,20 +65,7 @@ pub static GUARDS: &[Check] = &[
         remedy: RESTART_WITH_FLAG,
     })
     .never("Don't stop or restart the active controller before that, because this causes an election."),
-    guard(Danger {
-        id: "quorum-without-migration",
-        scope: KnownBrokers,
-        conditions: &[
-            LAST_KNOWN_BROKER_MODE.at_most(BrokerMode::Migration),
-            MIGRATION_STATE.lower_bound_is(ZkMigrationState::None),
-        ],
-        message: "{node} uses ZooKeeper, but the controller quorum was first started without the migration flag",
-        because: "These controllers reject ZooKeeper brokers, and can never migrate the metadata.",
-        source: "ActivationRecordsGenerator.java; observed on 3.9.1: BROKER_ID_NOT_REGISTERED, then a fatal fault",
-        manual_steps: &[STATE, STATE_RECORDS],
-        remedy: FORMAT_CONTROLLERS,
-    })
-    .never(KEEP_CONTROLLER_DATA),
+    QUORUM_WITHOUT_MIGRATION,
     guard(Danger {
         id: "two-leaders",
         scope: Quorum,
@@ -136,7 +111,43 @@ pub static GUARDS: &[Check] = &[
         .stops(Pace::InTurn),
     })
     .never("Don't upgrade another controller or restart the active controller before that."),
+    CONTROLLER_HAS_BROKER_ID,
 ];
+
+/// The gate for new controllers has a check with the same id.
+pub(crate) const CONTROLLER_HAS_BROKER_ID: Check = guard(Danger {
+    id: "controller-id-free",
+    scope: Controllers,
+    conditions: &[ID_OF_ZOOKEEPER_BROKER.is(true)],
+    message: "a broker has the same id as {node}",
+    because: "Brokers and controllers share one range of ids. The migration begins, but that broker stays fenced.",
+    source: "observed on 3.9.2: the broker is missing among the observers of the quorum",
+    manual_steps: &[ZOOKEEPER_BROKERS],
+    remedy: CHANGE_CONTROLLER_ID,
+})
+.or_cheaper(
+    |view| any_in_mode(view, BrokerMode::Migration),
+    Remedy::new(
+        ROLL_BACK.id,
+        "Roll back to ZooKeeper with {question}. Then set up controllers with other ids, such as 3001.",
+    )
+    .refers_to(|_| Question::gate("rollback")),
+);
+
+/// The brokers got every topic from these controllers, so KRaft mode loses none.
+const JOIN_FINALIZED_CONTROLLERS: Remedy = Remedy::new(
+    "join-finalized-controllers",
+    "Stop all automation: the migration can't be reversed. Then restart {nodes} in KRaft mode with {config}, all at the \
+     same time. Clients are interrupted meanwhile. A rolling restart would interrupt them longer, because the other \
+     brokers don't learn about new leaders.",
+)
+.config(move_to_kraft)
+.pace(Pace::Together)
+.when(When::Approved);
+
+fn follow_finalized_controllers(view: &ClusterView<'_>) -> bool {
+    is_controlled_by(view, Control::Controllers) && !any_in_mode(view, BrokerMode::Zookeeper)
+}
 
 /// Outweighs every other finding, because these mix the facts of two clusters.
 pub(crate) const OTHER_CLUSTER: Check = guard(Danger {
@@ -166,3 +177,40 @@ pub(crate) const SEPARATE_QUORUMS: Check = guard(Danger {
     ),
 })
 .never("Don't format more than the first controller with --standalone.");
+
+pub(crate) const BROKER_LOST_MIGRATION_FLAG: Check = guard(Danger {
+    id: "broker-lost-migration-flag",
+    scope: KnownBrokers,
+    conditions: &[
+        LAST_KNOWN_BROKER_MODE.is(BrokerMode::Zookeeper),
+        MIGRATION_STATE.lower_bound_is(ZkMigrationState::Migration),
+    ],
+    message: "{node} doesn't have the migration flag, although Kafka has migrated the metadata",
+    because: "The broker lost the migration flag, or the controllers are left over from an earlier attempt and \
+        have outdated metadata.",
+    source: "KIP-866; observed on 3.9.1: such controllers never migrate the metadata again, and newer topics are \
+        lost",
+    manual_steps: &[BROKER_FLAG, CONTROLLER_ZNODE, MIGRATION_ZNODE],
+    remedy: FLAG_OR_FORMAT,
+})
+.causes(BROKER_LOST_FLAG)
+.or_cheaper(any_broker_uses_quorum, RESTART_IN_MIGRATION_MODE)
+.never(
+    "Don't set the migration flag before you know the cause. With controllers of an earlier attempt, every check \
+     would pass on outdated metadata. Don't delete data of controllers that a KRaft broker uses.",
+);
+
+pub(crate) const QUORUM_WITHOUT_MIGRATION: Check = guard(Danger {
+    id: "quorum-without-migration",
+    scope: KnownBrokers,
+    conditions: &[
+        LAST_KNOWN_BROKER_MODE.at_most(BrokerMode::Migration),
+        MIGRATION_STATE.lower_bound_is(ZkMigrationState::None),
+    ],
+    message: "{node} uses ZooKeeper, but the controller quorum was first started without the migration flag",
+    because: "These controllers reject ZooKeeper brokers, and can never migrate the metadata.",
+    source: "ActivationRecordsGenerator.java; observed on 3.9.1: BROKER_ID_NOT_REGISTERED, then a fatal fault",
+    manual_steps: &[STATE, STATE_RECORDS],
+    remedy: FORMAT_CONTROLLERS,
+})
+.never(KEEP_CONTROLLER_DATA);

@@ -13,10 +13,9 @@ use crate::checks::manual_steps::{
     REPLICATION, STATE, STATUS, TOPICS, ZOOKEEPER_BROKERS,
 };
 use crate::checks::scope::Scope::{Cluster, ExpectedBrokers, ExpectedControllers, KnownBrokers, Quorum, Voters};
-use crate::checks::shared::causes::{NO_VOTE, REGISTRATION_REMAINS, any_broker_uses_quorum};
-use crate::checks::shared::root_causes::{BROKER_FOLLOWS_QUORUM, BROKERS_NOT_COMMANDED};
+use crate::checks::shared::causes::{NO_VOTE, REGISTRATION_REMAINS};
+use crate::checks::shared::root_causes::{BROKER_FOLLOWS_QUORUM, BROKERS_NOT_COMMANDED, LEADER_STAYS};
 use crate::checks::{Check, Definition, Failure, Severity, check};
-use crate::probe::snapshot::Znodes;
 use crate::remedies::Remedy;
 use crate::remedies::question::Question;
 use crate::remedies::shared::{
@@ -25,6 +24,7 @@ use crate::remedies::shared::{
 };
 use crate::signals::brokers::{BOOTSTRAP_BROKERS_IDENTIFIED, BROKER_LIST_READ};
 use crate::signals::cluster::{CLUSTER_ID_MATCHES, CLUSTER_MATCH, DECLARED};
+use crate::signals::control::{any_broker_uses_quorum, is_controlled_by};
 use crate::signals::leader::FETCH_MAX;
 use crate::signals::migration_state::MIGRATING_BROKERS;
 use crate::signals::quorum::{
@@ -33,7 +33,7 @@ use crate::signals::quorum::{
 use crate::signals::split_quorum::all_controllers_respond;
 use crate::signals::stop::harms::MAY_STOP;
 use crate::signals::topics::EVERY_BROKER_FOUND;
-use crate::signals::values::{ClusterMatch, QuorumRole};
+use crate::signals::values::{ClusterMatch, Control, QuorumRole};
 use crate::signals::view::ClusterView;
 use crate::signals::zookeeper::{DUAL_WRITE_ACTIVE, ZOOKEEPER_REFUSES};
 
@@ -250,13 +250,13 @@ pub(crate) const QUORUM_HAS_LEADER: Check = check(Definition {
     manual_steps: &[STATUS, REPLICATION],
     remedy: CHECK_QUORUM,
 })
+.symptom_of(&[LEADER_STAYS])
 .or_cheaper(all_controllers_respond, CONNECT_CONTROLLERS)
 .never("Don't format a controller to repair the quorum, because the metadata can be lost.");
 
 /// If a broker is still the active controller, the controllers are left over from an earlier attempt.
 fn are_in_charge(view: &ClusterView<'_>) -> bool {
-    let is_broker = |znodes: &Znodes| znodes.controller.is_some_and(|controller| controller.kraft_epoch < 0);
-    any_broker_uses_quorum(view) || !view.probe.zookeeper.result.as_ref().is_ok_and(is_broker)
+    any_broker_uses_quorum(view) || !is_controlled_by(view, Control::Broker)
 }
 
 pub(crate) const DUAL_WRITE_WORKS: Check = check(Definition {

@@ -64,8 +64,16 @@ pub struct Step {
     pub omits: &'static [Omission],
     /// Set if the step is a rolling restart.
     pub turn: Option<Turn>,
-    /// Set if the controllers were stopped before this step. Then they aren't reported as down, and no action starts them.
-    pub controllers_stay_down: bool,
+    /// Set if the step leads out of a broken cluster.
+    pub way_out: Option<WayOut>,
+}
+
+/// Only a harm of the step itself closes its gate. A node that is down is no problem unless a check needs it, and no
+/// action repairs the rest of the cluster.
+#[derive(Debug, Clone, Copy)]
+pub struct WayOut {
+    /// The guards whose danger the step ends.
+    pub cures: &'static [Check],
 }
 
 /// Health checks that don't close the gate. `explain` prints them with the reason.
@@ -88,16 +96,7 @@ pub struct Turn {
 
 impl Step {
     pub const fn new(text: &'static str) -> Self {
-        Self {
-            text,
-            after: None,
-            checks: &[],
-            done: &[],
-            notices: &[],
-            omits: &[],
-            turn: None,
-            controllers_stay_down: false,
-        }
+        Self { text, after: None, checks: &[], done: &[], notices: &[], omits: &[], turn: None, way_out: None }
     }
 
     /// The checks of the stage in `after`, those of the step, and all health checks that the step doesn't omit.

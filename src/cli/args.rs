@@ -123,7 +123,7 @@ pub struct StepArgs {
     /// Snapshot from status --snapshot. Names what has changed since then, and starts the period of --soak
     #[arg(long, value_name = "FILE", hide_short_help = true)]
     pub since: Option<PathBuf>,
-    /// Confirm that you stopped the controllers on purpose, after step 2 of gate rollback was open
+    /// Confirm that you stopped the controllers on purpose, after gate rollback said so
     #[arg(long, hide_short_help = true)]
     pub controllers_stopped: bool,
     /// Keep the gate closed if clients couldn't read or write a topic during the restart

@@ -5,6 +5,7 @@ use std::rc::Rc;
 use crate::checks::Check;
 use crate::checks::cause::{Cause, CauseStatus, Proof};
 use crate::checks::conditions::Condition;
+use crate::checks::risk::{Covers, Risk};
 use crate::judge::compare::{Outcome, compare};
 use crate::judge::placeholders::fill_finding;
 use crate::probe::snapshot::{Error, ErrorKind};
@@ -49,6 +50,16 @@ impl CheckResult {
     /// Whether the check has failed, or is unknown.
     pub(crate) fn closes_gate(&self) -> bool {
         self.finding.status < FindingStatus::Skipped
+    }
+
+    /// What a person must accept, so that this result no longer closes the gate.
+    pub(crate) fn risk(&self) -> Option<&'static Risk> {
+        let uncovered = match self.finding.status {
+            FindingStatus::Blocked | FindingStatus::NotYet => Covers::Doubt,
+            FindingStatus::Unknown => Covers::Failure,
+            FindingStatus::Skipped | FindingStatus::Pass => return None,
+        };
+        self.check.risk.as_ref().filter(|risk| risk.covers != uncovered)
     }
 
     pub(crate) fn error_kind(&self) -> Option<ErrorKind> {

@@ -1,11 +1,13 @@
 //! What a report says about the probe itself: failed requests, latencies and the cluster id.
 
 use crate::judge::outages::outages;
+use crate::probe::snapshot::Role;
 use crate::probe::snapshot::{Error, ErrorKind, Gauge, MetricsPage, Node};
 use crate::report::text::sentence;
 use crate::report::{NodeLatency, Problem, Warning};
 use crate::signals::cluster::cluster_ids;
 use crate::signals::migration_state::state_is_exact;
+use crate::signals::stop::harms::has_no_leader;
 use crate::signals::subject::{Subject, join, list};
 use crate::signals::values::Phase;
 use crate::signals::view::ClusterView;
@@ -16,7 +18,14 @@ pub(crate) fn request_warnings(problems: &[Problem], view: &ClusterView<'_>) -> 
     // Denied access to the metadata log doesn't matter if the metrics report the exact migration state.
     let needs_log = !state_is_exact(view);
     for (subject, node) in view.nodes().filter(|(_, node)| node.api_versions.result.is_ok()) {
-        let common_errors = [node.metadata.result.as_ref().err(), node.quorum.result.as_ref().err()];
+        // A broker only forwards this request, so it isn't the one that is silent.
+        let awaits_leader = |error: &&Error| {
+            node.role() == Some(Role::KraftBroker) && error.kind == ErrorKind::TimedOut && has_no_leader(view)
+        };
+        let common_errors = [
+            node.metadata.result.as_ref().err(),
+            node.quorum.result.as_ref().err().filter(|error| !awaits_leader(error)),
+        ];
         // Older versions of Kafka don't support these requests, which isn't an error.
         let optional_errors = [
             node.cluster.result.as_ref().err(),

@@ -5,7 +5,7 @@ use crate::checks::scope::Scope;
 use crate::checks::shared::CONTROLLER_ANSWERS;
 use crate::checks::{Check, Failure};
 use crate::kafka::error::{is_connection_error, is_network_error};
-use crate::probe::snapshot::{Endpoint, Error, ErrorKind, NodeId, NodeKind};
+use crate::probe::snapshot::{Endpoint, Error, ErrorKind, NodeId, NodeKind, Role};
 use crate::signals::identity::{node_error, wrong_id};
 use crate::signals::subject::Subject;
 use crate::signals::topics::brokers_without_replicas;
@@ -132,8 +132,8 @@ fn broker_outage(view: &ClusterView<'_>, id: NodeId) -> Option<Outage> {
         return None;
     }
     let Some(first) = nodes.first() else {
-        // Brokers list only live brokers.
-        let is_listed_by_none = view.brokers().any(|node| node.metadata.result.is_ok());
+        // Brokers list only live brokers, but an empty list comes from a broker without metadata.
+        let is_listed_by_none = view.has_broker_list();
         let silent: Vec<_> =
             view.unidentified_brokers().filter_map(|node| Some((&node.endpoint, node_error(node)?))).collect();
         let may_hang = silent.is_empty() || silent.iter().any(|(_, error)| error.kind.is_timeout());
@@ -157,7 +157,8 @@ fn controller_outage(view: &ClusterView<'_>, id: NodeId) -> Option<Outage> {
     }
     if let Some(controller) = view.index.controllers.get(&id) {
         let (endpoint, error) = (Some(controller.endpoint.clone()), node_error(controller)?);
-        let sign_of_life = view.broker(id).is_ok().then_some(SignOfLife::BrokerPort);
+        let is_combined = view.broker(id).is_ok_and(|(_, role)| role == Role::KraftBroker);
+        let sign_of_life = is_combined.then_some(SignOfLife::BrokerPort);
         if sign_of_life.is_none() && is_network_error(error.kind) && view.leads_out_of_reach(id) {
             let message = format!("{}, but the brokers follow it", error.message);
             let error = Error::new(ErrorKind::Unreachable, message);

@@ -88,6 +88,14 @@ pub struct Acl {
     pub permission: String,
 }
 
+impl Acl {
+    /// Up to Kafka 3.8.0, the controllers accept `alice` for `User:alice`. ZooKeeper's format and `kafka-acls.sh` don't
+    /// (`ZkAclMigrationClient.writeResourceAcls`).
+    pub(crate) fn has_principal_type(&self) -> bool {
+        self.principal.contains(':')
+    }
+}
+
 // In the order of their codes, which start at 2 (`ResourceType.java`, `AclOperation.java`, `AclPermissionType.java`).
 pub const RESOURCE_TYPES: [&str; 6] = ["Topic", "Group", "Cluster", "TransactionalId", "DelegationToken", "User"];
 pub const OPERATIONS: [&str; 14] = [
@@ -138,7 +146,7 @@ impl Item {
     /// `KRaftMigrationZkWriter.handleConfigsSnapshot` throws an exception for a subscription.
     pub fn fits_in_zookeeper(&self) -> bool {
         match self {
-            Self::Acl(acl) => is_znode_name(&acl.resource),
+            Self::Acl(acl) => is_znode_name(&acl.resource) && acl.has_principal_type(),
             Self::Subscription { .. } => false,
             _ => true,
         }

@@ -355,6 +355,9 @@ pub struct ClusterCheck {
     /// Leader of the quorum, according to this controller.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader: Option<NodeId>,
+    /// Each election increases it. Also `None` in recordings of format 8 and older.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub epoch: Option<i32>,
 }
 
 /// The node's own configuration, from `DescribeConfigs`.

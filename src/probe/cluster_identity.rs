@@ -4,6 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Duration;
 
 use crate::probe::collector::store_updates;
 use crate::probe::network::Network;
@@ -14,19 +15,29 @@ use crate::probe::snapshot::{
 };
 use crate::probe::{Nodes, Plan};
 
+/// Of the timeout of a request. A broker that finds no leader doesn't respond, which would delay every answer in an outage.
+const FORWARD_SHARE: f32 = 0.3;
+
 pub(crate) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nodes) {
     let plan = &context.plan;
     let any_without_id = plan.controllers.iter().any(|controller| controller.id.is_none());
     // The configured addresses might not include the leader or all voters.
     let quorum_incomplete = !is_quorum_complete(nodes);
+    let forward_timeout =
+        if has_leader(nodes) { plan.request_timeout } else { plan.request_timeout.mul_f32(FORWARD_SHARE) };
     let proves_cluster = match reference_broker(nodes, plan) {
-        Some(broker) => read_from_broker(context, broker, quorum_incomplete).await,
+        Some(broker) => read_from_broker(context, broker, quorum_incomplete, forward_timeout).await,
         None => false,
     };
     let needs_proof = !proves_cluster && !plan.brokers.is_empty();
     if needs_proof || any_without_id || quorum_incomplete || plan.prove_cluster_id {
         read_from_controllers(context, nodes, |_| true).await;
     }
+}
+
+/// Whether the leader has responded, itself or through a broker.
+pub(crate) fn has_leader(nodes: &Nodes) -> bool {
+    nodes.values().any(|node| node.quorum_info().is_some())
 }
 
 /// Whether a leader responded and the probed controllers can account for all of its voters.
@@ -76,7 +87,12 @@ fn reference_broker<'a>(nodes: &'a mut Nodes, plan: &Plan) -> Option<&'a mut Nod
 }
 
 /// Returns whether the responses tie the broker to the quorum.
-async fn read_from_broker<N: Network>(context: &ProbeContext<N>, node: &mut Node, quorum_incomplete: bool) -> bool {
+async fn read_from_broker<N: Network>(
+    context: &ProbeContext<N>,
+    node: &mut Node,
+    quorum_incomplete: bool,
+    forward_timeout: Duration,
+) -> bool {
     let (own_id, plan) = (node.own_id(), &context.plan);
     let Ok(mut pooled) = context.connection(node).await else { return false };
     let connection = &mut pooled.connection;
@@ -86,7 +102,9 @@ async fn read_from_broker<N: Network>(context: &ProbeContext<N>, node: &mut Node
         node.configs = configs(connection, [id], plan.depth).await;
     }
     if is_kraft && connection.is_usable() {
+        connection.limits.request_timeout = forward_timeout;
         node.quorum = connection.quorum().await;
+        connection.limits = context.limits;
     }
     let has_voter_endpoints = node.quorum_info().map(|quorum| !quorum.nodes.is_empty());
     if let Some(id) = own_id

@@ -10,6 +10,7 @@ use tokio::time::{Instant, timeout, timeout_at};
 use crate::kafka::connection::Limits;
 use crate::kafka::model::SharedLists;
 use crate::kafka::security::secret::redact_url;
+use crate::probe::cluster_identity::has_leader;
 use crate::probe::metrics::{self, Requests};
 use crate::probe::network::Network;
 use crate::probe::node::probe_node;
@@ -139,9 +140,8 @@ impl<'a, N: Network> Collector<'a, N> {
             {
                 self.start(target);
             }
-            let has_leader = || self.nodes.values().any(|node| node.quorum_info().is_some());
             let plan = &self.context.plan;
-            if plan.first_response_timeout.is_some() && self.can_skip_pages() || plan.alone && has_leader() {
+            if plan.first_response_timeout.is_some() && self.can_skip_pages() || plan.alone && has_leader(&self.nodes) {
                 self.running.abort_all();
             }
             let Some(result) = self.running.join_next_with_id().await else { return };

@@ -16,7 +16,9 @@ pub(crate) async fn read<N: Network>(
 ) -> Option<Contents> {
     let written = znodes.result.as_ref().ok().and_then(|znodes| znodes.migration?.offset).filter(|offset| *offset >= 0);
     let log = nodes.values().find_map(|node| node.log.result.as_ref().ok());
-    let is_dual_write = log.map_or(written.is_some(), |log| log.is_dual_write());
+    // Controllers with new disks wait for a metadata migration that has already taken place.
+    let was_migrated = written.is_some() && log.is_none_or(|log| log.awaits_migration());
+    let is_dual_write = was_migrated || log.is_some_and(|log| log.is_dual_write());
     match context.plan.content {
         ContentPlan::Always => {}
         ContentPlan::DuringDualWrite if is_dual_write => {}

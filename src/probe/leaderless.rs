@@ -4,7 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use crate::kafka::connection::{ByteStream, Connection};
+use crate::kafka::model::topics::LogEnd;
 use crate::kafka::protocol::DEGRADED_MAX;
+use crate::kafka::response::Response;
 use crate::probe::collector::store_updates;
 use crate::probe::network::Network;
 use crate::probe::pool::ProbeContext;
@@ -24,7 +26,7 @@ pub(crate) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut
     if let Some(broker) = kraft_broker {
         read_eligible_leaders(context, broker).await;
     }
-    // The lengths only matter if there is a choice between two replicas.
+    // The ends of the logs only matter if there is a choice between two replicas.
     let mut replicas: BTreeMap<NodeId, BTreeSet<(Arc<str>, i32)>> = BTreeMap::new();
     for partition in nodes.values().flat_map(leaderless).filter(|partition| partition.replicas.len() > 2) {
         for id in partition.replicas.iter().filter(|id| !partition.offline.contains(id)) {
@@ -91,7 +93,21 @@ async fn read_log_ends<N: Network>(
     partitions: Vec<(Arc<str>, i32)>,
 ) -> Node {
     let stopwatch = Stopwatch::start();
-    let response = context.with_connection(&broker, async |connection| connection.log_ends(&partitions).await).await;
+    let response = context.with_connection(&broker, async |connection| log_ends(connection, &partitions).await).await;
     broker.log_ends = response.unwrap_or_else(|error| stopwatch.error(error));
     broker
+}
+
+async fn log_ends<S: ByteStream>(
+    connection: &mut Connection<S>,
+    partitions: &[(Arc<str>, i32)],
+) -> Response<Vec<LogEnd>> {
+    let mut response = connection.log_ends(partitions).await;
+    if let Ok(ends) = &mut response.result {
+        let newest = connection.newest_records(partitions).await.result.unwrap_or_default();
+        for end in ends {
+            end.newest = newest.get(&(Arc::clone(&end.topic), end.index)).copied();
+        }
+    }
+    response
 }

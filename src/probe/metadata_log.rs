@@ -14,6 +14,7 @@ use tokio::time::Instant;
 
 use crate::kafka::connection::{ByteStream, Connection, common_version};
 use crate::kafka::protocol::{self, ApiRequest, FetchPartitionBody, Leader, SnapshotId};
+use crate::probe::cluster_identity::has_leader;
 use crate::probe::metadata_log::cursor::LogCursor;
 use crate::probe::metadata_log::replay::{malformed, next_batch};
 use crate::probe::network::Network;
@@ -150,7 +151,7 @@ fn cluster_id(nodes: &Nodes) -> Option<StrBytes> {
 }
 
 /// Checks whether the other configured controllers belong to the brokers' cluster, and which leader they know.
-/// Discovered controllers need no check, because the cluster itself reported them.
+/// The cluster itself has reported discovered controllers, so they are only asked while there is no leader.
 pub(crate) async fn check_controllers<N: Network>(
     context: &ProbeContext<N>,
     nodes: &mut Nodes,
@@ -158,9 +159,10 @@ pub(crate) async fn check_controllers<N: Network>(
 ) {
     // No quorum uses epoch 0, so the response contains no records.
     let no_leader = Leader { id: -1, epoch: 0 };
+    let has_leader = has_leader(nodes);
     let is_unchecked = |node: &Node| {
-        let is_configured = node.node_kind == NodeKind::Controller && node.found.is_none();
-        is_configured && node.quorum.result.is_ok() && node.cluster_check.was_skipped()
+        let is_asked = node.node_kind == NodeKind::Controller && (node.found.is_none() || !has_leader);
+        is_asked && node.quorum.result.is_ok() && node.cluster_check.was_skipped()
     };
     for node in nodes.values_mut().filter(|node| is_unchecked(node)) {
         let stopwatch = Stopwatch::start();
@@ -240,7 +242,12 @@ async fn read_node<S: ByteStream>(
     let is_controller = versions.role() == Some(Role::Controller);
     if let Some((matches, leader)) = cursor.identity.take().filter(|_| is_controller) {
         let cluster_id = cursor.cluster_id.as_ref().map(ToString::to_string);
-        let check = ClusterCheck { matches: cluster_id.as_ref().map(|_| matches), cluster_id, leader };
+        let check = ClusterCheck {
+            matches: cluster_id.as_ref().map(|_| matches),
+            cluster_id,
+            leader: leader.map(|leader| leader.id).filter(|id| *id >= 0),
+            epoch: leader.map(|leader| leader.epoch),
+        };
         let version = common_version::<FetchRequest>(versions).unwrap_or_default();
         node.cluster_check = stopwatch.finish(version, Ok(check));
     }
@@ -326,8 +333,7 @@ impl<S: ByteStream> LogReader<'_, S> {
         let response = self.connection.fetch(&request).await.result?;
         match (response.error_code, response.partition) {
             (protocol::NO_ERROR, Some(partition)) => {
-                let leader = partition.leader.map(|leader| leader.id).filter(|id| *id >= 0);
-                self.cursor.identity = Some((true, leader));
+                self.cursor.identity = Some((true, partition.leader));
                 Ok(partition)
             }
             (protocol::NO_ERROR, None) => Err(malformed("the response has no partition")),

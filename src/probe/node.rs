@@ -140,11 +140,20 @@ impl Node {
         }
     }
 
-    /// The configured id, or the id that the node's own `Metadata` lists for this endpoint.
+    /// The configured id, or the id that the broker itself reports for this endpoint.
     pub(crate) fn own_id(&self) -> Option<NodeId> {
         let brokers = self.metadata.result.iter().flat_map(|metadata| &*metadata.brokers);
         let mut ids = brokers.filter(|(_, endpoint)| *endpoint == self.endpoint).map(|(id, _)| *id);
-        self.configured_id.or_else(|| ids.next())
+        self.configured_id.or_else(|| ids.next()).or_else(|| self.unlisted_id())
+    }
+
+    /// The id that a broker without metadata has reported.
+    pub(crate) fn unlisted_id(&self) -> Option<NodeId> {
+        self.configs.result.as_ref().ok().filter(|_| self.lists_no_broker()).map(|configs| configs.id)
+    }
+
+    fn lists_no_broker(&self) -> bool {
+        self.metadata.result.as_ref().is_ok_and(|metadata| metadata.brokers.is_empty())
     }
 
     /// The controllers that this node reports with an id, including itself if it is the leader.
@@ -210,7 +219,7 @@ pub(crate) async fn probe_node<N: Network>(
                 || versions.has_migration_flag();
             if is_needed
                 && pooled.connection.is_usable()
-                && let Some(id) = node.own_id()
+                && let Some(id) = broker_id(&mut pooled.connection, &node).await
             {
                 let stopwatch = Stopwatch::start();
                 let configs = if context.plan.all_settings {
@@ -239,6 +248,14 @@ pub(crate) async fn probe_node<N: Network>(
     }
     context.release(&node, pooled);
     node
+}
+
+/// A broker that has no metadata doesn't even list itself, so it is asked for its id.
+async fn broker_id<S: ByteStream>(connection: &mut Connection<S>, node: &Node) -> Option<NodeId> {
+    match node.own_id() {
+        None if node.lists_no_broker() => connection.broker_id().await.result.ok(),
+        id => id,
+    }
 }
 
 /// The response to `ApiVersions`, and the connection if there is one.

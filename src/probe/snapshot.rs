@@ -16,8 +16,8 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 pub use crate::kafka::model::topics::{
-    Disk, EligibleLeaders, HighestTimestamp, LeavingBroker, Load, LogDirs, LogEnd, MinIsr, Partition, Placement,
-    Reassignment, ReplicaSet, TopicSetting, Topics,
+    Disk, EligibleLeaders, HighestTimestamp, LeavingBroker, Load, LogDirs, LogEnd, MinIsr, NewestRecord, Partition,
+    Placement, Reassignment, ReplicaSet, TopicSetting, Topics,
 };
 pub use crate::kafka::model::{
     ApiVersions, BrokerList, BrokerLists, Cluster, ClusterCheck, Configs, Features, Generation, GroupMember, Metadata,
@@ -85,6 +85,13 @@ pub struct Expected {
     pub former_processes: BTreeMap<NodeId, Incarnation>,
 }
 
+impl Expected {
+    pub(crate) fn accepts(&self, waiver: Waiver) -> bool {
+        // A person who has stopped the controllers also knows about one whose host is off.
+        self.accepted.contains(&waiver) || waiver == Waiver::ControllersStopped && self.controllers_stopped
+    }
+}
+
 /// Each value changes when the node starts. Both are `None` for a node that is down and isn't registered.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Incarnation {
@@ -131,6 +138,12 @@ pub struct Znodes {
     /// When each broker registered, from `/brokers/ids`. Only before a stop, and while a wait looks for its end.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub brokers: Option<BTreeMap<NodeId, String>>,
+    /// When `/migration` was last written, by the clock of ZooKeeper. Also `None` in recordings of format 8 and older.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_write: Option<Timestamp>,
+    /// The value of `--zookeeper`, which is all there is if no node reports `zookeeper.connect`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub given_address: Option<String>,
 }
 
 /// `/controller`, which belongs to the active controller.

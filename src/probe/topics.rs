@@ -5,6 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::kafka::connection::{ByteStream, Connection};
+use crate::kafka::model::ApiVersions;
+use crate::probe::cluster_identity::has_leader;
 use crate::probe::collector::store_updates;
 use crate::probe::network::Network;
 use crate::probe::pool::ProbeContext;
@@ -113,7 +115,12 @@ fn plan_for_health(nodes: &Nodes) -> BTreeMap<NodeKey, RequestPlan> {
     let is_controller = |node: &Node| {
         node.configured_id.is_some_and(|id| controller_ids.contains(&id)) || endpoints.contains(&node.endpoint)
     };
-    let knows_reassignments = |node: &Node| leaders.is_empty() || node.role() == Some(Role::ZookeeperBroker);
+    // Without a leader, a broker that forwards the request doesn't respond.
+    let is_quorum_down = !has_leader(nodes) && nodes.values().any(|node| node.node_kind == NodeKind::Controller);
+    let knows_reassignments = |node: &Node| match node.role() {
+        Some(Role::ZookeeperBroker) => !is_quorum_down || !node.versions().is_some_and(ApiVersions::has_migration_flag),
+        _ => leaders.is_empty() && !is_quorum_down,
+    };
     if let Some((key, ..)) = brokers().find(|(_, node, _)| knows_reassignments(node) && is_controller(node)) {
         plans.entry(key.clone()).or_default().reassignments = true;
     }

@@ -5,6 +5,7 @@
 mod content;
 pub mod session;
 
+use std::fmt;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,6 +18,7 @@ use tokio::task::JoinSet;
 use tokio::time::{timeout, timeout_at};
 
 use crate::kafka::endpoint::is_local;
+use crate::probe::cluster_identity::has_leader;
 use crate::probe::network::Network;
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::content::ZookeeperContent;
@@ -24,8 +26,8 @@ use crate::probe::snapshot::{
     ApiVersions, ControllerZnode, Depth, Endpoint, Error, ErrorKind, MigrationZnode, Node, NodeId, NodeKind,
     Reassignment, Response, Role, Znodes,
 };
-use crate::probe::zookeeper::session::{REQUESTS_AT_ONCE, Session, malformed};
-use crate::probe::{Nodes, Plan, Stopwatch};
+use crate::probe::zookeeper::session::{REQUESTS_AT_ONCE, Session, Stored, malformed};
+use crate::probe::{ContentPlan, Nodes, Plan, Stopwatch};
 
 /// How long one server may be silent before the others get a session, too. Each session is a write for the ensemble.
 const NEXT_SERVER_AFTER: Duration = Duration::from_millis(500);
@@ -69,6 +71,13 @@ impl ConnectString {
     }
 }
 
+impl fmt::Display for ConnectString {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let servers: Vec<String> = self.servers.iter().map(ToString::to_string).collect();
+        write!(f, "{}{}", servers.join(","), self.chroot)
+    }
+}
+
 #[derive(Clone)]
 pub(crate) struct Target {
     address: ConnectString,
@@ -89,8 +98,11 @@ pub(crate) fn target(nodes: &Nodes, plan: &Plan) -> Option<Result<Target, Error>
         node.node_kind == NodeKind::Controller && node.versions().is_some_and(ApiVersions::has_migration_flag)
     };
     let is_on_zookeeper = |node: &Node| node.role() == Some(Role::ZookeeperBroker);
-    let is_needed =
-        nodes.values().any(writes_to_zookeeper) || plan.depth >= Depth::Health && nodes.values().any(is_on_zookeeper);
+    // KRaft brokers don't reveal whether their lost controllers wrote to ZooKeeper.
+    let may_be_needed = plan.zookeeper.is_some() && plan.content != ContentPlan::Never && !has_leader(nodes);
+    let is_needed = may_be_needed
+        || nodes.values().any(writes_to_zookeeper)
+        || plan.depth >= Depth::Health && nodes.values().any(is_on_zookeeper);
     if !is_needed {
         return None;
     }
@@ -155,7 +167,7 @@ pub(crate) async fn registration<N: Network>(
 ) -> Result<Option<Bytes>, Error> {
     let stream = connect(context, server, target).await?;
     let data = get(context, server, stream, target, &[&format!("/brokers/ids/{broker}")]).await?;
-    Ok(data.into_iter().next().flatten())
+    Ok(data.into_iter().next().flatten().map(|stored| stored.data))
 }
 
 /// `server` must have just responded.
@@ -203,9 +215,10 @@ async fn read_server<N: Network>(
     let registrations = data.split_off(common.min(data.len()));
     let brokers = target.brokers.as_ref().map(|ids| {
         let registered = ids.iter().zip(registrations).filter_map(|(id, data)| Some((*id, data?)));
-        registered.map(|(id, data)| Ok((id, parse::<BrokerData>(&data)?.timestamp))).collect::<Result<_, Error>>()
+        registered.map(|(id, data)| Ok((id, parse::<BrokerData>(&data.data)?.timestamp))).collect::<Result<_, Error>>()
     });
-    let znodes = Znodes { brokers: brokers.transpose()?, ..znodes(server.clone(), data)? };
+    let given_address = context.plan.zookeeper.as_ref().map(ToString::to_string);
+    let znodes = Znodes { brokers: brokers.transpose()?, given_address, ..znodes(server.clone(), data)? };
     if let Ok(Ok(permit)) = permit {
         // No other server is needed.
         permit.forget();
@@ -271,7 +284,7 @@ async fn get<N: Network>(
     stream: N::Stream,
     target: &Target,
     paths: &[&str],
-) -> Result<Vec<Option<Bytes>>, Error> {
+) -> Result<Vec<Option<Stored>>, Error> {
     let Some((first, others)) = paths.split_first() else { return Ok(Vec::new()) };
     let read = async {
         let (mut session, mut data) = open(context, server, stream, target, first).await?;
@@ -301,7 +314,7 @@ async fn open<N: Network>(
     stream: N::Stream,
     target: &Target,
     path: &str,
-) -> Result<(Session<N::Stream>, Vec<Option<Bytes>>), Error> {
+) -> Result<(Session<N::Stream>, Vec<Option<Stored>>), Error> {
     let (network, paths) = (&context.pool.network, [format!("{}{path}", target.address.chroot)]);
     let mut session = Session::open(stream).await?;
     let login = network.security(NodeKind::Broker).login.as_ref().filter(|login| login.is_kerberos());
@@ -317,8 +330,9 @@ async fn open<N: Network>(
 }
 
 /// `data` has the order of the paths in [`read_server`].
-fn znodes(server: Endpoint, data: Vec<Option<Bytes>>) -> Result<Znodes, Error> {
-    let mut data = data.into_iter();
+fn znodes(server: Endpoint, data: Vec<Option<Stored>>) -> Result<Znodes, Error> {
+    let last_write = data.get(2).and_then(|migration| migration.as_ref()?.modified);
+    let mut data = data.into_iter().map(|stored| stored.map(|stored| stored.data));
     let cluster_id = data.next().flatten().map(|data| parse::<ClusterIdData>(&data)).transpose()?;
     let controller = data.next().flatten().map(|data| parse::<ControllerData>(&data)).transpose()?;
     let migration = data.next().flatten().map(|data| if data.is_empty() { Ok(None) } else { parse(&data).map(Some) });
@@ -336,6 +350,8 @@ fn znodes(server: Endpoint, data: Vec<Option<Bytes>>) -> Result<Znodes, Error> {
         }),
         controller_epoch,
         brokers: None,
+        last_write,
+        given_address: None,
         reassignments: reassignments.transpose()?.map(|it| it.partitions.into_iter().map(Reassignment::from).collect()),
     })
 }

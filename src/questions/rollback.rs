@@ -1,5 +1,9 @@
 //! The rollback of a migration that isn't finalized.
 
+pub(crate) mod advice;
 pub mod changes;
+pub(crate) mod checks;
+mod comparison;
 pub mod gate;
+mod losses;
 pub mod signals;

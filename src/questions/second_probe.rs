@@ -11,6 +11,7 @@ use crate::probe::snapshot::{Depth, ErrorKind, Snapshot};
 use crate::questions::rollback::signals::MIGRATION_ZNODE_UNCHANGED;
 use crate::report::Verdict;
 use crate::signals::Signal;
+use crate::signals::elections::has_resigned;
 use crate::signals::migration_state::MIGRATION_STATE;
 use crate::signals::subject::Subject;
 use crate::signals::values::ZkMigrationState;
@@ -19,7 +20,8 @@ use crate::signals::zookeeper::DUAL_WRITE_ACTIVE;
 
 /// Delay before the second probe, which confirms a guard.
 const CONFIRM_GUARD_AFTER: Duration = Duration::from_secs(2);
-/// In this time, the metadata log of an idle quorum grows by ten records, and each is written to ZooKeeper.
+/// In this time, the metadata log of an idle quorum grows by ten records, and each is written to ZooKeeper. A
+/// controller that always resigns is elected at least twice.
 const CONFIRM_ZOOKEEPER_AFTER: Duration = Duration::from_secs(5);
 /// In this time, every healthy follower fetches twice.
 const CHECK_HEALTH_AFTER: Duration = Duration::from_secs(1);
@@ -42,8 +44,12 @@ pub fn second_probe_delay(snapshot: &Snapshot, always_twice: bool) -> Option<Dur
 pub fn confirmation_delay(snapshot: &Snapshot) -> Option<Duration> {
     let [only] = snapshot.probes.as_slice() else { return None };
     let view = ClusterView::new(snapshot, only);
-    if awaits_dual_write(&view) || is_unconfirmed(MIGRATION_ZNODE_UNCHANGED, &view) {
+    if awaits_dual_write(&view) || has_resigned(&view) {
         return Some(CONFIRM_ZOOKEEPER_AFTER);
+    }
+    if is_unconfirmed(MIGRATION_ZNODE_UNCHANGED, &view) {
+        // A controller whose host is off has already delayed the first probe.
+        return Some(CONFIRM_ZOOKEEPER_AFTER.saturating_sub(only.ended.since(only.began)).max(CONFIRM_GUARD_AFTER));
     }
     has_danger(&view).then_some(CONFIRM_GUARD_AFTER)
 }

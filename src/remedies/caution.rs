@@ -34,9 +34,12 @@ pub enum When {
     /// The controllers still have the data of an earlier migration.
     ControllersLeftOver,
     ClusterHasData,
+    TopicsNeeded,
     /// What the problem describes is wanted.
     Intended,
     Unintended,
+    /// A person has read what is at stake, and has agreed.
+    Approved,
     /// Only for a caution. It replaces the action if the condition of the action is false.
     Otherwise,
 }

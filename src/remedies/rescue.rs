@@ -18,7 +18,7 @@ const PARTITIONS_MAX: usize = 50;
 
 pub(crate) const SAVE_COPIES: Remedy = Remedy::new(
     "save-copies",
-    "Only if the disk of {nodes} is lost: elect the longest remaining copies with {commands}, before you start the \
+    "Only if the disk of {nodes} is lost: elect the newest remaining copies with {commands}, before you start the \
      broker. Records that only this disk had are lost, and this can't be undone. Then run {question} again.",
 )
 .when(When::DiskLost)
@@ -49,7 +49,7 @@ pub(crate) fn unelected<'a>(view: &ClusterView<'a>) -> impl Iterator<Item = &'a 
     degraded.filter(|it| it.leader < 0 && matches!(*it.replicas, [id] if is_online(view, it, id))).take(PARTITIONS_MAX)
 }
 
-/// A partition, and the broker with its longest copy.
+/// A partition, and the broker with its newest copy.
 struct Election<'a> {
     partition: &'a Partition,
     winner: NodeId,
@@ -58,7 +58,7 @@ struct Election<'a> {
 }
 
 impl Election<'_> {
-    /// An unclean election takes the first running replica, however short it is (`PartitionChangeBuilder.java`).
+    /// An unclean election takes the first running replica, however old it is (`PartitionChangeBuilder.java`).
     fn needs_reassignment(&self) -> bool {
         self.others.first() != Some(&self.winner)
     }
@@ -101,7 +101,7 @@ fn elect(view: &ClusterView<'_>, broker: Subject) -> Vec<ToolCommand> {
         replicas.sort_by_key(|id| *id != election.winner);
         election.assignment(&replicas)
     });
-    let mut commands = reassign_all(view, "longest.json", reordered);
+    let mut commands = reassign_all(view, "newest.json", reordered);
     commands.push(unclean_election(view, elections.iter().map(|it| it.partition)));
     commands
 }

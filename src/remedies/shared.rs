@@ -106,12 +106,22 @@ pub(crate) const FORMAT_FOR_RELEASE: Remedy = Remedy::new(
 /// For a broker that lost its flag, unless the controllers are left over from an earlier attempt.
 pub(crate) const FLAG_OR_FORMAT: Remedy = Remedy::new(
     "flag-or-format",
-    "Find out whether the controllers are left over from an earlier attempt[ (kraft-check explain \
-     broker-lost-migration-flag)]. If not, restart {nodes} with the migration flag. Otherwise stop {controllers}, \
-     delete the controllers' data, and format them again. Metadata that exists only there is lost.",
+    "If you are rolling back, or the controllers are left over from an earlier attempt, continue with {question}. \
+     Only otherwise, restart {nodes} with the migration flag.",
 )
-.deletes_data()
+.refers_to(|_| Question::gate("rollback"))
 .when(When::ControllersLeftOver);
+
+pub(crate) const ROLL_BACK: Remedy =
+    Remedy::new("roll-back", "If you find no repair, you can still roll back to ZooKeeper ({question}).")
+        .refers_to(|_| Question::gate("rollback"))
+        .when(When::NoCauseFound);
+
+pub(crate) const CHANGE_CONTROLLER_ID: Remedy = Remedy::new(
+    "change-controller-id",
+    "Choose another id for {nodes}, such as 3001. Controllers must be separate processes during the migration, not \
+     brokers with a second role.",
+);
 
 pub(crate) const KEEP_MIN_ISR: Remedy =
     Remedy::new("keep-min-isr", "Set min.insync.replicas for all brokers with {command}. It applies at once.")

@@ -9,13 +9,14 @@ use crate::remedies::commands::{alter, kraft_bootstrap_server};
 use crate::remedies::tool_command::{Target, Tool, ToolCommand};
 use crate::remedies::{Alternative, Remedy, Targets};
 use crate::signals::content::{MissingZnodes, missing_znodes, unstorable};
-use crate::signals::subject::Subject;
+use crate::signals::subject::{Subject, join};
 use crate::signals::view::ClusterView;
+use crate::signals::zookeeper::given_address;
 use crate::text::shell;
 
 /// People and agents run this command, so it contains no other text from the cluster than an address.
 pub(crate) fn zookeeper_shell(view: &ClusterView<'_>, words: &[&str]) -> ToolCommand {
-    let address = configs(view).find_map(|configs| configs.value("zookeeper.connect"));
+    let address = configs(view).find_map(|configs| configs.value("zookeeper.connect")).or_else(|| given_address(view));
     let address = address.filter(|address| is_address(address)).map(ToOwned::to_owned);
     let uses_tls = is_enabled(view, "zookeeper.ssl.client.enable");
     let tls: &[&str] = if uses_tls { &["-zk-tls-config-file", "server.properties"] } else { &[] };
@@ -69,7 +70,16 @@ pub(crate) const DELETE_UNSTORABLE: Remedy = Remedy::new(
      Deleting an ACL changes what its user may do, so ask the owner of the application first.",
 )
 .on(Targets::Nobody)
-.commands(delete_commands);
+.commands(delete_commands)
+.cautions(|view, _| Vec::from_iter(use_admin_api(view)));
+
+fn use_admin_api(view: &ClusterView<'_>) -> Option<Caution> {
+    let has_no_type = |item: &&Item| matches!(item, Item::Acl(acl) if !acl.has_principal_type());
+    let acls: Vec<String> = unstorable(view)?.iter().filter(has_no_type).map(ToString::to_string).collect();
+    let template = "Delete {acls} with deleteAcls of the admin API, because kafka-acls.sh refuses a principal without \
+        a type.";
+    (!acls.is_empty()).then(|| Caution::new("use-admin-api", template).with("acls", join(&acls)))
+}
 
 pub(crate) const CREATE_ZNODES: Remedy = Remedy::new(
     "create-partition-znodes",
@@ -85,7 +95,7 @@ fn delete_commands(view: &ClusterView<'_>, _: Subject) -> Vec<ToolCommand> {
     let mut subscriptions: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
     for item in unstorable(view).unwrap_or_default() {
         match item {
-            Item::Acl(acl) => {
+            Item::Acl(acl) if acl.has_principal_type() => {
                 let remove = ToolCommand::new(Tool::Acls, server.clone()).args(["--remove", "--force"]);
                 commands.push(remove.args(acl_options(acl)));
             }

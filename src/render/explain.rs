@@ -12,14 +12,16 @@ pub mod warnings;
 use serde::Serialize;
 use strum::EnumIter;
 
+use crate::answer::gate::way_out::RISK_ACCEPTED;
 use crate::checks::cause::{Cause, DriverCondition};
+use crate::checks::documentation;
 use crate::checks::documentation::{MIGRATION, MONITORING};
 use crate::checks::guards::GUARDS;
 use crate::checks::health::{HEALTH, Health, health_checks};
 use crate::checks::known_defects::driver_bug_lines;
 use crate::checks::manual_steps::{
     BROKER_APIS, BROKER_FLAG, BROKERS, CONTROLLER_FLAG, DRIVER_LOG, MIGRATION_ZNODE, ManualStep, REPLICATION, STATE,
-    STATE_RECORDS, ZOOKEEPER_BROKERS,
+    STATE_RECORDS, STATUS, ZOOKEEPER_BROKERS,
 };
 use crate::checks::notice::Notice;
 use crate::checks::scope::Scope;
@@ -168,7 +170,7 @@ pub fn topics() -> Vec<Topic> {
     topics.extend(GATES.iter().copied().map(of_gate));
     topics.extend(GUARDS.iter().map(of_check));
     topics.extend(checks.iter().copied().map(of_check));
-    topics.push(slow_stage());
+    topics.extend([slow_stage(), risk_accepted()]);
     topics.extend(ErrorKind::all().map(|kind| of_texts(kind.id(), Kind::Error, errors::of_error(kind))));
     topics.extend(every_notice().into_iter().map(of_notice));
     topics.extend(SettingsWarning::all().map(|kind| of_texts(kind.id(), Kind::Warning, warnings::of_warning(kind))));
@@ -347,6 +349,9 @@ fn of_check(check: &'static Check) -> Topic {
     if check.is_optional {
         meaning.push_str(" If the value is unknown, the check is skipped.");
     }
+    if let Some(risk) = check.risk {
+        meaning.extend([" A person can waive it with --accept ", risk.waiver.id(), "."]);
+    }
     let containing = checklists().into_iter().filter(|stage| stage.checks.iter().any(|other| other.id == check.id));
     let see: Vec<SeeAlso> = containing.map(|stage| SeeAlso { id: stage.id, brief: stage.title.to_owned() }).collect();
     let (id, of) = (check.id, check.scope);
@@ -371,6 +376,16 @@ fn of_check(check: &'static Check) -> Topic {
 
 fn of_notice(notice: &Notice) -> Topic {
     of_texts(notice.id, Kind::Warning, texts(notice.meaning, notice.manual_steps, notice.advice, notice.documentation))
+}
+
+fn risk_accepted() -> Topic {
+    let meaning = "This finding would close the gate, but a person has waived it with --accept.";
+    Topic {
+        fix: vec!["If this isn't what that person has agreed to, stop, and ask again without --accept.".to_owned()],
+        manual_steps: vec![STATUS],
+        documentation: documentation::MIGRATION,
+        ..new(RISK_ACCEPTED, Kind::Warning, meaning.to_owned())
+    }
 }
 
 fn slow_stage() -> Topic {

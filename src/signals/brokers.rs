@@ -126,7 +126,7 @@ pub(crate) fn uses_plain_zookeeper(view: &ClusterView<'_>, id: NodeId) -> bool {
     mode(view, id).is_ok_and(|mode| mode.upper_bound() == BrokerMode::Zookeeper)
 }
 
-/// Whether every known broker uses ZooKeeper without the migration flag, so that no KRaft controller is in charge.
+/// Whether every known broker uses ZooKeeper without the migration flag.
 pub(crate) fn all_without_flag(view: &ClusterView<'_>) -> bool {
     !view.known_brokers.is_empty() && view.known_brokers.iter().all(|id| uses_plain_zookeeper(view, *id))
 }

@@ -7,10 +7,13 @@ use std::sync::Arc;
 use serde::Serialize;
 
 use crate::probe::snapshot::content::{Item, Items, Kind, KraftContent, Value, ZookeeperContent};
-use crate::probe::snapshot::{Error, ErrorKind};
+use crate::probe::snapshot::{Error, ErrorKind, Node};
 use crate::probe::zookeeper::as_zookeeper_error;
+use crate::signals::brokers::uses_plain_zookeeper;
+use crate::signals::elections::stable_log;
 use crate::signals::evidence::Evidence;
 use crate::signals::subject::Subject;
+use crate::signals::topics::reported_topics;
 use crate::signals::view::{ClusterView, earlier};
 use crate::signals::zookeeper::{DUAL_WRITE_ACTIVE, znodes};
 use crate::signals::{Known, Measurement, Signal, signal, unavailable, unknown};
@@ -120,7 +123,7 @@ pub(crate) fn missing_znodes<'a>(view: &ClusterView<'a>) -> Vec<MissingZnodes<'a
     sides.kraft.items.0.iter().filter_map(missing).collect()
 }
 
-fn have_writes_stopped(view: &ClusterView<'_>) -> bool {
+pub(crate) fn have_writes_stopped(view: &ClusterView<'_>) -> bool {
     DUAL_WRITE_ACTIVE.read(view, Subject::Quorum).is_ok_and(|active| !active.value)
 }
 
@@ -132,6 +135,43 @@ pub(crate) fn with_zookeeper<'a>(view: &ClusterView<'a>) -> Known<Comparison<'a>
         sides.differences(has_stopped).into_iter().partition(|it| previous.binary_search(it).is_ok());
     Ok(Comparison { reference: &sides.kraft.items, denied: sides.zookeeper.denied.clone(), differences, unconfirmed })
 }
+
+/// The topics of the brokers, next to those in ZooKeeper.
+pub(crate) struct ServedTopics<'a> {
+    pub(crate) count: usize,
+    /// Sorted. Both probes show that ZooKeeper lacks them.
+    pub(crate) lacking: Vec<&'a Arc<str>>,
+}
+
+/// For topics that the metadata log can't reveal: it can't be read, or the brokers have left the controllers.
+pub(crate) fn served_topics<'a>(view: &ClusterView<'a>) -> Known<ServedTopics<'a>> {
+    let has_log = stable_log(view).is_ok() && with_zookeeper(view).is_ok();
+    let unknown_to_zookeeper = |view: &ClusterView<'a>| -> Known<(usize, BTreeSet<&'a Arc<str>>)> {
+        let is_asked = |node: &Node| !has_log || node.own_id().is_some_and(|id| uses_plain_zookeeper(view, id));
+        let responses = reported_topics(view).0.into_iter().filter(|(node, _)| is_asked(node));
+        let mut names: BTreeSet<_> =
+            responses.flat_map(|(_, topics)| topics.replica_sets()).map(|it| it.topic).collect();
+        if names.is_empty() {
+            return unknown(ErrorKind::NotAsked, "no broker has topics of its own to compare", None);
+        }
+        let (count, (zookeeper, _)) = (names.len(), zookeeper_content(view)?);
+        if zookeeper.denied.contains(&Kind::Topics) {
+            return unknown(ErrorKind::ZookeeperLogin, "ZooKeeper requires a login for the topics", None);
+        }
+        names.retain(|name| zookeeper.items.get(&Item::Topic(Arc::clone(name))).is_none());
+        Ok((count, names))
+    };
+    let (count, names) = unknown_to_zookeeper(view)?;
+    // The first probe can have passed its content on to the second one.
+    let before = earlier(view).and_then(unknown_to_zookeeper).ok();
+    let lacking = names.into_iter().filter(|name| before.as_ref().is_none_or(|(_, before)| before.contains(name)));
+    Ok(ServedTopics { count, lacking: lacking.collect() })
+}
+
+pub const TOPICS_LACKING_IN_ZOOKEEPER: Signal<u64> =
+    signal("number of topics that only the brokers have", |view, _| {
+        Ok(Measurement::count(&served_topics(view)?.lacking, zookeeper_content(view)?.1))
+    });
 
 /// The recorded cluster is the reference. What was added since then isn't a difference.
 pub(crate) fn with_recording<'a>(recorded: &ClusterView<'a>, current: &ClusterView<'a>) -> Known<Comparison<'a>> {

@@ -61,7 +61,10 @@ fn broker_claims(probe: &Probe) -> Claims<'_> {
     let registrations = logs(probe).flat_map(|log| &log.brokers);
     let registrations =
         registrations.flat_map(|broker| broker.listeners.iter().map(|listener| (broker.id, &listener.endpoint)));
-    with_registered(claims, registrations)
+    // One address for each id, because a broker can have several in `-b`.
+    let self_reported = probe.nodes_of(NodeKind::Broker).filter_map(|node| Some((node.unlisted_id()?, &node.endpoint)));
+    let self_reported: BTreeMap<NodeId, &Endpoint> = self_reported.collect();
+    with_registered(with_registered(claims, self_reported.into_iter()), registrations)
 }
 
 fn controller_claims<'a>(probe: &'a Probe, configured: &'a [(Option<NodeId>, Endpoint)]) -> Claims<'a> {

@@ -1,8 +1,9 @@
 //! A node is a process with one or two roles.
 
-use crate::probe::snapshot::NodeId;
+use crate::probe::snapshot::{NodeId, Role};
 use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;
+use crate::signals::{Signal, api_versions_evidence, controller_id, measured, signal};
 
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Roles {
@@ -20,6 +21,10 @@ impl Roles {
 /// The roles of a process, also while it is down or has left the quorum. Registrations outlive a change of
 /// `process.roles`, so the setting of a running node decides.
 pub(crate) fn roles(view: &ClusterView<'_>, id: NodeId) -> Roles {
+    // A controller with the id of a ZooKeeper broker is another process.
+    if view.broker(id).is_ok_and(|(_, role)| role == Role::ZookeeperBroker) {
+        return Roles { is_broker: true, is_controller: false };
+    }
     let nodes = [Subject::Broker(id), Subject::Controller(id)];
     let setting =
         nodes.into_iter().find_map(|node| view.node(node).ok()?.configs.result.as_ref().ok()?.value("process.roles"));
@@ -32,3 +37,14 @@ pub(crate) fn roles(view: &ClusterView<'_>, id: NodeId) -> Roles {
         is_controller: view.known_controllers.contains(&id) || log.is_some_and(|log| log.controller(id).is_some()),
     }
 }
+
+/// Also false while the broker doesn't respond, because it might be one process with the controller.
+pub(crate) const ID_OF_ZOOKEEPER_BROKER: Signal<bool> =
+    signal("running controller with a broker's id", |view, subject| {
+        let id = controller_id(subject)?;
+        let is_running = view.controller(id).is_ok() || view.voters.contains(&id);
+        match view.broker(id) {
+            Ok((node, Role::ZookeeperBroker)) => measured(is_running, api_versions_evidence(node, "ApiKeys")),
+            _ => measured(false, None),
+        }
+    });

@@ -4,15 +4,16 @@ use std::collections::BTreeSet;
 
 use strum::IntoStaticStr;
 
-use crate::probe::snapshot::{Configs, Error, ErrorKind, Node, NodeId, NodeKind, Znodes};
-use crate::signals::brokers::{self, BROKER_MODE};
+use crate::probe::snapshot::{Configs, ErrorKind, Node, NodeKind, Waiver, Znodes};
+use crate::signals::brokers::{self, BROKER_MODE, any_in_mode};
 use crate::signals::content::{LACKING_IN_ZOOKEEPER, unstorable};
-use crate::signals::migration_state::{MIGRATION_STATE, POST_MIGRATION_OBSERVED};
+use crate::signals::control::{all_running_without_flag, is_controlled_by};
+use crate::signals::migration_state::{MIGRATION_STATE, POST_MIGRATION_OBSERVED, is_migrated};
 use crate::signals::subject::Subject;
-use crate::signals::values::{BrokerMode, ZkMigrationState};
+use crate::signals::values::{BrokerMode, Control, ZkMigrationState};
 use crate::signals::view::ClusterView;
-use crate::signals::zookeeper::{DUAL_WRITE_ACTIVE, znodes};
-use crate::signals::{Known, Measurement, SignalResult, Unavailable, measured, unknown};
+use crate::signals::zookeeper::{DUAL_WRITE_ACTIVE, ZOOKEEPER_REFUSES, znodes};
+use crate::signals::{Known, Measurement, SignalResult, measured, unknown};
 
 /// Whether the cluster can roll back to ZooKeeper.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, IntoStaticStr)]
@@ -34,38 +35,54 @@ pub enum RollbackStep {
     DeleteZnodes,
     /// Restart the brokers without the migration flag.
     LeaveMigration,
-    /// Every broker uses ZooKeeper without the migration flag.
+    /// Every broker uses ZooKeeper without the migration flag, and one of them is the controller.
     Done,
 }
 
+/// Brokers that are running decide. One that is down must start first only while the controllers can take it back.
 pub fn rollback_step(view: &ClusterView<'_>) -> Known<RollbackStep> {
-    let mode = |id: &NodeId| BROKER_MODE.read(view, Subject::Broker(*id)).ok();
-    let modes: Vec<BrokerMode> = view.known_brokers.iter().filter_map(|id| Some(mode(id)?.value)).collect();
-    if modes.contains(&BrokerMode::Kraft) {
+    let running = view.known_brokers.iter().filter(|id| BROKER_MODE.read(view, Subject::Broker(**id)).is_ok()).count();
+    let has_controller = responding_controllers(view).next().is_some();
+    let awaits_broker = running < view.known_brokers.len() && !view.declared.accepts(Waiver::BrokerAnswers);
+    if any_in_mode(view, BrokerMode::Kraft) || awaits_broker && has_controller && needs_migration_mode(view) {
         return Ok(RollbackStep::LeaveKraft);
     }
-    if brokers::all_without_flag(view) {
-        return Ok(RollbackStep::Done);
-    }
-    if modes.is_empty() {
+    if running == 0 && !has_controller {
         return unknown(ErrorKind::NotLoaded, "no broker has responded", None);
     }
-    if responding_controllers(view).next().is_some() {
-        return Ok(RollbackStep::StopControllers);
+    let has_migrated = is_migrated(view) || znodes(view, "/migration").is_ok_and(|(it, _)| belongs_to_controllers(it));
+    let is_back = all_running_without_flag(view) && is_controlled_by(view, Control::Broker);
+    if is_back && !(has_controller && has_migrated) {
+        return Ok(if awaits_broker { RollbackStep::LeaveMigration } else { RollbackStep::Done });
     }
-    let (znodes, _) = znodes(view, "/controller")?;
-    if belongs_to_controllers(znodes) {
-        return Ok(RollbackStep::DeleteZnodes);
+    if all_running_without_flag(view) && is_controlled_by(view, Control::Nobody) && !has_migrated {
+        return unknown(ErrorKind::NotLoaded, "the brokers haven't elected a controller yet", None);
     }
-    if znodes.migration.is_some() {
-        // Controllers that are still running could migrate the metadata while a broker restarts.
-        controllers_stopped(view).map_err(|unavailable| {
-            let Error { kind, message } = &unavailable.error;
-            let message = format!("{message}. If all controllers are stopped, delete /migration in ZooKeeper");
-            Unavailable { error: Error::new(*kind, message), ..*unavailable }
-        })?;
-    }
-    Ok(RollbackStep::LeaveMigration)
+    if has_controller { Ok(RollbackStep::StopControllers) } else { step_without_controllers(view) }
+}
+
+fn step_without_controllers(view: &ClusterView<'_>) -> Known<RollbackStep> {
+    let may_be_running = match znodes(view, "/controller") {
+        Ok((znodes, _)) if belongs_to_controllers(znodes) => return Ok(RollbackStep::DeleteZnodes),
+        Ok((znodes, _)) => znodes.migration.is_some(),
+        // No step works without ZooKeeper, unless only this host can't read it.
+        Err(failure) if !ZOOKEEPER_REFUSES.read(view, Subject::Cluster).is_ok_and(|it| !it.value) => {
+            return Err(failure);
+        }
+        Err(_) if is_controlled_by(view, Control::Broker) => true,
+        Err(_) => return Ok(RollbackStep::DeleteZnodes),
+    };
+    // Controllers that are still running could migrate the metadata while a broker restarts.
+    let is_unproved = may_be_running && controllers_stopped(view).is_err();
+    let is_stopped = !is_unproved || view.declared.accepts(Waiver::ControllersStopped);
+    Ok(if is_stopped { RollbackStep::LeaveMigration } else { RollbackStep::StopControllers })
+}
+
+/// The mode in which a broker starts in a rollback. Before the metadata migration, its registration would trigger it.
+pub(crate) fn needs_migration_mode(view: &ClusterView<'_>) -> bool {
+    let is_waiting =
+        MIGRATION_STATE.read(view, Subject::Quorum).is_ok_and(|it| it.upper_bound() < ZkMigrationState::Migration);
+    !is_controlled_by(view, Control::Broker) && !is_waiting && !all_running_without_flag(view)
 }
 
 /// Whether `/controller` and `/migration` have been deleted in a rollback, so the controllers must stay stopped.
@@ -74,11 +91,11 @@ pub fn has_left_controllers(view: &ClusterView<'_>) -> bool {
     are_deleted && matches!(rollback_step(view), Ok(RollbackStep::LeaveMigration))
 }
 
-/// Whether no broker migrates, but controllers that never migrated the metadata have left `/migration` behind. With it,
-/// controllers that don't exist any more look like controllers that are down.
+/// Whether the brokers are back on ZooKeeper, but `/migration` is left behind. With it, controllers that don't exist any
+/// more look like controllers that are down.
 pub(crate) fn has_unused_migration_znode(view: &ClusterView<'_>) -> bool {
-    let is_unused = |znodes: &Znodes| znodes.migration.is_some() && !belongs_to_controllers(znodes);
-    znodes(view, "/migration").is_ok_and(|(znodes, _)| is_unused(znodes)) && brokers::all_without_flag(view)
+    let exists = znodes(view, "/migration").is_ok_and(|(znodes, _)| znodes.migration.is_some());
+    exists && brokers::all_without_flag(view) && !is_controlled_by(view, Control::Controllers)
 }
 
 /// `None` if unknown, or if the migration hasn't begun.
@@ -87,8 +104,8 @@ pub fn rollback(view: &ClusterView<'_>) -> Option<Rollback> {
         return Some(Rollback::Impossible);
     }
     let Ok(state) = MIGRATION_STATE.read(view, Subject::Quorum) else {
-        let is_on_the_way =
-            matches!(rollback_step(view), Ok(RollbackStep::DeleteZnodes | RollbackStep::LeaveMigration));
+        let is_on_the_way = znodes(view, "/migration").is_ok()
+            && matches!(rollback_step(view), Ok(RollbackStep::DeleteZnodes | RollbackStep::LeaveMigration));
         return is_on_the_way.then_some(Rollback::Possible);
     };
     match (state.value, state.upper_bound()) {
@@ -112,7 +129,7 @@ pub(crate) fn belongs_to_controllers(znodes: &Znodes) -> bool {
     has_kraft_controller || znodes.migration.is_some_and(|znode| znode.offset.is_none_or(|offset| offset > -1))
 }
 
-fn responding_controllers<'a>(view: &ClusterView<'a>) -> impl Iterator<Item = &'a Node> {
+pub(crate) fn responding_controllers<'a>(view: &ClusterView<'a>) -> impl Iterator<Item = &'a Node> {
     view.probe.nodes_of(NodeKind::Controller).filter(|node| node.versions().is_some())
 }
 
@@ -120,8 +137,12 @@ pub(crate) fn controllers_stopped(view: &ClusterView<'_>) -> SignalResult<bool> 
     if let Some(node) = responding_controllers(view).next() {
         return Ok(Measurement::new(false, None).with_examples([node.endpoint.to_string()]));
     }
-    let configured: BTreeSet<_> =
+    let mut configured: BTreeSet<_> =
         view.brokers().flat_map(|node| &node.configs.result).flat_map(Configs::controllers).collect();
+    if configured.is_empty() {
+        // Brokers without the migration flag don't name the controllers.
+        configured.extend(view.probe.nodes_of(NodeKind::Controller).map(|it| (it.configured_id, it.endpoint.clone())));
+    }
     if configured.is_empty() {
         return unknown(ErrorKind::NotAsked, "no broker has reported controller.quorum.voters", None);
     }

@@ -189,3 +189,13 @@ pub(crate) struct MinIsrs<'a> {
     /// Only brokers that respond.
     pub(super) of_brokers: BTreeMap<NodeId, Result<Option<u32>, &'a Error>>,
 }
+
+/// Who elects the leaders of the partitions.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Control {
+    Broker,
+    /// The KRaft controllers. Their `/controller` outlives them, so they might not be running.
+    Controllers,
+    /// As during an election among the brokers.
+    Nobody,
+}

@@ -14,7 +14,7 @@ use crate::signals::leader::{Leader, LeaderResult, LeaderSearch};
 use crate::signals::log::LeaderLog;
 use crate::signals::proposal::Proposal;
 use crate::signals::subject::Subject;
-use crate::signals::values::{BrokerSetting, ClusterIds, ClusterMatch, MinIsrs, Phase, ZkMigrationState};
+use crate::signals::values::{BrokerSetting, ClusterIds, ClusterMatch, Control, MinIsrs, Phase, ZkMigrationState};
 use crate::signals::{Known, SignalResult, api_versions_evidence, not_applicable, unavailable, unknown};
 
 pub struct ClusterView<'a> {
@@ -46,6 +46,7 @@ pub struct ClusterView<'a> {
 #[derive(Default)]
 pub(crate) struct Once<'a> {
     pub(crate) phase: OnceCell<Phase>,
+    pub(crate) control: OnceCell<Known<Control>>,
     pub(crate) migration_state: OnceCell<SignalResult<ZkMigrationState>>,
     pub(crate) broker_on_zookeeper: OnceCell<SignalResult<bool>>,
     pub(crate) cluster_ids: OnceCell<ClusterIds<'a>>,
@@ -222,10 +223,17 @@ impl<'a> ClusterView<'a> {
         }
     }
 
+    pub(crate) fn has_broker_list(&self) -> bool {
+        self.broker_lists.iter().any(|list| !list.is_empty())
+    }
+
     /// Reports an access error if there is one, because it explains the missing broker list.
     fn unlisted(&self) -> Error {
-        if self.brokers().any(|node| node.metadata.result.is_ok()) {
+        if self.has_broker_list() {
             return Error::new(ErrorKind::NoAddress, "no responding broker lists this broker");
+        }
+        if !self.broker_lists.is_empty() {
+            return Error::new(ErrorKind::NoAddress, "the brokers have no metadata, so add its address to -b");
         }
         for node in self.brokers() {
             let error = node.api_versions.result.as_ref().err().or(node.metadata.result.as_ref().err());

@@ -43,7 +43,7 @@ pub const ZOOKEEPER_REFUSES: Signal<bool> =
     });
 
 /// In records. An idle quorum writes two per second, and ZooKeeper follows at once.
-const LAG_MAX: u64 = 10;
+pub(crate) const LAG_MAX: u64 = 10;
 /// Growth of the metadata log, in records, that ZooKeeper can't miss. An idle quorum needs 2.5 seconds.
 const GROWTH_MIN: i64 = 5;
 
@@ -132,4 +132,9 @@ pub(crate) fn is_readable(view: &ClusterView<'_>) -> SignalResult<bool> {
         Err(failure) if is_hidden(failure.error.kind) || failure.error.kind == ErrorKind::Denied => Err(failure),
         Err(_) => measured(false, None),
     }
+}
+
+/// The value of `--zookeeper`, if ZooKeeper has responded there.
+pub(crate) fn given_address<'a>(view: &ClusterView<'a>) -> Option<&'a str> {
+    znodes(view, "/controller").ok()?.0.given_address.as_deref()
 }

@@ -118,12 +118,12 @@ fn leader_with_a_stuck_driver_stalls_the_migration() {
     let mut cluster =
         Cluster::start(&Distribution::fetch("3.5.2"), Shape { brokers: 1, controllers: 3, topics: true, ..SMALLEST });
     cluster.provision_controllers();
-    // Two of three controllers lose the race, so the winner can't lead ten times in a row by chance.
-    let leader_lost = (0..10).any(|_race| {
+    // On a busy machine, only every third race has a loser.
+    let stuck = (0..25).find_map(|_race| {
         cluster.stop_controllers();
-        cluster.race_for_migration().contains(&cluster.leader())
+        Some(cluster.race_for_migration()).filter(|stuck| !stuck.is_empty())
     });
-    assert!(leader_lost, "no leader with a stuck migration driver in ten attempts");
+    cluster.elect_without_restart(&stuck.expect("a stuck migration driver in 25 attempts"));
     cluster.restart_broker(1, BrokerMode::Migration);
     // A working driver polls at least once a minute. The rest is the duration of a probe.
     sleep(Duration::from_secs(62));

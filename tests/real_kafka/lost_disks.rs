@@ -4,9 +4,11 @@ use serde_json::Value;
 
 use crate::KAFKA;
 use crate::everyday::ids;
+use crate::harness::ask;
 use crate::harness::binary::format_command;
 use crate::harness::distribution::Distribution;
 use crate::harness::lab::{Lab, Quorum};
+use crate::harness::polling::require;
 
 const BROKERS: [i32; 3] = [1, 2, 3];
 /// With their replicas. Broker 1 comes first in `trio`, but has the shorter copy.
@@ -34,6 +36,47 @@ fn lost_disk_on_kafka_3_keeps_the_other_copies() {
     lab.paste(3, &format);
     lab.start(3);
     assert_all_copies_kept(&lab, &restore, kept);
+}
+
+/// Broker 1 has the longest copy, but most of it is a tail that no other broker got while it led.
+#[test]
+#[ignore = "the suite covers the choice, so only the release tier runs it"]
+fn newest_copy_wins_over_the_longest() {
+    let mut lab = Lab::on_kraft(&Distribution::fetch(KAFKA), &BROKERS, &[9], Quorum::Static);
+    lab.create_topics(&[("trio".to_owned(), vec![vec![1, 3, 2]], None)]);
+    let write = |lab: &Lab, isr: &[i32]| {
+        lab.await_isr("trio", isr);
+        for _ in 0..5 {
+            lab.eventually(|| require(lab.write("trio"), || "trio refuses a record".to_owned()));
+        }
+    };
+    write(&lab, &[1, 2, 3]);
+    for id in [2, 3] {
+        lab.jvm(id).hold(true);
+    }
+    for _ in 0..50 {
+        assert_eq!(ask::produce_with_acks(lab.broker(1), "trio", 0, "tail".into(), 1).expect("a response"), 0);
+    }
+    lab.kill(1);
+    for id in [2, 3] {
+        lab.jvm(id).hold(false);
+    }
+    write(&lab, &[2, 3]);
+    let acknowledged = ask::values(lab.broker(3), "trio", 0).expect("the records");
+    lab.stop(&[2]);
+    lab.await_isr("trio", &[3]);
+    lab.lose_disk(3);
+    lab.start(1);
+    lab.start(2);
+
+    let answer = lab.eventually(|| {
+        let answer = lab.ask("status");
+        if ids(&answer["next_actions"]).contains(&"save-copies") { Ok(answer) } else { Err(format!("{answer:#}")) }
+    });
+    lab.run_commands(3, &answer["next_actions"][1]);
+    lab.await_isr("trio", &[1, 2]);
+    let leader = lab.broker(lab.partitions("trio")[0].leader_id.0);
+    assert_eq!(ask::values(leader, "trio", 0).expect("the records"), acknowledged);
 }
 
 /// Kafka 4.4 has eligible leader replicas, so the ISR of these partitions is empty.

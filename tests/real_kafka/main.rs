@@ -13,6 +13,7 @@ mod clients;
 mod content;
 mod controller_addresses;
 mod copy_blocked;
+mod emergencies;
 mod emptying;
 mod everyday;
 mod explorer;

@@ -1,7 +1,5 @@
 //! Brokers serve their clients while ZooKeeper is away. No command may change that, and none may call it healthy.
 
-use std::net::{SocketAddr, TcpStream};
-use std::time::Duration;
 use std::{fs, thread};
 
 use crate::KAFKA;
@@ -9,6 +7,7 @@ use crate::everyday::ids;
 use crate::harness::binary::kraft_check;
 use crate::harness::distribution::Distribution;
 use crate::harness::lab::{Lab, ZOOKEEPER_IDS};
+use crate::harness::ports::drop_connections;
 
 const RUNS: usize = 20;
 const BROKERS: [i32; 2] = [1, 2];
@@ -92,18 +91,6 @@ fn ask_everything(lab: &Lab, flags: &str) {
         assert_eq!(threads.matches("KafkaApis.handleDescribeConfigsRequest").count(), 0, "blocked on broker {id}");
     }
     assert!(lab.write("pair"), "clients can write");
-}
-
-/// The kernel drops connections to a port whose queue is full, as a firewall does.
-fn drop_connections(address: SocketAddr) -> impl Sized {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_io().build().expect("a runtime");
-    let listener = runtime.block_on(async {
-        let socket = tokio::net::TcpSocket::new_v4()?;
-        socket.bind(address)?;
-        socket.listen(1)?.into_std()
-    });
-    let queued = (0..10).map_while(|_| TcpStream::connect_timeout(&address, Duration::from_millis(300)).ok());
-    (listener.expect("a listener"), queued.collect::<Vec<_>>())
 }
 
 /// A broker that was down keeps the directory of a topic that was moved and deleted meanwhile (KAFKA-7362).

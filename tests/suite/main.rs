@@ -66,6 +66,7 @@ mod verdicts {
     mod broker_settings;
     mod confirmation;
     mod content;
+    mod emergencies;
     mod every_gate;
     mod rounds;
     pub(crate) mod health {

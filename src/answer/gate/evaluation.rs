@@ -2,6 +2,7 @@
 
 use std::rc::Rc;
 
+use crate::answer::gate::way_out::{excuse_guards, is_in_the_way, waive_accepted};
 use crate::answer::summary::stage_clause;
 use crate::checks::Check;
 use crate::checks::certificates::CERTIFICATES_VALID;
@@ -15,7 +16,7 @@ use crate::judge::outages::{Outage, outages};
 use crate::judge::question::{GateQuery, Parameter, Steps};
 use crate::probe::snapshot::NodeKind;
 use crate::report::text::clause;
-use crate::report::{FindingStatus, Verdict};
+use crate::report::{FindingStatus, Verdict, Warning};
 use crate::signals::roles::roles;
 use crate::signals::stop::controller_lists::{dependent_brokers, stops_controller};
 use crate::signals::stop::stopping;
@@ -34,6 +35,8 @@ pub(super) struct GateEvaluation {
     /// The node that stops if the gate is open. It stands for all nodes that stop together, and the cluster for
     /// those that restart in turn.
     pub(super) stopping: Option<Subject>,
+    /// What would close the gate without `--accept`.
+    pub(super) accepted: Vec<Warning>,
 }
 
 impl GateEvaluation {
@@ -44,8 +47,8 @@ impl GateEvaluation {
             Some(node) if query.gate.parameter.is_member() => evaluate_member(query, node),
             _ => evaluate_cluster(query, &query.step.requirements(), find_done(query)),
         };
-        if query.step.controllers_stay_down {
-            evaluation.outages.retain(|outage| !is_of_controller(outage, view));
+        if query.step.way_out.is_some() {
+            evaluation.outages.retain(|outage| is_in_the_way(outage, &evaluation.results, view));
         }
         let is_due = evaluation.is_next && evaluation.done.is_none();
         evaluation.stopping = query
@@ -77,7 +80,12 @@ fn evaluate_cluster(query: &GateQuery<'_>, checks: &[&'static Check], done: Opti
     let turn = query.node().and_then(|node| evaluate_turn(query.step, node, query.view()));
     // A problem forbids any restart, so it is reported whichever node is next.
     let is_next = turn.as_ref().is_none_or(|turn| turn.has_passed() || turn.check.severity().is_some());
-    let mut results = query.evaluator.evaluate(checks.iter().copied().filter(|_| is_next));
+    let mut results = query.evaluator.results(checks.iter().copied().filter(|_| is_next));
+    let accepted = waive_accepted(&mut results, query.view());
+    let mut results = query.evaluator.add_guards(results, None);
+    if let Some(way_out) = query.step.way_out {
+        excuse_guards(way_out, &mut results, query.view());
+    }
     let done = if let Some(done) = done {
         (!outweighs_done(&mut results)).then_some(done)
     } else {
@@ -92,7 +100,7 @@ fn evaluate_cluster(query: &GateQuery<'_>, checks: &[&'static Check], done: Opti
         None
     };
     let outages = if is_next { outages(query.view()) } else { Vec::new() };
-    GateEvaluation { results, outages, done, is_next, stopping: None }
+    GateEvaluation { results, outages, done, is_next, stopping: None, accepted }
 }
 
 /// For a node that joins or leaves. The step's checks are about this node, and the health checks about the others.
@@ -102,7 +110,7 @@ fn evaluate_member(query: &GateQuery<'_>, node: Subject) -> GateEvaluation {
         .requirements()
         .into_iter()
         .partition(|check| !check.scope.is_singleton() && step.checks.iter().any(|own| own.id == check.id));
-    let GateEvaluation { mut results, mut outages, .. } = evaluate_cluster(query, &of_others, None);
+    let GateEvaluation { mut results, mut outages, accepted, .. } = evaluate_cluster(query, &of_others, None);
     let names = names(node, view);
     results.retain(|it| !names.contains(&it.finding.subject));
     results.extend(of_node.into_iter().map(|check| evaluate_subject(check, view, node)));
@@ -115,7 +123,7 @@ fn evaluate_member(query: &GateQuery<'_>, node: Subject) -> GateEvaluation {
     });
     let proofs: Vec<CheckResult> = step.done.iter().map(|check| evaluate_subject(check, view, node)).collect();
     let done = proofs.first().filter(|_| verdict(&proofs) == Verdict::Complete).map(|it| clause(&it.finding.message));
-    GateEvaluation { results, outages, done, is_next: true, stopping: None }
+    GateEvaluation { results, outages, done, is_next: true, stopping: None, accepted }
 }
 
 /// The names of this process. A combined node has two.
@@ -147,7 +155,7 @@ fn evaluate_stop(query: &GateQuery<'_>) -> GateEvaluation {
         // What waiting would cure has the same cause, or doesn't matter yet.
         results.retain(|it| it.finding.status != FindingStatus::NotYet);
     }
-    GateEvaluation { results, outages: Vec::new(), done: None, is_next: true, stopping: None }
+    GateEvaluation { results, outages: Vec::new(), done: None, is_next: true, stopping: None, accepted: Vec::new() }
 }
 
 /// The first check of the turn that doesn't pass, or else the last one. `None` if the step isn't a rolling restart.
@@ -208,12 +216,6 @@ fn unread_proofs(query: &GateQuery<'_>) -> Vec<CheckResult> {
     let is_decided = proofs.iter().any(|it| it.finding.status < FindingStatus::Unknown);
     proofs.retain(|it| !is_decided && it.finding.status == FindingStatus::Unknown);
     proofs
-}
-
-fn is_of_controller(outage: &Outage, view: &ClusterView<'_>) -> bool {
-    let mut controllers = view.probe.nodes_of(NodeKind::Controller);
-    matches!(outage.node, Some(Subject::Controller(_)))
-        || controllers.any(|node| outage.endpoint.as_ref() == Some(&node.endpoint))
 }
 
 fn stops_node(step: &Step) -> bool {

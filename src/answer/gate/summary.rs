@@ -9,7 +9,7 @@ use crate::report::summary::{Clause, Label, Summary};
 use crate::report::{StageStatus, Verdict};
 use crate::signals::stop::interruptions::Interruptions;
 use crate::signals::subject::list;
-use crate::text::template::{Details, fill};
+use crate::text::template::{Details, fill, uses};
 
 pub(super) fn summarize_closed(query: &GateQuery<'_>, case: &Case<'_>, judgement: &Judgement) -> Summary {
     no_response(query.view()).unwrap_or_else(|| summarize(judgement.verdict, reason(query, case, judgement)))
@@ -57,7 +57,7 @@ pub(super) fn summarize_open(inquiry: &GateInquiry<'_>) -> Summary {
 
 fn describe_step(inquiry: &GateInquiry<'_>) -> String {
     let query = inquiry.query;
-    let is_restart = !query.nodes.is_empty() && !query.gate.parameter.is_member();
+    let is_restart = !query.nodes.is_empty() && !query.gate.parameter.is_member() && !uses(query.step.text, "node");
     let template = if is_restart { "restart {node}" } else { query.step.text };
     let details = if matches!(inquiry.schedule, Schedule::Step(_)) { Details::Omit } else { Details::Keep };
     let step = fill(template, details, |name, text| match name {

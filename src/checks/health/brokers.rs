@@ -3,7 +3,7 @@
 use crate::checks::certificates::CERTIFICATES_VALID;
 use crate::checks::manual_steps::BROKERS;
 use crate::checks::scope::Scope::ExpectedBrokers;
-use crate::checks::shared::root_causes::BROKERS_NOT_COMMANDED;
+use crate::checks::shared::root_causes::{BROKERS_NOT_COMMANDED, CLUSTER_HAS_CONTROLLER};
 use crate::checks::shared::{BROKER_IN_EXPECTED_CLUSTER, BROKER_LISTS_OTHERS, BROKERS_KNOWN, NO_UNEXPECTED_BROKER};
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::remedies::shared::{CHECK_BROKER, START_NODE};
@@ -26,6 +26,7 @@ pub(crate) const BROKER_RESPONDS: Check = check(Definition {
 
 pub(super) static CHECKS: &[Check] = &[
     BROKER_RESPONDS,
+    CLUSTER_HAS_CONTROLLER,
     check(Definition {
         id: "broker-listed",
         scope: ExpectedBrokers,

@@ -3,6 +3,7 @@
 use crate::checks::conditions::{CONFIGURATION_REPORTED, CONTROLLERS_DECLARED_IF_ANY, CONTROLLERS_EXPECTED};
 use crate::checks::manual_steps::{CONTROLLER_CONFIGURATION, GAUGES, REPLICATION, STATUS};
 use crate::checks::scope::Scope::{Controllers, Quorum, Voters};
+use crate::checks::shared::root_causes::LEADER_STAYS;
 use crate::checks::shared::{
     CONTROLLER_ANSWERS, CONTROLLER_VOTES, CONTROLLERS_KNOWN, NO_UNEXPECTED_VOTER, ONE_VOTER_AT_A_TIME,
     QUORUM_HAS_LEADER, SAME_CLUSTER, VOTER_CAUGHT_UP, VOTER_HAS_DISK,
@@ -47,6 +48,7 @@ pub(super) static CONTROLLERS: &[Check] = &[
 ];
 
 pub(super) static QUORUM: &[Check] = &[
+    LEADER_STAYS,
     VOTER_CAUGHT_UP.when(&CONTROLLERS_EXPECTED),
     check(Definition {
         id: "leader-unchanged",
@@ -66,6 +68,7 @@ pub(super) static QUORUM: &[Check] = &[
              between them.",
         ),
     })
+    .symptom_of(&[LEADER_STAYS])
     .when(&CONTROLLERS_EXPECTED),
     check(Definition {
         id: "voter-fetches",

@@ -4,7 +4,8 @@
 
 use crate::checks::cause::{Cause, CauseStatus, Proof};
 use crate::checks::scope::Scope;
-use crate::signals::brokers::{BROKER_MODE, REPORTED_CONTROLLER, any_in_mode};
+use crate::signals::brokers::{BROKER_MODE, REPORTED_CONTROLLER};
+use crate::signals::control::any_broker_uses_quorum;
 use crate::signals::quorum::QUORUM_ROLE;
 use crate::signals::subject::{Subject, list};
 use crate::signals::values::{BrokerMode, QuorumRole, ReportedController};
@@ -24,7 +25,7 @@ pub(crate) static BROKER_NOT_FOLLOWING: &[Cause] = &[
     Cause {
         text: "a ZooKeeper controller is still active, and the KRaft controllers are left over from an earlier \
             attempt",
-        identified_by: "every broker reports the same controller, and /controller has kraftControllerEpoch -1",
+        identified_by: "every broker reports the same controller each time",
         assess: |view, subject| match controller_of(view, subject) {
             Some(ReportedController::Nobody) => CauseStatus::RuledOut("the broker reports no active controller"),
             _ if any_broker_uses_quorum(view) => CauseStatus::RuledOut(OTHERS_FOLLOW_QUORUM),
@@ -53,7 +54,7 @@ pub(crate) static BROKER_LOST_FLAG: &[Cause] = &[
     },
     Cause {
         text: "the controllers are left over from an earlier attempt, and their metadata is outdated",
-        identified_by: "no broker follows the KRaft controllers, and /controller has kraftControllerEpoch -1",
+        identified_by: "no broker has the migration flag, and somebody has rolled an earlier migration back",
         assess: |view, _| {
             if any_broker_uses_quorum(view) {
                 CauseStatus::RuledOut(OTHERS_FOLLOW_QUORUM)
@@ -134,13 +135,6 @@ pub(crate) fn brokers(view: &ClusterView<'_>, is_match: impl Fn(Option<BrokerMod
     let subjects = Scope::KnownBrokers.resolve(view).into_iter();
     let matching = subjects.filter(|subject| is_match(BROKER_MODE.read(view, *subject).ok().map(|mode| mode.value)));
     matching.filter_map(|subject| if let Subject::Broker(id) = subject { Some(id) } else { None }).collect()
-}
-
-/// Whether any broker runs KRaft, or follows the KRaft controllers in ZooKeeper mode.
-/// Then the controllers aren't left over from an earlier attempt.
-pub(crate) fn any_broker_uses_quorum(view: &ClusterView<'_>) -> bool {
-    let follows = |subject| controller_of(view, subject) == Some(ReportedController::AnyBroker);
-    any_in_mode(view, BrokerMode::Kraft) || Scope::KnownBrokers.resolve(view).into_iter().any(follows)
 }
 
 fn controller_of(view: &ClusterView<'_>, subject: Subject) -> Option<ReportedController> {

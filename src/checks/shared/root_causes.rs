@@ -1,23 +1,71 @@
 //! The checks whose failure makes replicas fall behind, and brokers disappear from the lists of the others.
 
-use crate::checks::conditions::MIGRATED_AND_ON_ZOOKEEPER;
-use crate::checks::manual_steps::{CONTROLLER_ZNODE, TO_BROKERS_LOG};
-use crate::checks::scope::Scope::ExpectedBrokers;
+use crate::checks::conditions::{Condition, MIGRATED_AND_ON_ZOOKEEPER, applies};
+use crate::checks::manual_steps::{CONTROLLER_ZNODE, STATUS, TO_BROKERS_LOG};
+use crate::checks::scope::Scope::{Cluster, ExpectedBrokers, Quorum};
 use crate::checks::shared::ZOOKEEPER_RUNS;
-use crate::checks::shared::causes::{BROKER_NOT_FOLLOWING, any_broker_uses_quorum};
+use crate::checks::shared::causes::BROKER_NOT_FOLLOWING;
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::probe::certificates::inter_broker_listener;
-use crate::remedies::Remedy;
 use crate::remedies::caution::{Caution, When};
 use crate::remedies::config_changes::own_configs;
+use crate::remedies::question::Question;
 use crate::remedies::shared::CHECK_BROKER;
+use crate::remedies::{Remedy, Targets};
 use crate::signals::brokers::REPORTED_CONTROLLER;
+use crate::signals::control::{BROKER_IS_CONTROLLER, all_running_without_flag, any_broker_uses_quorum};
+use crate::signals::elections::REPEATED_ELECTIONS;
+use crate::signals::measured;
 use crate::signals::subject::{Subject, join};
 use crate::signals::values::ReportedController;
 use crate::signals::view::ClusterView;
 
 /// Without a controller that commands them, the brokers learn nothing about each other or about new leaders.
-pub(crate) static BROKERS_NOT_COMMANDED: &[Check] = &[BROKER_FOLLOWS_QUORUM, ZOOKEEPER_RUNS];
+pub(crate) static BROKERS_NOT_COMMANDED: &[Check] = &[LEADER_STAYS, BROKER_FOLLOWS_QUORUM, ZOOKEEPER_RUNS];
+
+pub(crate) const LEADER_STAYS: Check = check(Definition {
+    id: "leader-stays",
+    scope: Quorum,
+    assertion: REPEATED_ELECTIONS.is(false),
+    failure: Failure::Problem(Severity::Critical),
+    predicate: "keeps its leader",
+    passed: "the controllers keep their leader",
+    failed: "the controllers elect a new leader every few seconds{examples}",
+    unknown: "can't tell whether the controllers keep their leader",
+    because: "The active controller resigns after an unexpected exception. If the metadata causes it, so does every \
+        successor, and no broker is unfenced.",
+    source: "QuorumController.java: handleEventException; observed on 3.9.2 with a blank in min.insync.replicas",
+    manual_steps: &[STATUS],
+    remedy: Remedy::new(
+        "read-controller-log",
+        "Search the log of {controllers} for \"Renouncing leadership\", and read the exception after it. A restart of \
+         a broker doesn't help.",
+    )
+    .on(Targets::Nobody),
+})
+.optional();
+
+/// After a rollback that has only restored the files of the brokers.
+pub(crate) const CLUSTER_HAS_CONTROLLER: Check = check(Definition {
+    id: "cluster-has-controller",
+    scope: Cluster,
+    assertion: BROKER_IS_CONTROLLER.is(true),
+    failure: Failure::Blocker(Severity::Critical),
+    predicate: "has a broker as its controller",
+    passed: "a broker is the active controller",
+    failed: "the cluster has no controller, because /controller in ZooKeeper still belongs to the KRaft controllers",
+    unknown: "can't find the active controller",
+    because: "Brokers without the migration flag ignore the KRaft controllers, and can't elect one of themselves until \
+        /controller is deleted. A broker that starts meanwhile knows no topic.",
+    source: "KafkaController.scala; observed on 3.9.2",
+    manual_steps: &[CONTROLLER_ZNODE],
+    remedy: Remedy::new("finish-rollback", "Finish the rollback with {question}. A restart of a broker doesn't help.")
+        .refers_to(|_| Question::gate("rollback")),
+})
+.when(&WITHOUT_FLAG);
+
+static WITHOUT_FLAG: Condition =
+    applies("if no running broker has the migration flag", |view, _| measured(all_running_without_flag(view), None));
 
 pub(crate) const BROKER_FOLLOWS_QUORUM: Check = check(Definition {
     id: "broker-follows-quorum",
@@ -37,6 +85,7 @@ pub(crate) const BROKER_FOLLOWS_QUORUM: Check = check(Definition {
 })
 .optional()
 .when(&MIGRATED_AND_ON_ZOOKEEPER)
+.symptom_of(&[LEADER_STAYS])
 .causes(BROKER_NOT_FOLLOWING)
 .or_cheaper(any_broker_uses_quorum, CHECK_BROKER.cautions(needs_of_controllers))
 .never(

@@ -1,17 +1,12 @@
 //! What the differences between ZooKeeper and KRaft mean for each step.
 
-use crate::checks::conditions::{Condition, applies};
 use crate::checks::manual_steps::{ACLS_LISTED, TOPIC_ZNODES};
 use crate::checks::notice::{Notice, WarningText, warn};
 use crate::checks::scope::Scope::Quorum;
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
 use crate::remedies::shared::RESTART_LEADER;
 use crate::signals::content::{Difference, LACKING_IN_ZOOKEEPER, extra, lacking, with_zookeeper};
-use crate::signals::measured;
-use crate::signals::migration_state::MIGRATION_STATE;
 use crate::signals::subject::join_first;
-use crate::signals::truth::all;
-use crate::signals::values::ZkMigrationState;
 use crate::signals::view::ClusterView;
 
 pub(crate) const ZOOKEEPER_HAS_CONTENT: Check = check(Definition {
@@ -29,14 +24,7 @@ pub(crate) const ZOOKEEPER_HAS_CONTENT: Check = check(Definition {
     manual_steps: &[TOPIC_ZNODES, ACLS_LISTED],
     remedy: RESTART_LEADER,
 })
-.when(&CONTENT_READ)
 .never("Don't continue the rollback before that. A broker in migration mode can't use a topic that ZooKeeper lacks.");
-
-static CONTENT_READ: Condition =
-    applies("during the writes to ZooKeeper, if the snapshot has its content", |view, subject| {
-        let is_dual_write = MIGRATION_STATE.is(ZkMigrationState::Migration).holds(view, subject);
-        all([measured(view.probe.content.is_some(), None), is_dual_write])
-    });
 
 pub(crate) const DELETED_COMES_BACK: Notice = Notice {
     id: "deleted-comes-back",

@@ -19,8 +19,8 @@ pub(crate) const ZOOKEEPER_CAN_STORE: Check = check(Definition {
     passed: "ZooKeeper can store all ACLs and settings",
     failed: "ZooKeeper can't store some metadata{examples}, so it gets no more changes after an election",
     unknown: "can't tell whether ZooKeeper can store all ACLs and settings",
-    because: "ZooKeeper can't store a subscription to client metrics, or an ACL whose resource has a slash in its name. \
-        A new active controller tries it forever, and writes nothing else.",
+    because: "ZooKeeper can't store a subscription to client metrics, an ACL whose resource has a slash in its name, \
+        or an ACL whose principal has no type. A new active controller tries it forever, and writes nothing else.",
     source: "KRaftMigrationZkWriter.java, ZkAclMigrationClient.scala; observed on 3.9.2",
     manual_steps: &[ACLS_LISTED, SUBSCRIPTIONS_LISTED],
     remedy: DELETE_UNSTORABLE,

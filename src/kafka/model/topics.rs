@@ -252,4 +252,16 @@ pub struct LogEnd {
     pub index: i32,
     /// The offset after the last record.
     pub offset: i64,
+    /// `None` for an empty replica, and in recordings of format 8 and older.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub newest: Option<NewestRecord>,
+}
+
+/// The record with the highest timestamp.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct NewestRecord {
+    /// Of the leader that wrote the record. Older releases return the last epoch of the replica.
+    pub leader_epoch: i32,
+    pub timestamp: i64,
 }

@@ -147,6 +147,7 @@ pub fn cluster(reader: &mut Reader<'_>, version: i16) -> Result<Cluster, Error> 
 /// A node or topic in a response to `DescribeConfigs`.
 struct Resource<'a> {
     error_code: i16,
+    error_message: &'a [u8],
     name: &'a str,
     properties: Vec<Property<'a>>,
 }
@@ -189,9 +190,10 @@ fn resources<'a>(reader: &mut Reader<'a>, version: i16) -> Result<Vec<Resource<'
     reader.take(4)?; // ThrottleTimeMs
     let resources = reader.array(|resource| {
         let error_code = resource.short()?;
-        resource.raw_text()?; // ErrorMessage
+        let error_message = resource.raw_text()?.unwrap_or_default();
         resource.take(1)?; // ResourceType
-        Ok(Resource { error_code, name: resource.text()?, properties: resource.array(|it| property(it, version))? })
+        let name = resource.text()?;
+        Ok(Resource { error_code, error_message, name, properties: resource.array(|it| property(it, version))? })
     })?;
     reader.tags()?;
     Ok(resources)
@@ -249,6 +251,17 @@ pub fn configs(reader: &mut Reader<'_>, version: i16) -> Result<Configs, Error> 
             Err(Error::new(ErrorKind::ErrorCode, "DescribeConfigs rejected every known node id"))
         }
     }
+}
+
+/// Reads the id from `Unexpected broker id, expected 1 or empty string, but received 2` (`ConfigHelper.scala`).
+pub fn broker_id(reader: &mut Reader<'_>, version: i16) -> Result<NodeId, Error> {
+    let resources = resources(reader, version)?;
+    let id = resources.iter().find_map(|resource| {
+        let rest = resource.error_message.strip_prefix(b"Unexpected broker id, expected ")?;
+        let digits = rest.split(|byte| !byte.is_ascii_digit()).next()?;
+        str::from_utf8(digits).ok()?.parse().ok()
+    });
+    id.ok_or_else(|| Error::new(ErrorKind::NotShown, "the broker doesn't report its id"))
 }
 
 /// From `TopicConfig.java`.

@@ -1,10 +1,11 @@
 //! `ListOffsets` and `DescribeTopicPartitions`, which describe single partitions.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use kafka_protocol::messages::{DescribeTopicPartitionsRequest, ListOffsetsRequest};
 
-use crate::kafka::model::topics::{EligibleLeaders, HighestTimestamp, LogEnd};
+use crate::kafka::model::topics::{EligibleLeaders, HighestTimestamp, LogEnd, NewestRecord};
 use crate::kafka::protocol::metadata::topic_name;
 use crate::kafka::protocol::reader::{Malformed, Reader};
 use crate::kafka::protocol::{ApiRequest, UNKNOWN_TOPIC_OR_PARTITION};
@@ -16,6 +17,7 @@ struct Listed {
     error_code: i16,
     timestamp: i64,
     offset: i64,
+    leader_epoch: i32,
 }
 
 /// Skips empty partitions and deleted topics.
@@ -26,11 +28,20 @@ pub fn highest_timestamps(reader: &mut Reader<'_>, _: i16) -> Result<Vec<Highest
 
 /// Skips deleted topics.
 pub fn log_ends(reader: &mut Reader<'_>, _: i16) -> Result<Vec<LogEnd>, Error> {
-    Ok(offsets(reader)?
-        .into_iter()
-        .map(|Listed { topic, index, offset, .. }| LogEnd { topic, index, offset })
-        .collect())
+    let to_end = |Listed { topic, index, offset, .. }| LogEnd { topic, index, offset, newest: None };
+    Ok(offsets(reader)?.into_iter().map(to_end).collect())
 }
+
+/// By topic and index. Skips empty replicas and deleted topics.
+pub fn newest_records(reader: &mut Reader<'_>, _: i16) -> Result<NewestRecords, Error> {
+    let offsets = offsets(reader)?.into_iter().filter(|it| it.timestamp >= 0);
+    let to_entry = |Listed { topic, index, timestamp, leader_epoch, .. }| {
+        ((topic, index), NewestRecord { leader_epoch, timestamp })
+    };
+    Ok(offsets.map(to_entry).collect())
+}
+
+pub type NewestRecords = BTreeMap<(Arc<str>, i32), NewestRecord>;
 
 fn offsets(reader: &mut Reader<'_>) -> Result<Vec<Listed>, Error> {
     reader.take(4)?; // ThrottleTimeMs
@@ -39,8 +50,14 @@ fn offsets(reader: &mut Reader<'_>) -> Result<Vec<Listed>, Error> {
         topic.array(|partition| {
             let (index, error_code) = (partition.int()?, partition.short()?);
             let (timestamp, offset) = (partition.long()?, partition.long()?);
-            partition.take(4)?; // LeaderEpoch
-            Ok(Listed { topic: Arc::clone(&name), index, error_code, timestamp, offset })
+            Ok(Listed {
+                topic: Arc::clone(&name),
+                index,
+                error_code,
+                timestamp,
+                offset,
+                leader_epoch: partition.int()?,
+            })
         })
     })?;
     reader.tags()?;

@@ -5,7 +5,7 @@ use tokio::time::Instant;
 
 use crate::kafka::protocol::Leader;
 use crate::probe::metadata_log::replay::Replay;
-use crate::probe::snapshot::{Error, ErrorKind, MetadataLog, NodeId};
+use crate::probe::snapshot::{Error, ErrorKind, MetadataLog};
 
 /// Per probe. Many times the size of the log of a cluster with 200,000 partitions.
 const BYTES_MAX: u64 = 256 * 1024 * 1024;
@@ -19,7 +19,7 @@ pub(crate) struct LogCursor {
     /// The cluster id that the brokers report, sent with every `Fetch`.
     pub(crate) cluster_id: Option<StrBytes>,
     /// From the last `Fetch`: whether the cluster id matches, and the leader that the controller knows.
-    pub(crate) identity: Option<(bool, Option<NodeId>)>,
+    pub(crate) identity: Option<(bool, Option<Leader>)>,
     /// In this probe.
     pub(crate) bytes: u64,
     /// In this probe.

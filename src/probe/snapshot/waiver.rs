@@ -12,6 +12,23 @@ pub enum Waiver {
     SettingsConfirmed,
     AddressAdvertised,
     DynamicSettingsKept,
+    // The risks of a rollback.
+    RollbackAllowed,
+    ControllersWork,
+    ZookeeperCompared,
+    ZookeeperGetsChanges,
+    ZookeeperHasContent,
+    ZookeeperHasTopics,
+    ZookeeperCanStore,
+    ZookeeperHasPartitions,
+    ZookeeperKnowsReplicas,
+    NoReassignment,
+    BrokerAnswers,
+    ControllersStopped,
+    ControllersStoppedOnPurpose,
+    ZookeeperIsQuiet,
+    /// Counts only for the one broker that the question names.
+    MayRestart,
 }
 
 impl Waiver {

@@ -7,6 +7,7 @@ use bytes::{Buf, BufMut, Bytes, BytesMut};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
 
 use crate::kafka::io_errors::from_io_error;
+use crate::kafka::response::Timestamp;
 use crate::kafka::security::SaslExchange;
 use crate::kafka::{Error, ErrorKind};
 
@@ -64,6 +65,22 @@ impl Znode {
     }
 }
 
+/// The data of a znode, and when it was last written.
+pub(crate) struct Stored {
+    pub(crate) data: Bytes,
+    pub(crate) modified: Option<Timestamp>,
+}
+
+impl Stored {
+    fn read(mut body: Bytes) -> Result<Self, Error> {
+        /// `czxid`, `mzxid` and `ctime` come first in `Stat`.
+        const BEFORE_MTIME: usize = 24;
+        let data = buffer(&mut body)?;
+        let modified = body.get(BEFORE_MTIME..).and_then(|mut stat| stat.try_get_u64().ok());
+        Ok(Self { data, modified: modified.filter(|time| *time > 0).map(Timestamp) })
+    }
+}
+
 pub(crate) struct Session<S> {
     stream: BufReader<S>,
     request_id: i32,
@@ -109,12 +126,13 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
     }
 
     /// Sends all requests before it reads a response. An item is `None` if there is no such znode.
-    pub(crate) async fn get(&mut self, paths: &[String]) -> Result<Vec<Option<Bytes>>, Error> {
+    pub(crate) async fn get(&mut self, paths: &[String]) -> Result<Vec<Option<Stored>>, Error> {
         let mut data = Vec::new();
         for (id, path) in self.request_all(Operation::Data, paths).await?.zip(paths) {
             data.push(match self.znode(id, path).await? {
                 Znode::Denied => Err(Error::new(ErrorKind::Denied, format!("ZooKeeper requires a login for {path}"))),
-                znode => znode.data(),
+                Znode::Found(body) => Stored::read(body).map(Some),
+                Znode::Missing => Ok(None),
             }?);
         }
         Ok(data)

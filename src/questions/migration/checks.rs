@@ -7,9 +7,9 @@ use crate::checks::manual_steps::{
 };
 use crate::checks::scope::Scope::{ExpectedBrokers, Quorum};
 use crate::checks::{Check, Definition, Failure, Severity, check};
-use crate::questions::migration::changes::{leave_zookeeper, move_to_kraft};
 use crate::questions::migration::conditions::RUNS_KRAFT_AND_NOT_COMBINED;
 use crate::questions::migration::driver::METADATA_MIGRATION_BLOCKERS;
+use crate::remedies::kraft_mode::{leave_zookeeper, move_to_kraft};
 use crate::remedies::{Pace, Remedy};
 use crate::signals::brokers::{BROKER_MODE, ZK_MIGRATION_READY};
 use crate::signals::migration_state::{ALL_BROKERS_KNOWN, MIGRATION_STATE};

@@ -1,15 +1,22 @@
-//! Signs that somebody is rolling the migration back, while both directions are still safe.
+//! When an answer about the migration points to the rollback.
 
+use crate::checks::shared::root_causes::{BROKER_FOLLOWS_QUORUM, LEADER_STAYS};
 use crate::probe::snapshot::NodeId;
 use crate::probe::snapshot::log::MIGRATION;
 use crate::questions::migration::checks::BROKER_RUNS_KRAFT;
 use crate::remedies::Remedy;
 use crate::remedies::caution::{Caution, When};
-use crate::remedies::question::Question;
+use crate::remedies::question::{Question, Topic};
+use crate::remedies::shared::ROLL_BACK;
+use crate::report::Problem;
 use crate::report::action::Action;
 use crate::signals::brokers;
+use crate::signals::brokers::any_in_mode;
 use crate::signals::log::LeaderLog;
+use crate::signals::migration_state::may_be_migrating;
+use crate::signals::stop::harms::has_no_leader;
 use crate::signals::values::BrokerMode;
+use crate::signals::values::Phase;
 use crate::signals::view::ClusterView;
 
 /// Whether somebody might be rolling back to ZooKeeper, while both directions are safe. Brokers move to KRaft in the order
@@ -73,4 +80,14 @@ pub(crate) const FORWARD_OR_BACK: Remedy =
 fn continue_forward() -> Caution {
     let caution = Caution::new("continue-forward", "Otherwise continue with {question}.");
     caution.when(When::Otherwise).refers_to(Question::gate("brokers-migrated"))
+}
+
+/// The rollback, if the controllers fail a cluster that still has ZooKeeper, and no other action refers to it.
+pub(crate) fn way_out(actions: &[Action], problems: &[Problem], view: &ClusterView<'_>) -> Option<Action> {
+    let is_unfinished = matches!(view.phase(), Phase::Migrating | Phase::Unknown) && may_be_migrating(view);
+    let is_named = actions.iter().flat_map(|it| &it.refers_to).any(|it| it.topic == Topic::Gate("rollback"));
+    let is_of_controllers = |problem: &Problem| [LEADER_STAYS.id, BROKER_FOLLOWS_QUORUM.id].contains(&problem.id);
+    let has_failed = problems.iter().any(is_of_controllers) || !problems.is_empty() && has_no_leader(view);
+    let has_begun = any_in_mode(view, BrokerMode::Migration) || any_in_mode(view, BrokerMode::Kraft);
+    (is_unfinished && has_begun && has_failed && !is_named && !actions.is_empty()).then(|| Action::plain(&ROLL_BACK))
 }

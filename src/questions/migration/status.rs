@@ -13,7 +13,7 @@ use crate::judge::evaluator::Evaluator;
 use crate::judge::outages::{Outage, outages};
 use crate::probe::snapshot::{Depth, Snapshot};
 use crate::questions::health::cluster::health_coverage;
-use crate::questions::migration::direction::forward_or_back;
+use crate::questions::migration::direction::{forward_or_back, way_out};
 use crate::questions::migration::next_step::{steps_towards, with_stages};
 use crate::questions::migration::position::{last_started, stage_status, stage_status_from};
 use crate::questions::migration::slow_stage::slow_stage;
@@ -28,11 +28,12 @@ use crate::report::action::Action;
 use crate::report::summary::{Clause, Label, Summary};
 use crate::report::{FindingStatus, Position, Problem, Report, StageStatus, Verdict};
 use crate::signals::brokers::{BROKER_MODE, all_in_mode};
+use crate::signals::control::{all_running_without_flag, is_controlled_by};
 use crate::signals::inter_broker_protocol::release_to_replace;
 use crate::signals::migration_state::MIGRATION_STATE;
 use crate::signals::quorum::RUNS_KAFKA_4;
 use crate::signals::subject::Subject;
-use crate::signals::values::{BrokerMode, Phase, ZkMigrationState};
+use crate::signals::values::{BrokerMode, Control, Phase, ZkMigrationState};
 use crate::signals::view::ClusterView;
 
 pub(crate) const CONTINUE_FINALIZING: Remedy =
@@ -249,7 +250,11 @@ impl Inquiry for Status<'_> {
         let known_stage = self.stage.filter(|stage| stage.verdict != Verdict::Unknown || has_known_broker(view));
         match (self.place, known_stage) {
             _ if verdict == Verdict::Blocked => summarize_health(verdict, first_problem),
-            (MigrationPlace::NotStarted, _) => at_position("Not started", Clause::new(describe_before_start(view))),
+            (MigrationPlace::NotStarted, _)
+                if is_controlled_by(view, Control::Broker) || !all_running_without_flag(view) =>
+            {
+                at_position("Not started", Clause::new(describe_before_start(view)))
+            }
             (MigrationPlace::OnKraft, _) if verdict == Verdict::Complete => {
                 let label = self.besides.has_health.then_some(Label::Verdict("Healthy"));
                 Summary::new(label, Clause::new(describe_after_end(view)))
@@ -262,7 +267,9 @@ impl Inquiry for Status<'_> {
     }
 
     fn advise(&self, case: &Case<'_>, judgement: &Judgement) -> Vec<Action> {
-        forward_or_back(self.actions(&judgement.problems, &case.outages), case.view())
+        let mut actions = forward_or_back(self.actions(&judgement.problems, &case.outages), case.view());
+        actions.extend(way_out(&actions, &judgement.problems, case.view()));
+        actions
     }
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::kafka::releases::metadata_version::level_name;
-use crate::probe::snapshot::Znodes;
+use crate::probe::snapshot::{NodeId, Znodes};
 use crate::remedies::ConfigChange;
 use crate::remedies::caution::Caution;
 use crate::remedies::config_changes::{
@@ -12,28 +12,42 @@ use crate::remedies::config_changes::{
 };
 use crate::remedies::tool_command::ToolCommand;
 use crate::remedies::zookeeper::zookeeper_shell;
+use crate::signals::configuration::broker_configs;
+use crate::signals::control::is_controlled_by;
 use crate::signals::quorum::{BOOTSTRAP_SERVERS, VOTERS};
 use crate::signals::releases::metadata_version;
-use crate::signals::rollback_step::belongs_to_controllers;
+use crate::signals::rollback_step::{belongs_to_controllers, needs_migration_mode};
 use crate::signals::subject::Subject;
+use crate::signals::values::Control;
 use crate::signals::view::ClusterView;
-use crate::signals::zookeeper::znodes;
+use crate::signals::zookeeper::{given_address, znodes};
+
+const PROTOCOL_VERSION: &str = "inter.broker.protocol.version";
+/// The default of `reserved.broker.max.id`. A ZooKeeper broker refuses a higher id while it could generate one.
+const RESERVED_ID_MAX: NodeId = 1_000;
 
 /// For a KRaft broker in the rollback.
 pub(crate) fn return_to_migration_mode(view: &ClusterView<'_>, broker: Subject) -> ConfigChange {
-    let zookeeper = configurations(view).find_map(|configs| configs.value(ZOOKEEPER)).map(ToOwned::to_owned);
+    let reported = configurations(view).find_map(|configs| configs.value(ZOOKEEPER));
+    let zookeeper = reported.or_else(|| given_address(view)).map(ToOwned::to_owned);
     // The controllers reject a broker with another version.
     let version = metadata_version(view).map(|level| level_name(level).split(' ').take(1).collect());
+    let version = version.or_else(|| Some(broker_configs(view).ok()?.value(PROTOCOL_VERSION)?.to_owned()));
     let mut change = ConfigChange {
         set: BTreeMap::from([
             (MIGRATION_FLAG, Some("true".to_owned())),
             (ZOOKEEPER, zookeeper),
-            ("inter.broker.protocol.version", version),
+            (PROTOCOL_VERSION, version),
         ]),
         rename: BTreeMap::from([("node.id", "broker.id")]),
         remove: vec!["process.roles"],
         ..ConfigChange::default()
     };
+    if reported.is_none() {
+        let template = "No node reports zookeeper.connect, so compare it with a former properties file. Also restore \
+            the TLS settings and the login for ZooKeeper from there.";
+        change.cautions.push(Caution::new("restore-zookeeper-settings", template));
+    }
     restore_zookeeper_login(&mut change, view, broker);
     // A probe for stages doesn't read the configuration of KRaft brokers, but all nodes have the same authorizer.
     let authorizer = own_value(view, broker, AUTHORIZER);
@@ -47,6 +61,22 @@ pub(crate) fn return_to_migration_mode(view: &ClusterView<'_>, broker: Subject) 
             change.cautions.push(caution.with("class", other));
         }
         None => replace_unknown_authorizer(&mut change, "StandardAuthorizer", "AclAuthorizer"),
+    }
+    change
+}
+
+/// For a broker that is down. Its file can be that of any mode, so the result doesn't depend on it.
+pub(crate) fn start_in_rollback(view: &ClusterView<'_>, id: NodeId) -> ConfigChange {
+    let mut change = return_to_migration_mode(view, Subject::Broker(id));
+    change.rename.clear();
+    change.remove.push("node.id");
+    change.set.insert("broker.id", Some(id.to_string()));
+    if id > RESERVED_ID_MAX {
+        change.set.insert("broker.id.generation.enable", Some("false".to_owned()));
+    }
+    if !needs_migration_mode(view) {
+        change.set.remove(MIGRATION_FLAG);
+        change.remove.extend([MIGRATION_FLAG, VOTERS, BOOTSTRAP_SERVERS, CONTROLLER_LISTENERS]);
     }
     change
 }
@@ -75,14 +105,16 @@ pub(crate) fn return_to_zookeeper(view: &ClusterView<'_>, broker: Subject) -> Co
 /// The commands that make a broker the controller, once all KRaft controllers are stopped. Empty if a broker is the
 /// controller.
 pub fn commands_to_leave_controllers(view: &ClusterView<'_>) -> Vec<ToolCommand> {
-    let Ok((znodes, _)) = znodes(view, "/controller") else { return Vec::new() };
-    if !belongs_to_controllers(znodes) {
-        return Vec::new();
-    }
+    let delete = |path| zookeeper_shell(view, &["delete", path]);
+    let znodes = match znodes(view, "/controller") {
+        Ok((znodes, _)) if belongs_to_controllers(znodes) => znodes,
+        Err(_) if !is_controlled_by(view, Control::Broker) => return vec![delete("/controller"), delete("/migration")],
+        _ => return Vec::new(),
+    };
     let epoch = higher_epoch(znodes, view).map(|epoch| epoch.to_string());
     let set_epoch = epoch.map(|epoch| zookeeper_shell(view, &["set", "/controller_epoch", &epoch]));
-    let deletions = ["/controller", "/migration"].map(|path| zookeeper_shell(view, &["delete", path]));
-    set_epoch.into_iter().chain(deletions).collect()
+    let deletions = [znodes.controller.map(|_| delete("/controller")), znodes.migration.map(|_| delete("/migration"))];
+    set_epoch.into_iter().chain(deletions.into_iter().flatten()).collect()
 }
 
 /// More elections than there can be while the controllers are stopped.

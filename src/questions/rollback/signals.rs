@@ -2,26 +2,182 @@
 
 use std::time::Duration;
 
-use crate::probe::snapshot::ErrorKind;
-use crate::signals::brokers::BROKER_MODE;
-use crate::signals::rollback_step::{RollbackStep, belongs_to_controllers, controllers_stopped, rollback_step};
-use crate::signals::turn::{
-    HasTaken, Progress, Queue, broker_progress, declared_brokers, queue, registered_brokers, turn,
+use crate::checks::scope::Scope;
+use crate::kafka::model::Generation;
+use crate::probe::snapshot::{ErrorKind, Node, NodeId, Waiver};
+use crate::signals::brokers::{self, ANSWERS_AS_BROKER, BROKER_MODE, REPORTED_CONTROLLER, any_in_mode, has_mode};
+use crate::signals::content::{have_writes_stopped, with_zookeeper};
+use crate::signals::control::is_controlled_by;
+use crate::signals::elections::{REPEATED_ELECTIONS, stable_log};
+use crate::signals::migration_state::MIGRATION_STATE;
+use crate::signals::process::is_shutting_down;
+use crate::signals::proposal::Stop;
+use crate::signals::rollback_step::{
+    RollbackStep, belongs_to_controllers, controllers_stopped, responding_controllers, rollback_step,
 };
-use crate::signals::values::BrokerMode;
+use crate::signals::stop::harms::{has_no_leader, is_fenced, is_useless};
+use crate::signals::subject::Subject;
+use crate::signals::turn::rounds::out_of_sync;
+use crate::signals::turn::{Progress, Queue, declared_brokers, queue, registered_brokers, turn};
+use crate::signals::values::{BrokerMode, Control, ReportedController, ZkMigrationState};
 use crate::signals::view::{ClusterView, earlier};
-use crate::signals::zookeeper::znodes;
-use crate::signals::{Known, Measurement, Signal, broker_id, measured, signal, unknown};
+use crate::signals::zookeeper::{DUAL_WRITE_ACTIVE, LAG_MAX, MIGRATION_ZNODE_LEFT, znodes};
+use crate::signals::{Known, Measurement, Signal, broker_id, generation, measured, signal, unknown};
 
 pub const ROLLBACK_STEP_KNOWN: Signal<bool> = signal("next step in a rollback", |view, _| {
     rollback_step(view)?;
     measured(true, None)
 });
 
-pub const WITHOUT_KRAFT_CONTROLLER: Signal<bool> = signal("no KRaft controller in ZooKeeper", |view, _| {
-    let (znodes, evidence) = znodes(view, "/controller")?;
-    measured(!belongs_to_controllers(znodes), evidence)
+/// A person who has read the znodes by hand has found them.
+pub const WITHOUT_KRAFT_CONTROLLER: Signal<bool> =
+    signal("no KRaft controller in ZooKeeper", |view, _| match znodes(view, "/controller") {
+        Ok((znodes, evidence)) => measured(!belongs_to_controllers(znodes), evidence),
+        Err(_) if view.declared.accepts(Waiver::ZookeeperIsQuiet) => measured(false, None),
+        Err(failure) => Err(failure),
+    });
+
+/// The state of the migration, also if the controllers have lost it or don't respond. After the finalization, they write
+/// nothing to ZooKeeper. So it isn't finalized if ZooKeeper is as far as the KRaft brokers.
+pub const STATE_FOR_ROLLBACK: Signal<ZkMigrationState> = signal("ZkMigrationState", |view, subject| {
+    let state = MIGRATION_STATE.read(view, subject);
+    let was_migrated = MIGRATION_ZNODE_LEFT.read(view, subject).is_ok_and(|left| left.value);
+    let is_lost = was_migrated && state.as_ref().is_ok_and(|it| it.upper_bound() == ZkMigrationState::PreMigration);
+    if !is_lost && state.as_ref().is_ok_and(|state| state.upper.is_none()) {
+        return state;
+    }
+    if view.brokers().any(|node| generation(node) == Some(Generation::KraftOnly)) {
+        return measured(ZkMigrationState::Kafka4, None);
+    }
+    let is_in_migration_mode = any_in_mode(view, BrokerMode::Migration) && !any_in_mode(view, BrokerMode::Kraft);
+    match lag_behind_brokers(view) {
+        _ if is_in_migration_mode => measured(ZkMigrationState::Migration, None),
+        Some(lag) if lag <= LAG_MAX => measured(ZkMigrationState::Migration, znodes(view, "/migration")?.1),
+        Some(lag) => {
+            unknown(ErrorKind::NotLoaded, format!("ZooKeeper is {lag} metadata records behind the brokers"), None)
+        }
+        None if is_lost => unknown(ErrorKind::NotLoaded, METADATA_LOST, None),
+        None => state,
+    }
 });
+
+const METADATA_LOST: &str = "the controllers have lost their metadata log";
+
+/// In records. `None` without a KRaft broker, or if `/migration` has no offset.
+fn lag_behind_brokers(view: &ClusterView<'_>) -> Option<u64> {
+    let written = znodes(view, "/migration").ok()?.0.migration?.offset.filter(|offset| *offset >= 0)?;
+    let applied = view.known_brokers.iter().filter_map(|id| Some(brokers::applied(view, *id).ok()?.value)).max()?;
+    Some(u64::try_from(applied.saturating_sub(written)).unwrap_or(0))
+}
+
+/// Whether ZooKeeper has every change that the KRaft brokers have applied. Only an election can be missing then.
+pub(super) fn is_zookeeper_current(view: &ClusterView<'_>) -> bool {
+    let is_active = DUAL_WRITE_ACTIVE.read(view, Subject::Quorum).is_ok_and(|is_active| is_active.value);
+    is_active || lag_behind_brokers(view) == Some(0)
+}
+
+/// Whether the brokers may have got changes from the controllers that ZooKeeper doesn't have.
+pub(super) fn are_changes_at_stake(view: &ClusterView<'_>) -> bool {
+    let is_running = responding_controllers(view).next().is_some();
+    if view.declared.controllers_stopped && !is_running {
+        return false;
+    }
+    let is_waiting = view.log().is_ok_and(|log| log.records.awaits_migration())
+        && !MIGRATION_ZNODE_LEFT.read(view, Subject::Quorum).is_ok_and(|left| left.value);
+    any_in_mode(view, BrokerMode::Kraft) || !is_waiting && !is_controlled_by(view, Control::Broker)
+}
+
+/// Never false.
+pub const BOTH_SIDES_READ: Signal<bool> = signal("metadata log and ZooKeeper", |view, _| {
+    let (_, evidence) = znodes(view, "/migration")?;
+    // Metrics can replace a log that this user isn't allowed to read, but only in snapshots without the content.
+    if view.probe.content.is_none() {
+        view.live_leader()?;
+    } else if stable_log(view)?.records.awaits_migration() {
+        return unknown(ErrorKind::NotLoaded, METADATA_LOST, evidence);
+    } else {
+        with_zookeeper(view)?;
+    }
+    measured(true, evidence)
+});
+
+/// The example says what is wrong.
+pub const ROLLING_RESTART_POSSIBLE: Signal<bool> =
+    signal("controllers that command the brokers", |view, _| match obstacle_to_rolling_restart(view) {
+        Some(reason) => Ok(Measurement::new(false, None).with_examples([reason])),
+        None => measured(true, view.live_leader()?.evidence("LeaderId")),
+    });
+
+fn obstacle_to_rolling_restart(view: &ClusterView<'_>) -> Option<String> {
+    let running = || view.known_brokers.iter().copied().filter(|id| view.broker(*id).is_ok());
+    let reason = if is_controlled_by(view, Control::Broker) {
+        "a broker is already the controller"
+    } else if REPEATED_ELECTIONS.read(view, Subject::Quorum).is_ok_and(|it| it.value) {
+        "they elect a new leader every few seconds"
+    } else if has_no_leader(view) {
+        "they have no leader"
+    } else if view.log().is_ok_and(|log| log.records.awaits_migration()) {
+        "they have lost their metadata log"
+    } else if have_writes_stopped(view) {
+        "they no longer write to ZooKeeper"
+    } else if running().all(|id| is_fenced(view, id)) {
+        "every broker is fenced"
+    } else {
+        let broker = running().find(|id| is_without_commands(view, *id))?;
+        return Some(format!("broker {broker} has got no metadata from them"));
+    };
+    Some(reason.to_owned())
+}
+
+/// A broker that has just started is still fenced.
+fn is_without_commands(view: &ClusterView<'_>, id: NodeId) -> bool {
+    let reported = REPORTED_CONTROLLER.read(view, Subject::Broker(id));
+    has_mode(view, id, BrokerMode::Migration)
+        && !is_fenced(view, id)
+        && reported.is_ok_and(|reported| reported.value == ReportedController::Nobody)
+}
+
+/// Whether a person has accepted that the KRaft brokers restart at the same time, and that is necessary.
+pub(super) fn must_return_together(view: &ClusterView<'_>) -> bool {
+    view.declared.accepts(Waiver::ControllersWork) && are_kraft_brokers_stuck(view)
+}
+
+/// Whether brokers run KRaft, but can't return one at a time.
+pub(super) fn are_kraft_brokers_stuck(view: &ClusterView<'_>) -> bool {
+    any_in_mode(view, BrokerMode::Kraft)
+        && !ROLLING_RESTART_POSSIBLE.read(view, Subject::Quorum).is_ok_and(|is_possible| is_possible.value)
+}
+
+/// Without a working controller, the brokers keep listing a broker that has stopped.
+pub(super) fn is_down(view: &ClusterView<'_>, id: NodeId) -> bool {
+    let Err(failure) = view.broker(id) else { return false };
+    let are_lists_current =
+        view.has_broker_list() && (is_controlled_by(view, Control::Broker) || view.live_leader().is_ok());
+    let is_refused = failure.error.kind == ErrorKind::Refused || is_refused_without_id(view, id);
+    view.known_brokers.contains(&id)
+        && (is_fenced(view, id) || if are_lists_current { is_useless(view, id) } else { is_refused })
+}
+
+/// Whether the broker has no known address, and as many addresses in `-b` refuse connections as brokers have none.
+fn is_refused_without_id(view: &ClusterView<'_>, id: NodeId) -> bool {
+    let has_no_address = |id: &NodeId| !view.index.brokers.contains_key(id);
+    let refuses = |node: &&Node| node.api_versions.result.as_ref().is_err_and(|it| it.kind == ErrorKind::Refused);
+    let missing = view.known_brokers.iter().filter(|id| has_no_address(id)).count();
+    has_no_address(&id) && view.unidentified_brokers().filter(refuses).count() >= missing
+}
+
+pub const BROKER_RUNS: Signal<bool> = signal("running broker", |view, subject| {
+    if is_down(view, broker_id(subject)?) { measured(false, None) } else { ANSWERS_AS_BROKER.read(view, subject) }
+});
+
+pub(super) fn is_given_up(view: &ClusterView<'_>, id: NodeId) -> bool {
+    view.declared.accepts(Waiver::BrokerAnswers) && view.broker(id).is_err()
+}
+
+/// Whether a person has accepted the harm of the one restart that the question names.
+pub(super) fn is_forced(view: &ClusterView<'_>) -> bool {
+    view.declared.accepts(Waiver::MayRestart) && matches!(view.proposal.stop, Stop::Together(_))
+}
 
 /// Records that were committed in the first probe, at least a second ago.
 pub const MISSING_IN_ZOOKEEPER: Signal<u64> =
@@ -36,10 +192,10 @@ pub const MISSING_IN_ZOOKEEPER: Signal<u64> =
 pub const CONTROLLERS_STOPPED: Signal<bool> = signal("stopped controllers", |view, _| controllers_stopped(view));
 
 /// Nothing in the cluster tells controllers that were stopped in a rollback from those that have failed.
-pub const STOPPED_ON_PURPOSE: Signal<bool> =
+pub const STOP_CONFIRMED: Signal<bool> =
     signal("--controllers-stopped", |view, _| measured(view.declared.controllers_stopped, None));
 
-/// Between two probes, at least five seconds apart. A active controller writes twice a second.
+/// Between two probes, at least five seconds apart. An active controller writes twice a second.
 pub const MIGRATION_ZNODE_UNCHANGED: Signal<bool> = signal("unchanged /migration", |view, _| {
     if rollback_step(view)? != RollbackStep::DeleteZnodes {
         return unknown(ErrorKind::NotAsked, "the controllers are running", None);
@@ -56,35 +212,42 @@ pub const MIGRATION_ZNODE_UNCHANGED: Signal<bool> = signal("unchanged /migration
 /// Slightly less than the delay of the second probe, because clocks are adjusted.
 const STANDSTILL: Duration = Duration::from_millis(4_900);
 
-/// Registrations don't matter, so a broker in migration mode isn't done.
+/// Registrations don't matter, so a broker in migration mode isn't done. Neither is one without a controller.
 pub const ON_PLAIN_ZOOKEEPER: Signal<bool> = signal("ZooKeeper mode without the migration flag", |view, subject| {
     let mode = BROKER_MODE.read(view, subject)?;
-    measured(mode.upper_bound() == BrokerMode::Zookeeper, mode.evidence)
+    measured(mode.upper_bound() == BrokerMode::Zookeeper && is_controlled_by(view, Control::Broker), mode.evidence)
 });
 
 /// In the rollback, in the rolling restart that is due.
 pub const TURN_TO_GO_BACK: Signal<bool> = signal("turn to restart in a rollback", |view, subject| {
-    if matches!(rollback_step(view)?, RollbackStep::StopControllers | RollbackStep::DeleteZnodes) {
-        let reason = "the controllers and their znodes come first".to_owned();
-        return Ok(Measurement::new(false, None).with_examples([reason]));
-    }
-    turn(view, subject, &queue_to_go_back(view)?)
+    let reason = match rollback_step(view)? {
+        RollbackStep::StopControllers | RollbackStep::DeleteZnodes => "the controllers and their znodes come first",
+        _ if must_return_together(view) => "all KRaft brokers restart together, so ask without a node",
+        _ if is_forced(view) && queue_to_go_back(view)?.contains(&(subject, Progress::NotTaken)) => {
+            return measured(true, None);
+        }
+        _ => return turn(view, subject, &queue_to_go_back(view)?),
+    };
+    Ok(Measurement::new(false, None).with_examples([reason.to_owned()]))
 });
 
+/// Brokers with replicas out of sync come first, because the others might not be allowed to stop before.
 pub(crate) fn queue_to_go_back(view: &ClusterView<'_>) -> Known<Queue> {
-    match rollback_step(view)? {
-        RollbackStep::LeaveKraft => {
-            queue(registered_brokers(view)?, |node| broker_progress(view, broker_id(node)?, HAS_LEFT_KRAFT))
-        }
-        RollbackStep::StopControllers | RollbackStep::DeleteZnodes => Ok(Queue::new()),
-        RollbackStep::LeaveMigration | RollbackStep::Done => queue(declared_brokers(view)?, |node| {
-            Ok(match ON_PLAIN_ZOOKEEPER.read(view, node) {
-                Ok(is_done) if is_done.value => Progress::Taken,
-                Ok(_) => Progress::NotTaken,
-                Err(_) => Progress::Restarting,
-            })
-        }),
-    }
+    let (mut brokers, goal) = match rollback_step(view)? {
+        RollbackStep::LeaveKraft if view.log().is_ok() => (registered_brokers(view)?, BrokerMode::Migration),
+        RollbackStep::LeaveKraft => (Scope::ExpectedBrokers.resolve(view), BrokerMode::Migration),
+        RollbackStep::StopControllers | RollbackStep::DeleteZnodes => return Ok(Queue::new()),
+        RollbackStep::LeaveMigration | RollbackStep::Done => (declared_brokers(view)?, BrokerMode::Zookeeper),
+    };
+    let out_of_sync = out_of_sync(view);
+    brokers.retain(|node| node.id().is_some_and(|id| !is_given_up(view, id)));
+    brokers.sort_by_key(|node| !node.id().is_some_and(|id| out_of_sync.contains(&id)));
+    queue(brokers, |node| {
+        Ok(match BROKER_MODE.read(view, node) {
+            Ok(_) if goal == BrokerMode::Migration && is_shutting_down(view, broker_id(node)?) => Progress::Restarting,
+            Ok(mode) if mode.upper_bound() <= goal => Progress::Taken,
+            Ok(_) => Progress::NotTaken,
+            Err(_) => Progress::Restarting,
+        })
+    })
 }
-
-const HAS_LEFT_KRAFT: HasTaken = |mode| mode <= BrokerMode::Migration;

@@ -83,6 +83,7 @@ fn finding_ids_are_pinned() {
         "separate-quorums",
         "zookeeper-beside-kafka-4",
         "kafka-4-before-the-end",
+        "controller-id-free",
     ];
     assert_eq!(guards, pinned);
 }

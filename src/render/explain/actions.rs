@@ -1,5 +1,6 @@
 //! The explanations of the actions.
 
+use crate::advice::acceptance::ACCEPT_RISK;
 use crate::advice::last_resort::{ASK_STATUS, SOLVE_PROBLEM};
 use crate::advice::soak::{BEGIN_SOAK, WAIT_FOR_SOAK};
 use crate::advice::stage_order::EARLIER_STAGE_FIRST;
@@ -19,11 +20,12 @@ use crate::questions::membership::remove_broker::STOP;
 use crate::questions::migration::direction::FORWARD_OR_BACK;
 use crate::questions::migration::stages::STAGES;
 use crate::questions::migration::status::{CONTINUE_FINALIZING, STOP_ZOOKEEPER};
-use crate::questions::rollback::gate::{READ_ZOOKEEPER, REMOVE_CONTROLLERS};
+use crate::questions::rollback::advice::{NAME_ZOOKEEPER, READ_ZOOKEEPER, REMOVE_CONTROLLERS, RESTART_ANYWAY};
+use crate::questions::rollback::checks::RETURN_TOGETHER;
 use crate::remedies::Remedy;
 use crate::remedies::outages::CHOOSE_DIRECTION;
 use crate::remedies::rescue::{ELECT_ONLY_REPLICA, RESTORE_REPLICAS, SAVE_COPIES};
-use crate::remedies::shared::PROVISION_CONTROLLERS;
+use crate::remedies::shared::{PROVISION_CONTROLLERS, ROLL_BACK};
 use crate::render::explain::sentences::{advice, configuration, one, sentence};
 use crate::render::explain::{Checklist, Kind, REGISTRATIONS, SeeAlso, Topic, chapters, failure, new, steps_of};
 
@@ -33,7 +35,7 @@ const ZOOKEEPER_CLIENTS: &ManualStep = &ManualStep {
 };
 
 /// Actions that no check or safety check advises: their nodes, a command that helps to decide, and their chapter.
-const SIMPLE_ACTIONS: [(Remedy, Scope, &ManualStep, Option<&str>); 17] = [
+const SIMPLE_ACTIONS: [(Remedy, Scope, &ManualStep, Option<&str>); 22] = [
     (BEGIN_SOAK, Scope::Nodes, REGISTRATIONS, MIGRATION),
     (WAIT_FOR_SOAK, Scope::Nodes, REGISTRATIONS, MIGRATION),
     (SOLVE_PROBLEM, Scope::Nodes, STATUS, MONITORING),
@@ -42,7 +44,12 @@ const SIMPLE_ACTIONS: [(Remedy, Scope, &ManualStep, Option<&str>); 17] = [
     (CHOOSE_DIRECTION, Scope::Nodes, CONTROLLER_ZNODE, MIGRATION),
     (FORWARD_OR_BACK, Scope::Nodes, BROKER_FLAG, MIGRATION),
     (READ_ZOOKEEPER, Scope::Nodes, CONTROLLER_ZNODE, MIGRATION),
+    (NAME_ZOOKEEPER, Scope::Nodes, CONTROLLER_ZNODE, MIGRATION),
     (REMOVE_CONTROLLERS, Scope::Nodes, STATUS, MIGRATION),
+    (ROLL_BACK, Scope::Nodes, STATUS, MIGRATION),
+    (ACCEPT_RISK, Scope::Nodes, CONTROLLER_ZNODE, MIGRATION),
+    (RETURN_TOGETHER, Scope::KnownBrokers, BROKER_FLAG, MIGRATION),
+    (RESTART_ANYWAY, Scope::KnownBrokers, TOPIC_REPLICAS, MIGRATION),
     (CONTINUE_FINALIZING, Scope::Nodes, CONTROLLER_FLAG, MIGRATION),
     (STOP_ZOOKEEPER, Scope::Nodes, ZOOKEEPER_CLIENTS, MIGRATION),
     (FORMAT_AGAIN, Scope::Controllers, REPLICATION, CONTROLLER_CHANGES),

@@ -1,13 +1,13 @@
 //! Whether a node may stop now, judged as if it had already stopped. So two failed nodes don't wait for each other.
 
-use crate::probe::snapshot::{BrokerList, ErrorKind, Generation, NodeId, Partition, Role};
+use crate::probe::snapshot::{BrokerList, ErrorKind, Generation, NodeId, Partition, Role, Waiver};
 use crate::signals::brokers::{
-    BROKER_MODE, BROKER_ON_ZOOKEEPER, LAST_KNOWN_BROKER_MODE, REPORTED_CONTROLLER, ZK_MIGRATION_READY,
-    uses_plain_zookeeper,
+    BROKER_MODE, BROKER_ON_ZOOKEEPER, LAST_KNOWN_BROKER_MODE, ZK_MIGRATION_READY, uses_plain_zookeeper,
 };
 use crate::signals::cluster::CLUSTER_MATCH;
 use crate::signals::configuration::{KNOWS_VOTERS, configs};
 use crate::signals::content::unstorable;
+use crate::signals::control::is_controlled_by;
 use crate::signals::deltas::{LEADER_UNCHANGED, LOST_RECORDS, METADATA_EXISTS};
 use crate::signals::migration_state::{IN_DUAL_WRITE, MIGRATION_STATE, POST_MIGRATION_OBSERVED};
 use crate::signals::process::is_shutting_down;
@@ -20,9 +20,9 @@ use crate::signals::topics::{
     ALL_TOPICS_SHOWN, HAS_REPLICAS, TOPICS_ONLY_ON_BROKERS, on_removed_brokers, reported_topics,
 };
 use crate::signals::truth::{all, any, not};
-use crate::signals::values::{BrokerMode, ClusterMatch, MinIsrs, ReportedController, ZkMigrationState};
+use crate::signals::values::{BrokerMode, ClusterMatch, Control, MinIsrs, ZkMigrationState};
 use crate::signals::view::ClusterView;
-use crate::signals::zookeeper::{ZOOKEEPER_REFUSES, znodes};
+use crate::signals::zookeeper::ZOOKEEPER_REFUSES;
 use crate::signals::{Signal, SignalResult, generation, is_hidden, measured, signal, unknown};
 
 /// A harm that can't be ruled out leaves the answer unknown.
@@ -58,9 +58,9 @@ fn harmful_if(fact: SignalResult<bool>, reason: &str) -> SignalResult<bool> {
 }
 
 /// No client can use a broker that neither responds nor is listed.
-fn is_useless(view: &ClusterView<'_>, id: NodeId) -> bool {
+pub(crate) fn is_useless(view: &ClusterView<'_>, id: NodeId) -> bool {
     let is_listed = |list: &&BrokerList| list.iter().any(|(other, _)| *other == id);
-    view.broker(id).is_err() && !view.broker_lists.is_empty() && !view.broker_lists.iter().any(is_listed)
+    view.broker(id).is_err() && view.has_broker_list() && !view.broker_lists.iter().any(is_listed)
 }
 
 /// Brokers that hang don't wait for each other. The controllers remove a fenced broker from all in-sync replicas, so its
@@ -77,6 +77,8 @@ fn other_broker_is_down(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool
         }
         Ok(_) => measured(false, None),
         Err(failure) if failure.error.kind.is_access_denied() => Err(failure),
+        // A person has given it up.
+        Err(_) if view.declared.accepts(Waiver::BrokerAnswers) => measured(false, None),
         // It has been emptied to be removed.
         Err(_) if HAS_REPLICAS.read(view, Subject::Broker(other)).is_ok_and(|it| !it.value) => measured(false, None),
         Err(_) if hangs(other) => harmful(format!("broker {other} isn't responding")),
@@ -85,7 +87,7 @@ fn other_broker_is_down(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool
 }
 
 /// Only controllers that have the metadata decide about in-sync replicas.
-fn is_fenced(view: &ClusterView<'_>, id: NodeId) -> bool {
+pub(crate) fn is_fenced(view: &ClusterView<'_>, id: NodeId) -> bool {
     view.log().is_ok_and(|log| log.broker(id).is_some_and(|registration| registration.fenced))
         && !uses_plain_zookeeper(view, id)
         && MIGRATION_STATE.at_least(ZkMigrationState::Migration).holds(view, Subject::Quorum).is_ok_and(|it| it.value)
@@ -191,16 +193,10 @@ fn waits_for_quorum(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
         // The restart of a combined node can be what brings the leader back.
         Ok(mode) if mode.value == BrokerMode::Kraft => measured(!roles(view, id).is_combined(), None),
         // In migration mode, a broker is the active controller until Kafka migrates the metadata.
-        _ if has_zookeeper_controller(view, id) => measured(false, None),
+        _ if is_controlled_by(view, Control::Broker) => measured(false, None),
         Ok(_) => measured(true, None),
         Err(unknown_mode) => Err(unknown_mode),
     }
-}
-
-/// Whether this broker or ZooKeeper reports a broker as the active controller.
-fn has_zookeeper_controller(view: &ClusterView<'_>, id: NodeId) -> bool {
-    REPORTED_CONTROLLER.read(view, Subject::Broker(id)).is_ok_and(|it| it.value == ReportedController::OneBroker)
-        || znodes(view, "/controller").is_ok_and(|(it, _)| it.controller.is_some_and(|it| it.kraft_epoch < 0))
 }
 
 /// A partition would lose its last in-sync replica, or fall below `min.insync.replicas`.
@@ -295,7 +291,7 @@ pub(crate) fn controllers_without_flag(view: &ClusterView<'_>) -> Vec<NodeId> {
 }
 
 /// Whether a majority of the controllers responds without a leader, or too many refuse connections for a majority.
-fn has_no_leader(view: &ClusterView<'_>) -> bool {
+pub(crate) fn has_no_leader(view: &ClusterView<'_>) -> bool {
     let refuses = |id: &&NodeId| {
         let error = view.index.controllers.get(id).and_then(|node| node.api_versions.result.as_ref().err());
         error.is_some_and(|error| error.kind == ErrorKind::Refused)

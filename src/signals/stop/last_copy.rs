@@ -3,7 +3,10 @@
 
 use std::collections::BTreeMap;
 
+use crate::kafka::model::topics::LogEnd;
+use crate::kafka::releases::Minor;
 use crate::probe::snapshot::{ErrorKind, NodeId, Partition, ReplicaSet};
+use crate::signals::releases::running;
 use crate::signals::subject::Subject;
 use crate::signals::topics::{ALL_TOPICS_SHOWN, holders, is_online, reported_topics};
 use crate::signals::view::ClusterView;
@@ -20,11 +23,11 @@ pub(crate) struct LastCopy<'a> {
 /// What keeps the other copies if the disk of the holder is lost.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Rescue {
-    /// This broker has the longest copy.
+    /// This broker has the newest copy.
     Elect(NodeId),
     /// Another replica is offline, too, or Kafka hasn't noticed the outage yet.
     Later,
-    /// The lengths of the copies weren't read.
+    /// The newest copy is unknown, or the release lacks the tool for an election.
     ByHand,
 }
 
@@ -86,17 +89,35 @@ fn rescue(view: &ClusterView<'_>, partition: &Partition, holders: &[NodeId]) -> 
     if partition.leader >= 0 || holders.len() > 1 || !others.iter().all(|id| is_online(view, partition, *id)) {
         return Rescue::Later;
     }
-    if let [only] = others.as_slice() {
-        return Rescue::Elect(*only);
-    }
-    let lengths: Option<Vec<(i64, NodeId)>> =
-        others.iter().map(|id| Some((log_end(view, partition, *id)?, *id))).collect();
-    // Of equal copies, the first one needs no reassignment.
-    let longest = lengths.and_then(|lengths| lengths.into_iter().rev().max_by_key(|(offset, _)| *offset));
-    longest.map_or(Rescue::ByHand, |(_, id)| Rescue::Elect(id))
+    let winner = match others.as_slice() {
+        [only] => Some(*only),
+        _ => newest_copy(view, partition, &others),
+    };
+    winner.filter(|id| running(view, Subject::Broker(*id)) >= FIRST_WITH_ELECTION).map_or(Rescue::ByHand, Rescue::Elect)
 }
 
-fn log_end(view: &ClusterView<'_>, partition: &Partition, broker: NodeId) -> Option<i64> {
+/// The release that added `kafka-leader-election.sh` (KIP-460).
+const FIRST_WITH_ELECTION: Minor = (2, 4);
+
+/// A former leader can have a long tail that was never committed, so the leader epoch counts before the length (KIP-966).
+fn newest_copy(view: &ClusterView<'_>, partition: &Partition, brokers: &[NodeId]) -> Option<NodeId> {
+    let ends: Vec<&LogEnd> = brokers.iter().map(|id| log_end(view, partition, *id)).collect::<Option<_>>()?;
+    let is_newest = |end: &LogEnd| ends.iter().all(|other| supersedes(end, other));
+    // Of equal copies, the first one needs no reassignment.
+    brokers.iter().zip(&ends).find(|(_, end)| is_newest(end)).map(|(id, _)| *id)
+}
+
+/// Whether `end` has every committed record of `other`. A replica only reveals the epoch of its highest timestamp, which
+/// a producer chooses. So the timestamps must confirm the order.
+fn supersedes(end: &LogEnd, other: &LogEnd) -> bool {
+    if end == other || other.offset == 0 {
+        return true;
+    }
+    let (Some(own), Some(others)) = (end.newest, other.newest) else { return false };
+    own.timestamp > others.timestamp && (own.leader_epoch, end.offset) > (others.leader_epoch, other.offset)
+}
+
+fn log_end<'a>(view: &ClusterView<'a>, partition: &Partition, broker: NodeId) -> Option<&'a LogEnd> {
     let ends = view.broker(broker).ok()?.0.log_ends.result.as_ref().ok()?;
-    ends.iter().find(|end| end.index == partition.index && end.topic == partition.topic).map(|end| end.offset)
+    ends.iter().find(|end| end.index == partition.index && end.topic == partition.topic)
 }

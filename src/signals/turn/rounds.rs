@@ -115,7 +115,7 @@ impl Place<'_> {
     }
 }
 
-fn out_of_sync(view: &ClusterView<'_>) -> BTreeSet<NodeId> {
+pub(crate) fn out_of_sync(view: &ClusterView<'_>) -> BTreeSet<NodeId> {
     let partitions = reported_topics(view).0.into_iter().flat_map(|(_, topics)| &topics.degraded);
     partitions.flat_map(|it| it.replicas.iter().copied().filter(|id| !it.isr.contains(id))).collect()
 }

@@ -221,6 +221,16 @@ pub(crate) fn produce(leader: SocketAddr, topic: &str, partition: i32) -> io::Re
 }
 
 pub(crate) fn produce_value(leader: SocketAddr, topic: &str, partition: i32, value: Bytes) -> io::Result<i16> {
+    produce_with_acks(leader, topic, partition, value, -1)
+}
+
+pub(crate) fn produce_with_acks(
+    leader: SocketAddr,
+    topic: &str,
+    partition: i32,
+    value: Bytes,
+    acks: i16,
+) -> io::Result<i16> {
     let record = Record {
         transactional: false,
         control: false,
@@ -244,7 +254,7 @@ pub(crate) fn produce_value(leader: SocketAddr, topic: &str, partition: i32, val
     let topic = TopicProduceData::default()
         .with_name(TopicName(StrBytes::from_string(topic.to_owned())))
         .with_partition_data(vec![partition]);
-    let question = ProduceRequest::default().with_acks(-1).with_timeout_ms(2_000).with_topic_data(vec![topic]);
+    let question = ProduceRequest::default().with_acks(acks).with_timeout_ms(2_000).with_topic_data(vec![topic]);
     let answer = ask(leader, 8, &question)?;
     let partition = answer.responses.into_iter().flat_map(|topic| topic.partition_responses).next();
     partition.map(|partition| partition.error_code).ok_or_else(|| io::Error::other("no partition in the response"))

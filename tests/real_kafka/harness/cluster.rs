@@ -226,6 +226,23 @@ impl Cluster {
         panic!("controller {id} won none of 20 elections");
     }
 
+    /// Suspends other leaders until one of these controllers is elected.
+    pub(crate) fn elect_without_restart(&mut self, ids: &[i32]) {
+        /// The followers wait 2 s for the leader, and then up to 2 s for an election.
+        const ELECTION: Duration = Duration::from_secs(5);
+        for _election in 0..20 {
+            let leader = self.leader();
+            if ids.contains(&leader) {
+                return;
+            }
+            self.hold(leader, true);
+            thread::sleep(ELECTION);
+            self.hold(leader, false);
+            self.await_quorum();
+        }
+        panic!("none of {ids:?} won one of 20 elections");
+    }
+
     /// Keeps the data of the controllers.
     pub(crate) fn stop_controllers(&mut self) {
         let running: Vec<_> = self.controller_ids().filter_map(|id| self.node(id).jvm.take()).collect();

@@ -1,7 +1,8 @@
 //! Reserves ports for one cluster.
 
-use std::net::{Ipv4Addr, SocketAddr, TcpListener};
+use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
 use std::process;
+use std::time::Duration;
 
 // Below the ephemeral ports of Linux (32768 and up), so no outgoing connection takes the port of a restarting node.
 const FIRST: u16 = 20_000;
@@ -46,4 +47,17 @@ impl Ports {
 
 fn bind(port: u16) -> Option<TcpListener> {
     TcpListener::bind((Ipv4Addr::LOCALHOST, port)).ok()
+}
+
+/// The kernel drops connections to a port whose queue is full, as a firewall does.
+pub(crate) fn drop_connections(address: SocketAddr) -> impl Sized {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_io().build().expect("a runtime");
+    let listener = runtime.block_on(async {
+        let socket = tokio::net::TcpSocket::new_v4()?;
+        socket.set_reuseaddr(true)?;
+        socket.bind(address)?;
+        socket.listen(1)?.into_std()
+    });
+    let queued = (0..10).map_while(|_| TcpStream::connect_timeout(&address, Duration::from_millis(300)).ok());
+    (listener.expect("a listener"), queued.collect::<Vec<_>>())
 }

@@ -107,7 +107,12 @@ pub fn leader(id: NodeId, others: &[(NodeId, Option<i64>)]) -> Node {
 }
 
 pub fn cluster_check(matches: bool) -> Response<ClusterCheck> {
-    probe_response(Ok(ClusterCheck { cluster_id: Some("one".to_owned()), matches: Some(matches), leader: None }))
+    probe_response(Ok(ClusterCheck {
+        cluster_id: Some("one".to_owned()),
+        matches: Some(matches),
+        leader: None,
+        epoch: None,
+    }))
 }
 
 pub fn leadership(node: &mut Node) -> &mut QuorumInfo {

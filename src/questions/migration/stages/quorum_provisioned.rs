@@ -19,7 +19,7 @@ use crate::questions::migration::notices::BROKER_ID_GENERATED;
 use crate::questions::migration::signals::{
     ID_IS_FREE, LOG_DIRS_ALLOW_MIGRATION, PROTOCOL_ALLOWS_MIGRATION, RELEASE_CAN_MIGRATE, RELEASE_KEEPS_METADATA,
 };
-use crate::remedies::shared::{FORMAT_CONTROLLERS, RESTART_WITH_FLAG, UPGRADE_BROKERS};
+use crate::remedies::shared::{CHANGE_CONTROLLER_ID, FORMAT_CONTROLLERS, RESTART_WITH_FLAG, UPGRADE_BROKERS};
 use crate::remedies::zookeeper::{zookeeper_login, zookeeper_shell};
 use crate::remedies::{Pace, Remedy};
 use crate::signals::brokers::ZK_MIGRATION_READY;
@@ -208,11 +208,7 @@ pub static PROVISION_QUORUM: Step = Step {
             because: "Brokers and controllers share one range of ids. The migration begins, but never ends.",
             source: "observed on 3.9.1: the broker is missing among the observers of the quorum",
             manual_steps: &[ZOOKEEPER_BROKERS],
-            remedy: Remedy::new(
-                "change-controller-id",
-                "Choose another id for {nodes}, such as 3001. Controllers must be separate processes during the \
-                 migration, not brokers with a second role.",
-            ),
+            remedy: CHANGE_CONTROLLER_ID,
         })
         .when(&CONTROLLERS_CONFIGURED),
         check(Definition {

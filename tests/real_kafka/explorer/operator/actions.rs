@@ -184,6 +184,7 @@ impl Operator<'_> {
             if !self.site.can_start(id) {
                 continue;
             }
+            self.configure(id, action);
             if !self.site.lost_disks.contains(&id) {
                 starting.push(id);
             } else if must_keep_disk.contains(&id) {

@@ -1,7 +1,7 @@
 //! No answer advises an empty disk for a broker that has the last in-sync replica of a partition.
 
 use kraft_check::probe::snapshot::{
-    DiscoveredVia, EligibleLeaders, LogEnd, Node, NodeId, NodeKind, Partition, Placement, Snapshot,
+    DiscoveredVia, EligibleLeaders, LogEnd, NewestRecord, Node, NodeId, NodeKind, Partition, Placement, Snapshot,
 };
 use kraft_check::questions::migration::status::status;
 use kraft_check::report::Report;
@@ -84,17 +84,28 @@ async fn election_waits_for_a_copy_on_another_stopped_broker() {
     assert!(report.actions[0].text().contains("If a disk is lost, start the other brokers"), "{:?}", report.actions);
 }
 
+/// Each copy has a length, and the leader epoch and the timestamp of its newest record.
 #[tokio::test(start_paused = true)]
-async fn longest_copy_is_elected() {
+async fn newest_copy_is_elected() {
     let mut snapshot = without_leader(&[3], &[3, 1, 2], &[3]).await;
-    assert_eq!(steps(&status(&snapshot, None)), ["start-node"], "the lengths weren't read");
-    for (lengths, expected) in [([9, 9], &["save-copies"][..]), ([8, 9], &["save-copies", "restore-replicas"])] {
-        for (node, offset) in snapshot.probes.iter_mut().flat_map(|probe| probe.nodes.iter_mut().zip(lengths)) {
-            node.log_ends.result = Ok(vec![LogEnd { topic: "ledger".into(), index: 0, offset }]);
+    assert_eq!(steps(&status(&snapshot, None)), ["start-node"], "the copies weren't read");
+    let (first, second) = (&["save-copies"][..], &["save-copies", "restore-replicas"][..]);
+    for (case, copies, expected) in [
+        ("equal", [(9, 1, 90), (9, 1, 90)], first),
+        ("longer", [(8, 1, 80), (9, 1, 90)], second),
+        ("shorter, but of a later leader", [(50, 1, 80), (9, 2, 90)], second),
+        ("longer, but of an earlier leader", [(9, 2, 90), (50, 1, 80)], first),
+        ("the timestamps contradict the epochs", [(9, 2, 80), (50, 1, 90)], &[]),
+    ] {
+        for (node, copy) in snapshot.probes.iter_mut().flat_map(|probe| probe.nodes.iter_mut().zip(copies)) {
+            let (offset, leader_epoch, timestamp) = copy;
+            let newest = Some(NewestRecord { leader_epoch, timestamp });
+            node.log_ends.result = Ok(vec![LogEnd { topic: "ledger".into(), index: 0, offset, newest }]);
         }
         let report = status(&snapshot, None);
-        assert_eq!(steps(&report)[1..], *expected);
-        assert_eq!(report.actions[1].command_lines()[0].contains(r#""replicas":[2,1]"#), expected.len() > 1);
+        assert_eq!(steps(&report)[1..], *expected, "{case}");
+        let commands: Vec<_> = report.actions.iter().flat_map(|action| action.command_lines()).collect();
+        assert_eq!(commands.concat().contains(r#""replicas":[2,1]"#), expected == second, "{case}");
     }
 }
 

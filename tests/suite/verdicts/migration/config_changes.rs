@@ -2,9 +2,10 @@
 
 use kraft_check::kafka::model::{DEFAULT_CONFIG, DYNAMIC_BROKER_CONFIG, STATIC_BROKER_CONFIG};
 use kraft_check::probe::snapshot::{Configs, Node};
-use kraft_check::questions::migration::changes::{format_command, leave_zookeeper, move_to_kraft, new_controller};
+use kraft_check::questions::migration::changes::{format_command, new_controller};
 use kraft_check::remedies::ConfigChange;
 use kraft_check::remedies::config_changes::{add_settings, enter_migration_mode, restore_migration_flag};
+use kraft_check::remedies::kraft_mode::{leave_zookeeper, move_to_kraft};
 use kraft_check::signals::subject::Subject;
 use kraft_check::signals::view::ClusterView;
 use support::answers::{

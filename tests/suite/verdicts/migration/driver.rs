@@ -394,6 +394,8 @@ fn controllers_without_a_login_for_zookeeper_are_the_cause() {
                 migration,
                 controller_epoch,
                 reassignments,
+                last_write: None,
+                given_address: None,
             }));
         }
     };

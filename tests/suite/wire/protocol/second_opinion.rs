@@ -288,7 +288,8 @@ fn min_isr(response: &DescribeConfigsResponse) -> Option<Vec<MinIsr>> {
 fn log_ends(response: &ListOffsetsResponse) -> Option<Vec<LogEnd>> {
     let partitions = response.topics.iter().flat_map(|topic| topic.partitions.iter().map(move |it| (topic, it)));
     let ends = partitions.map(|(topic, it)| {
-        let end = LogEnd { topic: topic.name.as_str().into(), index: it.partition_index, offset: it.offset };
+        let end =
+            LogEnd { topic: topic.name.as_str().into(), index: it.partition_index, offset: it.offset, newest: None };
         (it.error_code == NO_ERROR).then_some(end)
     });
     ends.collect()

@@ -1,0 +1,191 @@
+//! What `gate rollback` tells the operator to do.
+
+use crate::advice::actions::gate_for;
+use crate::advice::gate::remaining_actions;
+use crate::advice::start_obstacles::{needs_its_disk, obstacles};
+use crate::checks::health::brokers::BROKER_RESPONDS;
+use crate::checks::shared::MAY_RESTART;
+use crate::judge::question::GateQuery;
+use crate::probe::snapshot::{ErrorKind, NodeId, Waiver};
+use crate::questions::rollback::changes::{commands_to_leave_controllers, start_in_rollback};
+use crate::questions::rollback::checks::{DELETE_ZNODES_ID, STOP_CONTROLLERS_ID};
+use crate::questions::rollback::signals::{is_down, is_given_up, queue_to_go_back};
+use crate::remedies::caution::{Caution, Phrase, When};
+use crate::remedies::question::Question;
+use crate::remedies::shared::START_NODE;
+use crate::remedies::zookeeper::{zookeeper_login, zookeeper_shell};
+use crate::remedies::{Pace, Remedy};
+use crate::report::Verdict;
+use crate::report::action::{Action, Instruction};
+use crate::signals::brokers::any_in_mode;
+use crate::signals::rollback_step::{RollbackStep, has_unused_migration_znode, needs_migration_mode, rollback_step};
+use crate::signals::subject::Subject;
+use crate::signals::turn::Progress;
+use crate::signals::values::BrokerMode;
+use crate::signals::view::ClusterView;
+use crate::signals::zookeeper::{needs_broker_settings, znodes};
+
+const NAME: &str = "rollback";
+
+/// For an open gate.
+pub(super) fn actions(query: &GateQuery<'_>) -> Vec<Action> {
+    let view = query.view();
+    if let Some(Subject::Broker(id)) = query.node().filter(|node| view.node(*node).is_err()) {
+        return vec![start_broker(id, view)];
+    }
+    let mut actions = remaining_actions(query);
+    let queue = queue_to_go_back(view).unwrap_or_default();
+    // With `--only`, this gate is the precondition, so it isn't added again.
+    for restart in actions.iter_mut().filter(|action| action.stops_nodes && query.nodes.is_empty()) {
+        restart.nodes.sort_by_key(|node| queue.iter().position(|(other, _)| other == node));
+        restart.only_if = Some(gate_for(NAME, &restart.nodes, view.declared.brokers.is_some()));
+    }
+    actions.into_iter().map(|action| with_commands(action, view)).collect()
+}
+
+/// For a gate that is closed or done.
+pub(super) fn other_actions(query: &GateQuery<'_>, verdict: Verdict, mut repairs: Vec<Action>) -> Vec<Action> {
+    let view = query.view();
+    if verdict == Verdict::Done {
+        return Vec::from_iter(remove_controllers(view).filter(|_| query.nodes.is_empty()));
+    }
+    let starts = start_brokers(view);
+    if !starts.is_empty() && verdict != Verdict::Blocked {
+        repairs.retain(|action| ![START_NODE.id, MAY_RESTART.remedy.id].contains(&action.id));
+        return [starts, repairs].concat();
+    }
+    if let [wait] = repairs.as_slice()
+        && wait.id == MAY_RESTART.remedy.id
+    {
+        return around_needed_brokers(query, wait.clone());
+    }
+    let by_hand = read_zookeeper_by_hand(view).filter(|_| verdict == Verdict::Unknown);
+    repairs.splice(0..0, by_hand.or_else(|| name_zookeeper(view).filter(|_| verdict != Verdict::Blocked)));
+    repairs
+}
+
+/// Step 3 doesn't wait for them, because the cluster has no controller until then.
+fn start_brokers(view: &ClusterView<'_>) -> Vec<Action> {
+    if !matches!(rollback_step(view), Ok(RollbackStep::LeaveKraft | RollbackStep::LeaveMigration)) {
+        return Vec::new();
+    }
+    let down = view.known_brokers.iter().copied().filter(|id| is_down(view, *id) && !is_given_up(view, *id));
+    let gate = |id| Question::gate(NAME).about(&[Subject::Broker(id)]);
+    down.map(|id| Action { only_if: Some(gate(id)), ..start_broker(id, view) }).collect()
+}
+
+/// The usual start with its cautions, but in the mode that the rollback needs.
+fn start_broker(id: NodeId, view: &ClusterView<'_>) -> Action {
+    let broker = Subject::Broker(id);
+    let template = if needs_migration_mode(view) { START_IN_MIGRATION_MODE } else { START_ON_ZOOKEEPER };
+    let mut action = Action::new(&Remedy::new(START_NODE.id, template).stops(Pace::InTurn), &[broker], view);
+    action.cautions = obstacles(&[broker], view);
+    // A broker that uses ZooKeeper starts with an empty directory, and one formatted for KRaft would break step 4.
+    action.cautions.retain(|caution| caution.commands.is_empty());
+    action.when = needs_its_disk(broker, &action.cautions).then_some(When::DiskIntact);
+    Action { config: Some(start_in_rollback(view, id)), ..action }.solving(BROKER_RESPONDS.id)
+}
+
+const START_IN_MIGRATION_MODE: &str =
+    "Start {nodes} in migration mode with {config}. If its process exists, end it first.";
+const START_ON_ZOOKEEPER: &str = "Start {nodes} without the migration flag, with {config}. If its process exists, end \
+    it first. Don't delete directories that end in -stray or -delete.";
+
+/// `wait` is about the brokers that must not stop. Another one may be next, or a person may accept the interruption.
+fn around_needed_brokers(query: &GateQuery<'_>, wait: Action) -> Vec<Action> {
+    let queue = queue_to_go_back(query.view()).unwrap_or_default();
+    let next = query.node().or_else(|| Some(queue.iter().find(|(_, progress)| *progress == Progress::NotTaken)?.0));
+    let Some(next) = next else { return vec![wait] };
+    let about_next = Question::gate(NAME).about(&[next]);
+    if wait.nodes.contains(&next) {
+        let question = Question { accepted: [Waiver::MayRestart].into(), ..about_next };
+        let anyway = Action::new(&RESTART_ANYWAY, &[next], query.view());
+        return vec![wait, Action { refers_to: Some(question), solves: vec![MAY_RESTART.id], ..anyway }];
+    }
+    let restart = remaining_actions(query).into_iter().find(|action| action.nodes.contains(&next));
+    let restart = restart.map(|action| Action { nodes: vec![next], only_if: Some(about_next), ..action });
+    restart.into_iter().chain([wait]).collect()
+}
+
+pub(crate) const RESTART_ANYWAY: Remedy = Remedy::new(
+    "restart-anyway",
+    "If the replicas make no progress for some minutes, a person can decide to restart {nodes} anyway with {question}. \
+     Partitions without another in-sync replica are offline until it is back.",
+)
+.when(When::Approved)
+.refers_to(|node| Question::gate(NAME).about_id(node));
+
+/// Going back without a look at ZooKeeper can lose topics.
+fn name_zookeeper(view: &ClusterView<'_>) -> Option<Action> {
+    let is_unnamed = view.probe.zookeeper.was_skipped() && view.any_response() && view.live_leader().is_err();
+    is_unnamed.then(|| Action::plain(&NAME_ZOOKEEPER))
+}
+
+fn read_zookeeper_by_hand(view: &ClusterView<'_>) -> Option<Action> {
+    let kind = needs_broker_settings(view)?;
+    let advice = if kind == ErrorKind::ZookeeperLogin { ZOOKEEPER_LOGIN } else { ZOOKEEPER_TLS };
+    let commands = ["/controller", "/migration"].map(|path| zookeeper_shell(view, &["get", path])).into();
+    Some(Action { commands, ..Action::plain(&Remedy { advice, ..READ_ZOOKEEPER }).solving(kind.id()) })
+}
+
+pub(crate) const NAME_ZOOKEEPER: Remedy = Remedy::new(
+    "name-zookeeper",
+    "Ask again with --zookeeper and the former zookeeper.connect of the brokers, because no running node has it.",
+);
+
+pub(crate) const READ_ZOOKEEPER: Remedy = Remedy::new(
+    "read-zookeeper",
+    "Check /controller and /migration by hand, with the settings of a broker. kraft-check can't read them.",
+);
+
+// What to do if ZooKeeper needs settings that kraft-check doesn't have.
+pub(crate) const ZOOKEEPER_TLS: &str = "Copy the zookeeper.ssl.* properties of a broker to the file for --command-config. Until \
+    then, check /controller and /migration by hand.";
+pub(crate) const ZOOKEEPER_LOGIN: &str = "Check /controller and /migration by hand, with the login of a broker: export \
+    KAFKA_OPTS=-Djava.security.auth.login.config=FILE.";
+
+/// The cluster has no controller until these commands have run, so they are printed before the controllers stop. KRaft
+/// brokers must stop first, because they would go on leading their partitions.
+fn with_commands(action: Action, view: &ClusterView<'_>) -> Action {
+    let template = match action.id {
+        STOP_CONTROLLERS_ID if !any_in_mode(view, BrokerMode::Kraft) => STOP_AND_DELETE,
+        DELETE_ZNODES_ID => DELETE_AT_ONCE,
+        _ => return action,
+    };
+    let commands = commands_to_leave_controllers(view);
+    if commands.is_empty() {
+        return action;
+    }
+    let instruction = Instruction::Phrase(Phrase::new(template));
+    let raise_epoch = znodes(view, "/controller").is_err().then(|| Caution::new("raise-epoch", RAISE_EPOCH));
+    let action = Action { instruction, commands, irreversible: true, refers_to: None, ..action };
+    action.with_cautions(raise_epoch).with_cautions(zookeeper_login(view))
+}
+
+const STOP_AND_DELETE: &str = "Stop all automation of the migration. Then stop {controllers}, and leave {them} \
+    stopped. After that, run these commands at once, in this order. Until then, the cluster has no controller.";
+const DELETE_AT_ONCE: &str = "Run these commands at once, in this order. Until then, the cluster has no controller.";
+const RAISE_EPOCH: &str = "If /controller_epoch is lower than kraft_controller_epoch in /migration, first set it to a \
+    higher number.";
+
+/// Controllers with the metadata of this attempt would prevent the next one.
+fn remove_controllers(view: &ClusterView<'_>) -> Option<Action> {
+    let has_znode = has_unused_migration_znode(view);
+    if !has_znode && !view.has_controllers() {
+        return None;
+    }
+    let mut action = Action { deletes_data: true, ..Action::plain(&REMOVE_CONTROLLERS) };
+    if has_znode {
+        action.cautions.push(Caution::new("delete-migration-znode", "After that, delete their znode with {command}."));
+        action.cautions.extend(zookeeper_login(view));
+        action.commands.push(zookeeper_shell(view, &["delete", "/migration"]));
+    }
+    Some(action)
+}
+
+pub(crate) const REMOVE_CONTROLLERS: Remedy = Remedy::new(
+    "remove-controllers",
+    "If you no longer need the KRaft controllers, stop them and delete their data. A new migration needs controllers with \
+     empty data directories.",
+)
+.when(When::ControllersUnneeded);

@@ -1,0 +1,324 @@
+//! The steps of the rollback as checks, and what each needs from the nodes.
+
+use crate::checks::conditions::{BROKER_ANSWERS, Condition, applies};
+use crate::checks::health::brokers::BROKER_RESPONDS;
+use crate::checks::manual_steps::{
+    BROKER_APIS, BROKER_FLAG, CONTROLLER_ZNODE, DIRECTORY_VERSION, MIGRATION_ZNODE, STATE, STATUS,
+};
+use crate::checks::notice::{Notice, warn};
+use crate::checks::risk::Risk;
+use crate::checks::scope::Scope::{ExpectedBrokers, Quorum};
+use crate::checks::shared::MAY_RESTART;
+use crate::checks::shared::root_causes::LEADER_STAYS;
+use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
+use crate::probe::snapshot::Waiver;
+use crate::questions::rollback::changes::{return_to_migration_mode, return_to_zookeeper};
+use crate::questions::rollback::losses::LATER_CHANGES_LOST;
+use crate::questions::rollback::signals::{
+    BROKER_RUNS, CONTROLLERS_STOPPED, MIGRATION_ZNODE_UNCHANGED, ROLLBACK_STEP_KNOWN, ROLLING_RESTART_POSSIBLE,
+    STATE_FOR_ROLLBACK, STOP_CONFIRMED, WITHOUT_KRAFT_CONTROLLER, are_kraft_brokers_stuck, is_down, is_forced,
+    is_given_up,
+};
+use crate::remedies::caution::{Caution, When};
+use crate::remedies::question::Question;
+use crate::remedies::{Pace, Remedy, Targets};
+use crate::signals::brokers::{BROKER_MODE, any_in_mode};
+use crate::signals::control::control;
+use crate::signals::migration_state::POST_MIGRATION_OBSERVED;
+use crate::signals::proposal::Stop;
+use crate::signals::rollback_step::{needs_migration_mode, responding_controllers};
+use crate::signals::values::{BrokerMode, Control, ZkMigrationState};
+use crate::signals::{broker_id, measured};
+
+/// For a cluster whose next step is unknown.
+pub(super) const STEP_KNOWN: Check = check(Definition {
+    id: "rollback-step-known",
+    scope: Quorum,
+    assertion: ROLLBACK_STEP_KNOWN.is(true),
+    failure: Failure::Problem(Severity::Error),
+    predicate: "has a known position in the rollback",
+    passed: "the next step of the rollback is known",
+    failed: "the next step of the rollback is unknown",
+    unknown: "can't tell which step of the rollback is next",
+    because: "The next step depends on the mode of the brokers and on /controller in ZooKeeper.",
+    source: "KIP-866",
+    manual_steps: &[BROKER_APIS, CONTROLLER_ZNODE],
+    remedy: Remedy::new("make-zookeeper-readable", "Open the port of ZooKeeper for this host, or set --zookeeper."),
+});
+
+pub(super) const ROLLBACK_ALLOWED: Check = check(Definition {
+    id: "rollback-allowed",
+    scope: Quorum,
+    assertion: STATE_FOR_ROLLBACK.is(ZkMigrationState::Migration),
+    failure: Failure::Blocker(Severity::Error),
+    predicate: "can roll back to ZooKeeper",
+    passed: "the migration isn't finalized",
+    failed: "the migration is finalized or never took place, so the cluster can't roll back to ZooKeeper[: \
+        {value}]",
+    unknown: "can't tell whether the cluster can roll back to ZooKeeper",
+    because: "After the migration has been finalized, the controllers don't accept ZooKeeper brokers.",
+    source: "ClusterControlManager.java; observed on 3.9.1: Controller does not support registering ZK brokers",
+    manual_steps: &[STATE],
+    remedy: Remedy::new(
+        "stay-on-kraft",
+        "Stay on KRaft. If a broker runs in migration mode, restart it in KRaft mode.",
+    ),
+})
+.never("Don't restart a broker in migration mode, because it would know no topic.")
+.acceptable(Risk::of_doubt(
+    Waiver::RollbackAllowed,
+    "Make sure that no controller has led without the migration flag, because ZooKeeper is outdated after that.",
+));
+
+pub(super) const CONTROLLERS_WORK: Check = check(Definition {
+    id: "controllers-work",
+    scope: Quorum,
+    assertion: ROLLING_RESTART_POSSIBLE.is(true),
+    failure: Failure::Problem(Severity::Critical),
+    predicate: "can take brokers back one at a time",
+    passed: "the controllers can take the brokers back one at a time",
+    failed: "the controllers can't take the brokers back one at a time{examples}",
+    unknown: "can't tell whether the controllers can take the brokers back one at a time",
+    because: "A broker in migration mode gets its partitions from the active controller, through ZooKeeper. Otherwise, \
+        every restart takes more partitions offline.",
+    source: "KRaftMigrationDriver.java; observed on 3.9.2",
+    manual_steps: &[STATUS],
+    remedy: Remedy::new("repair-controllers", "Repair the controllers if you can. {question} shows what is wrong.")
+        .refers_to(|_| Question::status()),
+})
+.symptom_of(&[LEADER_STAYS])
+.when(&KRAFT_BROKER_RUNS)
+.acceptable(Risk::of_both(
+    Waiver::ControllersWork,
+    "All KRaft brokers then restart at the same time, and all topics are unavailable until step 3 is done.",
+));
+
+pub(super) const BROKER_LEFT_KRAFT: Check = check(Definition {
+    id: "broker-left-kraft",
+    scope: ExpectedBrokers,
+    assertion: BROKER_MODE.at_most(BrokerMode::Migration),
+    failure: Failure::StepDue,
+    predicate: "have left KRaft",
+    passed: "{node} uses ZooKeeper",
+    failed: "{node} runs KRaft",
+    unknown: "can't tell whether {node} runs KRaft",
+    because: "Only a broker in migration mode can return to ZooKeeper.",
+    source: "KIP-866; observed on 3.7.2 and 3.9.1",
+    manual_steps: &[BROKER_APIS],
+    remedy: Remedy::new(
+        "return-to-migration-mode",
+        "Stop all automation of the migration. Then restart {nodes} in migration mode with {config}. \
+         {pace_in_sync}.",
+    )
+    .config(return_to_migration_mode)
+    .stops(Pace::InTurn),
+})
+.never("Don't delete or format the broker's log directories, because they contain the topics.");
+
+pub(super) const BROKERS_LEFT_KRAFT_TOGETHER: Check =
+    Check { remedy: RETURN_TOGETHER, ..BROKER_LEFT_KRAFT.when(&BROKER_ANSWERS) };
+
+pub(crate) const RETURN_TOGETHER: Remedy = Remedy::new(
+    "return-together",
+    "Restart {nodes} in migration mode with {config}, all at the same time. Then continue at once with {question}.",
+)
+.config(return_to_migration_mode)
+.pace(Pace::Together)
+.refers_to(|_| Question { controllers_stopped: true, ..Question::gate("rollback") })
+.cautions(|_, _| {
+    let kill = "Without controllers, a KRaft broker waits 5 minutes before it stops, so end it with SIGKILL.";
+    vec![Caution::new("kill-brokers", kill)]
+});
+
+/// A rolling restart waits for a broker that is down, unless the question is about this broker.
+pub(super) const BROKER_IS_BACK: Check =
+    Check { assertion: BROKER_RUNS.is(true), ..BROKER_RESPONDS }.when(&NO_NODE_NAMED).acceptable(BROKER_IS_GONE);
+
+/// A KRaft broker that only this host can't reach would keep serving its clients, without any controller.
+pub(super) const NO_BROKER_HIDDEN: Check = BROKER_RESPONDS.when(&NOT_DOWN).acceptable(BROKER_IS_GONE);
+
+const BROKER_IS_GONE: Risk = Risk::of_both(
+    Waiver::BrokerAnswers,
+    "Make sure that each broker that doesn't respond is stopped, and starts only with a file from this gate.",
+);
+
+pub(super) const DUE_BROKER_MAY_STOP: Check = MAY_RESTART.when(&RESTART_IS_DUE);
+
+pub(super) const ALL_CONTROLLERS_STOPPED: Check = check(Definition {
+    id: "controllers-stopped",
+    scope: Quorum,
+    assertion: CONTROLLERS_STOPPED.is(true),
+    failure: Failure::StepDue,
+    predicate: "is stopped",
+    passed: "all controllers are stopped",
+    failed: "a controller is still running{examples}",
+    unknown: "can't tell whether all controllers are stopped",
+    because: "A running controller would go on writing to ZooKeeper.",
+    source: "observed on 3.9.1: two controllers at the same time",
+    manual_steps: &[STATUS],
+    remedy: Remedy::new(
+        STOP_CONTROLLERS_ID,
+        "Stop all automation of the migration. Then stop {controllers}, and leave {them} stopped.",
+    )
+    .on(Targets::Controllers),
+})
+.never("Don't delete /controller while a controller is running, because the cluster would have two.")
+.acceptable(Risk::of_doubt(
+    Waiver::ControllersStopped,
+    "Make sure that every controller is stopped or its host is off, and that it never starts again with its data.",
+));
+
+/// Stopping them is part of the step, unless this host can't tell whether they are running.
+pub(super) const NO_CONTROLLER_HIDDEN: Check = ALL_CONTROLLERS_STOPPED.when(&NO_CONTROLLER_RESPONDS);
+
+pub(super) const STOPPED_ON_PURPOSE: Check = check(Definition {
+    id: "controllers-stopped-on-purpose",
+    scope: Quorum,
+    assertion: STOP_CONFIRMED.is(true),
+    failure: Failure::Blocker(Severity::Critical),
+    predicate: "was stopped on purpose",
+    passed: "somebody stopped the controllers on purpose",
+    failed: "no controller responds, and only a person knows whether they were stopped on purpose",
+    unknown: "can't tell whether the controllers were stopped on purpose",
+    because: "After a failure of the controllers, ZooKeeper can lack the latest changes. Without the \
+        controllers, these are lost, such as new topics.",
+    source: "observed on 3.9.1: a topic was lost after a crash of all controllers",
+    manual_steps: &[MIGRATION_ZNODE],
+    remedy: Remedy::new("confirm-stop", "If the controllers have failed, start them.")
+        .on(Targets::Nobody)
+        .when(When::ControllersFailed)
+        .cautions(|_, _| vec![confirm_stop()]),
+})
+.never("Don't delete /controller or /migration after a failure of the controllers.")
+.when(&CONTROLLERS_WERE_IN_CHARGE)
+.acceptable(Risk::of_failure(Waiver::ControllersStoppedOnPurpose, LATER_CHANGES_LOST));
+
+fn confirm_stop() -> Caution {
+    let template = "If you stopped them after this gate said so, run {question}, which prints the commands.";
+    let question = Question { controllers_stopped: true, ..Question::gate("rollback") };
+    Caution::new("confirm-stop", template).when(When::Otherwise).refers_to(question)
+}
+
+pub(super) const ZOOKEEPER_IS_QUIET: Check = check(Definition {
+    id: "zookeeper-is-quiet",
+    scope: Quorum,
+    assertion: MIGRATION_ZNODE_UNCHANGED.is(true),
+    failure: Failure::Problem(Severity::Error),
+    predicate: "doesn't write to ZooKeeper",
+    passed: "no controller writes to ZooKeeper",
+    failed: "a controller still writes to ZooKeeper",
+    unknown: "can't tell whether a controller still writes to ZooKeeper",
+    because: "If /controller is deleted while a controller is running, the cluster has two controllers.",
+    source: "observed on 3.9.1: the controller went on writing /migration",
+    manual_steps: &[CONTROLLER_ZNODE, MIGRATION_ZNODE],
+    remedy: Remedy::new(
+        "find-controller",
+        "Find the controller whose id is in /controller in ZooKeeper, and ask again with -C and its address. If this \
+         host can't reach the controllers, stop them all, but ZooKeeper can then lack their latest changes.",
+    ),
+})
+.acceptable(Risk::of_doubt(
+    Waiver::ZookeeperIsQuiet,
+    "Read /migration twice by hand, 5 seconds apart. If it changes, a controller is still running.",
+));
+
+pub(super) const ZNODES_DELETED: Check = check(Definition {
+    id: "znodes-deleted",
+    scope: Quorum,
+    assertion: WITHOUT_KRAFT_CONTROLLER.is(true),
+    failure: Failure::StepDue,
+    predicate: "has left ZooKeeper",
+    passed: "a broker can be the controller",
+    failed: "/controller and /migration in ZooKeeper still belong to the KRaft controllers",
+    unknown: "can't tell whether /controller in ZooKeeper belongs to a KRaft controller",
+    because: "Brokers elect a controller among themselves after /controller has been deleted.",
+    source: "KafkaController.scala; observed on 3.9.1: a broker is the controller 7 s later",
+    manual_steps: &[CONTROLLER_ZNODE, MIGRATION_ZNODE],
+    remedy: Remedy::new(
+        DELETE_ZNODES_ID,
+        "Delete /controller and /migration in ZooKeeper with the commands of {question}.",
+    )
+    .irreversible()
+    .refers_to(|_| Question::gate("rollback")),
+})
+.never("Don't start the controllers again, because the cluster would then have two controllers.");
+
+pub(super) const BROKER_LEFT_MIGRATION: Check = check(Definition {
+    id: "broker-left-migration",
+    scope: ExpectedBrokers,
+    assertion: BROKER_MODE.is(BrokerMode::Zookeeper),
+    failure: Failure::StepDue,
+    predicate: "use ZooKeeper without the migration flag",
+    passed: "{node} uses ZooKeeper without the migration flag",
+    failed: "{node} still has the migration flag",
+    unknown: "can't tell whether {node} still has the migration flag",
+    because: "A broker with the migration flag looks for KRaft controllers.",
+    source: "KIP-866",
+    manual_steps: &[BROKER_FLAG],
+    remedy: Remedy::new(
+        "leave-migration-mode",
+        "Stop all automation of the migration. Then restart {nodes} with {config}. {pace_in_sync} (kraft-check \
+         gate rollback --wait). Without the controllers, kraft-check health can't succeed.",
+    )
+    .config(return_to_zookeeper)
+    .stops(Pace::InTurn),
+})
+.when(&NOT_GIVEN_UP);
+
+pub(super) const FORMATTED_DIRECTORIES: Notice = Notice {
+    id: "formatted-directories",
+    find: |_, occasion| {
+        let clause = "brokers whose log directories were formatted during the migration need a manual change before the last \
+                      restart (kraft-check explain rollback)";
+        if occasion.nodes.is_empty() { warn(clause) } else { Vec::new() }
+    },
+    meaning: "A broker can't return to ZooKeeper if its log directories were formatted during the migration. Only the \
+        disk shows this.",
+    manual_steps: &[DIRECTORY_VERSION],
+    advice: "Before the last restart of such a broker, change version=1 to version=0 and node.id to broker.id in \
+        meta.properties (kraft-check explain rollback).",
+    documentation: documentation::MIGRATION,
+};
+
+pub(super) const STOP_CONTROLLERS_ID: &str = "stop-controllers";
+pub(super) const DELETE_ZNODES_ID: &str = "delete-znodes";
+
+/// A controller that is down has registered its flag, which the guards read.
+pub(super) static MAY_BE_ELECTED: Condition =
+    applies("to controllers that respond, until the migration is finalized", |view, subject| {
+        let is_finalized = POST_MIGRATION_OBSERVED.read(view, subject).is_ok_and(|observed| observed.value);
+        measured(view.node(subject).is_ok() && !is_finalized, None)
+    });
+
+pub(super) static JOINS_CONTROLLERS: Condition =
+    applies("if the broker starts in migration mode", |view, _| measured(needs_migration_mode(view), None));
+
+static KRAFT_BROKER_RUNS: Condition =
+    applies("while a broker runs KRaft", |view, _| measured(any_in_mode(view, BrokerMode::Kraft), None));
+
+static NO_NODE_NAMED: Condition = applies("if the question names no broker", |view, _| {
+    measured(!matches!(view.proposal.stop, Stop::Together(_)), None)
+});
+
+static NOT_DOWN: Condition = applies("to brokers that aren't known to be down", |view, subject| {
+    measured(!is_down(view, broker_id(subject)?), None)
+});
+
+pub(super) static NOT_GIVEN_UP: Condition = applies("to brokers that no person has given up", |view, subject| {
+    measured(!is_given_up(view, broker_id(subject)?), None)
+});
+
+static RESTART_IS_DUE: Condition = applies("to running brokers that the step restarts", |view, subject| {
+    let id = broker_id(subject)?;
+    let is_due = view.proposal.stop.includes(id) && view.broker(id).is_ok();
+    measured(is_due && !is_forced(view) && !are_kraft_brokers_stuck(view), None)
+});
+
+static NO_CONTROLLER_RESPONDS: Condition =
+    applies("if no controller responds", |view, _| measured(responding_controllers(view).next().is_none(), None));
+
+static CONTROLLERS_WERE_IN_CHARGE: Condition =
+    applies("unless a broker is the controller, or a controller still writes to ZooKeeper", |view, subject| {
+        let is_writing = MIGRATION_ZNODE_UNCHANGED.read(view, subject).is_ok_and(|is_unchanged| !is_unchanged.value);
+        measured(control(view)? != Control::Broker && !is_writing, None)
+    });

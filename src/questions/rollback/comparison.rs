@@ -1,0 +1,31 @@
+//! What the rollback has compared with ZooKeeper.
+
+use std::collections::BTreeMap;
+
+use crate::judge::addendum::Addendum;
+use crate::judge::problems::add_new;
+use crate::judge::question::GateQuery;
+use crate::probe::snapshot::content::{Item, Kind};
+use crate::questions::migration::comparison::comparison_with_zookeeper;
+use crate::report::Verdict;
+use crate::report::comparison::{Comparison, Counterpart, Difference};
+use crate::signals::content::{ServedTopics, State, served_topics, with_zookeeper};
+
+/// The topics of the brokers stand in for a metadata log that can't be read, and add to one that the brokers have left.
+pub(super) fn comparison(query: &GateQuery<'_>, verdict: Verdict) -> Addendum {
+    let mut addendum = comparison_with_zookeeper(query, verdict);
+    let served = served_topics(query.view()).ok().filter(|_| verdict != Verdict::Done);
+    let Some(ServedTopics { count, lacking }) = served else { return addendum };
+    let of_log = addendum.comparisons.pop().filter(|_| with_zookeeper(query.view()).is_ok());
+    let mut comparison = of_log.unwrap_or_else(|| Comparison {
+        with: Counterpart::Zookeeper,
+        compared: Some(BTreeMap::from([(Kind::Topics, count)])),
+        not_compared: vec!["everything but the names of the topics that the brokers list".to_owned()],
+        differences: Vec::new(),
+    });
+    let missing = lacking.into_iter().map(|name| Item::Topic(name.clone()).to_string());
+    let missing = missing.map(|item| Difference { kind: Kind::Topics, item, state: State::Missing });
+    add_new(&mut comparison.differences, missing);
+    addendum.comparisons.push(comparison);
+    addendum
+}

@@ -1,0 +1,179 @@
+//! What a rollback would lose, because ZooKeeper doesn't have it.
+
+use crate::checks::conditions::{Condition, applies};
+use crate::checks::health::partitions::NO_REASSIGNMENT;
+use crate::checks::manual_steps::{CONTROLLER_ZNODE, MIGRATION_ZNODE, STATUS, TOPIC_ZNODES, TOPICS};
+use crate::checks::risk::Risk;
+use crate::checks::scope::Scope::Quorum;
+use crate::checks::zookeeper::ZOOKEEPER_GETS_CHANGES;
+use crate::checks::zookeeper::content::ZOOKEEPER_HAS_CONTENT;
+use crate::checks::zookeeper::obstacles::{ZOOKEEPER_CAN_STORE, ZOOKEEPER_HAS_PARTITIONS};
+use crate::checks::{Check, Definition, Failure, Severity, check};
+use crate::probe::snapshot::Waiver;
+use crate::questions::rollback::signals::{BOTH_SIDES_READ, MISSING_IN_ZOOKEEPER};
+use crate::questions::rollback::signals::{are_changes_at_stake, is_zookeeper_current};
+use crate::remedies::caution::When;
+use crate::remedies::question::Question;
+use crate::remedies::{Remedy, Targets};
+use crate::signals::brokers::any_in_mode;
+use crate::signals::content::{TOPICS_LACKING_IN_ZOOKEEPER, have_writes_stopped, served_topics, with_zookeeper};
+use crate::signals::measured;
+use crate::signals::subject::Subject;
+use crate::signals::topics::UNDER_REPLICATED;
+use crate::signals::values::BrokerMode;
+use crate::signals::view::ClusterView;
+
+pub(super) const LATER_CHANGES_LOST: &str = "ZooKeeper got its last change at {since}. Later changes of topics, \
+    settings, ACLs, quotas and partition leaders are lost.";
+
+/// The other checks of this module need what this one requires.
+pub(super) const ZOOKEEPER_COMPARED: Check = check(Definition {
+    id: "zookeeper-compared",
+    scope: Quorum,
+    assertion: BOTH_SIDES_READ.is(true),
+    failure: Failure::Problem(Severity::Error),
+    predicate: "can be compared with ZooKeeper",
+    passed: "the metadata log and ZooKeeper were both read",
+    failed: "the metadata log wasn't compared with ZooKeeper",
+    unknown: "can't tell what a rollback would lose",
+    because: "A rollback keeps only what ZooKeeper has, and only the metadata log shows what it should have.",
+    source: "KRaftMigrationDriver.java",
+    manual_steps: &[MIGRATION_ZNODE, TOPIC_ZNODES],
+    remedy: Remedy::new(
+        "make-log-readable",
+        "Make the metadata log and ZooKeeper readable. {question} shows what is wrong.",
+    )
+    .refers_to(|_| Question::status()),
+})
+.when(&CHANGES_AT_STAKE)
+.acceptable(Risk::of_doubt(Waiver::ZookeeperCompared, LATER_CHANGES_LOST));
+
+// In `status`, these are only problems, because the migration can continue.
+const BLOCKS: Failure = Failure::Blocker(Severity::Error);
+
+pub(super) const CAN_STORE: Check = Check { failure: BLOCKS, ..ZOOKEEPER_CAN_STORE }
+    .when(&COMPARED)
+    .acceptable(Risk::of_failure(Waiver::ZookeeperCanStore, "What ZooKeeper can't store is lost."));
+
+pub(super) const HAS_PARTITIONS: Check = Check { failure: BLOCKS, ..ZOOKEEPER_HAS_PARTITIONS }
+    .when(&COMPARED)
+    .acceptable(Risk::of_failure(Waiver::ZookeeperHasPartitions, "Partitions without a znode can lose their records."));
+
+pub(super) const DUAL_WRITE_CONTINUES: Check = Check { failure: BLOCKS, ..ZOOKEEPER_GETS_CHANGES }
+    .when(&COMPARED)
+    .optional()
+    .acceptable(Risk::of_failure(Waiver::ZookeeperGetsChanges, LATER_CHANGES_LOST));
+
+pub(super) const ZOOKEEPER_HAS_CHANGES: Check = check(Definition {
+    id: "zookeeper-has-changes",
+    scope: Quorum,
+    assertion: MISSING_IN_ZOOKEEPER.at_most(0),
+    failure: Failure::Problem(Severity::Error),
+    predicate: "has written all changes to ZooKeeper",
+    passed: "ZooKeeper has all metadata changes",
+    failed: "ZooKeeper doesn't have the latest metadata changes yet[: {value}]",
+    unknown: "can't tell whether ZooKeeper has all metadata changes",
+    because: "Changes that ZooKeeper doesn't have are lost in a rollback, such as new topics.",
+    source: "KRaftMigrationDriver.java; observed on 3.9.1",
+    manual_steps: &[CONTROLLER_ZNODE, MIGRATION_ZNODE, STATUS],
+    remedy: Remedy::new(
+        "wait-for-zookeeper",
+        "Wait until ZooKeeper has all changes. If the number grows, check ZooKeeper, and then restart {leader} without \
+         changing its configuration.",
+    )
+    .on(Targets::Nobody),
+})
+.when(&WRITES_CONTINUE)
+.never("Don't stop the controllers before that, because new topics would be lost.");
+
+pub(super) const HAS_CONTENT: Check = ZOOKEEPER_HAS_CONTENT.when(&CONTENT_COMPARED).acceptable(Risk::of_failure(
+    Waiver::ZookeeperHasContent,
+    "Everything that the comparison lists as missing or different in ZooKeeper is lost.",
+));
+
+pub(super) const HAS_TOPICS: Check = check(Definition {
+    id: "zookeeper-has-topics",
+    scope: Quorum,
+    assertion: TOPICS_LACKING_IN_ZOOKEEPER.at_most(0),
+    failure: BLOCKS,
+    predicate: "has every topic of the brokers in ZooKeeper",
+    passed: "ZooKeeper has every topic of the brokers",
+    failed: "a rollback would lose topics that only the brokers have{examples}",
+    unknown: "can't compare the topics of the brokers with ZooKeeper",
+    because: "Running brokers keep serving a topic that never reached ZooKeeper, or that old controllers have deleted \
+        there. The next controller doesn't know it.",
+    source: "Metadata: Topics; observed on 3.9.2 after the controllers of an earlier attempt came back",
+    manual_steps: &[TOPICS, TOPIC_ZNODES],
+    remedy: Remedy::new(
+        "copy-topics",
+        "If you need these topics, copy their records while the brokers still serve them.",
+    )
+    .when(When::TopicsNeeded),
+})
+.when(&TOPICS_COMPARED)
+.acceptable(Risk::of_failure(
+    Waiver::ZookeeperHasTopics,
+    "The topics that the comparison lists as missing in ZooKeeper are lost.",
+));
+
+/// If ZooKeeper has missed that a replica fell behind, that replica can become the leader.
+pub(super) const KNOWS_REPLICAS: Check = check(Definition {
+    id: "zookeeper-knows-replicas",
+    scope: Quorum,
+    assertion: UNDER_REPLICATED.at_most(0),
+    failure: BLOCKS,
+    predicate: "has no replica that is out of sync",
+    passed: "every replica is in sync, so each can become the leader",
+    failed: "ZooKeeper might not know that some replicas are out of sync{examples}",
+    unknown: "can't tell whether every replica is in sync",
+    because: "After the rollback, the leaders come from the in-sync replicas in ZooKeeper. An outdated replica that \
+        leads makes the others delete their newer records.",
+    source: "KafkaController.scala; KRaftMigrationZkWriter.java",
+    manual_steps: &[TOPICS],
+    remedy: Remedy::new(
+        "sync-replicas",
+        "Get these replicas in sync first if you can. {question} shows what is wrong.",
+    )
+    .refers_to(|_| Question::status()),
+})
+.when(&ZOOKEEPER_MAY_BE_BEHIND)
+.acceptable(Risk::of_both(
+    Waiver::ZookeeperKnowsReplicas,
+    "These partitions can lose the records that were acknowledged after {since}.",
+));
+
+pub(super) const NOTHING_IS_REASSIGNED: Check = NO_REASSIGNMENT.when(&COMPARED).acceptable(Risk::of_both(
+    Waiver::NoReassignment,
+    "A reassignment doesn't continue on ZooKeeper, so its partitions keep the old and the new replicas.",
+));
+
+static CHANGES_AT_STAKE: Condition =
+    applies("while the KRaft controllers can have newer metadata than ZooKeeper", |view, _| {
+        measured(are_changes_at_stake(view), None)
+    });
+
+static COMPARED: Condition =
+    applies("if the metadata log and ZooKeeper can be compared", |view, _| measured(is_compared(view), None));
+
+static WRITES_CONTINUE: Condition = applies("while the controllers write to ZooKeeper", |view, _| {
+    measured(is_compared(view) && !have_writes_stopped(view), None)
+});
+
+static CONTENT_COMPARED: Condition =
+    applies("if the content of the metadata log and of ZooKeeper was read", |view, _| {
+        measured(are_changes_at_stake(view) && with_zookeeper(view).is_ok(), None)
+    });
+
+static TOPICS_COMPARED: Condition =
+    applies("if the brokers can have topics that the metadata log doesn't show", |view, _| {
+        measured(served_topics(view).is_ok(), None)
+    });
+
+static ZOOKEEPER_MAY_BE_BEHIND: Condition =
+    applies("if KRaft brokers can have newer in-sync replicas than ZooKeeper", |view, _| {
+        measured(any_in_mode(view, BrokerMode::Kraft) && !is_zookeeper_current(view), None)
+    });
+
+fn is_compared(view: &ClusterView<'_>) -> bool {
+    are_changes_at_stake(view) && BOTH_SIDES_READ.read(view, Subject::Quorum).is_ok()
+}

@@ -1,0 +1,57 @@
+//! Who controls the cluster while it can still use ZooKeeper.
+
+use crate::probe::snapshot::{ErrorKind, NodeId};
+use crate::signals::brokers::{REPORTED_CONTROLLER, any_in_mode, uses_plain_zookeeper, zookeeper_controller};
+use crate::signals::subject::Subject;
+use crate::signals::values::{BrokerMode, Control, ReportedController};
+use crate::signals::view::ClusterView;
+use crate::signals::zookeeper::znodes;
+use crate::signals::{Known, Signal, measured, signal, unknown};
+
+/// `/controller` decides. If ZooKeeper can't be read, the brokers report whom they follow.
+pub(crate) fn control(view: &ClusterView<'_>) -> Known<Control> {
+    view.once.control.get_or_init(|| determine(view)).clone()
+}
+
+fn determine(view: &ClusterView<'_>) -> Known<Control> {
+    match znodes(view, "/controller").map(|(znodes, _)| znodes.controller) {
+        Ok(Some(znode)) if znode.kraft_epoch < 0 => Ok(Control::Broker),
+        Ok(Some(_)) => Ok(Control::Controllers),
+        Ok(None) => Ok(Control::Nobody),
+        Err(_) if any_broker_uses_quorum(view) => Ok(Control::Controllers),
+        Err(_) if zookeeper_controller(view).is_some() => Ok(Control::Broker),
+        Err(mut failure) => {
+            let reason = &failure.error.message;
+            failure.error.message = format!("no broker reports one, and ZooKeeper can't be read ({reason})").into();
+            Err(failure)
+        }
+    }
+}
+
+pub(crate) fn is_controlled_by(view: &ClusterView<'_>, expected: Control) -> bool {
+    control(view).is_ok_and(|control| control == expected)
+}
+
+pub const BROKER_IS_CONTROLLER: Signal<bool> = signal("broker as the active controller", |view, _| {
+    let evidence = znodes(view, "/controller").ok().map(|(_, evidence)| evidence);
+    match control(view)? {
+        Control::Nobody => unknown(ErrorKind::NotLoaded, "the brokers haven't elected one yet", evidence),
+        control => measured(control == Control::Broker, evidence),
+    }
+});
+
+/// Whether any broker runs KRaft, or follows the KRaft controllers in ZooKeeper mode.
+/// Then the controllers aren't left over from an earlier attempt.
+pub(crate) fn any_broker_uses_quorum(view: &ClusterView<'_>) -> bool {
+    let follows = |id: &NodeId| {
+        let reported = REPORTED_CONTROLLER.read(view, Subject::Broker(*id));
+        reported.is_ok_and(|reported| reported.value == ReportedController::AnyBroker)
+    };
+    any_in_mode(view, BrokerMode::Kraft) || view.known_brokers.iter().any(follows)
+}
+
+/// Whether brokers respond, and none of them would accept the KRaft controllers.
+pub(crate) fn all_running_without_flag(view: &ClusterView<'_>) -> bool {
+    let mut running = view.known_brokers.iter().filter(|id| view.broker(**id).is_ok()).peekable();
+    running.peek().is_some() && running.all(|id| uses_plain_zookeeper(view, *id))
+}

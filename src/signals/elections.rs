@@ -1,0 +1,59 @@
+//! Whether the controllers keep a leader. An active controller resigns after every unexpected exception.
+
+use crate::probe::snapshot::{ErrorKind, Node, NodeId, NodeKind};
+use crate::signals::deltas::LEADER_UNCHANGED;
+use crate::signals::log::LeaderLog;
+use crate::signals::subject::Subject;
+use crate::signals::view::ClusterView;
+use crate::signals::{Known, Measurement, Signal, measured, signal, unknown};
+
+/// A restart of the active controller causes one.
+const ELECTIONS_MAX: i32 = 1;
+
+/// Candidates that can't win also increase the epoch, so a leader must be named, and no controller may stop meanwhile.
+pub const REPEATED_ELECTIONS: Signal<bool> = signal("repeated elections between the two probes", |view, _| {
+    let not_compared = || unknown(ErrorKind::NotAsked, "no controller has reported its epoch in two probes", None);
+    let Some(earlier) = view.earlier.as_deref() else { return not_compared() };
+    let (Some(first), Some(last)) = (epoch(earlier), epoch(view)) else { return not_compared() };
+    let leader = named_leader(view).or_else(|| named_leader(earlier));
+    let Some(leader) = leader.filter(|_| responding(view).count() == responding(earlier).count()) else {
+        return measured(false, None);
+    };
+
+    let example = format!("epoch {first} to {last}, last with controller {leader}");
+    Ok(Measurement::new(last.saturating_sub(first) > ELECTIONS_MAX, None).with_examples([example]))
+});
+
+/// Until the next election, a controller that has resigned still names itself as the leader.
+pub(crate) fn has_resigned(view: &ClusterView<'_>) -> bool {
+    let names_itself = |(id, node): (&NodeId, &&Node)| leader_of(node) == Some(*id) && node.quorum_info().is_none();
+    view.live_leader().is_err() && view.index.controllers.iter().any(names_itself)
+}
+
+/// The log of a leader that both probes have found.
+pub(crate) fn stable_log<'a>(view: &ClusterView<'a>) -> Known<LeaderLog<'a>> {
+    let log = view.log()?;
+    match LEADER_UNCHANGED.read(view, Subject::Quorum) {
+        Ok(is_unchanged) if is_unchanged.value => Ok(log),
+        Err(_) if view.earlier.is_none() => Ok(log),
+        _ => unknown(ErrorKind::NotConfirmed, "the controllers have just elected another leader", None),
+    }
+}
+
+fn responding<'a>(view: &ClusterView<'a>) -> impl Iterator<Item = &'a Node> {
+    view.probe.nodes_of(NodeKind::Controller).filter(|node| node.versions().is_some())
+}
+
+fn epoch(view: &ClusterView<'_>) -> Option<i32> {
+    let of_leader = responding(view).filter_map(|node| Some(node.quorum_info()?.epoch));
+    let of_others = responding(view).filter_map(|node| node.cluster_check.result.as_ref().ok()?.epoch);
+    of_leader.chain(of_others).max()
+}
+
+fn named_leader(view: &ClusterView<'_>) -> Option<NodeId> {
+    responding(view).find_map(|node| node.quorum_info().map(|quorum| quorum.leader).or_else(|| leader_of(node)))
+}
+
+fn leader_of(node: &Node) -> Option<NodeId> {
+    node.cluster_check.result.as_ref().ok()?.leader
+}

@@ -1,0 +1,244 @@
+//! A cluster of two brokers with clients, and what people do to it, without asking a gate.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use serde_json::{Value, json};
+
+use super::clients::{self, Clients, TOPIC};
+use crate::KAFKA;
+use crate::everyday::ids;
+use crate::harness::ask;
+use crate::harness::distribution::Distribution;
+use crate::harness::lab::{Lab, ZOOKEEPER_IDS};
+use crate::harness::polling::require;
+use crate::harness::zookeeper::ZooKeeper;
+use crate::record::{Recordings, Snapshot};
+
+pub(super) const BROKERS: [i32; 2] = [1, 2];
+pub(super) const CONTROLLER: i32 = 3001;
+pub(super) const CONTROLLERS: [i32; 3] = [CONTROLLER, 3002, 3003];
+
+const FLAG: &str = "zookeeper.metadata.migration.enable";
+const OF_BROKERS: &str = "offsets.topic.replication.factor=2\noffsets.topic.num.partitions=1\n\
+    default.replication.factor=2\ncontrolled.shutdown.retry.backoff.ms=500\n";
+const OF_QUORUM: &str = "controller.listener.names=CONTROLLER\n\
+    listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT\n";
+
+pub(super) struct Site {
+    pub(super) lab: Lab,
+    pub(super) name: &'static str,
+    pub(super) recordings: Recordings,
+    pub(super) zookeeper: SocketAddr,
+    /// What every question gets in addition to the addresses of the brokers.
+    pub(super) flags: String,
+    /// The hosts of the controllers.
+    pub(super) controllers: Vec<i32>,
+    voters: String,
+    original_files: BTreeMap<i32, String>,
+    topics: BTreeSet<String>,
+    clients: Option<Clients>,
+}
+
+impl Site {
+    pub(super) fn on_zookeeper(name: &'static str) -> Self {
+        Self::of_release(name, KAFKA, "")
+    }
+
+    /// `extra` are further lines for the brokers.
+    pub(super) fn of_release(name: &'static str, version: &'static str, extra: &str) -> Self {
+        let lines = format!("{OF_BROKERS}inter.broker.protocol.version={}\n{extra}\n", &version[..3]);
+        let lab = Lab::on_zookeeper(&Distribution::fetch(version), 1, &BROKERS, &lines);
+        lab.create_topics(&[(TOPIC.to_owned(), vec![vec![1, 2], vec![2, 1]], None)]);
+        clients::coordinator(&lab);
+        let original_files = BTreeMap::from(BROKERS.map(|id| (id, fs::read_to_string(lab.file(id)).expect("a file"))));
+        let connect = original_files[&1].lines().find_map(|line| line.strip_prefix("zookeeper.connect="));
+        Self {
+            name,
+            recordings: Recordings { version, series: "emergencies" },
+            zookeeper: connect.expect("an address").parse().expect("one server"),
+            flags: "--expect-brokers 1,2".to_owned(),
+            controllers: Vec::new(),
+            voters: String::new(),
+            original_files,
+            topics: BTreeSet::from([TOPIC.to_owned()]),
+            clients: Some(Clients::start(BROKERS.map(|id| lab.broker(id)).into())),
+            lab,
+        }
+    }
+
+    pub(super) fn in_dual_write(name: &'static str, controllers: &[i32]) -> Self {
+        let mut site = Self::on_zookeeper(name);
+        site.provision(controllers, "");
+        site.enter_migration_mode();
+        site.lab.until("stage brokers-in-migration --health", 0);
+        site
+    }
+
+    /// `extra` are further lines for the controllers.
+    pub(super) fn provision(&mut self, ids: &[i32], extra: &str) {
+        self.start_controllers(&ids.iter().map(|id| (*id, *id)).collect::<Vec<_>>(), extra);
+    }
+
+    /// The only controller gets this node id.
+    pub(super) fn provision_as(&mut self, node_id: i32) {
+        self.start_controllers(&[(CONTROLLER, node_id)], "");
+    }
+
+    /// Each controller has a host and a node id.
+    fn start_controllers(&mut self, controllers: &[(i32, i32)], extra: &str) {
+        let addresses: Vec<SocketAddr> = controllers.iter().map(|_| self.lab.ports.take_local()).collect();
+        let voters = controllers.iter().zip(&addresses).map(|((_, id), address)| format!("{id}@{address}"));
+        self.voters = voters.collect::<Vec<_>>().join(",");
+        let cluster_id = ask::metadata(self.lab.broker(1)).expect("metadata").cluster_id.expect("an id");
+        for ((host, id), address) in controllers.iter().zip(addresses) {
+            let file = format!(
+                "process.roles=controller\nnode.id={id}\nlog.dirs={}\nlisteners=CONTROLLER://{address}\n\
+                 controller.quorum.voters={}\n{OF_QUORUM}inter.broker.listener.name=PLAINTEXT\n\
+                 default.replication.factor=2\nauto.leader.rebalance.enable=false\nbroker.session.timeout.ms=6000\n\
+                 zookeeper.connect={}\n{FLAG}=true\n{extra}\n",
+                self.lab.data(*host).display(),
+                self.voters,
+                self.zookeeper
+            );
+            self.lab.add_host(*host, None, Some(address), &file);
+            self.lab.paste(*host, &format!("kafka-storage.sh format --cluster-id={cluster_id} -c FILE"));
+            self.lab.start(*host);
+            self.controllers.push(*host);
+        }
+    }
+
+    /// Waits only until the brokers respond, because the metadata migration can break the cluster.
+    pub(super) fn enter_migration_mode(&mut self) {
+        let has_leader = |id: &i32| ask::quorum(self.lab.controller(*id)).is_ok();
+        self.lab.eventually(|| require(self.controllers.iter().any(has_leader), || "no leader".to_owned()));
+        for id in BROKERS {
+            self.await_replicas();
+            self.lab.append(id, &format!("{FLAG}=true\ncontroller.quorum.voters={}\n{OF_QUORUM}", self.voters));
+            self.restart(&[id]);
+            self.await_port(id);
+        }
+    }
+
+    fn await_replicas(&self) {
+        self.lab.eventually(|| {
+            let partitions = [TOPIC, "__consumer_offsets"].map(|topic| self.lab.partitions(topic)).concat();
+            let in_sync = partitions.iter().filter(|it| it.isr_nodes.len() == BROKERS.len());
+            require(in_sync.count() == 3, || format!("{partitions:?}"))
+        });
+    }
+
+    pub(super) fn await_migration(&self) {
+        self.lab.eventually(|| match self.znodes().get("/migration") {
+            Ok(Some(data)) if !data.contains("\"kraft_metadata_offset\":-1") => Ok(()),
+            data => Err(format!("/migration: {data:?}")),
+        });
+    }
+
+    pub(super) fn move_to_kraft(&mut self, ids: &[i32]) {
+        for id in ids {
+            self.lab.stop(&[*id]);
+            self.edit_for_kraft(*id);
+            self.lab.start(*id);
+            self.await_port(*id);
+            self.lab.until("health", 0);
+        }
+    }
+
+    pub(super) fn edit_for_kraft(&self, id: i32) {
+        let remove = [FLAG, "zookeeper.connect", "inter.broker.protocol.version"];
+        let change = json!({"set": {"process.roles": "broker"}, "rename": {"broker.id": "node.id"}, "remove": remove});
+        self.lab.configure(id, &change);
+    }
+
+    pub(super) fn remove_lines(&self, id: i32, names: &[&str]) {
+        self.lab.configure(id, &json!({"set": {}, "rename": {}, "remove": names}));
+    }
+
+    /// Restarts the brokers with the files from before the migration.
+    pub(super) fn revert_files(&mut self) {
+        for id in BROKERS {
+            fs::write(self.lab.file(id), &self.original_files[&id]).expect("a written file");
+            self.restart(&[id]);
+            self.await_port(id);
+        }
+    }
+
+    /// Only kraft-check gets the new address.
+    pub(super) fn move_controller_out_of_reach(&mut self) {
+        self.lab.stop(&[CONTROLLER]);
+        let (old, new) = (self.lab.controller(CONTROLLER), self.lab.ports.take_local());
+        let file = fs::read_to_string(self.lab.file(CONTROLLER)).expect("a properties file");
+        self.lab.add_host(CONTROLLER, None, Some(new), &file.replace(&format!("//{old}"), &format!("//{new}")));
+        self.lab.start(CONTROLLER);
+        self.flags = format!("{} -C {CONTROLLER}@{new}", self.flags);
+    }
+
+    pub(super) fn restart(&mut self, ids: &[i32]) {
+        self.lab.stop(ids);
+        for id in ids {
+            self.lab.start(*id);
+        }
+    }
+
+    pub(super) fn await_port(&self, id: i32) {
+        self.lab.eventually(|| ask::api_versions(self.lab.broker(id)).map_err(|error| error.to_string()));
+    }
+
+    pub(super) fn await_exit(&mut self, id: i32) {
+        crate::harness::polling::eventually(Duration::from_mins(1), || {
+            self.lab.reap();
+            require(!self.lab.is_running(id), || format!("node {id} is running"))
+        });
+    }
+
+    pub(super) fn create_topic(&mut self, name: &str) {
+        self.lab.create_topics(&[(name.to_owned(), vec![vec![1, 2]], None)]);
+        self.topics.insert(name.to_owned());
+    }
+
+    pub(super) fn delete_znode(&self, path: &str) {
+        assert!(self.znodes().delete(path).expect("ZooKeeper responds"), "no {path}");
+    }
+
+    pub(super) fn await_deletion_in_zookeeper(&self, topic: &str) {
+        let is_deleted = || self.znodes().get(&format!("/brokers/topics/{topic}")).is_ok_and(|data| data.is_none());
+        self.lab.eventually(|| require(is_deleted(), || format!("ZooKeeper still has {topic}")));
+    }
+
+    fn znodes(&self) -> ZooKeeper {
+        assert!(self.lab.is_running(ZOOKEEPER_IDS[0]));
+        ZooKeeper { server: self.zookeeper, limit: Duration::from_secs(10) }
+    }
+
+    pub(super) fn log(&self, id: i32) -> String {
+        fs::read_to_string(self.lab.log(id)).expect("a log")
+    }
+
+    /// Asks until the answer has this problem, and records the situation.
+    pub(super) fn until(&self, question: &str, problem: &str) -> Value {
+        let snapshot = Snapshot::new();
+        let answer = self.lab.eventually(|| {
+            let answer = self.lab.ask(&format!("{question} {} {}", self.flags, snapshot.flag()));
+            if ids(&answer["problems"]).contains(&problem) { Ok(answer) } else { Err(format!("{answer:#}")) }
+        });
+        self.recordings.keep(&snapshot, &format!("{} {question}", self.name));
+        answer
+    }
+
+    /// Stops the clients, and checks that the cluster has kept their records. Returns the topics that are gone.
+    pub(super) fn finish(&mut self) -> BTreeSet<String> {
+        self.clients.take().expect("running clients").stop().assert_kept(&self.lab);
+        self.topics.iter().filter(|topic| self.lab.partitions(topic).is_empty()).cloned().collect()
+    }
+}
+
+impl Drop for Site {
+    fn drop(&mut self) {
+        if let Some(clients) = self.clients.take() {
+            clients.stop();
+        }
+    }
+}

@@ -1,0 +1,136 @@
+//! The rollback of broken clusters, on recordings of real emergencies.
+
+use std::collections::BTreeSet;
+
+use kraft_check::probe::snapshot::{Snapshot, Waiver};
+use kraft_check::questions::migration::status::status;
+use kraft_check::remedies::caution::When;
+use kraft_check::report::{Report, Verdict};
+use kraft_check::signals::subject::Subject;
+use strum::IntoEnumIterator;
+use support::recordings::snapshots;
+
+use crate::harness::gates::rollback;
+use crate::harness::worded::Worded;
+use crate::verdicts::migration::gates::{matches_schema, snapshot as in_phase};
+
+fn recording(name: &str) -> Snapshot {
+    let found = snapshots().iter().find(|(path, _)| path.ends_with(&format!("/emergencies/{name}")));
+    found.unwrap_or_else(|| panic!("no recording {name}")).1.clone()
+}
+
+fn steps(report: &Report) -> Vec<&'static str> {
+    report.actions.iter().map(|action| action.id).collect()
+}
+
+/// What the action `accept-risk` proposes.
+fn risks(report: &Report) -> BTreeSet<Waiver> {
+    let Some(action) = report.actions.iter().find(|action| action.id == "accept-risk") else { return BTreeSet::new() };
+    assert_eq!(action.when, Some(When::Approved));
+    action.refers_to.clone().expect("a question").accepted
+}
+
+fn accepting(mut snapshot: Snapshot, waivers: impl IntoIterator<Item = Waiver>) -> Snapshot {
+    snapshot.expected.accepted.extend(waivers);
+    snapshot
+}
+
+#[test]
+fn status_begins_with_the_cause_and_names_the_way_out() {
+    for (name, cause, last_step) in [
+        ("resigning-status", "leader-stays", "roll-back"),
+        ("no-majority-status", "connection-refused", "roll-back"),
+        ("no-commands-status", "broker-follows-quorum", "roll-back"),
+        ("same-id-status", "controller-id-free", "roll-back"),
+        ("reverted-status", "cluster-has-controller", "finish-rollback"),
+        ("come-back-status", "cluster-has-controller", "finish-rollback"),
+        ("early-status", "finalized-over-zookeeper", "join-finalized-controllers"),
+    ] {
+        let report = status(&recording(name), None);
+        assert_eq!(report.problems[0].id, cause, "{name}: {:#?}", report.problems);
+        assert!(steps(&report).contains(&last_step), "{name}: {:?}", steps(&report));
+        let is_down = |message: &str| message.starts_with("Broker") && message.contains(" down");
+        assert!(!report.problems.iter().any(|it| is_down(&it.message)), "{name}: {:#?}", report.problems);
+    }
+}
+
+#[test]
+fn fault_that_only_a_rollback_cures_does_not_close_the_gate() {
+    for name in ["no-commands-stop-controllers", "same-id-stop-controllers", "dead-host-stop-controllers"] {
+        let report = rollback(None, &recording(name));
+        assert_eq!((report.verdict_word(), steps(&report)[0]), ("open", "stop-controllers"), "{name}");
+    }
+}
+
+#[test]
+fn each_risk_must_be_accepted_and_is_repeated_as_a_warning() {
+    for (name, step) in [
+        ("resigning-stop-controllers", "stop-controllers"),
+        ("no-majority-stop-controllers", "stop-controllers"),
+        ("no-writes-stop-controllers", "stop-controllers"),
+        ("come-back-stop-controllers", "stop-controllers"),
+        ("lost-return-together", "return-together"),
+        ("reverted-delete-znodes", "delete-znodes"),
+    ] {
+        let closed = rollback(None, &recording(name));
+        let risks = risks(&closed);
+        assert!(!closed.verdict.is_yes() && !risks.is_empty(), "{name}: {}", closed.summary);
+        matches_schema(&closed, "rollback");
+
+        let open = rollback(None, &accepting(recording(name), risks.clone()));
+        assert_eq!((open.verdict_word(), steps(&open)[0]), ("open", step), "{name}: {}", open.summary);
+        assert!(open.warnings.iter().any(|warning| warning.id == "risk-accepted"), "{name}");
+        for risk in &risks {
+            let others = risks.iter().copied().filter(|other| other != risk);
+            assert!(!rollback(None, &accepting(recording(name), others)).verdict.is_yes(), "{name} without {risk:?}");
+        }
+    }
+}
+
+#[test]
+fn doubt_says_since_when_and_compares_the_topics_of_the_brokers() {
+    let report = rollback(None, &recording("lost-return-together"));
+    let text = report.actions.last().expect("an action").text();
+    assert!(text.contains("ZooKeeper got its last change at 20"), "{text}");
+    assert_eq!(report.comparisons[0].compared.iter().flatten().map(|(_, count)| *count).sum::<usize>(), 2);
+}
+
+#[test]
+fn accepted_doubt_does_not_cover_a_known_loss() {
+    let others = Waiver::iter().filter(|waiver| *waiver != Waiver::ZookeeperHasTopics);
+    let report = rollback(None, &accepting(recording("come-back-stop-controllers"), others));
+    assert_eq!(report.verdict, Verdict::Blocked, "{}", report.summary);
+    let lost: Vec<_> = report.comparisons.iter().flat_map(|it| &it.differences).map(|it| &it.item).collect();
+    assert_eq!(lost, ["topic late"]);
+}
+
+#[test]
+fn only_the_broker_that_is_down_may_start() {
+    let snapshot = recording("no-start-start-node");
+    assert_eq!(rollback(None, &snapshot).verdict, Verdict::NotYet);
+    assert_eq!(rollback(Some(Subject::Broker(1)), &snapshot).verdict, Verdict::NotYet);
+    let start = rollback(Some(Subject::Broker(2)), &snapshot);
+    assert_eq!((start.verdict_word(), steps(&start)), ("open", vec!["start-node"]));
+    let change = start.actions[0].config.as_ref().expect("a configuration");
+    assert_eq!(change.set["zookeeper.metadata.migration.enable"].as_deref(), Some("true"));
+    assert!(change.remove.contains(&"process.roles"));
+}
+
+#[test]
+fn running_controller_keeps_the_znodes_whatever_is_accepted() {
+    let report = rollback(None, &accepting(recording("come-back-find-controller"), Waiver::iter()));
+    assert_eq!((report.verdict_word(), steps(&report)), ("not_yet", vec!["find-controller"]));
+}
+
+#[tokio::test(start_paused = true)]
+async fn finalization_and_a_lagging_zookeeper_cannot_be_accepted() {
+    for snapshot in [in_phase("finalized").await, recording("early-status")] {
+        assert_eq!(rollback(None, &accepting(snapshot, Waiver::iter())).verdict, Verdict::Blocked);
+    }
+    let mut lagging = accepting(in_phase("broker-3-back-in-migration-mode").await, Waiver::iter());
+    for znodes in lagging.probes.iter_mut().flat_map(|probe| &mut probe.zookeeper.result) {
+        let migration = znodes.migration.as_mut().expect("/migration");
+        migration.offset = migration.offset.map(|offset| offset - 5);
+    }
+    assert_eq!(steps(&rollback(None, &lagging)), ["wait-for-zookeeper"]);
+}
