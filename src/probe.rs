@@ -147,3 +147,8 @@ pub async fn probe<N: Network>(pool: &Arc<ConnectionPool<N>>, plan: &Plan, deadl
     let limits = Limits { deadline, request_timeout: plan.request_timeout };
     sequence::run(&Arc::new(ProbeContext { pool: Arc::clone(pool), plan: plan.clone(), limits })).await
 }
+
+/// Whether the leader has responded, itself or through a broker.
+fn has_leader(nodes: &Nodes) -> bool {
+    nodes.values().any(|node| node.quorum_info().is_some())
+}

@@ -13,7 +13,7 @@ use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::{
     ApiVersions, Configs, Depth, Endpoint, ErrorKind, Generation, Node, NodeId, NodeKind, Role,
 };
-use crate::probe::{Nodes, Plan};
+use crate::probe::{Nodes, Plan, has_leader};
 
 /// Of the timeout of a request. A broker that finds no leader doesn't respond, which would delay every answer in an outage.
 const FORWARD_SHARE: f32 = 0.3;
@@ -33,11 +33,6 @@ pub(crate) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut
     if needs_proof || any_without_id || quorum_incomplete || plan.prove_cluster_id {
         read_from_controllers(context, nodes, |_| true).await;
     }
-}
-
-/// Whether the leader has responded, itself or through a broker.
-pub(crate) fn has_leader(nodes: &Nodes) -> bool {
-    nodes.values().any(|node| node.quorum_info().is_some())
 }
 
 /// Whether a leader responded and the probed controllers can account for all of its voters.

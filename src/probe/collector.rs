@@ -10,7 +10,6 @@ use tokio::time::{Instant, timeout, timeout_at};
 use crate::kafka::connection::Limits;
 use crate::kafka::model::SharedLists;
 use crate::kafka::security::secret::redact_url;
-use crate::probe::cluster_identity::has_leader;
 use crate::probe::metrics::{self, Requests};
 use crate::probe::network::Network;
 use crate::probe::node::probe_node;
@@ -20,7 +19,7 @@ use crate::probe::snapshot::{
     BrokerLists, Depth, DiscoveredVia, Endpoint, Error, ErrorKind, MetricsPage, Node, NodeId, NodeKind, Page,
     PageOwner, Response,
 };
-use crate::probe::{Address, NodeKey, Nodes, Stopwatch};
+use crate::probe::{Address, NodeKey, Nodes, Stopwatch, has_leader};
 
 /// Limits how many brokers and metrics endpoints a faulty or malicious peer can make a probe contact.
 const LISTED_BROKERS_MAX: usize = 5_000;

@@ -14,14 +14,13 @@ use tokio::time::Instant;
 
 use crate::kafka::connection::{ByteStream, Connection, common_version};
 use crate::kafka::protocol::{self, ApiRequest, FetchPartitionBody, Leader, SnapshotId};
-use crate::probe::cluster_identity::has_leader;
 use crate::probe::metadata_log::cursor::LogCursor;
 use crate::probe::metadata_log::replay::{malformed, next_batch};
 use crate::probe::network::Network;
 use crate::probe::pool::{PooledConnection, ProbeContext};
 use crate::probe::snapshot::content::KraftContent;
 use crate::probe::snapshot::{ClusterCheck, Error, ErrorKind, Node, NodeId, NodeKind, Response, Role};
-use crate::probe::{NodeKey, Nodes, Stopwatch};
+use crate::probe::{NodeKey, Nodes, Stopwatch, has_leader};
 
 /// Kafka honors this limit for `FetchSnapshot`, but not for `Fetch`.
 const SNAPSHOT_PART_BYTES: i32 = 1024 * 1024;

@@ -6,12 +6,11 @@ use std::time::Duration;
 
 use crate::kafka::connection::{ByteStream, Connection};
 use crate::kafka::model::ApiVersions;
-use crate::probe::cluster_identity::has_leader;
 use crate::probe::collector::store_updates;
 use crate::probe::network::Network;
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::{BrokerLists, Depth, Endpoint, Error, ErrorKind, Metadata, Node, NodeId, NodeKind, Role};
-use crate::probe::{ContentPlan, NodeKey, Nodes, Stopwatch, log_dirs};
+use crate::probe::{ContentPlan, NodeKey, Nodes, Stopwatch, has_leader, log_dirs};
 
 /// The metadata of a single broker can be stale.
 const BROKERS_MAX: usize = 2;

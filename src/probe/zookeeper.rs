@@ -18,7 +18,6 @@ use tokio::task::JoinSet;
 use tokio::time::{timeout, timeout_at};
 
 use crate::kafka::endpoint::is_local;
-use crate::probe::cluster_identity::has_leader;
 use crate::probe::network::Network;
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::content::ZookeeperContent;
@@ -27,7 +26,7 @@ use crate::probe::snapshot::{
     Reassignment, Response, Role, Znodes,
 };
 use crate::probe::zookeeper::session::{REQUESTS_AT_ONCE, Session, Stored, malformed};
-use crate::probe::{ContentPlan, Nodes, Plan, Stopwatch};
+use crate::probe::{ContentPlan, Nodes, Plan, Stopwatch, has_leader};
 
 /// How long one server may be silent before the others get a session, too. Each session is a write for the ensemble.
 const NEXT_SERVER_AFTER: Duration = Duration::from_millis(500);

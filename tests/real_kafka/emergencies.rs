@@ -101,9 +101,13 @@ fn kraft_broker_does_not_start() {
 #[test]
 #[ignore = "each emergency needs a cluster, so only the release tier runs it"]
 fn all_brokers_are_fenced() {
-    let mut site = Site::in_dual_write("fenced", &[CONTROLLER]);
+    let mut site = Site::on_zookeeper("fenced");
+    site.provision(&[CONTROLLER], "");
+    let relay = site.relay_controller();
+    site.enter_migration_mode();
+    site.await_migration();
     site.move_to_kraft(&[1, 2]);
-    site.move_controller_out_of_reach();
+    drop(relay);
     site.until("status", "no-fenced-broker");
 
     let outcome = site.roll_back();

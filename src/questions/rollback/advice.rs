@@ -1,12 +1,14 @@
 //! What `gate rollback` tells the operator to do.
 
+use std::collections::BTreeSet;
+
 use crate::advice::actions::gate_for;
 use crate::advice::gate::remaining_actions;
 use crate::advice::start_obstacles::{needs_its_disk, obstacles};
 use crate::checks::health::brokers::BROKER_RESPONDS;
 use crate::checks::shared::MAY_RESTART;
 use crate::judge::question::GateQuery;
-use crate::probe::snapshot::{ErrorKind, NodeId, Waiver};
+use crate::probe::snapshot::{ErrorKind, NodeId, Partition, Waiver};
 use crate::questions::rollback::changes::{commands_to_leave_controllers, start_in_rollback};
 use crate::questions::rollback::checks::{DELETE_ZNODES_ID, STOP_CONTROLLERS_ID};
 use crate::questions::rollback::signals::{is_down, is_given_up, queue_to_go_back};
@@ -47,7 +49,8 @@ pub(super) fn actions(query: &GateQuery<'_>) -> Vec<Action> {
 pub(super) fn other_actions(query: &GateQuery<'_>, verdict: Verdict, mut repairs: Vec<Action>) -> Vec<Action> {
     let view = query.view();
     if verdict == Verdict::Done {
-        return Vec::from_iter(remove_controllers(view).filter(|_| query.nodes.is_empty()));
+        let actions = [remove_controllers(view), restart_leaders(view)];
+        return actions.into_iter().flatten().filter(|_| query.nodes.is_empty()).collect();
     }
     let starts = start_brokers(view);
     if !starts.is_empty() && verdict != Verdict::Blocked {
@@ -167,6 +170,26 @@ const STOP_AND_DELETE: &str = "Stop all automation of the migration. Then stop {
 const DELETE_AT_ONCE: &str = "Run these commands at once, in this order. Until then, the cluster has no controller.";
 const RAISE_EPOCH: &str = "If /controller_epoch is lower than kraft_controller_epoch in /migration, first set it to a \
     higher number.";
+
+/// Controllers that came back have written older leader epochs to ZooKeeper. A leader ignores these, so its followers
+/// stay out of sync until it restarts (observed on 3.9.2).
+fn restart_leaders(view: &ClusterView<'_>) -> Option<Action> {
+    let is_stuck = |partition: &&Partition| {
+        partition.replicas.iter().any(|id| !partition.isr.contains(id) && view.broker(*id).is_ok())
+    };
+    let partitions = view.topics().ok()?.1.degraded.iter().filter(is_stuck);
+    let leaders: BTreeSet<NodeId> = partitions.map(|it| it.leader).filter(|id| view.broker(*id).is_ok()).collect();
+    let leaders: Vec<Subject> = leaders.into_iter().map(Subject::Broker).collect();
+    (!leaders.is_empty()).then(|| Action::new(&RESTART_LEADERS, &leaders, view))
+}
+
+pub(crate) const RESTART_LEADERS: Remedy = Remedy::new(
+    "restart-stuck-leaders",
+    "Some replicas aren't in sync yet. If they make no progress for some minutes, restart {nodes}{in_turn}, because a \
+     leader can be stuck after a rollback. Its partitions without another in-sync replica are offline meanwhile.",
+)
+.pace(Pace::InTurn)
+.when(When::NoCauseFound);
 
 /// Controllers with the metadata of this attempt would prevent the next one.
 fn remove_controllers(view: &ClusterView<'_>) -> Option<Action> {

@@ -20,7 +20,9 @@ use crate::questions::membership::remove_broker::STOP;
 use crate::questions::migration::direction::FORWARD_OR_BACK;
 use crate::questions::migration::stages::STAGES;
 use crate::questions::migration::status::{CONTINUE_FINALIZING, STOP_ZOOKEEPER};
-use crate::questions::rollback::advice::{NAME_ZOOKEEPER, READ_ZOOKEEPER, REMOVE_CONTROLLERS, RESTART_ANYWAY};
+use crate::questions::rollback::advice::{
+    NAME_ZOOKEEPER, READ_ZOOKEEPER, REMOVE_CONTROLLERS, RESTART_ANYWAY, RESTART_LEADERS,
+};
 use crate::questions::rollback::checks::RETURN_TOGETHER;
 use crate::remedies::Remedy;
 use crate::remedies::outages::CHOOSE_DIRECTION;
@@ -35,7 +37,7 @@ const ZOOKEEPER_CLIENTS: &ManualStep = &ManualStep {
 };
 
 /// Actions that no check or safety check advises: their nodes, a command that helps to decide, and their chapter.
-const SIMPLE_ACTIONS: [(Remedy, Scope, &ManualStep, Option<&str>); 22] = [
+const SIMPLE_ACTIONS: [(Remedy, Scope, &ManualStep, Option<&str>); 23] = [
     (BEGIN_SOAK, Scope::Nodes, REGISTRATIONS, MIGRATION),
     (WAIT_FOR_SOAK, Scope::Nodes, REGISTRATIONS, MIGRATION),
     (SOLVE_PROBLEM, Scope::Nodes, STATUS, MONITORING),
@@ -49,6 +51,7 @@ const SIMPLE_ACTIONS: [(Remedy, Scope, &ManualStep, Option<&str>); 22] = [
     (ROLL_BACK, Scope::Nodes, STATUS, MIGRATION),
     (ACCEPT_RISK, Scope::Nodes, CONTROLLER_ZNODE, MIGRATION),
     (RETURN_TOGETHER, Scope::KnownBrokers, BROKER_FLAG, MIGRATION),
+    (RESTART_LEADERS, Scope::KnownBrokers, TOPIC_REPLICAS, MIGRATION),
     (RESTART_ANYWAY, Scope::KnownBrokers, TOPIC_REPLICAS, MIGRATION),
     (CONTINUE_FINALIZING, Scope::Nodes, CONTROLLER_FLAG, MIGRATION),
     (STOP_ZOOKEEPER, Scope::Nodes, ZOOKEEPER_CLIENTS, MIGRATION),

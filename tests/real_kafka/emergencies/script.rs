@@ -13,13 +13,14 @@ use crate::record::Snapshot;
 
 /// For a gate that opens by itself, such as after a restart.
 const BEFORE_ACCEPTING: Duration = Duration::from_secs(25);
-const BEFORE_FORCING: Duration = Duration::from_secs(75);
+const BEFORE_FORCING: Duration = Duration::from_secs(50);
 const PATIENCE: Duration = Duration::from_mins(3);
 
 #[derive(Debug, Default)]
 pub(super) struct Outcome {
     /// The ids of the actions that were taken, other than acceptances.
     pub(super) steps: Vec<String>,
+    /// Without `may-restart`, because Kafka can leave a leader stuck in any rollback.
     pub(super) accepted: BTreeSet<String>,
     pub(super) lost_topics: BTreeSet<String>,
 }
@@ -62,7 +63,10 @@ impl Script<'_> {
             let answer =
                 self.ask(&[self.question.clone(), snapshot.flag().split(' ').map(String::from).collect()].concat());
             let has_acted = match answer["exit_code"].as_i64() {
-                Some(4) => return self.run_commands(&answer["next_actions"][0]),
+                Some(4) => match list(&answer["next_actions"]).iter().find(|it| it["id"] == "restart-stuck-leaders") {
+                    Some(restart) => closed_since.elapsed() > BEFORE_FORCING && self.restart_leader(restart),
+                    None => return self.run_commands(&answer["next_actions"][0]),
+                },
                 Some(0) => self.take(&answer["next_actions"][0]),
                 _ => list(&answer["next_actions"]).iter().any(|it| self.react(it, &answer, closed_since.elapsed())),
             };
@@ -111,7 +115,6 @@ impl Script<'_> {
             }
             "accept-risk" if waited > BEFORE_ACCEPTING || answer["exit_code"] == 2 => self.accept(action, answer),
             "restart-anyway" if waited > BEFORE_FORCING => {
-                self.outcome.accepted.insert("may-restart".to_owned());
                 let open = self.ask(&command(&action["refers_to"]));
                 return open["exit_code"] == 0 && self.take(&open["next_actions"][0]);
             }
@@ -147,6 +150,13 @@ impl Script<'_> {
         if !action["refers_to"].is_null() {
             self.question = command(&action["refers_to"]);
         }
+        true
+    }
+
+    fn restart_leader(&mut self, action: &Value) -> bool {
+        let leader = nodes(action)[0];
+        self.site.restart(&[leader]);
+        self.site.await_port(leader);
         true
     }
 

@@ -14,6 +14,7 @@ use crate::harness::ask;
 use crate::harness::distribution::Distribution;
 use crate::harness::lab::{Lab, ZOOKEEPER_IDS};
 use crate::harness::polling::require;
+use crate::harness::ports::relay;
 use crate::harness::zookeeper::ZooKeeper;
 use crate::record::{Recordings, Snapshot};
 
@@ -143,7 +144,7 @@ impl Site {
             self.edit_for_kraft(*id);
             self.lab.start(*id);
             self.await_port(*id);
-            self.lab.until("health", 0);
+            self.lab.until(&format!("health {}", self.flags), 0);
         }
     }
 
@@ -166,14 +167,14 @@ impl Site {
         }
     }
 
-    /// Only kraft-check gets the new address.
-    pub(super) fn move_controller_out_of_reach(&mut self) {
-        self.lab.stop(&[CONTROLLER]);
-        let (old, new) = (self.lab.controller(CONTROLLER), self.lab.ports.take_local());
-        let file = fs::read_to_string(self.lab.file(CONTROLLER)).expect("a properties file");
-        self.lab.add_host(CONTROLLER, None, Some(new), &file.replace(&format!("//{old}"), &format!("//{new}")));
-        self.lab.start(CONTROLLER);
-        self.flags = format!("{} -C {CONTROLLER}@{new}", self.flags);
+    /// The brokers will reach the only controller through the returned relay, and kraft-check without it.
+    pub(super) fn relay_controller(&mut self) -> impl Sized + use<> {
+        let (own, of_relay) = (self.lab.controller(CONTROLLER), self.lab.ports.take_local());
+        self.voters = format!("{CONTROLLER}@{of_relay}");
+        self.lab.append(CONTROLLER, &format!("controller.quorum.voters={}", self.voters));
+        self.restart(&[CONTROLLER]);
+        self.flags = format!("{} -C {CONTROLLER}@{own}", self.flags);
+        relay(of_relay, own)
     }
 
     pub(super) fn restart(&mut self, ids: &[i32]) {

@@ -61,3 +61,21 @@ pub(crate) fn drop_connections(address: SocketAddr) -> impl Sized {
     let queued = (0..10).map_while(|_| TcpStream::connect_timeout(&address, Duration::from_millis(300)).ok());
     (listener.expect("a listener"), queued.collect::<Vec<_>>())
 }
+
+/// Passes on connections until it is dropped, which also closes them.
+pub(crate) fn relay(from: SocketAddr, to: SocketAddr) -> impl Sized {
+    let (guard, dropped) = tokio::sync::oneshot::channel::<()>();
+    let accept = async move {
+        let listener = tokio::net::TcpListener::bind(from).await.expect("a listener");
+        while let Ok((mut client, _)) = listener.accept().await {
+            tokio::spawn(async move {
+                let mut server = tokio::net::TcpStream::connect(to).await?;
+                tokio::io::copy_bidirectional(&mut client, &mut server).await
+            });
+        }
+    };
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_io().build().expect("a runtime");
+    runtime.spawn(accept);
+    std::thread::spawn(move || runtime.block_on(dropped));
+    guard
+}

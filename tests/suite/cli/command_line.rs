@@ -34,7 +34,11 @@ const BAD: &[(&str, i32, &[&str])] = &[
     ("gate restart 4.4 -b h:1", 64, &["only gate upgrade takes a release"]),
     ("gate restart 2@h:1 -b h:1", 64, &["Use the id alone"]),
     ("gate restart 2 --stable-for 5s -b h:1", 64, &["--stable-for needs --wait"]),
-    ("gate restart 2 --accept may-restart -b h:1", 64, &["'may-restart' can't be waived", "old-clients"]),
+    (
+        "gate restart 2 --accept no-offline-partition -b h:1",
+        64,
+        &["'no-offline-partition' can't be waived", "old-clients"],
+    ),
     ("gate upgrade 4 -b h:1", 64, &["gate upgrade needs one release, such as gate upgrade 4.4"]),
     ("gate upgrade 5.0 -b h:1", 64, &["Use 3.9 or a release of Kafka 4"]),
     ("gate finalize-upgrade broker/2 -b h:1", 64, &["gate finalize-upgrade is about the whole cluster"]),

@@ -83,7 +83,20 @@ const fn of(node: NodeId, fault: Fault) -> NodeFault {
     NodeFault { node, fault }
 }
 
-const EXCEPTIONS: [Exception; 2] = [
+const EXCEPTIONS: [Exception; 3] = [
+    Exception {
+        reason: "a rollback must work with a broken controller, and only its response shows that it leads a quorum",
+        covers: |fault, silence, question| {
+            let is_own = matches!(silence, Silence::Lost(node, 1) if node == fault.node);
+            fault.fault == Fault::TwoLeaders && is_own && question == "gate rollback"
+        },
+        example: (
+            of(3003, Fault::TwoLeaders),
+            "broker-2-back-in-migration-mode",
+            Silence::Lost(3003, 1),
+            "gate rollback",
+        ),
+    },
     Exception {
         reason: "a node of another cluster is harmless while it is switched off",
         covers: |fault, silence, _| {

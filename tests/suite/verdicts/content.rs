@@ -157,7 +157,7 @@ async fn missing_partitions_are_created_before_any_restart() {
         znodes.remove(&format!("{ORDERS}/partitions/2"));
     });
     let report = rollback(None, &snapshot.await);
-    assert_eq!(report.actions.iter().map(|it| it.id).collect::<Vec<_>>(), ["create-partition-znodes"]);
+    assert_eq!(report.actions.iter().map(|it| it.id).collect::<Vec<_>>(), ["create-partition-znodes", "accept-risk"]);
     let lines = report.actions[0].command_lines();
     let paths: Vec<_> = lines.iter().filter_map(|it| it.split(' ').nth(3)).collect();
     assert_eq!(paths, [format!("{ORDERS}/partitions/2"), format!("{ORDERS}/partitions/2/state")]);
@@ -192,7 +192,7 @@ async fn an_unread_side_closes_only_the_rollback() {
     }
     let damaged = snapshot(SOAK, |znodes| _ = znodes.insert("/config/users/x".into(), "{hushhush".into())).await;
     let summary = rollback(None, &damaged).summary.to_string();
-    assert_eq!(summary, "Can't compare ZooKeeper with KRaft: /config/users/x has invalid data.");
+    assert_eq!(summary, "Can't tell what a rollback would lose: /config/users/x has invalid data.");
 }
 
 #[tokio::test(start_paused = true)]

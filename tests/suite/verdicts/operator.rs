@@ -250,6 +250,7 @@ impl World {
         let stage = |id: &str| STAGES.iter().find(|stage| stage.id == id).expect("a stage");
         let snapshot = self.look().await;
         let report: Report = match words[1..] {
+            ["gate", "rollback", node, ..] if !node.starts_with('-') => rollback(Some(only(node)), &snapshot),
             ["gate", "rollback", ..] => rollback(None, &snapshot),
             ["gate", "restart", nodes] => restart(&nodes.split(',').map(only).collect::<Vec<_>>(), &snapshot),
             ["gate", id] => gate(stage(id), None, &snapshot),

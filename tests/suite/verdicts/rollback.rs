@@ -60,17 +60,23 @@ async fn znodes_are_deleted_only_if_every_controller_is_stopped() {
         assert_ne!(next(&report), Some("delete-znodes"));
         report.verdict_word()
     };
-    let silent = changed(|probe| {
-        let controller = probe.nodes.iter_mut().find(|node| node.node_kind == NodeKind::Controller);
-        let error = Error::new(ErrorKind::ConnectTimedOut, "no connection within 5 s");
-        controller.expect("a controller").api_versions = Response { result: Err(error), ..Default::default() };
-    });
     let writing = changed(|probe| {
         probe.zookeeper.result.as_mut().expect("znodes").migration =
             Some(MigrationZnode { offset: Some(1_000_000), controller_epoch: None });
     });
     let too_soon = changed(|probe| probe.began = Timestamp(probe.began.0 - 4_000));
-    assert_eq!([silent, writing, too_soon], ["unknown", "not_yet", "unknown"]);
+    assert_eq!([writing, too_soon], ["not_yet", "unknown"]);
+
+    // Only a person knows whether the host of a silent controller is off.
+    let probe = stopped.probes.last_mut().expect("a probe");
+    let controller = probe.nodes.iter_mut().find(|node| node.node_kind == NodeKind::Controller);
+    let error = Error::new(ErrorKind::ConnectTimedOut, "no connection within 5 s");
+    controller.expect("a controller").api_versions = Response { result: Err(error), ..Default::default() };
+    let confirmed = rollback(None, &stopped);
+    assert_eq!(next(&confirmed), Some("delete-znodes"));
+    assert!(confirmed.warnings.iter().any(|warning| warning.message.contains("could still be running")));
+    stopped.expected.controllers_stopped = false;
+    assert_eq!(rollback(None, &stopped).verdict_word(), "unknown");
 }
 
 /// The last controller epoch in ZooKeeper, and whether it must be raised first. The simulated quorum has epoch 1.

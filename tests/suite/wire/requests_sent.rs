@@ -345,8 +345,7 @@ async fn health_requests_topics_and_reassignments_from_few_nodes() {
         leaderless.stop(id);
     }
     let [topics, moved, _] = nodes_asked_for_health(leaderless).await;
-    assert_eq!((topics, moved.len()), (vec![1, 2], 1), "without a leader, one KRaft broker is asked: {moved:?}");
-    assert!(FIVE.contains(&moved[0]));
+    assert_eq!((topics, moved), (vec![1, 2], nobody()), "a broker would forward the request, and never respond");
 }
 
 #[tokio::test(start_paused = true)]

@@ -122,7 +122,10 @@ type Change = fn(&mut Snapshot);
 /// A check, a change that makes it fail, a change that hides its signal, and its status then.
 /// Checks that can't fail have no first change.
 #[rustfmt::skip]
-const CASES: [(&str, Option<Change>, Change, FindingStatus); 40] = [
+const CASES: [(&str, Option<Change>, Change, FindingStatus); 42] = [
+    // `verdicts::emergencies` has recordings in which these two fail.
+    ("leader-stays", None, keep_one_probe, FindingStatus::Skipped),
+    ("cluster-has-controller", None, |_| (), FindingStatus::Skipped),
     ("certificates-valid", Some(|it| both(it, |probe| {
         let (endpoint, expiry) = (probe.nodes[BROKER].endpoint.clone(), probe_response(Ok(Expiry::At(Timestamp(0)))));
         (probe.nodes[BROKER].inner_listener, probe.ended) = (Some(Box::new(InnerListener { endpoint, expiry })), Timestamp(1));
@@ -301,6 +304,7 @@ fn silent_cluster_has_unknown_health() {
             // but no cluster id. Without a leader there is nothing to compare the brokers with.
             "dual-write-active"
             | "zookeeper-runs"
+            | "cluster-has-controller"
             | "dynamic-settings-applied"
             | "controller-knows-voters"
             | "broker-lists-others"
@@ -415,5 +419,5 @@ fn health_does_not_require_expected_nodes() {
     let undeclared = after(|it| it.expected = Expected::default());
     assert_eq!(undeclared.verdict, Verdict::Complete, "{}", undeclared.summary);
     let whole = health_checks().filter(|check| check.scope == Scope::Cluster).count();
-    assert_eq!(whole, 14, "checks for the entire cluster");
+    assert_eq!(whole, 15, "checks for the entire cluster");
 }
