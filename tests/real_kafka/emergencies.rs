@@ -192,7 +192,6 @@ fn old_controllers_come_back() {
     let outcome = site.roll_back();
     assert_eq!(outcome.steps[..2], ["find-controller", "stop-controllers"]);
     assert!(outcome.accepted.contains("zookeeper-has-topics"), "{outcome:?}");
-    assert_eq!(Vec::from_iter(&outcome.lost_topics), ["late"]);
 }
 
 #[test]

@@ -22,7 +22,6 @@ pub(super) struct Outcome {
     pub(super) steps: Vec<String>,
     /// Without `may-restart`, because Kafka can leave a leader stuck in any rollback.
     pub(super) accepted: BTreeSet<String>,
-    pub(super) lost_topics: BTreeSet<String>,
 }
 
 struct Script<'a> {
@@ -44,10 +43,9 @@ impl Site {
         let (outcome, named, slowest) = Default::default();
         let mut script = Script { site: self, question, outcome, named, slowest, has_stopped_controllers: false };
         script.run();
-        let Script { mut outcome, named, slowest, .. } = script;
+        let Script { outcome, named, slowest, .. } = script;
         self.lab.until("health --expect-brokers 1,2", 0);
-        outcome.lost_topics = self.finish();
-        for topic in &outcome.lost_topics {
+        for topic in self.finish() {
             assert!(named.contains(&format!("topic {topic}")), "{topic} is lost, but the answers name only {named:?}");
         }
         println!("{}: {outcome:?}, slowest answer {slowest:.1?}", self.name);

@@ -429,7 +429,7 @@ fn back() {
 }
 
 /// One recording for each safety check.
-const SAFETY_CHECKS: [Situation; 11] = [
+const SAFETY_CHECKS: [Situation; 12] = [
     recorded(
         "Finalized while brokers still use ZooKeeper",
         "status --from 3.9.2/lost-flags/06-finalized-by-accident.json",
@@ -467,6 +467,7 @@ const SAFETY_CHECKS: [Situation; 11] = [
         "A controller was upgraded to Kafka 4 before the migration was finalized",
         "status --from 3.9.2/4-before-the-end/01-one-controller-on-kafka-4.json",
     ),
+    recorded("A controller has the id of a broker", "status --from 3.9.2/emergencies/same-id-status.json"),
     recorded(
         "A stage, while a safety check fails",
         "stage brokers-migrated --from 3.9.2/lost-flags/02-a-standby-without-its-flag.json",

@@ -76,7 +76,7 @@ async fn znodes_are_deleted_only_if_every_controller_is_stopped() {
     assert_eq!(next(&confirmed), Some("delete-znodes"));
     assert!(confirmed.warnings.iter().any(|warning| warning.message.contains("could still be running")));
     stopped.expected.controllers_stopped = false;
-    assert_eq!(rollback(None, &stopped).verdict_word(), "unknown");
+    assert_eq!(rollback(None, &stopped).verdict_word(), "blocked");
 }
 
 /// The last controller epoch in ZooKeeper, and whether it must be raised first. The simulated quorum has epoch 1.

@@ -122,9 +122,8 @@ type Change = fn(&mut Snapshot);
 /// A check, a change that makes it fail, a change that hides its signal, and its status then.
 /// Checks that can't fail have no first change.
 #[rustfmt::skip]
-const CASES: [(&str, Option<Change>, Change, FindingStatus); 42] = [
-    // `verdicts::emergencies` has recordings in which these two fail.
-    ("leader-stays", None, keep_one_probe, FindingStatus::Skipped),
+const CASES: [(&str, Option<Change>, Change, FindingStatus); 41] = [
+    // `verdicts::emergencies` has a recording in which it fails.
     ("cluster-has-controller", None, |_| (), FindingStatus::Skipped),
     ("certificates-valid", Some(|it| both(it, |probe| {
         let (endpoint, expiry) = (probe.nodes[BROKER].endpoint.clone(), probe_response(Ok(Expiry::At(Timestamp(0)))));
@@ -240,7 +239,8 @@ fn finding_status(report: &Report, id: &str) -> FindingStatus {
 #[test]
 fn baseline_is_healthy_and_every_check_has_a_case() {
     assert_eq!(after(|_| ()).verdict, Verdict::Complete);
-    let tried: BTreeSet<&str> = CASES.iter().map(|(id, ..)| *id).collect();
+    // `leader-stays` never fails or is hidden without `leader-unchanged`. `verdicts::emergencies` has its recording.
+    let tried: BTreeSet<&str> = CASES.iter().map(|(id, ..)| *id).chain(["leader-stays"]).collect();
     assert_eq!(tried, health_checks().map(|check| check.id).collect());
 }
 
