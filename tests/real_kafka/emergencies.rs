@@ -111,7 +111,7 @@ fn all_brokers_are_fenced() {
     site.until("status", "no-fenced-broker");
 
     let outcome = site.roll_back();
-    assert_eq!(outcome.steps[..3], ["stop-controllers", "return-together", "delete-znodes"]);
+    assert_eq!(outcome.steps[..4], ["stop-controllers", "name-zookeeper", "return-together", "delete-znodes"]);
 }
 
 #[test]
