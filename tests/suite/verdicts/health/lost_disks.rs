@@ -104,7 +104,7 @@ async fn newest_copy_is_elected() {
         }
         let report = status(&snapshot, None);
         assert_eq!(steps(&report)[1..], *expected, "{case}");
-        let commands: Vec<_> = report.actions.iter().flat_map(|action| action.command_lines()).collect();
+        let commands: Vec<_> = report.actions.iter().flat_map(Worded::command_lines).collect();
         assert_eq!(commands.concat().contains(r#""replicas":[2,1]"#), expected == second, "{case}");
     }
 }
