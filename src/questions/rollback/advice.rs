@@ -4,9 +4,11 @@ use std::collections::BTreeSet;
 
 use crate::advice::actions::gate_for;
 use crate::advice::gate::remaining_actions;
+use crate::advice::recovery::start_nodes;
 use crate::advice::start_obstacles::{needs_its_disk, obstacles};
 use crate::checks::health::brokers::BROKER_RESPONDS;
 use crate::checks::shared::MAY_RESTART;
+use crate::judge::outages::{Outage, outages};
 use crate::judge::question::GateQuery;
 use crate::probe::snapshot::{ErrorKind, NodeId, Partition, Waiver};
 use crate::questions::rollback::changes::{commands_to_leave_controllers, start_in_rollback};
@@ -60,11 +62,18 @@ pub(super) fn other_actions(query: &GateQuery<'_>, verdict: Verdict, mut repairs
     if let [wait] = repairs.as_slice()
         && wait.id == MAY_RESTART.remedy.id
     {
-        return around_needed_brokers(query, wait.clone());
+        let starts = start_nodes(&just_stopped(view), view);
+        return if starts.is_empty() { around_needed_brokers(query, wait.clone()) } else { [starts, repairs].concat() };
     }
     let by_hand = read_zookeeper_by_hand(view).filter(|_| verdict == Verdict::Unknown);
     repairs.splice(0..0, by_hand.or_else(|| name_zookeeper(view).filter(|_| verdict != Verdict::Blocked)));
     repairs
+}
+
+/// Brokers that refuse connections, although the cluster still lists them. They keep their file.
+fn just_stopped(view: &ClusterView<'_>) -> Vec<Outage> {
+    let is_needed = |outage: &Outage| matches!(outage.node, Some(Subject::Broker(id)) if !is_given_up(view, id));
+    outages(view).into_iter().filter(|outage| outage.has_stopped() && is_needed(outage)).collect()
 }
 
 /// Step 3 doesn't wait for them, because the cluster has no controller until then.
