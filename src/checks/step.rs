@@ -68,7 +68,7 @@ pub struct Step {
     pub way_out: Option<WayOut>,
 }
 
-/// Only a harm of the step itself closes its gate. A node that is down is no problem unless a check needs it, and no
+/// Only a harm of the step itself closes its gate. A node that is down only counts if a check needs it, and no
 /// action repairs the rest of the cluster.
 #[derive(Debug, Clone, Copy)]
 pub struct WayOut {

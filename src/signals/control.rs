@@ -8,7 +8,7 @@ use crate::signals::view::ClusterView;
 use crate::signals::zookeeper::znodes;
 use crate::signals::{Known, Signal, measured, signal, unknown};
 
-/// `/controller` decides. If ZooKeeper can't be read, the brokers report whom they follow.
+/// `/controller` decides. If ZooKeeper can't be read, the controller id that the brokers report decides.
 pub(crate) fn control(view: &ClusterView<'_>) -> Known<Control> {
     view.once.control.get_or_init(|| determine(view)).clone()
 }

@@ -10,7 +10,7 @@ use crate::signals::{Known, Measurement, Signal, measured, signal, unknown};
 /// A restart of the active controller causes one.
 const ELECTIONS_MAX: i32 = 1;
 
-/// Candidates that can't win also increase the epoch, so a leader must be named, and no controller may stop meanwhile.
+/// Candidates that can't win also increase the epoch. So both probes need the same number of controllers, and one a leader.
 pub const REPEATED_ELECTIONS: Signal<bool> = signal("repeated elections between the two probes", |view, _| {
     let not_compared = || unknown(ErrorKind::NotAsked, "no controller has reported its epoch in two probes", None);
     let Some(earlier) = view.earlier.as_deref() else { return not_compared() };
