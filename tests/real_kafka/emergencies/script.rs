@@ -109,7 +109,7 @@ impl Script<'_> {
                     .push(format!("--bootstrap-controller={}", self.site.lab.controller(self.site.controllers[0])));
             }
             "confirm-stop" if self.has_stopped_controllers => {
-                self.question = command(&action["cautions"][0]["refers_to"])
+                self.question = command(&action["cautions"][0]["refers_to"]);
             }
             "accept-risk" if waited > BEFORE_ACCEPTING || answer["exit_code"] == 2 => self.accept(action, answer),
             "restart-anyway" if waited > BEFORE_FORCING => {
