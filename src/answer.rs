@@ -25,7 +25,7 @@ use crate::remedies::question::Question;
 use crate::report::action::Action;
 use crate::report::connection::Connection;
 use crate::report::summary::Summary;
-use crate::report::{Finding, FindingStatus, InterruptedTopics, NodeStatus, Problem, Progress, Report, Verdict};
+use crate::report::{Finding, FindingStatus, InterruptedTopics, NodeStatus, Problem, Progress, Reach, Report, Verdict};
 use crate::signals::brokers::metadata_lags;
 use crate::signals::cluster::kafka_versions;
 use crate::signals::leader::Leader;
@@ -67,6 +67,10 @@ pub(crate) trait Inquiry {
     /// Only called if the answer is yes.
     fn permit(&self) -> Permit {
         Permit::default()
+    }
+
+    fn reach(&self, _: &Case<'_>, _: Verdict) -> Reach {
+        Reach::default()
     }
 
     /// The nodes that the report lists.
@@ -205,6 +209,7 @@ fn report(case: Case<'_>, inquiry: &impl Inquiry, conclusion: Conclusion, addend
         only: case.nodes.first().copied().filter(|_| case.question.nodes.len() == 1),
         interrupted: permit.interrupted,
         rounds: permit.rounds,
+        reach: inquiry.reach(&case, verdict),
         comparisons: addendum.comparisons,
         verdict,
         access_denied: verdict == Verdict::Unknown && is_denied && addendum.objections.is_empty(),

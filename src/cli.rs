@@ -19,7 +19,7 @@ pub mod waiting;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 use std::iter::once;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::error::ErrorKind;
@@ -37,6 +37,7 @@ use crate::cli::rehearse::RehearseArgs;
 use crate::cli::usage::Usage;
 use crate::cli::values::word_or_gate_argument;
 use crate::cli::waiting::{ConfigArgs, WaitArgs, question_id};
+use crate::render::Format;
 use crate::report::settings::Origin;
 
 /// Default `--timeout` of `wait`, as text and as a value.
@@ -204,7 +205,33 @@ pub fn parse(
     remove_idle_flags(&mut flags, &cli.command).map_err(|usage| EarlyExit::Error(usage.into()))?;
     cli.output.output = output_flag::output_args(&args, snapshot.as_deref())
         .map_err(|message| EarlyExit::Error(error_at(errors::origin(elsewhere, "output"), message)))?;
+    pass_on_next_file(&mut cli, snapshot.as_deref()).map_err(|usage| EarlyExit::Error(usage.into()))?;
     Ok((cli, flags))
+}
+
+/// Also makes sure that no output replaces the file in `--server-properties`.
+fn pass_on_next_file(cli: &mut Cli, snapshot: Option<&Path>) -> Result<(), Usage> {
+    let outputs = &cli.output.output;
+    let next = outputs.iter().find(|output| output.format == Format::Properties);
+    let step = match &mut cli.command {
+        Command::Gate(args) => Some(&mut args.step),
+        Command::Wait(args) => Some(&mut args.step),
+        _ => None,
+    };
+    let Some((original, step)) = step.and_then(|step| Some((step.server_properties.clone()?, step))) else {
+        return next
+            .map_or(Ok(()), |_| Err(Usage::invalid("output", "properties needs a gate with --server-properties")));
+    };
+    let mut files = outputs.iter().filter_map(|output| output.file.as_deref()).chain(snapshot);
+    if files.any(|file| streams::is_same_file(file, &original)) {
+        return Err(Usage::invalid(
+            "server-properties",
+            "kraft-check never changes this file, so write to another one",
+        ));
+    }
+    let needs_file = || Usage::invalid("output", "properties can contain secrets, so name a file: -o properties=NEW");
+    step.next_file = next.map(|output| output.file.clone().ok_or_else(needs_file)).transpose()?;
+    Ok(())
 }
 
 /// The environment and the config file have settings for waits, which other commands ignore.

@@ -14,6 +14,7 @@ mod one_shot;
 
 pub mod rehearse;
 mod runtime;
+mod server_file;
 mod soak;
 pub mod wait;
 pub mod watch;

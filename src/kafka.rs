@@ -1,6 +1,7 @@
 //! A small read-only Kafka client: codec, connections, TLS, SASL, `client.properties`.
 
 pub mod client_properties;
+mod cluster_action;
 pub mod connection;
 pub mod content;
 pub mod dynamic_settings;
@@ -15,6 +16,7 @@ pub mod releases;
 pub mod response;
 pub mod sasl;
 pub mod security;
+pub mod server_properties;
 pub mod tcp;
 
 pub use endpoint::{Endpoint, NodeId};

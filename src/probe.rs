@@ -26,6 +26,7 @@ pub mod snapshot;
 pub mod throttles;
 pub mod topic_configs;
 pub mod topics;
+pub mod trial;
 pub mod upgrade;
 pub mod zookeeper;
 

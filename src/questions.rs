@@ -23,7 +23,7 @@ use crate::checks::notice::{self, Notice};
 use crate::checks::shared::notices::NOTICES;
 use crate::checks::step::{Stage, Step};
 use crate::checks::stop::{INTERRUPTIONS_CHECKED, NO_TOPIC_INTERRUPTED, STOP_NOTICES};
-use crate::checks::{Check, unique};
+use crate::checks::{Check, server_file, unique};
 use crate::judge::addendum::Addendum;
 use crate::judge::question::{Arguments, Gate, GateQuery};
 use crate::probe::snapshot::Snapshot;
@@ -79,6 +79,7 @@ pub fn every_check() -> Vec<&'static Check> {
         .flat_map(|step| step.done.iter().chain(step.checks).chain(step.turn.iter().flat_map(|turn| turn.next)));
     let others = [&RECORDED_TOPICS_KEPT, &NO_TOPIC_INTERRUPTED, &INTERRUPTIONS_CHECKED];
     let others = others.into_iter().chain([&KNOWS_OTHER_CONTROLLER, &KNOWS_RUNNING_CONTROLLER]);
+    let others = others.chain(server_file::GROUPS.into_iter().flatten());
     let all = of_stages.chain(NODE_CHECKS).chain(RESTARTED_CHECKS).chain(of_steps).chain(others).chain(STATUS_CHECKS);
     unique(all.filter(|check| GUARDS.iter().all(|guard| guard.id != check.id)))
 }
@@ -86,7 +87,9 @@ pub fn every_check() -> Vec<&'static Check> {
 /// Every notice, once.
 pub fn every_notice() -> Vec<&'static Notice> {
     let of_questions = health_coverage().notices.into_iter().chain(every_step().flat_map(|step| step.notices));
-    notice::unique(NOTICES.iter().chain(of_questions).chain(STOP_NOTICES).chain(since::NOTICES))
+    notice::unique(
+        NOTICES.iter().chain(of_questions).chain(STOP_NOTICES).chain(server_file::NOTICES).chain(since::NOTICES),
+    )
 }
 
 fn every_step() -> impl Iterator<Item = &'static Step> {

@@ -15,6 +15,8 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 
+use crate::kafka::server_properties::edit::Edit;
+use crate::kafka::server_properties::settings::Settings;
 use crate::remedies::caution::{Caution, When};
 use crate::remedies::question::Question;
 use crate::remedies::tool_command::ToolCommand;
@@ -175,8 +177,7 @@ pub enum Targets {
 /// Changes to the properties file of a node.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct ConfigChange {
-    /// `None` if the value can't be read from a node.
-    pub set: BTreeMap<&'static str, Option<String>>,
+    pub set: Assignments,
     /// From the old name to the new name. The value stays.
     pub rename: BTreeMap<&'static str, &'static str>,
     pub remove: Vec<&'static str>,
@@ -186,4 +187,70 @@ pub struct ConfigChange {
     /// What no value can express, such as a third-party authorizer.
     #[serde(skip)]
     pub cautions: Vec<Caution>,
+}
+
+impl ConfigChange {
+    pub fn is_empty(&self) -> bool {
+        self.set.is_empty() && self.rename.is_empty() && self.remove.is_empty()
+    }
+
+    /// A file counts as having an unknown value if it has the property.
+    pub(crate) fn omit_present(&mut self, file: &Settings) {
+        let is_present = |name: &str, value: Option<&str>| {
+            file.line(name).is_some_and(|line| line.value.as_deref().zip(value).is_none_or(|(own, it)| own == it))
+        };
+        self.set.0.retain(|name, value| !is_present(name, value.as_deref()));
+        self.rename.retain(|from, _| file.has(from));
+        self.remove.retain(|name| file.has(name));
+    }
+
+    /// Leaves out unknown values. Of a new file, a present line stays, and a placeholder isn't written.
+    pub(crate) fn edits(&self, file: &Settings) -> Vec<Edit<'_>> {
+        let known = self.set.iter().filter_map(|(name, value)| Some((name.as_str(), value.as_deref()?)));
+        let is_due = |(name, value): &(&str, &str)| !self.is_new_file || !file.has(name) && !value.contains('<');
+        let renames = self.rename.iter().map(|(from, to)| Edit::Rename { from, to });
+        let removals = self.remove.iter().map(|name| Edit::Remove(name));
+        renames.chain(removals).chain(known.filter(is_due).map(|(name, value)| Edit::Set { name, value })).collect()
+    }
+}
+
+/// Properties with their values. A value is `None` if it can't be read from a node.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+pub struct Assignments(BTreeMap<String, Option<String>>);
+
+impl Assignments {
+    pub(crate) fn insert(&mut self, name: impl Into<String>, value: Option<String>) {
+        self.0.insert(name.into(), value);
+    }
+
+    pub(crate) fn remove(&mut self, name: &str) {
+        self.0.remove(name);
+    }
+
+    pub(crate) fn extend<N: Into<String>>(&mut self, lines: impl IntoIterator<Item = (N, Option<String>)>) {
+        self.0.extend(lines.into_iter().map(|(name, value)| (name.into(), value)));
+    }
+}
+
+impl std::ops::Deref for Assignments {
+    type Target = BTreeMap<String, Option<String>>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.0
+    }
+}
+
+impl IntoIterator for Assignments {
+    type Item = (String, Option<String>);
+    type IntoIter = std::collections::btree_map::IntoIter<String, Option<String>>;
+
+    fn into_iter(self) -> Self::IntoIter {
+        self.0.into_iter()
+    }
+}
+
+impl<N: Into<String>> FromIterator<(N, Option<String>)> for Assignments {
+    fn from_iter<I: IntoIterator<Item = (N, Option<String>)>>(lines: I) -> Self {
+        Self(lines.into_iter().map(|(name, value)| (name.into(), value)).collect())
+    }
 }

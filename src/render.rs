@@ -38,6 +38,8 @@ pub enum Format {
     Prometheus,
     /// For a change ticket.
     Markdown,
+    /// The file in --server-properties with the changes of the step. It is only written if the gate is open.
+    Properties,
 }
 
 impl Format {
@@ -201,6 +203,8 @@ pub fn render(document: &dyn Document, format: Format, style: Style, command: &[
         Format::Nagios => document.nagios(style.times),
         Format::Prometheus => document.prometheus(),
         Format::Markdown => markdown::report(document, command),
+        // The file isn't text, and has secrets. So the command writes it.
+        Format::Properties => String::new(),
     }
 }
 

@@ -19,6 +19,7 @@ use strum::IntoStaticStr;
 use crate::checks::Severity;
 use crate::checks::cause::{Cause, CauseStatus, DriverCondition};
 use crate::kafka::model::SIMULATED_ID_PREFIX;
+use crate::kafka::server_properties::edit::Difference;
 use crate::probe::snapshot::{Endpoint, Error, ErrorKind, NodeId, Timestamp};
 use crate::remedies::question::{Question, Topic};
 use crate::report::action::Action;
@@ -297,6 +298,7 @@ pub struct Report {
     pub only: Option<Subject>,
     /// For `status`, complete means that there is no problem. For a gate, it means open.
     pub verdict: Verdict,
+    pub reach: Reach,
     /// Whether the verdict is unknown because of missing permissions or rejected credentials.
     pub access_denied: bool,
     pub summary: Summary,
@@ -333,6 +335,24 @@ pub struct Report {
     pub recorded: Option<Timestamp>,
     /// Set by `kraft-check wait`.
     pub wait: Option<WaitSummary>,
+}
+
+/// How much of a restart a gate has tried.
+#[derive(Debug, Clone, Default)]
+pub struct Reach {
+    /// Only with `--server-properties`.
+    pub file: Option<TriedFile>,
+    /// Each text follows `Not tried:`.
+    pub not_tried: Vec<String>,
+}
+
+#[derive(Debug, Clone, Serialize)]
+pub struct TriedFile {
+    pub path: String,
+    /// Whether no flaw was found. `None` if the file couldn't be tried.
+    pub fits: Option<bool>,
+    /// Only with `-o properties`.
+    pub changes: Option<Vec<Difference>>,
 }
 
 /// The topics that clients can't use while the nodes of an open gate are down.

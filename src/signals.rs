@@ -29,6 +29,7 @@ pub mod quorum;
 pub mod releases;
 pub(crate) mod roles;
 pub mod rollback_step;
+pub(crate) mod server_file;
 pub mod split_quorum;
 pub mod stop;
 pub mod subject;

@@ -38,16 +38,30 @@ finished="Done. To take this node through the migration again, delete $file.done
 # A wrong password in every minute would lock the account.
 [ ! -e "$file.rejected" ] || stop 77 "The login was rejected. Correct it, and delete $file.rejected."
 
+ask() { # arguments of gate
+    code=0
+    report=$(kraft-check gate "$@" -o json) || code=$?
+    answer=$(printf '%s' "$report" | jq -r '.summary // .error.message')
+    is_rejected=$(printf '%s' "$report" | jq --argjson code "$code" 'any(.problems[]?;
+        .id == "node-login-works" or $code == 77 and (.id == "sasl-failed" or .id == "no-ticket"))')
+    [ "$is_rejected" != true ] || touch "$file.rejected"
+}
+
 case $node in
 broker/*) stages='brokers-in-migration brokers-migrated' ;;
 *) stages=finalized ;;
 esac
+
+# A controller uses its login for the brokers only after the last broker has restarted.
+if [ "$stages" = finalized ] && [ ! -e "$file.tried" ] && grep -q '^[^#!]*zookeeper\.metadata\.migration\.enable' "$file"; then
+    ask quorum-provisioned "$node" "$@" --server-properties "$file"
+    [ "$code" = 0 ] || [ "$code" = 4 ] || stop "$code" "$answer"
+    touch "$file.tried"
+    echo "$node: Its file has been tried, so the brokers can begin."
+fi
+
 for stage in $stages; do
-    code=0
-    report=$(kraft-check gate "$stage" "$node" "$@" -o json) || code=$?
-    answer=$(printf '%s' "$report" | jq -r '.summary // .error.message')
-    is_rejected=$(printf '%s' "$report" | jq 'any(.problems[]?; .id == "sasl-failed" or .id == "no-ticket")')
-    [ "$code" != 77 ] || [ "$is_rejected" != true ] || touch "$file.rejected"
+    ask "$stage" "$node" "$@"
     responds=$(printf '%s' "$report" | jq --arg node "$node" 'any(.nodes[]?; .node == $node and .reachable)')
     [ "$responds" != true ] || rm -f "$file.started"
     if [ "$code" = 4 ]; then # done
@@ -58,18 +72,17 @@ for stage in $stages; do
         [ "$code" != 0 ] || answer="$answer This can't be undone. To allow it, create $folder/FINALIZE."
         stop 0 "$answer"
     fi
+    # Trying the file takes a whole probe, so a node that waits for its turn doesn't. The file can also cure a blocked gate.
+    if { [ "$code" = 0 ] || [ "$code" = 2 ]; } && [ ! -e "$file.$stage" ]; then
+        ask "$stage" "$node" "$@" --server-properties "$file" -o "properties=$file.new"
+    fi
     [ "$code" = 0 ] || stop "$code" "$answer" # 1 and 3: the next run asks again
     [ ! -e "$file.$stage" ] ||
         stop 1 "The last restart had no effect. Make sure that Kafka uses $file. To try again, delete $file.$stage."
 
     echo "$node: $answer"
-    edits=$(printf '%s' "$report" | jq -r '.next_actions[0].config
-        | ((.remove + (.set | keys))[] | "/^[[:space:]]*\(.)[[:space:]]*[=:]/d"),
-        (.rename | to_entries[] | "s/^[[:space:]]*\(.key)[[:space:]]*[=:]/\(.value)=/")')
-    lines=$(printf '%s' "$report" | jq -r '.next_actions[0].config.set | to_entries[]
-        | "\(.key)=\(.value // error("\(.key) is unknown"))"')
-    cp -p "$file" "$file.new" # keeps owner and mode
-    { sed "$edits" "$file" && printf '\n%s\n' "$lines"; } >"$file.new"
+    printf '%s' "$report" | jq -r --arg node "$node" '.not_tried[] | "\($node): Not tried: \(.)."'
+    cp -p "$file" "$file.before-$stage"
     mv "$file.new" "$file"
     code=0
     $service restart 9>&- || code=$?

@@ -1,6 +1,7 @@
 //! Answers every gate: open, done, or closed with the reason.
 
 pub mod evaluation;
+pub(crate) mod server_file;
 mod summary;
 pub(crate) mod way_out;
 
@@ -9,9 +10,11 @@ use crate::advice::gate::actions_while_closed;
 use crate::advice::rounds::{Rounds, restarting};
 use crate::answer::coverage::Coverage;
 use crate::answer::gate::evaluation::GateEvaluation;
+use crate::answer::gate::server_file::{not_tried_with_file, not_tried_without_file, tried_file};
 use crate::answer::gate::summary::{summarize_closed, summarize_done, summarize_open};
 use crate::answer::summary::progress;
 use crate::answer::{Case, Inquiry, Judgement, Permit, conclude};
+use crate::checks::server_file::NOTICES as FILE_NOTICES;
 use crate::checks::stop::STOP_NOTICES;
 use crate::judge::addendum::Addendum;
 use crate::judge::check_result::evaluate_subject;
@@ -23,7 +26,8 @@ use crate::remedies::Remedy;
 use crate::remedies::question::Question;
 use crate::report::action::Action;
 use crate::report::summary::Summary;
-use crate::report::{InterruptedTopics, NodeStatus, Progress, Report, Verdict};
+use crate::report::{InterruptedTopics, NodeStatus, Progress, Reach, Report, Verdict};
+use crate::signals::server_file::NextFile;
 use crate::signals::stop::interruptions::Interruptions;
 use crate::signals::subject::Subject;
 
@@ -145,6 +149,7 @@ impl<'a> GateInquiry<'a> {
         if self.verdict == Verdict::Complete || self.verdict == Verdict::NotYet && is_preparing {
             coverage.notices.extend(query.step.notices);
         }
+        coverage.notices.extend(FILE_NOTICES.into_iter().filter(|_| !self.is_file_unneeded()));
         let case = Case {
             question,
             nodes: query.nodes.clone(),
@@ -159,8 +164,16 @@ impl<'a> GateInquiry<'a> {
         conclude(case, &self, accepted.and(of_gate).and(addendum))
     }
 
+    /// Whether the node has already taken the step.
+    fn is_file_unneeded(&self) -> bool {
+        self.done.is_some() && !self.query.gate.starts_controllers
+    }
+
     fn steps(&self) -> Vec<Action> {
-        let actions = (self.query.gate.actions)(self.query);
+        let mut actions = (self.query.gate.actions)(self.query);
+        if let Some(file) = NextFile::of_question(self.query.view()).filter(|file| file.is_readable()) {
+            actions.iter_mut().for_each(|action| action.use_file(file.trial));
+        }
         match &self.schedule {
             Schedule::Step(rounds) => rounds.limit(actions, self.query.view()),
             Schedule::Restart(_) => vec![Action::plain(&RESTART_IN_ROUNDS).explained_by(self.query.gate.id)],
@@ -210,6 +223,18 @@ impl Inquiry for GateInquiry<'_> {
             Schedule::InTurn | Schedule::Unplanned(_) => None,
         };
         Permit { interrupted, rounds }
+    }
+
+    fn reach(&self, case: &Case<'_>, verdict: Verdict) -> Reach {
+        let file = tried_file(case.view(), &case.results, self.is_file_unneeded());
+        let starts_node =
+            self.interruptions.is_some() && self.query.gate.takes_file() || self.query.gate.starts_controllers;
+        let not_tried = match &file {
+            Some(file) => not_tried_with_file(case.view(), file),
+            None if verdict == Verdict::Complete && starts_node => not_tried_without_file(case.view()),
+            None => Vec::new(),
+        };
+        Reach { file, not_tried }
     }
 
     fn nodes(&self, case: &Case<'_>) -> Vec<NodeStatus> {

@@ -6,6 +6,7 @@ use crate::checks::manual_steps::{CONTROLLER_LIST, STATUS};
 use crate::checks::notice::{Notice, warn};
 use crate::checks::scope::Scope::KnownBrokers;
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
+use crate::remedies::Assignments;
 use crate::remedies::caution::When;
 use crate::remedies::config_changes::own_value;
 use crate::remedies::question::Question;
@@ -65,7 +66,7 @@ pub(crate) fn list_all_voters(view: &ClusterView<'_>, node: Subject) -> ConfigCh
     let (property, value) = complete_list(view);
     let has_static_list = own_value(view, node, VOTERS).is_some_and(|voters| !voters.is_empty());
     let remove = if property != VOTERS && has_static_list { vec![VOTERS] } else { Vec::new() };
-    ConfigChange { set: BTreeMap::from([(property, value)]), remove, ..ConfigChange::default() }
+    ConfigChange { set: Assignments::from_iter([(property, value)]), remove, ..ConfigChange::default() }
 }
 
 /// The brokers whose best entry is one of these, and the entries of the first.

@@ -64,8 +64,8 @@ const KEPT: Check = check(Definition {
     manual_steps: &[DYNAMIC_SETTINGS],
     remedy: Remedy::new(
         "add-dynamic-settings",
-        "Add {settings} to the properties file of {nodes}. Then ask again with --accept dynamic-settings-kept, \
-         because a running broker doesn't report changes of its file.",
+        "Add {settings} to the properties file of {nodes}. A running broker doesn't report changes of its file, so ask \
+         again with --server-properties FILE or --accept dynamic-settings-kept.",
     )
     .config(add_lines),
 });

@@ -5,6 +5,7 @@ use crate::checks::manual_steps::REPLICATION;
 use crate::checks::notice::Notice;
 use crate::checks::scope::Scope;
 use crate::checks::{Check, Definition, Failure, check, unique};
+use crate::kafka::server_properties::settings::Mode;
 use crate::remedies::Remedy;
 use crate::signals::assertion::Assertion;
 use crate::signals::turn::Queue;
@@ -66,6 +67,8 @@ pub struct Step {
     pub turn: Option<Turn>,
     /// Set if the step leads out of a broken cluster.
     pub way_out: Option<WayOut>,
+    /// How the step starts a node. `None` if the node keeps its mode.
+    pub mode: fn(&ClusterView<'_>) -> Option<Mode>,
 }
 
 /// Only a harm of the step itself closes its gate. A node that is down only counts if a check needs it, and no
@@ -96,7 +99,17 @@ pub struct Turn {
 
 impl Step {
     pub const fn new(text: &'static str) -> Self {
-        Self { text, after: None, checks: &[], done: &[], notices: &[], omits: &[], turn: None, way_out: None }
+        Self {
+            text,
+            after: None,
+            checks: &[],
+            done: &[],
+            notices: &[],
+            omits: &[],
+            turn: None,
+            way_out: None,
+            mode: |_| None,
+        }
     }
 
     /// The checks of the stage in `after`, those of the step, and all health checks that the step doesn't omit.

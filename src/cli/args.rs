@@ -123,6 +123,12 @@ pub struct StepArgs {
     /// Snapshot from status --snapshot. Names what has changed since then, and starts the period of --soak
     #[arg(long, value_name = "FILE", hide_short_help = true)]
     pub since: Option<PathBuf>,
+    /// Try the file with which NODE will start, on its host. With -o properties=NEW, try and write it with the step's changes
+    #[arg(long, value_name = "FILE")]
+    pub server_properties: Option<PathBuf>,
+    /// From `-o properties`.
+    #[arg(skip)]
+    pub next_file: Option<PathBuf>,
     /// Confirm that you stopped the controllers on purpose, after gate rollback said so
     #[arg(long, hide_short_help = true)]
     pub controllers_stopped: bool,

@@ -4,7 +4,7 @@ pub mod status_line;
 
 use std::fs::{self, File, Metadata, OpenOptions, Permissions};
 use std::io::{self, IsTerminal, Write};
-use std::os::unix::fs::{FileTypeExt, MetadataExt, PermissionsExt, fchown};
+use std::os::unix::fs::{FileTypeExt, MetadataExt, OpenOptionsExt, PermissionsExt, fchown};
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -137,6 +137,8 @@ fn is_dumb() -> bool {
 const READER_TIMEOUT: Duration = Duration::from_secs(5);
 const READER_INTERVAL: Duration = Duration::from_millis(20);
 
+const PRIVATE: u32 = 0o600;
+
 /// Replaces a regular file atomically.
 /// Descriptors, devices and pipes are written directly. Otherwise, root could replace `/dev/null`, and
 /// `-o json=/dev/stdout >> log` would replace the log.
@@ -146,7 +148,8 @@ pub fn write_file(file: &Path, text: &str) -> io::Result<()> {
         (Some(2), _) => io::stderr().write_all(text.as_bytes()),
         (None, Ok(metadata)) if metadata.is_file() => {
             // Replaces the target of a symbolic link instead of the link.
-            fs::canonicalize(file).and_then(|file| replace(&file, text, |part| copy_owner_and_mode(&metadata, part)))
+            fs::canonicalize(file)
+                .and_then(|file| replace(&file, text, PRIVATE, |part| copy_owner_and_mode(&metadata, part)))
         }
         (_, Ok(metadata)) => {
             let is_pipe = metadata.file_type().is_fifo();
@@ -154,9 +157,28 @@ pub fn write_file(file: &Path, text: &str) -> io::Result<()> {
             let target = if is_pipe { open_pipe(file) } else { OpenOptions::new().append(true).open(file) };
             target.and_then(|mut target| target.write_all(text.as_bytes()))
         }
-        (_, Err(_)) => replace(file, text, |_| Ok(())),
+        (_, Err(_)) => replace(file, text, 0o666, |_| Ok(())),
     };
     result.map_err(|error| with_path(file, &error))
+}
+
+/// Writes a file with the owner and the mode of another one. Its content is never readable for others in between.
+pub(crate) fn write_like(original: &Path, file: &Path, bytes: &[u8]) -> io::Result<()> {
+    let metadata = fs::metadata(original).map_err(|error| with_path(original, &error))?;
+    let result = match fs::metadata(file) {
+        Ok(existing) if !existing.is_file() => Err(io::Error::other("not a regular file")),
+        _ => {
+            let target = fs::canonicalize(file).unwrap_or_else(|_| file.to_owned());
+            replace(&target, bytes, PRIVATE, |part| copy_owner_and_mode(&metadata, part))
+        }
+    };
+    result.map_err(|error| with_path(file, &error))
+}
+
+/// Also through links.
+pub(crate) fn is_same_file(one: &Path, other: &Path) -> bool {
+    let identity = |file| fs::metadata(file).ok().map(|metadata| (metadata.dev(), metadata.ino()));
+    identity(one).is_some_and(|one| Some(one) == identity(other))
 }
 
 /// The number of a descriptor of this process, also through links. For example, `/dev/stdout` is 1.
@@ -201,14 +223,19 @@ fn with_path(file: &Path, error: &io::Error) -> io::Error {
     io::Error::new(error.kind(), format!("{}: {error}", file.display()))
 }
 
-/// `prepare` receives the new file before it has content.
-fn replace(file: &Path, text: &str, prepare: impl FnOnce(&File) -> io::Result<()>) -> io::Result<()> {
+/// The new file is created with `mode`. `prepare` receives it before it has content.
+fn replace(
+    file: &Path,
+    text: impl AsRef<[u8]>,
+    mode: u32,
+    prepare: impl FnOnce(&File) -> io::Result<()>,
+) -> io::Result<()> {
     let mut name = file.as_os_str().to_owned();
     // Other users can't guess this name and create the file first.
     name.push(format!(".{:016x}.part", fastrand::u64(..)));
     let part_path = Path::new(&name);
-    let mut part = File::create_new(part_path)?;
-    let result = prepare(&part).and_then(|()| part.write_all(text.as_bytes())).and_then(|()| part.sync_all());
+    let mut part = OpenOptions::new().write(true).create_new(true).mode(mode).open(part_path)?;
+    let result = prepare(&part).and_then(|()| part.write_all(text.as_ref())).and_then(|()| part.sync_all());
     result.and_then(|()| fs::rename(part_path, file)).inspect_err(|_| {
         // The first error is more useful than a failed cleanup.
         let _ = fs::remove_file(part_path);
@@ -239,7 +266,8 @@ impl TemporaryFile {
     pub fn write(&mut self, text: &str) -> io::Result<()> {
         self.text = format!("{}{text}", self.heading);
         // kraft-check rejects a config file that other users can change, which depends on the umask.
-        let result = replace(self.path, &self.text, |part| part.set_permissions(Permissions::from_mode(0o644)));
+        let result =
+            replace(self.path, &self.text, PRIVATE, |part| part.set_permissions(Permissions::from_mode(0o644)));
         result.map_err(|error| with_path(self.path, &error))
     }
 

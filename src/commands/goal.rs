@@ -13,9 +13,13 @@ use crate::cli::usage::Usage;
 use crate::cli::values::Selector;
 use crate::cli::waiting::WaitArgs;
 use crate::commands::observe::recorded;
+use crate::commands::server_file::ServerFile;
 use crate::commands::soak::{self, RequiredSoak};
 use crate::judge::addendum::Addendum;
 use crate::judge::question::{Arguments, Gate, Parameter};
+use crate::kafka::server_properties::ServerProperties;
+use crate::probe::network::Network;
+use crate::probe::pool::ConnectionPool;
 use crate::probe::snapshot::{Depth, Error, Expected, Incarnation, NodeId, NodeKind, Snapshot};
 use crate::probe::{ContentPlan, Plan};
 use crate::questions::health::cluster::{health, health_with};
@@ -44,6 +48,7 @@ pub struct Goal {
     soak: Option<RequiredSoak>,
     /// The snapshot in `--since`.
     since: Option<Arc<Snapshot>>,
+    file: Option<ServerFile>,
     controllers_stopped: bool,
     without_interruption: bool,
     /// The name of the cluster, if the config file has several.
@@ -74,6 +79,7 @@ impl Goal {
             with_health: false,
             soak: None,
             since: None,
+            file: None,
             controllers_stopped: false,
             without_interruption: false,
             cluster: None,
@@ -87,7 +93,13 @@ impl Goal {
     pub(crate) fn gate(name: &str, step: &StepArgs, probe: &ProbeArgs, settings: &Settings) -> Result<Self, CliError> {
         let gate = GATES.iter().find(|gate| gate.name() == name);
         let gate = gate.ok_or_else(|| usage_error(format!("unknown gate '{name}'")))?;
-        let (arguments, nodes) = arguments::of_gate(gate, step)?;
+        let (arguments, mut nodes) = arguments::of_gate(gate, step)?;
+        let file = ServerFile::read(gate, step, arguments::only_id(&arguments, &nodes))?;
+        if file.is_some() && probe.from.is_some() {
+            return Err(Usage::invalid("from", "--server-properties needs a live cluster").into());
+        }
+        // The gate is about all controllers, so the node only says whose file it is.
+        nodes.retain(|_| file.is_none() || !gate.starts_controllers);
         let goal = Self::of_gate(gate, arguments).only_or_rounds(&nodes, probe.at_once)?;
         if step.without_interruption && !goal.names_stop() {
             return Err(arguments::without_node());
@@ -95,7 +107,7 @@ impl Goal {
         let since = recorded(step.since.as_deref())?;
         let StepArgs { controllers_stopped, without_interruption, .. } = *step;
         let goal = goal.after(soak::required(probe, since.as_ref(), settings)?);
-        Ok(Self { since: since.map(Arc::new), controllers_stopped, without_interruption, ..goal })
+        Ok(Self { since: since.map(Arc::new), file, controllers_stopped, without_interruption, ..goal })
     }
 
     pub fn of_gate(gate: &'static Gate, arguments: Arguments) -> Self {
@@ -133,6 +145,28 @@ impl Goal {
             }
         };
         Ok((goal, BTreeMap::new()))
+    }
+
+    pub(super) fn has_file(&self) -> bool {
+        self.file.is_some()
+    }
+
+    /// Adds the file in `--server-properties` to the snapshot, and returns the file that was tried.
+    pub(super) async fn try_file<N: Network>(
+        &self,
+        snapshot: &mut Snapshot,
+        pool: &Arc<ConnectionPool<N>>,
+        plan: &Plan,
+    ) -> Result<Option<ServerProperties>, CliError> {
+        let (Some(file), Question::Gate(gate, arguments)) = (&self.file, &self.question) else { return Ok(None) };
+        self.declare(&mut snapshot.expected);
+        let arguments = Arguments { nodes: self.nodes(snapshot)?, ..arguments.clone() };
+        Box::pin(file.add_to(snapshot, (gate, &arguments), pool, plan)).await.map(Some)
+    }
+
+    /// For `-o properties`.
+    pub(super) fn write_file(&self, tried: Option<&ServerProperties>, report: &Report) -> Result<(), CliError> {
+        self.file.as_ref().zip(tried).map_or(Ok(()), |(file, tried)| file.write_if_open(tried, report))
     }
 
     /// Adds the decisions of the operator, which no snapshot contains.
@@ -267,7 +301,7 @@ impl Goal {
     /// Whether a cheaper probe can decide: while another node has its turn, health doesn't matter. Otherwise, each node
     /// of a rolling restart would read all topics again and again.
     pub(crate) fn begins_with_turn(&self) -> bool {
-        self.is_gate() && self.heading().is_some() && !self.only.is_empty() && !self.with_health
+        self.is_gate() && self.heading().is_some() && !self.only.is_empty() && !self.with_health && !self.has_file()
     }
 
     /// Whether the answer of [`Goal::judge`] also depends on the cluster's health.

@@ -10,6 +10,7 @@ use crate::cli::config::client::ConfigMessages;
 use crate::cli::config::{self, CliError, Input, Live};
 use crate::commands::runtime::with_runtime;
 use crate::commands::{Goal, soak, watch};
+use crate::kafka::server_properties::ServerProperties;
 use crate::probe::network::{Network, TcpNetwork};
 use crate::probe::pool::ConnectionPool;
 use crate::probe::security::ClientSecurity;
@@ -30,6 +31,7 @@ pub(super) struct Observation {
     pub(super) warnings: Vec<Warning>,
     /// None for a recording.
     pub(super) access: Option<ClientSecurity>,
+    pub(super) tried: Option<ServerProperties>,
 }
 
 /// What a command needs from its probes.
@@ -56,6 +58,7 @@ pub(super) fn observe_or_load(
     listener: &mut dyn Listener,
 ) -> Result<Observation, CliError> {
     soak::refuse_replacement(args)?;
+    let mut tried = None;
     let (mut snapshot, warnings, access) = match config::resolve(args, depth, settings)? {
         Input::Recorded(snapshot) => (snapshot, Vec::new(), None),
         Input::Live(Live { plan, expected, timeout, access, notices }) => {
@@ -63,13 +66,20 @@ pub(super) fn observe_or_load(
             let plan = Plan { registration_time, content, ..plan };
             let history = if watches { watch::history() } else { Arc::default() };
             let pool = Arc::new(ConnectionPool::new(TcpNetwork::new(access.clone())).with_history(history));
-            let snapshot = with_runtime(snapshot_for(goal, &pool, &plan, expected, Instant::now() + timeout))??;
+            let deadline = Instant::now() + timeout;
+            let snapshot = with_runtime(async {
+                let mut snapshot = snapshot_for(goal, &pool, &plan, expected, deadline).await?;
+                if let Some(goal) = goal {
+                    tried = goal.try_file(&mut snapshot, &pool, &plan).await?;
+                }
+                Ok::<_, CliError>(snapshot)
+            })??;
             (snapshot, notices.all_warnings(), Some(access))
         }
     };
     goal.inspect(|goal| goal.declare(&mut snapshot.expected));
     let recording = args.snapshot.clone().map(|file| (file, recording::write(&snapshot)));
-    Ok(Observation { snapshot, recording, warnings, access })
+    Ok(Observation { snapshot, recording, warnings, access, tried })
 }
 
 pub(super) fn recorded(since: Option<&Path>) -> Result<Option<Snapshot>, CliError> {

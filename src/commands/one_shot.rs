@@ -40,12 +40,13 @@ pub(super) fn run_evaluation(
     let needs = Needs { content: goal.content(), watches, ..Needs::of(goal.depth()) };
     let observation = observe_or_load(probe, needs, Some(goal), settings, listener)?;
     let report = goal.judge(&observation.snapshot)?;
+    goal.write_file(observation.tried.as_ref(), &report)?;
     Ok(finish(report, observation, settings))
 }
 
 /// Adds the connection flags, the warnings about settings and the file of `--snapshot` to the report.
 fn finish(report: Report, observation: Observation, settings: &Settings) -> CommandOutput {
-    let Observation { snapshot, recording, warnings, access } = observation;
+    let Observation { snapshot, recording, warnings, access, .. } = observation;
     let mut report = with_connection(report, &snapshot.expected, settings);
     report.recorded = access.is_none().then_some(report.ended);
     report.warnings.extend(warnings);
@@ -58,7 +59,7 @@ pub(crate) fn with_connection(report: Report, expected: &Expected, settings: &Se
 }
 
 pub(super) fn run_doctor(probe: &ProbeArgs, settings: Settings, listener: &mut dyn Listener) -> RunResult {
-    let Observation { snapshot, recording, warnings, access } =
+    let Observation { snapshot, recording, warnings, access, .. } =
         observe_or_load(probe, Needs::of(Depth::Health), None, &settings, listener)?;
     let Some(access) = access else {
         return Err(Usage::invalid("from", "doctor needs a live cluster").into());

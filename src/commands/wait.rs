@@ -13,6 +13,7 @@ use crate::commands::observe::{remark, snapshot_for};
 use crate::commands::one_shot::with_connection;
 use crate::commands::runtime::{block_on, interrupted_error};
 use crate::commands::{CommandOutput, Goal, RunResult, soak};
+use crate::kafka::server_properties::ServerProperties;
 use crate::probe::network::{Network, TcpNetwork};
 use crate::probe::pool::ConnectionPool;
 use crate::probe::snapshot::{Depth, Snapshot, recording};
@@ -56,6 +57,11 @@ pub(crate) fn run(args: &WaitArgs, settings: &Settings, listener: &mut dyn Liste
         Ok(ended_by) => ended_by?,
         Err(exit) => Some(waiter.interrupted(exit, listener)),
     };
+    if let Some((report, _)) =
+        waiter.last.as_ref().filter(|_| ended_by.is_some_and(|end| exit::for_wait(end) == &exit::COMPLETE))
+    {
+        waiter.goal.write_file(waiter.tried.as_ref(), report)?;
+    }
     let Some((report, snapshot)) = waiter.into_report(ended_by) else {
         // Only a signal ends a wait before the first probe has finished.
         return Err(interrupted_error(ended_by.map_or(&exit::INTERRUPTED, exit::for_wait)));
@@ -76,6 +82,8 @@ pub struct Waiter {
     addresses: AddressCheck,
     brokers: FormerBrokers,
     last: Option<(Report, Snapshot)>,
+    /// The file of the last report.
+    tried: Option<ServerProperties>,
 }
 
 impl Waiter {
@@ -90,6 +98,7 @@ impl Waiter {
             addresses: AddressCheck::default(),
             brokers: FormerBrokers::default(),
             last: None,
+            tried: None,
         }
     }
 
@@ -144,8 +153,8 @@ impl Waiter {
     ) -> Result<(Next, Vec<Event>), CliError> {
         let began = self.began.elapsed();
         network.history.forget_silence();
-        let (judged, suspended) = self.drive(Box::pin(self.judge(network)), hooks, listener).await;
-        let (mut report, snapshot) = judged?;
+        let (judged, suspended) = self.drive(Box::pin(self.judge_with_file(network)), hooks, listener).await;
+        let (mut report, snapshot, tried) = judged?;
         // ZooKeeper can be reached from here, so a lost response matters from now on.
         let has_znodes = snapshot.probes.last().is_some_and(|probe| probe.zookeeper.result.is_ok());
         self.waiting.live.expected.zookeeper |= has_znodes;
@@ -166,9 +175,23 @@ impl Waiter {
                 && snapshot.depth == Depth::Health
                 && snapshot.probes.len() < 2;
         if self.last.is_none() || !is_cut_off {
-            self.last = Some((report, snapshot));
+            (self.last, self.tried) = (Some((report, snapshot)), tried);
         }
         Ok(decision)
+    }
+
+    /// Trying the file logs in as the node. So it only happens in the first probe, and if it can change the answer.
+    async fn judge_with_file<N: Network>(
+        &self,
+        network: &Arc<ConnectionPool<N>>,
+    ) -> Result<(Report, Snapshot, Option<ServerProperties>), CliError> {
+        let (report, mut snapshot) = self.judge(network).await?;
+        let is_due = self.last.is_none() || !matches!(report.verdict, Verdict::NotYet | Verdict::Unknown);
+        if !self.goal.has_file() || !is_due {
+            return Ok((report, snapshot, None));
+        }
+        let tried = self.goal.try_file(&mut snapshot, network, &self.waiting.live.plan).await?;
+        Ok((self.goal.judge(&snapshot)?, snapshot, tried))
     }
 
     /// Comparing ZooKeeper with KRaft reads all metadata, so it only happens once the gate is open without it.

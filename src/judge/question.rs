@@ -43,6 +43,8 @@ pub struct Gate {
     pub(crate) warns_while: Option<&'static Check>,
     /// The gate that answers instead if the node is both broker and controller.
     pub(crate) for_combined_node: Option<&'static Self>,
+    /// Whether the step is the first start of controllers.
+    pub(crate) starts_controllers: bool,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -115,6 +117,21 @@ impl Gate {
             addendum: |_, _| Addendum::default(),
             warns_while: None,
             for_combined_node: None,
+            starts_controllers: false,
+        }
+    }
+
+    /// Whether the step starts a node, whose file `--server-properties` can name.
+    pub(crate) fn takes_file(&self) -> bool {
+        self.starts_controllers || matches!(self.parameter, Parameter::Turn(_) | Parameter::Release | Parameter::Nodes)
+    }
+
+    /// `None` if the question isn't about the node with this id.
+    fn node_of_file(&self, nodes: &[Subject], id: NodeId) -> Option<Subject> {
+        match nodes {
+            [node] if self.takes_file() && node.id() == Some(id) => Some(*node),
+            [] if self.starts_controllers => Some(Subject::Controller(id)),
+            _ => None,
         }
     }
 
@@ -188,11 +205,13 @@ impl<'a> GateQuery<'a> {
             None if nodes.is_empty() => Stop::Nobody,
             None => Stop::Together(nodes.iter().filter_map(|node| node.id()).collect()),
         };
-        view.proposal = Proposal { stop: stopping, upgrade_to: arguments.to };
+        let file_of = view.probe.trial.as_ref().and_then(|trial| gate.node_of_file(&nodes, trial.id));
+        view.proposal = Proposal { stop: stopping, upgrade_to: arguments.to, file_of, mode: None };
         let step = match gate.steps {
             Steps::One(step) => step,
             Steps::Variants { choose, .. } | Steps::Sequence { choose, .. } => choose(view, nodes.first().copied()),
         };
+        view.proposal.mode = (step.mode)(view);
         if nodes.is_empty() && step.turn.is_some() {
             let due = due_restarts(step, view);
             view.proposal.stop = if due.is_empty() { Stop::Nobody } else { Stop::InTurn(due) };

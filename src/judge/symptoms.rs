@@ -10,7 +10,7 @@ pub(crate) fn add_causes(results: &mut Vec<CheckResult>, evaluator: &Evaluator<'
     let symptoms = results.iter().filter(|it| it.has_failed());
     let checks = unique(symptoms.flat_map(|it| it.check.symptom_of));
     let mut causes = evaluator.results(checks);
-    causes.retain(CheckResult::has_failed);
+    causes.retain(is_fault);
     if causes.is_empty() {
         return;
     }
@@ -21,7 +21,13 @@ pub(crate) fn add_causes(results: &mut Vec<CheckResult>, evaluator: &Evaluator<'
 
 /// Whether one of the results is a failure that explains the failure of this check.
 pub(crate) fn is_symptom(check: &Check, results: &[CheckResult]) -> bool {
-    check.symptom_of.iter().any(|cause| results.iter().any(|it| it.check.id == cause.id && it.has_failed()))
+    check.symptom_of.iter().any(|cause| results.iter().any(|it| it.check.id == cause.id && is_fault(it)))
+}
+
+/// A step that is merely due explains nothing.
+fn is_fault(result: &CheckResult) -> bool {
+    let of_driver = || result.finding.unmet_driver_condition()?.0.severity;
+    result.has_failed() && result.check.severity().or_else(of_driver).is_some()
 }
 
 /// Whether one of the results is a failure that this check explains.

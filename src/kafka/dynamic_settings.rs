@@ -6,6 +6,12 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+use crate::kafka::server_properties::settings::without_listener;
+
+/// Unlike brokers, a controller doesn't remove blanks from these values. It fails on the first one, and reads the second
+/// one as false (`getTopicEffectiveMinIsr` and `uncleanLeaderElectionEnabledForTopic` of Kafka 3.9).
+pub const READ_WITH_BLANKS: [&str; 2] = ["min.insync.replicas", "unclean.leader.election.enable"];
+
 pub const CLEANER_THREADS: &str = "log.cleaner.threads";
 /// Without a cleaner, Kafka doesn't validate [`CLEANER_THREADS`].
 pub const CLEANER_ENABLE: &str = "log.cleaner.enable";
@@ -68,6 +74,13 @@ impl DynamicSetting {
         }
         // Kafka rounds down, so it accepts a cluster default of 2 after 5, but not 5 after 2.
         Some(if is_accepted(threads) { threads } else { threads + 1 })
+    }
+
+    /// A KRaft broker opens its listeners with the keystores of its file, which can be gone or expired.
+    pub fn changes_login(&self) -> bool {
+        let is_about_login = |name: &str| name.contains("ssl.") || name.contains("sasl.");
+        without_listener(&self.name).is_some_and(is_about_login)
+            && !is_same(&self.value, self.at_start.as_deref().unwrap_or_default())
     }
 
     pub fn changes_listeners(&self) -> bool {

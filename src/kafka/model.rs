@@ -381,6 +381,45 @@ pub struct Configs {
     pub dynamic: Vec<DynamicSetting>,
 }
 
+/// What a node reports about one property, for a comparison with its next file.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ReportedSetting {
+    pub name: String,
+    /// `DescribeConfigsResponse.ConfigType`. It is 0 for the settings of plug-ins, and before Kafka 2.6.
+    pub kind: i8,
+    /// Whether the node started with this property in its file.
+    pub is_in_file: bool,
+    /// Also `None` if Kafka hides the value.
+    pub in_file: Option<String>,
+    pub default: Option<String>,
+}
+
+impl ReportedSetting {
+    /// Kafka hides passwords, and every setting that it doesn't know.
+    pub fn is_public(&self) -> bool {
+        self.in_file.is_some() || (1..=8).contains(&self.kind)
+    }
+
+    /// Kafka shows a password in a URL.
+    pub(crate) fn hide_secret(&mut self) {
+        self.in_file.take_if(|value| crate::kafka::security::secret::embeds_secret(value));
+    }
+
+    /// What the value must be, if Kafka can't parse it (`ConfigDef.parseType`).
+    pub fn refuses(&self, value: &str) -> Option<&'static str> {
+        let (is_valid, needed) = match self.kind {
+            1 => (["true", "false"].iter().any(|it| it.eq_ignore_ascii_case(value)), "true or false"),
+            3 => (value.parse::<i32>().is_ok(), "a whole number up to 2147483647"),
+            4 => (value.parse::<i16>().is_ok(), "a whole number up to 32767"),
+            5 => (value.parse::<i64>().is_ok(), "a whole number"),
+            6 => (value.trim_end_matches(['d', 'D', 'f', 'F']).parse::<f64>().is_ok(), "a number"),
+            _ => return None,
+        };
+        (!is_valid).then_some(needed)
+    }
+}
+
 // From `DescribeConfigsResponse.ConfigSource`.
 pub const TOPIC_CONFIG: i8 = 1;
 pub const DYNAMIC_BROKER_CONFIG: i8 = 2;
@@ -435,7 +474,8 @@ impl Configs {
     }
 }
 
-fn controller(text: &str) -> Option<(Option<NodeId>, Endpoint)> {
+/// An entry of the list of controllers.
+pub(crate) fn controller(text: &str) -> Option<(Option<NodeId>, Endpoint)> {
     let (id, address) = match text.trim().split_once('@') {
         Some((id, address)) => (Some(id.parse().ok()?), address),
         None => (None, text.trim()),

@@ -86,6 +86,14 @@ pub(crate) async fn source_address(endpoint: &Endpoint) -> io::Result<IpAddr> {
     Ok(socket.local_addr()?.ip())
 }
 
+/// Whether a server on this host can listen at the address. `None` if the resolver fails.
+pub(crate) async fn is_own_address(endpoint: &Endpoint) -> Option<bool> {
+    match lookup_host((endpoint.host.as_str(), 0)).await {
+        Ok(mut addresses) => Some(addresses.any(|address| UdpSocket::bind(address).is_ok())),
+        Err(error) => (unknown_host(&error).kind == ErrorKind::UnknownHost).then_some(false),
+    }
+}
+
 /// The host is only unknown if the resolver says so (glibc and musl). Any other error can be temporary.
 fn unknown_host(error: &io::Error) -> Error {
     let text = error.to_string();

@@ -124,7 +124,7 @@ fn uses_tls(configs: &Configs, listener: &str) -> bool {
 }
 
 /// A listener without a host accepts connections at every address of the node.
-fn address(node: &Node, configs: &Configs, listener: &str) -> Option<Endpoint> {
+pub(crate) fn address(node: &Node, configs: &Configs, listener: &str) -> Option<Endpoint> {
     let address = [ADVERTISED_LISTENERS, "listeners"].iter().find_map(|name| entry(configs, name, "://", listener))?;
     let (host, port) = address.rsplit_once(':')?;
     let host = match host.trim_matches(['[', ']']) {
@@ -135,7 +135,7 @@ fn address(node: &Node, configs: &Configs, listener: &str) -> Option<Endpoint> {
 }
 
 /// What follows the name of this listener in a property that has an entry for each listener.
-fn entry<'a>(configs: &'a Configs, property: &str, separator: &str, listener: &str) -> Option<&'a str> {
+pub(crate) fn entry<'a>(configs: &'a Configs, property: &str, separator: &str, listener: &str) -> Option<&'a str> {
     let mut entries = configs.value(property)?.split(',').filter_map(|entry| entry.split_once(separator));
     entries.find(|(name, _)| name.trim().eq_ignore_ascii_case(listener)).map(|(_, value)| value.trim())
 }

@@ -88,6 +88,7 @@ pub(super) async fn run<N: Network>(context: &Arc<ProbeContext<N>>) -> Probe {
         pages,
         zookeeper,
         content: both_sides,
+        trial: None,
     }
 }
 

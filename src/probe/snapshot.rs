@@ -8,6 +8,7 @@ pub mod metrics;
 mod partial;
 pub mod recording;
 pub mod requests;
+pub mod trial;
 mod waiver;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
@@ -115,6 +116,9 @@ pub struct Probe {
     /// Requested as [`crate::probe::ContentPlan`] says.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub content: Option<content::Contents>,
+    /// Only with `--server-properties`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub trial: Option<Box<trial::Trial>>,
 }
 
 /// The znodes of the migration.

@@ -17,6 +17,7 @@ use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tokio::time::{timeout, timeout_at};
 
+use crate::kafka::connection::ByteStream;
 use crate::kafka::endpoint::is_local;
 use crate::probe::network::Network;
 use crate::probe::pool::ProbeContext;
@@ -55,7 +56,8 @@ impl ConnectString {
             };
             Endpoint::of_peer(host.trim_start_matches('[').trim_end_matches(']'), port)
         };
-        let servers: Vec<Endpoint> = servers.split(',').map(server).collect::<Option<_>>()?;
+        let servers: Vec<Endpoint> =
+            servers.trim_end_matches([',', ' ']).split(',').map(server).collect::<Option<_>>()?;
         let chroot = chroot.trim_matches([' ', '/']);
         let chroot = if chroot.is_empty() { String::new() } else { format!("/{chroot}") };
         Some(Self { servers, chroot })
@@ -194,6 +196,14 @@ pub(crate) async fn has_config<N: Network>(
     root.address.chroot.clear();
     let stream = connect(context, server, &root).await?;
     Ok(get(context, server, stream, &root, &["/zookeeper/config"]).await?.iter().any(Option::is_some))
+}
+
+/// Reads `/cluster/id` without a login. `None` if there is no such znode.
+pub(crate) async fn cluster_id_at(stream: impl ByteStream, chroot: &str) -> Result<Option<String>, Error> {
+    let mut session = Session::open(stream).await?;
+    let stored = session.get(&[format!("{chroot}/cluster/id")]).await?;
+    session.close().await;
+    stored.into_iter().flatten().next().map(|it| Ok(parse::<ClusterIdData>(&it.data)?.id)).transpose()
 }
 
 /// The server that connects first gets the first session.

@@ -70,12 +70,14 @@ pub struct Caution {
     /// To run before the action.
     pub commands: Vec<ToolCommand>,
     pub refers_to: Option<Question>,
+    /// Whether trying the file of the node makes it unnecessary.
+    pub is_about_file: bool,
 }
 
 impl Caution {
     pub(crate) fn new(id: &'static str, template: &'static str) -> Self {
         let phrase = Phrase::new(template);
-        Self { id, phrase, when: None, nodes: Vec::new(), commands: Vec::new(), refers_to: None }
+        Self { id, phrase, when: None, nodes: Vec::new(), commands: Vec::new(), refers_to: None, is_about_file: false }
     }
 
     pub(crate) fn with(mut self, placeholder: &'static str, value: impl Into<String>) -> Self {
@@ -89,6 +91,10 @@ impl Caution {
 
     pub(crate) fn about(self, nodes: Vec<Subject>) -> Self {
         Self { nodes, ..self }
+    }
+
+    pub(crate) fn about_file(self) -> Self {
+        Self { is_about_file: true, ..self }
     }
 
     pub(crate) fn command(mut self, command: ToolCommand) -> Self {

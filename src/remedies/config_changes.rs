@@ -2,30 +2,24 @@
 //!
 //! Values come from the nodes' own configurations, never from the command line.
 
-use std::collections::BTreeMap;
-
 use crate::kafka::model::DEFAULT_CONFIG;
+use crate::kafka::server_properties::settings::{
+    AUTHORIZER, CONTROL_PLANE_LISTENER, CONTROLLER_LISTENERS, MIGRATION_FLAG, PROTOCOL_MAP, ZOOKEEPER,
+};
 use crate::probe::node::ZOOKEEPER_PROPERTIES;
 use crate::probe::snapshot::{Configs, Endpoint};
+use crate::remedies::Assignments;
 use crate::remedies::ConfigChange;
 use crate::remedies::caution::Caution;
 use crate::signals::controller_settings::differences;
 use crate::signals::quorum::{BOOTSTRAP_SERVERS, VOTERS};
+use crate::signals::server_file::NextFile;
 use crate::signals::subject::{Subject, join, join_first};
 use crate::signals::values::BrokerSetting;
 use crate::signals::view::ClusterView;
 
-pub(crate) const MIGRATION_FLAG: &str = "zookeeper.metadata.migration.enable";
-pub(crate) const ZOOKEEPER: &str = "zookeeper.connect";
-pub(crate) const CONTROLLER_LISTENERS: &str = "controller.listener.names";
-pub(crate) const PROTOCOL_MAP: &str = "listener.security.protocol.map";
-pub(crate) const AUTHORIZER: &str = "authorizer.class.name";
-
 /// As in Kafka's documentation.
 pub(crate) const CONTROLLER_LISTENER: &str = "CONTROLLER";
-
-pub(crate) const ACL_AUTHORIZER: &str = "kafka.security.authorizer.AclAuthorizer";
-pub(crate) const STANDARD_AUTHORIZER: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 
 /// Kafka never shows this value. The brokers' passwords in ZooKeeper are encrypted with it.
 pub(crate) const ENCODER_SECRET: &str = "password.encoder.secret";
@@ -60,21 +54,21 @@ pub fn enter_migration_mode(view: &ClusterView<'_>, broker: Subject) -> ConfigCh
     let listener = member.and_then(controller_listener);
     let (quorum_property, quorum) = quorum_addresses(view, member);
     let mut change = ConfigChange {
-        set: BTreeMap::from([
+        set: Assignments::from_iter([
             (MIGRATION_FLAG, Some("true".to_owned())),
             (quorum_property, quorum),
             (CONTROLLER_LISTENERS, listener.map(|(name, _)| name.to_owned())),
         ]),
         ..ConfigChange::default()
     };
-    match (own_value(view, broker, PROTOCOL_MAP), listener) {
+    match (protocol_map(view, broker), listener) {
         (Some(map), Some((name, protocol))) => {
             let entry = format!("{name}:{protocol}");
             if !map.split(',').any(|own| own.trim().eq_ignore_ascii_case(&entry)) {
                 change.set.insert(PROTOCOL_MAP, Some(with_entry(map, name, &entry)));
             }
         }
-        _ => _ = change.set.insert(PROTOCOL_MAP, None),
+        _ => change.set.insert(PROTOCOL_MAP, None),
     }
     // Kafka refuses a generated id in migration mode, and a configured id in the generated range.
     if let (Some("-1"), Subject::Broker(id)) = (own_value(view, broker, "node.id"), broker) {
@@ -89,13 +83,25 @@ pub fn enter_migration_mode(view: &ClusterView<'_>, broker: Subject) -> ConfigCh
              the broker couldn't start in KRaft mode.",
         ));
     }
-    if listener.is_some_and(|(_, protocol)| protocol.starts_with("SASL")) {
-        change.cautions.push(Caution::new(
-            "controller-login",
-            "Also set sasl.mechanism.controller.protocol and its JAAS configuration: the controllers require a login.",
-        ));
+    change.cautions.extend(listener.into_iter().flat_map(|(name, protocol)| login_at_controllers(name, protocol)));
+    if own_value(view, broker, AUTHORIZER).is_some_and(|class| !class.is_empty()) {
+        let template = "Add the users of the controllers to super.users, unless an ACL allows them ClusterAction. \
+            Otherwise, the broker gets no metadata after the metadata migration.";
+        change.cautions.push(Caution::new("authorize-controllers", template));
     }
     change
+}
+
+fn login_at_controllers(listener: &str, protocol: &str) -> Vec<Caution> {
+    let tls = "The controllers require TLS. If the ssl properties are set for single listeners, also set them with the \
+        prefix {prefix}.";
+    let tls =
+        Caution::new("controller-tls", tls).with("prefix", format!("listener.name.{}", listener.to_ascii_lowercase()));
+    let sasl =
+        "Also set sasl.mechanism.controller.protocol and its JAAS configuration: the controllers require a login.";
+    let sasl = Caution::new("controller-login", sasl);
+    let needed = [protocol.ends_with("SSL").then_some(tls), protocol.starts_with("SASL").then_some(sasl)];
+    needed.into_iter().flatten().map(Caution::about_file).collect()
 }
 
 pub(crate) fn replace_unknown_authorizer(change: &mut ConfigChange, old: &str, new: &str) {
@@ -114,7 +120,7 @@ pub(crate) fn further_lines(lines: &[String]) -> Option<Caution> {
 pub fn restore_migration_flag(view: &ClusterView<'_>, controller: Subject) -> ConfigChange {
     let zookeeper = configurations(view).find_map(|configs| configs.value(ZOOKEEPER));
     let set = [(MIGRATION_FLAG, Some("true".to_owned())), (ZOOKEEPER, zookeeper.map(ToOwned::to_owned))];
-    let mut change = ConfigChange { set: BTreeMap::from(set), ..ConfigChange::default() };
+    let mut change = ConfigChange { set: Assignments::from_iter(set), ..ConfigChange::default() };
     restore_zookeeper_login(&mut change, view, controller);
     change
 }
@@ -131,6 +137,13 @@ pub(crate) fn restore_zookeeper_login(change: &mut ConfigChange, view: &ClusterV
 /// Empty if the property isn't set, `None` if it wasn't read.
 pub(crate) fn own_value<'a>(view: &ClusterView<'a>, node: Subject, name: &str) -> Option<&'a str> {
     own_configs(view, node)?.reported(name)
+}
+
+/// The next file can have further entries, which a change must keep.
+pub(crate) fn protocol_map<'a>(view: &ClusterView<'a>, node: Subject) -> Option<&'a str> {
+    NextFile::of(view, node)
+        .and_then(|file| file.settings.value(PROTOCOL_MAP))
+        .or_else(|| own_value(view, node, PROTOCOL_MAP))
 }
 
 pub(crate) fn own_configs<'a>(view: &ClusterView<'a>, node: Subject) -> Option<&'a Configs> {
@@ -189,5 +202,3 @@ pub(crate) fn with_entry(map: &str, name: &str, entry: &str) -> String {
     let others = map.split(',').filter(|own| !is_listener(own, name)).filter(|own| !own.is_empty());
     others.chain([entry]).collect::<Vec<_>>().join(",")
 }
-
-pub(crate) const CONTROL_PLANE_LISTENER: &str = "control.plane.listener.name";

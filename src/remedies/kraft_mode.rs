@@ -1,18 +1,16 @@
 //! What a node needs in its properties file to run in KRaft mode.
 
-use crate::kafka::dynamic_settings::LISTENERS;
-use crate::kafka::dynamic_settings::THREAD_COUNTS;
 use crate::kafka::model::DYNAMIC_BROKER_CONFIG;
+use crate::kafka::server_properties::settings::{
+    ACL_AUTHORIZER, AUTHORIZER, CONTROL_PLANE_LISTENER, MIGRATION_FLAG, STANDARD_AUTHORIZER, ZOOKEEPER,
+};
 use crate::probe::node::ADVERTISED_LISTENERS;
 use crate::probe::snapshot::NodeId;
 use crate::remedies::ConfigChange;
 use crate::remedies::caution::Caution;
 use crate::remedies::commands::alter;
 use crate::remedies::commands::bootstrap_server;
-use crate::remedies::config_changes::{
-    ACL_AUTHORIZER, AUTHORIZER, CONTROL_PLANE_LISTENER, MIGRATION_FLAG, STANDARD_AUTHORIZER, ZOOKEEPER, further_lines,
-    own_configs, own_value, replace_unknown_authorizer,
-};
+use crate::remedies::config_changes::{own_configs, own_value, replace_unknown_authorizer};
 use crate::signals::dynamic_settings::missing_lines;
 use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;
@@ -35,7 +33,7 @@ pub fn move_to_kraft(view: &ClusterView<'_>, broker: Subject) -> ConfigChange {
     }
     let passwords = "Add passwords that are set only with kafka-configs.sh to the file, because the broker can't start \
                      without them.";
-    change.cautions.push(Caution::new("add-dynamic-passwords", passwords));
+    change.cautions.push(Caution::new("add-dynamic-passwords", passwords).about_file());
     change
 }
 
@@ -52,7 +50,7 @@ pub fn leave_zookeeper(view: &ClusterView<'_>, node: Subject) -> ConfigChange {
     // `AclAuthorizer` needs ZooKeeper: without `zookeeper.connect`, the node doesn't start.
     match own_value(view, node, AUTHORIZER) {
         Some("" | STANDARD_AUTHORIZER) => {}
-        Some(ACL_AUTHORIZER) => _ = change.set.insert(AUTHORIZER, Some(STANDARD_AUTHORIZER.to_owned())),
+        Some(ACL_AUTHORIZER) => change.set.insert(AUTHORIZER, Some(STANDARD_AUTHORIZER.to_owned())),
         Some(other) => {
             let caution = Caution::new("replace-authorizer", "Ask the vendor of {class} for its KRaft version first.");
             change.cautions.push(caution.with("class", other));
@@ -63,13 +61,6 @@ pub fn leave_zookeeper(view: &ClusterView<'_>, node: Subject) -> ConfigChange {
 }
 
 pub(crate) fn add_lines(view: &ClusterView<'_>, node: Subject) -> ConfigChange {
-    let (mut change, mut of_listeners) = (ConfigChange::default(), Vec::new());
-    for (name, value) in missing_lines(view, node) {
-        match THREAD_COUNTS.into_iter().chain(LISTENERS).find(|known| *known == name) {
-            Some(name) => _ = change.set.insert(name, Some(value)),
-            None => of_listeners.push(format!("{name}={value}")),
-        }
-    }
-    change.cautions.extend(further_lines(&of_listeners));
-    change
+    let set = missing_lines(view, node).into_iter().map(|(name, value)| (name, Some(value))).collect();
+    ConfigChange { set, ..ConfigChange::default() }
 }

@@ -111,6 +111,7 @@ impl<'a> Wording<'a> {
                 ("leader", _) => {
                     action.names.leader.map_or_else(|| "the active controller".to_owned(), |it| it.to_string())
                 }
+                ("config", _) if let Some(file) = &action.file => format!("the file {file}"),
                 ("config", _) => format!("the configuration {}", self.place_of_config()),
                 ("settings", _) => format!("the settings {}", self.place_of_config()),
                 ("command" | "commands", _) => format!("the {name} {}", self.place_of_commands()),

@@ -6,6 +6,7 @@ pub mod event;
 pub mod nodes;
 
 use crate::kafka::releases::metadata_version::level_name;
+use crate::kafka::server_properties::edit::Difference;
 use crate::questions::health::releases::{RELEASE_WITH_DEFECTS, UPGRADE_UNFINISHED};
 use crate::questions::migration::stages::STAGES;
 use crate::remedies::question::Topic;
@@ -13,7 +14,9 @@ use crate::render::headline::{headline, tag};
 use crate::render::json::minute;
 use crate::render::{Row, Style, about_settings, escape, sanitize};
 use crate::report::text::sentence;
-use crate::report::{Finding, FindingStatus, Fix, NodeLatency, NodeStatus, Problem, Report, Verdict, Warning};
+use crate::report::{
+    Finding, FindingStatus, Fix, NodeLatency, NodeStatus, Problem, Report, TriedFile, Verdict, Warning,
+};
 use crate::signals::quorum::UpgradeLimit;
 use crate::signals::rollback_step::Rollback;
 use crate::signals::subject;
@@ -77,6 +80,7 @@ pub(crate) fn report(report: &Report, style: Style) -> String {
         text.text += if has_nodes && !report.actions.is_empty() { "\n" } else { "" };
         next(&mut text, report, Vec::new(), style);
     }
+    reach(&mut text, report);
     rollback(&mut text, report);
     upgrades(&mut text, report);
     text.list("Warning: ", &messages(warnings), if style.times { usize::MAX } else { LINES_MAX });
@@ -86,6 +90,29 @@ pub(crate) fn report(report: &Report, style: Style) -> String {
     }
     details(&mut text, report, style);
     if style.coloured { coloured(&text.text, report) } else { text.text }
+}
+
+/// The changes of the file as a diff, and the parts that weren't tried.
+fn reach(text: &mut Text, report: &Report) {
+    if let Some(TriedFile { path, fits, changes }) = &report.reach.file {
+        match changes.as_deref() {
+            Some([]) if report.is_open_gate() => text.line("", &format!("Wrote {path}, without any change.")),
+            Some([_, ..]) if report.is_open_gate() => text.line("", &format!("Wrote {path} with these changes:")),
+            Some([_, ..]) => text.line("", &format!("Once the gate is open, {path} gets these changes:")),
+            _ => {}
+        }
+        for Difference { name, before, after } in changes.iter().flatten() {
+            for (sign, value) in [("  - ", before), ("  + ", after)] {
+                value.iter().for_each(|value| text.literal(sign, &format!("{name}={value}")));
+            }
+        }
+        if *fits == Some(true) && !report.is_open_gate() {
+            text.line("", &format!("No flaw was found in {path}."));
+        }
+    }
+    for part in &report.reach.not_tried {
+        text.line("Not tried: ", &format!("{part}."));
+    }
 }
 
 fn describe(problem: &Problem) -> String {

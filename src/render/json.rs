@@ -105,6 +105,8 @@ pub(crate) fn report(report: &Report, exit: &Exit, with_findings: bool) -> impl 
         only: report.only,
         interrupted_topics: report.interrupted.as_ref(),
         rounds: &report.rounds,
+        server_properties: &report.reach.file,
+        not_tried: report.reach.not_tried.iter().map(|part| sanitize(part)).collect::<Vec<_>>(),
         comparisons: &report.comparisons,
         stage: report.stage.map(stage),
         rollback: report.rollback.map(<&str>::from),

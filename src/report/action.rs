@@ -1,6 +1,7 @@
 //! What to do next. An action is a value: only `render/` turns it into sentences.
 
 use crate::checks::scope::Scope;
+use crate::probe::snapshot::trial::Trial;
 use crate::probe::snapshot::{Endpoint, ErrorKind};
 use crate::remedies::caution::{Caution, Phrase, When};
 use crate::remedies::question::Question;
@@ -27,6 +28,8 @@ pub struct Action {
     pub irreversible: bool,
     pub deletes_data: bool,
     pub config: Option<ConfigChange>,
+    /// The path of the file that has been tried, and has the changes of the action.
+    pub file: Option<String>,
     /// In the order in which they must run.
     pub commands: Vec<ToolCommand>,
     /// Without those of `config`.
@@ -73,6 +76,7 @@ impl Action {
             irreversible: remedy.irreversible,
             deletes_data: remedy.deletes_data,
             config: None,
+            file: None,
             commands: Vec::new(),
             cautions: Vec::new(),
             only_if: None,
@@ -128,6 +132,17 @@ impl Action {
     pub(crate) fn with_cautions(mut self, cautions: impl IntoIterator<Item = Caution>) -> Self {
         self.cautions.extend(cautions);
         self
+    }
+
+    /// Leaves only the changes that the file of the node still lacks.
+    pub(crate) fn use_file(&mut self, trial: &Trial) {
+        let is_own = self.nodes.iter().any(|node| node.id() == Some(trial.id));
+        let Some(config) = self.config.as_mut().filter(|config| is_own && !config.is_new_file) else { return };
+        config.omit_present(&trial.settings);
+        if config.is_empty() {
+            self.cautions.splice(0..0, config.cautions.drain(..).filter(|caution| !caution.is_about_file));
+            (self.config, self.file) = (None, Some(trial.path.clone()));
+        }
     }
 
     /// Those of the configuration come first.

@@ -152,7 +152,7 @@ pub(crate) fn served_topics<'a>(view: &ClusterView<'a>) -> Known<ServedTopics<'a
         let mut names: BTreeSet<_> =
             responses.flat_map(|(_, topics)| topics.replica_sets()).map(|it| it.topic).collect();
         if names.is_empty() {
-            return unknown(ErrorKind::NotAsked, "no broker has topics of its own to compare", None);
+            return unknown(ErrorKind::NotAsked, "no broker lists topics that could be compared", None);
         }
         let (count, (zookeeper, _)) = (names.len(), zookeeper_content(view)?);
         if zookeeper.denied.contains(&Kind::Topics) {

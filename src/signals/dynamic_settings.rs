@@ -1,9 +1,11 @@
 //! Whether a broker uses its dynamic settings, and keeps them when it starts in KRaft mode.
 
 use crate::kafka::dynamic_settings::{CLEANER_ENABLE, CLEANER_THREADS, DynamicSetting};
+use crate::kafka::server_properties::settings::without_listener;
 use crate::probe::snapshot::{Configs, Role, Waiver};
 use crate::signals::configuration::configs;
 use crate::signals::evidence::Evidence;
+use crate::signals::server_file::NextFile;
 use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;
 use crate::signals::{Known, Measurement, Signal, node_id, signal};
@@ -18,10 +20,12 @@ pub const DROPPED_SETTINGS: Signal<u64> = signal("number of dynamic settings tha
     Ok(Measurement::count(&dropped, evidence))
 });
 
-/// Zero with `--accept`, because a running broker doesn't report changes of its file.
+/// Zero with `--accept`, because a running broker doesn't report changes of its file. With the next file of one node,
+/// only this node counts.
 pub const MISSING_LINES: Signal<u64> = signal("number of dynamic settings that the file needs", |view, node| {
     let (_, evidence) = broker_configs(view, node)?;
-    let lines = if view.declared.accepted.contains(&Waiver::DynamicSettingsKept) {
+    let is_other_node = view.proposal.file_of.is_some_and(|own| own.id() != node.id());
+    let lines = if is_other_node || view.declared.accepted.contains(&Waiver::DynamicSettingsKept) {
         Vec::new()
     } else {
         missing_lines(view, node)
@@ -34,8 +38,12 @@ pub const MISSING_LINES: Signal<u64> = signal("number of dynamic settings that t
 pub(crate) fn missing_lines<'a>(view: &ClusterView<'a>, node: Subject) -> Vec<(&'a str, String)> {
     let Ok((configs, _)) = broker_configs(view, node) else { return Vec::new() };
     let needed_value = |setting: &DynamicSetting| {
+        let setting = &DynamicSetting { at_start: at_next_start(view, node, setting), ..setting.clone() };
         if setting.name == CLEANER_THREADS && configs.value(CLEANER_ENABLE) == Some("false") {
             return None;
+        }
+        if setting.changes_login() {
+            return Some(setting.value.clone());
         }
         // A KRaft broker has already accepted the listeners that it uses.
         if setting.changes_listeners() && (role(view, node) != Some(Role::KraftBroker) || !setting.is_applied()) {
@@ -44,6 +52,19 @@ pub(crate) fn missing_lines<'a>(view: &ClusterView<'a>, node: Subject) -> Vec<(&
         setting.threads_for_file().map(|threads| threads.to_string())
     };
     configs.dynamic.iter().filter_map(|setting| Some((setting.name.as_str(), needed_value(setting)?))).collect()
+}
+
+/// The value in the next file if it is known, or else in the present one.
+fn at_next_start(view: &ClusterView<'_>, node: Subject, setting: &DynamicSetting) -> Option<String> {
+    let Some(file) = NextFile::of(view, node) else { return setting.at_start.clone() };
+    let names = || [setting.name.as_str()].into_iter().chain(without_listener(&setting.name));
+    if let Some(value) = names().find_map(|name| file.settings.value(name)) {
+        return Some(value.to_owned());
+    }
+    match names().find_map(|name| file.trial.reported(name).filter(|it| it.is_in_file)) {
+        Some(removed) => removed.default.clone(),
+        None => setting.at_start.clone(),
+    }
 }
 
 /// The role of the broker in this process, if it responds. A combined node can be named as a controller.

@@ -3,13 +3,18 @@
 use std::collections::BTreeSet;
 
 use crate::kafka::TargetRelease;
+use crate::kafka::server_properties::settings::Mode;
 use crate::probe::snapshot::{Endpoint, NodeId};
-use crate::signals::subject::Member;
+use crate::signals::subject::{Member, Subject};
 
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Proposal {
     pub(crate) stop: Stop,
     pub(crate) upgrade_to: Option<TargetRelease>,
+    /// The node whose next file the gate tries.
+    pub(crate) file_of: Option<Subject>,
+    /// The mode in which the step starts its nodes. `None` if they keep their mode.
+    pub(crate) mode: Option<Mode>,
 }
 
 /// The nodes that stop, and how.

@@ -33,6 +33,10 @@ def plan():
 
 if words[0] == "restart":
     log(f"restart {words[1]}")
+elif "--server-properties" in words:
+    content = pathlib.Path(words[words.index("--server-properties") + 1]).read_bytes()
+    pathlib.Path(next(word for word in words if word.startswith("properties=")).split("=", 1)[1]).write_bytes(content)
+    answer(0, "open")
 elif words[0] == "wait":
     answer(*((124, "not_yet") if "--dead=" + only in words else (0, "complete")))
 elif only is None:

@@ -5,6 +5,7 @@
 #   sh tests/figures/run.sh 10,100       the same with 10 and 100 brokers
 #   sh tests/figures/run.sh rounds       updates only the table of --at-once
 #   sh tests/figures/run.sh content      updates only the table of the comparison with ZooKeeper
+#   sh tests/figures/run.sh next-file    updates only the table of --server-properties
 #   sh tests/figures/run.sh smoke        tests the measurement with a debug build and 10 brokers; updates nothing
 set -eu
 cd "$(dirname "$0")/../.."
@@ -42,6 +43,6 @@ ulimit -n 8192 2>/dev/null || {
 echo "building; this takes several minutes" >&2
 cargo build --quiet --locked --profile dist --target "$musl"
 cargo build --quiet --locked --release --package kraft-check-figures
-[ "$sizes" = content ] || cargo build --quiet --locked --test real_kafka
+[ "$sizes" = content ] || [ "$sizes" = next-file ] || cargo build --quiet --locked --test real_kafka
 
 "$target/release/kraft-check-figures" "$target/$musl/dist/kraft-check" "$scratch" "$sizes"

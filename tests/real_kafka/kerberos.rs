@@ -15,7 +15,6 @@ use crate::harness::distribution::Distribution;
 use crate::harness::jvm::Jvm;
 use crate::harness::polling::eventually;
 use crate::harness::ports::Ports;
-use crate::harness::properties::edited;
 use crate::harness::security::kdc::Kdc;
 
 pub(crate) const MODULE: &str = "com.sun.security.auth.module.Krb5LoginModule required";
@@ -41,6 +40,8 @@ fn cluster_that_only_knows_kerberos_is_migrated_by_its_advice() {
     let (keytab, cache) = (cluster.client("keytab"), cluster.client("cache"));
     cluster.await_open("quorum-provisioned", &keytab);
     cluster.format_controller();
+    let tried = cluster.await_open(&format!("quorum-provisioned 3001 {}", cluster.file_flag(CONTROLLER)), &keytab);
+    assert_eq!(tried["nodes"][0], "controller/3001");
     cluster.start(CONTROLLER);
     for client in [&keytab, &cache] {
         cluster.assert_accepted_by_kafkas_own_tool(client);
@@ -54,7 +55,7 @@ fn cluster_that_only_knows_kerberos_is_migrated_by_its_advice() {
             let log = fs::read_to_string(cluster.folder.join("0.log")).expect("the log of ZooKeeper");
             assert!(log.contains("authenticationID=probe@LAB.TEST"), "kraft-check hasn't logged in to ZooKeeper");
         }
-        cluster.restart(&action);
+        cluster.restart(stage, &action, &keytab);
         let (code, document) = cluster.ask(&["wait", stage, "--timeout", "60s"], &cache);
         assert_eq!(code, 0, "{document:#}");
     }
@@ -176,14 +177,18 @@ impl Cluster {
         Jvm::start(java, &self.folder.join("format.log")).finish(PATIENCE).expect("a formatted directory");
     }
 
-    /// Applies the configuration change of an action.
-    fn restart(&mut self, action: &Value) {
+    fn file_flag(&self, id: i32) -> String {
+        format!("--server-properties {}/{id}.properties", self.folder.display())
+    }
+
+    /// Restarts the node of the action with the file that the gate has written and tried.
+    fn restart(&mut self, gate: &str, action: &Value, client: &Path) {
         println!("{action:#}");
         let (_, id) = action["nodes"][0].as_str().and_then(|node| node.split_once('/')).expect("a node");
         let id: i32 = id.parse().expect("an id");
-        let file = self.folder.join(format!("{id}.properties"));
-        let properties = fs::read_to_string(&file).expect("the node's properties");
-        fs::write(&file, edited(&properties, &action["config"])).expect("a written file");
+        let next = self.folder.join("next.properties");
+        self.await_open(&format!("{gate} {id} {} -o properties={}", self.file_flag(id), next.display()), client);
+        fs::rename(next, self.folder.join(format!("{id}.properties"))).expect("the next file");
         self.running.remove(&id).expect("a running node").stop();
         self.start(id);
     }
@@ -224,7 +229,8 @@ impl Cluster {
 
     /// Returns the next action when the gate is open.
     fn await_open(&self, gate: &str, client: &Path) -> Value {
-        eventually(PATIENCE, || match self.ask(&["gate", gate], client) {
+        let words: Vec<&str> = ["gate"].into_iter().chain(gate.split(' ')).collect();
+        eventually(PATIENCE, || match self.ask(&words, client) {
             (0, document) => Ok(document["next_actions"][0].clone()),
             (1 | 3, document) => Err(format!("{gate} stays closed: {document:#}")),
             (code, document) => panic!("{code}: {document:#}"),

@@ -34,6 +34,7 @@ mod lost_metadata;
 mod membership;
 mod misconfigured;
 mod new_brokers;
+mod next_files;
 mod node_identity;
 mod pasted_logins;
 mod quorum_health;

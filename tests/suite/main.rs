@@ -136,6 +136,7 @@ mod cli {
     pub(crate) mod hooks;
     mod mcp;
     mod replay;
+    mod server_properties;
     pub(crate) mod signals;
     mod stopped_nodes;
     mod wait_interrupted;

@@ -2,6 +2,7 @@
 
 use std::rc::Rc;
 
+use crate::answer::gate::server_file::check_file;
 use crate::answer::gate::way_out::{excuse_guards, is_in_the_way, waive_accepted};
 use crate::answer::summary::stage_clause;
 use crate::checks::Check;
@@ -9,7 +10,7 @@ use crate::checks::certificates::CERTIFICATES_VALID;
 use crate::checks::controller_lists::{KNOWS_OTHER_CONTROLLER, KNOWS_RUNNING_CONTROLLER};
 use crate::checks::scope::Scope;
 use crate::checks::shared::{MAY_RESTART, QUORUM_HAS_LEADER};
-use crate::checks::step::Step;
+use crate::checks::step::{Stage, Step};
 use crate::checks::stop::{INTERRUPTIONS_CHECKED, MAJORITY_REMAINS, NO_SHARED_PARTITION, NO_TOPIC_INTERRUPTED};
 use crate::judge::check_result::{CheckResult, evaluate_subject, unknown_node, verdict, worst_first};
 use crate::judge::outages::{Outage, outages};
@@ -62,8 +63,25 @@ impl GateEvaluation {
             failures.retain(|new| !evaluation.results.iter().any(|it| it.closes_gate() && it.check.id == new.check.id));
             evaluation.results.extend(failures);
         }
+        evaluation.try_file(query);
         worst_first(&mut evaluation.results);
         evaluation
+    }
+
+    /// A flaw counts before it is the turn of the node. Controllers that run need their file again for the next step.
+    fn try_file(&mut self, query: &GateQuery<'_>) {
+        let is_needed = query.gate.starts_controllers || self.done.is_none() && !self.awaits_earlier_stage(query);
+        let results = if is_needed { check_file(query.view()) } else { Vec::new() };
+        if results.iter().any(CheckResult::closes_gate) {
+            (self.done, self.is_next) = (None, true);
+        }
+        self.results.splice(0..0, results);
+    }
+
+    /// The next file builds on the earlier stage. For example, it needs the voters that the controllers report.
+    fn awaits_earlier_stage(&self, query: &GateQuery<'_>) -> bool {
+        let is_incomplete = |stage: &Stage| verdict(&query.evaluator.results(stage.checks)) != Verdict::Complete;
+        self.verdict() != Verdict::Complete && query.step.after.is_some_and(is_incomplete)
     }
 
     pub(super) fn verdict(&self) -> Verdict {

@@ -3,6 +3,7 @@
 use crate::checks::conditions::{BROKER_ANSWERS, CONTROLLERS_EXPECTED, USES_QUORUM};
 use crate::checks::dynamic_settings::DYNAMIC_SETTINGS_APPLIED;
 use crate::checks::manual_steps::{BROKERS, GAUGES, REPLICATION, STATUS, TOPICS_LISTED};
+use crate::checks::registration::BROKER_REGISTERED;
 use crate::checks::scope::Scope::{Cluster, ExpectedBrokers, Quorum};
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::remedies::Remedy;
@@ -12,6 +13,7 @@ use crate::signals::deltas::{APPLIED_LATE_MAX, LOST_RECORDS, METADATA_EXISTS, ME
 use crate::signals::topics::{FENCED_BROKERS, TOPICS_ONLY_ON_BROKERS};
 
 pub(super) static METADATA: &[Check] = &[
+    BROKER_REGISTERED,
     check(Definition {
         id: "no-fenced-broker",
         scope: Cluster,

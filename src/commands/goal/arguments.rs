@@ -6,7 +6,7 @@ use crate::cli::usage::Usage;
 use crate::cli::values::{GateArgument, Selector};
 use crate::judge::question::{Arguments, Gate, Parameter};
 use crate::kafka::TargetRelease;
-use crate::probe::snapshot::Endpoint;
+use crate::probe::snapshot::{Endpoint, NodeId};
 use crate::questions::rollback;
 use crate::signals::subject::{Member, Subject};
 
@@ -89,9 +89,20 @@ pub(super) fn without_gate(step: &StepArgs) -> Result<Vec<Selector>, CliError> {
         Err(without_rollback())
     } else if step.without_interruption {
         Err(without_node())
+    } else if step.server_properties.is_some() {
+        Err(Usage::misplaced("server-properties", "is only for a gate that starts a node").into())
     } else if step.since.is_some() {
         Err(Usage::misplaced("since", "is only for status, gate and clients").into())
     } else {
         Ok(nodes)
+    }
+}
+
+/// `None` unless the question is about one node.
+pub(super) fn only_id(arguments: &Arguments, nodes: &[Selector]) -> Option<NodeId> {
+    match nodes {
+        [Selector::Id(id)] => Some(*id),
+        [Selector::Node(node)] => node.id(),
+        _ => arguments.member.as_ref().map(|member| member.id),
     }
 }

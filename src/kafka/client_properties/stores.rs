@@ -9,7 +9,8 @@ use rustls::ClientConfig;
 use crate::kafka::client_properties::{ClientProperties, resolve_path};
 use crate::kafka::files::read_limited;
 use crate::kafka::security::Secret;
-use crate::kafka::security::tls::{Store, TlsSettings, client_config};
+use crate::kafka::security::expiry::Expiry;
+use crate::kafka::security::tls::{Store, TlsSettings, client_config, open_stores};
 
 const LOCATION_OF_TRUST: &str = "ssl.truststore.location";
 const CERTIFICATES: &str = "ssl.truststore.certificates";
@@ -40,6 +41,37 @@ fn read_settings(properties: &ClientProperties, notes: &mut PropertyNotes) -> Pr
         properties.warn(PropertyWarning::TlsNotAsWritten, &format!("{}{warning}", properties.prefix), notes);
     }
     Ok(Arc::new(config))
+}
+
+/// Opens both stores without the tolerance of [`tls`] (`DefaultSslEngineFactory.java`). Returns when the certificate of
+/// the keystore expires.
+pub(crate) fn open_as_java(properties: &ClientProperties) -> PropertiesResult<Option<Expiry>> {
+    let (truststore, keystore) = (truststore(properties)?, keystore(properties)?);
+    require_type_and_password(properties, "ssl.truststore", truststore.as_ref())?;
+    require_type_and_password(properties, "ssl.keystore", keystore.as_ref())?;
+    if keystore.as_ref().is_some_and(|store| !store.is_pem() && store.password.is_none()) {
+        return Err(properties.refuse(LOCATION_OF_KEY, "needs ssl.keystore.password in the file"));
+    }
+    open_stores(truststore.as_ref(), keystore.as_ref()).map_err(|error| refuse(properties, error.property, &error.why))
+}
+
+/// `prefix` is `ssl.keystore` or `ssl.truststore`.
+fn require_type_and_password(
+    properties: &ClientProperties,
+    prefix: &str,
+    store: Option<&Store>,
+) -> PropertiesResult<()> {
+    let [location, password, kind] = ["location", "password", "type"].map(|name| format!("{prefix}.{name}"));
+    let has_password = properties.text(&password).is_some();
+    match store.map(Store::is_pem) {
+        None if has_password => Err(properties.refuse(&password, &format!("needs {location}"))),
+        Some(true) if properties.get(&kind) != Some("PEM") => {
+            Err(refuse(properties, &location, &format!("needs {kind}=PEM")))
+        }
+        Some(true) if has_password => Err(properties.refuse(&password, "must be removed, because the store is PEM")),
+        Some(false) if properties.get(&kind) == Some("PEM") => Err(properties.refuse(&kind, "must be JKS or PKCS12")),
+        _ => Ok(()),
+    }
 }
 
 /// Reports the property that is set: a store is either a file or inline PEM.

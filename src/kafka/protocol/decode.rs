@@ -12,7 +12,7 @@ use crate::kafka::dynamic_settings::DynamicSetting;
 use crate::kafka::model::topics::{MinIsr, Reassignment, TopicSetting};
 use crate::kafka::model::{
     ApiVersions, Cluster, Configs, DEFAULT_CONFIG, DYNAMIC_BROKER_CONFIG, DYNAMIC_DEFAULT_BROKER_CONFIG, Features,
-    Quorum, QuorumInfo, Replica, STATIC_BROKER_CONFIG, TOPIC_CONFIG,
+    Quorum, QuorumInfo, Replica, ReportedSetting, STATIC_BROKER_CONFIG, TOPIC_CONFIG,
 };
 use crate::kafka::protocol::metadata::{endpoints, topic_name};
 use crate::kafka::protocol::reader::{Malformed, Reader};
@@ -125,6 +125,11 @@ fn replica(
 }
 
 pub fn cluster(reader: &mut Reader<'_>, version: i16) -> Result<Cluster, Error> {
+    Ok(cluster_and_operations(reader, version)?.0)
+}
+
+/// The number has a bit for each `AclOperation` that the user is allowed on the cluster.
+pub fn cluster_and_operations(reader: &mut Reader<'_>, version: i16) -> Result<(Cluster, i32), Error> {
     reader.take(4)?; // ThrottleTimeMs
     DescribeClusterRequest::check(reader.short()?)?;
     reader.raw_text()?; // ErrorMessage
@@ -139,9 +144,24 @@ pub fn cluster(reader: &mut Reader<'_>, version: i16) -> Result<Cluster, Error> 
         }
         Ok(controller)
     })?;
-    reader.take(4)?; // ClusterAuthorizedOperations
+    let operations = reader.int()?;
     reader.tags()?;
-    Ok(Cluster { cluster_id, controllers: endpoints::<DescribeClusterRequest>(controllers)? })
+    Ok((Cluster { cluster_id, controllers: endpoints::<DescribeClusterRequest>(controllers)? }, operations))
+}
+
+/// The error codes of the partitions in a response to `OffsetForLeaderEpoch`.
+pub fn epoch_errors(reader: &mut Reader<'_>, _: i16) -> Result<Vec<i16>, Error> {
+    reader.take(4)?; // ThrottleTimeMs
+    let topics = reader.array(|topic| {
+        topic.raw_text()?; // Topic
+        topic.array(|partition| {
+            let error_code = partition.short()?;
+            partition.take(16)?; // Partition, LeaderEpoch, EndOffset
+            Ok(error_code)
+        })
+    })?;
+    reader.tags()?;
+    Ok(topics.concat())
 }
 
 /// A node or topic in a response to `DescribeConfigs`.
@@ -156,8 +176,14 @@ struct Property<'a> {
     name: &'a str,
     value: Option<&'a str>,
     source: i8,
+    /// `ConfigType`. 0 is unknown.
+    kind: i8,
+    own_line: Option<OwnLine<'a>>,
     synonyms: Synonyms<'a>,
 }
+
+/// A line of the file with the name of the property itself. Kafka hides the value of a secret.
+struct OwnLine<'a>(Option<&'a str>);
 
 /// The first value from each source, if the request asked for synonyms.
 #[derive(Default)]
@@ -204,11 +230,13 @@ fn property<'a>(reader: &mut Reader<'a>, version: i16) -> Result<Property<'a>, M
     reader.take(1)?; // ReadOnly
     let source = reader.byte()?;
     reader.take(1)?; // IsSensitive
-    let mut synonyms = Synonyms::default();
+    let (mut synonyms, mut own_line) = (Synonyms::default(), None);
     reader.array(|synonym| {
-        synonym.raw_text()?; // Name
-        let value = synonym.nullable_text()?;
-        let first = match synonym.byte()? {
+        let (synonym_name, value, source) = (synonym.raw_text()?, synonym.nullable_text()?, synonym.byte()?);
+        if source == STATIC_BROKER_CONFIG && synonym_name == Some(name.as_bytes()) {
+            own_line = Some(OwnLine(value));
+        }
+        let first = match source {
             DYNAMIC_BROKER_CONFIG => &mut synonyms.for_broker,
             DYNAMIC_DEFAULT_BROKER_CONFIG => &mut synonyms.for_cluster,
             STATIC_BROKER_CONFIG => &mut synonyms.in_file,
@@ -218,11 +246,26 @@ fn property<'a>(reader: &mut Reader<'a>, version: i16) -> Result<Property<'a>, M
         *first = first.or(value);
         Ok(())
     })?;
+    let mut kind = 0;
     if version >= 3 {
-        reader.take(1)?; // ConfigType
+        kind = reader.byte()?;
         reader.raw_text()?; // Documentation
     }
-    Ok(Property { name, value, source, synonyms })
+    Ok(Property { name, value, source, kind, own_line, synonyms })
+}
+
+/// Every property that the node knows or has in its file.
+pub fn reported_settings(reader: &mut Reader<'_>, version: i16) -> Result<Vec<ReportedSetting>, Error> {
+    let resources = resources(reader, version)?;
+    resources.iter().try_for_each(|resource| DescribeConfigsRequest::check(resource.error_code))?;
+    let to_setting = |property: &Property<'_>| ReportedSetting {
+        name: property.name.to_owned(),
+        kind: property.kind,
+        is_in_file: property.own_line.is_some(),
+        in_file: property.own_line.as_ref().and_then(|OwnLine(value)| value.map(ToOwned::to_owned)),
+        default: property.synonyms.default.map(ToOwned::to_owned),
+    };
+    Ok(resources.iter().flat_map(|resource| &resource.properties).map(to_setting).collect())
 }
 
 /// The request can contain several ids, but a node responds only for its own.

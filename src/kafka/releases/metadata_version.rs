@@ -23,7 +23,7 @@ pub fn level_name(level: i16) -> String {
     name(level).map_or_else(|| level.to_string(), |name| format!("{name} ({level})"))
 }
 
-fn name(level: i16) -> Option<&'static str> {
+pub(crate) fn name(level: i16) -> Option<&'static str> {
     LEVELS.iter().find(|(known, _)| *known == level).map(|(_, name)| *name)
 }
 

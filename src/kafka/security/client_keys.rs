@@ -8,6 +8,7 @@ use rustls::crypto::ring::sign::any_supported_type;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::sign::CertifiedKey;
 
+use crate::kafka::security::expiry::Expiry;
 use crate::kafka::security::stores::chains::{Issuers, Name, Names};
 use crate::kafka::security::stores::{Contents, der};
 
@@ -34,6 +35,11 @@ impl ClientKeys {
             }
         }
         if keys.is_empty() { Err(reason) } else { Ok(Self(keys.into_iter().map(Arc::new).collect())) }
+    }
+
+    /// Of the certificate of the first key.
+    pub(crate) fn expiry(&self) -> Option<Expiry> {
+        Expiry::of(self.0.first()?.cert.first())
     }
 
     /// Whether the choice of the key decides who logs in.

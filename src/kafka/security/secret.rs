@@ -59,3 +59,12 @@ fn is_start_of_url(text: &str) -> bool {
     let id = text.strip_suffix("=http").or_else(|| text.strip_suffix("=https"));
     id.is_some_and(|id| !id.is_empty() && id.bytes().all(|byte| byte.is_ascii_digit()))
 }
+
+/// A missing line end or a stray backslash appends the next line to a value. A URL can contain a password.
+pub(crate) fn embeds_secret(value: &str) -> bool {
+    let lowercase = value.to_ascii_lowercase();
+    let before_equals = lowercase.rsplit_once('=').map_or("", |(before, _)| before);
+    let has_login = |url: &str| url.split(['/', ',']).next().is_some_and(|authority| authority.contains('@'));
+    SECRET_WORDS.iter().chain(&[".key"]).any(|word| before_equals.contains(word))
+        || value.split("://").skip(1).any(has_login)
+}

@@ -39,6 +39,10 @@ pub struct Store {
 }
 
 impl Store {
+    pub(crate) fn is_pem(&self) -> bool {
+        Format::of(&self.bytes) == Some(Format::Pem)
+    }
+
     /// Tries the key's password, the store's password, and the empty one, which properties don't distinguish from none.
     fn unlock_key<T>(&self, decrypt: impl Fn(&str) -> Result<T, Failure>) -> Result<T, Failure> {
         let configured = [&self.key_password, &self.password].into_iter().flatten().map(Secret::expose);

@@ -10,6 +10,7 @@ use rustls::version::{TLS12, TLS13};
 use rustls::{ClientConfig, RootCertStore, SupportedCipherSuite, SupportedProtocolVersion};
 
 use crate::kafka::security::client_keys::ClientKeys;
+use crate::kafka::security::expiry::Expiry;
 use crate::kafka::security::observed::Observations;
 use crate::kafka::security::stores;
 use crate::kafka::security::stores::{Contents, StoreError, StoreErrorSource, StorePurpose};
@@ -72,6 +73,22 @@ pub fn client_config(settings: &TlsSettings) -> Result<(ClientConfig, Vec<String
     }
     warnings.extend(contents.warnings.into_iter().map(|warning| format!("{KEYSTORE}: {warning}")));
     Ok((builder.with_client_cert_resolver(Arc::new(keys)), warnings))
+}
+
+/// Returns when the certificate expires. `None` without a keystore, or if it has several keys.
+pub(crate) fn open_stores(
+    truststore: Option<&Store>,
+    keystore: Option<&Store>,
+) -> Result<Option<Expiry>, TlsConfigError> {
+    truststore.map(|store| trusted(store, &mut Vec::new())).transpose()?;
+    let Some(keystore) = keystore else { return Ok(None) };
+    let contents = stores::open(keystore, StorePurpose::Key);
+    let contents = contents.map_err(|error| blame(error, KEYSTORE, "ssl.keystore.password"))?;
+    match contents.keys.as_slice() {
+        [] => Err(tls_error(KEYSTORE, "contains no private key")),
+        [_] => Ok(ClientKeys::of(&contents).ok().and_then(|keys| keys.expiry())),
+        _ => Ok(None),
+    }
 }
 
 fn tls_error(property: &'static str, reason: impl Into<String>) -> TlsConfigError {

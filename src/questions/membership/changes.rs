@@ -1,11 +1,10 @@
 //! Commands and configuration changes for the controllers of a dynamic quorum.
 
-use std::collections::BTreeMap;
-
 use crate::checks::scope::Scope;
 use crate::probe::node::ADVERTISED_LISTENERS;
 use crate::probe::snapshot::{Endpoint, Listener, NodeId};
 use crate::questions::membership::signals::listed_address;
+use crate::remedies::Assignments;
 use crate::remedies::ConfigChange;
 use crate::remedies::caution::Caution;
 use crate::remedies::commands::{bootstrap_server, format_storage, other_bootstrap_server};
@@ -28,7 +27,7 @@ pub(crate) fn replace_static_list(view: &ClusterView<'_>, node: Subject) -> Conf
     let without_id = |voter: &str| voter.trim().split_once('@').map_or(voter, |(_, address)| address).to_owned();
     let addresses = own.map(|voters| voters.split(',').map(without_id).collect::<Vec<_>>().join(","));
     ConfigChange {
-        set: BTreeMap::from([(BOOTSTRAP_SERVERS, addresses)]),
+        set: Assignments::from_iter([(BOOTSTRAP_SERVERS, addresses)]),
         remove: vec![VOTERS],
         ..ConfigChange::default()
     }
@@ -47,7 +46,7 @@ pub(crate) fn advertise_listed_address(view: &ClusterView<'_>, controller: Subje
         entries.push(format!("{name}://{listed}"));
         Some(entries.join(","))
     });
-    ConfigChange { set: BTreeMap::from([(ADVERTISED_LISTENERS, value)]), ..ConfigChange::default() }
+    ConfigChange { set: Assignments::from_iter([(ADVERTISED_LISTENERS, value)]), ..ConfigChange::default() }
 }
 
 fn listener_name<'a>(view: &ClusterView<'a>) -> &'a str {

@@ -33,6 +33,7 @@ use crate::signals::subject::{Member, Subject};
 use crate::signals::view::ClusterView;
 
 pub static ADD: Gate = Gate {
+    starts_controllers: true,
     parameter: Parameter::Controller,
     documentation: documentation::CONTROLLER_CHANGES,
     ..Gate::new("gate:add-controller", Steps::One(&ADD_CONTROLLER), |query| apply([Some(&ADD_VOTER)], query))

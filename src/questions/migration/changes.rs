@@ -1,17 +1,19 @@
 //! What the steps of the migration change in the properties file of a node.
 
-use std::collections::BTreeMap;
-
 use crate::kafka::endpoint::is_local;
 use crate::kafka::releases::changed_settings;
+use crate::kafka::server_properties::settings::{
+    ACL_AUTHORIZER, AUTHORIZER, CONTROLLER_LISTENERS, MECHANISMS, MIGRATION_FLAG, PROTOCOL_MAP, STANDARD_AUTHORIZER,
+    ZOOKEEPER, of_listener,
+};
 use crate::probe::certificates::inter_broker_listener;
 use crate::probe::snapshot::{Endpoint, NodeId};
+use crate::remedies::Assignments;
 use crate::remedies::ConfigChange;
 use crate::remedies::caution::Caution;
 use crate::remedies::commands::format_storage;
 use crate::remedies::config_changes::{
-    ACL_AUTHORIZER, AUTHORIZER, CONTROLLER_LISTENER, CONTROLLER_LISTENERS, ENCODER_SECRET, EXIT_WITH_OTHER_SECRET,
-    MIGRATION_FLAG, PROTOCOL_MAP, STANDARD_AUTHORIZER, ZOOKEEPER, is_listener, with_entry, zookeeper_properties,
+    CONTROLLER_LISTENER, ENCODER_SECRET, EXIT_WITH_OTHER_SECRET, is_listener, with_entry, zookeeper_properties,
 };
 use crate::remedies::tool_command::ToolCommand;
 use crate::signals::configuration::broker_configs;
@@ -40,7 +42,7 @@ pub fn new_controller(
     let voters = controllers.iter().map(|(id, endpoint)| format!("{id}@{endpoint}")).collect::<Vec<_>>().join(",");
     let voters = if voters.is_empty() { "<id>@<host>:9093,...".to_owned() } else { voters };
     let placeholder = |text: &str| text.to_owned();
-    let mut set: BTreeMap<&'static str, Option<String>> = BTreeMap::from([
+    let mut set = Assignments::from_iter([
         ("process.roles", Some(placeholder("controller"))),
         ("node.id", Some(own.map_or_else(|| placeholder("<id that no broker has>"), |(id, _)| id.to_string()))),
         (VOTERS, Some(voters)),
@@ -58,8 +60,8 @@ pub fn new_controller(
     let mut cautions = Vec::new();
     match value(AUTHORIZER).as_deref() {
         None => {}
-        Some(ACL_AUTHORIZER) => _ = set.insert(AUTHORIZER, Some(STANDARD_AUTHORIZER.to_owned())),
-        Some(other) => _ = set.insert(AUTHORIZER, Some(format!("<the KRaft version of {other}>"))),
+        Some(ACL_AUTHORIZER) => set.insert(AUTHORIZER, Some(STANDARD_AUTHORIZER.to_owned())),
+        Some(other) => set.insert(AUTHORIZER, Some(format!("<the KRaft version of {other}>"))),
     }
     if set.contains_key(AUTHORIZER) {
         let users = value(SUPER_USERS).unwrap_or_else(|| "<users of the controllers and brokers>".to_owned());
@@ -72,7 +74,9 @@ pub fn new_controller(
         ));
     }
     for broker_setting in broker_settings(view) {
-        set.entry(broker_setting.setting.name).or_insert_with(|| Some(broker_setting.value()));
+        if !set.contains_key(broker_setting.setting.name) {
+            set.insert(broker_setting.setting.name, Some(broker_setting.value()));
+        }
     }
     if set.iter().any(|(name, value)| name.ends_with(".class.name") && !is_from_kafka(value.as_deref())) {
         cautions
@@ -148,14 +152,11 @@ pub(crate) fn zookeeper_address(view: &ClusterView<'_>, controllers: &[(NodeId, 
 }
 
 /// A template for the login between controllers and brokers.
-pub(crate) fn add_login(listener: &str, set: &mut BTreeMap<&'static str, Option<String>>) {
-    let login = if listener == CONTROLLER_LISTENER {
-        "listener.name.controller.plain.sasl.jaas.config"
-    } else {
-        "listener.name.kraft_controller.plain.sasl.jaas.config"
-    };
+pub(crate) fn add_login(listener: &str, set: &mut Assignments) {
     set.insert("sasl.mechanism.controller.protocol", Some("PLAIN".to_owned()));
-    set.insert(login, Some(PLAIN_LOGIN.to_owned()));
+    // Otherwise, the listener would enable the mechanisms that are copied from the brokers, such as SCRAM.
+    set.insert(of_listener(listener, MECHANISMS), Some("PLAIN".to_owned()));
+    set.insert(of_listener(listener, "plain.sasl.jaas.config"), Some(PLAIN_LOGIN.to_owned()));
 }
 
 pub(crate) fn is_from_kafka(class: Option<&str>) -> bool {
@@ -163,11 +164,7 @@ pub(crate) fn is_from_kafka(class: Option<&str>) -> bool {
 }
 
 /// The controllers open their own connection to ZooKeeper, with the properties and the login of the brokers.
-pub(crate) fn add_zookeeper_login(
-    view: &ClusterView<'_>,
-    set: &mut BTreeMap<&'static str, Option<String>>,
-    cautions: &mut Vec<Caution>,
-) {
+pub(crate) fn add_zookeeper_login(view: &ClusterView<'_>, set: &mut Assignments, cautions: &mut Vec<Caution>) {
     let Ok(broker) = broker_configs(view) else { return };
     if broker.sources.is_empty() {
         cautions.push(Caution::new(

@@ -24,6 +24,7 @@ use crate::signals::view::ClusterView;
 
 pub static QUORUM_PROVISIONED: Gate = Gate {
     stage: Some(&quorum_provisioned::QUORUM_PROVISIONED),
+    starts_controllers: true,
     documentation: documentation::MIGRATION,
     ..Gate::new(
         "gate:quorum-provisioned",
@@ -40,6 +41,7 @@ static COMPLETE_QUORUM: Step = Step {
     after: Some(&quorum_provisioned::QUORUM_PROVISIONED),
     done: quorum_provisioned::QUORUM_PROVISIONED.checks,
     notices: PROVISION_QUORUM.notices,
+    mode: PROVISION_QUORUM.mode,
     omits: &[Omission { groups: Health::ALL, because: "the controllers are already running" }],
     ..Step::new(PROVISION_QUORUM.text)
 };

@@ -3,12 +3,15 @@
 use std::collections::BTreeMap;
 
 use crate::kafka::releases::metadata_version::level_name;
+use crate::kafka::server_properties::settings::{
+    ACL_AUTHORIZER, AUTHORIZER, CONTROLLER_LISTENERS, MIGRATION_FLAG, PROTOCOL_MAP, STANDARD_AUTHORIZER, ZOOKEEPER,
+};
 use crate::probe::snapshot::{NodeId, Znodes};
+use crate::remedies::Assignments;
 use crate::remedies::ConfigChange;
 use crate::remedies::caution::Caution;
 use crate::remedies::config_changes::{
-    ACL_AUTHORIZER, AUTHORIZER, CONTROLLER_LISTENERS, MIGRATION_FLAG, PROTOCOL_MAP, STANDARD_AUTHORIZER, ZOOKEEPER,
-    configurations, own_value, replace_unknown_authorizer, restore_zookeeper_login, with_entry,
+    configurations, own_value, protocol_map, replace_unknown_authorizer, restore_zookeeper_login, with_entry,
 };
 use crate::remedies::tool_command::ToolCommand;
 use crate::remedies::zookeeper::zookeeper_shell;
@@ -34,7 +37,7 @@ pub(crate) fn return_to_migration_mode(view: &ClusterView<'_>, broker: Subject) 
     let version = metadata_version(view).map(|level| level_name(level).split(' ').take(1).collect());
     let version = version.or_else(|| Some(broker_configs(view).ok()?.value(PROTOCOL_VERSION)?.to_owned()));
     let mut change = ConfigChange {
-        set: BTreeMap::from([
+        set: Assignments::from_iter([
             (MIGRATION_FLAG, Some("true".to_owned())),
             (ZOOKEEPER, zookeeper),
             (PROTOCOL_VERSION, version),
@@ -88,8 +91,7 @@ pub(crate) fn return_to_zookeeper(view: &ClusterView<'_>, broker: Subject) -> Co
     if own_value(view, broker, BOOTSTRAP_SERVERS).is_some_and(|servers| !servers.is_empty()) {
         change.remove.push(BOOTSTRAP_SERVERS);
     }
-    let (Some(map), Some(listeners)) =
-        (own_value(view, broker, PROTOCOL_MAP), own_value(view, broker, CONTROLLER_LISTENERS))
+    let (Some(map), Some(listeners)) = (protocol_map(view, broker), own_value(view, broker, CONTROLLER_LISTENERS))
     else {
         change.set.insert(PROTOCOL_MAP, None);
         return change;
@@ -97,7 +99,7 @@ pub(crate) fn return_to_zookeeper(view: &ClusterView<'_>, broker: Subject) -> Co
     let without = |map: String, listener: &str| with_entry(&map, listener.trim(), "").trim_end_matches(',').to_owned();
     match listeners.split(',').fold(map.to_owned(), without) {
         remaining if remaining.is_empty() => change.remove.push(PROTOCOL_MAP),
-        remaining => _ = change.set.insert(PROTOCOL_MAP, Some(remaining)),
+        remaining => change.set.insert(PROTOCOL_MAP, Some(remaining)),
     }
     change
 }

@@ -8,6 +8,7 @@ use crate::checks::step::{Omission, Step, Turn, WayOut, turn};
 use crate::checks::zookeeper::content::DELETED_COMES_BACK;
 use crate::checks::{Check, documentation};
 use crate::judge::question::{Gate, Parameter, Steps};
+use crate::kafka::server_properties::settings::Mode;
 use crate::questions::migration::status_checks::CONTROLLER_KEEPS_FLAG;
 use crate::questions::rollback::advice::{actions, other_actions};
 use crate::questions::rollback::checks::{
@@ -24,7 +25,7 @@ use crate::questions::rollback::losses::{
 use crate::questions::rollback::signals::{
     ON_PLAIN_ZOOKEEPER, TURN_TO_GO_BACK, is_down, must_return_together, queue_to_go_back,
 };
-use crate::signals::rollback_step::{RollbackStep, rollback_step};
+use crate::signals::rollback_step::{RollbackStep, needs_migration_mode, rollback_step};
 use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;
 
@@ -86,6 +87,7 @@ const fn step(text: &'static str) -> Step {
         omits: &[HEALTH],
         turn: Some(TURN),
         way_out: Some(WayOut { cures: CURES }),
+        mode: |view| Some(if needs_migration_mode(view) { Mode::Migration } else { Mode::Zookeeper }),
         ..Step::new(text)
     }
 }

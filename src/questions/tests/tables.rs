@@ -50,6 +50,7 @@ fn finding_ids_are_pinned() {
         "broker-in-migration",
         "broker-lists-others",
         "broker-of-cluster",
+        "broker-registered",
         "broker-runs-kraft",
         "broker-set-complete",
         "controller-addresses-known",

@@ -77,7 +77,7 @@ pub(crate) fn correct_settings(view: &ClusterView<'_>, node: Subject) -> ConfigC
         }
         for (name, value) in change.set {
             match known_name(&name) {
-                Some(name) => _ = correction.set.insert(name, value),
+                Some(name) => correction.set.insert(name, value),
                 None => lines.push(format!("{name}={}", value.as_deref().unwrap_or("<value>"))),
             }
         }

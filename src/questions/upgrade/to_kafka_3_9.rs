@@ -114,7 +114,7 @@ pub(crate) const PROTOCOL_FITS: Check = check(Definition {
 static ALL_UPGRADED: Condition = applies("once all brokers run Kafka 3.9", |view, _| all_run_3_9(view));
 
 fn set_protocol(version: String) -> ConfigChange {
-    ConfigChange { set: [(PROTOCOL_VERSION, Some(version))].into(), ..ConfigChange::default() }
+    ConfigChange { set: [(PROTOCOL_VERSION, Some(version))].into_iter().collect(), ..ConfigChange::default() }
 }
 
 /// What the new release needs in the file of a node. A broker must keep the protocol of the old release.

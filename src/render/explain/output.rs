@@ -162,7 +162,7 @@ fn check(text: &mut String, topic: &Topic) {
 fn configuration(text: &mut String, config: Option<&ConfigChange>) {
     let Some(change @ ConfigChange { set, rename, remove, .. }) = config else { return };
     text.push_str("\nConfiguration\n");
-    for (key, value) in set {
+    for (key, value) in set.iter() {
         let _ = writeln!(text, "  set     {key}={}", value.as_deref().unwrap_or("..."));
     }
     for (from, to) in rename {

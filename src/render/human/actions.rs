@@ -1,8 +1,7 @@
 //! The next actions as text, with their configuration, commands and preconditions.
 
-use std::collections::BTreeMap;
-
 use crate::questions::restart;
+use crate::remedies::Assignments;
 use crate::remedies::question::Topic;
 use crate::remedies::{ConfigChange, Pace};
 use crate::render::Style;
@@ -15,7 +14,7 @@ use crate::signals::subject::{Subject, list as list_nodes};
 use crate::text::shell;
 
 /// The settings of a new properties file.
-type NewFile = BTreeMap<&'static str, Option<String>>;
+type NewFile = Assignments;
 
 /// Splits the text after each period that ends a sentence.
 fn sentences(text: &str) -> impl Iterator<Item = &str> {
@@ -84,7 +83,7 @@ fn new_files(text: &mut Text, first: &Action, actions: &[Action], wording: Wordi
     advice(text, "Next: ", &wording.paragraphs(&Action { nodes, names, ..first.clone() }));
     let files = || actions.iter().filter_map(new_file);
     let lines = |text: &mut Text, file: &NewFile, shared: bool| {
-        let is_shared = |line: &(&&'static str, &Option<String>)| files().all(|file| file.get(*line.0) == Some(line.1));
+        let is_shared = |line: &(&String, &Option<String>)| files().all(|file| file.get(line.0) == Some(line.1));
         for (key, value) in file.iter().filter(|line| is_shared(line) == shared) {
             text.literal("        ", &format!("{key}={}", value.as_deref().unwrap_or_default()));
         }
@@ -105,10 +104,10 @@ pub(crate) fn instructions(text: &mut Text, label: &str, action: &Action, wordin
     advice(text, label, &wording.paragraphs(action));
     let config = &action.config;
     if let Some(ConfigChange { set, is_new_file: true, .. }) = config {
-        for (key, value) in set {
+        for (key, value) in set.iter() {
             text.literal("        ", &format!("{key}={}", value.as_deref().unwrap_or_default()));
         }
-    } else if let Some(ConfigChange { set, rename, remove, .. }) = config {
+    } else if let Some(ConfigChange { set, rename, remove, .. }) = config.as_ref().filter(|it| !it.is_empty()) {
         // The text explains what to do about an unknown authorizer.
         for (key, value) in set.iter().filter(|(key, value)| value.is_some() || **key != "authorizer.class.name") {
             let entry = value.as_ref().map_or_else(
@@ -122,11 +121,6 @@ pub(crate) fn instructions(text: &mut Text, label: &str, action: &Action, wordin
         }
         for key in remove {
             text.literal("        remove  ", key);
-        }
-        text.literal("      Check the new file before the restart: ", "kafka-storage.sh info -c NEW_FILE");
-        // In KRaft mode, the command rejects the directories of every broker that comes from ZooKeeper.
-        if rename.contains_key("broker.id") {
-            text.line("      ", "Ignore \"formatted for legacy mode\" in its output, and don't format.");
         }
     }
     commands(text, &wording.tools.lines(&action.commands));

@@ -2,6 +2,7 @@
 
 mod brokers;
 mod kafka;
+mod next_file;
 mod rounds;
 mod spent;
 mod tables;
@@ -57,7 +58,7 @@ impl Places {
 fn main() {
     let words: Vec<String> = env::args().skip(1).collect();
     let [program, scratch, sizes] = words.as_slice() else {
-        panic!("kraft-check-figures PROGRAM SCRATCH smoke|rounds|content|BROKERS,BROKERS")
+        panic!("kraft-check-figures PROGRAM SCRATCH smoke|rounds|content|next-file|BROKERS,BROKERS")
     };
     let places = Places { program: absolute(program), scratch: absolute(scratch) };
     if sizes == "smoke" {
@@ -65,7 +66,11 @@ fn main() {
         println!("{}", topics::restart_table(&places, &[100], 1));
         println!("{}", topics::content_table(&places, &[100], 1));
         println!("{}", rounds::table(&places, &[10], 1));
+        println!("{}", next_file::table(&places, 10, 1));
         return;
+    }
+    if sizes == "next-file" {
+        return tables::write(&[("next-file", next_file::table(&places, 50, 11))]);
     }
     if sizes == "rounds" {
         return tables::write(&[("rounds", rounds::table(&places, &FLEETS, 5))]);
@@ -79,6 +84,7 @@ fn main() {
         ("topics", topics::restart_table(&places, &TOPICS, 5)),
         ("content", topics::content_table(&places, &TOPICS, 5)),
         ("rounds", rounds::table(&places, &FLEETS, 5)),
+        ("next-file", next_file::table(&places, 50, 11)),
         ("users", brokers::table(&places, &sizes, 41)),
         ("machine", tables::machine()),
     ]);

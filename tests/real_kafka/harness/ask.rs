@@ -63,7 +63,7 @@ const DENY: i8 = 2;
 const ALLOW: i8 = 3;
 
 /// `BROKER` of `ConfigResource.Type`, which also stands for controllers.
-const BROKER: i8 = 4;
+pub(crate) const BROKER: i8 = 4;
 
 /// Properties that matter for the migration.
 const MIGRATION_PROPERTIES: [&str; 7] = [

@@ -13,7 +13,7 @@ use std::time::Duration;
 use kafka_protocol::messages::metadata_response::MetadataResponsePartition;
 use serde_json::Value;
 
-use crate::harness::binary::kraft_check;
+use crate::harness::binary::{self, kraft_check};
 use crate::harness::cluster::new_folder;
 use crate::harness::distribution::Distribution;
 use crate::harness::jvm::Jvm;
@@ -51,6 +51,8 @@ pub(crate) struct Lab {
     unformatted: Vec<(i32, Option<String>)>,
     /// Whether the nodes log at level INFO, which costs CPU time.
     pub(crate) is_verbose: bool,
+    /// For the nodes, and in `KAFKA_OPTS` for kraft-check.
+    pub(crate) jvm_option: Option<String>,
     pub(crate) ports: Ports,
 }
 
@@ -62,6 +64,7 @@ impl Lab {
             hosts: BTreeMap::new(),
             unformatted: Vec::new(),
             is_verbose: false,
+            jvm_option: None,
             ports: Ports::claim(),
         }
     }
@@ -212,7 +215,7 @@ impl Lab {
         let (kafka, folder) = (self.software(id), self.folder.join(id.to_string()));
         let mut java: Command = kafka.java(256);
         java.args(self.is_verbose.then(|| node::configure_logging(kafka, &folder)));
-        java.current_dir(folder).arg("-cp").arg(kafka.class_path()).args(words);
+        java.args(&self.jvm_option).current_dir(folder).arg("-cp").arg(kafka.class_path()).args(words);
         Jvm::start(java, &self.log(id))
     }
 
@@ -392,7 +395,8 @@ impl Lab {
     }
 
     pub(crate) fn ask(&self, words: &str) -> Value {
-        let output = kraft_check(&self.command(words));
+        let options = self.jvm_option.iter().map(|option| ("KAFKA_OPTS", option));
+        let output = binary::output(binary::command().envs(options).args(self.command(words)));
         let answer: Value = serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{words}: {output:?}"));
         println!("{words}: {} {}", answer["exit_code"], answer.get("summary").unwrap_or(&answer["error"]));
         answer

@@ -372,7 +372,15 @@ fn long_help_has_every_flag_under_a_heading() {
     }
     let options = help.split("\nOptions:\n").nth(1).and_then(|rest| rest.split("\n\n\n").next()).expect("options");
     let rest = options.split("\nCluster:\n").next().expect("a heading follows");
-    let own = ["--since", "--controllers-stopped", "--without-interruption", "--health", "--help", "--restarted-since"];
+    let own = [
+        "--since",
+        "--server-properties",
+        "--controllers-stopped",
+        "--without-interruption",
+        "--health",
+        "--help",
+        "--restarted-since",
+    ];
     assert_eq!(flags(rest), own, "{help}");
     let (shown, help) = (Host::new().show(&[], ""), run("config --help").stdout);
     for setting in shown["settings"].as_array().expect("settings") {

@@ -23,11 +23,12 @@ use crate::harness::simulated::{content_plan, plan};
 use crate::simulator::partitions::{SETTLE_MS, five, leader, migrated_metadata, on_kraft, restart};
 use crate::verdicts::health::cluster::{FIVE, QUORUM, on_zookeeper};
 
-const APIS: [(i16, &str); 7] = [
+const APIS: [(i16, &str); 8] = [
     (1, "Fetch"),
     (3, "Metadata"),
     (18, "ApiVersions"),
     (32, "DescribeConfigs"),
+    (35, "DescribeLogDirs"),
     (55, "DescribeQuorum"),
     (59, "FetchSnapshot"),
     (60, "DescribeCluster"),

@@ -7,6 +7,7 @@ use crate::checks::manual_steps::{
     BROKER_CONFIGURATION, BROKER_FLAG, CONTROLLER_CONFIGURATION, MIGRATION_ZNODE, NEW_CONFIGURATION, REPLICATION,
     STATUS, ZOOKEEPER_LOG,
 };
+use crate::checks::registration::BROKER_REGISTERED;
 use crate::checks::scope::Scope::{Controllers, ExpectedBrokers, Quorum};
 use crate::checks::shared::root_causes::BROKER_FOLLOWS_QUORUM;
 use crate::checks::shared::{
@@ -16,6 +17,7 @@ use crate::checks::shared::{
 use crate::checks::step::{Milestone, Omission, Stage, Step, Turn, turn};
 use crate::checks::zookeeper::MIGRATION_ZNODE_NOT_CHECKED;
 use crate::checks::{Check, Definition, Failure, Severity, check};
+use crate::kafka::server_properties::settings::Mode;
 use crate::probe::snapshot::NodeId;
 use crate::questions::migration::checks::METADATA_MIGRATED;
 use crate::questions::migration::conditions::{AWAITS_MIGRATION, NO_BROKER_IN_MIGRATION, ON_ZOOKEEPER};
@@ -69,6 +71,7 @@ pub static BROKERS_IN_MIGRATION: Stage = Stage {
         QUORUM_HAS_LEADER,
         SAME_CLUSTER,
         METADATA_MIGRATED,
+        BROKER_REGISTERED.symptom_of(&[METADATA_MIGRATED]),
         DUAL_WRITE_WORKS,
         BROKER_FOLLOWS_QUORUM,
     ],
@@ -197,8 +200,10 @@ pub static ENTER_MIGRATION: Step = Step {
             ExpectedBrokers,
             TURN_TO_ENTER_MIGRATION.is(true),
             "{node} must not enter migration mode yet{examples}",
-        )],
+        )
+        .symptom_of(&[BROKER_REGISTERED])],
     }),
+    mode: |_| Some(Mode::Migration),
     ..Step::new("restart the brokers in migration mode[, one at a time]")
 };
 

@@ -9,6 +9,7 @@ use crate::checks::shared::{
 use crate::checks::step::{Milestone, Stage, Step, Turn, turn};
 use crate::checks::zookeeper::MIGRATION_ZNODE_NOT_CHECKED;
 use crate::checks::zookeeper::content::{ONLY_IN_ZOOKEEPER, ZOOKEEPER_BROKERS_MISS};
+use crate::kafka::server_properties::settings::Mode;
 use crate::questions::migration::checks::{BROKER_FLAG_OFF, BROKER_RUNS_KRAFT, METADATA_MIGRATED, NO_BROKER_LEFT_OUT};
 use crate::questions::migration::signals::{IN_KRAFT_MODE, TURN_TO_RUN_KRAFT, queue_to_run_kraft};
 use crate::questions::migration::stages::brokers_in_migration::BROKERS_IN_MIGRATION;
@@ -52,5 +53,6 @@ pub static RUN_KRAFT: Step = Step {
             "{node} must not move to KRaft yet{examples}",
         )],
     }),
+    mode: |_| Some(Mode::KraftBroker),
     ..Step::new("restart the brokers in KRaft mode[, one at a time]")
 };

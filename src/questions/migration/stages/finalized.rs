@@ -12,6 +12,7 @@ use crate::checks::step::{Milestone, Omission, Stage, Step, Turn, turn};
 use crate::checks::zookeeper::MIGRATION_ZNODE_NOT_CHECKED;
 use crate::checks::zookeeper::content::ONLY_IN_ZOOKEEPER;
 use crate::checks::{Check, Definition, Failure, check, documentation};
+use crate::kafka::server_properties::settings::Mode;
 use crate::questions::migration::checks::{BROKER_FLAG_OFF, BROKER_RUNS_KRAFT, NO_BROKER_LEFT_OUT};
 use crate::questions::migration::signals::{TURN_TO_FINALIZE, WITHOUT_MIGRATION_FLAG, queue_to_finalize};
 use crate::questions::migration::stages::brokers_migrated::BROKERS_MIGRATED;
@@ -137,6 +138,7 @@ pub static FINALIZE: Step = Step {
             "{node} must not leave migration mode yet{examples}",
         )],
     }),
+    mode: |_| Some(Mode::Controller),
     ..Step::new("finalize the migration, which can't be undone")
 };
 

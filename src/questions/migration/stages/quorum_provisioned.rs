@@ -14,6 +14,7 @@ use crate::checks::shared::{
 use crate::checks::step::{Milestone, Omission, Stage, Step};
 use crate::checks::zookeeper::MIGRATION_ZNODE_NOT_CHECKED;
 use crate::checks::{Definition, Failure, Severity, check};
+use crate::kafka::server_properties::settings::Mode;
 use crate::questions::migration::conditions::{CONTROLLERS_CONFIGURED, MIGRATION_UNFINISHED};
 use crate::questions::migration::notices::BROKER_ID_GENERATED;
 use crate::questions::migration::signals::{
@@ -232,5 +233,6 @@ pub static PROVISION_QUORUM: Step = Step {
     ],
     notices: &[BROKER_ID_GENERATED, MIGRATION_ZNODE_NOT_CHECKED],
     omits: &[Omission { groups: Health::OF_CONTROLLERS, because: "the controllers don't exist yet" }],
+    mode: |_| Some(Mode::MigratingController),
     ..Step::new("set up the controllers")
 };

@@ -240,7 +240,8 @@ fn finding_status(report: &Report, id: &str) -> FindingStatus {
 fn baseline_is_healthy_and_every_check_has_a_case() {
     assert_eq!(after(|_| ()).verdict, Verdict::Complete);
     // `leader-stays` never fails or is hidden without `leader-unchanged`. `verdicts::emergencies` has its recording.
-    let tried: BTreeSet<&str> = CASES.iter().map(|(id, ..)| *id).chain(["leader-stays"]).collect();
+    // `broker-registered` needs a migration, which `verdicts::migration::defects` has.
+    let tried: BTreeSet<&str> = CASES.iter().map(|(id, ..)| *id).chain(["leader-stays", "broker-registered"]).collect();
     assert_eq!(tried, health_checks().map(|check| check.id).collect());
 }
 
@@ -305,6 +306,7 @@ fn silent_cluster_has_unknown_health() {
             "dual-write-active"
             | "zookeeper-runs"
             | "cluster-has-controller"
+            | "broker-registered"
             | "dynamic-settings-applied"
             | "controller-knows-voters"
             | "broker-lists-others"

@@ -314,6 +314,7 @@ fn required_checks_are_unknown_if_all_nodes_are_silent() {
                 "no-registration-left"
                 | "same-cluster"
                 | "broker-follows-quorum"
+                | "broker-registered"
                 | "broker-lists-others"
                 | "broker-of-cluster"
                 | "broker-addresses-known"

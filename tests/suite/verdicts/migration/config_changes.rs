@@ -74,7 +74,7 @@ fn a_broker_enters_migration_mode_with_the_values_of_the_controllers() {
     let nodes = [configured(leader(3001, &[]), &[CONTROLLER]), on_zookeeper(1, &[]), on_zookeeper(2, &[])];
     let [one, other] = [1, 2].map(|id| change(nodes.clone(), enter_migration_mode, Subject::Broker(id)));
     assert_eq!(json(&one), expected);
-    assert_eq!((caution_ids(&one), &one), (vec![], &other), "the same change can be reported once");
+    assert_eq!((caution_ids(&one), &one), (vec!["controller-tls"], &other), "the same change can be reported once");
 
     // Before 3.7, only brokers report the controllers.
     let first = configured(broker(1, ON_ZOOKEEPER, true), &[BROKER, CONTROLLER]);
@@ -86,7 +86,7 @@ fn a_broker_enters_migration_mode_with_the_values_of_the_controllers() {
 fn migration_config_adapts_to_listeners_and_quorum_type() {
     let map = |controller: &str, broker: &str| {
         let property = "listener.security.protocol.map";
-        into_migration(&[(property, controller)], &[(property, broker)]).set.remove(property)
+        into_migration(&[(property, controller)], &[(property, broker)]).set.get(property).cloned()
     };
     let text = |text: &str| Some(Some(text.to_owned()));
     assert_eq!(
@@ -99,7 +99,7 @@ fn migration_config_adapts_to_listeners_and_quorum_type() {
     assert_eq!(map("CONTROLLER:SSL", ""), text("CONTROLLER:SSL"));
 
     let login = into_migration(&[("listener.security.protocol.map", "CONTROLLER:SASL_SSL")], &[]);
-    assert_eq!(caution_ids(&login), ["controller-login"]);
+    assert_eq!(caution_ids(&login), ["controller-tls", "controller-login"]);
 
     let dynamic = [("controller.quorum.voters", ""), ("controller.quorum.bootstrap.servers", "c1:9093,c2:9093")];
     let set = into_migration(&dynamic, &[]).set;

@@ -3,11 +3,13 @@
 use kraft_check::kafka::releases::metadata_version::level_name;
 use kraft_check::probe::snapshot::{Depth, Probe, Snapshot};
 use kraft_check::questions::health::cluster::health;
-use kraft_check::questions::migration::complete::evaluate;
+use kraft_check::questions::migration::complete::{Options, evaluate, evaluate_with};
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::status::status;
 use kraft_check::render::explain::find;
 use kraft_check::render::{Format, Style, render};
+use kraft_check::report::Verdict;
+use kraft_check::signals::subject::Subject;
 use support::answers::{NOW, snapshot};
 
 use crate::verdicts::migration::driver::{
@@ -75,7 +77,16 @@ fn status_begins_with_the_reason_why_the_metadata_is_not_migrated() {
     let first = text.lines().next().expect("a line");
     let expected = "Kafka has not migrated the metadata, because ";
     assert!(first.starts_with(expected) && first.contains("broker 2 isn't registered"), "{text}");
-    assert_eq!(text.matches("isn't registered").count(), 1, "{text}");
+    assert_eq!(report.actions.len(), 1, "the advice for the cause is enough: {text}");
+}
+
+#[test]
+fn broker_has_only_joined_once_it_is_registered() {
+    let snapshot = evaluated(|probe| log_of(probe).brokers.truncate(1));
+    let of_node =
+        |id| evaluate_with(STAGES[1], Options { only: Some(Subject::Broker(id)), with_health: false }, &snapshot);
+    assert_eq!([1, 2].map(|id| of_node(id).verdict), [Verdict::Complete, Verdict::NotYet]);
+    assert!(health(&snapshot).problems.iter().any(|problem| problem.id == "broker-registered"));
 }
 
 #[test]

@@ -158,7 +158,7 @@ async fn each_refused_value_closes_the_gate() {
         let report = judge(&format!("{major}.{minor}"), &snapshot);
         assert_eq!((report.verdict, problems(&report)), (Verdict::Blocked, vec!["settings-accepted"]), "{name}");
         let config = report.actions[0].config.clone().expect("a correction");
-        assert!(config.set.contains_key(name) || config.remove.contains(name), "{config:?}");
+        assert!(config.set.contains_key(*name) || config.remove.contains(name), "{config:?}");
         if let Some(earlier) = minor.checked_sub(1) {
             assert_eq!(judge(&format!("4.{earlier}"), &snapshot).verdict, Verdict::Complete, "{name}");
         }

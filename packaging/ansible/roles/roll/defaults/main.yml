@@ -12,6 +12,11 @@ kraft_delay: 15
 kraft_without_interruption: false
 kraft_check_host: localhost
 kraft_check_executable: kraft-check
+# If this host has kraft-check, and kraft_args work there, it tries the disks, keystores and connections of the next file.
+kraft_try_on_host: true
+kraft_host_executable: kraft-check
+# Only tries the present file of a controller that takes part in a migration, and restarts nothing.
+kraft_tries_controller: false
 # The properties file of Kafka.
 kraft_properties: /etc/kafka/server.properties
 # Restarts Kafka on this host.

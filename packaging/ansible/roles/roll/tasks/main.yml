@@ -10,7 +10,7 @@
     that: [kraft_node is not none, ansible_play_batch | length == ansible_play_hosts_all | length]
     fail_msg: Set kraft_node for each host. With kraft_at_once above 1, remove serial from the play.
     quiet: true
-  when: kraft_at_once | int != 1
+  when: kraft_at_once | int != 1 and not kraft_tries_controller | bool
 
 # Kafka's data directory has the id, too, even if Kafka generated it.
 - name: Read the id of this host's node
@@ -32,12 +32,22 @@
       Correct kraft_node or kraft_properties of this host.
     quiet: true
 
+# No node restarts, so a preview doesn't wait for the turn of this one.
+- name: Only try the file
+  when: kraft_only_tries | bool
+  block:
+    - name: Try the next properties file
+      ansible.builtin.include_tasks: next_file.yml
+  always:
+    - name: Delete the temporary file
+      ansible.builtin.include_tasks: clean_up.yml
+
 - name: Restart this node
   ansible.builtin.include_tasks: node.yml
-  when: kraft_at_once | int == 1
+  when: kraft_at_once | int == 1 and not kraft_only_tries | bool
 
 - name: Restart the nodes round by round
-  when: kraft_at_once | int != 1
+  when: kraft_at_once | int != 1 and not kraft_only_tries | bool
   block:
     - name: Mark this node as pending
       ansible.builtin.set_fact:

@@ -22,40 +22,25 @@
 
 - name: Take the node to the next stage
   when: kraft_gate.verdict == 'open'
-  vars:
-    kraft_config: >-
-      {{ (kraft_gate.report.next_actions | map(attribute='config') | select | list + [{'set': {}, 'rename': {}, 'remove': []}]) | first }}
   block:
-    - name: Require a value for each property
-      ansible.builtin.assert:
-        that: kraft_config.set.values() | select('none') | list | length == 0
-        fail_msg: "kraft-check doesn't know all values, so change the file by hand: {{ kraft_config.set }}"
-        quiet: true
+    - name: Try the next properties file
+      ansible.builtin.include_tasks: next_file.yml
 
-    - name: Rename properties
-      ansible.builtin.replace:
-        path: "{{ kraft_properties }}"
-        regexp: '^[ \t]*{{ item.key | regex_escape }}[ \t]*[=:]'
-        replace: "{{ item.value }}="
-      loop: "{{ kraft_config.rename | dict2items }}"
-
-    - name: Remove properties
-      ansible.builtin.lineinfile:
-        path: "{{ kraft_properties }}"
-        regexp: '^\s*{{ item | regex_escape }}\s*[=:]'
-        state: absent
-      loop: "{{ kraft_config.remove }}"
-
-    - name: Set properties
-      ansible.builtin.lineinfile:
-        path: "{{ kraft_properties }}"
-        regexp: '^\s*{{ item.key | regex_escape }}\s*[=:]'
-        line: "{{ item.key }}={{ item.value }}"
-      loop: "{{ kraft_config.set | dict2items }}"
+    # The diff of this module would print secrets.
+    - name: Replace the properties file, and keep a copy
+      ansible.builtin.copy:
+        src: "{{ kraft_next.path }}"
+        dest: "{{ kraft_properties }}"
+        remote_src: true
+        follow: true
+        backup: true
+      diff: false
+      when: kraft_tried.verdict == 'open'
 
     - name: Restart Kafka
       ansible.builtin.command: "{{ kraft_restart }}"
       changed_when: true
+      when: kraft_tried.verdict == 'open'
 
     - name: Wait until the node has taken the step
       kraft_check.migration.kraft_check:
@@ -76,6 +61,9 @@
       delegate_to: "{{ kraft_check_host }}"
       become: false
       when: not ansible_check_mode and kraft_stage == 'restart'
+  always:
+    - name: Delete the temporary file
+      ansible.builtin.include_tasks: clean_up.yml
 
 - name: Delete the state before the restart
   ansible.builtin.file:

@@ -1,0 +1,55 @@
+//! A broker has only joined the migration once the controllers have registered it.
+
+use crate::checks::conditions::{Condition, applies};
+use crate::checks::manual_steps::{BROKERS, REPLICATION};
+use crate::checks::scope::Scope::ExpectedBrokers;
+use crate::checks::{Check, Definition, Failure, Severity, check};
+use crate::remedies::Remedy;
+use crate::remedies::question::Question;
+use crate::signals::brokers::BROKER_MODE;
+use crate::signals::migration_state::MIGRATION_STATE;
+use crate::signals::quorum::role;
+use crate::signals::subject::Subject;
+use crate::signals::values::{BrokerMode, QuorumRole, ZkMigrationState};
+use crate::signals::{Measurement, Signal, broker_id, measured, signal};
+
+pub(crate) const BROKER_REGISTERED: Check = check(Definition {
+    id: "broker-registered",
+    scope: ExpectedBrokers,
+    assertion: IS_REGISTERED.is(true),
+    failure: Failure::Problem(Severity::Error),
+    predicate: "are registered with the controllers",
+    passed: "{node} is registered with the controllers",
+    failed: "{node} is in migration mode, but isn't registered with the controllers{examples}",
+    unknown: "can't tell whether {node} is registered with the controllers",
+    because: "A broker in migration mode serves its clients even if it never reaches a controller. With the same file, \
+        every other broker would need another restart, too.",
+    source: "RegisterBrokerRecord of the metadata log: IsMigratingZkBroker; observed on 3.9.2",
+    manual_steps: &[REPLICATION, BROKERS],
+    remedy: Remedy::new(
+        "register-broker",
+        "Check the addresses, TLS settings and login for the controllers in the file of {nodes}. On its host, {question} \
+         tries them if you add --server-properties FILE. A broker that has just started needs some seconds to register.",
+    )
+    .refers_to(|node| Question::gate("restart").about_id(node)),
+})
+.when(&AWAITS_METADATA);
+
+const IS_REGISTERED: Signal<bool> = signal("registration as a ZooKeeper broker", |view, subject| {
+    let (log, id) = (view.log()?, broker_id(subject)?);
+    let is_absent = role(view, id).is_ok_and(|role| role.upper_bound() == QuorumRole::Absent);
+    let is_registered = log.broker(id).is_some_and(|broker| broker.migrating);
+    Ok(Measurement::new(is_registered, log.evidence("RegisterBrokerRecord"))
+        .with_examples(is_absent.then(|| "it isn't connected to them".to_owned())))
+});
+
+/// Afterward, `no-fenced-broker` and `broker-follows-quorum` report the same.
+static AWAITS_METADATA: Condition = applies(
+    "to brokers in migration mode, before the metadata migration, if the metadata log was read",
+    |view, node| {
+        let is_in_migration = BROKER_MODE.read(view, node).is_ok_and(|mode| mode.value == BrokerMode::Migration);
+        let state = MIGRATION_STATE.read(view, Subject::Quorum);
+        let is_before = state.is_ok_and(|state| state.upper_bound() == ZkMigrationState::PreMigration);
+        measured(is_in_migration && is_before && view.log().is_ok(), None)
+    },
+);

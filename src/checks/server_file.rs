@@ -1,0 +1,225 @@
+//! The node will work with the file in `--server-properties`.
+
+use crate::checks::manual_steps::{DIRECTORY_VERSION, ManualStep, NEW_CONFIGURATION};
+use crate::checks::notice::{Notice, WarningText};
+use crate::checks::scope::Scope::Nodes;
+use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
+use crate::kafka::server_properties::settings::Mode;
+use crate::remedies::caution::{Caution, When};
+use crate::remedies::{ConfigChange, Remedy};
+use crate::signals::server_file::differences::differences;
+use crate::signals::server_file::{FindFlaws, NextFile, cluster, count_flaws, flaws, host, mode, validity};
+use crate::signals::subject::{Subject, join_first};
+use crate::signals::view::ClusterView;
+use crate::signals::{Signal, signal};
+
+/// A later group means nothing while an earlier one fails.
+pub(crate) static GROUPS: [&[Check]; 4] =
+    [&[FITS_STEP], &[IS_VALID], &[FITS_CLUSTER, DISK_FITS, LISTENERS_OPEN], &[LOGINS_WORK, PEERS_REACHED]];
+
+/// A macro, because a constant signal or remedy can't capture the function that finds the flaws.
+macro_rules! rule {
+    ($find:path, $label:literal, $remedy:expr) => {{
+        const COUNT: Signal<u64> = signal($label, |view, node| count_flaws(view, node, $find));
+        let remedy = $remedy.config(|view, node| repair(view, node, $find));
+        (COUNT.at_most(0), remedy)
+    }};
+}
+
+const fn file_check(
+    id: &'static str,
+    (assertion, remedy): (crate::signals::assertion::Assertion, Remedy),
+) -> Definition {
+    Definition {
+        id,
+        scope: Nodes,
+        assertion,
+        failure: Failure::Blocker(Severity::Error),
+        predicate: "work with their next file",
+        passed: "",
+        failed: "",
+        unknown: "can't try the file of {node}",
+        because: "",
+        source: "",
+        manual_steps: &[NEW_CONFIGURATION],
+        remedy,
+    }
+}
+
+const CORRECT_FILE: Remedy =
+    Remedy::new("correct-file", "Correct the file of {nodes}, and ask again before the restart.");
+
+const FITS_STEP: Check = check(Definition {
+    passed: "the file starts {node} in the mode of this step",
+    failed: "the file doesn't start {node} as this step needs{examples}",
+    because: "A broker that starts in KRaft mode too early loses its replicas, and a controller without the migration flag \
+        can finalize the migration.",
+    source: "KIP-866",
+    ..file_check("file-fits-step", rule!(mode::flaws, "number of lines that don't fit the step", WRITE_FILE))
+});
+
+const WRITE_FILE: Remedy = Remedy::new(
+    "write-next-file",
+    "Ask again with -o properties=NEW_FILE, which writes a copy with all changes of this step. Or correct the file of \
+     {nodes}.",
+);
+
+const IS_VALID: Check = check(Definition {
+    passed: "the settings in the file of {node} fit together",
+    failed: "{node} wouldn't start with this file{examples}",
+    because: "Kafka validates its file only at the start, when the old process has already stopped.",
+    source: "KafkaConfig.scala: validateValues; DescribeConfigs: ConfigType",
+    ..file_check("file-is-valid", rule!(validity::flaws, "number of lines that Kafka refuses", CORRECT_FILE))
+});
+
+const FITS_CLUSTER: Check = check(Definition {
+    passed: "the file of {node} fits the other nodes",
+    failed: "the file of {node} doesn't fit this cluster{examples}",
+    because: "With such a file, the node starts, but never joins the cluster or changes its behavior.",
+    source: "ClusterControlManager.java; observed on 3.9.1",
+    ..file_check("file-fits-cluster", rule!(cluster::flaws, "number of lines that don't fit the cluster", CORRECT_FILE))
+});
+
+const DISK_FITS: Check = check(Definition {
+    passed: "no log directory of {node} is known to be wrong",
+    failed: "the log directories of {node} don't fit{examples}",
+    because: "A broker with an empty directory loses the records that have no other replica. With the directory of another \
+        node, it doesn't start.",
+    source: "MetaPropertiesEnsemble.java",
+    manual_steps: &[META_PROPERTIES],
+    ..file_check("disk-fits", rule!(host::disk_flaws, "number of wrong log directories", CORRECT_DISK))
+})
+.never("Don't format a directory of a broker that has data elsewhere.");
+
+const CORRECT_DISK: Remedy = Remedy::new(
+    "correct-directories",
+    "Correct the log directories of {nodes}, or mount the right disk. Then ask again.",
+)
+.cautions(|view, nodes| nodes.iter().filter_map(|node| repair_of_disk(NextFile::of(view, *node)?)).collect());
+
+const META_PROPERTIES: &ManualStep = &ManualStep {
+    command: "grep -H . $DATA/meta.properties",
+    shows: "Each log directory must have the id of the node and of the cluster.",
+};
+
+const LISTENERS_OPEN: Check = check(Definition {
+    passed: "no listener of {node} is known to fail",
+    failed: "{node} couldn't open a listener{examples}",
+    because: "A node reads its keystores only at the start, so a file that was moved or has expired stays unnoticed until \
+        then.",
+    source: "DefaultSslEngineFactory.java, JaasContext.java",
+    ..file_check("listeners-open", rule!(host::listener_flaws, "number of listeners that fail", CORRECT_FILE))
+});
+
+const LOGINS_WORK: Check = check(Definition {
+    passed: "no node has refused the login of {node}",
+    failed: "{node} couldn't log in with this file{examples}",
+    because: "If the controllers can't command the brokers after the metadata migration, the brokers get no metadata.",
+    source: "ChannelBuilders.java; DescribeCluster: ClusterAuthorizedOperations; observed on 3.9.2",
+    manual_steps: &[CLUSTER_ACLS],
+    ..file_check("node-login-works", rule!(host::refused, "number of refused logins", CORRECT_LOGIN))
+});
+
+const CORRECT_LOGIN: Remedy = Remedy::new(
+    "correct-node-login",
+    "Correct the ssl and sasl lines that {nodes} uses for this listener. If the user lacks ClusterAction at a controller, \
+     add it to super.users of the controllers. At a broker, an ACL is enough: kafka-acls.sh --add --cluster --operation \
+     ClusterAction --allow-principal USER.",
+);
+
+const CLUSTER_ACLS: &ManualStep = &ManualStep {
+    command: "kafka-acls.sh --bootstrap-server $BROKER --list --cluster",
+    shows: "The user of each node needs ClusterAction, unless it is in super.users.",
+};
+
+const PEERS_REACHED: Check = check(Definition {
+    failure: Failure::Problem(Severity::Error),
+    passed: "no connection of {node} is known to fail",
+    failed: "the host of {node} can't open a connection that the node will need{examples}",
+    because: "The controllers connect to the brokers only once they take over, so a firewall stays unnoticed until then.",
+    source: "observed on 3.9.2",
+    manual_steps: &[OPEN_PORT],
+    ..file_check("node-reaches-peers", rule!(host::unreached, "number of failed connections", OPEN_CONNECTION))
+});
+
+const OPEN_CONNECTION: Remedy = Remedy::new(
+    "open-connection",
+    "Correct the address in the file of {nodes}, or allow the connection in the firewall. Then ask again.",
+);
+
+const OPEN_PORT: &ManualStep = &ManualStep {
+    command: "nc -vz HOST PORT",
+    shows: "Run it on the host of the node, with the address in the report.",
+};
+
+/// The finding names the first flaw, and the cautions the others.
+fn repair(view: &ClusterView<'_>, node: Subject, find: FindFlaws) -> ConfigChange {
+    let mut change = ConfigChange::default();
+    for (index, flaw) in flaws(view, node, find).into_iter().enumerate() {
+        if index > 0 {
+            change.cautions.push(Caution::new("further-flaw", "Also: {flaw}.").with("flaw", flaw.to_string()));
+        }
+        change.set.extend(flaw.set);
+        change.remove.extend(flaw.remove);
+    }
+    change
+}
+
+fn repair_of_disk(file: NextFile<'_, '_>) -> Option<Caution> {
+    if host::needs_old_format(file) {
+        let template = "Change version=1 to version=0 and node.id to broker.id in meta.properties of each directory that \
+            was formatted for KRaft. Keep the other lines.";
+        return Some(Caution::new("restore-old-format", template));
+    }
+    if file.trial.is_running {
+        return None;
+    }
+    let is_new = file.settings.mode() == Mode::MigratingController && !file.view.voters.contains(&file.id());
+    Some(if is_new {
+        Caution::new(
+            "format-controller",
+            "A new controller needs the format command that this gate prints without a file.",
+        )
+    } else {
+        let template = "If the disk is lost, read kraft-check explain lost-disk, and ask without --server-properties.";
+        Caution::new("replace-disk", template).when(When::DiskLost)
+    })
+}
+
+pub(crate) const NOTICES: [&Notice; 2] = [&FILE_DIFFERS, &DIRECTORY_FORMATTED];
+
+const FILE_DIFFERS: Notice = Notice {
+    id: "file-differs",
+    find: |view, _| {
+        let describe = |file: NextFile<'_, '_>| {
+            let to_warning =
+                |it| WarningText::new(Some(file.node), format!("not tried, and not part of this step: {it}"));
+            differences(file).into_iter().map(to_warning).collect()
+        };
+        NextFile::of_question(view).map(describe).unwrap_or_default()
+    },
+    meaning: "The file differs from the one with which the node has started. kraft-check only knows the type of such a \
+        value, so Kafka can still refuse it.",
+    manual_steps: &[NEW_CONFIGURATION],
+    advice: "Undo the change unless you want it. Otherwise, check the file with kafka-storage.sh of the release that will \
+        start.",
+    documentation: documentation::RESTARTS,
+};
+
+const DIRECTORY_FORMATTED: Notice = Notice {
+    id: "directory-formatted",
+    find: |view, _| {
+        let describe = |file: NextFile<'_, '_>| {
+            let paths: Vec<String> = host::formatted_directories(file).into_iter().map(ToOwned::to_owned).collect();
+            let clause =
+                format!("a rollback needs a manual change in {}, which was formatted for KRaft", join_first(&paths, 3));
+            (!paths.is_empty()).then(|| WarningText::new(Some(file.node), clause))
+        };
+        Vec::from_iter(NextFile::of_question(view).and_then(describe))
+    },
+    meaning: "A ZooKeeper broker without the migration flag refuses a log directory that kafka-storage.sh has formatted.",
+    manual_steps: &[DIRECTORY_VERSION],
+    advice: "Before the last restart of a rollback, change version=1 to version=0 and node.id to broker.id in \
+        meta.properties.",
+    documentation: documentation::MIGRATION,
+};

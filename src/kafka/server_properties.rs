@@ -1,0 +1,170 @@
+//! The `server.properties` of a node. It contains secrets, so only [`settings::Settings`] leaves this module.
+
+pub mod edit;
+pub mod logins;
+pub mod settings;
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+use std::path::Path;
+
+use crate::kafka::client_properties::config_providers::{Providers, Scope};
+use crate::kafka::client_properties::java_properties::{Properties, latin1, parse};
+use crate::kafka::client_properties::keys::is_secret;
+use crate::kafka::client_properties::parse_file;
+use crate::kafka::files::read_limited;
+use crate::kafka::security::secret::{MASK, embeds_secret};
+use crate::kafka::server_properties::settings::{Line, Settings, is_needed};
+
+#[derive(Clone)]
+pub struct ServerProperties {
+    bytes: Vec<u8>,
+    /// In the order of the file. The last entry with a name counts.
+    entries: Vec<Entry>,
+}
+
+#[derive(Clone)]
+struct Entry {
+    name: String,
+    /// Trimmed, as Kafka does.
+    value: String,
+    is_padded: bool,
+    number: usize,
+    /// Includes continuation lines and the line end.
+    span: Range<usize>,
+}
+
+impl std::fmt::Debug for ServerProperties {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(MASK)
+    }
+}
+
+impl ServerProperties {
+    /// The error is a clause without secrets.
+    pub fn read(path: &Path) -> Result<Self, String> {
+        let bytes = read_limited(path).map_err(|reason| format!("can't read the file ({reason})"))?;
+        let is_text = |bytes: &[u8]| !bytes.contains(&0) && !bytes.trim_ascii_start().starts_with(b"{");
+        if !is_text(&bytes) {
+            return Err("this isn't a properties file in ASCII, ISO-8859-1 or UTF-8".to_owned());
+        }
+        let file = Self::parse(bytes)?;
+        if !file.entries.iter().any(|entry| is_needed(&entry.name)) {
+            return Err("the file has no setting of a Kafka server, such as listeners or log.dirs".to_owned());
+        }
+        Ok(file)
+    }
+
+    /// Like Java, takes a byte order mark for a part of the first name.
+    pub fn parse(bytes: Vec<u8>) -> Result<Self, String> {
+        let mut entries = Vec::new();
+        for (number, span) in logical_lines(&bytes) {
+            let text = latin1(bytes.get(span.clone()).unwrap_or_default());
+            for (name, raw) in parse(&text).map_err(|reason| format!("line {number}: {reason}"))? {
+                let value = raw.trim_matches(|c| c <= ' ').to_owned();
+                entries.push(Entry { name, is_padded: value != raw, value, number, span: span.clone() });
+            }
+        }
+        Ok(Self { bytes, entries })
+    }
+
+    pub fn bytes(&self) -> &[u8] {
+        &self.bytes
+    }
+
+    /// With unresolved references to config providers.
+    pub fn properties(&self) -> Properties {
+        self.entries.iter().map(|entry| (entry.name.clone(), entry.value.clone())).collect()
+    }
+
+    fn entry(&self, name: &str) -> Option<&Entry> {
+        self.entries.iter().rfind(|entry| entry.name == name)
+    }
+
+    /// `None` if only the process of the node can resolve a reference. Kafka only resolves declared providers.
+    fn resolve(&self, value: &str) -> Option<String> {
+        let declared = self.entry("config.providers").map_or("", |entry| &entry.value);
+        if !declared.split(',').any(|name| value.contains(&format!("${{{}:", name.trim()))) {
+            return Some(value.to_owned());
+        }
+        let providers = Providers::from_properties(&self.properties()).ok()?;
+        providers.resolve(value, Scope::Everything, &mut BTreeSet::new()).ok()
+    }
+
+    /// Keeps the values that kraft-check needs, and those for which `is_public` holds.
+    pub fn settings(&self, is_public: impl Fn(&str) -> bool) -> Settings {
+        let line = |entry: &Entry| {
+            let is_kept = is_needed(&entry.name) || is_public(&entry.name) && !is_secret(&entry.name);
+            let value = is_kept.then(|| self.resolve(&entry.value)).flatten().filter(|value| !embeds_secret(value));
+            let name = if is_name(&entry.name) { entry.name.clone() } else { String::new() };
+            Line { number: entry.number, name, is_padded: entry.is_padded && value.is_some(), value }
+        };
+        let mut names = BTreeSet::new();
+        let mut lines: Vec<Line> = self.entries.iter().rev().filter(|it| names.insert(&it.name)).map(line).collect();
+        lines.reverse();
+        Settings { lines }
+    }
+}
+
+/// Any other text can be the rest of a secret, whose first line lacks the backslash.
+fn is_name(text: &str) -> bool {
+    let is_word = |word: &str| !word.is_empty() && word.chars().all(|c| c.is_ascii_alphanumeric() || "_-".contains(c));
+    text.starts_with(|c: char| c.is_ascii_lowercase()) && text.split('.').all(is_word) && text.contains('.')
+        || text == settings::LISTENERS
+}
+
+/// The number of the first line of each entry, and its bytes.
+fn logical_lines(bytes: &[u8]) -> Vec<(usize, Range<usize>)> {
+    let mut lines: Vec<(usize, Range<usize>)> = Vec::new();
+    let mut is_continued = false;
+    for (number, span) in (1..).zip(physical_lines(bytes)) {
+        let line = without_end(bytes.get(span.clone()).unwrap_or_default()).trim_ascii_start();
+        match lines.last_mut() {
+            Some((_, entry)) if is_continued => entry.end = span.end,
+            _ if matches!(line.first(), None | Some(b'#' | b'!')) => continue,
+            _ => lines.push((number, span)),
+        }
+        is_continued = line.iter().rev().take_while(|byte| **byte == b'\\').count() % 2 == 1;
+    }
+    lines
+}
+
+/// A line ends with CR, LF or both.
+fn physical_lines(bytes: &[u8]) -> impl Iterator<Item = Range<usize>> {
+    let mut start = 0;
+    std::iter::from_fn(move || {
+        let rest = bytes.get(start..).filter(|rest| !rest.is_empty())?;
+        let text = rest.iter().position(|byte| b"\r\n".contains(byte)).unwrap_or(rest.len());
+        let end = if rest.get(text..text + 2) == Some(b"\r\n") { text + 2 } else { rest.len().min(text + 1) };
+        start += end;
+        Some(start - end..start)
+    })
+}
+
+fn without_end(line: &[u8]) -> &[u8] {
+    let line = line.strip_suffix(b"\n").unwrap_or(line);
+    line.strip_suffix(b"\r").unwrap_or(line)
+}
+
+/// `meta.properties` of a log directory (`MetaProperties.java`).
+#[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Meta {
+    /// 0 from a ZooKeeper broker, and 1 from `kafka-storage.sh format`.
+    pub version: u32,
+    pub cluster_id: Option<String>,
+    pub node_id: Option<crate::kafka::NodeId>,
+}
+
+impl Meta {
+    pub(crate) fn read(file: &Path) -> Result<Self, String> {
+        let properties = parse_file(&read_limited(file)?, latin1)?;
+        let value = |name: &str| properties.get(name).map(|value| value.trim());
+        let version = value("version").unwrap_or("0").parse().map_err(|_| "its version isn't a number")?;
+        Ok(Self {
+            version,
+            cluster_id: value("cluster.id").map(ToOwned::to_owned),
+            node_id: value(if version == 0 { "broker.id" } else { "node.id" }).and_then(|id| id.parse().ok()),
+        })
+    }
+}

@@ -1,0 +1,209 @@
+//! The TLS settings and the login that a node derives from its file for a listener (`ChannelBuilders.java`).
+
+use std::fs::File;
+use std::io;
+use std::path::Path;
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use crate::kafka::client_properties::jaas::{self, JAAS};
+use crate::kafka::client_properties::keys::{KeySupport, class};
+use crate::kafka::client_properties::notes::{PropertiesError, PropertyNotes};
+use crate::kafka::client_properties::{ClientProperties, login, stores};
+use crate::kafka::security::Security;
+use crate::kafka::security::expiry::Expiry;
+use crate::kafka::server_properties::settings::{Settings, of_listener};
+use crate::kafka::server_properties::{Entry, ServerProperties};
+
+/// Why a part of a file doesn't work. The texts are clauses without secrets.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Obstacle {
+    /// The node would fail, too.
+    Fault(String),
+    /// Only the JVM of the node can try it.
+    NotTried(String),
+}
+
+/// Ciphers and protocol versions are left out, because Java supports more of them.
+const TLS: [&str; 11] = [
+    "ssl.keystore.location",
+    "ssl.keystore.password",
+    "ssl.keystore.type",
+    "ssl.keystore.key",
+    "ssl.keystore.certificate.chain",
+    "ssl.key.password",
+    "ssl.truststore.location",
+    "ssl.truststore.password",
+    "ssl.truststore.type",
+    "ssl.truststore.certificates",
+    "ssl.endpoint.identification.algorithm",
+];
+const TLS_PLUG_INS: [&str; 3] = ["ssl.engine.factory.class", "ssl.provider", "security.providers"];
+const SASL: [&str; 8] = [
+    "sasl.kerberos.service.name",
+    "sasl.login.callback.handler.class",
+    "sasl.oauthbearer.token.endpoint.url",
+    "sasl.oauthbearer.scope",
+    "sasl.oauthbearer.header.urlencode",
+    "sasl.oauthbearer.client.credentials.client.id",
+    "sasl.oauthbearer.client.credentials.client.secret",
+    JAAS,
+];
+const SASL_PLUG_INS: [&str; 2] = ["sasl.login.class", "sasl.client.callback.handler.class"];
+const STORES: [&str; 2] = ["ssl.keystore", "ssl.truststore"];
+
+/// The entries that apply to one use, by their names for a client.
+struct Scoped<'a> {
+    file: &'a ServerProperties,
+    /// The most specific one first.
+    prefixes: Vec<String>,
+}
+
+impl ServerProperties {
+    fn scoped(&self, prefixes: impl Into<Vec<String>>) -> Scoped<'_> {
+        Scoped { file: self, prefixes: prefixes.into() }
+    }
+
+    fn of_listener(&self, listener: &str) -> Scoped<'_> {
+        self.scoped([of_listener(listener, ""), String::new()])
+    }
+
+    fn of_mechanism(&self, listener: &str, mechanism: &str) -> Scoped<'_> {
+        let own = of_listener(listener, &format!("{}.", mechanism.to_ascii_lowercase()));
+        self.scoped([own, of_listener(listener, ""), String::new()])
+    }
+
+    /// What the node uses to connect to this listener of another node.
+    pub(crate) fn client(&self, settings: &Settings, listener: &str, mechanism: &str) -> Result<Security, Obstacle> {
+        let protocol = settings.protocol(listener).unwrap_or_default();
+        let login = || self.of_mechanism(listener, mechanism).login(mechanism);
+        Ok(Security {
+            tls: protocol.ends_with("SSL").then(|| self.of_listener(listener).tls()).transpose()?,
+            login: protocol.starts_with("SASL").then(login).transpose()?,
+            client_id: None,
+        })
+    }
+
+    /// Kafka doesn't fall back to the settings without the prefix.
+    pub(crate) fn zookeeper_tls(&self) -> Result<Arc<rustls::ClientConfig>, Obstacle> {
+        let scoped = self.scoped(["zookeeper.".to_owned()]);
+        if scoped.entry("ssl.truststore.location").is_none() {
+            return Err(Obstacle::NotTried("only the JVM knows the truststore".to_owned()));
+        }
+        scoped.require_access()?;
+        stores::tls(&scoped.properties(&TLS, None)?, &mut PropertyNotes::default()).map_err(fault)
+    }
+
+    /// Opens what the listener needs at the start. Returns when its certificate expires.
+    pub(crate) fn open_listener(&self, settings: &Settings, listener: &str) -> Result<Option<Expiry>, Obstacle> {
+        let protocol = settings.protocol(listener).unwrap_or_default();
+        let expiry = if protocol.ends_with("SSL") { self.of_listener(listener).open_keystore(listener)? } else { None };
+        for mechanism in settings.enabled_mechanisms(listener).into_iter().filter(|_| protocol.starts_with("SASL")) {
+            self.of_mechanism(listener, mechanism).require_jaas()?;
+        }
+        Ok(expiry)
+    }
+}
+
+impl Scoped<'_> {
+    fn entry(&self, name: &str) -> Option<&Entry> {
+        // A server ignores a JAAS configuration without the name of its mechanism (`JaasContext.java`).
+        let count = if name == JAAS { 1 } else { self.prefixes.len() };
+        self.prefixes.iter().take(count).find_map(|prefix| self.file.entry(&format!("{prefix}{name}")))
+    }
+
+    fn value(&self, entry: &Entry) -> Result<String, Obstacle> {
+        let reason = || Obstacle::NotTried(format!("only the node can resolve {}", place(entry)));
+        self.file.resolve(&entry.value).ok_or_else(reason)
+    }
+
+    fn properties(&self, names: &[&str], mechanism: Option<&str>) -> Result<ClientProperties, Obstacle> {
+        let mut properties = ClientProperties::of_server();
+        for (name, entry) in names.iter().filter_map(|name| Some((name, self.entry(name)?))) {
+            properties.insert(name, self.value(entry)?, place(entry));
+        }
+        if let Some(mechanism) = mechanism {
+            properties.insert("sasl.mechanism", mechanism.to_owned(), "the mechanism".to_owned());
+        }
+        Ok(properties)
+    }
+
+    fn refuse_plug_ins(&self, names: &[&str]) -> Result<(), Obstacle> {
+        let is_foreign = |name: &str, entry: &Entry| matches!(class(name, &entry.value), KeySupport::Refused(_));
+        match names.iter().find_map(|name| self.entry(name).filter(|entry| is_foreign(name, entry))) {
+            Some(entry) => Err(Obstacle::NotTried(format!("{} names a plug-in", place(entry)))),
+            None => Ok(()),
+        }
+    }
+
+    /// Kafka can run as another user, and in another working directory.
+    fn require_access(&self) -> Result<(), Obstacle> {
+        for entry in STORES.iter().filter_map(|store| self.entry(&format!("{store}.location"))) {
+            let path = self.value(entry)?;
+            let reason = match File::open(&path).map_err(|error| error.kind()) {
+                Err(io::ErrorKind::PermissionDenied) => "this user can't read the file of",
+                Err(_) if Path::new(&path).is_relative() && !path.is_empty() => "the path is relative in",
+                _ => continue,
+            };
+            return Err(Obstacle::NotTried(format!("{reason} {}", place(entry))));
+        }
+        Ok(())
+    }
+
+    fn tls_properties(&self) -> Result<ClientProperties, Obstacle> {
+        self.refuse_plug_ins(&TLS_PLUG_INS)?;
+        for entry in STORES.iter().filter_map(|store| self.entry(&format!("{store}.type"))) {
+            if !["JKS", "PKCS12", "PEM"].contains(&self.value(entry)?.to_ascii_uppercase().as_str()) {
+                return Err(Obstacle::NotTried(format!("only Java can open the type in {}", place(entry))));
+            }
+        }
+        self.require_access()?;
+        self.properties(&TLS, None)
+    }
+
+    fn tls(&self) -> Result<Arc<rustls::ClientConfig>, Obstacle> {
+        let properties = self.tls_properties()?;
+        stores::open_as_java(&properties).map_err(fault)?;
+        // The stores have opened, so what remains is a limit of kraft-check, such as a key with the curve P-521.
+        stores::tls(&properties, &mut PropertyNotes::default()).map_err(not_tried)
+    }
+
+    fn open_keystore(&self, listener: &str) -> Result<Option<Expiry>, Obstacle> {
+        let properties = self.tls_properties()?;
+        if properties.get("ssl.keystore.location").or_else(|| properties.get("ssl.keystore.key")).is_none() {
+            let name = of_listener(listener, "ssl.keystore.location");
+            return Err(Obstacle::Fault(format!("{name} is missing")));
+        }
+        stores::open_as_java(&properties).map_err(fault)
+    }
+
+    fn require_jaas(&self) -> Result<(), Obstacle> {
+        let Some(entry) = self.entry(JAAS) else {
+            let prefix = self.prefixes.first().map_or("", String::as_str);
+            return Err(Obstacle::NotTried(format!("without {prefix}{JAAS}, the JVM needs a JAAS file")));
+        };
+        let module = jaas::line(&self.value(entry)?);
+        module.map(drop).map_err(|reason| Obstacle::Fault(format!("{}: {reason}", place(entry))))
+    }
+
+    fn login(&self, mechanism: &str) -> Result<Arc<crate::kafka::security::Login>, Obstacle> {
+        self.require_jaas()?;
+        self.refuse_plug_ins(&SASL_PLUG_INS)?;
+        let properties = self.properties(&SASL, Some(mechanism))?;
+        login::as_java(&properties, &mut PropertyNotes::default()).map(Arc::new).map_err(not_tried)
+    }
+}
+
+fn place(entry: &Entry) -> String {
+    format!("line {}, {}", entry.number, entry.name)
+}
+
+fn fault(PropertiesError(reason): PropertiesError) -> Obstacle {
+    Obstacle::Fault(reason)
+}
+
+fn not_tried(PropertiesError(reason): PropertiesError) -> Obstacle {
+    Obstacle::NotTried(reason)
+}

@@ -1,0 +1,303 @@
+//! The lines of a `server.properties` without its secrets, and what Kafka derives from them (`KafkaConfig.scala`).
+
+use serde::{Deserialize, Serialize};
+
+use crate::kafka::{Endpoint, NodeId};
+
+pub const ROLES: &str = "process.roles";
+pub const NODE_ID: &str = "node.id";
+pub const BROKER_ID: &str = "broker.id";
+pub const ID_GENERATION: &str = "broker.id.generation.enable";
+pub const RESERVED_ID_MAX: &str = "reserved.broker.max.id";
+pub const MIGRATION_FLAG: &str = "zookeeper.metadata.migration.enable";
+pub const ZOOKEEPER: &str = "zookeeper.connect";
+pub const ZOOKEEPER_TLS: &str = "zookeeper.ssl.client.enable";
+pub const ZOOKEEPER_ACLS: &str = "zookeeper.set.acl";
+pub const VOTERS: &str = "controller.quorum.voters";
+pub const BOOTSTRAP_SERVERS: &str = "controller.quorum.bootstrap.servers";
+pub const LISTENERS: &str = "listeners";
+pub const ADVERTISED_LISTENERS: &str = "advertised.listeners";
+pub const PROTOCOL_MAP: &str = "listener.security.protocol.map";
+pub const CONTROLLER_LISTENERS: &str = "controller.listener.names";
+pub const CONTROL_PLANE_LISTENER: &str = "control.plane.listener.name";
+pub const INTER_BROKER_LISTENER: &str = "inter.broker.listener.name";
+pub const INTER_BROKER_SECURITY: &str = "security.inter.broker.protocol";
+pub const PROTOCOL_VERSION: &str = "inter.broker.protocol.version";
+pub const AUTHORIZER: &str = "authorizer.class.name";
+pub const LOG_DIRS: &str = "log.dirs";
+pub const LOG_DIR: &str = "log.dir";
+pub const METADATA_DIR: &str = "metadata.log.dir";
+pub const MECHANISMS: &str = "sasl.enabled.mechanisms";
+pub const BROKER_MECHANISM: &str = "sasl.mechanism.inter.broker.protocol";
+pub const CONTROLLER_MECHANISM: &str = "sasl.mechanism.controller.protocol";
+
+pub const ACL_AUTHORIZER: &str = "kafka.security.authorizer.AclAuthorizer";
+pub const STANDARD_AUTHORIZER: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+pub const PROTOCOLS: [&str; 4] = ["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"];
+const DEFAULT_MECHANISM: &str = "GSSAPI";
+
+const NEEDED: [&str; 25] = [
+    ROLES,
+    NODE_ID,
+    BROKER_ID,
+    ID_GENERATION,
+    RESERVED_ID_MAX,
+    MIGRATION_FLAG,
+    ZOOKEEPER,
+    ZOOKEEPER_TLS,
+    ZOOKEEPER_ACLS,
+    VOTERS,
+    BOOTSTRAP_SERVERS,
+    LISTENERS,
+    ADVERTISED_LISTENERS,
+    PROTOCOL_MAP,
+    CONTROLLER_LISTENERS,
+    CONTROL_PLANE_LISTENER,
+    INTER_BROKER_LISTENER,
+    INTER_BROKER_SECURITY,
+    PROTOCOL_VERSION,
+    AUTHORIZER,
+    LOG_DIRS,
+    LOG_DIR,
+    METADATA_DIR,
+    BROKER_MECHANISM,
+    CONTROLLER_MECHANISM,
+];
+
+/// Whether the methods of [`Settings`] read the value.
+pub(crate) fn is_needed(name: &str) -> bool {
+    NEEDED.contains(&name) || name.ends_with(MECHANISMS)
+}
+
+/// The name of a setting that only applies to this listener.
+pub fn of_listener(listener: &str, name: &str) -> String {
+    format!("listener.name.{}.{name}", listener.to_ascii_lowercase())
+}
+
+/// `ssl.keystore.type` for `listener.name.ssl.ssl.keystore.type`.
+pub(crate) fn without_listener(name: &str) -> Option<&str> {
+    Some(name.strip_prefix("listener.name.")?.split_once('.')?.1)
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(transparent)]
+pub struct Settings {
+    pub lines: Vec<Line>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Line {
+    pub number: usize,
+    /// Empty if it doesn't look like the name of a setting.
+    pub name: String,
+    /// `None` if it could be a secret, or if only the node can resolve it.
+    pub value: Option<String>,
+    /// Whether blanks follow the value.
+    pub is_padded: bool,
+}
+
+/// How a node starts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::Display)]
+pub enum Mode {
+    #[strum(to_string = "a ZooKeeper broker")]
+    Zookeeper,
+    #[strum(to_string = "a broker in migration mode")]
+    Migration,
+    #[strum(to_string = "a KRaft broker")]
+    KraftBroker,
+    #[strum(to_string = "a controller with the migration flag")]
+    MigratingController,
+    #[strum(to_string = "a controller without the migration flag")]
+    Controller,
+    #[strum(to_string = "a node that is both broker and controller")]
+    Combined,
+}
+
+impl Mode {
+    pub fn is_kraft(self) -> bool {
+        !matches!(self, Self::Zookeeper | Self::Migration)
+    }
+
+    pub fn is_broker(self) -> bool {
+        !matches!(self, Self::MigratingController | Self::Controller)
+    }
+
+    pub fn is_controller(self) -> bool {
+        !self.is_broker() || self == Self::Combined
+    }
+
+    pub fn uses_zookeeper(self) -> bool {
+        !self.is_kraft() || self == Self::MigratingController
+    }
+
+    pub fn uses_quorum(self) -> bool {
+        self != Self::Zookeeper
+    }
+
+    /// The value of `process.roles`.
+    pub fn roles(self) -> Option<&'static str> {
+        match self {
+            Self::Zookeeper | Self::Migration => None,
+            Self::KraftBroker => Some("broker"),
+            Self::MigratingController | Self::Controller => Some("controller"),
+            Self::Combined => Some("broker,controller"),
+        }
+    }
+
+    pub fn has_flag(self) -> bool {
+        matches!(self, Self::Migration | Self::MigratingController)
+    }
+}
+
+/// An entry of `listeners` or `advertised.listeners`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Listener {
+    /// In upper case.
+    pub name: String,
+    /// Empty for all addresses of the host.
+    pub host: String,
+    pub port: u16,
+}
+
+impl Listener {
+    pub fn parse(text: &str) -> Option<Self> {
+        let (name, address) = text.split_once("://")?;
+        let (host, port) = address.rsplit_once(':')?;
+        let host = host.trim_start_matches('[').trim_end_matches(']');
+        let port = port.parse().ok().filter(|_| host.is_empty() || Endpoint::of_peer(host, 1).is_some())?;
+        Some(Self { name: name.to_ascii_uppercase(), host: host.to_ascii_lowercase(), port })
+    }
+
+    /// `None` if the listener accepts connections at every address.
+    pub fn endpoint(&self) -> Option<Endpoint> {
+        Endpoint::of_peer(&self.host, self.port).filter(|_| !["0.0.0.0", "::"].contains(&self.host.as_str()))
+    }
+}
+
+impl Settings {
+    pub fn line(&self, name: &str) -> Option<&Line> {
+        self.lines.iter().find(|line| line.name == name)
+    }
+
+    pub fn has(&self, name: &str) -> bool {
+        self.line(name).is_some()
+    }
+
+    /// `None` if the value is missing, empty or hidden.
+    pub fn value(&self, name: &str) -> Option<&str> {
+        self.line(name)?.value.as_deref().filter(|value| !value.is_empty())
+    }
+
+    pub fn list(&self, name: &str) -> Vec<&str> {
+        items(self.value(name).unwrap_or_default())
+    }
+
+    pub fn is_true(&self, name: &str) -> bool {
+        self.value(name).is_some_and(|value| value.eq_ignore_ascii_case("true"))
+    }
+
+    /// Without these values, nothing can be derived.
+    pub fn unresolved(&self) -> impl Iterator<Item = &Line> {
+        self.lines.iter().filter(|line| line.value.is_none() && is_needed(&line.name))
+    }
+
+    pub fn mode(&self) -> Mode {
+        let roles = self.list(ROLES);
+        match (roles.contains(&"broker"), roles.contains(&"controller")) {
+            (true, true) => Mode::Combined,
+            (true, false) => Mode::KraftBroker,
+            (false, true) if self.is_true(MIGRATION_FLAG) => Mode::MigratingController,
+            (false, true) => Mode::Controller,
+            (false, false) if self.is_true(MIGRATION_FLAG) => Mode::Migration,
+            (false, false) => Mode::Zookeeper,
+        }
+    }
+
+    /// `None` if Kafka generates the id.
+    pub fn id(&self) -> Option<NodeId> {
+        self.value(NODE_ID).or_else(|| self.value(BROKER_ID))?.parse().ok().filter(|id| *id >= 0)
+    }
+
+    /// Skips invalid entries.
+    pub fn listeners(&self) -> Vec<Listener> {
+        let entries = if self.has(LISTENERS) { self.list(LISTENERS) } else { vec!["PLAINTEXT://:9092"] };
+        entries.into_iter().filter_map(Listener::parse).collect()
+    }
+
+    /// Those of the broker, without those of the controller.
+    pub fn advertised_listeners(&self) -> Vec<Listener> {
+        let own = self.list(ADVERTISED_LISTENERS).into_iter().filter_map(Listener::parse);
+        let mut listeners = if self.has(ADVERTISED_LISTENERS) { own.collect() } else { self.listeners() };
+        let control_plane = self.value(CONTROL_PLANE_LISTENER).map(str::to_ascii_uppercase);
+        listeners
+            .retain(|it| !self.controller_listeners().contains(&it.name) || control_plane.as_ref() == Some(&it.name));
+        listeners
+    }
+
+    /// Nodes connect to the first one.
+    pub fn controller_listeners(&self) -> Vec<String> {
+        self.list(CONTROLLER_LISTENERS).into_iter().map(str::to_ascii_uppercase).collect()
+    }
+
+    pub fn inter_broker_listener(&self) -> String {
+        let name = self.value(INTER_BROKER_LISTENER).or_else(|| self.value(INTER_BROKER_SECURITY));
+        name.unwrap_or("PLAINTEXT").to_ascii_uppercase()
+    }
+
+    /// One of [`PROTOCOLS`]. `None` if the map has no valid entry for the listener.
+    pub fn protocol(&self, listener: &str) -> Option<&'static str> {
+        let known = |name: &str| PROTOCOLS.into_iter().find(|protocol| protocol.eq_ignore_ascii_case(name.trim()));
+        if self.has(PROTOCOL_MAP) {
+            let mut entries = self.list(PROTOCOL_MAP).into_iter().filter_map(|entry| entry.rsplit_once(':'));
+            return known(entries.find(|(name, _)| name.trim().eq_ignore_ascii_case(listener))?.1);
+        }
+        let is_secured = |it: &Listener| known(&it.name).is_some_and(|protocol| protocol != "PLAINTEXT");
+        let is_of_controller = self.mode().is_kraft() && self.controller_listeners().iter().any(|it| it == listener);
+        known(listener)
+            .or_else(|| (is_of_controller && !self.listeners().iter().any(is_secured)).then_some("PLAINTEXT"))
+    }
+
+    /// The name of the line that has the value for this listener.
+    pub fn name_for(&self, listener: &str, name: &str) -> String {
+        Some(of_listener(listener, name)).filter(|own| self.has(own)).unwrap_or_else(|| name.to_owned())
+    }
+
+    pub fn enabled_mechanisms(&self, listener: &str) -> Vec<&str> {
+        let name = self.name_for(listener, MECHANISMS);
+        if self.has(&name) { self.list(&name) } else { vec![DEFAULT_MECHANISM] }
+    }
+
+    /// `name` is [`BROKER_MECHANISM`] or [`CONTROLLER_MECHANISM`].
+    pub fn mechanism(&self, name: &str) -> &str {
+        self.value(name).unwrap_or(DEFAULT_MECHANISM)
+    }
+
+    /// The name of the line that lists the controllers. Kafka connects to the bootstrap servers if it has both.
+    pub fn quorum_name(&self) -> &'static str {
+        if self.value(BOOTSTRAP_SERVERS).is_some() { BOOTSTRAP_SERVERS } else { VOTERS }
+    }
+
+    /// The name of the line that lists the log directories.
+    pub fn directories_name(&self) -> &'static str {
+        if self.has(LOG_DIR) && !self.has(LOG_DIRS) { LOG_DIR } else { LOG_DIRS }
+    }
+
+    pub fn log_directories(&self) -> Vec<&str> {
+        let name = self.directories_name();
+        if self.has(name) { self.list(name) } else { vec!["/tmp/kafka-logs"] }
+    }
+
+    /// Each needs a `meta.properties`.
+    pub fn directories(&self) -> Vec<&str> {
+        let mut directories = self.log_directories();
+        let of_metadata = self.value(METADATA_DIR).filter(|it| self.mode().is_kraft() && !directories.contains(it));
+        directories.extend(of_metadata);
+        directories
+    }
+}
+
+/// The entries of a list.
+pub fn items(text: &str) -> Vec<&str> {
+    text.split(',').map(str::trim).filter(|item| !item.is_empty()).collect()
+}

@@ -1,0 +1,183 @@
+//! Connects to the other nodes and to ZooKeeper with the logins of a node's file. It never registers or fetches as the node.
+
+use std::net::IpAddr;
+use std::sync::Arc;
+
+use tokio::sync::Semaphore;
+use tokio::task::JoinSet;
+use tokio::time::timeout_at;
+
+use crate::kafka::connection::{Connection, Limits};
+use crate::kafka::io_errors::with_client_cert_hint;
+use crate::kafka::model::controller;
+use crate::kafka::security::Security;
+use crate::kafka::server_properties::ServerProperties;
+use crate::kafka::server_properties::logins::Obstacle;
+use crate::kafka::server_properties::settings::{
+    BROKER_MECHANISM, CONTROLLER_MECHANISM, Settings, ZOOKEEPER, ZOOKEEPER_TLS,
+};
+use crate::kafka::tcp::{self, Stream};
+use crate::probe::certificates::address;
+use crate::probe::snapshot::trial::{Attempt, Outcome, Peer};
+use crate::probe::snapshot::{Endpoint, Error, ErrorKind, NodeId, Role};
+use crate::probe::trial::{Surroundings, require_static};
+use crate::probe::zookeeper::cluster_id_at;
+use crate::probe::{ConnectString, Plan};
+
+/// How the node connects to one kind of peer.
+struct Client {
+    security: Result<Security, Obstacle>,
+    /// Of a listener with SASL.
+    mechanism: Option<String>,
+    is_tls: bool,
+    cluster_id: Option<String>,
+    /// Only for ZooKeeper.
+    chroot: String,
+    limits: Limits,
+}
+
+pub(super) fn controllers(settings: &Settings) -> Vec<(Option<NodeId>, Endpoint)> {
+    settings.list(settings.quorum_name()).into_iter().filter_map(controller).collect()
+}
+
+pub(super) async fn try_all(
+    plan: &Plan,
+    file: &ServerProperties,
+    settings: &Settings,
+    around: &Surroundings<'_>,
+    limits: Limits,
+) -> Vec<Attempt> {
+    let cluster_id = || around.cluster_id.map(ToOwned::to_owned);
+    let client = |listener: &str, mechanism: &str| {
+        let (protocol, mechanism) = (settings.protocol(listener).unwrap_or_default(), settings.mechanism(mechanism));
+        Client {
+            security: require_static(settings, listener, around)
+                .and_then(|()| file.client(settings, listener, mechanism)),
+            mechanism: protocol.starts_with("SASL").then(|| mechanism.to_owned()),
+            is_tls: protocol.ends_with("SSL"),
+            cluster_id: cluster_id(),
+            chroot: String::new(),
+            limits,
+        }
+    };
+    let controller_listener = settings.controller_listeners().into_iter().next().unwrap_or_default();
+    let to_controllers = client(&controller_listener, CONTROLLER_MECHANISM);
+    let to_brokers = client(&settings.inter_broker_listener(), BROKER_MECHANISM);
+    let (servers, chroot) = zookeeper(settings);
+    let is_tls = settings.is_true(ZOOKEEPER_TLS);
+    let security = is_tls.then(|| file.zookeeper_tls()).transpose().map(|tls| Security { tls, ..Security::default() });
+    let to_zookeeper = Client { security, mechanism: None, is_tls, cluster_id: cluster_id(), chroot, limits };
+    let (of_controllers, of_brokers, of_zookeeper) = tokio::join!(
+        try_peers(to_controllers, other_controllers(settings, around.id), plan.concurrency),
+        try_peers(to_brokers, other_brokers(settings, around), plan.concurrency),
+        try_peers(to_zookeeper, servers, plan.concurrency),
+    );
+    [of_controllers, of_brokers, of_zookeeper].concat()
+}
+
+fn other_controllers(settings: &Settings, id: NodeId) -> Vec<(Peer, Endpoint)> {
+    let all = controllers(settings).into_iter().filter(|_| settings.mode().uses_quorum());
+    let others = all.filter(|(other, _)| !settings.mode().is_controller() || *other != Some(id));
+    others.map(|(id, endpoint)| (Peer::Controller(id), endpoint)).collect()
+}
+
+/// A controller only connects to brokers that use ZooKeeper.
+fn other_brokers(settings: &Settings, around: &Surroundings<'_>) -> Vec<(Peer, Endpoint)> {
+    let (mode, listener) = (settings.mode(), settings.inter_broker_listener());
+    let mut peers = Vec::new();
+    for (id, node) in around.brokers.iter().filter(|(id, _)| *id != around.id) {
+        let is_needed = mode.is_broker() || mode.has_flag() && node.role() == Some(Role::ZookeeperBroker);
+        let configs = node.configs.result.as_ref().ok().filter(|_| is_needed);
+        let endpoint = configs.and_then(|configs| address(node, configs, &listener));
+        peers.extend(endpoint.map(|endpoint| (Peer::Broker(*id), endpoint)));
+    }
+    peers
+}
+
+fn zookeeper(settings: &Settings) -> (Vec<(Peer, Endpoint)>, String) {
+    let address = settings.value(ZOOKEEPER).filter(|_| settings.mode().uses_zookeeper()).and_then(ConnectString::parse);
+    let Some(ConnectString { servers, chroot }) = address else { return Default::default() };
+    (servers.into_iter().map(|server| (Peer::Zookeeper, server)).collect(), chroot)
+}
+
+/// Only one login is under way until a peer has accepted it. After a rejection, the others aren't tried.
+async fn try_peers(client: Client, peers: Vec<(Peer, Endpoint)>, concurrency: usize) -> Vec<Attempt> {
+    let (client, slots, logins) =
+        (Arc::new(client), Arc::new(Semaphore::new(concurrency)), Arc::new(Semaphore::new(1)));
+    let mut tasks = JoinSet::new();
+    for (index, (peer, endpoint)) in peers.into_iter().enumerate() {
+        let (client, slots, logins) = (Arc::clone(&client), Arc::clone(&slots), Arc::clone(&logins));
+        tasks.spawn(async move {
+            let _slot = slots.acquire().await;
+            let outcome = client.attempt(peer, &endpoint, &logins).await.unwrap_or_else(Outcome::Failed);
+            (index, Attempt { peer, endpoint, outcome })
+        });
+    }
+    let mut attempts = tasks.join_all().await;
+    attempts.sort_by_key(|(index, _)| *index);
+    attempts.into_iter().map(|(_, attempt)| attempt).collect()
+}
+
+impl Client {
+    async fn attempt(&self, peer: Peer, endpoint: &Endpoint, logins: &Semaphore) -> Result<Outcome, Error> {
+        let tcp = self.within_limit("connection", tcp::connect_tcp(endpoint)).await?;
+        let security = match &self.security {
+            Ok(security) => security,
+            Err(obstacle) => {
+                self.try_mechanism(Box::new(tcp)).await?;
+                return Ok(Outcome::Obstacle(obstacle.clone()));
+            }
+        };
+        let stream = self.within_limit("TLS handshake", tcp::secure(Box::new(tcp), endpoint, security)).await?;
+        if peer == Peer::Zookeeper {
+            let id = self.within_limit("answer", cluster_id_at(stream, &self.chroot)).await?;
+            let is_other = id.is_none() || self.cluster_id.is_some() && id != self.cluster_id;
+            let other = || Error::new(ErrorKind::WrongTarget, "this path in ZooKeeper doesn't belong to the cluster");
+            return if is_other { Err(other()) } else { Ok(Outcome::Works) };
+        }
+        let mut connection = Connection::new(stream, None, self.limits);
+        let versions =
+            connection.api_versions().await.result.map_err(|error| with_client_cert_hint(error, security))?;
+        let is_controller = matches!(peer, Peer::Controller(_));
+        if is_controller != (versions.role() == Some(Role::Controller)) {
+            return Err(Error::new(ErrorKind::WrongTarget, "another kind of node has this address"));
+        }
+        if self.mechanism.as_deref() == Some("GSSAPI") && endpoint.host.parse::<IpAddr>().is_ok() {
+            let reason = "only Java looks up the host name that Kerberos needs for an IP address";
+            return Ok(Outcome::Obstacle(Obstacle::NotTried(reason.to_owned())));
+        }
+        let Ok(turn) = logins.acquire().await else {
+            return Ok(Outcome::Obstacle(Obstacle::NotTried("another node has rejected the login".to_owned())));
+        };
+        match connection.log_in(&endpoint.host, security).await {
+            Ok(()) => logins.add_permits(1),
+            Err(error) => {
+                if error.kind.is_access_denied() {
+                    logins.close();
+                }
+                return Err(error);
+            }
+        }
+        drop(turn);
+        let cluster_id = self.cluster_id.as_deref();
+        if is_controller {
+            connection.require_action_at_controller(cluster_id).await?;
+        } else {
+            connection.require_action_at_broker(cluster_id).await?;
+        }
+        Ok(Outcome::Works)
+    }
+
+    /// Without a login, the peer still shows whether it enables the mechanism.
+    async fn try_mechanism(&self, stream: Box<dyn Stream>) -> Result<(), Error> {
+        let Some(mechanism) = self.mechanism.as_ref().filter(|_| !self.is_tls) else { return Ok(()) };
+        let mut connection = Connection::new(stream, None, self.limits);
+        connection.api_versions().await.result?;
+        connection.choose_mechanism(mechanism).await
+    }
+
+    async fn within_limit<T>(&self, awaited: &str, work: impl Future<Output = Result<T, Error>>) -> Result<T, Error> {
+        let timed_out = |_| Error::new(ErrorKind::TimedOut, self.limits.timeout_reason(awaited));
+        timeout_at(self.limits.request_deadline(), Box::pin(work)).await.map_err(timed_out)?
+    }
+}

@@ -1,0 +1,180 @@
+//! Whether a valid file fits what the other nodes report.
+
+use std::collections::BTreeSet;
+
+use crate::kafka::NodeId;
+use crate::kafka::client_properties::keys::is_secret;
+use crate::kafka::model::{DEFAULT_CONFIG, DYNAMIC_BROKER_CONFIG, controller};
+use crate::kafka::releases::metadata_version::{level, name};
+use crate::kafka::server_properties::settings::{
+    AUTHORIZER, CONTROLLER_MECHANISM, INTER_BROKER_LISTENER, LISTENERS, Mode, NODE_ID, PROTOCOL_MAP, PROTOCOL_VERSION,
+    STANDARD_AUTHORIZER, VOTERS, ZOOKEEPER, without_listener,
+};
+use crate::probe::ConnectString;
+use crate::probe::certificates::{address, entry, inter_broker_listener};
+use crate::probe::snapshot::{Configs, Node, NodeKind};
+use crate::signals::configuration::broker_configs;
+use crate::signals::controller_settings::broker_settings;
+use crate::signals::releases::metadata_version;
+use crate::signals::server_file::mode::running_mode;
+use crate::signals::server_file::{FindFlaws, Flaw, NextFile};
+
+const RULES: [FindFlaws; 10] = [
+    free_id,
+    voters,
+    own_port,
+    zookeeper_path,
+    inter_broker,
+    protocols,
+    controller_login,
+    protocol_version,
+    settings_of_brokers,
+    dynamic_passwords,
+];
+
+pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    RULES.into_iter().flat_map(|rule| rule(file)).collect()
+}
+
+/// Includes the running node itself.
+fn configurations<'a>(file: NextFile<'_, 'a>, kind: NodeKind) -> impl Iterator<Item = &'a Configs> {
+    file.view.probe.nodes_of(kind).flat_map(|node| &node.configs.result)
+}
+
+pub(super) fn of_controllers(file: NextFile<'_, '_>, name: &str) -> Option<String> {
+    configurations(file, NodeKind::Controller).find_map(|configs| configs.value(name)).map(ToOwned::to_owned)
+}
+
+pub(super) fn of_other_nodes(file: NextFile<'_, '_>, name: &str) -> Option<String> {
+    let of_brokers = configurations(file, NodeKind::Broker).find_map(|configs| configs.value(name));
+    of_brokers.map(ToOwned::to_owned).or_else(|| of_controllers(file, name))
+}
+
+/// The protocol of a running node that has this listener.
+pub(super) fn protocol_elsewhere(file: NextFile<'_, '_>, listener: &str) -> Option<String> {
+    let mut all = configurations(file, NodeKind::Controller).chain(configurations(file, NodeKind::Broker));
+    let owner = all.find(|configs| entry(configs, LISTENERS, "://", listener).is_some())?;
+    Some(entry(owner, PROTOCOL_MAP, ":", listener).unwrap_or("PLAINTEXT").to_ascii_uppercase())
+}
+
+fn free_id(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let is_taken = file.settings.mode() == Mode::MigratingController && file.view.knows_broker(file.id());
+    Vec::from_iter(is_taken.then(|| file.flaw(NODE_ID, format!("must not be {}, the id of a broker", file.id()))))
+}
+
+fn voters(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let is_static = file.view.live_leader().is_ok_and(|leader| !leader.quorum_info.is_dynamic());
+    if !is_static || !file.settings.mode().uses_quorum() {
+        return Vec::new();
+    }
+    let own: Vec<_> = file.settings.list(VOTERS).into_iter().filter_map(controller).collect();
+    let ids: BTreeSet<NodeId> = own.iter().filter_map(|(id, _)| *id).collect();
+    let running: Vec<_> = configurations(file, NodeKind::Controller).flat_map(Configs::voters).collect();
+    let is_swapped = own.iter().any(|(id, own)| running.iter().any(|(other, it)| it == own && Some(*other) != *id));
+    let flaw = file.flaw(VOTERS, "must list the same controllers as the running quorum");
+    Vec::from_iter((is_swapped || ids != file.view.voters).then(|| flaw.set(VOTERS, of_controllers(file, VOTERS))))
+}
+
+/// With another host, the address can be forwarded to any port.
+fn own_port(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let mut voters = file.settings.list(VOTERS).into_iter().filter_map(controller);
+    let Some((_, own)) = voters.find(|(id, _)| *id == Some(file.id())) else { return Vec::new() };
+    let listeners = file.settings.listeners();
+    let is_wrong = listeners.iter().any(|it| it.host == own.host) && listeners.iter().all(|it| it.port != own.port);
+    Vec::from_iter(is_wrong.then(|| file.flaw(LISTENERS, format!("must have the address {own}, like {VOTERS}"))))
+}
+
+fn zookeeper_path(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let own = file.settings.value(ZOOKEEPER).filter(|_| file.settings.mode().uses_zookeeper());
+    let Some((own, running)) = own.and_then(ConnectString::parse).zip(of_other_nodes(file, ZOOKEEPER)) else {
+        return Vec::new();
+    };
+    let differs = ConnectString::parse(&running).is_some_and(|running| running.chroot != own.chroot);
+    Vec::from_iter(differs.then(|| file.must_be(ZOOKEEPER, running, ", because the cluster has this path")))
+}
+
+fn inter_broker(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let own = file.settings.inter_broker_listener();
+    let lacks_listener = |node: &Node| {
+        let configs =
+            node.configs.result.as_ref().ok().filter(|it| it.id != file.id() && it.value(LISTENERS).is_some())?;
+        address(node, configs, &own).is_none().then(|| inter_broker_listener(configs).to_owned())
+    };
+    let needed = match file.settings.mode() {
+        Mode::MigratingController => broker_configs(file.view).ok().map(|it| inter_broker_listener(it).to_owned()),
+        Mode::Controller => None,
+        _ => file.view.brokers().find_map(lacks_listener),
+    };
+    let needed = needed.filter(|needed| !needed.eq_ignore_ascii_case(&own));
+    Vec::from_iter(needed.map(|needed| file.must_be(INTER_BROKER_LISTENER, needed, ", as on the running brokers")))
+}
+
+fn protocols(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let (settings, mode) = (file.settings, file.settings.mode());
+    let to_brokers = (mode != Mode::Controller).then(|| settings.inter_broker_listener());
+    let mut flaws = Vec::new();
+    for listener in settings.controller_listeners().into_iter().take(1).chain(to_brokers) {
+        let Some((own, needed)) = settings.protocol(&listener).zip(protocol_elsewhere(file, &listener)) else {
+            continue;
+        };
+        if own != needed {
+            let is_other = |entry: &&str| !entry.to_ascii_uppercase().starts_with(&format!("{listener}:"));
+            let others = settings.list(PROTOCOL_MAP).into_iter().filter(is_other).map(ToOwned::to_owned);
+            let map: Vec<String> = others.chain([format!("{listener}:{needed}")]).collect();
+            let flaw = file.flaw(PROTOCOL_MAP, format!("must have {listener}:{needed}, as on the running nodes"));
+            flaws.push(flaw.set(PROTOCOL_MAP, settings.has(PROTOCOL_MAP).then(|| map.join(","))));
+        }
+    }
+    flaws
+}
+
+/// The controllers get the SCRAM users with the metadata migration, which needs their logins first.
+fn controller_login(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let settings = file.settings;
+    let protocol = settings.controller_listeners().first().and_then(|listener| settings.protocol(listener));
+    let is_scram = protocol.is_some_and(|it| it.starts_with("SASL"))
+        && settings.mechanism(CONTROLLER_MECHANISM).starts_with("SCRAM");
+    let is_new = settings.mode() == Mode::MigratingController && file.view.live_leader().is_err();
+    let flaw = || file.flaw(CONTROLLER_MECHANISM, "must not be SCRAM, because new controllers have no SCRAM users");
+    Vec::from_iter((is_scram && is_new).then(flaw))
+}
+
+fn protocol_version(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let default = || file.trial.reported(PROTOCOL_VERSION)?.default.as_deref();
+    let own =
+        file.settings.value(PROTOCOL_VERSION).or_else(default).filter(|_| file.settings.mode() == Mode::Migration);
+    let Some((own, finalized)) = own.zip(metadata_version(file.view)) else { return Vec::new() };
+    let needed = name(finalized).filter(|_| level(own) != Some(finalized));
+    Vec::from_iter(needed.map(|it| file.must_be(PROTOCOL_VERSION, it, ", like metadata.version of the controllers")))
+}
+
+/// From the metadata migration on, the files of the controllers decide.
+fn settings_of_brokers(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    const OF_ZOOKEEPER: [&str; 2] = ["password.encoder.secret", "zookeeper.set.acl"];
+    let is_due = file.settings.mode() == Mode::MigratingController && !file.view.phase().is_without_zookeeper();
+    let Some(broker) = broker_configs(file.view).ok().filter(|_| is_due) else { return Vec::new() };
+    let is_set =
+        |name: &&str| broker.source(name).is_some_and(|it| it != DEFAULT_CONFIG) && broker.value(name) != Some("false");
+    let mut needed: Vec<(&str, Option<String>)> =
+        OF_ZOOKEEPER.into_iter().filter(is_set).map(|name| (name, broker.value(name).map(ToOwned::to_owned))).collect();
+    needed.extend(broker.value(AUTHORIZER).map(|_| (AUTHORIZER, Some(STANDARD_AUTHORIZER.to_owned()))));
+    let critical = broker_settings(file.view).iter().filter(|it| it.setting.is_critical);
+    needed.extend(critical.map(|it| (it.setting.name, it.known_value())));
+    let missing = needed.into_iter().filter(|(name, _)| !file.settings.has(name));
+    missing.map(|(name, value)| file.flaw(name, "is missing, but the brokers have it").set(name, value)).collect()
+}
+
+/// A KRaft broker opens its listeners before it loads its dynamic settings.
+fn dynamic_passwords(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let is_due = file.settings.mode().is_kraft() && running_mode(file).is_some_and(|mode| !mode.is_kraft());
+    let configs = file.view.node(file.node).ok().and_then(|node| node.configs.result.as_ref().ok());
+    let Some(configs) = configs.filter(|_| is_due) else { return Vec::new() };
+    let is_missing = |name: &&String| {
+        let is_password = is_secret(name) && configs.source(name) == Some(DYNAMIC_BROKER_CONFIG);
+        is_password && !file.settings.has(name) && without_listener(name).is_some_and(|name| !file.settings.has(name))
+    };
+    let missing = configs.properties.iter().map(|(name, _)| name).filter(is_missing);
+    missing
+        .map(|name| file.flaw(name, "is only a dynamic setting, but KRaft needs it in the file").set(name, None))
+        .collect()
+}

@@ -1,0 +1,147 @@
+//! `--server-properties` and `-o properties` as files: what is read, what is written, and what never leaves them.
+
+use std::fs;
+use std::os::unix::fs::{PermissionsExt, symlink};
+
+use kraft_check::kafka::client_properties::java_properties::{latin1, parse};
+use kraft_check::kafka::server_properties::ServerProperties;
+use kraft_check::kafka::server_properties::edit::Edit;
+use proptest::prelude::*;
+
+use crate::simulator::rehearsed::HeldRehearsal;
+
+/// With CR LF, a comment in ISO-8859-1, a continuation line, a repeated name, and secrets in the wrong places.
+const FILE: &[u8] = b"# Z\xfcrich\r\nbroker.id = 1\r\nlisteners=\\\r\n  PLAINTEXT://192.0.2.1:9092\r\n\
+    zookeeper.connect=old\r\nssl.key.password=hushhush\r\nhushhush\r\nbroker.rack=assl.key.password=hushhush\r\n\
+    ! end\r\nzookeeper.connect=192.0.2.1:2181\r\nlog.dirs=/nowhere";
+
+fn held(phase: &str) -> HeldRehearsal {
+    let held = HeldRehearsal::at(phase, "--brokers 2");
+    let file = held.host.path("work/server.properties");
+    fs::write(&file, FILE).expect("a file");
+    fs::set_permissions(file, fs::Permissions::from_mode(0o640)).expect("a mode");
+    held
+}
+
+#[test]
+fn next_file_keeps_all_other_bytes_and_the_mode() {
+    let held = held("quorum-up");
+    let ran = held.host.run(
+        &[],
+        "gate brokers-in-migration 1 --server-properties server.properties -o properties=new --snapshot s.json",
+    );
+    assert_eq!(ran.code, 0, "{ran:?}");
+    let (new, old) = (held.host.path("work/new"), held.host.path("work/server.properties"));
+    assert_eq!(fs::read(old).expect("a file"), FILE);
+    assert_eq!(fs::metadata(&new).expect("a file").permissions().mode() & 0o777, 0o640);
+    let added = latin1(fs::read(new).expect("a file").strip_prefix(FILE).expect("the old bytes"));
+    assert!(
+        added.starts_with("\r\ncontroller.listener.names=CONTROLLER\r\n") && added.ends_with("enable=true\r\n"),
+        "{added}"
+    );
+    assert!(ran.stdout.contains("  + zookeeper.metadata.migration.enable=true\n"), "{}", ran.stdout);
+    assert!(ran.stdout.contains("Not tried: the disks, keystores and connections of broker 1"), "{}", ran.stdout);
+
+    let snapshot = fs::read_to_string(held.host.path("work/s.json")).expect("a snapshot");
+    assert!(!snapshot.contains("hushhush") && !ran.stdout.contains("hushhush"));
+    let replayed = held.host.run(&[], "gate brokers-in-migration 1 --from s.json -o json").json();
+    assert_eq!(replayed["server_properties"]["fits"], true, "{replayed:#}");
+}
+
+#[test]
+fn closed_gate_shows_the_changes_but_writes_nothing() {
+    let held = held("quorum-up");
+    let ran = held.host.run(&[], "gate brokers-migrated 1 --server-properties server.properties -o properties=new");
+    assert_ne!(ran.code, 0, "{ran:?}");
+    assert!(!held.host.path("work/new").exists());
+    let unchanged = held.host.run(&[], "gate brokers-in-migration 1 --server-properties server.properties");
+    assert_eq!(unchanged.code, 2, "{unchanged:?}");
+    assert!(unchanged.stdout.contains("the file starts a ZooKeeper broker"), "{}", unchanged.stdout);
+}
+
+#[test]
+fn file_isnt_blamed_while_the_controllers_are_missing() {
+    let held = held("nothing-begun");
+    let answer = held.ask("gate brokers-in-migration 1 --server-properties server.properties -o properties=new");
+    assert!(answer["retryable"] == true && answer["server_properties"]["fits"].is_null(), "{answer:#}");
+    assert_eq!(answer["not_tried"][0], "the whole file, because an earlier stage isn't complete");
+}
+
+#[test]
+fn host_with_the_data_of_the_node_tries_its_disk_and_connections() {
+    let held = HeldRehearsal::at("quorum-up", "--brokers 2");
+    let cluster_id = held.ask("status")["cluster"]["id"].as_str().expect("an id").to_owned();
+    let change = held.ask("gate brokers-in-migration 1")["next_actions"][0]["config"]["set"].clone();
+    let data = held.host.path("work");
+    let ask = |meta: &str, last_line: &str| {
+        let lines = change.as_object().expect("lines").iter();
+        let lines: Vec<String> = lines.map(|(name, it)| format!("{name}={}\n", it.as_str().expect("text"))).collect();
+        let file = format!("broker.id=1\nlog.dirs={}\nzookeeper.connect=127.0.0.1:1\n", data.display());
+        fs::write(data.join("next"), file + &lines.concat() + last_line).expect("a file");
+        fs::write(data.join("meta.properties"), format!("cluster.id={cluster_id}\n{meta}")).expect("a file");
+        held.ask("gate brokers-in-migration 1 --server-properties next")
+    };
+    let refused = ask("version=0\nbroker.id=1", "");
+    assert_eq!(refused["problems"][0]["id"], "node-reaches-peers", "{refused:#}");
+    let message = refused["problems"][0]["message"].as_str().expect("text");
+    assert!(message.contains("line 3: ZooKeeper at 127.0.0.1:1: connection refused"), "{message}");
+
+    let further = format!("log.dirs={0},{0}/other", data.display());
+    fs::create_dir(data.join("other")).expect("a directory");
+    fs::write(data.join("other/meta.properties"), "version=0\nbroker.id=2").expect("a file");
+    let foreign = ask("version=0\nbroker.id=1", &further);
+    assert_eq!(foreign["problems"][0]["id"], "disk-fits", "{foreign:#}");
+    assert!(foreign["summary"].as_str().expect("text").contains("belongs to node 2"), "{foreign:#}");
+}
+
+#[test]
+fn wrong_use_gets_one_sentence() {
+    let held = held("quorum-up");
+    symlink("server.properties", held.host.path("work/link")).expect("a link");
+    for (name, bytes) in [("utf16", &b"\xff\xfeb\0r\0"[..]), ("client", b"acks=all"), ("escape", b"log.dirs=C:\\users")]
+    {
+        fs::write(held.host.path(&format!("work/{name}")), bytes).expect("a file");
+    }
+    for (line, code, words) in [
+        ("gate restart 1 --server-properties server.properties -o properties=link", 64, "never changes this file"),
+        ("gate restart 1 --server-properties server.properties --snapshot link", 64, "never changes this file"),
+        ("gate restart 1 --server-properties server.properties -o properties", 64, "name a file"),
+        ("gate restart 1,2 --server-properties server.properties", 64, "needs one node"),
+        ("gate remove-broker 1 --server-properties server.properties", 64, "starts a node"),
+        ("status -o properties=new", 64, "needs a gate with --server-properties"),
+        ("gate restart 1 --server-properties missing", 78, "can't read the file"),
+        ("gate restart 1 --server-properties utf16", 78, "isn't a properties file"),
+        ("gate restart 1 --server-properties client", 78, "no setting of a Kafka server"),
+        ("gate restart 1 --server-properties escape", 78, "line 1: log.dirs: invalid"),
+    ] {
+        let ran = held.host.run(&[], line);
+        assert!(ran.code == code && ran.stderr.contains(words) && ran.stderr.lines().count() == 1, "{line}: {ran:?}");
+    }
+    assert_eq!(fs::read(held.host.path("work/server.properties")).expect("a file"), FILE);
+}
+
+proptest! {
+    /// `tests/consumers/java.rs` compares `parse` with Java.
+    #[test]
+    fn edit_changes_one_value_as_java_reads_it(
+        text in r"([ab]{1,2}|[=: #!]|\\|\\\\|\n|\r\n|\r|\x{fc}){0,24}",
+        value in r"[a-z\\=#\x{fc}\x{1f600}]{0,4}",
+    ) {
+        let bytes: Vec<u8> = text.chars().map(|c| u8::try_from(c).expect("ISO-8859-1")).collect();
+        let read = |bytes: &[u8]| {
+            let mut properties = parse(&latin1(bytes)).expect("no escapes");
+            properties.values_mut().for_each(|value| *value = value.trim_matches(|c| c <= ' ').to_owned());
+            // Java reads a lone backslash at the end of a file as an empty name.
+            properties.remove("");
+            properties
+        };
+        let (file, mut expected) = (ServerProperties::parse(bytes.clone()).expect("a file"), read(&bytes));
+        let mut own = file.properties();
+        own.remove("");
+        prop_assert_eq!(&own, &expected);
+        let edited = file.edited([Edit::Set { name: "a", value: &value }, Edit::Remove("b")]).expect("a file");
+        expected.insert("a".to_owned(), value);
+        expected.remove("b");
+        prop_assert_eq!(read(edited.bytes()), expected);
+    }
+}
