@@ -172,7 +172,9 @@ impl<'a> GateInquiry<'a> {
     fn steps(&self) -> Vec<Action> {
         let mut actions = (self.query.gate.actions)(self.query);
         if let Some(file) = NextFile::of_question(self.query.view()).filter(|file| file.is_readable()) {
-            actions.iter_mut().for_each(|action| action.use_file(file.trial));
+            for action in &mut actions {
+                action.use_file(file.trial);
+            }
         }
         match &self.schedule {
             Schedule::Step(rounds) => rounds.limit(actions, self.query.view()),

@@ -1,4 +1,4 @@
-//! Finds out whether a user has ClusterAction, which nodes need for each other, without acting as a node.
+//! Finds out whether a user has `ClusterAction`, which nodes need for each other, without acting as a node.
 
 use kafka_protocol::messages::offset_for_leader_epoch_request::{OffsetForLeaderPartition, OffsetForLeaderTopic};
 use kafka_protocol::messages::{
@@ -40,7 +40,7 @@ impl<S: ByteStream> Connection<S> {
         }
     }
 
-    /// This request needs either ClusterAction or Describe on the topic (`KafkaApis.scala`).
+    /// This request needs either `ClusterAction` or `Describe` on the topic (`KafkaApis.scala`).
     async fn exclude_action(&mut self) -> Result<(), Error> {
         let topic = OffsetForLeaderTopic::default()
             .with_topic(TopicName(StrBytes::from_static_str(NO_TOPIC)))

@@ -103,7 +103,9 @@ fn reach(text: &mut Text, report: &Report) {
         }
         for Difference { name, before, after } in changes.iter().flatten() {
             for (sign, value) in [("  - ", before), ("  + ", after)] {
-                value.iter().for_each(|value| text.literal(sign, &format!("{name}={value}")));
+                if let Some(value) = value {
+                    text.literal(sign, &format!("{name}={value}"));
+                }
             }
         }
         if *fits == Some(true) && !report.is_open_gate() {

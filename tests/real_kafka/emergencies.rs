@@ -10,6 +10,7 @@ use self::site::{CONTROLLER, CONTROLLERS, Site};
 use crate::everyday::ids;
 use crate::harness::ask::content::{OF_SUBSCRIPTION, set};
 use crate::harness::ask::{self, TOPIC};
+use crate::harness::polling::require;
 use crate::harness::ports::drop_connections;
 
 const NOTHING: [&str; 0] = [];
@@ -46,7 +47,11 @@ fn controllers_have_no_majority() {
     site.move_to_kraft(&[1]);
     site.lab.kill(3002);
     site.lab.kill(3003);
-    action(&site.until("status", "connection-refused"), "roll-back");
+    // The leader needs some seconds to notice that it has lost its majority.
+    site.lab.eventually(|| {
+        let answer = site.until("status", "connection-refused");
+        require(ids(&answer["next_actions"]).contains(&"roll-back"), || format!("{answer:#}"))
+    });
 
     let outcome = site.roll_back();
     assert_eq!(outcome.steps[..3], ["stop-controllers", "return-together", "delete-znodes"]);

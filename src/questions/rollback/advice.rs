@@ -62,7 +62,9 @@ pub(super) fn other_actions(query: &GateQuery<'_>, verdict: Verdict, mut repairs
     if let [wait] = repairs.as_slice()
         && wait.id == MAY_RESTART.remedy.id
     {
-        let starts = start_nodes(&just_stopped(view), view);
+        let mut starts = start_nodes(&just_stopped(view), view);
+        // The rest is about the controllers, which stay stopped in a rollback.
+        starts.retain(|action| action.id == START_NODE.id);
         return if starts.is_empty() { around_needed_brokers(query, wait.clone()) } else { [starts, repairs].concat() };
     }
     let by_hand = read_zookeeper_by_hand(view).filter(|_| verdict == Verdict::Unknown);

@@ -15,6 +15,8 @@ use crate::probe::ConnectString;
 use crate::signals::server_file::cluster::{of_controllers, of_other_nodes, protocol_elsewhere};
 use crate::signals::server_file::{FindFlaws, Flaw, NextFile};
 
+type IsValid = fn(&str) -> bool;
+
 /// A later group needs what the earlier ones check.
 const GROUPS: [&[FindFlaws]; 3] = [
     &[types, blanks, roles, lists],
@@ -55,7 +57,7 @@ fn lists(file: NextFile<'_, '_>) -> Vec<Flaw> {
         entry.rsplit_once(':').is_some_and(|(_, name)| PROTOCOLS.iter().any(|it| it.eq_ignore_ascii_case(name.trim())))
     };
     let is_listener = |entry: &str| Listener::parse(entry).is_some();
-    let forms: [(&str, &str, fn(&str) -> bool); 5] = [
+    let forms: [(&str, &str, IsValid); 5] = [
         (LISTENERS, "NAME://HOST:PORT", is_listener),
         (ADVERTISED_LISTENERS, "NAME://HOST:PORT", is_listener),
         (PROTOCOL_MAP, "NAME:PLAINTEXT, NAME:SSL, NAME:SASL_PLAINTEXT or NAME:SASL_SSL", is_protocol),

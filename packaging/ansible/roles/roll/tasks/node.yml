@@ -26,6 +26,13 @@
     - name: Try the next properties file
       ansible.builtin.include_tasks: next_file.yml
 
+    - name: Read the owner and the mode of the properties file
+      ansible.builtin.stat:
+        path: "{{ kraft_properties }}"
+        follow: true
+        get_checksum: false
+      register: kraft_former
+
     # The diff of this module would print secrets.
     - name: Replace the properties file, and keep a copy
       ansible.builtin.copy:
@@ -34,6 +41,9 @@
         remote_src: true
         follow: true
         backup: true
+        owner: "{{ kraft_former.stat.uid }}"
+        group: "{{ kraft_former.stat.gid }}"
+        mode: "{{ kraft_former.stat.mode }}"
       diff: false
       when: kraft_tried.verdict == 'open'
 
