@@ -130,7 +130,9 @@ proptest! {
         let bytes: Vec<u8> = text.chars().map(|c| u8::try_from(c).expect("ISO-8859-1")).collect();
         let read = |bytes: &[u8]| {
             let mut properties = parse(&latin1(bytes)).expect("no escapes");
-            properties.values_mut().for_each(|value| *value = value.trim_matches(|c| c <= ' ').to_owned());
+            for value in properties.values_mut() {
+                *value = value.trim_matches(|c| c <= ' ').to_owned();
+            }
             // Java reads a lone backslash at the end of a file as an empty name.
             properties.remove("");
             properties
