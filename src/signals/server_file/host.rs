@@ -54,7 +54,7 @@ fn problem(file: NextFile<'_, '_>, host: &Host, directory: &Directory) -> Option
         }
         DirectoryContent::Obstacle(Obstacle::NotTried(_)) => None,
         _ if !mode.is_broker() && !file.trial.is_running => Some("which isn't formatted".to_owned()),
-        // A ZooKeeper broker prepares a further directory by itself.
+        // A ZooKeeper broker writes `meta.properties` into an additional directory when it starts.
         _ if !mode.is_kraft() && host.directories.iter().any(|other| meta(other).is_some()) => None,
         _ => Some("which has no meta.properties, so it isn't the data of this node".to_owned()),
     }

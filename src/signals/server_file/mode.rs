@@ -38,7 +38,7 @@ fn other_mode(file: NextFile<'_, '_>, needed: Mode) -> Flaw {
     }
 }
 
-/// A restart keeps the mode, unless this mode doesn't work in the cluster. Empty if nothing is known.
+/// A restart keeps the mode, unless this mode doesn't work in the cluster. Empty if the mode is unknown.
 fn allowed_modes(file: NextFile<'_, '_>) -> Vec<Mode> {
     if let Some(mode) = file.view.proposal.mode {
         return vec![mode];
