@@ -24,6 +24,7 @@ use crate::probe::snapshot::ErrorKind;
 use crate::remedies::question::Question;
 use crate::report::action::Action;
 use crate::report::connection::Connection;
+use crate::report::roadmap::Roadmap;
 use crate::report::summary::Summary;
 use crate::report::{Finding, FindingStatus, InterruptedTopics, NodeStatus, Problem, Progress, Reach, Report, Verdict};
 use crate::signals::brokers::metadata_lags;
@@ -71,6 +72,10 @@ pub(crate) trait Inquiry {
 
     fn reach(&self, _: &Case<'_>, _: Verdict) -> Reach {
         Reach::default()
+    }
+
+    fn roadmap(&self) -> Option<Roadmap> {
+        None
     }
 
     /// The nodes that the report lists.
@@ -211,6 +216,8 @@ fn report(case: Case<'_>, inquiry: &impl Inquiry, conclusion: Conclusion, addend
         rounds: permit.rounds,
         reach: inquiry.reach(&case, verdict),
         comparisons: addendum.comparisons,
+        roadmap: inquiry.roadmap(),
+        phase: view.phase(),
         verdict,
         access_denied: verdict == Verdict::Unknown && is_denied && addendum.objections.is_empty(),
         summary,

@@ -28,7 +28,7 @@ use clap_complete::Shell;
 use strum::IntoStaticStr;
 
 use crate::cli::args::wait_flags::flags_of_wait;
-use crate::cli::args::{ClientsArgs, FileArgs, GateArgs, HealthArgs, ProbeArgs, StageArgs, StatusArgs};
+use crate::cli::args::{ClientsArgs, FileArgs, GateArgs, HealthArgs, PlanArgs, ProbeArgs, StageArgs, StatusArgs};
 use crate::cli::config::{CliError, error_at, usage_error};
 use crate::cli::errors::to_cli_error;
 use crate::cli::flags::Flag;
@@ -59,6 +59,8 @@ pub struct Cli {
 #[command(defer = true)]
 #[strum(serialize_all = "kebab-case")]
 pub enum Command {
+    /// Show the whole migration to KRaft, and what is in its way
+    Plan(Box<PlanArgs>),
     /// Show the current stage, what is wrong and what comes next
     Status(Box<StatusArgs>),
     /// Is this stage of the migration to KRaft done?
@@ -267,6 +269,7 @@ pub fn completions(shell: Shell) -> String {
 fn with_args(command: clap::Command) -> clap::Command {
     let about = command.get_about().cloned().unwrap_or_default();
     let command = match command.get_name() {
+        "plan" => PlanArgs::augment_args(command),
         "status" => StatusArgs::augment_args(command),
         "stage" => StageArgs::augment_args(command).mut_args(longer_with_wait),
         "gate" => GateArgs::augment_args(command).mut_args(longer_with_wait),

@@ -24,7 +24,7 @@ use std::path::PathBuf;
 use crate::cli::config::{self, CliError};
 use crate::cli::{self, Command};
 use crate::commands::observe::remark;
-use crate::commands::one_shot::{run_doctor, run_evaluation, run_status};
+use crate::commands::one_shot::{run_doctor, run_evaluation, run_plan, run_status};
 use crate::questions::wait::event::Listener;
 use crate::render::explain::output::{Stages, Topics};
 use crate::render::{Document, Literal, SCHEMA, explain};
@@ -66,6 +66,7 @@ pub fn run(command: &Command, settings: Settings, listener: &mut dyn Listener) -
         }
         Command::Clients(args) => clients::run(args, settings, listener),
         Command::Wait(args) => wait::run(args, &settings, listener),
+        Command::Plan(args) => run_plan(args, &settings, listener),
         Command::Status(args) => run_status(args, &settings, listener),
         Command::Doctor(probe) => run_doctor(probe, settings, listener),
         Command::Config(args) => {

@@ -92,6 +92,8 @@ pub enum ContentPlan {
     Never,
     /// An earlier probe has read it. It takes much memory, so this probe receives one list of topics at a time.
     Kept,
+    /// To find values in ZooKeeper that the controllers can't read.
+    BeforeMigration,
     /// To compare ZooKeeper with KRaft.
     DuringDualWrite,
     /// To compare two snapshots.

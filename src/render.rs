@@ -14,6 +14,7 @@ pub mod markdown;
 pub mod nagios;
 pub mod prometheus;
 pub mod rehearsal;
+pub(crate) mod roadmap;
 pub mod settings;
 pub mod status_line;
 
@@ -74,9 +75,13 @@ pub struct Style {
 #[derive(Debug, Default)]
 pub struct Row {
     pub version: String,
-    /// The first words of the answer.
-    pub state: String,
+    /// Where the cluster is in the migration.
+    pub stage: &'static str,
     pub message: String,
+    /// The id of the first problem.
+    pub problem: Option<&'static str>,
+    /// The warnings about the cluster itself.
+    pub notes: Vec<Warning>,
     /// Whether a longer timeout could change the answer.
     pub has_timed_out: bool,
     pub cluster_id: Option<String>,
@@ -104,6 +109,11 @@ pub trait Document: Send {
 
     /// Returns one line. `command` holds the command without flags, such as `["stage", "finalized"]`.
     fn json(&self, command: &[String], findings: bool) -> String;
+
+    /// What follows the command, the time and the exit code.
+    fn markdown(&self, page: &mut markdown::Page) {
+        page.code(&self.human(Style { findings: true, times: true, ..Style::default() }));
+    }
 
     /// Whether this is the result of a check of the cluster, which monitoring needs.
     fn has_verdict(&self) -> bool {
@@ -149,8 +159,13 @@ impl Document for Report {
         json::line(command, Some(self.exit()), "report", json::report(self, self.exit(), findings))
     }
 
+    fn markdown(&self, page: &mut markdown::Page) {
+        markdown::report::write(page, self);
+    }
+
+    /// The metrics of a plan would look like those of `health`.
     fn has_verdict(&self) -> bool {
-        true
+        self.roadmap.is_none()
     }
 
     fn monitoring_exit(&self) -> &'static Exit {
@@ -202,7 +217,7 @@ pub fn render(document: &dyn Document, format: Format, style: Style, command: &[
         Format::Json | Format::Jsonl => document.json(command, style.findings),
         Format::Nagios => document.nagios(style.times),
         Format::Prometheus => document.prometheus(),
-        Format::Markdown => markdown::report(document, command),
+        Format::Markdown => markdown::document(document, command),
         // The file isn't text, and has secrets. So the command writes it.
         Format::Properties => String::new(),
     }

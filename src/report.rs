@@ -7,6 +7,7 @@ pub mod comparison;
 pub mod connection;
 pub mod diagnosis;
 pub mod exit;
+pub mod roadmap;
 pub mod settings;
 pub mod summary;
 pub mod text;
@@ -24,13 +25,15 @@ use crate::probe::snapshot::{Endpoint, Error, ErrorKind, NodeId, Timestamp};
 use crate::remedies::question::{Question, Topic};
 use crate::report::action::Action;
 use crate::report::connection::Connection;
+use crate::report::roadmap::Roadmap;
 use crate::report::summary::{Clause, Summary};
 use crate::report::wait::WaitSummary;
 use crate::signals::evidence::Evidence;
 use crate::signals::quorum::UpgradeLimit;
 use crate::signals::rollback_step::Rollback;
+use crate::signals::stop::interruptions::Interruptions;
 use crate::signals::subject::Subject;
-use crate::signals::values::BrokerMode;
+use crate::signals::values::{BrokerMode, Phase};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, IntoStaticStr)]
 #[strum(serialize_all = "snake_case")]
@@ -284,6 +287,9 @@ pub struct Report {
     /// The nodes that restart together. Only with `--at-once`, if the gate is open for the whole cluster.
     pub rounds: Option<Vec<Vec<Subject>>>,
     pub comparisons: Vec<comparison::Comparison>,
+    /// Only for `plan`.
+    pub roadmap: Option<Roadmap>,
+    pub phase: Phase,
     pub question: Question,
     pub connection: Connection,
     /// `None` for health, and if the stage is unknown.
@@ -366,6 +372,16 @@ pub struct InterruptedTopics {
     pub is_complete: bool,
 }
 
+impl InterruptedTopics {
+    pub(crate) fn of(interruptions: &Interruptions<'_>) -> Self {
+        Self {
+            offline: interruptions.offline.iter().map(ToString::to_string).collect(),
+            read_only: interruptions.read_only.iter().map(ToString::to_string).collect(),
+            is_complete: interruptions.unread.is_none(),
+        }
+    }
+}
+
 impl Report {
     /// Names the cluster in the first line, also in events and for hooks.
     pub fn begin_with(&mut self, cluster: Option<&str>) {
@@ -377,8 +393,8 @@ impl Report {
     pub fn verdict_word(&self) -> &'static str {
         match (self.question.topic, self.verdict) {
             (Topic::Gate(_), Verdict::Complete) => "open",
-            (Topic::Status, Verdict::Complete) => "ok",
-            (Topic::Status, Verdict::NotYet) => "problem",
+            (Topic::Status | Topic::Plan, Verdict::Complete) => "ok",
+            (Topic::Status | Topic::Plan, Verdict::NotYet) => "problem",
             (_, verdict) => verdict.word(),
         }
     }

@@ -51,7 +51,7 @@ impl Rounds {
         Self::of_queue(&(turn.queue)(view)?, at_once, view)
     }
 
-    fn of_queue(queue: &Queue, at_once: usize, view: &ClusterView<'_>) -> Known<Option<Self>> {
+    pub(crate) fn of_queue(queue: &Queue, at_once: usize, view: &ClusterView<'_>) -> Known<Option<Self>> {
         let mut rounds = Line::new(view, queue, at_once)?.into_rounds(view)?;
         for round in &mut rounds {
             round.retain(|place| queue.contains(&(place.node, Progress::NotTaken)));

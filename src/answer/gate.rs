@@ -215,11 +215,7 @@ impl Inquiry for GateInquiry<'_> {
     }
 
     fn permit(&self) -> Permit {
-        let interrupted = self.interruptions.as_ref().map(|interruptions| InterruptedTopics {
-            offline: interruptions.offline.iter().map(ToString::to_string).collect(),
-            read_only: interruptions.read_only.iter().map(ToString::to_string).collect(),
-            is_complete: interruptions.unread.is_none(),
-        });
+        let interrupted = self.interruptions.as_ref().map(InterruptedTopics::of);
         let rounds = match &self.schedule {
             Schedule::Step(rounds) | Schedule::Restart(rounds) => Some(rounds.nodes.clone()),
             Schedule::InTurn | Schedule::Unplanned(_) => None,

@@ -25,7 +25,7 @@ use crate::signals::zookeeper::{
 pub(crate) const MIGRATION_ZNODE_NOT_CHECKED: Notice =
     not_checked(|view, _| match CONTROLLERS_USE_ZOOKEEPER.read(view, Subject::Quorum) {
         Err(it) if !is_migrated(view) && it.error.kind != ErrorKind::NotAsked => {
-            unread("can't check /migration in ZooKeeper", &it.error, view)
+            unread("can't check /migration and the values of settings in ZooKeeper", &it.error, view)
         }
         _ => Vec::new(),
     });

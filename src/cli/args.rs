@@ -1,4 +1,4 @@
-//! Arguments that several commands share, and those of `status`, `stage`, `gate`, `health` and `clients`.
+//! Arguments that several commands share, and those of `plan`, `status`, `stage`, `gate`, `health` and `clients`.
 //!
 //! `-h` shows at most ten flags per command. All others have `hide_short_help`.
 
@@ -24,6 +24,15 @@ use crate::probe::{ConnectString, PageTemplate};
 use crate::questions::{GATES, every_stage};
 
 const WATCH: &str = "Check again every 5 seconds until Ctrl+C, and print the report whenever it changes";
+
+#[derive(Debug, Args)]
+pub struct PlanArgs {
+    /// How long a node needs to restart and catch up, such as 5m. The plan then has the total time
+    #[arg(long, value_name = "DURATION", value_parser = duration)]
+    pub restart_time: Option<Duration>,
+    #[command(flatten)]
+    pub probe: ProbeArgs,
+}
 
 #[derive(Debug, Args)]
 pub struct StatusArgs {
@@ -297,7 +306,7 @@ pub struct FileArgs {
     /// Cluster from the config file, or several, such as prod-1,prod-2 or 'prod-*'
     #[arg(long, global = true, value_name = "NAME", help_heading = CLUSTER)]
     pub cluster: Option<String>,
-    /// Check all clusters of the config file. Only for status, stage, gate, health and clients
+    /// Check all clusters of the config file. Only for plan, status, stage, gate, health and clients
     #[arg(long, global = true, help_heading = CLUSTER, hide_short_help = true, conflicts_with = "cluster")]
     pub all: bool,
     /// Config file, in TOML or JSON

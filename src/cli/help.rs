@@ -18,7 +18,7 @@ pub(crate) const OUTPUT: &str = "Output";
 pub(crate) const ADVANCED: &str = "Advanced";
 
 const GROUPS: [(&str, &[&str]); 3] = [
-    ("Ask", &["status", "stage", "gate", "health", "wait"]),
+    ("Ask", &["plan", "status", "stage", "gate", "health", "wait"]),
     ("Investigate", &["explain", "doctor", "clients", "config"]),
     ("Other", &["rehearse", "mcp"]),
 ];
@@ -102,6 +102,15 @@ Examples:
   kraft-check status -b b1:9092
   kraft-check gate restart 2 -b b1:9092
   kraft-check stage brokers-migrated --wait -b b1:9092
+"
+        }
+        "plan" => {
+            "\
+Examples:
+  kraft-check plan -b b1:9092
+  kraft-check plan --at-once 5 --restart-time 4m -o markdown=ticket.md
+
+Exit code 0 means that nothing is known to be in the way.
 "
         }
         "status" => {

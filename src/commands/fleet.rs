@@ -16,7 +16,7 @@ use crate::commands::runtime::interrupted_error;
 use crate::commands::{CommandOutput, internal, run};
 use crate::probe::snapshot::Timestamp;
 use crate::questions::wait::event::{Event, Listener};
-use crate::render::fleet::{Fleet, Member};
+use crate::render::fleet::{Answers, Fleet, Member};
 use crate::render::{Document, Format, render};
 use crate::report::exit::{self, Exit};
 use crate::report::settings::{Origin, Settings};
@@ -37,16 +37,18 @@ pub(crate) fn check(
     settings: &Settings,
     file: &ConfigCache,
 ) -> Result<CommandOutput, CliError> {
+    let words = |yes, no| Answers { yes, no, blocked: "blocked", is_for_monitoring: true };
     let answer = match command {
-        Command::Status(_) => None,
-        Command::Stage(_) => Some("Complete"),
-        Command::Gate(_) => Some("Open"),
-        Command::Health(_) => Some("Healthy"),
-        Command::Clients(_) => Some("Without old clients"),
+        Command::Plan(_) => Answers { is_for_monitoring: false, ..words("ready", "not yet") },
+        Command::Status(_) => Answers { blocked: "critical", ..words("ok", "not ok") },
+        Command::Stage(_) => words("complete", "not yet"),
+        Command::Gate(_) => words("open", "not yet"),
+        Command::Health(_) => words("healthy", "not healthy"),
+        Command::Clients(_) => words("without old clients", "with old clients"),
         Command::Wait(_) => return Err(usage_error("a wait is for one cluster. Select it with --cluster".to_owned())),
         _ => {
             let message =
-                "only status, stage, gate, health and clients check several clusters. Select one with --cluster";
+                "only plan, status, stage, gate, health and clients check several clusters. Select one with --cluster";
             return Err(usage_error(message.to_owned()));
         }
     };

@@ -272,7 +272,7 @@ impl Goal {
     pub(crate) fn content(&self) -> ContentPlan {
         match &self.question {
             _ if self.since.is_some() => ContentPlan::Always,
-            Question::Gate(gate, _) if gate.compares_content => ContentPlan::DuringDualWrite,
+            Question::Gate(gate, _) => gate.content,
             _ => ContentPlan::Never,
         }
     }

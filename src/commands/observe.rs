@@ -39,6 +39,8 @@ pub(super) struct Observation {
 pub(super) struct Needs {
     pub(super) depth: Depth,
     pub(super) content: ContentPlan,
+    /// Whether it reads what the gates read before a restart.
+    pub(super) plans_restarts: bool,
     pub(super) registration_time: bool,
     /// Whether the command repeats with `--watch`.
     pub(super) watches: bool,
@@ -46,13 +48,13 @@ pub(super) struct Needs {
 
 impl Needs {
     pub(super) fn of(depth: Depth) -> Self {
-        Self { depth, content: ContentPlan::Never, registration_time: false, watches: false }
+        Self { depth, content: ContentPlan::Never, registration_time: false, watches: false, plans_restarts: false }
     }
 }
 
 pub(super) fn observe_or_load(
     args: &ProbeArgs,
-    Needs { depth, content, registration_time, watches }: Needs,
+    Needs { depth, content, registration_time, watches, plans_restarts }: Needs,
     goal: Option<&Goal>,
     settings: &Settings,
     listener: &mut dyn Listener,
@@ -63,7 +65,13 @@ pub(super) fn observe_or_load(
         Input::Recorded(snapshot) => (snapshot, Vec::new(), None),
         Input::Live(Live { plan, expected, timeout, access, notices }) => {
             remark(&notices, listener);
-            let plan = Plan { registration_time, content, ..plan };
+            let plan = Plan {
+                registration_time,
+                content,
+                interruptions: plans_restarts,
+                all_settings: plans_restarts,
+                ..plan
+            };
             let history = if watches { watch::history() } else { Arc::default() };
             let pool = Arc::new(ConnectionPool::new(TcpNetwork::new(access.clone())).with_history(history));
             let deadline = Instant::now() + timeout;
@@ -151,7 +159,7 @@ pub(super) async fn take_snapshot<N: Network>(
         Snapshot { depth: plan.depth, expected, metric_names: plan.metric_names.clone(), probes: vec![first] };
     let delay = second_probe_delay(&snapshot, always_twice);
     let Some(delay) = delay.filter(|delay| Instant::now() + *delay < deadline) else { return snapshot };
-    if let Some(content) = take_equal_content(&mut snapshot) {
+    if let Some(content) = take_equal_content(&mut snapshot, plan) {
         // The content was read after the nodes, so that time already separates the probes.
         sleep(delay.saturating_sub(content.latency())).await;
         let second = probe(network, &Plan { content: ContentPlan::Kept, ..plan.clone() }, deadline).await;
@@ -177,8 +185,9 @@ pub(super) async fn take_snapshot<N: Network>(
 }
 
 /// Only a difference or a danger needs the content twice. Otherwise, the second probe gets that of the first one.
-fn take_equal_content(snapshot: &mut Snapshot) -> Option<Contents> {
-    let is_equal = snapshot.probes.first()?.content.as_ref()?.are_equal();
+fn take_equal_content(snapshot: &mut Snapshot, plan: &Plan) -> Option<Contents> {
+    let is_equal =
+        snapshot.probes.first()?.content.as_ref()?.are_equal() || plan.content == ContentPlan::BeforeMigration;
     let is_enough = is_equal && confirmation_delay(snapshot).is_none();
     snapshot.probes.first_mut()?.content.take_if(|_| is_enough)
 }

@@ -1,6 +1,6 @@
-//! Runs the commands that judge a single snapshot: `status`, `gate`, `stage`, `health` and `doctor`.
+//! Runs the commands that judge a single snapshot: `plan`, `status`, `gate`, `stage`, `health` and `doctor`.
 
-use crate::cli::args::{ProbeArgs, StatusArgs};
+use crate::cli::args::{PlanArgs, ProbeArgs, StatusArgs};
 use crate::cli::usage::Usage;
 use crate::commands::connection::connection;
 use crate::commands::goal::addendum;
@@ -9,11 +9,21 @@ use crate::commands::{CommandOutput, Goal, RunResult, soak};
 use crate::probe::ContentPlan;
 use crate::probe::snapshot::{Depth, Expected};
 use crate::questions::doctor::examine;
+use crate::questions::migration::plan::{Times, plan};
 use crate::questions::migration::status::status_with;
 use crate::questions::wait::event::Listener;
 use crate::report::Report;
 use crate::report::diagnosis::Diagnosis;
 use crate::report::settings::Settings;
+
+pub(super) fn run_plan(args: &PlanArgs, settings: &Settings, listener: &mut dyn Listener) -> RunResult {
+    let needs = Needs { content: ContentPlan::BeforeMigration, plans_restarts: true, ..Needs::of(Depth::Health) };
+    let observation = observe_or_load(&args.probe, needs, None, settings, listener)?;
+    let times = Times { soak: args.probe.soak, restart: args.restart_time };
+    let mut report = plan(&observation.snapshot.without_ignored_topics(), times);
+    report.begin_with(settings.label());
+    Ok(finish(report, observation, settings))
+}
 
 pub(super) fn run_status(args: &StatusArgs, settings: &Settings, listener: &mut dyn Listener) -> RunResult {
     // A recording without data for health checks still shows the stage.
@@ -21,7 +31,13 @@ pub(super) fn run_status(args: &StatusArgs, settings: &Settings, listener: &mut 
     let since = recorded(args.since.as_deref())?;
     let is_compared = since.is_some() || args.probe.snapshot.is_some();
     let content = if is_compared { ContentPlan::Always } else { ContentPlan::Never };
-    let needs = Needs { depth, content, registration_time: args.slow_after.is_some(), watches: args.watch };
+    let needs = Needs {
+        depth,
+        content,
+        registration_time: args.slow_after.is_some(),
+        watches: args.watch,
+        plans_restarts: false,
+    };
     let observation = observe_or_load(&args.probe, needs, None, settings, listener)?;
     let soak = soak::required(&args.probe, None, settings)?;
     let addendum = addendum(soak.as_ref(), since.as_ref(), &observation.snapshot)?;

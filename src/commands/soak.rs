@@ -80,7 +80,7 @@ pub(crate) fn refuse_replacement(args: &ProbeArgs) -> Result<(), CliError> {
 
 /// On the command line, the soak period belongs to the question whether the migration can be finalized.
 pub(crate) fn refuse_elsewhere(command: &[String], settings: &Settings) -> Result<(), CliError> {
-    let allowed = ["status", "gate finalized", "wait gate:finalized", "config"];
+    let allowed = ["plan", "status", "gate finalized", "wait gate:finalized", "config"];
     let question = command.get(..2).unwrap_or(command).join(" ");
     if !allowed.contains(&question.as_str()) && *settings.origin("soak") == Origin::Flag {
         return Err(Usage::misplaced("soak", "is only for gate finalized").into());

@@ -194,7 +194,7 @@ impl Waiter {
         Ok((self.goal.judge(&snapshot)?, snapshot, tried))
     }
 
-    /// Comparing ZooKeeper with KRaft reads all metadata, so it only happens once the gate is open without it.
+    /// Reading all topics, settings and ACLs is expensive, so it only happens once the gate is open without them.
     async fn judge<N: Network>(&self, network: &Arc<ConnectionPool<N>>) -> Result<(Report, Snapshot), CliError> {
         let Waiting { live: Live { plan, expected, timeout, .. }, rules, .. } = &self.waiting;
         let judge_with = async |plan: &Plan| {
@@ -208,7 +208,8 @@ impl Waiter {
             plan.brokers = brokers;
             (report, snapshot) = judge_with(&plan).await?;
         }
-        if report.verdict == Verdict::Complete && !report.comparisons.is_empty() {
+        let needs_content = !report.comparisons.is_empty() || self.goal.content() == ContentPlan::BeforeMigration;
+        if report.verdict == Verdict::Complete && needs_content {
             return judge_with(&Plan { content: self.goal.content(), ..plan }).await;
         }
         Ok((report, snapshot))

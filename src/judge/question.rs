@@ -9,6 +9,7 @@ use crate::judge::addendum::Addendum;
 use crate::judge::check_result::evaluate_subject;
 use crate::judge::evaluator::Evaluator;
 use crate::kafka::TargetRelease;
+use crate::probe::ContentPlan;
 use crate::probe::snapshot::{Depth, NodeId, Snapshot};
 use crate::remedies::question::Question;
 use crate::report::Verdict;
@@ -33,8 +34,8 @@ pub struct Gate {
     pub depth: Depth,
     /// The chapter of Kafka's documentation about the step.
     pub documentation: Option<&'static str>,
-    /// Whether the gate compares ZooKeeper with KRaft, while the controllers write to ZooKeeper.
-    pub compares_content: bool,
+    /// When the gate needs the topics, settings, ACLs and quotas.
+    pub content: ContentPlan,
     /// The stage that the step leads to. Reports show how far it is.
     pub stage: Option<&'static Stage>,
     /// Hands in what no check can express. Gets the verdict of the checks.
@@ -112,7 +113,7 @@ impl Gate {
             parameter: Parameter::None,
             depth: Depth::Health,
             documentation: documentation::OPERATIONS,
-            compares_content: false,
+            content: ContentPlan::Never,
             stage: None,
             addendum: |_, _| Addendum::default(),
             warns_while: None,

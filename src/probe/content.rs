@@ -22,7 +22,10 @@ pub(crate) async fn read<N: Network>(
     match context.plan.content {
         ContentPlan::Always => {}
         ContentPlan::DuringDualWrite if is_dual_write => {}
-        ContentPlan::DuringDualWrite | ContentPlan::Kept | ContentPlan::Never => return None,
+        ContentPlan::BeforeMigration if znodes.result.is_ok() && !is_dual_write && written.is_none() => {}
+        ContentPlan::BeforeMigration | ContentPlan::DuringDualWrite | ContentPlan::Kept | ContentPlan::Never => {
+            return None;
+        }
     }
     let stopwatch = Stopwatch::start();
     let mut zookeeper = match (target, &znodes.result) {

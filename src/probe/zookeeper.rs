@@ -100,7 +100,9 @@ pub(crate) fn target(nodes: &Nodes, plan: &Plan) -> Option<Result<Target, Error>
     };
     let is_on_zookeeper = |node: &Node| node.role() == Some(Role::ZookeeperBroker);
     // KRaft brokers don't reveal whether their lost controllers wrote to ZooKeeper.
-    let may_be_needed = plan.zookeeper.is_some() && plan.content != ContentPlan::Never && !has_leader(nodes);
+    let may_be_needed = plan.zookeeper.is_some()
+        && ![ContentPlan::Never, ContentPlan::BeforeMigration].contains(&plan.content)
+        && !has_leader(nodes);
     let is_needed = may_be_needed
         || nodes.values().any(writes_to_zookeeper)
         || plan.depth >= Depth::Health && nodes.values().any(is_on_zookeeper);

@@ -11,6 +11,7 @@ use crate::answer::coverage::find_warnings;
 use crate::checks::certificates::CERTIFICATE_EXPIRES;
 use crate::checks::notice::Occasion;
 use crate::judge::outages::outages;
+use crate::kafka::error::is_network_error;
 use crate::kafka::security::{Login, Security};
 use crate::probe::security::ClientSecurity;
 use crate::probe::snapshot::{Error, ErrorKind, Gauge, Generation, MetricsPage, Node, NodeKind, Snapshot};
@@ -20,6 +21,7 @@ use crate::signals::identity::node_error;
 use crate::signals::migration_state::state_is_exact;
 use crate::signals::subject::Subject;
 use crate::signals::topics::{TOPICS_SHOWN, missing_topics};
+use crate::signals::values::Phase;
 use crate::signals::view::ClusterView;
 use crate::text::shell;
 
@@ -27,6 +29,8 @@ use crate::text::shell;
 pub const METRICS: &str = "metrics";
 /// The only hop of a node that the cluster has lost.
 pub const MEMBERSHIP: &str = "membership";
+/// The only hop of a controller that doesn't exist yet.
+pub const PLANNED: &str = "planned";
 
 /// Ordered as a connection takes them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -56,6 +60,11 @@ pub fn examine(snapshot: &Snapshot, access: &ClientSecurity) -> Diagnosis {
     let bootstrap_server = broker.map_or_else(|| "HOST:PORT".to_owned(), |(_, node)| node.endpoint.quoted());
     let missing = Missing { topics: hidden_topics(&view), state: !state_is_exact(&view) };
     for (subject, node) in view.nodes() {
+        if is_planned(node, &view) {
+            let hops = vec![hop(PLANNED.to_owned(), HopStatus::NotNeeded, "not started yet".to_owned())];
+            diagnosis.nodes.push(NodeDiagnosis { subject, place: node.endpoint.to_string(), hops });
+            continue;
+        }
         let security = access.of(node.node_kind);
         let mut hops = connection_hops(node, security);
         hops.extend(rights(node, security, &bootstrap_server, &missing));
@@ -80,6 +89,12 @@ pub fn examine(snapshot: &Snapshot, access: &ClientSecurity) -> Diagnosis {
         }
     }
     diagnosis
+}
+
+/// The config file can name the controllers before their first start.
+fn is_planned(node: &Node, view: &ClusterView<'_>) -> bool {
+    let is_absent = node.api_versions.result.as_ref().is_err_and(|error| is_network_error(error.kind));
+    node.node_kind == NodeKind::Controller && is_absent && view.phase() == Phase::OnZookeeper
 }
 
 fn connection_hops(node: &Node, security: &Security) -> Vec<Hop> {

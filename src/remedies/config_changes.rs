@@ -50,7 +50,11 @@ pub fn add_settings(view: &ClusterView<'_>, controller: Subject) -> ConfigChange
 
 /// For a ZooKeeper broker that enters migration mode.
 pub fn enter_migration_mode(view: &ClusterView<'_>, broker: Subject) -> ConfigChange {
-    let member = quorum_member(view);
+    join_quorum(view, broker, quorum_member(view))
+}
+
+/// `member` is the configuration of a node that knows the controllers, or that of a planned controller.
+pub(crate) fn join_quorum(view: &ClusterView<'_>, broker: Subject, member: Option<&Configs>) -> ConfigChange {
     let listener = member.and_then(controller_listener);
     let (quorum_property, quorum) = quorum_addresses(view, member);
     let mut change = ConfigChange {

@@ -46,9 +46,14 @@ fn delete_dynamic_listeners(view: &ClusterView<'_>, id: NodeId) -> Caution {
 
 /// For a KRaft broker or a controller that still has the migration flag.
 pub fn leave_zookeeper(view: &ClusterView<'_>, node: Subject) -> ConfigChange {
+    without_zookeeper(own_value(view, node, AUTHORIZER))
+}
+
+/// `authorizer` is empty if the node has none, and `None` if that is unknown.
+pub(crate) fn without_zookeeper(authorizer: Option<&str>) -> ConfigChange {
     let mut change = ConfigChange { remove: vec![MIGRATION_FLAG, ZOOKEEPER], ..ConfigChange::default() };
     // `AclAuthorizer` needs ZooKeeper: without `zookeeper.connect`, the node doesn't start.
-    match own_value(view, node, AUTHORIZER) {
+    match authorizer {
         Some("" | STANDARD_AUTHORIZER) => {}
         Some(ACL_AUTHORIZER) => change.set.insert(AUTHORIZER, Some(STANDARD_AUTHORIZER.to_owned())),
         Some(other) => {

@@ -24,6 +24,8 @@ pub enum Topic {
     /// Which stage is the cluster in, and what is wrong?
     Status,
     Health,
+    /// What remains of the migration, and what is in its way?
+    Plan,
     /// Is the stage with this id complete?
     Stage(&'static str),
     /// May the step of the gate with this name be taken now?

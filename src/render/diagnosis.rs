@@ -3,10 +3,11 @@
 use serde::Serialize;
 
 use crate::probe::snapshot::ErrorKind;
-use crate::questions::doctor::{MEMBERSHIP, METRICS};
+use crate::questions::doctor::{MEMBERSHIP, METRICS, PLANNED};
 use crate::render::human::Text;
 use crate::render::human::nodes::NODES_MAX;
 use crate::render::json::{line, notes, object, times};
+use crate::render::markdown::Page;
 use crate::render::{Document, Style, explain, sanitize};
 use crate::report::diagnosis::{Diagnosis, Hop, HopStatus, NodeDiagnosis};
 use crate::report::exit::{self, Exit};
@@ -20,10 +21,10 @@ impl Document for Diagnosis {
 
     fn human(&self, style: Style) -> String {
         let mut text = Text { text: String::new(), width: style.width };
-        let name = self.label.as_ref().map_or_else(String::new, |name| format!("{name}: "));
-        text.line("", &format!("{name}{}", summary(self)));
+        let label = self.label.as_ref().map_or_else(String::new, |name| format!("{name}: "));
+        text.line("", &format!("{label}{}", summary(self)));
         for node in &self.nodes {
-            let name = node.subject.map_or_else(|| node.place.clone(), |subject| format!("{subject} ({})", node.place));
+            let name = name(node);
             if style.findings {
                 text.line("  ", &name);
                 hops(&mut text, node);
@@ -33,7 +34,7 @@ impl Document for Diagnosis {
                 text.line("  ", &format!("{name}: {}", hop.words));
             }
             if !node.fails() && self.nodes.len() <= NODES_MAX {
-                text.line("  ", &format!("{name}: ok"));
+                text.line("  ", &format!("{name}: {}", planned(node).map_or("ok", |hop| &hop.words)));
             }
         }
         next(&mut text, self);
@@ -41,6 +42,14 @@ impl Document for Diagnosis {
             text.line("Warning: ", &warning.message);
         }
         text.text
+    }
+
+    fn markdown(&self, page: &mut Page) {
+        page.code(&self.human(Style::default()));
+        page.heading(2, "Checks");
+        let hops = self.nodes.iter().flat_map(|node| node.hops.iter().map(move |hop| (node, hop)));
+        let rows = hops.map(|(node, hop)| [name(node), hop.name.clone(), outcome(hop), hop.words.clone()]);
+        page.table(["node", "check", "result", "details"], rows);
     }
 
     fn json(&self, command: &[String], _: bool) -> String {
@@ -57,9 +66,21 @@ impl Document for Diagnosis {
     }
 }
 
+fn planned(node: &NodeDiagnosis) -> Option<&Hop> {
+    node.hops.iter().find(|hop| hop.name == PLANNED)
+}
+
+fn name(node: &NodeDiagnosis) -> String {
+    node.subject.map_or_else(|| node.place.clone(), |subject| format!("{subject} ({})", node.place))
+}
+
+fn outcome(hop: &Hop) -> String {
+    if hop.outcome == HopStatus::Passed { "ok" } else { hop.outcome.word() }.replace('_', " ")
+}
+
 fn hops(text: &mut Text, node: &NodeDiagnosis) {
     for hop in &node.hops {
-        let outcome = if hop.outcome == HopStatus::Passed { "ok" } else { hop.outcome.word() }.replace('_', " ");
+        let outcome = outcome(hop);
         let id = hop.id.map_or_else(String::new, |id| format!(" [{id}]"));
         text.line(&format!("    {outcome:<10} "), &format!("{}: {}{id}", hop.name, hop.words));
     }
@@ -103,7 +124,7 @@ fn summary(diagnosis: &Diagnosis) -> String {
     let failed = diagnosis.nodes.iter().filter(|node| node.fails()).count();
     let is_down = |node: &&NodeDiagnosis| node.hops.iter().any(|hop| hop.name == MEMBERSHIP);
     let down: Vec<Subject> = diagnosis.nodes.iter().filter(is_down).filter_map(|node| node.subject).collect();
-    match (failed, diagnosis.nodes.len()) {
+    match (failed, diagnosis.nodes.iter().filter(|node| planned(node).is_none()).count()) {
         (1.., _) if failed == down.len() => {
             let verb = if failed == 1 { "is" } else { "are" };
             sentence(format!("{} {verb} down. All other nodes can be queried", list(&down)))

@@ -1,26 +1,37 @@
 //! The report of several clusters: one line for each, problems first.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use serde_json::value::RawValue;
 
 use crate::probe::snapshot::Timestamp;
-use crate::render::human::Text;
+use crate::render::human::{Text, in_colour};
 use crate::render::json::{line, notes, object, times};
+use crate::render::markdown::Page;
 use crate::render::nagios::{plain, plugin_output};
 use crate::render::prometheus::Metrics;
+use crate::render::roadmap::counted;
 use crate::render::{Document, Row, Style, sanitize};
-use crate::report::Warning;
 use crate::report::exit::{self, Exit};
 use crate::report::warning::SettingsWarning;
+use crate::report::{Verdict, Warning};
 use crate::signals::subject::join;
 use crate::text::shell;
 
 /// Worst first. Any other exit code counts as unknown.
 const ORDER: [&Exit; 4] = [&exit::BLOCKED, &exit::NOT_YET, &exit::UNKNOWN, &exit::COMPLETE];
 
-/// Among more clusters, those without a problem are only counted.
-const ROWS_MAX: usize = 10;
+const HEADER: [&str; 5] = ["cluster", "answer", "Kafka", "stage", "warnings"];
+
+/// How a command calls its answers.
+#[derive(Debug, Clone, Copy)]
+pub struct Answers {
+    pub yes: &'static str,
+    pub no: &'static str,
+    pub blocked: &'static str,
+    pub is_for_monitoring: bool,
+}
 
 pub struct Member {
     /// In the config file.
@@ -38,6 +49,16 @@ impl Member {
         self.exit() == &exit::COMPLETE
     }
 
+    fn verdict(&self) -> Verdict {
+        match self.exit() {
+            exit if exit == &exit::BLOCKED => Verdict::Blocked,
+            exit if exit == &exit::NOT_YET => Verdict::NotYet,
+            _ if self.document.exit() == &exit::DONE => Verdict::Done,
+            exit if exit == &exit::COMPLETE => Verdict::Complete,
+            _ => Verdict::Unknown,
+        }
+    }
+
     /// Signals come first.
     fn rank(&self) -> Option<usize> {
         ORDER.iter().position(|exit| *exit == self.exit())
@@ -45,31 +66,40 @@ impl Member {
 }
 
 pub struct Fleet {
-    /// What is true of a cluster without a problem. `None` for `status`.
-    answer: Option<&'static str>,
+    answers: Answers,
     members: Vec<Member>,
     began: Timestamp,
     ended: Timestamp,
 }
 
 impl Fleet {
-    pub fn new(answer: Option<&'static str>, mut members: Vec<Member>, (began, ended): (Timestamp, Timestamp)) -> Self {
-        members.sort_by_key(Member::rank);
-        Self { answer, members, began, ended }
+    pub fn new(answers: Answers, mut members: Vec<Member>, (began, ended): (Timestamp, Timestamp)) -> Self {
+        members.sort_by_key(|member| (member.rank(), Reverse(member.verdict())));
+        Self { answers, members, began, ended }
     }
 
     fn count_fine(&self) -> usize {
         self.members.iter().filter(|member| member.is_fine()).count()
     }
 
-    fn summary(&self) -> String {
-        let (total, fine) = (self.members.len(), self.count_fine());
-        let plural = if total == 1 { "" } else { "s" };
-        match self.answer {
-            Some(answer) => format!("{answer}: {fine} of {total} cluster{plural}."),
-            None if fine == total => format!("No problem in {total} cluster{plural}."),
-            None => format!("Action needed in {} of {total} cluster{plural}.", total - fine),
+    fn word(&self, verdict: Verdict) -> &'static str {
+        match verdict {
+            Verdict::Complete => self.answers.yes,
+            Verdict::NotYet => self.answers.no,
+            Verdict::Blocked => self.answers.blocked,
+            Verdict::Done | Verdict::Unknown => verdict.word(),
         }
+    }
+
+    /// Such as `12 clusters: 2 blocked, 2 not yet, 4 open, 4 done.`
+    fn summary(&self) -> String {
+        let count = |verdict| {
+            let count = self.members.iter().filter(|member| member.verdict() == verdict).count();
+            (count > 0).then(|| format!("{count} {}", self.word(verdict)))
+        };
+        let verdicts = [Verdict::Blocked, Verdict::NotYet, Verdict::Unknown, Verdict::Complete, Verdict::Done];
+        let counts: Vec<String> = verdicts.into_iter().filter_map(count).collect();
+        format!("{}: {}.", counted(self.members.len(), "cluster"), counts.join(", "))
     }
 
     /// `None` for several clusters.
@@ -105,17 +135,39 @@ impl Fleet {
         warnings
     }
 
-    fn rows(&self, with_all: bool) -> Vec<(String, Row)> {
-        let shown = self.members.iter().filter(|member| with_all || !member.is_fine());
+    fn cells(&self, member: &Member, row: &Row) -> [String; 5] {
+        let warnings = if row.notes.is_empty() { String::new() } else { row.notes.len().to_string() };
+        [
+            sanitize(&member.name),
+            self.word(member.verdict()).to_owned(),
+            row.version.clone(),
+            row.stage.to_owned(),
+            warnings,
+        ]
+    }
+
+    fn rows(&self) -> Vec<(&Member, Row)> {
         let row = |member: &Member| {
-            let (name, mut row) = (sanitize(&member.name), member.document.row());
+            let mut row = member.document.row();
             if row.has_timed_out {
                 row.message.extend([" Retry with --cluster ", &shell::quote(&member.name), " --request-timeout 30s."]);
             }
-            (name, row)
+            row
         };
-        shown.map(row).collect()
+        self.members.iter().map(|member| (member, row(member))).collect()
     }
+}
+
+/// Pads each cell to the width of its column.
+fn aligned<const N: usize>(rows: &[[String; N]]) -> Vec<[String; N]> {
+    let width = |column: usize| rows.iter().filter_map(|row| row.get(column)).map(|cell| cell.chars().count()).max();
+    let widths: [usize; N] = std::array::from_fn(|column| width(column).unwrap_or(0));
+    let pad = |row: &[String; N]| {
+        let mut row = row.clone();
+        row.iter_mut().zip(widths).for_each(|(cell, width)| *cell = format!("{cell:width$}"));
+        row
+    };
+    rows.iter().map(pad).collect()
 }
 
 impl Document for Fleet {
@@ -124,30 +176,53 @@ impl Document for Fleet {
         if are_done { &exit::DONE } else { self.monitoring_exit() }
     }
 
+    /// If a message doesn't fit into its line, only the id of the problem remains. `-v` prints it, and the warnings.
     fn human(&self, style: Style) -> String {
-        let rows = self.rows(style.times || self.members.len() <= ROWS_MAX);
-        let width =
-            |cell: fn(&(String, Row)) -> &String| rows.iter().map(|row| cell(row).chars().count()).max().unwrap_or(0);
-        let (names, versions) = (width(|(name, _)| name), width(|(_, row)| &row.version));
-        let states = width(|(_, row)| &row.state);
+        let rows = self.rows();
+        let cells = rows.iter().map(|(member, row)| self.cells(member, row));
+        let cells: Vec<_> = [HEADER.map(ToOwned::to_owned)].into_iter().chain(cells).collect();
+        let mut table = aligned(&cells).into_iter();
         let mut text = Text { text: self.summary() + "\n", width: style.width };
-        for (name, Row { version, state, message, .. }) in &rows {
-            let columns = format!("  {name:names$}   {version:versions$}   {state:states$}");
-            let length = columns.chars().count() + 3 + message.chars().count();
-            if style.width.is_none_or(|width| length <= width) {
-                text.text.extend([format!("{columns}   {message}").trim_end(), "\n"]);
-            } else {
-                text.text.extend([columns.trim_end(), "\n"]);
-                text.line("      ", message);
+        text.text.extend(["  ", table.next().map(|header| header.join("  ")).unwrap_or_default().trim_end(), "\n"]);
+        let mut has_more = false;
+        for (mut cells, (member, row)) in table.zip(&rows) {
+            let length = 4 + cells.join("  ").chars().count() + row.message.chars().count();
+            let fits = style.width.is_none_or(|width| length <= width);
+            if style.coloured {
+                cells[1] = in_colour(&cells[1], member.verdict());
+            }
+            let details = if fits { &row.message } else { row.problem.unwrap_or_default() };
+            text.text.extend([format!("  {}  {details}", cells.join("  ")).trim_end(), "\n"]);
+            has_more |= !row.notes.is_empty() || !fits && !member.is_fine();
+            if style.times {
+                let notes = row.notes.iter().map(|note| format!("Warning: {}", note.message));
+                (!fits)
+                    .then(|| row.message.clone())
+                    .into_iter()
+                    .chain(notes)
+                    .for_each(|line| text.line("      ", &line));
             }
         }
-        if rows.len() < self.members.len() {
-            text.line("  ", &format!("… {} without a problem: -v", self.members.len() - rows.len()));
+        if has_more && !style.times {
+            text.line("", "-v prints all messages and warnings.");
         }
         for warning in self.warnings() {
             text.line("Warning: ", &warning.message);
         }
         text.text
+    }
+
+    fn markdown(&self, page: &mut Page) {
+        page.paragraph(&format!("Checked {}", self.summary()));
+        let rows = self.rows().into_iter().map(|(member, row)| {
+            let [name, answer, version, stage, _] = self.cells(member, &row);
+            let notes: Vec<&str> = row.notes.iter().map(|note| note.message.as_str()).collect();
+            [name, answer, version, stage, row.message.clone(), notes.join(" ")]
+        });
+        page.table(["cluster", "answer", "Kafka", "stage", "details", "warnings"], rows);
+        for warning in self.warnings() {
+            page.paragraph(&format!("Warning: {}", warning.message));
+        }
     }
 
     /// Each cluster has the document that the command returns for it alone.
@@ -170,7 +245,7 @@ impl Document for Fleet {
     }
 
     fn has_verdict(&self) -> bool {
-        true
+        self.answers.is_for_monitoring
     }
 
     fn monitoring_exit(&self) -> &'static Exit {
@@ -180,8 +255,8 @@ impl Document for Fleet {
     fn nagios(&self, is_verbose: bool) -> String {
         let total = self.members.len();
         let perfdata = format!("clusters={total};;;0 problems={};;;0", total - self.count_fine());
-        let rows = self.rows(is_verbose).into_iter();
-        let rows = rows.map(|(name, row)| format!("{}: {}\n", plain(&name), plain(&row.message)));
+        let rows = self.rows().into_iter().filter(|(member, _)| is_verbose || !member.is_fine());
+        let rows = rows.map(|(member, row)| format!("{}: {}\n", plain(&sanitize(&member.name)), plain(&row.message)));
         let warnings = self.warnings().into_iter().map(|warning| format!("Warning: {}\n", plain(&warning.message)));
         plugin_output(self.monitoring_exit(), &self.summary(), &perfdata, rows.chain(warnings))
     }

@@ -4,12 +4,14 @@ mod actions;
 mod comparison;
 pub mod event;
 pub mod nodes;
+mod roadmap;
 
 use crate::kafka::releases::metadata_version::level_name;
 use crate::kafka::server_properties::edit::Difference;
 use crate::questions::health::releases::{RELEASE_WITH_DEFECTS, UPGRADE_UNFINISHED};
 use crate::questions::migration::stages::STAGES;
 use crate::remedies::question::Topic;
+use crate::render::advice::Wording;
 use crate::render::headline::{headline, tag};
 use crate::render::json::minute;
 use crate::render::{Row, Style, about_settings, escape, sanitize};
@@ -21,11 +23,11 @@ use crate::signals::quorum::UpgradeLimit;
 use crate::signals::rollback_step::Rollback;
 use crate::signals::subject;
 use crate::signals::subject::{Subject, list as list_nodes};
-use crate::signals::values::BrokerMode;
+use crate::signals::values::{BrokerMode, Phase};
 
 use crate::render::human::actions::next;
 
-pub(crate) use crate::render::human::actions::instructions;
+pub(crate) use crate::render::human::actions::{all_instructions, instructions};
 pub use crate::render::human::event::event;
 pub(crate) use crate::render::human::event::{format_duration, wait_failure};
 
@@ -61,7 +63,8 @@ pub(crate) fn report(report: &Report, style: Style) -> String {
     }
     let has_problem = report.faults().next().is_some();
     if has_problem {
-        next(&mut text, report, headline.other_problems(report).collect(), style);
+        let write = if report.roadmap.is_some() { roadmap::obstacles } else { next };
+        write(&mut text, report, headline.other_problems(report).collect(), style);
     }
     let has_nodes = report.any_response && (report.is_status() || style.times);
     if has_problem && has_nodes {
@@ -79,6 +82,9 @@ pub(crate) fn report(report: &Report, style: Style) -> String {
     if !has_problem {
         text.text += if has_nodes && !report.actions.is_empty() { "\n" } else { "" };
         next(&mut text, report, Vec::new(), style);
+    }
+    if let Some(plan) = &report.roadmap {
+        roadmap::steps(&mut text, plan, Wording::of(report), style);
     }
     reach(&mut text, report);
     rollback(&mut text, report);
@@ -137,34 +143,54 @@ fn nodes(text: &mut Text, report: &Report, style: Style) {
 
 /// The line in a report of several clusters.
 pub(crate) fn row(report: &Report) -> Row {
-    let state = report.summary.label.as_ref().map_or_else(String::new, ToString::to_string);
+    let warnings = about_settings(&report.warnings);
     let cause = headline(report).cause;
     let message = cause.map_or_else(|| sentence(report.summary.clause.text.as_str()), describe);
     let has_timed_out = |problem: &Problem| matches!(problem.fix, Fix::Error(kind) if kind.is_timeout());
     Row {
         version: report.kafka_versions.join(", "),
-        state: sanitize(&state),
+        stage: if report.any_response { stage(report) } else { "" },
         message: sanitize(&message),
+        problem: cause.map(|problem| problem.id),
+        notes: report.warnings.iter().filter(|it| !warnings.contains(it)).cloned().collect(),
         has_timed_out: report.problems.first().is_some_and(has_timed_out),
         cluster_id: report.cluster_id.clone(),
-        warnings: about_settings(&report.warnings),
+        warnings,
     }
 }
 
-/// Colours the first clause, after the name of the cluster.
-fn coloured(text: &str, report: &Report) -> String {
-    let (name, text) = text.split_at(report.summary.name().len());
-    let verdict = report.verdict;
+/// The last stage that any node has begun, whatever the question was.
+fn stage(report: &Report) -> &'static str {
+    let has = |mode| report.nodes.iter().any(|node| node.mode == Some(mode));
+    match report.phase {
+        Phase::OnZookeeper => "not started",
+        Phase::GoingBack => "rollback",
+        Phase::Migrating if has(BrokerMode::Kraft) => "brokers-migrated",
+        Phase::Migrating if has(BrokerMode::Migration) => "brokers-in-migration",
+        Phase::Migrating => "quorum-provisioned",
+        Phase::Finalized | Phase::Upgrading { has_migrated: true } => "finalized",
+        Phase::OnKraft | Phase::Upgrading { has_migrated: false } => "KRaft",
+        Phase::Unknown => "unknown",
+    }
+}
+
+pub(crate) fn in_colour(text: &str, verdict: Verdict) -> String {
     let colour = match verdict {
         Verdict::Complete | Verdict::Done => GREEN,
         Verdict::NotYet => YELLOW,
         Verdict::Blocked => RED,
         Verdict::Unknown => MAGENTA,
     };
+    format!("{colour}{text}{NO_COLOUR}")
+}
+
+/// Colours the first clause, after the name of the cluster.
+fn coloured(text: &str, report: &Report) -> String {
+    let (name, text) = text.split_at(report.summary.name().len());
     // Addresses contain colons and periods.
     let ends = [": ", ". ", ".\n", "\n"].into_iter().filter_map(|end| text.find(end));
     let (head, rest) = text.split_at(ends.min().unwrap_or(text.len()));
-    format!("{name}{colour}{head}{NO_COLOUR}{rest}")
+    format!("{name}{}{rest}", in_colour(head, report.verdict))
 }
 
 /// In characters, without the codes for colours.
@@ -187,9 +213,9 @@ pub(crate) fn word(verdict: Verdict) -> &'static str {
     }
 }
 
-/// Only for `status`, and if the config file or a variable selected a cluster that the command line doesn't name.
+/// Only for `status` and `plan`, and if the config file or a variable selected a cluster that the command line doesn't name.
 fn cluster(report: &Report) -> Option<String> {
-    let is_named = report.is_status() || report.cluster_name.is_some();
+    let is_named = report.is_status() || report.roadmap.is_some() || report.cluster_name.is_some();
     let name = match (&report.cluster_name, &report.cluster_id) {
         (Some(name), Some(id)) => Some(format!("Cluster {name} ({id})")),
         (Some(name), None) | (None, Some(name)) => Some(format!("Cluster {name}")),
@@ -225,7 +251,7 @@ fn upgrades(text: &mut Text, report: &Report) {
     let is_last_step = report.stage.is_some_and(|stage| match report.question.topic {
         Topic::Status => stage.verdict == Verdict::Complete && stage.number + 1 >= STAGES.len(),
         Topic::Gate(_) => report.verdict.is_yes() && stage.number == STAGES.len(),
-        Topic::Stage(_) | Topic::Health => false,
+        Topic::Stage(_) | Topic::Health | Topic::Plan => false,
     });
     // The warning says the same.
     let is_unfinished = report.warnings.iter().any(|warning| warning.id == UPGRADE_UNFINISHED.id);

@@ -4,6 +4,7 @@
 
 pub(crate) mod action;
 pub mod event;
+mod roadmap;
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -107,6 +108,7 @@ pub(crate) fn report(report: &Report, exit: &Exit, with_findings: bool) -> impl 
         rounds: &report.rounds,
         server_properties: &report.reach.file,
         not_tried: report.reach.not_tried.iter().map(|part| sanitize(part)).collect::<Vec<_>>(),
+        plan: report.roadmap.as_ref().map(|it| roadmap::roadmap(it, Wording::of(report))),
         comparisons: &report.comparisons,
         stage: report.stage.map(stage),
         rollback: report.rollback.map(<&str>::from),

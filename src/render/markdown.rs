@@ -1,22 +1,84 @@
 //! A report for a change ticket, which is also readable as text.
 
+pub(crate) mod report;
+mod roadmap;
+
 use serde_json::Value;
 
-use crate::render::{Document, Style};
+use crate::render::{Document, escape};
 use crate::text::shell;
 
 /// `command` contains all flags.
-pub(crate) fn report(document: &dyn Document, command: &[String]) -> String {
+pub(crate) fn document(document: &dyn Document, command: &[String]) -> String {
     let json: Value = serde_json::from_str(&document.json(command, false)).unwrap_or_default();
-    let time = json.get("probed_at").and_then(Value::as_str);
-    let time = time.map_or_else(String::new, |time| format!("- Time: {time}\n"));
-    let command = shell::command(command);
+    let field = |name| json.get(name).and_then(Value::as_str);
+    let time = field("probed_at").map_or_else(String::new, |time| format!("- Time: {time}\n"));
+    let command = code_span(&format!("kraft-check {}", shell::command(command)));
     let (exit, version) = (document.exit(), env!("CARGO_PKG_VERSION"));
-    let text = document.human(Style { findings: true, times: true, ..Style::default() });
-    // Text from a peer must not end the block.
-    let text = text.replace("```", "` ` `");
-    format!(
-        "- Command: `kraft-check {command}`\n{time}- Exit code: {} ({})\n- Version: kraft-check {version}\n\n```text\n{text}```\n",
-        exit.code, exit.name,
-    )
+    let meaning = field("verdict").filter(|_| exit.code == 0).unwrap_or(exit.name);
+    let mut page = Page(format!(
+        "- Command: {command}\n{time}- Exit code: {} ({meaning})\n- Version: kraft-check {version}\n",
+        exit.code
+    ));
+    document.markdown(&mut page);
+    page.0
+}
+
+/// All methods escape their text, because it can come from a cluster or a file.
+#[derive(Debug)]
+pub struct Page(String);
+
+impl Page {
+    pub(crate) fn heading(&mut self, level: usize, text: &str) {
+        self.0.extend(["\n", &"#".repeat(level), " ", &plain(text), "\n"]);
+    }
+
+    /// The text must begin with a word of kraft-check, because a number or a hyphen would start a list.
+    pub(crate) fn paragraph(&mut self, text: &str) {
+        self.0.extend(["\n", &plain(text), "\n"]);
+    }
+
+    /// `lines` contain no control character but the line feed.
+    pub(crate) fn code(&mut self, lines: &str) {
+        let fence = "`".repeat(longest_backticks(lines).max(2) + 1);
+        self.0.extend(["\n", &fence, "text\n", lines, &fence, "\n"]);
+    }
+
+    /// Each task has a text, and can have a command.
+    pub(crate) fn tasks(&mut self, tasks: impl IntoIterator<Item = (String, Option<String>)>) {
+        self.0.push('\n');
+        for (text, command) in tasks {
+            let command = command.map_or_else(String::new, |command| format!(" {}", code_span(&command)));
+            self.0.extend(["- [ ] ", &plain(&text), &command, "\n"]);
+        }
+    }
+
+    pub(crate) fn table<const N: usize>(&mut self, header: [&str; N], rows: impl IntoIterator<Item = [String; N]>) {
+        self.0.extend(["\n| ", &header.join(" | "), " |\n", &"|---".repeat(N), "|\n"]);
+        for row in rows {
+            self.0.extend(["| ", &row.map(|cell| plain(&cell)).join(" | "), " |\n"]);
+        }
+    }
+}
+
+/// Prevents emphasis, links, images, HTML, mentions, formulas and further cells.
+fn plain(text: &str) -> String {
+    let mut escaped = String::with_capacity(text.len());
+    for c in escape(text).chars() {
+        if "\\`*_[]<>|#&~@$".contains(c) {
+            escaped.push('\\');
+        }
+        escaped.push(c);
+    }
+    escaped.replace("://", "\\://").replace("www.", "www\\.")
+}
+
+fn code_span(text: &str) -> String {
+    let (text, backticks) = (escape(text), longest_backticks(text));
+    let (fence, space) = ("`".repeat(backticks + 1), if backticks > 0 { " " } else { "" });
+    format!("{fence}{space}{text}{space}{fence}")
+}
+
+fn longest_backticks(text: &str) -> usize {
+    text.split(|c| c != '`').map(str::len).max().unwrap_or(0)
 }

@@ -224,7 +224,7 @@ impl<'a> Sides<'a> {
 
 const NOT_READ: &str = "topics, settings, ACLs and quotas weren't read (kraft-check status --snapshot saves them)";
 
-fn zookeeper_content<'a>(view: &ClusterView<'a>) -> Known<(&'a ZookeeperContent, Evidence)> {
+pub(crate) fn zookeeper_content<'a>(view: &ClusterView<'a>) -> Known<(&'a ZookeeperContent, Evidence)> {
     let Some(content) = &view.probe.content else { return unknown(ErrorKind::NotAsked, NOT_READ, None) };
     let (_, evidence) = znodes(view, "/brokers/topics")?;
     let evidence = Evidence { at: content.zookeeper.at, latency_us: content.zookeeper.latency_us, ..evidence };

@@ -20,6 +20,9 @@ pub const PROTOCOL_UNDERSTOOD: Signal<bool> = signal("protocol that all brokers 
         return measured(true, None);
     }
     let own = protocol(view, subject)?;
+    if oldest_release(view).is_some_and(|oldest| own <= oldest) {
+        return Ok(Measurement::new(true, None));
+    }
     let (mut older, mut failure) = (Vec::new(), None);
     for other in view.known_brokers.iter().map(|id| Subject::Broker(*id)).filter(|other| *other != subject) {
         match release(view, other) {
@@ -36,6 +39,33 @@ pub const PROTOCOL_UNDERSTOOD: Signal<bool> = signal("protocol that all brokers 
         }
     }
 });
+
+pub const HAS_HIGHEST_PROTOCOL: Signal<bool> = signal("highest protocol among the brokers", |view, subject| {
+    let own = protocol(view, subject)?;
+    let higher = highest_protocol(view).filter(|highest| own < *highest);
+    let example = higher.map(|(major, minor)| format!("{}.{} instead of {major}.{minor}", own.0, own.1));
+    Ok(Measurement::new(higher.is_none(), None).with_examples(example))
+});
+
+/// Among the ZooKeeper brokers. `None` unless every broker is known to understand it.
+pub(crate) fn highest_protocol(view: &ClusterView<'_>) -> Option<Minor> {
+    *view.once.highest_protocol.get_or_init(|| {
+        let brokers = view.known_brokers.iter().map(|id| Subject::Broker(*id)).filter(|it| uses_zookeeper(view, *it));
+        let highest = brokers.filter_map(|broker| protocol(view, broker).ok()).max()?;
+        (highest <= oldest_release(view)?).then_some(highest)
+    })
+}
+
+/// `None` unless all brokers report their release.
+fn oldest_release(view: &ClusterView<'_>) -> Option<Minor> {
+    let release = |id: &NodeId| release(view, Subject::Broker(*id)).ok().map(Release::minor);
+    *view.once.oldest_release.get_or_init(|| view.known_brokers.iter().map(release).min()?)
+}
+
+/// Whether a broker runs a release that doesn't have this protocol.
+pub(crate) fn is_above_a_release(view: &ClusterView<'_>, protocol: Minor) -> bool {
+    oldest_release(view).is_some_and(|oldest| oldest < protocol)
+}
 
 /// Also false if that is unknown.
 pub(crate) fn has_misunderstood_protocol(view: &ClusterView<'_>) -> bool {
@@ -58,8 +88,7 @@ pub(crate) fn all_run_3_9(view: &ClusterView<'_>) -> SignalResult<bool> {
 
 /// The protocol that all brokers understand, which is that of the oldest release.
 pub(crate) fn common_protocol(view: &ClusterView<'_>) -> Option<String> {
-    let release = |id: &NodeId| release(view, Subject::Broker(*id)).ok().map(Release::minor);
-    let (major, minor) = view.known_brokers.iter().map(release).min()??;
+    let (major, minor) = oldest_release(view)?;
     Some(format!("{major}.{minor}"))
 }
 

@@ -19,6 +19,14 @@ pub(crate) fn metadata_version(view: &ClusterView<'_>) -> Option<i16> {
     view.log().ok().and_then(|log| log.metadata_version()).or_else(reported_level)
 }
 
+/// Confluent Server finalizes its own feature instead of `metadata.version`. No table of its levels is public.
+pub(crate) fn has_confluent_level(view: &ClusterView<'_>) -> bool {
+    view.log().is_ok_and(|log| {
+        log.metadata_version().is_none()
+            && log.records.features.iter().any(|(name, _)| name == "confluent.metadata.version")
+    })
+}
+
 /// The release from `--to`, or else the newest that any node runs.
 pub(crate) fn target(view: &ClusterView<'_>) -> Option<Minor> {
     let newest = || newest_level(view).map(|level| Release::of_level(level).minor());

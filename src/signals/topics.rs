@@ -55,20 +55,23 @@ pub const REPLICAS_ON_REMOVED_BROKERS: Signal<u64> =
     signal("topics with a replica on a removed broker", |view, _| on_removed_brokers(view, |_| true));
 
 /// Kafka unregisters a broker even if it has replicas, and these never return. ZooKeeper keeps no registration of a
-/// stopped broker, so it can't tell one from a removed one.
+/// stopped broker, so only `--expect-brokers` distinguishes it from a removed one.
 pub(crate) fn on_removed_brokers(view: &ClusterView<'_>, is_counted: impl Fn(&Partition) -> bool) -> SignalResult<u64> {
     view.topics()?;
-    let Some(log) = view.log().ok().filter(|log| view.phase().is_without_zookeeper() && !log.is_new()) else {
+    let log = view.log().ok().filter(|log| view.phase().is_without_zookeeper() && !log.is_new());
+    let are_all_declared = view.phase() == Phase::OnZookeeper && view.declared.brokers.is_some();
+    if log.is_none() && !are_all_declared {
         return unknown(ErrorKind::NotShown, "no metadata log shows which brokers are registered", None);
-    };
-    let is_removed = |id: &&NodeId| !view.known_brokers.contains(id) && log.broker(**id).is_none();
+    }
+    let is_removed =
+        |id: &&NodeId| !view.known_brokers.contains(id) && log.as_ref().is_none_or(|log| log.broker(**id).is_none());
     let mut topics = BTreeSet::new();
     for partition in reported_topics(view).0.into_iter().flat_map(|(_, topics)| &topics.degraded) {
         if let Some(id) = partition.replicas.iter().find(is_removed).filter(|_| is_counted(partition)) {
             topics.insert(format!("{} on broker {id}", partition.topic));
         }
     }
-    Ok(Measurement::count(&Vec::from_iter(topics), log.evidence("UnregisterBrokerRecord")))
+    Ok(Measurement::count(&Vec::from_iter(topics), log.map(|log| log.evidence("UnregisterBrokerRecord"))))
 }
 
 /// Kafka stops using a log directory after an error of its disk.

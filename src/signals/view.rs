@@ -4,6 +4,7 @@ use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
+use crate::kafka::releases::Minor;
 use crate::probe::snapshot::{
     ApiVersions, BrokerList, Error, ErrorKind, Expected, Gauge, MetricsPage, Node, NodeId, NodeKind, Probe, Role,
     Snapshot, Topics,
@@ -54,6 +55,9 @@ pub(crate) struct Once<'a> {
     pub(crate) listed_by_all: OnceCell<BTreeSet<NodeId>>,
     pub(crate) broker_settings: OnceCell<Vec<BrokerSetting<'a>>>,
     pub(crate) min_isrs: OnceCell<MinIsrs<'a>>,
+    pub(crate) any_broker_has_joined: OnceCell<bool>,
+    pub(crate) oldest_release: OnceCell<Option<Minor>>,
+    pub(crate) highest_protocol: OnceCell<Option<Minor>>,
     /// The brokers that respond in their role.
     brokers: OnceCell<BTreeMap<NodeId, (&'a Node, Role)>>,
 }

@@ -6,6 +6,7 @@
 #   sh tests/figures/run.sh rounds       updates only the table of --at-once
 #   sh tests/figures/run.sh content      updates only the table of the comparison with ZooKeeper
 #   sh tests/figures/run.sh next-file    updates only the table of --server-properties
+#   sh tests/figures/run.sh plan         updates only the table of plan
 #   sh tests/figures/run.sh smoke        tests the measurement with a debug build and 10 brokers; updates nothing
 set -eu
 cd "$(dirname "$0")/../.."
@@ -43,6 +44,8 @@ ulimit -n 8192 2>/dev/null || {
 echo "building; this takes several minutes" >&2
 cargo build --quiet --locked --profile dist --target "$musl"
 cargo build --quiet --locked --release --package kraft-check-figures
-[ "$sizes" = content ] || [ "$sizes" = next-file ] || cargo build --quiet --locked --test real_kafka
+case $sizes in
+[0-9]*) cargo build --quiet --locked --test real_kafka ;;
+esac
 
 "$target/release/kraft-check-figures" "$target/$musl/dist/kraft-check" "$scratch" "$sizes"

@@ -37,6 +37,7 @@ mod new_brokers;
 mod next_files;
 mod node_identity;
 mod pasted_logins;
+mod plans;
 mod quorum_health;
 mod record;
 mod sampling;

@@ -1,6 +1,6 @@
 //! `--server-properties` closes the gate for every known mistake, and a real start judges the files that it lets pass.
 
-mod bench;
+pub(crate) mod bench;
 mod random;
 
 use std::fs;
@@ -216,7 +216,7 @@ fn wait_ends_after_one_rejected_login(bench: &Bench) {
     assert_eq!(rejections(), before + 1);
 }
 
-fn filled_in(set: &Value, bench: &Bench, id: i32) -> String {
+pub(crate) fn filled_in(set: &Value, bench: &Bench, id: i32) -> String {
     let lines = set.as_object().expect("an object").iter();
     let file: Vec<String> =
         lines.map(|(name, value)| format!("{name}={}\n", value.as_str().expect("a value"))).collect();

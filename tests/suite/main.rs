@@ -135,6 +135,7 @@ mod cli {
     mod fuzz_argv;
     pub(crate) mod hooks;
     mod mcp;
+    mod plan;
     mod replay;
     mod server_properties;
     pub(crate) mod signals;

@@ -23,6 +23,7 @@ use crate::signals::stop::controller_lists::{dependent_brokers, stops_controller
 use crate::signals::stop::stopping;
 use crate::signals::subject::Subject;
 use crate::signals::turn::all_nodes;
+use crate::signals::values::Phase;
 use crate::signals::view::ClusterView;
 
 pub(super) struct GateEvaluation {
@@ -176,8 +177,12 @@ fn evaluate_stop(query: &GateQuery<'_>) -> GateEvaluation {
     GateEvaluation { results, outages: Vec::new(), done: None, is_next: true, stopping: None, accepted: Vec::new() }
 }
 
-/// The first check of the turn that doesn't pass, or else the last one. `None` if the step isn't a rolling restart.
+/// The first check of the turn that doesn't pass, or else the last one. `None` if the step isn't a rolling restart, or if
+/// the controllers that it builds on don't exist yet.
 pub(crate) fn evaluate_turn(step: &'static Step, node: Subject, view: &ClusterView<'_>) -> Option<CheckResult> {
+    if step.after.is_some() && view.phase() == Phase::OnZookeeper {
+        return None;
+    }
     let (last, others) = step.turn.as_ref()?.next.split_last()?;
     let failed = others.iter().map(|check| evaluate_subject(check, view, node)).find(|it| !it.has_passed());
     Some(failed.unwrap_or_else(|| evaluate_subject(last, view, node)))

@@ -33,7 +33,8 @@ pub(super) fn tool_result(mut document: Map<String, Value>, call: &Call, tools: 
             without_repetitions(action);
         }
     }
-    let document = if call.may_be_shortened { shortened(with_brief_clusters(document)) } else { document };
+    let document =
+        if call.may_be_shortened { shortened(with_brief_steps(with_brief_clusters(document))) } else { document };
     let text = Value::Object(document.clone()).to_string();
     json!({ "content": [{ "type": "text", "text": text }], "structuredContent": document })
 }
@@ -92,6 +93,18 @@ fn with_brief_clusters(mut document: Map<String, Value>) -> Map<String, Value> {
     document
 }
 
+/// The gate of a step prints its changes again.
+fn with_brief_steps(mut document: Map<String, Value>) -> Map<String, Value> {
+    let Some(Value::Array(steps)) = document.get_mut("plan").and_then(|plan| plan.get_mut("steps")) else {
+        return document;
+    };
+    for step in steps.iter_mut().filter_map(Value::as_object_mut) {
+        step.retain(|key, _| ["id", "title", "restarts", "rounds", "rollback_restarts"].contains(&key.as_str()));
+    }
+    document.insert("shortened".to_owned(), true.into());
+    document
+}
+
 pub(super) fn tool_error(message: &str) -> Value {
     json!({ "content": [{ "type": "text", "text": message }], "isError": true })
 }
@@ -118,8 +131,8 @@ fn shortened(mut document: Map<String, Value>) -> Map<String, Value> {
 
 fn truncate(key: &str, value: &mut Value, length: usize) {
     match value {
-        // A part of a configuration or of a command could do harm.
-        _ if ["config", "commands", "cautions", "only_if", PRECONDITION].contains(&key) => {}
+        // A part of a configuration, of a command or of a plan could do harm.
+        _ if ["config", "commands", "cautions", "only_if", PRECONDITION, "plan"].contains(&key) => {}
         Value::Array(items) => {
             if key != "next_actions" {
                 items.truncate(length);

@@ -10,7 +10,7 @@ const TOOLS: &str = include_str!("tools.json");
 const REPORT: &str = include_str!("report.json");
 const EXPLAIN: &str = "kraft_explain";
 /// The values of `check` that are commands.
-const COMMANDS: [&str; 3] = [HEALTH, "clients", "doctor"];
+const COMMANDS: [&str; 4] = [HEALTH, "clients", "doctor", "plan"];
 /// In seconds. Clients give up after a minute.
 const WAIT_MAX: u64 = 55;
 

@@ -110,7 +110,7 @@ pub fn new_controller(
 /// Formats the data directory of a new controller. People and agents run this command, so it contains no other text from
 /// the cluster than an id and a release.
 pub fn format_command(view: &ClusterView<'_>) -> ToolCommand {
-    let version = broker_configs(view).ok().and_then(|configs| configs.value("inter.broker.protocol.version"));
+    let version = protocol_at_migration(view);
     // The option needs the release: `3.9-IV0` is the default of 3.9.
     let release = version.and_then(|version| version.split('-').next());
     let is_release = |release: &&str| release.bytes().all(|it| it.is_ascii_digit() || it == b'.');
@@ -120,7 +120,7 @@ pub fn format_command(view: &ClusterView<'_>) -> ToolCommand {
 
 /// What differs for a dynamic quorum (KIP-853), which needs Kafka 3.9. `controllers` are those with a known address.
 pub(crate) fn dynamic_quorum_option(view: &ClusterView<'_>, controllers: &[(NodeId, &Endpoint)]) -> Option<Caution> {
-    let version = broker_configs(view).ok()?.value("inter.broker.protocol.version")?;
+    let version = protocol_at_migration(view)?;
     if version.split(['.', '-']).take(2).ne(["3", "9"]) {
         return None;
     }
@@ -130,6 +130,12 @@ pub(crate) fn dynamic_quorum_option(view: &ClusterView<'_>, controllers: &[(Node
                     controller.quorum.bootstrap.servers={servers} in the file. Then add --standalone to the format \
                     command of one controller only, and --no-initial-controllers for all others.";
     Some(Caution::new("dynamic-quorum", template).with("servers", servers))
+}
+
+/// A plan can begin with the upgrade to Kafka 3.9.
+fn protocol_at_migration<'a>(view: &ClusterView<'a>) -> Option<&'a str> {
+    let after_upgrade = view.proposal.upgrade_to.map(|_| "3.9");
+    after_upgrade.or_else(|| broker_configs(view).ok()?.value("inter.broker.protocol.version"))
 }
 
 pub(crate) const SUPER_USERS: &str = "super.users";

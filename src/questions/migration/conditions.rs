@@ -2,9 +2,10 @@
 
 use crate::checks::conditions::{Condition, applies};
 use crate::probe::snapshot::NodeId;
-use crate::signals::brokers::{BROKER_MODE, BROKER_ON_ZOOKEEPER, ZK_MIGRATION_READY};
+use crate::signals::brokers::{BROKER_MODE, BROKER_ON_ZOOKEEPER, ZK_MIGRATION_READY, any_in_mode};
 use crate::signals::measured;
 use crate::signals::migration_state::MIGRATION_STATE;
+use crate::signals::releases::has_confluent_level;
 use crate::signals::roles::roles;
 use crate::signals::subject::Subject;
 use crate::signals::truth::{all, any, not};
@@ -32,9 +33,24 @@ pub(crate) static CONTROLLERS_CONFIGURED: Condition = Condition {
     ..applies("with an address in -C", |view, _| measured(view.has_controllers(), None))
 };
 
-pub(crate) static ON_ZOOKEEPER: Condition = applies("to brokers that use ZooKeeper", |view, subject| {
-    BROKER_MODE.at_most(BrokerMode::Migration).holds(view, subject)
-});
+/// `protocol-not-compared` warns about Confluent Server.
+pub(crate) static PROTOCOL_COMPARABLE: Condition =
+    applies("to brokers that use ZooKeeper, except with Confluent Server", |view, subject| {
+        all([
+            measured(!has_confluent_level(view), None),
+            BROKER_MODE.at_most(BrokerMode::Migration).holds(view, subject),
+        ])
+    });
+
+/// Later, a closed gate would leave the rolling restart half done.
+pub(crate) static BEFORE_FIRST_BROKER: Condition =
+    applies("to brokers that respond, before the first one is in migration mode", |view, broker| {
+        let has_begun = view
+            .once
+            .any_broker_has_joined
+            .get_or_init(|| any_in_mode(view, BrokerMode::Migration) || any_in_mode(view, BrokerMode::Kraft));
+        measured(!has_begun && view.node(broker).is_ok(), None)
+    });
 
 /// Afterwards, the controllers can't be set up again without going back.
 pub(crate) static NO_BROKER_IN_MIGRATION: Condition =

@@ -9,6 +9,7 @@ use crate::checks::scope::Scope;
 use crate::checks::step::{Omission, Stage, Step};
 use crate::judge::check_result::CheckResult;
 use crate::judge::question::{Gate, GateQuery, Parameter, Steps};
+use crate::probe::ContentPlan;
 use crate::probe::snapshot::Snapshot;
 use crate::questions::migration::comparison::comparison_with_zookeeper;
 use crate::questions::migration::direction::{mention_rollback, rollback_may_have_begun};
@@ -25,6 +26,7 @@ use crate::signals::view::ClusterView;
 pub static QUORUM_PROVISIONED: Gate = Gate {
     stage: Some(&quorum_provisioned::QUORUM_PROVISIONED),
     starts_controllers: true,
+    content: ContentPlan::BeforeMigration,
     documentation: documentation::MIGRATION,
     ..Gate::new(
         "gate:quorum-provisioned",
@@ -49,6 +51,7 @@ static COMPLETE_QUORUM: Step = Step {
 pub static BROKERS_IN_MIGRATION: Gate = Gate {
     parameter: Parameter::Turn(Scope::ExpectedBrokers),
     stage: Some(&brokers_in_migration::BROKERS_IN_MIGRATION),
+    content: ContentPlan::BeforeMigration,
     documentation: documentation::MIGRATION,
     ..Gate::new("gate:brokers-in-migration", Steps::One(&ENTER_MIGRATION), restarts)
 };
@@ -56,7 +59,7 @@ pub static BROKERS_IN_MIGRATION: Gate = Gate {
 pub static BROKERS_MIGRATED: Gate = Gate {
     parameter: Parameter::Turn(Scope::ExpectedBrokers),
     stage: Some(&brokers_migrated::BROKERS_MIGRATED),
-    compares_content: true,
+    content: ContentPlan::DuringDualWrite,
     addendum: comparison_with_zookeeper,
     documentation: documentation::MIGRATION,
     ..Gate::new("gate:brokers-migrated", Steps::One(&RUN_KRAFT), restarts)
@@ -65,7 +68,7 @@ pub static BROKERS_MIGRATED: Gate = Gate {
 pub static FINALIZED: Gate = Gate {
     parameter: Parameter::Turn(Scope::Voters),
     stage: Some(&finalized::FINALIZED),
-    compares_content: true,
+    content: ContentPlan::DuringDualWrite,
     addendum: comparison_with_zookeeper,
     documentation: documentation::MIGRATION,
     ..Gate::new("gate:finalized", Steps::One(&FINALIZE), restarts)

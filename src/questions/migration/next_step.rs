@@ -8,6 +8,7 @@ use crate::judge::outages::Outage;
 use crate::probe::snapshot::{Endpoint, NodeId, NodeKind};
 use crate::questions::migration::changes::{dynamic_quorum_option, format_command, new_controller};
 use crate::remedies::Remedy;
+use crate::remedies::caution::Caution;
 use crate::remedies::shared::PROVISION_CONTROLLERS;
 use crate::report::action::Action;
 use crate::signals::subject::Subject;
@@ -47,6 +48,10 @@ const CREATE_CONTROLLERS: Remedy = Remedy {
     ..CREATE_CONTROLLER
 };
 
+/// Observed on 3.9.2: a broker reports 0 after the metadata migration, and nothing in KRaft mode.
+pub(crate) const MOVE_ALERTS: &str = "Collect the metrics of the controllers, too. Alerts on kafka.controller, such as \
+    ActiveControllerCount and OfflinePartitionsCount, move to them with the metadata migration.";
+
 /// One action for each controller in `-C`, or one with placeholders.
 pub(crate) fn provision(view: &ClusterView<'_>) -> Vec<Action> {
     let configured = view.probe.nodes_of(NodeKind::Controller);
@@ -57,6 +62,7 @@ pub(crate) fn provision(view: &ClusterView<'_>) -> Vec<Action> {
         let remedy = if own.is_some() { &CREATE_CONTROLLER } else { &CREATE_CONTROLLERS };
         let nodes = Vec::from_iter(own.map(|(id, _)| Subject::Controller(id)));
         let action = Action::new(remedy, &nodes, view).with_cautions(dynamic_quorum_option(view, &controllers));
+        let action = action.with_cautions([Caution::new("move-alerts", MOVE_ALERTS)]);
         Action { config: Some(new_controller(view, own, &controllers)), ..action }
     };
     if controllers.is_empty() {

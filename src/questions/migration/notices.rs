@@ -8,6 +8,7 @@ use crate::kafka::model::STATIC_BROKER_CONFIG;
 use crate::remedies::config_changes::{ENCODER_SECRET, EXIT_WITH_OTHER_SECRET};
 use crate::signals::configuration::{broker_configs, configs};
 use crate::signals::controller_settings::broker_settings;
+use crate::signals::releases::has_confluent_level;
 use crate::signals::subject::{join, list};
 
 pub(crate) const CONTROLLERS_NOT_CHECKED: Notice = Notice {
@@ -55,6 +56,23 @@ pub(crate) const SECRET_NOT_COMPARED: Notice = Notice {
         decode them exits when the metadata migration starts.",
     manual_steps: &[BROKER_CONFIGURATION],
     advice: "Compare password.encoder.secret in the properties files of the controllers and brokers.",
+    documentation: documentation::MIGRATION,
+};
+
+pub(crate) const PROTOCOL_NOT_COMPARED: Notice = Notice {
+    id: "protocol-not-compared",
+    find: |view, _| {
+        if !has_confluent_level(view) {
+            return Vec::new();
+        }
+        warn(
+            "can't compare inter.broker.protocol.version with the controllers, because Confluent Server has its own levels",
+        )
+    },
+    meaning: "Confluent Server finalizes confluent.metadata.version instead of metadata.version. The controllers don't \
+        register a broker whose protocol version belongs to another release.",
+    manual_steps: &[BROKER_CONFIGURATION],
+    advice: "Make sure that the controllers were formatted with the release in inter.broker.protocol.version of the brokers.",
     documentation: documentation::MIGRATION,
 };
 

@@ -9,6 +9,7 @@ use crate::checks::zookeeper::content::DELETED_COMES_BACK;
 use crate::checks::{Check, documentation};
 use crate::judge::question::{Gate, Parameter, Steps};
 use crate::kafka::server_properties::settings::Mode;
+use crate::probe::ContentPlan;
 use crate::questions::migration::status_checks::CONTROLLER_KEEPS_FLAG;
 use crate::questions::rollback::advice::{actions, other_actions};
 use crate::questions::rollback::checks::{
@@ -31,7 +32,7 @@ use crate::signals::view::ClusterView;
 
 pub static GATE: Gate = Gate {
     parameter: Parameter::Turn(ExpectedBrokers),
-    compares_content: true,
+    content: ContentPlan::DuringDualWrite,
     addendum: comparison,
     other_actions,
     documentation: documentation::MIGRATION,

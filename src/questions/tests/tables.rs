@@ -219,7 +219,7 @@ fn advice_refers_to_gates_that_exist() {
         match question.topic {
             Topic::Gate(name) => assert!(GATES.iter().any(|gate| gate.name() == name), "{name}"),
             Topic::Stage(id) => assert!(every_stage().any(|stage| stage.id == id), "{id}"),
-            Topic::Status | Topic::Health => {}
+            Topic::Status | Topic::Health | Topic::Plan => {}
         }
     }
 }

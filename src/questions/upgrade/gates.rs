@@ -7,7 +7,9 @@ use crate::kafka::releases::changed_settings::defect;
 use crate::probe::snapshot::Depth;
 use crate::questions::upgrade::old_clients::old_clients;
 use crate::questions::upgrade::to_kafka_3_9::{INSTALL_3_9, UPGRADE_TO_3_9};
-use crate::questions::upgrade::to_kafka_4::{INSTALL_RELEASE, RAISE_FEATURES, UPGRADE_NODE, UPGRADE_TO_4};
+use crate::questions::upgrade::to_kafka_4::{
+    FINISH_MIGRATION, INSTALL_RELEASE, RAISE_FEATURES, UPGRADE_NODE, UPGRADE_TO_4,
+};
 use crate::remedies::caution::Caution;
 use crate::remedies::question::Question;
 use crate::report::action::Action;
@@ -16,6 +18,7 @@ pub static UPGRADE: Gate = Gate {
     parameter: Parameter::Release,
     depth: Depth::Upgrade,
     addendum: old_clients,
+    other_actions: |_, _, repairs| migration_first(repairs),
     documentation: documentation::UPGRADE,
     ..Gate::new(
         "gate:upgrade",
@@ -39,6 +42,14 @@ pub static FINALIZE_UPGRADE: Gate = Gate {
     documentation: documentation::UPGRADE,
     ..Gate::new("gate:finalize-upgrade", Steps::One(&RAISE_FEATURES), remaining_actions)
 };
+
+/// The other repairs are for KRaft nodes, and can stop a ZooKeeper broker. The migration makes some of them itself.
+fn migration_first(mut repairs: Vec<Action>) -> Vec<Action> {
+    if repairs.iter().any(|action| action.id == FINISH_MIGRATION) {
+        repairs.retain(|action| action.id == FINISH_MIGRATION);
+    }
+    repairs
+}
 
 /// Adds the patch release and the precondition to an action that installs the new release.
 fn complete_installation(mut action: Action, query: &GateQuery<'_>) -> Action {

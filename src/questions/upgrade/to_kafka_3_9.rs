@@ -67,7 +67,7 @@ const RUNS_3_9: Check = check(Definition {
 })
 .when(&EXISTS);
 
-const PROTOCOL_RAISED: Check = check(Definition {
+pub(crate) const PROTOCOL_RAISED: Check = check(Definition {
     id: "protocol-raised",
     scope: KnownBrokers,
     assertion: SPEAKS_3_9.is(true),

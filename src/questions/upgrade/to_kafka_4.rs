@@ -33,6 +33,8 @@ use crate::signals::{measured, unknown};
 /// The action that installs the new release.
 pub(crate) const UPGRADE_NODE: &str = "upgrade-node";
 
+pub(crate) const FINISH_MIGRATION: &str = "finish-migration";
+
 const CURE_FIRST: &str =
     "Don't start a node with the new release before that, because its repair can need the old one.";
 
@@ -51,7 +53,7 @@ pub static UPGRADE_TO_4: Step = Step {
             because: "Kafka 4 can't use ZooKeeper.",
             source: "KIP-833",
             manual_steps: &[STATE],
-            remedy: Remedy::new("finish-migration", "Finish the migration first. {question} shows the next step.")
+            remedy: Remedy::new(FINISH_MIGRATION, "Finish the migration first. {question} shows the next step.")
                 .refers_to(|_| Question::status()),
         }),
         check(Definition {

@@ -149,6 +149,7 @@ pub(super) fn question_words(question: &Question) -> Vec<String> {
     let command: &[&str] = match &question.topic {
         Topic::Status => &["status"],
         Topic::Health => &["health"],
+        Topic::Plan => &["plan"],
         Topic::Stage(id) => &["stage", id],
         Topic::Gate(name) => &["gate", name],
     };

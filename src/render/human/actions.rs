@@ -56,7 +56,7 @@ pub(super) fn next(text: &mut Text, report: &Report, mut problems: Vec<&Problem>
             text.literal("Next: ask the gate for the steps: ", &shell::command(&wording.tools.ask(gate)));
         }
         (actions @ [first, _, ..], _) if actions.iter().all(|it| new_file(it).is_some()) => {
-            new_files(text, first, actions, wording);
+            new_files(text, "Next: ", first, actions, wording);
         }
         (actions, _) => {
             for (index, action) in actions.iter().enumerate() {
@@ -72,15 +72,25 @@ pub(super) fn next(text: &mut Text, report: &Report, mut problems: Vec<&Problem>
     text.list("Problem: ", &problems.into_iter().map(describe).collect::<Vec<_>>(), LINES_MAX);
 }
 
+/// Without their preconditions.
+pub(crate) fn all_instructions(text: &mut Text, label: &str, actions: &[Action], wording: Wording<'_>) {
+    match actions {
+        [first, _, ..] if actions.iter().all(|it| new_file(it).is_some()) => {
+            new_files(text, label, first, actions, wording);
+        }
+        _ => actions.iter().for_each(|action| instructions(text, label, action, wording)),
+    }
+}
+
 fn new_file(action: &Action) -> Option<&NewFile> {
     action.config.as_ref().filter(|config| config.is_new_file).map(|config| &config.set)
 }
 
 /// The lines that all new nodes share, then those of each node.
-fn new_files(text: &mut Text, first: &Action, actions: &[Action], wording: Wording<'_>) {
+fn new_files(text: &mut Text, label: &str, first: &Action, actions: &[Action], wording: Wording<'_>) {
     let nodes: Vec<Subject> = actions.iter().flat_map(|action| action.nodes.clone()).collect();
     let names = Names { roles: nodes.clone(), ..first.names.clone() };
-    advice(text, "Next: ", &wording.paragraphs(&Action { nodes, names, ..first.clone() }));
+    advice(text, label, &wording.paragraphs(&Action { nodes, names, ..first.clone() }));
     let files = || actions.iter().filter_map(new_file);
     let lines = |text: &mut Text, file: &NewFile, shared: bool| {
         let is_shared = |line: &(&String, &Option<String>)| files().all(|file| file.get(line.0) == Some(line.1));

@@ -64,6 +64,7 @@ fn question<'a>(question: &'a Question, tools: Tools<'a>) -> impl Serialize {
         check: match question.topic {
             Topic::Status => "status".to_owned(),
             Topic::Health => "health".to_owned(),
+            Topic::Plan => "plan".to_owned(),
             Topic::Stage(id) => id.to_owned(),
             Topic::Gate(name) => format!("gate:{name}"),
         },

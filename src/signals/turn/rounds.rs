@@ -7,6 +7,7 @@
 
 use std::collections::{BTreeSet, HashMap};
 
+use crate::kafka::server_properties::settings::Mode;
 use crate::probe::snapshot::NodeId;
 use crate::signals::brokers::zookeeper_controller;
 use crate::signals::process::rack;
@@ -37,7 +38,9 @@ pub(crate) struct Place<'a> {
 
 impl<'a> Line<'a> {
     pub(crate) fn new(view: &ClusterView<'a>, queue: &Queue, at_once: usize) -> Known<Self> {
-        let (out_of_sync, controller) = (out_of_sync(view), zookeeper_controller(view));
+        // A plan is made earlier, but no broker is the controller once brokers move to KRaft.
+        let controller = zookeeper_controller(view).filter(|_| view.proposal.mode != Some(Mode::KraftBroker));
+        let out_of_sync = out_of_sync(view);
         let mut line = Self { places: Vec::new(), at_once, any_broker_has_finished: false };
         for &(node, progress) in queue {
             let broker = if let Subject::Broker(id) = node { Some(id) } else { None };

@@ -3,6 +3,7 @@
 mod brokers;
 mod kafka;
 mod next_file;
+mod plan;
 mod rounds;
 mod spent;
 mod tables;
@@ -25,6 +26,8 @@ enum Topics {
     OnBrokers(u32),
     /// They are also in the metadata log and in ZooKeeper.
     Migrated(u32),
+    /// The migration hasn't begun.
+    InZookeeper(u32),
 }
 
 struct Places {
@@ -42,6 +45,7 @@ impl Places {
         match topics {
             Some(Topics::OnBrokers(count)) => nodes.arg(count.to_string()),
             Some(Topics::Migrated(count)) => nodes.arg(count.to_string()).arg("migrated"),
+            Some(Topics::InZookeeper(count)) => nodes.arg(count.to_string()).arg("unmigrated"),
             None => &mut nodes,
         };
         Server::start(nodes)
@@ -58,7 +62,7 @@ impl Places {
 fn main() {
     let words: Vec<String> = env::args().skip(1).collect();
     let [program, scratch, sizes] = words.as_slice() else {
-        panic!("kraft-check-figures PROGRAM SCRATCH smoke|rounds|content|next-file|BROKERS,BROKERS")
+        panic!("kraft-check-figures PROGRAM SCRATCH smoke|rounds|content|next-file|plan|BROKERS,BROKERS")
     };
     let places = Places { program: absolute(program), scratch: absolute(scratch) };
     if sizes == "smoke" {
@@ -66,8 +70,12 @@ fn main() {
         println!("{}", topics::restart_table(&places, &[100], 1));
         println!("{}", topics::content_table(&places, &[100], 1));
         println!("{}", rounds::table(&places, &[10], 1));
+        println!("{}", plan::table(&places, &[10], 1));
         println!("{}", next_file::table(&places, 10, 1));
         return;
+    }
+    if sizes == "plan" {
+        return tables::write(&[("plan", plan::table(&places, &FLEETS, 3))]);
     }
     if sizes == "next-file" {
         return tables::write(&[("next-file", next_file::table(&places, 50, 11))]);
@@ -85,6 +93,7 @@ fn main() {
         ("content", topics::content_table(&places, &TOPICS, 5)),
         ("rounds", rounds::table(&places, &FLEETS, 5)),
         ("next-file", next_file::table(&places, 50, 11)),
+        ("plan", plan::table(&places, &FLEETS, 3)),
         ("users", brokers::table(&places, &sizes, 41)),
         ("machine", tables::machine()),
     ]);

@@ -15,32 +15,34 @@ use crate::harness::properties::edited;
 use crate::harness::security::kdc::Kdc;
 use crate::kerberos::MODULE;
 
-pub(super) const CONTROLLER: i32 = 3001;
-pub(super) const FLAG: &str = "zookeeper.metadata.migration.enable";
-pub(super) const ACL_AUTHORIZER: &str = "kafka.security.authorizer.AclAuthorizer";
-pub(super) const STANDARD_AUTHORIZER: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
-pub(super) const TOPIC: &str = "orders";
+pub(crate) const CONTROLLER: i32 = 3001;
+pub(crate) const FLAG: &str = "zookeeper.metadata.migration.enable";
+pub(crate) const ACL_AUTHORIZER: &str = "kafka.security.authorizer.AclAuthorizer";
+pub(crate) const STANDARD_AUTHORIZER: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+pub(crate) const TOPIC: &str = "orders";
 
 const BROKERS: [i32; 2] = [1, 2];
 const PRINCIPAL: &str = "kafka/localhost";
-const SUPER_USERS: &str = "super.users=User:ANONYMOUS;User:CN=node";
+const SUPER_USERS: &str = "super.users=User:ANONYMOUS;User:CN=node;User:node";
 const PLAIN: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required username=\"node\" \
     password=\"hushhush\" user_node=\"hushhush\";";
 const SCRAM: &str =
     "org.apache.kafka.common.security.scram.ScramLoginModule required username=\"node\" password=\"hushhush\";";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Login {
+pub(crate) enum Login {
     None,
     /// With client certificates and an authorizer.
     Tls,
     Plain,
     Scram,
     Kerberos,
+    /// With an authorizer.
+    PlainOverTls,
 }
 
-pub(super) struct Bench {
-    pub(super) lab: Lab,
+pub(crate) struct Bench {
+    pub(crate) lab: Lab,
     login: Login,
     authority: CertifiedIssuer<'static, KeyPair>,
     kdc: Option<Kdc>,
@@ -48,7 +50,7 @@ pub(super) struct Bench {
 }
 
 impl Bench {
-    pub(super) fn on_zookeeper(login: Login) -> Self {
+    pub(crate) fn on_zookeeper(login: Login) -> Self {
         let lab = Lab::plan_zookeeper(&Distribution::fetch(KAFKA), 1, &BROKERS, "");
         let mut bench = Self::new(lab, login, ACL_AUTHORIZER, "");
         if login == Login::Scram {
@@ -63,7 +65,7 @@ impl Bench {
     }
 
     /// Afterward, both brokers are in migration mode.
-    pub(super) fn migrate_metadata(&mut self) {
+    pub(crate) fn migrate_metadata(&mut self) {
         self.add_controller(CONTROLLER);
         self.format(CONTROLLER);
         self.lab.start(CONTROLLER);
@@ -74,7 +76,7 @@ impl Bench {
         self.until("stage brokers-in-migration --health", 0);
     }
 
-    pub(super) fn on_kraft(version: &str, login: Login) -> Self {
+    pub(crate) fn on_kraft(version: &str, login: Login) -> Self {
         let lab =
             Lab::plan_kraft(&Distribution::fetch(version), &BROKERS, &[CONTROLLER], Quorum::Static, |_| String::new());
         let mut bench = Self::new(lab, login, STANDARD_AUTHORIZER, &format!(",CONTROLLER:{}", protocol(login)));
@@ -92,7 +94,7 @@ impl Bench {
     }
 
     /// `entries` are further ones of the protocol map.
-    fn new(mut lab: Lab, login: Login, authorizer: &str, entries: &str) -> Self {
+    pub(crate) fn new(mut lab: Lab, login: Login, authorizer: &str, entries: &str) -> Self {
         let mut parameters = CertificateParams::default();
         parameters.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
         let authority = CertifiedIssuer::self_signed(parameters, KeyPair::generate().expect("a key")).expect("a CA");
@@ -116,7 +118,7 @@ impl Bench {
         bench
     }
 
-    fn boot(mut self) -> Self {
+    pub(crate) fn boot(mut self) -> Self {
         self.lab.boot();
         self.lab.await_brokers();
         self.lab.create_topics(&[(TOPIC.to_owned(), vec![vec![1, 2]], None)]);
@@ -124,16 +126,25 @@ impl Bench {
         self
     }
 
-    fn authorizer(&self, class: &str) -> String {
-        if self.login == Login::Tls { format!("authorizer.class.name={class}\n{SUPER_USERS}\n") } else { String::new() }
+    pub(crate) fn authorizer(&self, class: &str) -> String {
+        if matches!(self.login, Login::Tls | Login::PlainOverTls) {
+            format!("authorizer.class.name={class}\n{SUPER_USERS}\n")
+        } else {
+            String::new()
+        }
     }
 
     /// What a node needs for this listener, as a server and as a client.
-    pub(super) fn login_lines(&self, listener: &str) -> String {
+    pub(crate) fn login_lines(&self, listener: &str) -> String {
+        self.lines_of(self.login, listener)
+    }
+
+    fn lines_of(&self, login: Login, listener: &str) -> String {
         let prefix = format!("listener.name.{}", listener.to_lowercase());
         let mechanism = if listener == "CONTROLLER" { "controller" } else { "inter.broker" };
-        match self.login {
+        match login {
             Login::None => String::new(),
+            Login::PlainOverTls => self.tls_lines() + &self.lines_of(Login::Plain, listener),
             Login::Tls => {
                 let lines = self.tls_lines() + "ssl.client.auth=required";
                 lines.lines().flat_map(|line| ["\n", &prefix, ".", line]).chain(["\n"]).collect()
@@ -171,7 +182,7 @@ impl Bench {
     }
 
     /// Each `generation` is another file. Those below 0 have expired.
-    pub(super) fn keystore(&self, user: &str, generation: i32) -> String {
+    pub(crate) fn keystore(&self, user: &str, generation: i32) -> String {
         let file = self.lab.folder().join(format!("{user}{generation}.pem"));
         if !file.exists() {
             let mut parameters = CertificateParams::new(["127.0.0.1".to_owned()]).expect("a name");
@@ -184,13 +195,13 @@ impl Bench {
         file.display().to_string()
     }
 
-    pub(super) fn zookeeper(&self) -> String {
+    pub(crate) fn zookeeper(&self) -> String {
         let file = self.file(1);
         file.lines().find_map(|line| line.strip_prefix("zookeeper.connect=")).expect("an address").to_owned()
     }
 
     /// Returns its file.
-    pub(super) fn add_controller(&mut self, id: i32) -> String {
+    pub(crate) fn add_controller(&mut self, id: i32) -> String {
         let (address, protocol) = (self.lab.ports.take_local(), protocol(self.login));
         let file = format!(
             "process.roles=controller\nnode.id={id}\nlog.dirs={}\nlisteners=CONTROLLER://{address}\n\
@@ -209,10 +220,11 @@ impl Bench {
         file
     }
 
-    pub(super) fn name_controllers(&mut self, voters: &str) {
+    pub(crate) fn name_controllers(&mut self, voters: &str) {
         let login = match self.login {
             Login::None => String::new(),
             Login::Tls => self.tls_lines(),
+            Login::PlainOverTls => format!("{}sasl.mechanism=PLAIN\nsasl.jaas.config={PLAIN}\n", self.tls_lines()),
             Login::Plain | Login::Scram => format!("sasl.mechanism=PLAIN\nsasl.jaas.config={PLAIN}\n"),
             Login::Kerberos => {
                 format!("sasl.kerberos.service.name=kafka\nsasl.jaas.config={}\n", self.kerberos_login())
@@ -224,25 +236,29 @@ impl Bench {
         self.flags = format!("--expect-brokers 1,2 -C {voters} --controller-command-config {}", file.display());
     }
 
-    pub(super) fn format(&self, id: i32) {
+    pub(crate) fn format(&self, id: i32) {
         let cluster_id = ask::metadata(self.lab.broker(1)).expect("metadata").cluster_id.expect("an id");
         self.lab.paste(id, &format!("kafka-storage.sh format --cluster-id={cluster_id} -c FILE"));
     }
 
-    pub(super) fn file(&self, id: i32) -> String {
+    pub(crate) fn file(&self, id: i32) -> String {
         fs::read_to_string(self.lab.file(id)).expect("a properties file")
     }
 
-    pub(super) fn edited(&self, id: i32, config: &Value) -> String {
+    pub(crate) fn edited(&self, id: i32, config: &Value) -> String {
         edited(&self.file(id), config) + "\n"
     }
 
-    pub(super) fn until(&self, question: &str, code: i32) -> Value {
+    pub(crate) fn ask(&self, question: &str) -> Value {
+        self.lab.ask(&format!("{question} {}", self.flags))
+    }
+
+    pub(crate) fn until(&self, question: &str, code: i32) -> Value {
         self.lab.until(&format!("{question} {}", self.flags), code)
     }
 
     /// The snapshot is searched for secrets, like the output.
-    pub(super) fn ask_with(&self, gate: &str, id: i32, text: &str) -> Value {
+    pub(crate) fn ask_with(&self, gate: &str, id: i32, text: &str) -> Value {
         let [file, snapshot] = ["tried.properties", "tried.json"].map(|name| self.lab.folder().join(name));
         fs::write(&file, text).expect("a file");
         let files = format!("--server-properties {} --snapshot {}", file.display(), snapshot.display());
@@ -251,13 +267,13 @@ impl Bench {
         answer
     }
 
-    pub(super) fn require_open(&self, gate: &str, id: i32, text: &str) -> Result<Value, String> {
+    pub(crate) fn require_open(&self, gate: &str, id: i32, text: &str) -> Result<Value, String> {
         let answer = self.ask_with(gate, id, text);
         if answer["verdict"] == "open" { Ok(answer) } else { Err(format!("{answer:#}")) }
     }
 
     /// Waits until the gate is open. The step alone must not count as another difference.
-    pub(super) fn next_file(&self, gate: &str, id: i32) -> String {
+    pub(crate) fn next_file(&self, gate: &str, id: i32) -> String {
         let (file, next) = (self.lab.file(id), self.lab.folder().join("next.properties"));
         let before = self.file(id);
         let files = format!("--server-properties {} -o properties={}", file.display(), next.display());
@@ -268,7 +284,7 @@ impl Bench {
     }
 
     /// Each mistake must be the first problem. If its repair has all values, the file must then be free of flaws.
-    pub(super) fn refuses(&self, gate: &str, id: i32, good: &str, mistakes: &[(&str, &str)]) {
+    pub(crate) fn refuses(&self, gate: &str, id: i32, good: &str, mistakes: &[(&str, &str)]) {
         for (mistake, check) in mistakes {
             let wrong = mistake.split(" + ").fold(good.to_owned(), |file, part| with_mistake(&file, part));
             let answer = self.lab.eventually(|| {
@@ -291,7 +307,7 @@ impl Bench {
         }
     }
 
-    pub(super) fn restart_with(&mut self, id: i32, text: &str) {
+    pub(crate) fn restart_with(&mut self, id: i32, text: &str) {
         self.lab.stop(&[id]);
         fs::write(self.lab.file(id), text).expect("a file");
         self.lab.start(id);
@@ -306,6 +322,7 @@ fn protocol(login: Login) -> &'static str {
     match login {
         Login::None => "PLAINTEXT",
         Login::Tls => "SSL",
+        Login::PlainOverTls => "SASL_SSL",
         Login::Plain | Login::Scram | Login::Kerberos => "SASL_PLAINTEXT",
     }
 }

@@ -1,5 +1,6 @@
 //! One report for several clusters, and the pause that a team shares.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::process::Command;
 
@@ -60,15 +61,20 @@ async fn one_report_covers_50_clusters() {
 fn check_formats(host: &Host) {
     let ran = host.run(&[], "status --all");
     let lines: Vec<&str> = ran.stdout.lines().collect();
-    assert_eq!((ran.code, lines[0]), (2, "Action needed in 5 of 50 clusters."));
-    let names: Vec<&str> = lines[1..6].iter().filter_map(|line| line.split_whitespace().next()).collect();
+    assert_eq!((ran.code, lines[0]), (2, "50 clusters: 1 critical, 1 not ok, 3 unknown, 45 ok."));
+    let names: Vec<&str> = lines[2..7].iter().filter_map(|line| line.split_whitespace().next()).collect();
     assert_eq!(names, BROKEN.map(|(name, _)| name));
-    assert_eq!(lines[6..], ["  … 45 without a problem: -v"]);
+    let rows = lines.iter().filter(|line| line.starts_with("  healthy-"));
+    let stages: BTreeSet<&str> = rows.clone().filter_map(|row| row.split_whitespace().nth(3)).collect();
+    assert!(rows.count() == HEALTHY && stages.contains("brokers-migrated") && stages.contains("finalized"), "{ran:?}");
     let hanging = "no answer within 2 s. [timed-out] Retry with --cluster hanging --request-timeout 30s.";
-    assert!(lines[3].ends_with(hanging), "{ran:?}");
+    assert!(lines[4].ends_with(hanging), "{ran:?}");
     let explicit = host.run(&[], "status --cluster hang* --request-timeout 500ms").stdout;
     assert!(explicit.contains("no answer within 0.5 s."), "{explicit}");
-    assert_eq!(host.run(&[], "status --all -v").stdout.lines().count(), 51);
+    let table = host.run(&[], "plan --cluster healthy-1* -o markdown").stdout;
+    assert!(table.contains("11 clusters: 11 ready.") && table.matches("\n| healthy-1").count() == 11, "{table}");
+    let gates = host.run(&[], "gate quorum-provisioned --cluster healthy-1*,blocked");
+    assert!(gates.code == 2 && gates.stdout.starts_with("12 clusters: 1 blocked, "), "{gates:?}");
 
     let report = host.run(&[], "status --all -o json").json();
     schema::holds(&report);
@@ -83,7 +89,9 @@ fn check_formats(host: &Host) {
     let nagios = host.run(&[], "status --all -o nagios");
     assert_eq!(nagios.code, 2);
     assert!(
-        nagios.stdout.starts_with("KRAFT CRITICAL - Action needed in 5 of 50 clusters. | clusters=50"),
+        nagios
+            .stdout
+            .starts_with("KRAFT CRITICAL - 50 clusters: 1 critical, 1 not ok, 3 unknown, 45 ok. | clusters=50"),
         "{nagios:?}"
     );
     assert_eq!(nagios.stdout.lines().count(), 6);
@@ -95,7 +103,7 @@ fn check_formats(host: &Host) {
     assert_eq!(metrics.matches("# TYPE kraft_check_stage gauge").count(), 1);
 
     let some = host.run(&[], "health --cluster healthy-1*");
-    assert_eq!((some.code, some.stdout.lines().next()), (0, Some("Healthy: 11 of 11 clusters.")), "{some:?}");
+    assert_eq!((some.code, some.stdout.lines().next()), (0, Some("11 clusters: 11 healthy.")), "{some:?}");
 }
 
 /// Threads and memory for all of them at once would exceed the limit.
@@ -109,7 +117,7 @@ fn hundreds_of_clusters_are_checked_in_little_memory_from_a_file_that_is_read_on
     shell.current_dir(host.path("work")).env_clear().args(["-c", line, env!("CARGO_BIN_EXE_kraft-check")]);
     let ran = run_command(shell);
     let lines: Vec<&str> = ran.stdout.lines().collect();
-    assert_eq!((ran.code, lines.len(), lines[0]), (3, 301, "Action needed in 300 of 300 clusters."), "{ran:?}");
+    assert_eq!((ran.code, lines.len(), lines[0]), (3, 302, "300 clusters: 300 unknown."), "{ran:?}");
 }
 
 #[test]
@@ -118,7 +126,7 @@ fn several_clusters_are_refused_where_one_is_meant() {
     let host = Host::with(&format!("{addresses}[clusters.b]\ntimeout = 1\n"));
     for (args, code, message) in [
         ("wait finalized --all", 64, "a wait is for one cluster"),
-        ("doctor --all", 64, "only status, stage, gate, health and clients check several clusters"),
+        ("doctor --all", 64, "only plan, status, stage, gate, health and clients check several clusters"),
         ("status --all -b 127.0.0.1:1", 64, "--bootstrap-server describes one cluster"),
         ("status --all --snapshot all.json", 64, "--snapshot describes one cluster"),
         ("status --cluster prod-*", 78, "unknown cluster 'prod-*'. The file has a, b"),

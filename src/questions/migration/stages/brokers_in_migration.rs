@@ -18,21 +18,30 @@ use crate::checks::step::{Milestone, Omission, Stage, Step, Turn, turn};
 use crate::checks::zookeeper::MIGRATION_ZNODE_NOT_CHECKED;
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::kafka::server_properties::settings::Mode;
-use crate::probe::snapshot::NodeId;
+use crate::probe::snapshot::{NodeId, Release};
 use crate::questions::migration::checks::METADATA_MIGRATED;
-use crate::questions::migration::conditions::{AWAITS_MIGRATION, NO_BROKER_IN_MIGRATION, ON_ZOOKEEPER};
+use crate::questions::migration::conditions::{
+    AWAITS_MIGRATION, BEFORE_FIRST_BROKER, NO_BROKER_IN_MIGRATION, PROTOCOL_COMPARABLE,
+};
 use crate::questions::migration::driver::CONNECT_TO_ZOOKEEPER;
-use crate::questions::migration::notices::{CONTROLLERS_NOT_CHECKED, SECRET_NOT_COMPARED};
+use crate::questions::migration::notices::{CONTROLLERS_NOT_CHECKED, PROTOCOL_NOT_COMPARED, SECRET_NOT_COMPARED};
+use crate::questions::migration::prerequisites::{
+    LOG_DIRS_SUPPORTED, PROTOCOL_IS_NEW_ENOUGH, RELEASE_KEEPS_ALL, RELEASE_MIGRATES,
+};
 use crate::questions::migration::signals::{
     HAS_AUTHORIZER_OF_BROKERS, IN_MIGRATION_MODE, INTER_BROKER_LISTENER_MATCHES, PROTOCOL_MATCHES_CONTROLLERS,
     TURN_TO_ENTER_MIGRATION, queue_to_enter_migration,
 };
 use crate::questions::migration::stages::quorum_provisioned::QUORUM_PROVISIONED;
-use crate::remedies::shared::{FORMAT_CONTROLLERS, FORMAT_FOR_RELEASE, RESTART_IN_MIGRATION_MODE};
-use crate::remedies::{Pace, Remedy, Targets};
+use crate::questions::migration::stored_values::{NO_PADDED_VALUE, VALUES_NOT_CHECKED, ZNODES_CAN_MIGRATE};
+use crate::questions::upgrade::to_kafka_3_9::PROTOCOL_FITS;
+use crate::remedies::shared::{FORMAT_CONTROLLERS, FORMAT_FOR_RELEASE, RESTART_IN_MIGRATION_MODE, UPGRADE_BROKERS};
+use crate::remedies::{Alternative, Pace, Remedy, Targets};
 use crate::signals::brokers::BROKER_MODE;
 use crate::signals::cluster::is_one_cluster;
+use crate::signals::inter_broker_protocol::is_above_a_release;
 use crate::signals::quorum::REPLACED_CONTROLLERS;
+use crate::signals::releases::metadata_version;
 use crate::signals::subject::Subject;
 use crate::signals::values::{BrokerMode, ZkMigrationState};
 use crate::signals::view::ClusterView;
@@ -86,6 +95,13 @@ pub static ENTER_MIGRATION: Step = Step {
     after: Some(&QUORUM_PROVISIONED),
     done: &[BROKER_IN_MIGRATION, NO_UNEXPECTED_BROKER, BROKER_LISTS_OTHERS, BROKERS_KNOWN, NO_BROKER_FORGOTTEN],
     checks: &[
+        RELEASE_MIGRATES.when(&BEFORE_FIRST_BROKER),
+        RELEASE_KEEPS_ALL.when(&BEFORE_FIRST_BROKER),
+        PROTOCOL_IS_NEW_ENOUGH.when(&BEFORE_FIRST_BROKER),
+        LOG_DIRS_SUPPORTED.when(&BEFORE_FIRST_BROKER),
+        PROTOCOL_FITS.optional(),
+        NO_PADDED_VALUE,
+        ZNODES_CAN_MIGRATE,
         check(Definition {
             id: "protocol-matches-controllers",
             scope: ExpectedBrokers,
@@ -106,9 +122,10 @@ pub static ENTER_MIGRATION: Step = Step {
                  Otherwise, the controllers reject the broker: Unable to register because the broker does not support \
                  finalized version of metadata.version.",
             )
-            .stops(Pace::InTurn),
+            .stops(Pace::InTurn)
+            .unless(&[Alternative { only_where: is_level_too_new, remedy: UPGRADE_BROKERS }]),
         })
-        .when(&ON_ZOOKEEPER)
+        .when(&PROTOCOL_COMPARABLE)
         .or_cheaper(differ_from_most_brokers, FORMAT_FOR_RELEASE),
         check(Definition {
             id: "controller-knows-listener",
@@ -190,7 +207,13 @@ pub static ENTER_MIGRATION: Step = Step {
         .optional()
         .when(&NO_BROKER_IN_MIGRATION),
     ],
-    notices: &[CONTROLLERS_NOT_CHECKED, SECRET_NOT_COMPARED, MIGRATION_ZNODE_NOT_CHECKED],
+    notices: &[
+        CONTROLLERS_NOT_CHECKED,
+        SECRET_NOT_COMPARED,
+        PROTOCOL_NOT_COMPARED,
+        MIGRATION_ZNODE_NOT_CHECKED,
+        VALUES_NOT_CHECKED,
+    ],
     omits: &[Omission { groups: &[Health::DualWrite], because: "these begin after the last restart of this step" }],
     turn: Some(Turn {
         done: IN_MIGRATION_MODE,
@@ -216,4 +239,9 @@ fn differ_from_most_brokers(view: &ClusterView<'_>) -> bool {
     differing * 2 > view.known_brokers.len()
         && is_one_cluster(view)
         && (NO_BROKER_IN_MIGRATION.holds)(view, Subject::Quorum).is_ok_and(|holds| holds.value)
+}
+
+/// A broker exits if its protocol version is above its release.
+fn is_level_too_new(view: &ClusterView<'_>) -> bool {
+    metadata_version(view).is_some_and(|level| is_above_a_release(view, Release::of_level(level).minor()))
 }

@@ -1,12 +1,10 @@
 //! The controllers are set up.
 
-use crate::checks::conditions::{Condition, applies};
 use crate::checks::health::Health;
 use crate::checks::manual_steps::{
-    BROKER_CONFIGURATION, CONTROLLER_FLAG, KAFKA_VERSION, MIGRATION_ZNODE, REPLICATION, STATE, STATE_RECORDS, TOPICS,
-    ZOOKEEPER_BROKERS,
+    CONTROLLER_FLAG, MIGRATION_ZNODE, REPLICATION, STATE, STATE_RECORDS, TOPICS, ZOOKEEPER_BROKERS,
 };
-use crate::checks::scope::Scope::{Cluster, Controllers, ExpectedBrokers, Quorum};
+use crate::checks::scope::Scope::{Cluster, Controllers, Quorum};
 use crate::checks::shared::{
     CONTROLLER_ANSWERS, CONTROLLER_VOTES, CONTROLLERS_KNOWN, KEEP_CONTROLLER_DATA, NO_UNEXPECTED_VOTER,
     QUORUM_HAS_LEADER, SAME_CLUSTER, VOTER_CAUGHT_UP, VOTER_HAS_DISK,
@@ -17,12 +15,15 @@ use crate::checks::{Definition, Failure, Severity, check};
 use crate::kafka::server_properties::settings::Mode;
 use crate::questions::migration::conditions::{CONTROLLERS_CONFIGURED, MIGRATION_UNFINISHED};
 use crate::questions::migration::notices::BROKER_ID_GENERATED;
-use crate::questions::migration::signals::{
-    ID_IS_FREE, LOG_DIRS_ALLOW_MIGRATION, PROTOCOL_ALLOWS_MIGRATION, RELEASE_CAN_MIGRATE, RELEASE_KEEPS_METADATA,
+use crate::questions::migration::prerequisites::{
+    LOG_DIRS_SUPPORTED, ONE_PROTOCOL, PROTOCOL_IS_NEW_ENOUGH, RELEASE_KEEPS_ALL, RELEASE_MIGRATES,
 };
-use crate::remedies::shared::{CHANGE_CONTROLLER_ID, FORMAT_CONTROLLERS, RESTART_WITH_FLAG, UPGRADE_BROKERS};
+use crate::questions::migration::signals::ID_IS_FREE;
+use crate::questions::migration::stored_values::{NO_PADDED_VALUE, VALUES_NOT_CHECKED, ZNODES_CAN_MIGRATE};
+use crate::questions::upgrade::to_kafka_3_9::PROTOCOL_FITS;
+use crate::remedies::Remedy;
+use crate::remedies::shared::{CHANGE_CONTROLLER_ID, FORMAT_CONTROLLERS, RESTART_WITH_FLAG};
 use crate::remedies::zookeeper::{zookeeper_login, zookeeper_shell};
-use crate::remedies::{Pace, Remedy};
 use crate::signals::brokers::ZK_MIGRATION_READY;
 use crate::signals::migration_state::MIGRATION_STATE;
 use crate::signals::quorum::QUORUM_IS_WHOLE;
@@ -98,87 +99,16 @@ pub static QUORUM_PROVISIONED: Stage = Stage {
     }),
 };
 
-/// Otherwise, the upgrade comes first, and changes the rest.
-static CAN_MIGRATE: Condition = Condition {
-    // `release-can-migrate` reports why the condition is unknown.
-    is_reported_elsewhere: true,
-    ..applies("to releases that can migrate", |view, node| RELEASE_CAN_MIGRATE.read(view, node))
-};
-
 pub static PROVISION_QUORUM: Step = Step {
     checks: &[
-        check(Definition {
-            id: "release-can-migrate",
-            scope: ExpectedBrokers,
-            assertion: RELEASE_CAN_MIGRATE.is(true),
-            failure: Failure::Blocker(Severity::Critical),
-            predicate: "run a release that can migrate",
-            passed: "{node} runs a release that can migrate",
-            failed: "{node} can't migrate to KRaft{examples}",
-            unknown: "can't tell whether {node} runs a release that can migrate",
-            because: "Only Kafka 3.4 to 3.9 can migrate from ZooKeeper to KRaft.",
-            source: "KIP-866; highest versions of StopReplica and other requests in ApiVersions",
-            manual_steps: &[KAFKA_VERSION],
-            remedy: UPGRADE_BROKERS,
-        }),
-        check(Definition {
-            id: "release-keeps-metadata",
-            scope: ExpectedBrokers,
-            assertion: RELEASE_KEEPS_METADATA.is(true),
-            failure: Failure::Blocker(Severity::Critical),
-            predicate: "run a release that migrates all metadata",
-            passed: "{node} runs a release that migrates all metadata",
-            failed: "{node} would damage metadata during the migration{examples}",
-            unknown: "can't tell whether the release of {node} migrates all metadata",
-            because: "Kafka 3.4 doesn't migrate ACLs. Kafka 3.5 and 3.6 migrate quotas under wrong names.",
-            source: "KAFKA-16222, KAFKA-16411",
-            manual_steps: &[KAFKA_VERSION],
-            remedy: Remedy::new(
-                "upgrade-or-accept",
-                "Upgrade to Kafka 3.9 first. If the cluster doesn't need this metadata, add --accept \
-                 release-keeps-metadata.",
-            ),
-        }),
-        check(Definition {
-            id: "protocol-allows-migration",
-            scope: ExpectedBrokers,
-            assertion: PROTOCOL_ALLOWS_MIGRATION.is(true),
-            failure: Failure::Blocker(Severity::Error),
-            predicate: "have a new enough inter.broker.protocol.version",
-            passed: "inter.broker.protocol.version of {node} allows the migration",
-            failed: "inter.broker.protocol.version of {node} is too old{examples}",
-            unknown: "can't read inter.broker.protocol.version of {node}",
-            because: "The migration needs the protocol of Kafka 3.4 or later, and Kafka 3.9 needs that of 3.6.",
-            source: "KafkaConfig.scala, 3.4 to 3.9; KAFKA-17457",
-            manual_steps: &[BROKER_CONFIGURATION],
-            remedy: Remedy::new(
-                "raise-protocol-version",
-                "Set inter.broker.protocol.version to the installed release, and {restart}. \
-                 Otherwise, the controllers or brokers can't start in migration mode.",
-            )
-            .stops(Pace::InTurn),
-        })
-        .when(&CAN_MIGRATE),
-        check(Definition {
-            id: "log-dirs-allow-migration",
-            scope: ExpectedBrokers,
-            assertion: LOG_DIRS_ALLOW_MIGRATION.is(true),
-            failure: Failure::Blocker(Severity::Error),
-            predicate: "have log directories that the migration supports",
-            passed: "the migration supports the log directories of {node}",
-            failed: "{node} has several log directories, which this version can't migrate{examples}",
-            unknown: "can't read log.dirs of {node}",
-            because: "Kafka 3.7 and later can migrate brokers with several log directories.",
-            source: "KIP-858; KafkaConfig.scala, 3.4 to 3.9",
-            manual_steps: &[BROKER_CONFIGURATION],
-            remedy: Remedy::new(
-                "upgrade-for-log-dirs",
-                "Upgrade the brokers to Kafka 3.9, and set inter.broker.protocol.version to 3.9. Otherwise, brokers \
-                 can't start in migration mode: Cannot enable ZooKeeper migration with multiple log directories (aka \
-                 JBOD) without setting 'inter.broker.protocol.version' to 3.7-IV2 or higher.",
-            ),
-        })
-        .when(&CAN_MIGRATE),
+        RELEASE_MIGRATES,
+        RELEASE_KEEPS_ALL,
+        PROTOCOL_IS_NEW_ENOUGH,
+        LOG_DIRS_SUPPORTED,
+        PROTOCOL_FITS.optional(),
+        ONE_PROTOCOL,
+        NO_PADDED_VALUE,
+        ZNODES_CAN_MIGRATE,
         check(Definition {
             id: "no-absent-broker-with-replicas",
             scope: Cluster,
@@ -231,7 +161,7 @@ pub static PROVISION_QUORUM: Step = Step {
         .optional()
         .never("Don't delete /controller, because it belongs to a running broker."),
     ],
-    notices: &[BROKER_ID_GENERATED, MIGRATION_ZNODE_NOT_CHECKED],
+    notices: &[BROKER_ID_GENERATED, MIGRATION_ZNODE_NOT_CHECKED, VALUES_NOT_CHECKED],
     omits: &[Omission { groups: Health::OF_CONTROLLERS, because: "the controllers don't exist yet" }],
     mode: |_| Some(Mode::MigratingController),
     ..Step::new("set up the controllers")

@@ -1,4 +1,4 @@
-//! `nodes BROKERS FILE [TOPICS [migrated]]`: simulates a cluster in the soak period, in which every broker runs KRaft.
+//! `nodes BROKERS FILE [TOPICS [migrated|unmigrated]]`: simulates a cluster in the soak period, or one before its migration.
 //! Writes a config file, then prints `ready`. Each topic has ten partitions with a replica in each of three racks.
 
 use std::env;
@@ -17,18 +17,22 @@ const RACKS: i32 = 3;
 
 fn main() -> io::Result<()> {
     let words: Vec<String> = env::args().skip(1).collect();
-    let [brokers, file, topics @ ..] = words.as_slice() else { panic!("nodes BROKERS FILE [TOPICS [migrated]]") };
+    let [brokers, file, topics @ ..] = words.as_slice() else {
+        panic!("nodes BROKERS FILE [TOPICS [migrated|unmigrated]]")
+    };
     let brokers: u16 = brokers.parse().expect("a number of brokers");
     end_with_standard_input();
     tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(async {
         let mut rehearsal = Rehearsal::start(Version::V3_9, brokers, CONTROLLERS, &[]).await?;
         // Reachable from any phase in a few steps, however many brokers there are.
-        let phase = phases(&[], &[]).into_iter().find(|phase| phase.id == "again-all-on-kraft").expect("the phase");
+        let is_unmigrated = topics.last().is_some_and(|word| word == "unmigrated");
+        let id = if is_unmigrated { "nothing-begun" } else { "again-all-on-kraft" };
+        let phase = phases(&[], &[]).into_iter().find(|phase| phase.id == id).expect("the phase");
         rehearsal.act(|cluster| phase.enter(cluster)).await?;
         if let [count, migrated @ ..] = topics {
             let topics = (0..count.parse().expect("a number of topics")).map(|number| topic(number, brokers.into()));
             let topics = Arc::new(topics.collect());
-            if migrated.is_empty() {
+            if migrated.is_empty() || is_unmigrated {
                 rehearsal.with(|cluster| cluster.topics = topics);
             } else {
                 rehearsal.act(|cluster| migrate_again(cluster, topics)).await?;

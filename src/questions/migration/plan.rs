@@ -1,0 +1,137 @@
+//! What is in the way of the remaining steps. The plan has no rules of its own, but asks the checks of their gates.
+
+use std::time::Duration;
+
+use crate::advice::actions::{gate_restart, merge_remedies};
+use crate::advice::plan::urgent_actions;
+use crate::answer::coverage::Coverage;
+use crate::answer::summary::{first_clause, no_response, summarize};
+use crate::answer::{Case, Inquiry, Judgement, conclude};
+use crate::checks::step::Step;
+use crate::checks::{Failure, unique};
+use crate::judge::addendum::Addendum;
+use crate::judge::check_result::{CheckResult, verdict, worst_first};
+use crate::judge::evaluator::Evaluator;
+use crate::judge::outages::outages;
+use crate::probe::snapshot::Snapshot;
+use crate::questions::health::cluster::health_coverage;
+use crate::questions::migration::roadmap::Planner;
+use crate::questions::migration::stages::STAGES;
+use crate::questions::migration::stages::brokers_in_migration::ENTER_MIGRATION;
+use crate::questions::migration::stages::quorum_provisioned::PROVISION_QUORUM;
+use crate::questions::migration::status_checks::STATUS_CHECKS;
+use crate::remedies::question::{Question, Topic};
+use crate::report::action::Action;
+use crate::report::roadmap::Roadmap;
+use crate::report::summary::{Clause, Label, Summary};
+use crate::report::{FindingStatus, Report, Verdict};
+use crate::signals::migration_state::is_migrated;
+use crate::signals::values::Phase;
+
+/// What only the operator knows.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Times {
+    pub soak: Option<Duration>,
+    pub restart: Option<Duration>,
+}
+
+pub fn plan(snapshot: &Snapshot, times: Times) -> Report {
+    let evaluator = &Evaluator::new(snapshot);
+    let view = &evaluator.view;
+    let mut planner = Planner::new(snapshot);
+    let steps = planner.steps();
+    let is_over = steps.is_empty() && view.phase().is_without_zookeeper();
+    let connections = if steps.is_empty() || is_migrated(view) { Vec::new() } else { planner.connections() };
+    let roadmap = Roadmap { steps, connections, soak: times.soak, restart_time: times.restart };
+
+    let stages = STAGES.iter().filter(|stage| roadmap.steps.iter().any(|step| step.id == stage.id));
+    let mut remaining: Vec<&'static Step> = stages.filter_map(|stage| Some(stage.milestone.as_ref()?.step)).collect();
+    if remaining.is_empty() && !is_over {
+        // The requirements of this step name what can't be read.
+        remaining.push(if view.phase() == Phase::Unknown && view.has_controllers() {
+            &ENTER_MIGRATION
+        } else {
+            &PROVISION_QUORUM
+        });
+    }
+    let notices = remaining.first().into_iter().flat_map(|step| step.notices).chain(health_coverage().notices);
+    let case = Case {
+        question: Question::new(Topic::Plan),
+        nodes: Vec::new(),
+        coverage: Coverage { notices: notices.collect(), ..Coverage::default() },
+        results: obstacles(&remaining, evaluator),
+        outages: if is_over { Vec::new() } else { outages(view) },
+        needs_running_nodes: false,
+        evaluator,
+    };
+    conclude(case, &PlanInquiry { roadmap, is_over }, Addendum::default())
+}
+
+/// All that the next gate requires, and what is known to fail in the later ones. A step that is due isn't an obstacle.
+fn obstacles(remaining: &[&'static Step], evaluator: &Evaluator<'_>) -> Vec<CheckResult> {
+    let Some((next, later)) = remaining.split_first() else { return Vec::new() };
+    let required = unique(next.requirements().into_iter().filter(|check| check.failure != Failure::StepDue));
+    let mut results = evaluator.evaluate(required.clone());
+    let others = later.iter().flat_map(|step| step.checks).chain(STATUS_CHECKS);
+    let others = unique(others.filter(|check| required.iter().all(|known| known.id != check.id)));
+    results.extend(evaluator.results(others).into_iter().filter(has_failed_or_blocks));
+    worst_first(&mut results);
+    results
+}
+
+fn has_failed_or_blocks(result: &CheckResult) -> bool {
+    result.finding.status <= FindingStatus::NotYet
+}
+
+struct PlanInquiry {
+    roadmap: Roadmap,
+    is_over: bool,
+}
+
+impl Inquiry for PlanInquiry {
+    fn judge(&self, case: &Case<'_>) -> Judgement {
+        let verdict = match verdict(&case.results) {
+            _ if self.is_over => Verdict::Complete,
+            Verdict::Complete if self.roadmap.steps.is_empty() => Verdict::Unknown,
+            verdict => verdict,
+        };
+        case.judge(verdict, &case.results)
+    }
+
+    fn summarize(&self, case: &Case<'_>, judgement: &Judgement) -> Summary {
+        let ready = |text| Summary::new(Some(Label::Verdict("Ready")), Clause::new(text));
+        match judgement.verdict {
+            _ if self.is_over => {
+                Summary::new(None, Clause::new("nothing remains, because this cluster runs KRaft without ZooKeeper"))
+            }
+            Verdict::Complete => ready("nothing is known to be in the way of the migration"),
+            verdict => {
+                let clause = first_clause(&judgement.problems)
+                    .unwrap_or_else(|| Clause::new("the stage of the migration is unknown"));
+                no_response(case.view()).unwrap_or_else(|| summarize(verdict, clause))
+            }
+        }
+    }
+
+    /// A gate only advises what is most urgent. The plan adds the other repairs, unless a danger or an outage comes first.
+    fn advise(&self, case: &Case<'_>, _: &Judgement) -> Vec<Action> {
+        let mut actions = urgent_actions(&case.results, &case.outages, case.view()).unwrap_or_default();
+        let has_danger =
+            case.results.iter().any(|it| it.check.is_guard() && it.finding.status == FindingStatus::Blocked);
+        if has_danger || !case.outages.is_empty() {
+            return actions;
+        }
+        let is_unsolved = |it: &&CheckResult| actions.iter().all(|action| !action.solves.contains(&it.finding.id));
+        let unsolved = case.results.iter().filter(|it| has_failed_or_blocks(it)).filter(is_unsolved);
+        let mut repairs = merge_remedies(unsolved, case.view());
+        for restart in repairs.iter_mut().filter(|action| action.stops_nodes) {
+            restart.only_if = Some(gate_restart(&restart.nodes));
+        }
+        actions.extend(repairs);
+        actions
+    }
+
+    fn roadmap(&self) -> Option<Roadmap> {
+        Some(self.roadmap.clone())
+    }
+}

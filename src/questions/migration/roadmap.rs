@@ -1,0 +1,262 @@
+//! Works out the steps that remain, with the changes that their gates will print.
+
+use crate::advice::rounds::Rounds;
+use crate::checks::Check;
+use crate::checks::scope::Scope::{Controllers, ExpectedBrokers};
+use crate::judge::check_result::{CheckResult, evaluate_subject};
+use crate::judge::question::{Arguments, Gate, GateQuery};
+use crate::kafka::server_properties::settings::{
+    AUTHORIZER, Mode, PROTOCOL_MAP, ZOOKEEPER, ZOOKEEPER_ACLS, ZOOKEEPER_TLS,
+};
+use crate::probe::certificates::{address, entry, inter_broker_listener};
+use crate::probe::snapshot::{Configs, Snapshot};
+use crate::questions::migration::checks::BROKER_RUNS_KRAFT;
+use crate::questions::migration::gates;
+use crate::questions::migration::next_step::provision;
+use crate::questions::migration::prerequisites::{RELEASE_KEEPS_ALL, RELEASE_MIGRATES};
+use crate::questions::migration::stages::brokers_in_migration::BROKER_IN_MIGRATION;
+use crate::questions::migration::stages::finalized::CONTROLLER_FLAG_OFF;
+use crate::questions::upgrade::gates::UPGRADE;
+use crate::questions::upgrade::to_kafka_3_9::PROTOCOL_RAISED;
+use crate::remedies::config_changes::{controller_listener, join_quorum, quorum_member};
+use crate::remedies::kraft_mode::{leave_zookeeper, move_to_kraft, without_zookeeper};
+use crate::remedies::question::{Question, Topic};
+use crate::remedies::{ConfigChange, Remedy};
+use crate::report::action::Action;
+use crate::report::roadmap::{NeededConnection, PlannedStep};
+use crate::report::{FindingStatus, InterruptedTopics};
+use crate::signals::configuration::broker_configs;
+use crate::signals::proposal::Stop;
+use crate::signals::quorum::{BOOTSTRAP_SERVERS, VOTERS};
+use crate::signals::stop::interruptions::Interruptions;
+use crate::signals::subject::Subject;
+use crate::signals::turn::{Progress, Queue};
+use crate::signals::values::Phase;
+use crate::signals::view::ClusterView;
+
+/// For the count of restarts, until `-C` names the controllers.
+const USUAL_CONTROLLERS: usize = 3;
+
+const FINALIZE_PLANNED: Remedy = Remedy {
+    advice: "Restart each controller without the migration flag, with {config}. Restart one at a time, the active controller \
+        last. This finalizes the migration, which can't be undone.",
+    ..CONTROLLER_FLAG_OFF.remedy
+};
+
+pub(super) struct Planner<'a> {
+    snapshot: &'a Snapshot,
+    view: ClusterView<'a>,
+    brokers: Vec<Subject>,
+    /// The file that the first gate prints. `None` once the controllers exist.
+    planned_controller: Option<Configs>,
+}
+
+impl<'a> Planner<'a> {
+    pub(super) fn new(snapshot: &'a Snapshot) -> Self {
+        let mut view = ClusterView::latest(snapshot);
+        let brokers = ExpectedBrokers.resolve(&view);
+        let is_new = matches!(view.phase(), Phase::OnZookeeper | Phase::GoingBack);
+        let is_too_old = |check| {
+            brokers.iter().any(|it| evaluate_subject(check, &view, *it).finding.status == FindingStatus::Blocked)
+        };
+        if is_new && [&RELEASE_MIGRATES, &RELEASE_KEEPS_ALL].into_iter().any(is_too_old) {
+            view.proposal.upgrade_to = "3.9".parse().ok();
+        }
+        let file = is_new.then(|| provision(&view).into_iter().find_map(|action| action.config)).flatten();
+        let planned_controller =
+            file.map(|file| Configs { properties: file.set.into_iter().collect(), ..Configs::default() });
+        Self { snapshot, view, brokers, planned_controller }
+    }
+
+    /// Once one step remains, all later ones do.
+    pub(super) fn steps(&mut self) -> Vec<PlannedStep> {
+        if self.view.phase() == Phase::Unknown || !self.view.any_response() {
+            return Vec::new();
+        }
+        let mut steps: Vec<PlannedStep> = self.upgrade().into_iter().chain(self.provision()).collect();
+        let joining = self.due(&BROKER_IN_MIGRATION, !steps.is_empty());
+        steps.extend(joining.map(|brokers| self.enter_migration(&brokers)));
+        let moving = self.due(&BROKER_RUNS_KRAFT, !steps.is_empty());
+        steps.extend(moving.map(|brokers| self.run_kraft(&brokers)));
+        let finalizing = self.due(&CONTROLLER_FLAG_OFF, !steps.is_empty());
+        steps.extend(finalizing.map(|controllers| self.finalize(&controllers)));
+        steps
+    }
+
+    /// The nodes that aren't known to have taken the step. `None` if the step doesn't remain.
+    fn due(&self, done: &'static Check, follows_step: bool) -> Option<Vec<Subject>> {
+        let nodes = done.scope.resolve(&self.view).into_iter();
+        let results: Vec<_> =
+            nodes.map(|node| evaluate_subject(done, &self.view, node)).filter(CheckResult::closes_gate).collect();
+        let remains = follows_step || results.iter().any(CheckResult::has_failed);
+        remains.then(|| results.iter().map(|result| result.finding.subject).collect())
+    }
+
+    /// Every broker restarts for the new release, and again for the new protocol.
+    fn upgrade(&mut self) -> Option<PlannedStep> {
+        let to = Some(self.view.proposal.upgrade_to?);
+        let query = GateQuery::new(&UPGRADE, &Arguments { to, ..Arguments::default() }, self.snapshot);
+        let mut actions = (UPGRADE.actions)(&query);
+        let installing: Vec<Subject> = actions.iter().flat_map(|action| action.nodes.clone()).collect();
+        actions.push(Action::new(&PROTOCOL_RAISED.remedy, &self.brokers, &self.view));
+        let install = self.roll(&UPGRADE, &installing, None);
+        let raise = self.roll(&UPGRADE, &self.brokers.clone(), None);
+        Some(PlannedStep {
+            title: "Upgrade the brokers to Kafka 3.9",
+            actions,
+            before: Question { release: to, ..raise.before },
+            restarts: install.restarts + raise.restarts,
+            rounds: install.rounds + raise.rounds,
+            schedule: [install.schedule, raise.schedule].concat(),
+            rollback_restarts: Some(0),
+            ..raise
+        })
+    }
+
+    fn provision(&self) -> Option<PlannedStep> {
+        self.planned_controller.as_ref()?;
+        let actions = provision(&self.view);
+        let nodes = actions.iter().flat_map(|action| action.nodes.clone()).collect();
+        let step = unplanned(&gates::QUORUM_PROVISIONED, nodes);
+        Some(PlannedStep { title: "Set up the controllers", actions, rollback_restarts: Some(0), ..step })
+    }
+
+    fn enter_migration(&mut self, brokers: &[Subject]) -> PlannedStep {
+        let step = self.roll(&gates::BROKERS_IN_MIGRATION, brokers, Some(Mode::Migration));
+        let member = self.controller();
+        let actions =
+            self.actions(&BROKER_IN_MIGRATION.remedy, brokers, |view, broker| join_quorum(view, broker, member));
+        let rollback_restarts = Some(self.brokers.len());
+        PlannedStep { title: "Restart the brokers in migration mode", actions, rollback_restarts, ..step }
+    }
+
+    /// In a rollback, each KRaft broker needs migration mode in between.
+    fn run_kraft(&mut self, brokers: &[Subject]) -> PlannedStep {
+        let step = self.roll(&gates::BROKERS_MIGRATED, brokers, Some(Mode::KraftBroker));
+        let actions = self.actions(&BROKER_RUNS_KRAFT.remedy, brokers, move_to_kraft);
+        let rollback_restarts = Some(2 * self.brokers.len());
+        PlannedStep { title: "Restart the brokers in KRaft mode", actions, rollback_restarts, ..step }
+    }
+
+    fn finalize(&self, due: &[Subject]) -> PlannedStep {
+        let (nodes, actions) = match &self.planned_controller {
+            Some(file) => {
+                let config = Some(without_zookeeper(Some(
+                    file.value(AUTHORIZER).filter(|class| !class.starts_with('<')).unwrap_or_default(),
+                )));
+                let nodes = Controllers.resolve(&self.view);
+                (nodes.clone(), vec![Action { nodes, config, ..Action::plain(&FINALIZE_PLANNED) }])
+            }
+            None => (due.to_vec(), self.actions(&CONTROLLER_FLAG_OFF.remedy, due, leave_zookeeper)),
+        };
+        let restarts = if nodes.is_empty() { USUAL_CONTROLLERS } else { nodes.len() };
+        let step = unplanned(&gates::FINALIZED, nodes);
+        PlannedStep { title: "Finalize the migration", actions, restarts, rounds: restarts, ..step }
+    }
+
+    /// A rolling restart of these brokers. The others have taken the step.
+    fn roll(&mut self, gate: &'static Gate, brokers: &[Subject], mode: Option<Mode>) -> PlannedStep {
+        self.view.proposal.mode = mode;
+        self.view.proposal.stop = Stop::InTurn(brokers.iter().filter_map(|broker| broker.id()).collect());
+        let progress = |broker| if brokers.contains(broker) { Progress::NotTaken } else { Progress::Taken };
+        let queue: Queue = self.brokers.iter().map(|broker| (*broker, progress(broker))).collect();
+        let at_once = self.view.declared.at_once;
+        let rounds = at_once.and_then(|at_once| Rounds::of_queue(&queue, at_once, &self.view).ok().flatten());
+        let step = unplanned(gate, brokers.to_vec());
+        PlannedStep {
+            before: Question { at_once, ..step.before },
+            restarts: brokers.len(),
+            rounds: rounds.as_ref().map_or(brokers.len(), |rounds| rounds.nodes.len()),
+            schedule: rounds.map(|rounds| rounds.nodes).unwrap_or_default(),
+            interrupted: Some(InterruptedTopics::of(&Interruptions::of(&self.view, Subject::Cluster))),
+            ..step
+        }
+    }
+
+    /// One action for each group of nodes with the same changes.
+    fn actions(
+        &self,
+        remedy: &Remedy,
+        nodes: &[Subject],
+        change: impl Fn(&ClusterView<'_>, Subject) -> ConfigChange,
+    ) -> Vec<Action> {
+        let mut groups: Vec<(ConfigChange, Vec<Subject>)> = Vec::new();
+        for node in nodes.iter().copied() {
+            let config = change(&self.view, node);
+            match groups.iter_mut().find(|(known, _)| *known == config) {
+                Some((_, nodes)) => nodes.push(node),
+                None => groups.push((config, vec![node])),
+            }
+        }
+        let remedy = Remedy { config: None, ..*remedy };
+        let to_action =
+            |(config, nodes): (_, Vec<_>)| Action { config: Some(config), ..Action::new(&remedy, &nodes, &self.view) };
+        groups.into_iter().map(to_action).collect()
+    }
+
+    fn controller(&self) -> Option<&Configs> {
+        self.planned_controller.as_ref().or_else(|| quorum_member(&self.view))
+    }
+
+    /// Those that no node has used before the metadata migration.
+    pub(super) fn connections(&self) -> Vec<NeededConnection> {
+        let (controller, broker) = (self.controller(), broker_configs(&self.view).ok());
+        let of_broker = |name| broker.and_then(|configs| configs.value(name));
+        let permission = of_broker(AUTHORIZER).map(|_| "super.users of the controllers");
+        let to_controllers = |from| NeededConnection {
+            from,
+            to: "controllers",
+            address: controller
+                .and_then(|it| it.value(VOTERS).or_else(|| it.value(BOOTSTRAP_SERVERS)))
+                .map(ToOwned::to_owned),
+            protocol: controller.and_then(controller_listener).map(|(_, protocol)| protocol.to_owned()),
+            permission,
+        };
+        let listener = broker.map(inter_broker_listener);
+        let example = self.view.brokers().find_map(|node| address(node, node.configs.result.as_ref().ok()?, listener?));
+        let to_brokers = NeededConnection {
+            from: "controllers",
+            to: "brokers",
+            address: listener.map(|name| {
+                example.map_or_else(|| format!("listener {name}"), |it| format!("listener {name}, such as {it}"))
+            }),
+            protocol: broker
+                .zip(listener)
+                .and_then(|(it, name)| entry(it, PROTOCOL_MAP, ":", name))
+                .map(ToOwned::to_owned),
+            permission: permission.map(|_| "ClusterAction, or super.users of the brokers"),
+        };
+        let to_zookeeper = NeededConnection {
+            from: "controllers",
+            to: "ZooKeeper",
+            address: controller
+                .and_then(|it| it.value(ZOOKEEPER))
+                .or_else(|| of_broker(ZOOKEEPER))
+                .map(ToOwned::to_owned),
+            protocol: of_broker(ZOOKEEPER_TLS)
+                .map(|is_on| if is_on == "true" { "TLS" } else { "PLAINTEXT" }.to_owned()),
+            permission: (of_broker(ZOOKEEPER_ACLS) == Some("true")).then_some("the login of the brokers"),
+        };
+        vec![to_controllers("controllers"), to_controllers("brokers"), to_brokers, to_zookeeper]
+    }
+}
+
+/// A step without restarts.
+fn unplanned(gate: &'static Gate, nodes: Vec<Subject>) -> PlannedStep {
+    let confirmation = gate.stage.map_or(Topic::Health, |stage| Topic::Stage(stage.id));
+    let (before, after) = (Question::gate(gate.name()).about_any("NODE"), Question::new(confirmation));
+    let is_rolling_stage = gate.stage.is_some() && !gate.starts_controllers;
+    PlannedStep {
+        id: gate.name(),
+        title: "",
+        nodes,
+        actions: Vec::new(),
+        before,
+        after: if is_rolling_stage { Question { with_health: true, ..after.about_any("NODE") } } else { after },
+        restarts: 0,
+        rounds: 0,
+        schedule: Vec::new(),
+        interrupted: None,
+        rollback_restarts: None,
+    }
+}

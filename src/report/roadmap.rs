@@ -1,0 +1,72 @@
+//! The steps that remain of a migration, as `plan` shows them.
+
+use std::time::Duration;
+
+use serde::Serialize;
+
+use crate::remedies::question::Question;
+use crate::report::InterruptedTopics;
+use crate::report::action::Action;
+use crate::signals::subject::Subject;
+
+#[derive(Debug, Clone, Default)]
+pub struct Roadmap {
+    /// Empty if the migration is over, or if the cluster can't be read.
+    pub steps: Vec<PlannedStep>,
+    pub connections: Vec<NeededConnection>,
+    /// Set if the settings require a soak period.
+    pub soak: Option<Duration>,
+    /// From `--restart-time`.
+    pub restart_time: Option<Duration>,
+}
+
+#[derive(Debug, Clone)]
+pub struct PlannedStep {
+    /// The name of its gate.
+    pub id: &'static str,
+    /// Begins with a verb.
+    pub title: &'static str,
+    /// Empty for controllers that aren't configured yet.
+    pub nodes: Vec<Subject>,
+    /// One for each group of nodes with the same changes.
+    pub actions: Vec<Action>,
+    /// The answer must be yes before each node, and after it.
+    pub before: Question,
+    pub after: Question,
+    pub restarts: usize,
+    pub rounds: usize,
+    /// The nodes of each round. Empty if the nodes restart one at a time.
+    pub schedule: Vec<Vec<Subject>>,
+    /// `None` unless brokers restart.
+    pub interrupted: Option<InterruptedTopics>,
+    /// The restarts of brokers that a rollback needs after this step. `None` if the step can't be undone.
+    pub rollback_restarts: Option<usize>,
+}
+
+/// A connection that the migration needs for the first time.
+#[derive(Debug, Clone, Serialize)]
+pub struct NeededConnection {
+    pub from: &'static str,
+    pub to: &'static str,
+    /// `None` if no node reports it.
+    pub address: Option<String>,
+    /// Such as `SASL_SSL`. `None` if no node reports it.
+    pub protocol: Option<String>,
+    /// What the user of the connection must be allowed to do.
+    pub permission: Option<&'static str>,
+}
+
+impl Roadmap {
+    pub fn restarts(&self) -> usize {
+        self.steps.iter().map(|step| step.restarts).sum()
+    }
+
+    pub fn rounds(&self) -> usize {
+        self.steps.iter().map(|step| step.rounds).sum()
+    }
+
+    /// Of all rounds, without the soak period.
+    pub fn duration(&self) -> Option<Duration> {
+        self.restart_time?.checked_mul(self.rounds().try_into().ok()?)
+    }
+}
