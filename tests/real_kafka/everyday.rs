@@ -19,6 +19,7 @@ const RECORDS: u32 = 1_000;
 const PATIENCE: Duration = Duration::from_mins(1);
 
 #[test]
+#[ignore = "takes minutes and isn't about the migration, so only the release tier runs it"]
 fn kraft_cluster_is_operated_by_the_printed_steps() {
     let kafka = Distribution::fetch("4.4.0");
     let mut cluster = Cluster::born_in_kraft(&kafka, Shape { brokers: 4, controllers: 3, topics: true, ..SMALLEST });

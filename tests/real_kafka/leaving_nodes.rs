@@ -10,6 +10,7 @@ use crate::harness::lab::{Lab, Quorum};
 const COMBINED: [i32; 3] = [1, 2, 3];
 
 #[test]
+#[ignore = "takes minutes and isn't about the migration, so only the release tier runs it"]
 fn combined_nodes_of_kafka_4_follow_the_printed_steps() {
     let mut lab = Lab::on_kraft(&Distribution::fetch("4.4.0"), &COMBINED, &COMBINED, Quorum::Static);
     make_dynamic(&mut lab);
@@ -85,6 +86,7 @@ fn add_replace_and_remove(lab: &mut Lab) {
 }
 
 #[test]
+#[ignore = "takes minutes and isn't about the migration, so only the release tier runs it"]
 fn dead_nodes_leave_without_waiting_for_each_other() {
     let mut lab = Lab::on_kraft(&Distribution::fetch("4.4.0"), &[1, 2], &[5, 6, 7, 8, 9], Quorum::Dynamic);
     lab.create_topics(&[("junk".to_owned(), vec![vec![1, 2]], None)]);

@@ -129,6 +129,7 @@ impl<'a> Traffic<'a> {
 /// A small segment would stop every broker, and the last command would lower `min.insync.replicas`. Both are cured by the
 /// printed commands.
 #[test]
+#[ignore = "takes minutes and isn't about the migration, so only the release tier runs it"]
 fn advice_followed_literally_upgrades_to_kafka_4() {
     let (kafka, kafka_4) = (Distribution::fetch(KAFKA), Distribution::fetch(TO));
     let mut cluster = Cluster::born_in_kraft(&kafka, Shape { brokers: 3, topics: true, ..SMALLEST });
