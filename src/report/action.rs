@@ -137,7 +137,7 @@ impl Action {
     /// Leaves only the changes that the file of the node still lacks.
     pub(crate) fn use_file(&mut self, trial: &Trial) {
         let is_own = self.nodes.iter().any(|node| node.id() == Some(trial.id));
-        let Some(config) = self.config.as_mut().filter(|config| is_own && !config.is_new_file) else { return };
+        let Some(config) = self.config.as_mut().filter(|_| is_own) else { return };
         config.omit_present(&trial.settings);
         if config.is_empty() {
             self.cautions.splice(0..0, config.cautions.drain(..).filter(|caution| !caution.is_about_file));

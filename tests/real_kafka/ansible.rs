@@ -36,6 +36,7 @@ fn playbook_migrates_to_kraft_and_stops_if_a_broker_stays_down() {
         (false, Vec::new()),
         "the properties file belongs to broker 2"
     );
+    preview_shows_every_host_and_changes_none(&cluster, brokers);
     assert_eq!(play(&mut cluster, brokers, "brokers-in-migration", None), (true, vec![1, 2]));
     assert_eq!(
         play(&mut cluster, brokers, "brokers-migrated", Some(1)),
@@ -59,6 +60,19 @@ fn playbook_migrates_to_kraft_and_stops_if_a_broker_stays_down() {
     assert_eq!(play(&mut cluster, brokers, "restart", None), (true, vec![1, 2]));
     let log = output(&cluster);
     assert!(log.contains("While broker 2 is down, clients can't read or write solo"), "{log}");
+}
+
+fn preview_shows_every_host_and_changes_none(cluster: &Cluster, nodes: &[(i32, PathBuf)]) {
+    let files = || Vec::from_iter(nodes.iter().map(|(_, it)| fs::read(it.join("server.properties")).expect("a file")));
+    let before = files();
+    for is_on_host in [true, false] {
+        let variables = serde_json::json!({ "kraft_stage": "brokers-in-migration", "kraft_try_on_host": is_on_host });
+        let status = playbook(cluster, nodes, &variables).args(["--check", "--diff"]).status().expect("a status");
+        let log = output(cluster);
+        let previews = log.matches("+ zookeeper.metadata.migration.enable=true").count();
+        assert!(status.success() && previews == nodes.len(), "{log}");
+    }
+    assert!(files() == before && nodes.iter().all(|(_, folder)| command(folder).is_none()));
 }
 
 /// Returns whether the playbook succeeded, and the nodes that it restarted. `dead` never comes back.
@@ -106,6 +120,10 @@ pub(crate) fn install_collection(cluster: &Cluster) {
 }
 
 pub(crate) fn start_playbook(cluster: &Cluster, nodes: &[(i32, PathBuf)], variables: &serde_json::Value) -> Child {
+    playbook(cluster, nodes, variables).spawn().expect("ansible-playbook starts")
+}
+
+fn playbook(cluster: &Cluster, nodes: &[(i32, PathBuf)], variables: &serde_json::Value) -> Command {
     let inventory = cluster.folder().join("inventory.json");
     fs::write(&inventory, hosts(nodes)).expect("the inventory");
     let defaults = serde_json::json!({
@@ -116,7 +134,8 @@ pub(crate) fn start_playbook(cluster: &Cluster, nodes: &[(i32, PathBuf)], variab
         "ansible_become": false,
         "ansible_python_interpreter": ansible("python"),
     });
-    Command::new(ansible("ansible-playbook"))
+    let mut playbook = Command::new(ansible("ansible-playbook"));
+    playbook
         .arg("-i")
         .arg(&inventory)
         .arg(project("docs/recipes/roll.yml"))
@@ -124,9 +143,8 @@ pub(crate) fn start_playbook(cluster: &Cluster, nodes: &[(i32, PathBuf)], variab
         .env("ANSIBLE_COLLECTIONS_PATH", cluster.folder())
         .env("LC_ALL", "C.UTF-8")
         .stdout(fs::File::create(cluster.folder().join("ansible.log")).expect("a log"))
-        .stderr(Stdio::inherit())
-        .spawn()
-        .expect("ansible-playbook starts")
+        .stderr(Stdio::inherit());
+    playbook
 }
 
 /// The output of the last play.

@@ -93,7 +93,7 @@ fn kraft_broker_does_not_start() {
     site.edit_for_kraft(2);
     site.lab.append(2, "zookeeper.metadata.migration.enable=true");
     site.lab.start(2);
-    site.await_exit(2);
+    site.lab.await_exit(2);
     // A loop that restarts one broker after the other must not go on.
     site.lab.until("gate rollback --expect-brokers 1,2", 1);
     site.lab.until("gate rollback 1 --expect-brokers 1,2", 1);

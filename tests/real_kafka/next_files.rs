@@ -10,9 +10,11 @@ use std::time::Duration;
 use serde_json::Value;
 
 use self::bench::{ACL_AUTHORIZER, Bench, CONTROLLER, FLAG, Login, STANDARD_AUTHORIZER};
+use crate::KAFKA;
 use crate::everyday::ids;
 use crate::harness::ask::BROKER;
 use crate::harness::ask::content::set;
+use crate::harness::distribution::Distribution;
 
 const STEP: &str = "file-fits-step";
 const VALID: &str = "file-is-valid";
@@ -60,7 +62,9 @@ fn set_up_controller(bench: &mut Bench) {
     bench.refuses(GATE, CONTROLLER, &file, &mistakes);
     let taken = bench.ask_with(GATE, 1, &file.replace("id=3001", "id=1").replace("=3001@", "=1@"));
     assert_eq!(ids(&taken["problems"])[0], CLUSTER, "{taken:#}");
-    assert_eq!(bench.ask_with(GATE, CONTROLLER, &file)["verdict"], "open");
+    let open = bench.require_open(GATE, CONTROLLER, &file).expect("an open gate");
+    let start = &open["next_actions"][0];
+    assert!(start["config"].is_null() && start["commands"] == serde_json::json!([]), "{open:#}");
     bench.lab.start(CONTROLLER);
     bench.until("stage quorum-provisioned", 0);
     assert_eq!(bench.ask_with(GATE, CONTROLLER, &file)["verdict"], "done");
@@ -170,6 +174,29 @@ fn rollback_tries_its_files_and_finds_a_formatted_directory() {
     fs::write(&meta, unformatted).expect("a file");
     bench.lab.eventually(|| bench.require_open("rollback", 1, &original));
     bench.restart_with(1, &original);
+}
+
+/// V11: the running release accepts the line, and the next one exits.
+#[test]
+#[ignore = "needs two clusters of its own, so only the release tier runs it"]
+fn line_that_only_the_next_release_refuses_closes_the_upgrade() {
+    for (running, next, line) in
+        [("3.7.2", "3.9.0", "listeners=CONTROLLER://0.0.0.0:PORT"), (KAFKA, "4.4.0", "advertised.listeners=")]
+    {
+        let mut bench = Bench::on_kraft(running, Login::None);
+        let (good, gate) = (bench.file(CONTROLLER), format!("upgrade {next}"));
+        let line = line.replace("PORT", &bench.lab.controller(CONTROLLER).port().to_string());
+        let wrong = format!("{good}\n{line}\n");
+        bench.restart_with(CONTROLLER, &wrong);
+        bench.until("health", 0);
+        bench.refuses(&gate, CONTROLLER, &good, &[(&line, VALID)]);
+
+        bench.lab.install(CONTROLLER, &Distribution::fetch(next));
+        bench.restart_with(CONTROLLER, &wrong);
+        bench.lab.await_exit(CONTROLLER);
+        bench.restart_with(CONTROLLER, &good);
+        bench.until("health", 0);
+    }
 }
 
 /// V8: the file is the printed one, with the lines that its cautions ask for.

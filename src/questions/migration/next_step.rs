@@ -11,6 +11,7 @@ use crate::remedies::Remedy;
 use crate::remedies::caution::Caution;
 use crate::remedies::shared::PROVISION_CONTROLLERS;
 use crate::report::action::Action;
+use crate::signals::server_file::NextFile;
 use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;
 
@@ -48,12 +49,25 @@ const CREATE_CONTROLLERS: Remedy = Remedy {
     ..CREATE_CONTROLLER
 };
 
+const START_CONTROLLER: Remedy = Remedy::new(PROVISION_CONTROLLERS.id, "Start {nodes} with {config}.");
+
+const FORMAT_AND_START: Remedy = Remedy {
+    advice: "If the log directory of {nodes} isn't formatted yet, run {command}. Then start the controller with {config}.",
+    ..CREATE_CONTROLLER
+};
+
 /// Observed on 3.9.2: a broker reports 0 after the metadata migration, and nothing in KRaft mode.
 pub(crate) const MOVE_ALERTS: &str = "Collect the metrics of the controllers, too. Alerts on kafka.controller, such as \
     ActiveControllerCount and OfflinePartitionsCount, move to them with the metadata migration.";
 
-/// One action for each controller in `-C`, or one with placeholders.
+/// One action for each controller in `-C`, or one with placeholders. A file that has been tried isn't created again.
 pub(crate) fn provision(view: &ClusterView<'_>) -> Vec<Action> {
+    let move_alerts = || [Caution::new("move-alerts", MOVE_ALERTS)];
+    if let Some(file) = NextFile::of_question(view).filter(|file| file.is_readable()) {
+        let remedy = if file.trial.host.is_some() { &START_CONTROLLER } else { &FORMAT_AND_START };
+        let action = Action::new(remedy, &[file.node], view).with_cautions(move_alerts());
+        return vec![Action { file: Some(file.trial.path.clone()), ..action }];
+    }
     let configured = view.probe.nodes_of(NodeKind::Controller);
     let mut controllers: Vec<(NodeId, &Endpoint)> =
         configured.filter_map(|node| Some((node.configured_id?, &node.endpoint))).collect();
@@ -62,8 +76,7 @@ pub(crate) fn provision(view: &ClusterView<'_>) -> Vec<Action> {
         let remedy = if own.is_some() { &CREATE_CONTROLLER } else { &CREATE_CONTROLLERS };
         let nodes = Vec::from_iter(own.map(|(id, _)| Subject::Controller(id)));
         let action = Action::new(remedy, &nodes, view).with_cautions(dynamic_quorum_option(view, &controllers));
-        let action = action.with_cautions([Caution::new("move-alerts", MOVE_ALERTS)]);
-        Action { config: Some(new_controller(view, own, &controllers)), ..action }
+        Action { config: Some(new_controller(view, own, &controllers)), ..action.with_cautions(move_alerts()) }
     };
     if controllers.is_empty() {
         return vec![action(None)];

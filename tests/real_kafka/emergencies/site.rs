@@ -188,13 +188,6 @@ impl Site {
         self.lab.eventually(|| ask::api_versions(self.lab.broker(id)).map_err(|error| error.to_string()));
     }
 
-    pub(super) fn await_exit(&mut self, id: i32) {
-        crate::harness::polling::eventually(Duration::from_mins(1), || {
-            self.lab.reap();
-            require(!self.lab.is_running(id), || format!("node {id} is running"))
-        });
-    }
-
     pub(super) fn create_topic(&mut self, name: &str) {
         self.lab.create_topics(&[(name.to_owned(), vec![vec![1, 2]], None)]);
         self.topics.insert(name.to_owned());

@@ -285,6 +285,13 @@ impl Lab {
         }
     }
 
+    pub(crate) fn await_exit(&mut self, id: i32) {
+        eventually(Duration::from_mins(1), || {
+            self.reap();
+            if self.is_running(id) { Err(format!("node {id} is running")) } else { Ok(()) }
+        });
+    }
+
     /// Questions no longer get the address of this node.
     pub(crate) fn forget(&mut self, id: i32) {
         self.hosts.remove(&id);
