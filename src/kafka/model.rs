@@ -469,6 +469,12 @@ impl Configs {
         Self { is_whole: true, ..self }
     }
 
+    /// Whether the file of a ZooKeeper broker has no id. Kafka 2 doesn't report `node.id`.
+    pub fn has_generated_id(&self) -> bool {
+        let lacks_broker_id = || self.is_whole && self.source("broker.id") == Some(DEFAULT_CONFIG);
+        self.value("node.id").map_or_else(lacks_broker_id, |id| id == "-1")
+    }
+
     pub fn voters(&self) -> impl Iterator<Item = (NodeId, Endpoint)> {
         self.controllers().filter_map(|(id, endpoint)| Some((id?, endpoint)))
     }

@@ -75,7 +75,7 @@ pub(crate) fn join_quorum(view: &ClusterView<'_>, broker: Subject, member: Optio
         _ => change.set.insert(PROTOCOL_MAP, None),
     }
     // Kafka refuses a generated id in migration mode, and a configured id in the generated range.
-    if let (Some("-1"), Subject::Broker(id)) = (own_value(view, broker, "node.id"), broker) {
+    if let Some(id) = broker.id().filter(|_| own_configs(view, broker).is_some_and(Configs::has_generated_id)) {
         change.set.insert("broker.id", Some(id.to_string()));
         change.set.insert("broker.id.generation.enable", Some("false".to_owned()));
     }

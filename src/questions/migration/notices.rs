@@ -81,7 +81,7 @@ pub(crate) const BROKER_ID_GENERATED: Notice = Notice {
     id: "broker-id-generated",
     find: |view, _| {
         let mut brokers = KnownBrokers.resolve(view);
-        brokers.retain(|broker| configs(view, *broker).is_ok_and(|(it, _)| it.value("node.id") == Some("-1")));
+        brokers.retain(|broker| configs(view, *broker).is_ok_and(|(it, _)| it.has_generated_id()));
         if brokers.is_empty() {
             return Vec::new();
         }

@@ -104,7 +104,7 @@ pub(crate) const ONE_PROTOCOL: Check = check(Definition {
     manual_steps: &[BROKER_CONFIGURATION],
     remedy: Remedy::new(
         "align-protocol",
-        "Set inter.broker.protocol.version of {nodes} as in {config}, and {restart}.",
+        "Raise inter.broker.protocol.version of {nodes} to that of the other brokers, as in {config}, and {restart}.",
     )
     .config(raise_protocol)
     .stops(Pace::InTurn),

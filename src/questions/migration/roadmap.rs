@@ -70,7 +70,7 @@ impl<'a> Planner<'a> {
 
     /// Once one step remains, all later ones do.
     pub(super) fn steps(&mut self) -> Vec<PlannedStep> {
-        if self.view.phase() == Phase::Unknown || !self.view.any_response() {
+        if !self.view.any_response() {
             return Vec::new();
         }
         let mut steps: Vec<PlannedStep> = self.upgrade().into_iter().chain(self.provision()).collect();

@@ -20,7 +20,8 @@ pub(crate) fn write(page: &mut Page, report: &Report) {
         let groups = nodes::groups(&report.nodes, nodes::DOWN).into_iter();
         page.table(["state", "nodes"], groups.map(|(state, members)| [state, members]));
     }
-    if !report.findings.is_empty() {
+    // Without a response, the answer names the only cause.
+    if report.any_response && !report.findings.is_empty() {
         page.heading(2, "Checks");
         page.table(["check", "result", "nodes", "details"], checks(&report.findings));
     }

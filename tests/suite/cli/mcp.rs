@@ -105,7 +105,7 @@ fn mcp_tool_schema_lists_every_stage_and_gate() {
     let mut server = Server::start();
     let answer = server.ask("tools/list", &json!({}));
     let names = every_stage().map(|stage| stage.id);
-    let all = names.chain(GATES.iter().map(|gate| gate.id)).chain(["health", "clients", "doctor"]);
+    let all = names.chain(GATES.iter().map(|gate| gate.id)).chain(["health", "clients", "doctor", "plan"]);
     let check = &answer["result"]["tools"][1]["inputSchema"]["properties"]["check"]["enum"];
     assert_eq!(check, &json!(all.collect::<Vec<_>>()));
     server.end();
@@ -224,6 +224,7 @@ fn every_kind_of_mcp_result_fits_the_schema() {
         json!({ "check": "health", "only": "2" }),
         json!({ "check": "doctor" }),
         json!({ "check": "clients" }),
+        json!({ "check": "plan" }),
     ] {
         let result = server.call("kraft_check", &arguments);
         assert!(schema.is_valid(&result["structuredContent"]), "{result:#}");

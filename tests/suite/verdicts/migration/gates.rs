@@ -5,9 +5,10 @@ use std::collections::BTreeSet;
 use kraft_check::kafka::ErrorKind;
 use kraft_check::kafka::model::DEFAULT_CONFIG;
 use kraft_check::probe::snapshot::Waiver;
+use kraft_check::probe::snapshot::content::{Contents, Item, Items, Value, ZookeeperContent};
 use kraft_check::probe::snapshot::{
-    ControllerRegistration, Error, Expected, Gauge, MigrationZnode, MinIsr, Node, NodeId, NodeKind, Placement,
-    Response, Snapshot, Topics,
+    ApiVersions, ControllerRegistration, Error, Expected, Gauge, MigrationZnode, MinIsr, Node, NodeId, NodeKind,
+    Placement, Response, Snapshot, Topics,
 };
 use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::complete::evaluate;
@@ -70,7 +71,12 @@ pub(crate) const OF_2_8: [(i16, i16); 6] = [(FETCH, 12), (2, 6), (3, 11), (5, 3)
 
 /// Makes the brokers look like an older release.
 fn limit_versions(snapshot: &mut Snapshot, highest: &[(i16, i16)]) {
-    nodes(snapshot, NodeKind::Broker).for_each(|node| limit_node(node, highest));
+    for node in nodes(snapshot, NodeKind::Broker) {
+        limit_node(node, highest);
+        let (release, _) = node.versions().and_then(ApiVersions::releases).expect("a release");
+        let (major, minor) = release.minor();
+        set(node, "inter.broker.protocol.version", &format!("{major}.{minor}"));
+    }
 }
 
 pub(crate) fn limit_node(node: &mut Node, highest: &[(i16, i16)]) {
@@ -83,10 +89,19 @@ pub(crate) fn limit_node(node: &mut Node, highest: &[(i16, i16)]) {
     }
 }
 
+fn store_in_zookeeper(snapshot: &mut Snapshot, item: &Item, value: &str) {
+    for probe in &mut snapshot.probes {
+        let items = Items(vec![(item.clone(), Value::Text(value.into()))].into());
+        let result = Ok(ZookeeperContent { items, ..ZookeeperContent::default() });
+        probe.content =
+            Some(Contents { zookeeper: Response { result, ..Response::default() }, kraft: Response::default() });
+    }
+}
+
 type Change = fn(&mut Snapshot);
 
 /// The index of the gate, the check, and the change that makes it fail.
-const CASES: [(usize, &str, Change); 13] = [
+const CASES: [(usize, &str, Change); 17] = [
     (0, "release-can-migrate", |it| limit_versions(it, &OF_2_8)),
     (0, "release-keeps-metadata", |it| limit_versions(it, &[(FETCH, 15)])),
     (0, "protocol-allows-migration", |it| {
@@ -97,6 +112,23 @@ const CASES: [(usize, &str, Change); 13] = [
             set(node, "log.dirs", "/one,/other");
             set(node, "inter.broker.protocol.version", "3.6");
         });
+    }),
+    (0, "protocol-understood", |it| {
+        nodes(it, NodeKind::Broker).filter(|node| node.endpoint.port == 2).for_each(|node| {
+            limit_node(node, &[(FETCH, 16)]);
+            set(node, "inter.broker.protocol.version", "3.7");
+        });
+    }),
+    (0, "one-protocol-version", |it| {
+        let second = nodes(it, NodeKind::Broker).filter(|node| node.endpoint.port == 2);
+        second.for_each(|node| set(node, "inter.broker.protocol.version", "3.8"));
+    }),
+    (0, "no-padded-value", |it| {
+        let item = Item::TopicSetting { topic: "orders".into(), name: "min.insync.replicas".into() };
+        store_in_zookeeper(it, &item, "2 ");
+    }),
+    (0, "znodes-can-migrate", |it| {
+        store_in_zookeeper(it, &Item::BrokerSetting { broker: "one".into(), name: "num.io.threads".into() }, "8");
     }),
     (0, "no-absent-broker-with-replicas", |it| {
         for topics in nodes(it, NodeKind::Broker).flat_map(|node| &mut node.topics.result) {
