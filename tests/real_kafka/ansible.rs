@@ -69,7 +69,7 @@ fn preview_shows_every_host_and_changes_none(cluster: &Cluster, nodes: &[(i32, P
         let variables = serde_json::json!({ "kraft_stage": "brokers-in-migration", "kraft_try_on_host": is_on_host });
         let status = playbook(cluster, nodes, &variables).args(["--check", "--diff"]).status().expect("a status");
         let log = output(cluster);
-        let previews = log.matches("+ zookeeper.metadata.migration.enable=true").count();
+        let previews = log.matches(r#""name": "zookeeper.metadata.migration.enable""#).count();
         assert!(status.success() && previews == nodes.len(), "{log}");
     }
     assert!(files() == before && nodes.iter().all(|(_, folder)| command(folder).is_none()));
