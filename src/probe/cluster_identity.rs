@@ -4,29 +4,29 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::time::Duration;
 
 use crate::probe::collector::store_updates;
 use crate::probe::network::Network;
 use crate::probe::node::configs;
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::{
-    ApiVersions, Configs, Depth, Endpoint, ErrorKind, Generation, Node, NodeId, NodeKind, Role,
+    ApiVersions, Configs, Depth, Endpoint, ErrorKind, Generation, Node, NodeId, NodeKind, QuorumInfo, Role,
 };
-use crate::probe::{Nodes, Plan, has_leader};
+use crate::probe::{Nodes, Plan};
 
-/// Of the timeout of a request. A broker that finds no leader doesn't respond, which would delay every answer in an outage.
+/// Of the timeout of a request. A broker that reaches no leader doesn't respond, which would delay every answer in an outage.
 const FORWARD_SHARE: f32 = 0.3;
+/// A node that reaches the leader fetches twice per second.
+const FETCH_AGE_MAX_MS: i64 = 3_000;
 
 pub(crate) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nodes) {
     let plan = &context.plan;
     let any_without_id = plan.controllers.iter().any(|controller| controller.id.is_none());
     // The configured addresses might not include the leader or all voters.
     let quorum_incomplete = !is_quorum_complete(nodes);
-    let forward_timeout =
-        if has_leader(nodes) { plan.request_timeout } else { plan.request_timeout.mul_f32(FORWARD_SHARE) };
+    let followers = followers(nodes);
     let proves_cluster = match reference_broker(nodes, plan) {
-        Some(broker) => read_from_broker(context, broker, quorum_incomplete, forward_timeout).await,
+        Some(broker) => read_from_broker(context, broker, quorum_incomplete, &followers).await,
         None => false,
     };
     let needs_proof = !proves_cluster && !plan.brokers.is_empty();
@@ -81,12 +81,23 @@ fn reference_broker<'a>(nodes: &'a mut Nodes, plan: &Plan) -> Option<&'a mut Nod
     nodes.get_mut(&key)
 }
 
+/// The nodes that have just fetched from a leader.
+fn followers(nodes: &Nodes) -> BTreeSet<NodeId> {
+    let of_quorum = |quorum: &QuorumInfo| -> Vec<NodeId> {
+        let now = quorum.voters.iter().filter_map(|voter| voter.last_fetch).max();
+        let is_recent = |last_fetch: i64| now.is_none_or(|now| now.saturating_sub(last_fetch) <= FETCH_AGE_MAX_MS);
+        let replicas = quorum.voters.iter().chain(&quorum.observers);
+        replicas.filter(|replica| replica.last_fetch.is_none_or(is_recent)).map(|replica| replica.id).collect()
+    };
+    nodes.values().filter_map(Node::quorum_info).flat_map(of_quorum).collect()
+}
+
 /// Returns whether the responses tie the broker to the quorum.
 async fn read_from_broker<N: Network>(
     context: &ProbeContext<N>,
     node: &mut Node,
     quorum_incomplete: bool,
-    forward_timeout: Duration,
+    followers: &BTreeSet<NodeId>,
 ) -> bool {
     let (own_id, plan) = (node.own_id(), &context.plan);
     let Ok(mut pooled) = context.connection(node).await else { return false };
@@ -97,7 +108,9 @@ async fn read_from_broker<N: Network>(
         node.configs = configs(connection, [id], plan.depth).await;
     }
     if is_kraft && connection.is_usable() {
-        connection.limits.request_timeout = forward_timeout;
+        if own_id.is_none_or(|id| !followers.contains(&id)) {
+            connection.limits.request_timeout = plan.request_timeout.mul_f32(FORWARD_SHARE);
+        }
         node.quorum = connection.quorum().await;
         connection.limits = context.limits;
     }
