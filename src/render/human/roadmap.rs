@@ -41,7 +41,7 @@ pub(super) fn steps(text: &mut Text, roadmap: &Roadmap, wording: Wording<'_>, st
         let effort = effort(step.restarts, step.rounds);
         text.line(
             &format!("{number}. "),
-            &format!("{}: {}, {effort} (gate {}).", step.title, nodes(&step.nodes), step.id),
+            &format!("{}: {} ({effort}, gate {}).", step.title, nodes(&step.nodes), step.id),
         );
         if style.times {
             all_instructions(text, "   Do: ", &step.actions, wording);
