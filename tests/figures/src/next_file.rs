@@ -13,7 +13,7 @@ pub(crate) fn table(places: &Places, brokers: u16, repetitions: usize) -> String
     let file = write_host(places);
     let with_file = || places.command(&format!("gate restart 2 --server-properties {file}"));
     let printed = printed(with_file());
-    assert!(printed.starts_with("Open") && !printed.contains("Not tried: the disks"), "{printed}");
+    assert!(printed.contains("Open: ") && !printed.contains("Not tried: the disks"), "{printed}");
 
     let (tried, asked): (Vec<Spent>, Vec<Spent>) = (0..repetitions).map(|_| (run(with_file()), run(plain()))).unzip();
     let ratio = ratio(&tried, &asked, |spent| spent.wall_ms);
