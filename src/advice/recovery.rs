@@ -18,6 +18,7 @@ use crate::report::action::Action;
 use crate::signals::brokers::any_in_mode;
 use crate::signals::deltas::METADATA_EXISTS;
 use crate::signals::migration_state::MIGRATION_STATE;
+use crate::signals::quorum::REGISTERED_MIGRATION_FLAG;
 use crate::signals::rollback_step::has_unused_migration_znode;
 use crate::signals::subject::{Subject, count_nodes};
 use crate::signals::topics::HAS_REPLICAS;
@@ -124,9 +125,9 @@ pub(crate) fn after_zookeeper(
     results: &[CheckResult],
     view: &ClusterView<'_>,
 ) -> Vec<Action> {
-    let Some(result) = results.iter().find(|it| it.check.remedy.id == START_ZOOKEEPER.id && it.closes_gate()) else {
-        return actions;
-    };
+    let check = results.iter().find(|it| it.check.remedy.id == START_ZOOKEEPER.id && it.closes_gate());
+    let start = || actions.iter().find(|action| starts_migrating_controller(action, view))?.solves.first().copied();
+    let Some(problem) = check.map(|it| it.check.id).or_else(start) else { return actions };
     let start = match ZOOKEEPER_REFUSES.read(view, Subject::Cluster) {
         Ok(refuses) if refuses.value => Action::plain(&START_ZOOKEEPER),
         Err(failure) if failure.error.kind == ErrorKind::ZookeeperFailed => {
@@ -135,8 +136,17 @@ pub(crate) fn after_zookeeper(
         _ => return actions,
     };
     actions.retain(|action| action.id != START_ZOOKEEPER.id);
-    actions.insert(0, start.solving(result.check.id));
+    actions.insert(0, start.solving(problem));
     actions
+}
+
+/// Once all brokers run KRaft, only such a controller needs ZooKeeper, and no health check does.
+fn starts_migrating_controller(action: &Action, view: &ClusterView<'_>) -> bool {
+    let has_flag = |node: &Subject| {
+        matches!(node, Subject::Controller(_))
+            && REGISTERED_MIGRATION_FLAG.read(view, *node).is_ok_and(|flag| flag.value)
+    };
+    action.id == START.id && action.nodes.iter().any(has_flag)
 }
 
 /// Whether the controllers may have been stopped in the rollback: all are down, and no broker is known to

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Error, ErrorKind, Expected, NodeId, Response, Snapshot};
+use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::status::status;
 use kraft_check::report::Verdict;
@@ -83,6 +84,19 @@ fn the_start_of_all_controllers_mentions_a_zookeeper_that_no_broker_knows() {
     }
     let advice = &status(&snapshot, None).actions[0].text();
     assert!(advice.contains("A controller with the migration flag exits unless ZooKeeper responds."), "{advice}");
+}
+
+#[test]
+fn zookeeper_starts_before_a_controller_that_needs_it() {
+    let accident = |cluster: &mut Cluster| {
+        cluster.stop(3003);
+        zookeeper_down(cluster);
+    };
+    let snapshot = in_phase("broker-3-on-kraft", accident, 20_000);
+    for report in [health(&snapshot), gate(STAGES[3], None, &snapshot), status(&snapshot, None)] {
+        let actions: Vec<&str> = report.actions.iter().map(|action| action.id).collect();
+        assert_eq!(actions, ["start-zookeeper", "start-node"], "{}", report.summary);
+    }
 }
 
 #[test]
