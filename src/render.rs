@@ -10,6 +10,7 @@ pub mod fleet;
 pub mod headline;
 pub mod human;
 pub mod json;
+mod layout;
 pub mod markdown;
 pub mod nagios;
 pub mod prometheus;

@@ -126,8 +126,9 @@ pub(crate) fn after_zookeeper(
     view: &ClusterView<'_>,
 ) -> Vec<Action> {
     let check = results.iter().find(|it| it.check.remedy.id == START_ZOOKEEPER.id && it.closes_gate());
-    let start = || actions.iter().find(|action| starts_migrating_controller(action, view))?.solves.first().copied();
-    let Some(problem) = check.map(|it| it.check.id).or_else(start) else { return actions };
+    let Some(problem) = check.map(|it| it.check.id).or_else(|| outage_of_migrating_controller(&actions, view)) else {
+        return actions;
+    };
     let start = match ZOOKEEPER_REFUSES.read(view, Subject::Cluster) {
         Ok(refuses) if refuses.value => Action::plain(&START_ZOOKEEPER),
         Err(failure) if failure.error.kind == ErrorKind::ZookeeperFailed => {
@@ -141,12 +142,13 @@ pub(crate) fn after_zookeeper(
 }
 
 /// Once all brokers run KRaft, only such a controller needs ZooKeeper, and no health check does.
-fn starts_migrating_controller(action: &Action, view: &ClusterView<'_>) -> bool {
+fn outage_of_migrating_controller(actions: &[Action], view: &ClusterView<'_>) -> Option<&'static str> {
     let has_flag = |node: &Subject| {
         matches!(node, Subject::Controller(_))
             && REGISTERED_MIGRATION_FLAG.read(view, *node).is_ok_and(|flag| flag.value)
     };
-    action.id == START.id && action.nodes.iter().any(has_flag)
+    let start = actions.iter().find(|action| action.id == START.id && action.nodes.iter().any(has_flag))?;
+    start.solves.first().copied()
 }
 
 /// Whether the controllers may have been stopped in the rollback: all are down, and no broker is known to

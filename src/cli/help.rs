@@ -110,7 +110,7 @@ Examples:
   kraft-check plan -b b1:9092
   kraft-check plan --at-once 5 --restart-time 4m -o markdown=ticket.md
 
-Exit code 0 means that nothing is known to be in the way.
+Exit code 0 means that no check finds an obstacle.
 "
         }
         "status" => {

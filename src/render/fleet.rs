@@ -8,10 +8,10 @@ use serde_json::value::RawValue;
 use crate::probe::snapshot::Timestamp;
 use crate::render::human::{Text, in_colour};
 use crate::render::json::{line, notes, object, times};
+use crate::render::layout::{aligned, counted};
 use crate::render::markdown::Page;
 use crate::render::nagios::{plain, plugin_output};
 use crate::render::prometheus::Metrics;
-use crate::render::roadmap::counted;
 use crate::render::{Document, Row, Style, sanitize};
 use crate::report::exit::{self, Exit};
 use crate::report::warning::SettingsWarning;
@@ -156,18 +156,6 @@ impl Fleet {
         };
         self.members.iter().map(|member| (member, row(member))).collect()
     }
-}
-
-/// Pads each cell to the width of its column.
-fn aligned<const N: usize>(rows: &[[String; N]]) -> Vec<[String; N]> {
-    let width = |column: usize| rows.iter().filter_map(|row| row.get(column)).map(|cell| cell.chars().count()).max();
-    let widths: [usize; N] = std::array::from_fn(|column| width(column).unwrap_or(0));
-    let pad = |row: &[String; N]| {
-        let mut row = row.clone();
-        row.iter_mut().zip(widths).for_each(|(cell, width)| *cell = format!("{cell:width$}"));
-        row
-    };
-    rows.iter().map(pad).collect()
 }
 
 impl Document for Fleet {

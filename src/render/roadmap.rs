@@ -3,15 +3,12 @@
 use std::collections::BTreeSet;
 
 use crate::render::human::{format_duration, list};
+use crate::render::layout::counted;
 use crate::report::roadmap::{NeededConnection, PlannedStep, Roadmap};
 use crate::signals::subject::{Subject, join, ranges};
 
 pub(crate) const POINT_OF_NO_RETURN: &str =
     "Point of no return: after the first restart of this step, the cluster can't go back to ZooKeeper.";
-
-pub(crate) fn counted(count: usize, noun: &str) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
-}
 
 pub(crate) fn effort(restarts: usize, rounds: usize) -> String {
     match restarts {
@@ -76,7 +73,7 @@ pub(crate) fn changed_names(step: &PlannedStep) -> Option<String> {
     (!parts.is_empty()).then(|| parts.join(", and "))
 }
 
-/// The address, the protocol and the permission, as far as they are known.
+/// The address, followed by the protocol and the permission if a node reports them.
 pub(crate) fn details(connection: &NeededConnection) -> String {
     let permission = connection.permission.map(|permission| format!("needs {permission}"));
     let parts: Vec<String> = [connection.protocol.clone(), permission].into_iter().flatten().collect();

@@ -11,7 +11,7 @@ use crate::signals::subject::Subject;
 
 #[derive(Debug, Clone, Default)]
 pub struct Roadmap {
-    /// Empty if the migration is over, or if the cluster can't be read.
+    /// Empty if the migration is finalized, or if the cluster can't be read.
     pub steps: Vec<PlannedStep>,
     pub connections: Vec<NeededConnection>,
     /// Set if the settings require a soak period.

@@ -1,4 +1,4 @@
-//! What is in the way of the remaining steps. The plan has no rules of its own, but asks the checks of their gates.
+//! The obstacles to the remaining steps. The plan only evaluates the checks of their gates.
 
 use std::time::Duration;
 
@@ -104,7 +104,7 @@ impl Inquiry for PlanInquiry {
             _ if self.is_over => {
                 Summary::new(None, Clause::new("nothing remains, because this cluster runs KRaft without ZooKeeper"))
             }
-            Verdict::Complete => ready("nothing is known to be in the way of the migration"),
+            Verdict::Complete => ready("no check finds an obstacle to the migration"),
             verdict => {
                 let clause = first_clause(&judgement.problems)
                     .unwrap_or_else(|| Clause::new("the stage of the migration is unknown"));

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::kafka::NodeId;
+use crate::render::layout::aligned;
 use crate::render::sanitize;
 use crate::report::{ControllerRole, NodeStatus};
 use crate::signals::subject::{Subject, ranges};
@@ -112,14 +113,7 @@ pub(crate) fn table(nodes: &[NodeStatus]) -> String {
         [name, state(node).to_owned(), version, endpoint(node)]
     };
     let rows: Vec<[String; 4]> = nodes.iter().map(cells).collect();
-    let width = |column: usize| rows.iter().filter_map(|row| row.get(column)).map(|cell| cell.chars().count()).max();
-    let widths = [0, 1, 2].map(|column| width(column).unwrap_or(0));
-    let line = |[name, state, version, endpoint]: &[String; 4]| {
-        let [names, states, versions] = widths;
-        let line = format!("  {name:names$}   {state:states$}   {version:versions$}   {endpoint}");
-        line.trim_end().to_owned() + "\n"
-    };
-    rows.iter().map(line).collect()
+    aligned(&rows).iter().map(|row| format!("  {}", row.join("   ")).trim_end().to_owned() + "\n").collect()
 }
 
 fn state(node: &NodeStatus) -> &'static str {
