@@ -52,7 +52,7 @@ const CREATE_CONTROLLERS: Remedy = Remedy {
 const START_CONTROLLER: Remedy = Remedy::new(PROVISION_CONTROLLERS.id, "Start {nodes} with {config}.");
 
 const FORMAT_AND_START: Remedy = Remedy {
-    advice: "If the log directory of {nodes} isn't formatted yet, run {command}. Then start the controller with {config}.",
+    advice: "Run {command}, unless the log directory of {nodes} is already formatted. Then start the controller with {config}.",
     ..CREATE_CONTROLLER
 };
 

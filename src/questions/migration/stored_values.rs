@@ -52,7 +52,7 @@ pub(crate) const ZNODES_CAN_MIGRATE: Check = check(Definition {
     manual_steps: &[RAW_QUOTAS],
     remedy: Remedy::new(
         "remove-foreign-entries",
-        "Remove these entries from their znodes below /config with zookeeper-shell.sh, because Kafka's tools refuse them. \
+        "Remove these entries from their znodes under /config with zookeeper-shell.sh, because Kafka's tools refuse them. \
          Save the data of each znode first, and keep its other entries.",
     ),
 })
@@ -79,7 +79,7 @@ pub(crate) const VALUES_NOT_CHECKED: Notice = Notice {
 
 const RAW_SETTINGS: &ManualStep = &ManualStep {
     command: "zookeeper-shell.sh $ZOOKEEPER get /config/topics/TOPIC",
-    shows: "min.insync.replicas and unclean.leader.election.enable must have no blank between the quotes.",
+    shows: "The values of min.insync.replicas and unclean.leader.election.enable must have no blank between the quotes.",
 };
 
 const RAW_QUOTAS: &ManualStep = &ManualStep {
