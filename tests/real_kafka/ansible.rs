@@ -63,7 +63,8 @@ fn playbook_migrates_to_kraft_and_stops_if_a_broker_stays_down() {
 }
 
 fn preview_shows_every_host_and_changes_none(cluster: &Cluster, nodes: &[(i32, PathBuf)]) {
-    let files = || Vec::from_iter(nodes.iter().map(|(_, it)| fs::read(it.join("server.properties")).expect("a file")));
+    let files =
+        || nodes.iter().map(|(_, it)| fs::read(it.join("server.properties")).expect("a file")).collect::<Vec<_>>();
     let before = files();
     for is_on_host in [true, false] {
         let variables = serde_json::json!({ "kraft_stage": "brokers-in-migration", "kraft_try_on_host": is_on_host });
