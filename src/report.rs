@@ -29,6 +29,7 @@ use crate::report::roadmap::Roadmap;
 use crate::report::summary::{Clause, Summary};
 use crate::report::wait::WaitSummary;
 use crate::signals::evidence::Evidence;
+use crate::signals::presence::Presence;
 use crate::signals::quorum::UpgradeLimit;
 use crate::signals::rollback_step::Rollback;
 use crate::signals::stop::interruptions::Interruptions;
@@ -240,8 +241,7 @@ pub struct NodeStatus {
     /// `None` if the address is unknown.
     pub endpoint: Option<Endpoint>,
     pub reachable: bool,
-    /// False if the node doesn't respond, but could be running at an unknown address.
-    pub is_down: bool,
+    pub presence: Presence,
     /// `None` for controllers, and if unknown.
     pub mode: Option<BrokerMode>,
     /// `None` for brokers without the controller role, and if unknown.

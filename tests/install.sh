@@ -6,6 +6,7 @@
 #   sh tests/install.sh             for `sh tests/run.sh`: Java, Maven, OpenSSL, Kafka's jars
 #   sh tests/install.sh full        for `sh tests/run.sh full`: also linters, jq, Ansible, Nagios, Prometheus, MCP, cargo-deny,
 #                                   old Kafka clients, a Kerberos server
+#   sh tests/install.sh networks    the first group, and a firewall for network namespaces
 #   sh tests/install.sh packages    the first group, and what builds, tests and measures the packages
 #   sh tests/install.sh release     all of these, Samba and the MCP inspector
 set -eu
@@ -13,9 +14,9 @@ cd "$(dirname "$0")/.."
 
 tier=${1:-default}
 case $tier in
-default | full | packages | release) ;;
+default | full | networks | packages | release) ;;
 *)
-    echo "unknown tier '$tier': use no argument, full, packages or release" >&2
+    echo "unknown tier '$tier': use no argument, full, networks, packages or release" >&2
     exit 64
     ;;
 esac
@@ -68,6 +69,10 @@ if wants release; then
     need samba-ad-provision test -d /usr/share/samba/setup/ad-schema
     need ldb-tools command -v ldbmodify
     need npm command -v npm
+fi
+if wants networks; then
+    need iproute2 command -v ip
+    need nftables command -v nft
 fi
 if wants packages; then
     need kcat command -v kcat

@@ -14,7 +14,9 @@ use crate::checks::manual_steps::{
 };
 use crate::checks::scope::Scope::{Cluster, ExpectedBrokers, ExpectedControllers, KnownBrokers, Quorum, Voters};
 use crate::checks::shared::causes::{NO_VOTE, REGISTRATION_REMAINS};
-use crate::checks::shared::root_causes::{BROKER_FOLLOWS_QUORUM, BROKERS_NOT_COMMANDED, LEADER_STAYS};
+use crate::checks::shared::root_causes::{
+    BROKER_FOLLOWS_QUORUM, BROKER_GETS_METADATA, BROKERS_NOT_COMMANDED, LEADER_STAYS,
+};
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::remedies::Remedy;
 use crate::remedies::question::Question;
@@ -357,4 +359,4 @@ pub(crate) const MAY_RESTART: Check = check(Definition {
     remedy: Remedy::new("wait-to-restart", "Don't restart {nodes} yet. {question} shows what must be done first.")
         .refers_to(|_| Question::status()),
 })
-.symptom_of(&[BROKER_FOLLOWS_QUORUM]);
+.symptom_of(&[BROKER_FOLLOWS_QUORUM, BROKER_GETS_METADATA]);

@@ -6,6 +6,7 @@ use crate::probe::snapshot::{Node, NodeId, NodeKind};
 use crate::report::{ControllerRole, NodeStatus};
 use crate::signals::brokers::BROKER_MODE;
 use crate::signals::cluster::kafka_versions;
+use crate::signals::presence::{Presence, presence};
 use crate::signals::process::rack;
 use crate::signals::roles::roles;
 use crate::signals::subject::Subject;
@@ -18,8 +19,6 @@ pub(crate) fn nodes(view: &ClusterView<'_>) -> Vec<NodeStatus> {
         versions.extend(subjects.into_iter().map(|subject| (subject, version.clone())));
     }
     let version = |subject: Subject| versions.get(&subject).cloned();
-    // Brokers list only live brokers.
-    let has_broker_list = view.brokers().any(|node| node.metadata.result.is_ok());
     let broker = |id: &NodeId| {
         let subject = Subject::Broker(*id);
         let found = view.broker(*id).ok().map(|(node, _)| node);
@@ -28,7 +27,7 @@ pub(crate) fn nodes(view: &ClusterView<'_>) -> Vec<NodeStatus> {
             node: Some(subject),
             endpoint: node.map(|node| node.endpoint.clone()),
             reachable: node.is_some_and(is_reachable),
-            is_down: node.map_or(has_broker_list, |node| !is_reachable(node)),
+            presence: presence(view, subject),
             mode: BROKER_MODE.read(view, subject).ok().filter(|mode| mode.upper.is_none()).map(|mode| mode.value),
             role: if roles(view, *id).is_combined() { role(view, *id) } else { None },
             kafka_version: version(subject),
@@ -37,12 +36,11 @@ pub(crate) fn nodes(view: &ClusterView<'_>) -> Vec<NodeStatus> {
     };
     let controller = |id: NodeId| {
         let node = view.index.controllers.get(&id).copied();
-        let has_left = view.live_leader().is_ok_and(|leader| leader.has_lost(id));
         NodeStatus {
             node: Some(Subject::Controller(id)),
             endpoint: node.map(|node| node.endpoint.clone()),
             reachable: node.is_some_and(is_reachable),
-            is_down: node.map_or(has_left, |node| !is_reachable(node) && !view.leads_out_of_reach(id)),
+            presence: presence(view, Subject::Controller(id)),
             mode: None,
             role: role(view, id),
             kafka_version: version(Subject::Controller(id)),
@@ -53,7 +51,11 @@ pub(crate) fn nodes(view: &ClusterView<'_>) -> Vec<NodeStatus> {
         node: None,
         endpoint: Some(node.endpoint.clone()),
         reachable: is_reachable(node),
-        is_down: !is_reachable(node),
+        presence: node
+            .api_versions
+            .result
+            .as_ref()
+            .map_or_else(|it| Presence::of_error(it.kind), |_| Presence::Responds),
         mode: None,
         role: None,
         kafka_version: None,

@@ -6,19 +6,22 @@ use crate::checks::shared::CONTROLLER_ANSWERS;
 use crate::checks::{Check, Failure};
 use crate::kafka::error::{is_connection_error, is_network_error};
 use crate::probe::snapshot::{Endpoint, Error, ErrorKind, NodeId, NodeKind, Role};
-use crate::signals::identity::{node_error, wrong_id};
+use crate::signals::control::is_controlled_by;
+use crate::signals::identity::{node_error, unusable, wrong_id};
+use crate::signals::presence::{Presence, alias, is_member, presence};
 use crate::signals::subject::Subject;
 use crate::signals::topics::brokers_without_replicas;
-use crate::signals::values::Phase;
+use crate::signals::values::{Control, Phase};
 use crate::signals::view::ClusterView;
+use crate::signals::zookeeper::ZOOKEEPER_REFUSES;
 
 /// What shows that the node is running.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum SignOfLife {
     /// It responds as a broker, so only its controller port can't be reached.
     BrokerPort,
-    /// The brokers follow this controller, so only this host can't reach it.
-    Followers,
+    /// The other nodes count on it, so only this host can't reach it.
+    Membership,
 }
 
 /// A node that can't be queried.
@@ -30,6 +33,9 @@ pub(crate) struct Outage {
     /// `None` if the address is unknown.
     pub(crate) endpoint: Option<Endpoint>,
     pub(crate) error: Error,
+    pub(crate) presence: Presence,
+    /// Where the broker responds instead.
+    pub(crate) alias: Option<Endpoint>,
     pub(crate) sign_of_life: Option<SignOfLife>,
     /// Whether only the settings of the brokers name this controller, as an address without an id.
     pub(crate) is_unnamed_controller: bool,
@@ -40,7 +46,38 @@ pub(crate) struct Outage {
 impl Outage {
     fn new(node: Option<Subject>, kind: NodeKind, endpoint: Option<Endpoint>, error: Error) -> Self {
         let may_hang = error.kind.is_timeout() || error.kind == ErrorKind::NoAddress;
-        Self { node, kind, endpoint, error, sign_of_life: None, is_unnamed_controller: false, may_hang }
+        let presence = Presence::of_error(error.kind);
+        Self {
+            node,
+            kind,
+            endpoint,
+            error,
+            presence,
+            alias: None,
+            sign_of_life: None,
+            is_unnamed_controller: false,
+            may_hang,
+        }
+    }
+
+    /// Adds what the rest of the cluster knows about the node.
+    fn seen_by_cluster(mut self, view: &ClusterView<'_>) -> Self {
+        let Some(node) = self.node.filter(|node| view.node(*node).is_err()) else { return self };
+        self.presence = presence(view, node);
+        if let Subject::Broker(id) = node {
+            self.alias = alias(view, id).cloned();
+        }
+        let is_running = self.presence == Presence::NotReached
+            && is_member(view, node) == Some(true)
+            && (self.error.kind == ErrorKind::Refused || notices_failures(view));
+        if is_running && self.sign_of_life.is_none() && is_network_error(self.error.kind) {
+            self.sign_of_life = Some(SignOfLife::Membership);
+            // The advice for a refused connection would be to start the node.
+            if self.error.kind == ErrorKind::Refused {
+                self.error = Error::new(ErrorKind::Unreachable, format!("{} for this host", self.error.message));
+            }
+        }
+        self
     }
 
     /// The check that the node fails by not responding.
@@ -61,12 +98,12 @@ impl Outage {
     /// Whether a node of the cluster is known to have stopped. One that is only silent might be behind a firewall.
     pub(crate) fn has_stopped(&self) -> bool {
         let is_of_cluster = self.node.is_some() || self.is_unnamed_controller;
-        is_of_cluster && self.is_down() && (self.is_missing() || self.error.kind == ErrorKind::Refused)
+        is_of_cluster && self.is_down() && self.presence == Presence::Down
     }
 
     /// Whether the node itself is probably down, instead of its address or the credentials being wrong.
     pub(crate) fn is_down(&self) -> bool {
-        self.sign_of_life.is_none() && (self.is_missing() || is_connection_error(self.error.kind))
+        self.sign_of_life.is_none() && (self.presence == Presence::Down || is_connection_error(self.error.kind))
     }
 
     /// Whether only the route to its controller port fails. An error of TLS or of the login has its own advice.
@@ -76,7 +113,7 @@ impl Outage {
 
     /// Whether the node accepts connections, but doesn't respond.
     pub(crate) fn has_hung(&self) -> bool {
-        self.error.kind == ErrorKind::TimedOut
+        self.presence == Presence::Hangs
     }
 
     /// A broker that is down doesn't explain why the controllers have a problem, and a controller doesn't explain why
@@ -85,6 +122,14 @@ impl Outage {
         matches!(check.failure, Failure::Symptom(_))
             && (self.kind == NodeKind::Controller) == check.scope.is_about_controllers()
     }
+}
+
+/// Without a working controller, the brokers keep listing one whose host is off.
+fn notices_failures(view: &ClusterView<'_>) -> bool {
+    let lacks_zookeeper = ZOOKEEPER_REFUSES
+        .read(view, Subject::Cluster)
+        .map_or_else(|it| it.error.kind == ErrorKind::ZookeeperFailed, |it| it.value);
+    view.live_leader().is_ok() || is_controlled_by(view, Control::Broker) && !lacks_zookeeper
 }
 
 /// Whether the failed nodes explain why the check has failed. Replicas of another broker need a reason of their own.
@@ -113,7 +158,7 @@ pub(crate) fn outages(view: &ClusterView<'_>) -> Vec<Outage> {
         }
         // The address probably belongs to a missing broker, or the controllers aren't set up yet.
         let is_explained = if is_broker { has_missing_broker } else { view.phase() == Phase::OnZookeeper };
-        let error = node_error(node).filter(|_| !is_explained).or_else(|| wrong_id(node, ids));
+        let error = if is_explained { wrong_id(node, ids) } else { unusable(node, ids) };
         if let Some(error) = error {
             let outage = Outage::new(None, node.node_kind, Some(node.endpoint.clone()), error);
             outages.push(Outage { is_unnamed_controller, ..outage });
@@ -121,7 +166,7 @@ pub(crate) fn outages(view: &ClusterView<'_>) -> Vec<Outage> {
     }
     // The advice begins with them, because no broker starts without them.
     outages.sort_by_key(|outage| !outage.is_unnamed_controller);
-    outages
+    outages.into_iter().map(|outage| outage.seen_by_cluster(view)).collect()
 }
 
 fn broker_outage(view: &ClusterView<'_>, id: NodeId) -> Option<Outage> {
@@ -163,7 +208,7 @@ fn controller_outage(view: &ClusterView<'_>, id: NodeId) -> Option<Outage> {
             let message = format!("{}, but the brokers follow it", error.message);
             let error = Error::new(ErrorKind::Unreachable, message);
             return Some(Outage {
-                sign_of_life: Some(SignOfLife::Followers),
+                sign_of_life: Some(SignOfLife::Membership),
                 ..Outage::new(node, kind, endpoint, error)
             });
         }

@@ -7,9 +7,12 @@ use crate::checks::certificates::CERTIFICATES_VALID;
 use crate::checks::guards::{OTHER_CLUSTER, SEPARATE_QUORUMS};
 use crate::judge::check_result::CheckResult;
 use crate::judge::outages::{Outage, outages_explain};
-use crate::kafka::error::is_connection_error;
+use crate::kafka::error::{is_connection_error, is_network_error};
 use crate::probe::snapshot::{ErrorKind, NodeId};
-use crate::remedies::outages::{CHECK_METRICS_ENDPOINT, CORRECT_ID_OF_ADDRESS, REACH_CONTROLLER_PORT, START};
+use crate::remedies::outages::{
+    CHECK_METRICS_ENDPOINT, CORRECT_ID_OF_ADDRESS, NAME_BROKER_ADDRESSES, REACH_CONTROLLER_PORT, SEPARATE_ADDRESSES,
+    START,
+};
 use crate::remedies::shared::START_ZOOKEEPER;
 use crate::report::action::Action;
 use crate::report::summary::Clause;
@@ -17,9 +20,11 @@ use crate::report::text::sentence;
 use crate::report::{FindingStatus, Fix, Problem, Verdict};
 use crate::signals::brokers::BROKER_MODE;
 use crate::signals::evidence::Source;
+use crate::signals::presence::Presence;
 use crate::signals::subject::{Subject, count_nodes, join, list, list_processes};
 use crate::signals::values::{BrokerMode, Phase};
 use crate::signals::view::ClusterView;
+use crate::text::shell;
 
 /// Chooses the fix for a result. That is the job of `advice/`, which builds on this module.
 pub(crate) type ChooseFix = fn(&CheckResult, &ClusterView<'_>) -> Action;
@@ -137,6 +142,7 @@ fn outage_problems(results: &[CheckResult], outages: &[Outage], view: &ClusterVi
 fn is_alike(one: &Outage, other: &Outage) -> bool {
     one.id() == other.id()
         && one.is_unnamed_controller == other.is_unnamed_controller
+        && one.presence == other.presence
         && one.node.is_some() == other.node.is_some()
         && one.responds_as_broker() == other.responds_as_broker()
 }
@@ -169,7 +175,7 @@ fn group_problem(first: &Outage, group: &[&Outage], view: &ClusterView<'_>) -> P
         (true, 1) => format!("the controller at {names}"),
         (true, _) => format!("the controllers at {names}"),
     };
-    let (one, several) = state(kind);
+    let (one, several) = state(first);
     let state = if group.len() == 1 || count_nodes(&nodes) == 1 { one } else { several };
     let is_running = group.iter().all(|outage| outage.responds_as_broker());
     let clause = if is_running {
@@ -183,11 +189,21 @@ fn group_problem(first: &Outage, group: &[&Outage], view: &ClusterView<'_>) -> P
             format!("{node} ({endpoint}) {state}: {reason}")
         }
         _ if nodes.is_empty() && !first.is_unnamed_controller => format!("{names}: {reason}"),
+        [Outage { endpoint: Some(endpoint), node: Some(_), presence: Presence::NotReached, .. }, ..]
+            if is_network_error(kind) && !is_running =>
+        {
+            format!("{clause}: {reason} (for example {endpoint})")
+        }
         _ => format!("{clause}: {reason}"),
     };
+    let alias = group.iter().find_map(|outage| Some((outage.node?.id()?, outage.alias.as_ref()?)));
     let fix = match kind {
+        _ if let Some((id, address)) = alias => {
+            Action::plain(&NAME_BROKER_ADDRESSES).with("example", shell::quote(&format!("{id}@{address}"))).into()
+        }
         _ if is_running => Action::plain(&REACH_CONTROLLER_PORT).into(),
         ErrorKind::NoAddress => Action::new(&START, &nodes, view).into(),
+        ErrorKind::Ambiguous if first.node.is_some() => Action::plain(&SEPARATE_ADDRESSES).into(),
         ErrorKind::Ambiguous => Action::plain(&CORRECT_ID_OF_ADDRESS).into(),
         kind => Fix::Error(kind),
     };
@@ -204,17 +220,14 @@ fn group_problem(first: &Outage, group: &[&Outage], view: &ClusterView<'_>) -> P
 }
 
 /// The predicate for one and for several nodes.
-fn state(kind: ErrorKind) -> (&'static str, &'static str) {
-    match kind {
+fn state(outage: &Outage) -> (&'static str, &'static str) {
+    match outage.error.kind {
+        _ if outage.presence == Presence::Down => ("is down", "are down"),
+        ErrorKind::Ambiguous if outage.node.is_some() => ("has the wrong address", "have the wrong addresses"),
         ErrorKind::Ambiguous => ("has the wrong id", "have the wrong ids"),
-        ErrorKind::Refused | ErrorKind::NoAddress => ("is down", "are down"),
-        ErrorKind::ConnectTimedOut | ErrorKind::TimedOut | ErrorKind::Closed => {
-            ("isn't responding", "aren't responding")
-        }
+        ErrorKind::TimedOut | ErrorKind::Closed => ("isn't responding", "aren't responding"),
         ErrorKind::WrongTarget => ("is the wrong address", "are the wrong addresses"),
-        ErrorKind::UnknownHost | ErrorKind::DnsFailed | ErrorKind::Unreachable => {
-            ("can't be reached", "can't be reached")
-        }
+        kind if is_network_error(kind) => ("can't be reached", "can't be reached"),
         _ => ("can't be queried", "can't be queried"),
     }
 }

@@ -1,21 +1,27 @@
 //! TCP connections, with TLS where it is configured.
 
-use std::io;
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
+use std::net::{IpAddr, SocketAddr, UdpSocket};
 use std::str::FromStr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use rustls::pki_types::ServerName;
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::{TcpStream, lookup_host};
+use tokio::net::TcpStream;
+use tokio::task::JoinSet;
+use tokio::time::{timeout, timeout_at};
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
+use crate::kafka::connection::Limits;
+use crate::kafka::dns::resolve;
 use crate::kafka::io_errors::{from_io_error, not_tls, with_client_cert_hint};
 use crate::kafka::read_tracker::ReadTracker;
 use crate::kafka::security::Security;
 use crate::kafka::security::expiry::Expiry;
 use crate::kafka::{Endpoint, Error, ErrorKind};
+
+const NEXT_ADDRESS_AFTER: Duration = Duration::from_millis(250);
 
 pub trait Stream: AsyncRead + AsyncWrite + Unpin + Send {
     fn peer(&self) -> Option<SocketAddr>;
@@ -64,44 +70,57 @@ pub(crate) async fn secure(
     }
 }
 
-/// Tries every address of the host.
-pub(crate) async fn connect_tcp(endpoint: &Endpoint) -> Result<TcpStream, Error> {
-    let addresses = lookup_host((endpoint.host.as_str(), endpoint.port)).await;
-    let mut last_error = None;
-    for address in addresses.map_err(|error| unknown_host(&error))? {
-        match TcpStream::connect(address).await.and_then(|tcp| tcp.set_nodelay(true).map(|()| tcp)) {
-            Ok(tcp) => return Ok(tcp),
-            Err(error) => last_error = Some(from_io_error(&error)),
+/// Resolves the name within the limits of a request. Connecting then has `connect_timeout`.
+pub(crate) async fn connect_within(
+    endpoint: &Endpoint,
+    limits: Limits,
+    connect_timeout: Duration,
+) -> Result<TcpStream, Error> {
+    let addresses = timeout_at(limits.request_deadline(), resolve(&endpoint.host, endpoint.port)).await;
+    let addresses =
+        addresses.map_err(|_| Error::new(ErrorKind::DnsFailed, limits.timeout_reason("answer from DNS")))??;
+    let limits = Limits { request_timeout: connect_timeout, ..limits };
+    timeout_at(limits.request_deadline(), connect_any(addresses)).await.map_err(|_| limits.no_connection())?
+}
+
+/// Returns the first connection. The next address gets its turn when an attempt fails or takes long (RFC 8305).
+pub async fn connect_any(addresses: Vec<SocketAddr>) -> Result<TcpStream, Error> {
+    if let [only] = *addresses {
+        return connect_to(only).await;
+    }
+    let (mut waiting, mut attempts) = (addresses.into_iter(), JoinSet::new());
+    let mut failure = Error::new(ErrorKind::UnknownHost, "unknown host");
+    loop {
+        if let Some(address) = waiting.next() {
+            attempts.spawn(connect_to(address));
+        }
+        match timeout(NEXT_ADDRESS_AFTER, attempts.join_next()).await {
+            Ok(Some(Ok(Ok(tcp)))) => return Ok(tcp),
+            // A refusal says more than a missing route for IPv6.
+            Ok(Some(Ok(Err(error)))) if failure.kind != ErrorKind::Refused => failure = error,
+            Ok(None) => return Err(failure),
+            Ok(Some(_)) | Err(_) => {}
         }
     }
-    Err(last_error.unwrap_or_else(|| Error::new(ErrorKind::UnknownHost, "unknown host")))
 }
 
-/// Connecting a UDP socket only chooses the route, and sends nothing.
-pub(crate) async fn source_address(endpoint: &Endpoint) -> io::Result<IpAddr> {
-    let address = lookup_host((endpoint.host.as_str(), endpoint.port)).await?.next().ok_or(io::ErrorKind::NotFound)?;
-    let any: IpAddr = if address.is_ipv4() { Ipv4Addr::UNSPECIFIED.into() } else { Ipv6Addr::UNSPECIFIED.into() };
-    let socket = UdpSocket::bind((any, 0))?;
-    socket.connect(address)?;
-    Ok(socket.local_addr()?.ip())
+async fn connect_to(address: SocketAddr) -> Result<TcpStream, Error> {
+    let tcp = TcpStream::connect(address).await;
+    tcp.and_then(|tcp| tcp.set_nodelay(true).map(|()| tcp)).map_err(|error| from_io_error(&error))
 }
 
-/// Whether a server on this host can listen at the address. `None` if the resolver fails.
-pub(crate) async fn is_own_address(endpoint: &Endpoint) -> Option<bool> {
-    match lookup_host((endpoint.host.as_str(), 0)).await {
-        Ok(mut addresses) => Some(addresses.any(|address| UdpSocket::bind(address).is_ok())),
-        Err(error) => (unknown_host(&error).kind == ErrorKind::UnknownHost).then_some(false),
+/// Whether the name or address is one of this host. `None` if the resolver fails.
+pub(crate) async fn is_own_host(host: &str) -> Option<bool> {
+    /// Any port would do.
+    const DISCARD: u16 = 9;
+    match resolve(host, DISCARD).await {
+        Ok(addresses) => Some(addresses.into_iter().any(is_own_address)),
+        Err(error) => (error.kind == ErrorKind::UnknownHost).then_some(false),
     }
 }
 
-/// The host is only unknown if the resolver says so (glibc and musl). Any other error can be temporary.
-fn unknown_host(error: &io::Error) -> Error {
-    let text = error.to_string();
-    match text.rsplit(": ").next().unwrap_or_default() {
-        "Name or service not known"
-        | "No address associated with hostname"
-        | "Name does not resolve"
-        | "Name has no usable address" => Error::new(ErrorKind::UnknownHost, "unknown host"),
-        reason => Error::new(ErrorKind::DnsFailed, format!("can't resolve the host name ({reason})")),
-    }
+/// Binding alone works for any address with `ip_nonlocal_bind`. Connecting a UDP socket needs a route from the address,
+/// and sends nothing.
+fn is_own_address(address: SocketAddr) -> bool {
+    UdpSocket::bind((address.ip(), 0)).and_then(|socket| socket.connect(address)).is_ok()
 }

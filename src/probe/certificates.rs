@@ -1,9 +1,6 @@
 //! Reads the certificates that the nodes show each other. kraft-check often uses another listener than they do.
 
 use std::sync::Arc;
-use std::time::Duration;
-
-use tokio::time::{Instant, timeout_at};
 
 use crate::kafka::endpoint::is_local;
 use crate::kafka::error::is_network_error;
@@ -15,8 +12,6 @@ use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::{Configs, Endpoint, Error, ErrorKind, Expiry, InnerListener, Node, NodeKind, Timestamp};
 use crate::probe::{NodeKey, Nodes, Stopwatch};
 
-/// Includes the time to connect, which has a separate, shorter limit.
-const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(3);
 const CONTROLLER_LISTENERS: &str = "controller.listener.names";
 
 /// A handshake costs more CPU than all requests to a broker. So unless a node is about to stop, only the first and the
@@ -60,9 +55,7 @@ async fn shake_hands<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nod
         let (context, mut node, endpoint) = (Arc::clone(context), nodes.get(key)?.clone(), endpoint.clone());
         Some(async move {
             let stopwatch = Stopwatch::start();
-            let deadline = context.limits.request_deadline().min(Instant::now() + HANDSHAKE_TIMEOUT);
-            let result = timeout_at(deadline, context.pool.network.certificate(&endpoint)).await;
-            let result = result.unwrap_or_else(|_| Err(Error::new(ErrorKind::TimedOut, "the TLS handshake timed out")));
+            let result = context.pool.network.certificate(&endpoint, context.limits).await;
             node.inner_listener = Some(Box::new(InnerListener { endpoint, expiry: stopwatch.finish(0, result) }));
             node
         })

@@ -9,30 +9,58 @@ use crate::probe::collector::store_updates;
 use crate::probe::network::Network;
 use crate::probe::node::configs;
 use crate::probe::pool::ProbeContext;
-use crate::probe::snapshot::{
-    ApiVersions, Configs, Depth, Endpoint, ErrorKind, Generation, Node, NodeId, NodeKind, QuorumInfo, Role,
-};
-use crate::probe::{Nodes, Plan};
+use crate::probe::snapshot::{Configs, DiscoveredVia, Endpoint, Generation, Node, NodeId, NodeKind, QuorumInfo, Role};
+use crate::probe::{NodeKey, Nodes, Plan};
 
 /// Of the timeout of a request. A broker that reaches no leader doesn't respond, which would delay every answer in an outage.
 const FORWARD_SHARE: f32 = 0.3;
 /// A node that reaches the leader fetches twice per second.
 const FETCH_AGE_MAX_MS: i64 = 3_000;
 
-pub(crate) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nodes) {
+/// The requests that tie one broker to the quorum.
+pub(crate) struct BrokerProof {
+    broker: NodeKey,
+    /// The configured addresses might not include the leader or all voters.
+    is_quorum_incomplete: bool,
+    follows_leader: bool,
+}
+
+/// Returns the requests that are left, because they can't lead to further controllers.
+pub(crate) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nodes) -> Option<BrokerProof> {
     let plan = &context.plan;
-    let any_without_id = plan.controllers.iter().any(|controller| controller.id.is_none());
-    // The configured addresses might not include the leader or all voters.
-    let quorum_incomplete = !is_quorum_complete(nodes);
-    let followers = followers(nodes);
-    let proves_cluster = match reference_broker(nodes, plan) {
-        Some(broker) => read_from_broker(context, broker, quorum_incomplete, &followers).await,
-        None => false,
+    let is_quorum_incomplete = !is_quorum_complete(nodes);
+    let mut proof = reference_broker(nodes, plan).map(|(key, node)| BrokerProof {
+        broker: key.clone(),
+        is_quorum_incomplete,
+        follows_leader: node.role() == Some(Role::KraftBroker)
+            && node.own_id().is_some_and(|id| followers(nodes).contains(&id)),
+    });
+    let left = proof.take_if(|proof| proof.follows_leader && !is_quorum_incomplete);
+    let needs_proof = match proof {
+        Some(proof) => !proof.read(context, nodes).await,
+        None => left.is_none() && !plan.brokers.is_empty(),
     };
-    let needs_proof = !proves_cluster && !plan.brokers.is_empty();
-    if needs_proof || any_without_id || quorum_incomplete || plan.prove_cluster_id {
+    let any_without_id = plan.controllers.iter().any(|controller| controller.id.is_none());
+    if needs_proof || any_without_id || is_quorum_incomplete || plan.prove_cluster_id {
         read_from_controllers(context, nodes, |_| true).await;
     }
+    left
+}
+
+/// If an advertised address doesn't work, its broker might be the one that responds at an address in `-b`.
+pub(crate) async fn identify_aliases<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nodes) {
+    if !nodes.values().any(|node| node.found == Some(DiscoveredVia::Metadata) && node.versions().is_none()) {
+        return;
+    }
+    let is_alias = |node: &&Node| node.found.is_none() && node.metadata.result.is_ok() && node.own_id().is_none();
+    let tasks = nodes.values().filter(is_alias).map(|node| read_id(Arc::clone(context), node.clone())).collect();
+    store_updates(context, nodes, tasks).await;
+}
+
+async fn read_id<N: Network>(context: Arc<ProbeContext<N>>, mut node: Node) -> Node {
+    let response = context.with_connection(&node, async |connection| connection.broker_id().await).await;
+    node.reported_id = response.unwrap_or_default();
+    node
 }
 
 /// Whether a leader responded and the probed controllers can account for all of its voters.
@@ -55,7 +83,7 @@ pub(crate) async fn identify_discovered<N: Network>(context: &Arc<ProbeContext<N
 }
 
 /// The broker that proves most about its quorum. Ties go to the first address, so that probes pick the same broker.
-fn reference_broker<'a>(nodes: &'a mut Nodes, plan: &Plan) -> Option<&'a mut Node> {
+fn reference_broker<'a>(nodes: &'a Nodes, plan: &Plan) -> Option<(&'a NodeKey, &'a Node)> {
     let is_controller = |id| plan.controllers.iter().any(|controller| controller.id == Some(id));
     let rank = |node: &Node| {
         let versions = node.versions()?;
@@ -76,9 +104,7 @@ fn reference_broker<'a>(nodes: &'a mut Nodes, plan: &Plan) -> Option<&'a mut Nod
     let is_usable = |node: &Node| node.node_kind == NodeKind::Broker && node.accepts_requests();
     // Each pass ends with the first match, usually the first broker, because finding the own id takes long.
     let find = |best| nodes.iter().find(|(_, node)| is_usable(node) && rank(node) == Some(best));
-    let (key, _) = (0..=2).find_map(find)?;
-    let key = key.clone();
-    nodes.get_mut(&key)
+    (0..=2).find_map(find)
 }
 
 /// The nodes that have just fetched from a leader.
@@ -92,40 +118,38 @@ fn followers(nodes: &Nodes) -> BTreeSet<NodeId> {
     nodes.values().filter_map(Node::quorum_info).flat_map(of_quorum).collect()
 }
 
-/// Returns whether the responses tie the broker to the quorum.
-async fn read_from_broker<N: Network>(
-    context: &ProbeContext<N>,
-    node: &mut Node,
-    quorum_incomplete: bool,
-    followers: &BTreeSet<NodeId>,
-) -> bool {
-    let (own_id, plan) = (node.own_id(), &context.plan);
-    let Ok(mut pooled) = context.connection(node).await else { return false };
-    let connection = &mut pooled.connection;
-    let is_kraft = node.role() == Some(Role::KraftBroker);
-    // Sent first: the broker forwards `DescribeQuorum` to the leader, which can time out and break the connection.
-    if let Some(id) = own_id.filter(|_| is_kraft && quorum_incomplete && node.configs.was_skipped()) {
-        node.configs = configs(connection, [id], plan.depth).await;
-    }
-    if is_kraft && connection.is_usable() {
-        if own_id.is_none_or(|id| !followers.contains(&id)) {
-            connection.limits.request_timeout = plan.request_timeout.mul_f32(FORWARD_SHARE);
+impl BrokerProof {
+    /// Returns whether the responses tie the broker to the quorum.
+    pub(crate) async fn read<N: Network>(self, context: &ProbeContext<N>, nodes: &mut Nodes) -> bool {
+        let Some(node) = nodes.get_mut(&self.broker) else { return false };
+        let (own_id, plan) = (node.own_id(), &context.plan);
+        let Ok(mut pooled) = context.connection(node).await else { return false };
+        let connection = &mut pooled.connection;
+        let is_kraft = node.role() == Some(Role::KraftBroker);
+        // Sent first: the broker forwards `DescribeQuorum` to the leader, which can time out and break the connection.
+        if let Some(id) = own_id.filter(|_| is_kraft && self.is_quorum_incomplete && node.configs.was_skipped()) {
+            node.configs = configs(connection, [id], plan.depth).await;
         }
-        node.quorum = connection.quorum().await;
-        connection.limits = context.limits;
+        if is_kraft && connection.is_usable() {
+            if !self.follows_leader {
+                connection.limits.request_timeout = plan.request_timeout.mul_f32(FORWARD_SHARE);
+            }
+            node.quorum = connection.quorum().await;
+            connection.limits = context.limits;
+        }
+        let has_voter_endpoints = node.quorum_info().map(|quorum| !quorum.nodes.is_empty());
+        if let Some(id) = own_id
+            && has_voter_endpoints != Some(true)
+            && node.configs.was_skipped()
+            && connection.is_usable()
+        {
+            node.configs = configs(connection, [id], plan.depth).await;
+        }
+        let proves_cluster =
+            has_voter_endpoints.is_some() || node.configs.result.as_ref().is_ok_and(|configs| names_all(configs, plan));
+        context.release(node, pooled);
+        proves_cluster
     }
-    let has_voter_endpoints = node.quorum_info().map(|quorum| !quorum.nodes.is_empty());
-    if let Some(id) = own_id
-        && has_voter_endpoints != Some(true)
-        && node.configs.was_skipped()
-        && connection.is_usable()
-    {
-        node.configs = configs(connection, [id], plan.depth).await;
-    }
-    let proves_cluster =
-        has_voter_endpoints.is_some() || node.configs.result.as_ref().is_ok_and(|configs| names_all(configs, plan));
-    context.release(node, pooled);
-    proves_cluster
 }
 
 fn names_all(configs: &Configs, plan: &Plan) -> bool {
@@ -134,22 +158,16 @@ fn names_all(configs: &Configs, plan: &Plan) -> bool {
 }
 
 /// Sends `DescribeCluster`, and `DescribeConfigs` to controllers whose id is still unknown.
-async fn read_from_controllers<N: Network>(
+pub(crate) async fn read_from_controllers<N: Network>(
     context: &Arc<ProbeContext<N>>,
     nodes: &mut Nodes,
     is_selected: impl Fn(&Node) -> bool,
 ) {
     let ids = known_ids(nodes);
-    let is_selected = |node: &&Node| accepts_more(node) && node.cluster.was_skipped() && is_selected(node);
+    let is_selected = |node: &&Node| node.is_usable_controller() && node.cluster.was_skipped() && is_selected(node);
     let selected = nodes.values().filter(is_selected);
     let tasks = selected.map(|node| read_from_controller(Arc::clone(context), node.clone(), ids.clone())).collect();
     store_updates(context, nodes, tasks).await;
-}
-
-/// Whether this is a controller that has responded and denied no request.
-fn accepts_more(node: &Node) -> bool {
-    let is_denied = node.quorum.result.as_ref().is_err_and(|error| error.kind == ErrorKind::Denied);
-    node.node_kind == NodeKind::Controller && node.accepts_requests() && !is_denied
 }
 
 async fn read_from_controller<N: Network>(
@@ -184,11 +202,13 @@ pub(crate) async fn read_controller_configs<N: Network>(context: &Arc<ProbeConte
         let is_needed = node.quorum_info().is_some_and(|quorum| !has_kraft_broker || quorum.nodes.is_empty());
         has_broker_configs && is_needed && node.log.result.is_ok()
     };
-    let has_flag = |node: &Node| node.versions().is_some_and(ApiVersions::has_migration_flag);
     let is_selected = |node: &&Node| {
-        let is_needed = context.plan.depth >= Depth::Health || has_flag(node) || identifies_cluster(node);
-        accepts_more(node) && node.configs.was_skipped() && is_needed
+        let is_needed = node.needs_configs(context.plan.depth) || identifies_cluster(node);
+        node.is_usable_controller() && node.configs.was_skipped() && is_needed
     };
+    if !nodes.values().any(|node| is_selected(&node)) {
+        return;
+    }
     let reported_ids: BTreeMap<Endpoint, NodeId> =
         nodes.values().flat_map(Node::named_controllers).map(|(id, endpoint)| (endpoint, id)).collect();
     let id_of = |node: &Node| node.configured_id.or_else(|| reported_ids.get(&node.endpoint).copied());

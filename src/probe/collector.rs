@@ -180,11 +180,9 @@ impl<'a, N: Network> Collector<'a, N> {
         let context = Arc::clone(self.context);
         let handle = match target.clone() {
             Target::Node(kind, address, discovered_via) => {
-                let silence = context.pool.history.silence(self.ids.get(&address.endpoint).copied(), &address.endpoint);
+                let id = self.ids.get(&address.endpoint).copied();
                 self.running.spawn(async move {
-                    TargetResult::Node(Box::new(
-                        probe_unless_silent(&context, kind, address, discovered_via, silence).await,
-                    ))
+                    TargetResult::Node(Box::new(probe_unless_silent(&context, kind, address, discovered_via, id).await))
                 })
             }
             Target::Page(owner, url) => self.running.spawn(async move {
@@ -223,17 +221,18 @@ impl<'a, N: Network> Collector<'a, N> {
     }
 }
 
-/// `silence` is the error of a node that has just used up a whole timeout. It stays unless the node responds at once.
+/// A node that has just used up a whole timeout keeps that error, unless it responds at once.
 async fn probe_unless_silent<N: Network>(
     context: &ProbeContext<N>,
     kind: NodeKind,
     address: Address,
     found: Option<DiscoveredVia>,
-    silence: Option<Error>,
+    id: Option<NodeId>,
 ) -> Node {
-    let Some(error) = silence else { return probe_node(context, kind, address, found).await };
+    let silence = context.pool.history.silence(id, &address.endpoint);
+    let Some(error) = silence else { return probe_node(context, kind, address, found, id).await };
     let stopwatch = Stopwatch::start();
-    let node = timeout(SECOND_CHANCE, Box::pin(probe_node(context, kind, address.clone(), found))).await;
+    let node = timeout(SECOND_CHANCE, Box::pin(probe_node(context, kind, address.clone(), found, id))).await;
     node.unwrap_or_else(|_| Node {
         node_kind: kind,
         configured_id: address.id,

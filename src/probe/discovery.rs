@@ -20,7 +20,9 @@ pub(crate) fn controllers(nodes: &Nodes, plan: &Plan) -> Vec<(Address, Discovere
     let is_outdated = |endpoint: &Endpoint| {
         is_dynamic && nodes.get(&(NodeKind::Controller, endpoint.clone())).is_some_and(|node| node.versions().is_none())
     };
-    let configured = sources().flat_map(|node| &node.configs.result).flat_map(Configs::controllers);
+    // Behind a tunnel, a controller with a configured id has other addresses in its own settings.
+    let configured = sources().filter(|node| !is_complete || node.configured_id.is_none());
+    let configured = configured.flat_map(|node| &node.configs.result).flat_map(Configs::controllers);
     let configured = configured.filter(|(_, endpoint)| !is_outdated(endpoint));
     let voters = sources().filter_map(Node::quorum_info).flat_map(|quorum| quorum.nodes.iter().cloned());
     let registered =

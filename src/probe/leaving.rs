@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use crate::probe::network::Network;
 use crate::probe::pool::ProbeContext;
+use crate::probe::reassignments::has_reassignment;
 use crate::probe::snapshot::{Error, LeavingBroker, Node, NodeId, Partition};
-use crate::probe::topics::has_reassignment;
 use crate::probe::{Nodes, Stopwatch};
 
 pub(crate) async fn read<N: Network>(context: &ProbeContext<N>, nodes: &mut Nodes, id: NodeId) {

@@ -6,6 +6,8 @@ mod content;
 pub mod cursor;
 pub mod replay;
 
+use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::Duration;
 
 use kafka_protocol::messages::{FetchRequest, FetchSnapshotRequest};
@@ -13,13 +15,14 @@ use kafka_protocol::protocol::StrBytes;
 use tokio::time::Instant;
 
 use crate::kafka::connection::{ByteStream, Connection, common_version};
-use crate::kafka::protocol::{self, ApiRequest, FetchPartitionBody, Leader, SnapshotId};
+use crate::kafka::protocol::{self, ApiRequest, FetchBody, FetchPartitionBody, Leader, SnapshotId};
+use crate::probe::collector::store_updates;
 use crate::probe::metadata_log::cursor::LogCursor;
 use crate::probe::metadata_log::replay::{malformed, next_batch};
 use crate::probe::network::Network;
 use crate::probe::pool::{PooledConnection, ProbeContext};
 use crate::probe::snapshot::content::KraftContent;
-use crate::probe::snapshot::{ClusterCheck, Error, ErrorKind, Node, NodeId, NodeKind, Response, Role};
+use crate::probe::snapshot::{ClusterCheck, Endpoint, Error, ErrorKind, Node, NodeId, NodeKind, Response, Role};
 use crate::probe::{NodeKey, Nodes, Stopwatch, has_leader};
 
 /// Kafka honors this limit for `FetchSnapshot`, but not for `Fetch`.
@@ -34,11 +37,22 @@ enum ReadOutcome {
     LeaderChanged(Leader),
 }
 
-pub(crate) async fn read<N: Network>(context: &ProbeContext<N>, nodes: &mut Nodes) {
-    let cluster_id = cluster_id(nodes);
-    let Some((first_key, first_leader)) = leader(nodes) else {
-        return check_controllers(context, nodes, cluster_id.as_ref()).await;
-    };
+/// What all nodes report, for the steps that have only the controllers at hand.
+pub(crate) struct Names {
+    pub(crate) cluster_id: Option<StrBytes>,
+    controllers: BTreeSet<(NodeId, Endpoint)>,
+}
+
+impl Names {
+    pub(crate) fn of(nodes: &Nodes) -> Self {
+        Self { cluster_id: cluster_id(nodes), controllers: nodes.values().flat_map(Node::named_controllers).collect() }
+    }
+}
+
+/// Returns whether [`check_controllers`] can add something.
+pub(crate) async fn read<N: Network>(context: &ProbeContext<N>, nodes: &mut Nodes, names: &Names) -> bool {
+    let cluster_id = &names.cluster_id;
+    let Some((first_key, first_leader)) = leader(nodes) else { return true };
     let stopwatch = Stopwatch::start();
     let (mut key, mut leader) = (first_key.clone(), first_leader);
     let mut cursor: Option<Box<LogCursor>> = None;
@@ -65,7 +79,7 @@ pub(crate) async fn read<N: Network>(context: &ProbeContext<N>, nodes: &mut Node
                 break;
             }
             Ok(ReadOutcome::LeaderChanged(new_leader)) => {
-                let Some(new_key) = controller(nodes, new_leader.id) else {
+                let Some(new_key) = controller(nodes, names, new_leader.id) else {
                     result = Err(Error::new(ErrorKind::ErrorCode, unknown_leader(new_leader)));
                     break;
                 };
@@ -96,9 +110,7 @@ pub(crate) async fn read<N: Network>(context: &ProbeContext<N>, nodes: &mut Node
     }
     // The controller logs an error for every denied `Fetch`.
     let is_denied = |node: &Node| node.log.result.as_ref().is_err_and(|error| error.kind == ErrorKind::Denied);
-    if cluster_id.is_some() && !nodes.values().any(is_denied) {
-        check_controllers(context, nodes, cluster_id.as_ref()).await;
-    }
+    cluster_id.is_some() && !nodes.values().any(is_denied)
 }
 
 /// Reads the log that [`read`] has found, with all content. ZooKeeper has got the records up to the offset `written`.
@@ -152,32 +164,46 @@ fn cluster_id(nodes: &Nodes) -> Option<StrBytes> {
 /// Checks whether the other configured controllers belong to the brokers' cluster, and which leader they know.
 /// The cluster itself has reported discovered controllers, so they are only asked while there is no leader.
 pub(crate) async fn check_controllers<N: Network>(
-    context: &ProbeContext<N>,
+    context: &Arc<ProbeContext<N>>,
     nodes: &mut Nodes,
     cluster_id: Option<&StrBytes>,
 ) {
-    // No quorum uses epoch 0, so the response contains no records.
-    let no_leader = Leader { id: -1, epoch: 0 };
     let has_leader = has_leader(nodes);
     let is_unchecked = |node: &Node| {
         let is_asked = node.node_kind == NodeKind::Controller && (node.found.is_none() || !has_leader);
         is_asked && node.quorum.result.is_ok() && node.cluster_check.was_skipped()
     };
-    for node in nodes.values_mut().filter(|node| is_unchecked(node)) {
-        let stopwatch = Stopwatch::start();
-        let Ok(mut pooled) = context.connection(node).await else { continue };
-        let mut cursor = LogCursor { cluster_id: cluster_id.cloned(), ..LogCursor::default() };
-        let outcome = read_node(&mut pooled.connection, node, &mut cursor, no_leader).await;
-        context.release(node, pooled);
-        let Err(error) = outcome else { continue };
-        let is_denied = error.kind == ErrorKind::Denied;
-        if node.cluster_check.was_skipped() {
-            node.cluster_check = stopwatch.error(error);
-        }
-        if is_denied {
-            return;
-        }
+    let unchecked = nodes.values().filter(|node| is_unchecked(node));
+    let mut tasks: Vec<_> =
+        unchecked.map(|node| check_controller(Arc::clone(context), node.clone(), cluster_id.cloned())).collect();
+    let is_denied =
+        |node: &Node| node.cluster_check.result.as_ref().is_err_and(|error| error.kind == ErrorKind::Denied);
+    while !tasks.is_empty() && !nodes.values().any(is_denied) {
+        // Until one controller has permitted the request, only one of them can log a denial.
+        let is_permitted = nodes.values().any(|node| node.cluster_check.result.is_ok());
+        let at_once = if is_permitted { tasks.len() } else { 1 };
+        store_updates(context, nodes, tasks.drain(..at_once).collect()).await;
     }
+}
+
+async fn check_controller<N: Network>(
+    context: Arc<ProbeContext<N>>,
+    mut node: Node,
+    cluster_id: Option<StrBytes>,
+) -> Node {
+    // No quorum uses epoch 0, so the response contains no records.
+    let no_leader = Leader { id: -1, epoch: 0 };
+    let stopwatch = Stopwatch::start();
+    let Ok(mut pooled) = context.connection(&node).await else { return node };
+    let mut cursor = LogCursor { cluster_id, ..LogCursor::default() };
+    let outcome = read_node(&mut pooled.connection, &mut node, &mut cursor, no_leader).await;
+    context.release(&node, pooled);
+    if let Err(error) = outcome
+        && node.cluster_check.was_skipped()
+    {
+        node.cluster_check = stopwatch.error(error);
+    }
+    node
 }
 
 /// The controller that claims leadership in the highest epoch.
@@ -191,11 +217,8 @@ fn leader(nodes: &Nodes) -> Option<(NodeKey, Leader)> {
 }
 
 /// Finds the controller by its configured id, or by the id that any node reports for its endpoint.
-fn controller(nodes: &Nodes, id: NodeId) -> Option<NodeKey> {
-    let is_reported = |node: &Node| {
-        let mut controllers = nodes.values().flat_map(Node::named_controllers);
-        controllers.any(|(controller_id, endpoint)| controller_id == id && endpoint == node.endpoint)
-    };
+fn controller(nodes: &Nodes, names: &Names, id: NodeId) -> Option<NodeKey> {
+    let is_reported = |node: &Node| names.controllers.contains(&(id, node.endpoint.clone()));
     let has_id =
         |node: &Node| node.configured_id.map_or_else(|| is_reported(node), |configured_id| configured_id == id);
     let entry = nodes.iter().find(|(_, node)| node.node_kind == NodeKind::Controller && has_id(node));
@@ -268,8 +291,9 @@ impl<S: ByteStream> LogReader<'_, S> {
         {
             return Err(error.clone());
         }
+        let mut after_snapshot = None;
         loop {
-            let partition = self.fetch().await?;
+            let partition = self.fetch(after_snapshot.take()).await?;
             match partition.error_code {
                 protocol::NO_ERROR => {}
                 protocol::FENCED_LEADER_EPOCH | protocol::UNKNOWN_LEADER_EPOCH | protocol::NOT_LEADER_OR_FOLLOWER => {
@@ -286,7 +310,7 @@ impl<S: ByteStream> LogReader<'_, S> {
             if partition.diverging.is_some() || partition.snapshot.is_some() {
                 self.cursor.restart()?;
                 if let Some(snapshot) = partition.snapshot {
-                    self.read_snapshot(snapshot).await?;
+                    after_snapshot = self.read_snapshot(snapshot).await?;
                 }
                 continue;
             }
@@ -312,8 +336,7 @@ impl<S: ByteStream> LogReader<'_, S> {
         }
         let mut offset = log.brokers.iter().map(|broker| broker.epoch).max()?;
         for _ in 0..2 {
-            let request = protocol::fetch_request(offset, self.leader.epoch, self.leader.epoch);
-            let request = request.with_cluster_id(self.cursor.cluster_id.clone());
+            let request = self.fetch_request(offset, self.leader.epoch);
             let partition = self.connection.fetch(&request).await.result.ok()?.partition?;
             self.cursor.count(partition.records.len()).ok()?;
             if partition.snapshot.is_none() {
@@ -325,11 +348,17 @@ impl<S: ByteStream> LogReader<'_, S> {
         None
     }
 
-    async fn fetch(&mut self) -> Result<FetchPartitionBody, Error> {
-        let request =
-            protocol::fetch_request(self.cursor.replay.next(), self.cursor.replay.last_epoch(), self.leader.epoch)
-                .with_cluster_id(self.cursor.cluster_id.clone());
-        let response = self.connection.fetch(&request).await.result?;
+    fn fetch_request(&self, offset: i64, last_epoch: i32) -> FetchRequest {
+        protocol::fetch_request(offset, last_epoch, self.leader.epoch).with_cluster_id(self.cursor.cluster_id.clone())
+    }
+
+    /// Returns the next records. No request is sent if they have already been `received`.
+    async fn fetch(&mut self, received: Option<Response<FetchBody>>) -> Result<FetchPartitionBody, Error> {
+        let request = self.fetch_request(self.cursor.replay.next(), self.cursor.replay.last_epoch());
+        let response = match received {
+            Some(response) => response.result?,
+            None => self.connection.fetch(&request).await.result?,
+        };
         match (response.error_code, response.partition) {
             (protocol::NO_ERROR, Some(partition)) => {
                 self.cursor.identity = Some((true, partition.leader));
@@ -347,14 +376,18 @@ impl<S: ByteStream> LogReader<'_, S> {
         }
     }
 
-    /// Reads a snapshot in parts. The leader can replace it at any time.
-    async fn read_snapshot(&mut self, snapshot: SnapshotId) -> Result<(), Error> {
-        let mut position = 0;
+    /// Reads a snapshot in parts. The leader can replace it at any time. Returns the records after it, which arrive
+    /// with its first part.
+    async fn read_snapshot(&mut self, snapshot: SnapshotId) -> Result<Option<Response<FetchBody>>, Error> {
+        let (mut position, mut records) = (0, None);
+        let mut next_request = Some(self.fetch_request(snapshot.end_offset, snapshot.epoch));
         // Start of a batch that continues in the next part.
         let mut pending: Vec<u8> = Vec::new();
         loop {
             let request = protocol::fetch_snapshot_request(snapshot, self.leader.epoch, position, SNAPSHOT_PART_BYTES);
-            let response = self.connection.fetch_snapshot(&request).await.result?;
+            let (response, next) = self.connection.fetch_snapshot(&request, next_request.take().as_ref()).await;
+            let response = response.result?;
+            records = records.or(next);
             let part = match (response.error_code, response.partition) {
                 (protocol::NO_ERROR, Some(part)) if part.error_code == protocol::NO_ERROR => part,
                 (code @ protocol::CLUSTER_AUTHORIZATION_FAILED, _) => {
@@ -363,7 +396,7 @@ impl<S: ByteStream> LogReader<'_, S> {
                 // Every other error is −1 (tested with 3.4 to 4.4). The next `Fetch` returns the current snapshot.
                 _ => {
                     self.cursor.replay.clear();
-                    return Ok(());
+                    return Ok(None);
                 }
             };
             if part.snapshot != snapshot || part.position != position {
@@ -376,7 +409,7 @@ impl<S: ByteStream> LogReader<'_, S> {
             pending.drain(..applied_bytes);
             if position >= part.size {
                 return if pending.is_empty() {
-                    self.cursor.replay.end_snapshot(snapshot)
+                    self.cursor.replay.end_snapshot(snapshot).map(|()| records)
                 } else {
                     Err(malformed("the snapshot ends inside a batch"))
                 };

@@ -1,13 +1,13 @@
 //! The network interface of a probe. Tests replace it.
 
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 use std::sync::LazyLock;
 use std::time::Duration;
 
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::TcpStream;
-use tokio::time::timeout;
+use tokio::time::timeout_at;
 
+use crate::kafka::connection::Limits;
 use crate::kafka::security::Security;
 use crate::kafka::security::expiry::{self, Expiry};
 use crate::kafka::security::refused::Fingerprint;
@@ -18,9 +18,10 @@ use crate::probe::security::{ClientSecurity, ZookeeperSecurity};
 use crate::probe::snapshot::{Endpoint, Error, ErrorKind, NodeKind};
 
 /// Short, because most clusters close the ports between their nodes to other hosts, and every probe waits for them.
-const INNER_CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
-const ZOOKEEPER_HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(3);
+pub(crate) const INNER_CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
+const INNER_HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(3);
 
+/// The methods that connect return within their limits.
 pub trait Network: Send + Sync + 'static {
     type Stream: AsyncRead + AsyncWrite + Unpin + Send;
 
@@ -28,6 +29,7 @@ pub trait Network: Send + Sync + 'static {
         &self,
         node_kind: NodeKind,
         endpoint: &Endpoint,
+        limits: Limits,
     ) -> impl Future<Output = Result<Self::Stream, Error>> + Send;
 
     /// Adds TLS to a new connection if it is configured for this kind of node.
@@ -45,17 +47,19 @@ pub trait Network: Send + Sync + 'static {
         &self,
         _server: &Endpoint,
         _uses_tls: bool,
+        _limits: Limits,
+        _connect_timeout: Duration,
     ) -> impl Future<Output = Result<Self::Stream, Error>> + Send {
         std::future::ready(Err(Error::new(ErrorKind::Refused, "connection refused")))
     }
 
-    /// The address from which this host connects to the server.
-    fn source_address(&self, _server: &Endpoint) -> impl Future<Output = Option<IpAddr>> + Send {
-        std::future::ready(None)
+    /// Whether this name or address is one of the host that kraft-check runs on.
+    fn is_own_host(&self, _host: &str) -> impl Future<Output = bool> + Send {
+        std::future::ready(false)
     }
 
     /// Reads the certificates of a TLS listener, without trusting them and without a login.
-    fn certificate(&self, _listener: &Endpoint) -> impl Future<Output = Result<Expiry, Error>> + Send {
+    fn certificate(&self, _listener: &Endpoint, _limits: Limits) -> impl Future<Output = Result<Expiry, Error>> + Send {
         std::future::ready(Err(Error::new(ErrorKind::Refused, "connection refused")))
     }
 
@@ -96,15 +100,21 @@ impl TcpNetwork {
 impl Network for TcpNetwork {
     type Stream = Box<dyn Stream>;
 
-    async fn connect(&self, _: NodeKind, endpoint: &Endpoint) -> Result<Self::Stream, Error> {
-        Ok(Box::new(tcp::connect_tcp(endpoint).await?))
+    async fn connect(&self, _: NodeKind, endpoint: &Endpoint, limits: Limits) -> Result<Self::Stream, Error> {
+        Ok(Box::new(tcp::connect_within(endpoint, limits, limits.request_timeout).await?))
     }
 
     async fn secure(&self, tcp: Self::Stream, node_kind: NodeKind, endpoint: &Endpoint) -> Result<Self::Stream, Error> {
         tcp::secure(tcp, endpoint, self.security.of(node_kind)).await
     }
 
-    async fn zookeeper(&self, server: &Endpoint, uses_tls: bool) -> Result<Self::Stream, Error> {
+    async fn zookeeper(
+        &self,
+        server: &Endpoint,
+        uses_tls: bool,
+        limits: Limits,
+        connect_timeout: Duration,
+    ) -> Result<Self::Stream, Error> {
         let ZookeeperSecurity { is_enabled, tls } = &self.security.zookeeper;
         let tls = tls.clone().filter(|_| is_enabled.unwrap_or(uses_tls));
         if tls.is_none() && is_enabled.unwrap_or(uses_tls) {
@@ -112,18 +122,22 @@ impl Network for TcpNetwork {
             return Err(Error::new(ErrorKind::TlsExpected, message));
         }
         // A firewall drops the connection, while a server that hangs accepts it at first. So the two timeouts differ.
-        let tcp = Box::new(connect_inner(server).await?);
+        let tcp = Box::new(tcp::connect_within(server, limits, connect_timeout).await?);
         let security = Security { tls, ..Security::default() };
-        let stream = timeout(ZOOKEEPER_HANDSHAKE_TIMEOUT, tcp::secure(tcp, server, &security)).await;
-        stream.map_err(|_| Error::new(ErrorKind::TimedOut, "no TLS handshake within 3 s"))?
+        let limits = Limits { request_timeout: INNER_HANDSHAKE_TIMEOUT.max(connect_timeout), ..limits };
+        let stream = timeout_at(limits.request_deadline(), tcp::secure(tcp, server, &security)).await;
+        stream.map_err(|_| Error::new(ErrorKind::TimedOut, limits.timeout_reason("TLS handshake")))?
     }
 
-    async fn source_address(&self, server: &Endpoint) -> Option<IpAddr> {
-        timeout(INNER_CONNECT_TIMEOUT, tcp::source_address(server)).await.ok()?.ok()
+    async fn is_own_host(&self, host: &str) -> bool {
+        tcp::is_own_host(host).await == Some(true)
     }
 
-    async fn certificate(&self, listener: &Endpoint) -> Result<Expiry, Error> {
-        expiry::read(connect_inner(listener).await?, &listener.host).await
+    async fn certificate(&self, listener: &Endpoint, limits: Limits) -> Result<Expiry, Error> {
+        let tcp = tcp::connect_within(listener, limits, INNER_CONNECT_TIMEOUT).await?;
+        let limits = Limits { request_timeout: INNER_HANDSHAKE_TIMEOUT.min(limits.request_timeout), ..limits };
+        let expiry = timeout_at(limits.request_deadline(), expiry::read(tcp, &listener.host)).await;
+        expiry.map_err(|_| Error::new(ErrorKind::TimedOut, "the TLS handshake timed out"))?
     }
 
     fn expiry(stream: &Self::Stream) -> Option<Expiry> {
@@ -145,9 +159,4 @@ impl Network for TcpNetwork {
     async fn page(&self, request: &HttpRequest) -> Result<HttpResponse, Error> {
         self.http.send(request).await
     }
-}
-
-async fn connect_inner(endpoint: &Endpoint) -> Result<TcpStream, Error> {
-    let tcp = timeout(INNER_CONNECT_TIMEOUT, tcp::connect_tcp(endpoint)).await;
-    tcp.map_err(|_| Error::new(ErrorKind::ConnectTimedOut, "no connection within 1 s"))?
 }

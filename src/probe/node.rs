@@ -1,7 +1,7 @@
 //! The requests that a probe sends to every node.
 
 use std::collections::BTreeSet;
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::{LazyLock, Mutex};
 use std::time::Duration;
 
@@ -96,26 +96,41 @@ fn properties(depth: Depth) -> &'static [&'static str] {
     if depth == Depth::Stage { &PROPERTIES } else { &ALL }
 }
 
-/// For an upgrade, reads the whole configuration, because any line can stop the new release.
+/// How much of its configuration a node is asked for.
+#[derive(Clone, Copy)]
+struct ConfigRequest {
+    depth: Depth,
+    is_whole: bool,
+}
+
+impl ConfigRequest {
+    /// For an upgrade, any line can stop the new release.
+    fn new(depth: Depth, all_settings: bool) -> Self {
+        Self { depth, is_whole: all_settings || depth == Depth::Upgrade }
+    }
+
+    fn names(self) -> &'static [&'static str] {
+        if self.is_whole { &[] } else { properties(self.depth) }
+    }
+
+    /// Keeps only what a snapshot needs.
+    fn shorten(self, response: Response<Configs>) -> Response<Configs> {
+        if !self.is_whole {
+            return response;
+        }
+        let names = properties(Depth::Upgrade);
+        let result = response.result.map(|configs| configs.with_changes_only(names, changed_settings::needs_value));
+        Response { result, ..response }
+    }
+}
+
 pub(crate) async fn configs<S: ByteStream>(
     connection: &mut Connection<S>,
     ids: impl IntoIterator<Item = NodeId>,
     depth: Depth,
 ) -> Response<Configs> {
-    if depth < Depth::Upgrade {
-        return connection.configs(ids, properties(depth)).await;
-    }
-    whole_configs(connection, ids).await
-}
-
-async fn whole_configs<S: ByteStream>(
-    connection: &mut Connection<S>,
-    ids: impl IntoIterator<Item = NodeId>,
-) -> Response<Configs> {
-    let names = properties(Depth::Upgrade);
-    let response = connection.configs(ids, &[]).await;
-    let result = response.result.map(|configs| configs.with_changes_only(names, changed_settings::needs_value));
-    Response { result, ..response }
+    let request = ConfigRequest::new(depth, false);
+    request.shorten(connection.configs(ids, request.names()).await)
 }
 
 impl Node {
@@ -152,7 +167,32 @@ impl Node {
         self.configs.result.as_ref().ok().filter(|_| self.lists_no_broker()).map(|configs| configs.id)
     }
 
-    fn lists_no_broker(&self) -> bool {
+    /// Where the connection has led.
+    pub(crate) fn peer_ip(&self) -> Option<IpAddr> {
+        Some(self.peer.as_ref()?.address.parse::<SocketAddr>().ok()?.ip())
+    }
+
+    /// The error, if the address of this broker leads to another one.
+    pub(crate) fn misdirection(&self) -> Option<&Error> {
+        let error = self.configs.result.as_ref().err()?;
+        (self.node_kind == NodeKind::Broker && error.kind == ErrorKind::Ambiguous).then_some(error)
+    }
+
+    /// Whether this is a controller that has responded and denied no request.
+    pub(crate) fn is_usable_controller(&self) -> bool {
+        let is_denied = self.quorum.result.as_ref().is_err_and(|error| error.kind == ErrorKind::Denied);
+        self.node_kind == NodeKind::Controller && self.accepts_requests() && !is_denied
+    }
+
+    /// Each ZooKeeper broker reports only its own protocol version. A node with the migration flag has properties to
+    /// remove. Health compares the settings of all nodes.
+    pub(crate) fn needs_configs(&self, depth: Depth) -> bool {
+        depth >= Depth::Health
+            || self.role() == Some(Role::ZookeeperBroker)
+            || self.versions().is_some_and(ApiVersions::has_migration_flag)
+    }
+
+    pub(crate) fn lists_no_broker(&self) -> bool {
         self.metadata.result.as_ref().is_ok_and(|metadata| metadata.brokers.is_empty())
     }
 
@@ -183,11 +223,13 @@ impl Node {
     }
 }
 
+/// `listed_id` is the id that another node reports for the address.
 pub(crate) async fn probe_node<N: Network>(
     context: &ProbeContext<N>,
     kind: NodeKind,
     address: Address,
     discovered_via: Option<DiscoveredVia>,
+    listed_id: Option<NodeId>,
 ) -> Node {
     let Address { id: configured_id, endpoint } = address;
     let mut node = Node { node_kind: kind, configured_id, endpoint, found: discovered_via, ..Node::default() };
@@ -210,28 +252,8 @@ pub(crate) async fn probe_node<N: Network>(
     let is_new = pooled.connection.session.is_none();
     let stopwatch = Stopwatch::start();
     match context.log_in(&node, &mut pooled).await {
-        Ok(()) if is_broker => {
-            node.metadata = metadata(&mut pooled.connection, &context.pool.last_brokers).await;
-            // Each broker reports only its own protocol version. In migration mode, it also reports the quorum. A KRaft
-            // broker with the migration flag has properties to remove. Health compares its settings with the controllers.
-            let is_needed = context.plan.depth >= Depth::Health
-                || versions.role() == Some(Role::ZookeeperBroker)
-                || versions.has_migration_flag();
-            if is_needed
-                && pooled.connection.is_usable()
-                && let Some(id) = broker_id(&mut pooled.connection, &node).await
-            {
-                let stopwatch = Stopwatch::start();
-                let configs = if context.plan.all_settings {
-                    whole_configs(&mut pooled.connection, [id]).await
-                } else {
-                    configs(&mut pooled.connection, [id], context.plan.depth).await
-                };
-                node.configs = stopwatch.answer(configs);
-                node.missing_topics = internal_topics::read_missing(&mut pooled.connection, &node).await;
-            }
-        }
-        Ok(()) => node.quorum = stopwatch.answer(pooled.connection.quorum().await),
+        Ok(()) if is_broker => read_broker(context, &mut pooled.connection, &mut node, listed_id).await,
+        Ok(()) => read_controller(&mut pooled, &mut node, context.plan.depth).await,
         Err(error) if is_broker => node.metadata = stopwatch.error(error),
         Err(error) => node.quorum = stopwatch.error(error),
     }
@@ -248,6 +270,53 @@ pub(crate) async fn probe_node<N: Network>(
     }
     context.release(&node, pooled);
     node
+}
+
+/// `DescribeConfigs` needs the id of the broker. If that is known, the request doesn't wait for `Metadata`.
+async fn read_broker<N: Network>(
+    context: &ProbeContext<N>,
+    connection: &mut Connection<N::Stream>,
+    node: &mut Node,
+    listed_id: Option<NodeId>,
+) {
+    let (plan, last) = (&context.plan, &context.pool.last_brokers);
+    let (request, needs_configs) = (ConfigRequest::new(plan.depth, plan.all_settings), node.needs_configs(plan.depth));
+    if let Some(id) = node.configured_id.or(listed_id).filter(|_| needs_configs) {
+        let configs;
+        (node.metadata, configs) = connection.metadata_and_configs(last, id, request.names()).await;
+        // The other node can have an old list.
+        let is_right_id = || configs.result.is_ok() || node.own_id() == Some(id) || !connection.is_usable();
+        if node.accepts_requests() && is_right_id() {
+            node.configs = request.shorten(configs);
+        }
+    } else {
+        node.metadata = connection.metadata(last).await;
+    }
+    if let Ok(metadata) = &mut node.metadata.result {
+        add_controller_ids(connection, metadata, last).await;
+    }
+    if needs_configs
+        && node.configs.was_skipped()
+        && connection.is_usable()
+        && let Some(id) = broker_id(connection, node).await
+    {
+        node.configs = request.shorten(connection.configs([id], request.names()).await);
+    }
+    node.missing_topics = internal_topics::read_missing(connection, node).await;
+}
+
+async fn read_controller<S: ByteStream>(pooled: &mut PooledConnection<S>, node: &mut Node, depth: Depth) {
+    if let Some(id) = node.configured_id.filter(|_| node.needs_configs(depth) && !pooled.is_denied) {
+        let request = ConfigRequest::new(depth, false);
+        let configs;
+        (node.quorum, configs) = pooled.connection.quorum_and_configs(id, request.names()).await;
+        if node.is_usable_controller() {
+            node.configs = request.shorten(configs);
+        }
+    } else {
+        node.quorum = pooled.connection.quorum().await;
+    }
+    pooled.is_denied = !node.is_usable_controller();
 }
 
 /// A broker that has no metadata doesn't even list itself, so it is asked for its id.
@@ -309,24 +378,21 @@ async fn open<N: Network>(context: &ProbeContext<N>, node: &Node) -> Opened<N::S
     (stopwatch.answer(response), Some(pooled))
 }
 
-/// Repeats the request for a ZooKeeper broker in migration mode, up to [`CONTROLLER_ID_REQUESTS`] times. Stops early if
-/// the controller id changes or is −1.
-async fn metadata<S: ByteStream>(connection: &mut Connection<S>, last: &Mutex<LastBrokers>) -> Response<Metadata> {
-    let stopwatch = Stopwatch::start();
-    let mut response = connection.metadata(last).await;
-    if let Ok(metadata) = &mut response.result {
-        let versions = &connection.versions;
-        let in_migration = versions.role() == Some(Role::ZookeeperBroker) && versions.has_migration_flag();
-        while in_migration && metadata.brokers.len() > 1 && metadata.controller_ids.len() < CONTROLLER_ID_REQUESTS {
-            let first = metadata.controller_ids.first();
-            if metadata.controller_ids.iter().any(|id| *id == -1 || Some(id) != first) {
-                break;
-            }
-            match connection.metadata(last).await.result {
-                Ok(next) => metadata.controller_ids.extend(next.controller_ids),
-                Err(_) => break,
-            }
+/// Repeats `Metadata` for a ZooKeeper broker in migration mode, until the controller id changes or is −1. In a large
+/// cluster, the first repetition usually decides. The others need one round trip together.
+async fn add_controller_ids<S: ByteStream>(
+    connection: &mut Connection<S>,
+    metadata: &mut Metadata,
+    last: &Mutex<LastBrokers>,
+) {
+    let versions = &connection.versions;
+    if versions.role() != Some(Role::ZookeeperBroker) || !versions.has_migration_flag() || metadata.brokers.len() < 2 {
+        return;
+    }
+    let ids = &mut metadata.controller_ids;
+    for count in [1, CONTROLLER_ID_REQUESTS - 2] {
+        if ids.iter().all(|id| *id != -1 && Some(id) == ids.first()) {
+            ids.extend(connection.controller_ids(count, last).await);
         }
     }
-    stopwatch.answer(response)
 }

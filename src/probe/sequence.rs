@@ -5,14 +5,18 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
+use crate::probe::cluster_identity::BrokerProof;
 use crate::probe::collector::{Collector, Target};
+use crate::probe::metadata_log::Names;
 use crate::probe::network::Network;
 use crate::probe::pool::ProbeContext;
-use crate::probe::snapshot::{Depth, DiscoveredVia, NodeKind, Probe, Timestamp};
+use crate::probe::snapshot::{
+    Depth, DiscoveredVia, Endpoint, Error, Node, NodeKind, Probe, Response, Timestamp, Znodes,
+};
 use crate::probe::topic_configs::TopicConfigs;
 use crate::probe::{
-    certificates, cluster_identity, content, discovery, groups, leaderless, leaving, metadata_log, topics, upgrade,
-    zookeeper,
+    Nodes, certificates, cluster_identity, content, discovery, groups, leader_epochs, leaderless, leaving,
+    metadata_log, reassignments, topics, upgrade, zookeeper,
 };
 
 /// A silent node delays the rest of the probe. ZooKeeper then seems to have more records than the leader, because an idle
@@ -22,7 +26,7 @@ const LEADER_AGE_MAX: Duration = Duration::from_secs(1);
 const DISCOVERY_ROUNDS_MAX: usize = 3;
 
 pub(super) async fn run<N: Network>(context: &Arc<ProbeContext<N>>) -> Probe {
-    let ProbeContext { pool, plan, .. } = &**context;
+    let plan = &context.plan;
     let (began, first_request) = (Timestamp::now(), Instant::now());
     let mut collector = Collector::new(context);
     for address in &plan.brokers {
@@ -42,27 +46,23 @@ pub(super) async fn run<N: Network>(context: &Arc<ProbeContext<N>>) -> Probe {
         let (nodes, ended) = (collector.nodes.into_values().collect(), Timestamp::now());
         return Probe { began, ended, nodes, ..Probe::default() };
     }
-    cluster_identity::read(context, &mut collector.nodes).await;
+    let proof = cluster_identity::read(context, &mut collector.nodes).await;
+    cluster_identity::identify_aliases(context, &mut collector.nodes).await;
     discover_controllers(&mut collector).await;
+    cluster_identity::read_controller_configs(context, &mut collector.nodes).await;
     if first_request.elapsed() > LEADER_AGE_MAX {
         metadata_log::refresh_leader(context, &mut collector.nodes).await;
     }
-    metadata_log::read(context, &mut collector.nodes).await;
-    cluster_identity::read_controller_configs(context, &mut collector.nodes).await;
-    let security = pool.network.security(NodeKind::Broker);
-    for (id, endpoint) in discovery::brokers(&collector.nodes, &collector.lists, security) {
-        collector.add_broker(id, endpoint, DiscoveredVia::Log);
-    }
     let target = zookeeper::target(&collector.nodes, plan);
-    let brokers = async {
-        collector.collect().await;
-        topics::read(context, &mut collector.nodes).await;
-    };
-    // ZooKeeper is compared with the leader, so it doesn't wait for a silent broker.
-    let ((), zookeeper) = tokio::join!(brokers, zookeeper::read(context, target.as_ref()));
+    let zookeeper = Box::pin(read_side_by_side(context, &mut collector.nodes, proof, target.as_ref())).await;
+    probe_registered_brokers(&mut collector).await;
     let Collector { mut nodes, mut pages, .. } = collector;
+    if plan.depth == Depth::Stage {
+        topics::read_for_stage(context, &mut nodes).await;
+    }
     let configs = TopicConfigs { context, zookeeper: target.iter().flatten().next(), znodes: &zookeeper };
     if plan.depth >= Depth::Health {
+        leader_epochs::read(context, &mut nodes).await;
         configs.read_min_isr(&mut nodes).await;
         configs.read_throttled_replicas(&mut nodes).await;
         leaderless::read(context, &mut nodes).await;
@@ -89,6 +89,76 @@ pub(super) async fn run<N: Network>(context: &Arc<ProbeContext<N>>) -> Probe {
         zookeeper,
         content: both_sides,
         trial: None,
+    }
+}
+
+/// The requests to the brokers don't depend on those to the controllers and to ZooKeeper.
+async fn read_side_by_side<N: Network>(
+    context: &Arc<ProbeContext<N>>,
+    nodes: &mut Nodes,
+    proof: Option<BrokerProof>,
+    target: Option<&Result<zookeeper::Target, Error>>,
+) -> Response<Znodes> {
+    let (names, controlling_broker) = (Names::of(nodes), reassignments::broker(nodes).cloned());
+    let mut controllers = nodes.split_off(&(NodeKind::Controller, Endpoint::default()));
+    let of_brokers = async {
+        let lacks_proof = match proof {
+            Some(proof) => !proof.read(context, nodes).await,
+            None => false,
+        };
+        read_partitions(context, nodes, controlling_broker).await;
+        lacks_proof
+    };
+    let (znodes, lacks_proof) = tokio::join!(read_controllers(context, &mut controllers, &names, target), of_brokers);
+    nodes.extend(controllers);
+    if lacks_proof {
+        cluster_identity::read_from_controllers(context, nodes, |_| true).await;
+    }
+    cluster_identity::read_controller_configs(context, nodes).await;
+    znodes
+}
+
+async fn read_partitions<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nodes, controller: Option<Node>) {
+    if context.plan.depth >= Depth::Health {
+        topics::read_for_health(context, nodes).await;
+        reassignments::store(nodes, reassignments::read(context, Vec::from_iter(controller)).await);
+    }
+}
+
+/// ZooKeeper comes after the log, because it must have what the log has.
+async fn read_controllers<N: Network>(
+    context: &Arc<ProbeContext<N>>,
+    controllers: &mut Nodes,
+    names: &Names,
+    target: Option<&Result<zookeeper::Target, Error>>,
+) -> Response<Znodes> {
+    let needs_checks = metadata_log::read(context, controllers, names).await;
+    let leaders =
+        reassignments::leaders(controllers).filter(|_| context.plan.depth >= Depth::Health).cloned().collect();
+    let checks = async {
+        if needs_checks {
+            metadata_log::check_controllers(context, controllers, names.cluster_id.as_ref()).await;
+        }
+    };
+    let (znodes, running, ()) =
+        tokio::join!(zookeeper::read(context, target), reassignments::read(context, leaders), checks);
+    reassignments::store(controllers, running);
+    znodes
+}
+
+/// Only the log has the address of a fenced broker. If such a broker responds, it can know other topics.
+async fn probe_registered_brokers<N: Network>(collector: &mut Collector<'_, N>) {
+    let security = collector.context.pool.network.security(NodeKind::Broker);
+    for (id, endpoint) in discovery::brokers(&collector.nodes, &collector.lists, security) {
+        collector.add_broker(id, endpoint, DiscoveredVia::Log);
+    }
+    collector.collect().await;
+    let nodes = &mut collector.nodes;
+    if nodes.values().any(|node| node.found == Some(DiscoveredVia::Log) && node.metadata.result.is_ok()) {
+        let was_asked =
+            nodes.values().any(|node| node.node_kind == NodeKind::Broker && !node.reassignments.was_skipped());
+        let controller = reassignments::broker(nodes).filter(|_| !was_asked).cloned();
+        read_partitions(collector.context, nodes, controller).await;
     }
 }
 

@@ -17,8 +17,8 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 pub use crate::kafka::model::topics::{
-    Disk, EligibleLeaders, HighestTimestamp, LeavingBroker, Load, LogDirs, LogEnd, MinIsr, NewestRecord, Partition,
-    Placement, Reassignment, ReplicaSet, TopicSetting, Topics,
+    Disk, EligibleLeaders, HighestTimestamp, LeaderEpochs, LeavingBroker, Load, LogDirs, LogEnd, MinIsr, NewestRecord,
+    Partition, Placement, Reassignment, ReplicaSet, TopicSetting, Topics,
 };
 pub use crate::kafka::model::{
     ApiVersions, BrokerList, BrokerLists, Cluster, ClusterCheck, Configs, Features, Generation, GroupMember, Metadata,
@@ -240,6 +240,12 @@ pub struct Node {
     /// migration waits. A dead broker that has replicas blocks the migration.
     #[serde(default, skip_serializing_if = "Response::was_skipped")]
     pub topics: Response<Topics>,
+    /// Requested from ZooKeeper brokers at health depth, and from a KRaft broker next to them. All get the same topics.
+    #[serde(default, skip_serializing_if = "Response::was_skipped")]
+    pub leader_epochs: Response<LeaderEpochs>,
+    /// Requested at an address that no broker advertises, if an advertised address doesn't work.
+    #[serde(default, skip_serializing_if = "Response::was_skipped")]
+    pub reported_id: Response<NodeId>,
     /// Requested at health depth, for Kafka's own topics that need more brokers than this broker lists.
     #[serde(default, skip_serializing_if = "Response::was_skipped")]
     pub missing_topics: Response<Vec<Arc<str>>>,

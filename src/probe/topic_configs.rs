@@ -12,9 +12,9 @@ use crate::kafka::connection::{ByteStream, Connection};
 use crate::kafka::protocol::{ApiRequest, TOPIC_AUTHORIZATION_FAILED};
 use crate::probe::network::Network;
 use crate::probe::pool::ProbeContext;
+use crate::probe::reassignments::has_reassignment;
 use crate::probe::snapshot::{Error, ErrorKind, MinIsr, Node, Response, Role, TopicSetting, Topics, Znodes};
 use crate::probe::throttles::{FOLLOWER, LEADER, has_rate};
-use crate::probe::topics::has_reassignment;
 use crate::probe::zookeeper::{self, Target, as_zookeeper_error};
 use crate::probe::{NodeKey, Nodes, Stopwatch};
 

@@ -1,47 +1,34 @@
-//! Reads topics and reassignments for `health`, and for a stage that must find the brokers by their replicas.
+//! Reads topics for `health`, and for a stage that must find the brokers by their replicas.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::time::Duration;
 
 use crate::kafka::connection::{ByteStream, Connection};
-use crate::kafka::model::ApiVersions;
 use crate::probe::collector::store_updates;
 use crate::probe::network::Network;
 use crate::probe::pool::ProbeContext;
-use crate::probe::snapshot::{BrokerLists, Depth, Endpoint, Error, ErrorKind, Metadata, Node, NodeId, NodeKind, Role};
-use crate::probe::{ContentPlan, NodeKey, Nodes, Stopwatch, has_leader, log_dirs};
+use crate::probe::snapshot::{Error, Metadata, Node, NodeKind, Response, Role, Topics};
+use crate::probe::{ContentPlan, Nodes, Stopwatch, log_dirs};
 
-/// The metadata of a single broker can be stale.
-const BROKERS_MAX: usize = 2;
 /// With the longest names, the response stays below its limit.
 const TOPICS_PER_REQUEST: usize = 1_000;
-/// A broker without a controller never responds to `ListPartitionReassignments`.
-const REASSIGNMENTS_TIMEOUT: Duration = Duration::from_secs(3);
 
-#[derive(Debug, Clone, Copy, Default)]
-struct RequestPlan {
-    topics: bool,
-    reassignments: bool,
+pub(crate) async fn read_for_stage<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nodes) {
+    let has_metrics = !context.plan.pages.is_empty() || context.plan.controller_pages.is_some();
+    let broker = waiting_broker(nodes).or_else(|| witness(nodes).filter(|_| has_metrics));
+    let task = broker.map(|node| read_node(Arc::clone(context), node.clone(), None));
+    store_updates(context, nodes, task.into_iter().collect()).await;
 }
 
-pub(crate) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nodes) {
-    let plans = match context.plan.depth {
-        Depth::Stage => {
-            let has_metrics = !context.plan.pages.is_empty() || context.plan.controller_pages.is_some();
-            let broker = waiting_broker(nodes).or_else(|| witness(nodes).filter(|_| has_metrics));
-            BTreeMap::from_iter(broker.map(|key| (key.clone(), RequestPlan { topics: true, reassignments: false })))
-        }
-        Depth::Health | Depth::Upgrade => plan_for_health(nodes),
-    };
+/// Replaces the topics that an earlier call has read.
+pub(crate) async fn read_for_health<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nodes) {
+    for node in nodes.values_mut() {
+        node.topics = Response::default();
+    }
     // Read before the topics, so that a new topic isn't taken for a hidden one.
-    let existing = match context.plan.depth {
-        Depth::Stage => None,
-        Depth::Health | Depth::Upgrade => log_dirs::read(context, nodes).await,
-    };
-    let planned = plans.into_iter().filter_map(|(key, plan)| Some((nodes.get(&key)?.clone(), plan)));
+    let existing = log_dirs::read(context, nodes).await;
     let mut tasks: Vec<_> =
-        planned.map(|(node, plan)| read_node(Arc::clone(context), node, plan, existing.clone())).collect();
+        sources(nodes).map(|node| read_node(Arc::clone(context), node.clone(), existing.clone())).collect();
     while !tasks.is_empty() {
         let at_once = if context.plan.content == ContentPlan::Kept { 1 } else { tasks.len() };
         store_updates(context, nodes, tasks.drain(..at_once).collect()).await;
@@ -59,75 +46,45 @@ fn share_placement(nodes: &mut Nodes) {
     }
 }
 
-pub(crate) fn has_reassignment(nodes: &Nodes) -> bool {
-    nodes.values().flat_map(|node| &node.reassignments.result).any(|reassignments| !reassignments.is_empty())
-}
-
 /// While the metadata migration waits for brokers, a ZooKeeper broker reports which of them have replicas.
-fn waiting_broker(nodes: &Nodes) -> Option<&NodeKey> {
+fn waiting_broker(nodes: &Nodes) -> Option<&Node> {
     let on_zookeeper = |node: &Node| node.role() == Some(Role::ZookeeperBroker);
     let in_migration = |node: &Node| {
         let flag = node.versions().and_then(|versions| versions.zk_migration_ready);
         on_zookeeper(node) && flag == Some(true)
     };
     let is_done = nodes.values().flat_map(|node| &node.log.result).any(|log| !log.awaits_migration());
-    let broker = nodes.iter().find(|(_, node)| on_zookeeper(node) && broker_metadata(node).is_some());
-    let broker = broker.filter(|_| !is_done && nodes.values().any(in_migration));
-    broker.map(|(key, _)| key)
+    let broker = nodes.values().find(|node| on_zookeeper(node) && broker_metadata(node).is_some());
+    broker.filter(|_| !is_done && nodes.values().any(in_migration))
 }
 
 /// Without the metadata log, metrics claim that no broker is missing. The replicas that a KRaft broker reports can
 /// contradict them.
-fn witness(nodes: &Nodes) -> Option<&NodeKey> {
+fn witness(nodes: &Nodes) -> Option<&Node> {
     let has_log = nodes.values().any(|node| node.log.result.is_ok());
     let is_on_zookeeper = nodes.values().any(|node| node.role() == Some(Role::ZookeeperBroker));
-    let broker = nodes.iter().find(|(_, node)| broker_metadata(node).is_some());
-    broker.filter(|_| !has_log && !is_on_zookeeper).map(|(key, _)| key)
+    let broker = nodes.values().find(|node| broker_metadata(node).is_some());
+    broker.filter(|_| !has_log && !is_on_zookeeper)
 }
 
-/// Reads reassignments from the active controller and from the ZooKeeper controller. A KRaft broker only forwards the
-/// request to the leader, so it is used if no leader responded.
-fn plan_for_health(nodes: &Nodes) -> BTreeMap<NodeKey, RequestPlan> {
-    let mut plans: BTreeMap<NodeKey, RequestPlan> = BTreeMap::new();
-    let brokers: Vec<_> = nodes.iter().filter_map(|(key, node)| Some((key, node, broker_metadata(node)?))).collect();
-    let brokers = || brokers.iter().copied();
-    let first = brokers().next();
-    // Prefer a broker in the other role, because its metadata has a different source.
-    let has_other_role = |node: &Node| first.is_some_and(|(_, first, _)| node.role() != first.role());
-    let second = brokers().find(|(_, node, _)| has_other_role(node)).or_else(|| brokers().nth(1));
-    for (key, ..) in first.into_iter().chain(second).take(BROKERS_MAX) {
-        plans.entry(key.clone()).or_default().topics = true;
-    }
-    let is_leader = |node: &Node| node.node_kind == NodeKind::Controller && node.quorum_info().is_some();
-    let leaders: Vec<&NodeKey> = nodes.iter().filter(|(_, node)| is_leader(node)).map(|(key, _)| key).collect();
-    for key in &leaders {
-        plans.entry((*key).clone()).or_default().reassignments = true;
-    }
-    let controller_ids: BTreeSet<NodeId> =
-        brokers().filter_map(|(.., metadata)| metadata.controller_ids.first().copied()).collect();
-    let mut lists = BrokerLists::default();
-    for (.., metadata) in brokers() {
-        lists.share(&mut Arc::clone(&metadata.brokers));
-    }
-    let endpoints: BTreeSet<&Endpoint> =
-        lists.brokers().filter(|(id, _)| controller_ids.contains(id)).map(|(_, endpoint)| endpoint).collect();
-    let is_controller = |node: &Node| {
-        node.configured_id.is_some_and(|id| controller_ids.contains(&id)) || endpoints.contains(&node.endpoint)
-    };
-    // Without a leader, a broker that forwards the request doesn't respond.
-    let is_quorum_down = !has_leader(nodes) && nodes.values().any(|node| node.node_kind == NodeKind::Controller);
-    let knows_reassignments = |node: &Node| match node.role() {
-        Some(Role::ZookeeperBroker) => !is_quorum_down || !node.versions().is_some_and(ApiVersions::has_migration_flag),
-        _ => leaders.is_empty() && !is_quorum_down,
-    };
-    if let Some((key, ..)) = brokers().find(|(_, node, _)| knows_reassignments(node) && is_controller(node)) {
-        plans.entry(key.clone()).or_default().reassignments = true;
-    }
-    plans
+/// Two brokers, because the metadata of one can be stale. The second one has another source of its metadata if possible:
+/// it has the other role, or is the controller.
+fn sources(nodes: &Nodes) -> impl Iterator<Item = &Node> {
+    let mut brokers = nodes.values().filter(|node| broker_metadata(node).is_some());
+    let first = brokers.next();
+    let has_other_role = |node: &&Node| first.is_some_and(|first| node.role() != first.role());
+    let second =
+        brokers.clone().find(has_other_role).or_else(|| brokers.clone().find(|node| is_zookeeper_controller(node)));
+    first.into_iter().chain(second.or_else(|| brokers.next()))
+}
+
+fn is_zookeeper_controller(node: &Node) -> bool {
+    let names_itself = |metadata: &Metadata| metadata.controller_ids.iter().all(|id| Some(*id) == node.own_id());
+    node.role() == Some(Role::ZookeeperBroker) && node.metadata.result.as_ref().is_ok_and(names_itself)
 }
 
 /// Returns `None` if the broker's own id is unknown.
-fn broker_metadata(node: &Node) -> Option<&Metadata> {
+pub(super) fn broker_metadata(node: &Node) -> Option<&Metadata> {
     let metadata = node.metadata.result.as_ref().ok()?;
     let is_known = node.own_id().is_some();
     (node.node_kind == NodeKind::Broker && is_known && !metadata.brokers.is_empty()).then_some(metadata)
@@ -137,43 +94,26 @@ fn broker_metadata(node: &Node) -> Option<&Metadata> {
 async fn read_node<N: Network>(
     context: Arc<ProbeContext<N>>,
     mut node: Node,
-    plan: RequestPlan,
-    mut existing: Option<BTreeSet<Arc<str>>>,
+    existing: Option<BTreeSet<Arc<str>>>,
 ) -> Node {
     let stopwatch = Stopwatch::start();
-    let mut pooled = match context.connection(&node).await {
-        Ok(pooled) => pooled,
-        Err(error) => {
-            if plan.topics {
-                node.topics = stopwatch.error(error.clone());
-            }
-            if plan.reassignments {
-                node.reassignments = stopwatch.error(error);
-            }
-            return node;
-        }
-    };
-    let connection = &mut pooled.connection;
-    if plan.topics {
-        node.topics = connection.topics(existing.as_mut().unwrap_or(&mut BTreeSet::new())).await;
-        if let (Ok(topics), Some(unlisted)) = (&mut node.topics.result, existing) {
-            match hidden_topics(connection, &Vec::from_iter(unlisted)).await {
-                Ok(hidden) => topics.hidden = Some(hidden),
-                Err(error) => node.topics.result = Err(error),
-            }
-        }
-    }
-    // Sent last, because a missing response breaks the connection.
-    if plan.reassignments {
-        let stopwatch = Stopwatch::start();
-        node.reassignments = if connection.is_usable() {
-            stopwatch.answer(connection.reassignments(REASSIGNMENTS_TIMEOUT).await)
-        } else {
-            stopwatch.error(Error::new(ErrorKind::Closed, "the previous response was incomplete"))
-        };
-    }
-    context.release(&node, pooled);
+    let response = context.with_connection(&node, async |connection| topics(connection, existing).await).await;
+    node.topics = response.unwrap_or_else(|error| stopwatch.error(error));
     node
+}
+
+async fn topics<S: ByteStream>(
+    connection: &mut Connection<S>,
+    mut existing: Option<BTreeSet<Arc<str>>>,
+) -> Response<Topics> {
+    let mut response = connection.topics(existing.as_mut().unwrap_or(&mut BTreeSet::new())).await;
+    if let (Ok(topics), Some(unlisted)) = (&mut response.result, existing) {
+        match hidden_topics(connection, &Vec::from_iter(unlisted)).await {
+            Ok(hidden) => topics.hidden = Some(hidden),
+            Err(error) => response.result = Err(error),
+        }
+    }
+    response
 }
 
 /// `unlisted` are in log directories, but not in `Metadata`. A ZooKeeper broker keeps the directory of a topic that was

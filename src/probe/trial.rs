@@ -17,7 +17,7 @@ use crate::kafka::server_properties::settings::{
     LOG_DIR, LOG_DIRS, Listener, METADATA_DIR, PROTOCOL_VERSION, Settings, items, of_listener, without_listener,
 };
 use crate::kafka::server_properties::{Meta, ServerProperties};
-use crate::kafka::tcp::is_own_address;
+use crate::kafka::tcp::is_own_host;
 use crate::probe::network::Network;
 use crate::probe::pool::{ConnectionPool, ProbeContext};
 use crate::probe::snapshot::trial::{Directory, DirectoryContent, Host, OwnListener, Trial};
@@ -137,7 +137,7 @@ async fn has_own_address(settings: &Settings, limits: Limits) -> bool {
 
 /// `None` if the resolver doesn't respond.
 async fn is_here(endpoint: &Endpoint, limits: Limits) -> Option<bool> {
-    timeout_at(limits.request_deadline(), is_own_address(endpoint)).await.ok()?
+    timeout_at(limits.request_deadline(), is_own_host(&endpoint.host)).await.ok()?
 }
 
 async fn open_listener(

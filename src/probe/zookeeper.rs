@@ -3,10 +3,10 @@
 //! Opening and closing a session is its only effect.
 
 mod content;
+mod node_hosts;
 pub mod session;
 
 use std::fmt;
-use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -19,13 +19,14 @@ use tokio::time::{timeout, timeout_at};
 
 use crate::kafka::connection::ByteStream;
 use crate::kafka::endpoint::is_local;
-use crate::probe::network::Network;
+use crate::probe::network::{INNER_CONNECT_TIMEOUT, Network};
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::content::ZookeeperContent;
 use crate::probe::snapshot::{
     ApiVersions, ControllerZnode, Depth, Endpoint, Error, ErrorKind, MigrationZnode, Node, NodeId, NodeKind,
     Reassignment, Response, Role, Znodes,
 };
+use crate::probe::zookeeper::node_hosts::NodeHosts;
 use crate::probe::zookeeper::session::{REQUESTS_AT_ONCE, Session, Stored, malformed};
 use crate::probe::{ContentPlan, Nodes, Plan, Stopwatch, has_leader};
 
@@ -35,6 +36,8 @@ const NEXT_SERVER_AFTER: Duration = Duration::from_millis(500);
 const SERVERS_MAX: usize = 9;
 /// In characters. Kafka generates 22.
 const CLUSTER_ID_MAX: usize = 64;
+/// Of `--request-timeout`.
+const DEFAULT_REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 const DEFAULT_PORT: u16 = 2181;
 
 /// Parsed `zookeeper.connect`, such as `zk1:2181,zk2:2181/kafka`.
@@ -56,15 +59,20 @@ impl ConnectString {
             };
             Endpoint::of_peer(host.trim_start_matches('[').trim_end_matches(']'), port)
         };
-        let servers: Vec<Endpoint> =
-            servers.trim_end_matches([',', ' ']).split(',').map(server).collect::<Option<_>>()?;
+        // ZooKeeper's client skips empty entries, which templates often write.
+        let entries = servers.split(',').filter(|entry| !entry.trim().is_empty());
+        let servers = entries.map(server).collect::<Option<Vec<Endpoint>>>().filter(|servers| !servers.is_empty())?;
         let chroot = chroot.trim_matches([' ', '/']);
         let chroot = if chroot.is_empty() { String::new() } else { format!("/{chroot}") };
         Some(Self { servers, chroot })
     }
 
-    /// `localhost` in the configuration of a node is the host of that node.
+    /// `localhost` in the configuration of a node is the host of that node. On that host, ZooKeeper might listen on no other
+    /// address.
     fn relative_to(mut self, node: &Node) -> Self {
+        if node.peer_ip().is_some_and(|ip| ip.is_loopback()) {
+            return self;
+        }
         for server in self.servers.iter_mut().filter(|server| is_local(&server.host)) {
             server.host.clone_from(&node.endpoint.host);
         }
@@ -88,8 +96,8 @@ pub(crate) struct Target {
     has_reassignments: bool,
     /// The brokers whose registrations are read.
     brokers: Option<Vec<NodeId>>,
-    /// The addresses of the nodes that use ZooKeeper.
-    clients: Arc<[IpAddr]>,
+    /// The hosts of the nodes that use ZooKeeper.
+    clients: Arc<NodeHosts>,
 }
 
 /// Where to read the znodes. `None` unless the controllers write to ZooKeeper, or brokers need it for their next restart.
@@ -114,8 +122,7 @@ pub(crate) fn target(nodes: &Nodes, plan: &Plan) -> Option<Result<Target, Error>
     let on_zookeeper = || nodes.values().filter(|node| is_on_zookeeper(node)).filter_map(Node::own_id).collect();
     let brokers = || plan.interruptions.then(on_zookeeper);
     let users = nodes.values().filter(|node| writes_to_zookeeper(node) || is_on_zookeeper(node));
-    let clients: Arc<[IpAddr]> =
-        users.filter_map(|node| Some(node.peer.as_ref()?.address.parse::<SocketAddr>().ok()?.ip())).collect();
+    let clients = Arc::new(NodeHosts::new(users));
     let target = |address, uses_tls| Target {
         address,
         uses_tls,
@@ -242,17 +249,34 @@ async fn connect<N: Network>(
     server: &Endpoint,
     target: &Target,
 ) -> Result<N::Stream, Error> {
-    let stream = timeout_at(context.limits.request_deadline(), context.pool.network.zookeeper(server, target.uses_tls));
-    let timed_out = || Error::new(ErrorKind::ConnectTimedOut, context.limits.timeout_reason("connection"));
-    match stream.await.unwrap_or_else(|_| Err(timed_out())) {
+    let network = &context.pool.network;
+    let error = match network.zookeeper(server, target.uses_tls, context.limits, connect_timeout(&context.plan)).await {
+        Ok(stream) => return Ok(stream),
+        Err(error) => error,
+    };
+    let is_on_node = async || {
+        let is_on_node = timeout_at(context.limits.request_deadline(), target.clients.include_own(network, server));
+        is_on_node.await.unwrap_or(false)
+    };
+    let may_be_tunnel = context.plan.zookeeper.is_none() && (is_local(&server.host) || target.clients.are_mixed_up);
+    Err(match error.kind {
         // A firewall admits the hosts of the nodes. So the server's host is down, or its queue of connections is full.
-        Err(error)
-            if matches!(error.kind, ErrorKind::ConnectTimedOut | ErrorKind::Unreachable)
-                && context.pool.network.source_address(server).await.is_some_and(|it| target.clients.contains(&it)) =>
-        {
-            Err(Error::new(ErrorKind::TimedOut, format!("{}, from the host of a Kafka node", error.message)))
+        ErrorKind::ConnectTimedOut | ErrorKind::Unreachable if is_on_node().await => {
+            Error::new(ErrorKind::TimedOut, format!("{}, from the host of a Kafka node", error.message))
         }
-        result => result,
+        ErrorKind::Refused if may_be_tunnel && !is_on_node().await => {
+            Error::new(ErrorKind::Unreachable, "this address leads to ZooKeeper only on the hosts of the nodes")
+        }
+        _ => error,
+    })
+}
+
+/// Without `--zookeeper`, a firewall is normal, and must not cost a long timeout in every probe.
+fn connect_timeout(plan: &Plan) -> Duration {
+    if plan.zookeeper.is_some() && plan.request_timeout > DEFAULT_REQUEST_TIMEOUT {
+        plan.request_timeout
+    } else {
+        INNER_CONNECT_TIMEOUT.min(plan.request_timeout)
     }
 }
 
@@ -299,11 +323,13 @@ async fn get<N: Network>(
     let Some((first, others)) = paths.split_first() else { return Ok(Vec::new()) };
     let read = async {
         let (mut session, mut data) = open(context, server, stream, target, first).await?;
-        for paths in others.chunks(REQUESTS_AT_ONCE) {
-            let paths: Vec<String> = paths.iter().map(|path| format!("{}{path}", target.address.chroot)).collect();
-            data.extend(session.get(&paths).await?);
+        let paths: Vec<String> = others.iter().map(|path| format!("{}{path}", target.address.chroot)).collect();
+        let mut batches = paths.chunks(REQUESTS_AT_ONCE);
+        let last = batches.next_back().unwrap_or_default();
+        for paths in batches {
+            data.extend(session.get(paths).await?);
         }
-        session.close().await;
+        data.extend(session.get_and_close(last).await?);
         Ok(data)
     };
     within_limit(context, read).await
@@ -331,7 +357,7 @@ async fn open<N: Network>(
     let login = network.security(NodeKind::Broker).login.as_ref().filter(|login| login.is_kerberos());
     let data = match (session.get(&paths).await, login) {
         (Err(error), Some(login)) if error.kind == ErrorKind::Denied => {
-            session = Session::open(network.zookeeper(server, target.uses_tls).await?).await?;
+            session = Session::open(connect(context, server, target).await?).await?;
             session.log_in(login.begin_at_zookeeper(&server.host, context.limits.request_deadline()).await?).await?;
             session.get(&paths).await
         }

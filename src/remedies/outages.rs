@@ -46,6 +46,16 @@ pub(crate) const REACH_CONTROLLER_PORT: Remedy = Remedy::fix(
 
 pub(crate) const CORRECT_ID_OF_ADDRESS: Remedy = Remedy::fix("Correct the id before the @ of this address.");
 
+pub(crate) const SEPARATE_ADDRESSES: Remedy = Remedy::fix(
+    "Give each broker its own tunnel or port, and pass each with the right id: -b ID@HOST:PORT. A load balancer has no id.",
+);
+
+/// For a tunnel, or the port mapping of a container.
+pub(crate) const NAME_BROKER_ADDRESSES: Remedy = Remedy::fix(
+    "Pass each broker with its id and an address that works here, such as -b {example}. That broker is running, but \
+     advertises another address. If clients connect from here, correct advertised.listeners.",
+);
+
 pub(crate) const CHECK_METRICS_ENDPOINT: Remedy =
     Remedy::fix("Make sure that {url} returns metrics within --page-timeout.");
 

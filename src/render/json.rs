@@ -148,6 +148,7 @@ fn node(node: &NodeStatus) -> impl Serialize {
         node: node.node,
         endpoint: node.endpoint.as_ref().map(|endpoint| sanitize(&endpoint.to_string())),
         reachable: node.reachable,
+        presence: <&str>::from(node.presence),
         mode: node.mode.map(<&str>::from),
         role: node.role.map(<&str>::from),
         kafka_version: &node.kafka_version,

@@ -125,7 +125,7 @@ fn perfdata(report: &Report) -> String {
     }
     let brokers = || report.nodes.iter().filter(|node| matches!(node.node, Some(Subject::Broker(_))));
     if brokers().next().is_some() {
-        let down = brokers().filter(|node| node.is_down).count();
+        let down = brokers().filter(|node| node.presence.has_failed()).count();
         data.push(format!("brokers_down={down};0;;0;{}", brokers().count()));
     }
     if let Some(lag) = report.voters_lag_max {

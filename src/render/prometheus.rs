@@ -48,7 +48,7 @@ pub(crate) fn seconds(duration: Duration) -> String {
 
 fn mode(broker: &NodeStatus) -> &'static str {
     match broker.mode {
-        _ if broker.is_down => "down",
+        _ if broker.presence.has_failed() => "down",
         Some(mode) => mode.into(),
         None => "unknown",
     }

@@ -3,8 +3,10 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use crate::kafka::endpoint::is_local;
 use crate::kafka::releases::metadata_version::level;
-use crate::probe::snapshot::{BrokerList, Error, ErrorKind, Generation, Node, NodeId, Role};
+use crate::probe::certificates::{address, inter_broker_listener};
+use crate::probe::snapshot::{BrokerList, Endpoint, Error, ErrorKind, Generation, Node, NodeId, Role};
 use crate::signals::values::{BrokerMode, ReportedController};
 use crate::signals::view::ClusterView;
 use crate::signals::{
@@ -183,7 +185,7 @@ pub(crate) fn lists_brokers(node: &Node) -> SignalResult<bool> {
 pub(crate) fn listed(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
     let has_id = |list: &BrokerList| list.iter().any(|(listed, _)| *listed == id);
     let lists = &view.broker_lists;
-    let is_listed = view.once.listed_by_all.get_or_init(|| listed_by_all(lists)).contains(&id);
+    let is_listed = view.once.listed_by_all.get_or_init(|| listed_by_all(view)).contains(&id);
     let Some(list) = lists.iter().find(|list| is_listed || !has_id(list)) else {
         return unknown(ErrorKind::NoAddress, "no broker returned a broker list", None);
     };
@@ -197,10 +199,43 @@ pub(crate) fn listed(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
     Ok(Measurement::new(false, evidence).with_examples(nodes.map(|node| format!("not {}", node.endpoint))))
 }
 
-fn listed_by_all(lists: &[&BrokerList]) -> BTreeSet<NodeId> {
-    let ids = lists.iter().map(|list| list.iter().map(|(id, _)| *id).collect::<BTreeSet<NodeId>>());
-    ids.reduce(|all, ids| &all & &ids).unwrap_or_default()
+/// An expected broker that lists nobody has no metadata. That is its own fault, and not one of all others.
+fn listed_by_all(view: &ClusterView<'_>) -> BTreeSet<NodeId> {
+    let without_metadata = view.brokers().filter(|node| node.lists_no_broker());
+    let culprits: Option<BTreeSet<NodeId>> =
+        without_metadata.map(|node| node.own_id().filter(|id| view.expected_brokers.contains(id))).collect();
+    let Some(culprits) = culprits else { return BTreeSet::new() };
+    let lists = view.broker_lists.iter().filter(|list| !list.is_empty());
+    let ids = lists.map(|list| list.iter().map(|(id, _)| *id).collect::<BTreeSet<NodeId>>());
+    &ids.reduce(|all, ids| &all & &ids).unwrap_or_default() - &culprits
 }
+
+/// The address at which the other brokers and the controllers connect to this broker.
+pub(crate) fn inner_address(view: &ClusterView<'_>, id: NodeId) -> Option<Endpoint> {
+    let (node, _) = view.broker(id).ok()?;
+    let configs = node.configs.result.as_ref().ok()?;
+    address(node, configs, inter_broker_listener(configs))
+}
+
+/// A loopback address only works if all brokers share a host. Several addresses can belong to one host, so the cluster
+/// must also show the effect.
+pub const ADVERTISES_LOOPBACK: Signal<bool> = signal("loopback address for other hosts", |view, subject| {
+    let id = broker_id(subject)?;
+    let (node, _) = view.broker(id)?;
+    let Some(address) =
+        inner_address(view, id).filter(|address| is_local(&address.host) && !is_local(&node.endpoint.host))
+    else {
+        return measured(false, None);
+    };
+    let mut hosts = view.index.brokers.values().flatten().filter_map(|other| other.peer_ip());
+    let has_other_hosts = hosts.any(|host| Some(host) != node.peer_ip());
+    let mut degraded = view.brokers().flat_map(|node| &node.topics.result).flat_map(|topics| &topics.degraded);
+    let lacks_follower =
+        degraded.any(|it| it.leader == id && it.isr == [id] && it.offline.len() + 1 < it.replicas.len());
+    let is_wrong = has_other_hosts && (node.lists_no_broker() || lacks_follower);
+    let evidence = response_evidence(node, &node.configs, "DescribeConfigs", "advertised.listeners");
+    Ok(Measurement::new(is_wrong, evidence).with_examples(is_wrong.then(|| address.to_string())))
+});
 
 pub(crate) fn named_controller(node: &Node) -> SignalResult<ReportedController> {
     let (metadata, evidence) = read_response(node, &node.metadata, "Metadata", "ControllerId")?;

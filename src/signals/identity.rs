@@ -195,10 +195,13 @@ pub(crate) fn node_error(node: &Node) -> Option<Error> {
         (NodeKind::Controller, _) => node.quorum.result.as_ref().err(),
     };
     let is_login_error = |error: &&Error| error.kind.is_access_denied() && error.kind != ErrorKind::Denied;
-    main_error.filter(|error| error.kind.is_lost() || is_login_error(error)).cloned()
+    main_error.filter(|error| error.kind.is_lost() || is_login_error(error)).or(node.misdirection()).cloned()
 }
 
 /// Why an address without a unique id is of no use.
 pub(crate) fn unusable(node: &Node, ids: &BTreeSet<NodeId>) -> Option<Error> {
-    node_error(node).or_else(|| wrong_id(node, ids))
+    match wrong_id(node, ids) {
+        Some(error) if node.misdirection().is_some() => Some(error),
+        wrong_id => node_error(node).or(wrong_id),
+    }
 }

@@ -187,6 +187,14 @@ impl<'a> Leader<'a> {
         }
     }
 
+    /// Whether the node has fetched after the earlier response of the same leader.
+    pub(crate) fn has_heard_since(&self, earlier: &Leader<'_>, id: NodeId) -> bool {
+        /// The leader holds a fetch for this long, so it can outlive its sender.
+        const FETCH_WAIT_MS: i64 = 500;
+        let last_fetch = self.quorum_info.voter(id).or_else(|| self.observer(id)).and_then(|it| it.last_fetch);
+        is_same(earlier, self) && last_fetch > Some(earlier.now.saturating_add(FETCH_WAIT_MS))
+    }
+
     pub(crate) fn has_lost(&self, id: NodeId) -> bool {
         let is_old = |last_fetch| self.ago(last_fetch).is_some_and(|ago| ago > FETCH_MAX);
         id != self.id() && self.quorum_info.voter(id).is_some_and(|voter| voter.last_fetch.is_none_or(is_old))

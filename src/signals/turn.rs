@@ -9,6 +9,7 @@ use std::collections::BTreeSet;
 use crate::probe::snapshot::{ErrorKind, NodeId};
 use crate::signals::brokers::BROKER_MODE;
 use crate::signals::leader::Leader;
+use crate::signals::presence::require_reached;
 use crate::signals::subject::{Subject, ranges};
 use crate::signals::turn::rounds::Line;
 use crate::signals::values::{BrokerMode, Phase};
@@ -94,7 +95,9 @@ const NOTHING_DUE: &str = "no restart is due";
 /// A broker counts only with its current registration, because the controllers fence it until it has caught up.
 pub(crate) fn broker_progress(view: &ClusterView<'_>, id: NodeId, has_taken: HasTaken) -> Known<Progress> {
     let log = view.log()?;
-    let Ok(mode) = BROKER_MODE.read(view, Subject::Broker(id)) else { return Ok(Progress::Restarting) };
+    let Ok(mode) = BROKER_MODE.read(view, Subject::Broker(id)) else {
+        return require_reached(view, id).map(|()| Progress::Restarting);
+    };
     // Without the migration flag, a broker doesn't use the registration that it may still have.
     let registration = log.broker(id).filter(|_| mode.upper_bound() > BrokerMode::Zookeeper);
     if registration.is_some_and(|it| it.fenced || it.in_controlled_shutdown) {

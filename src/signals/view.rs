@@ -6,8 +6,8 @@ use std::sync::LazyLock;
 
 use crate::kafka::releases::Minor;
 use crate::probe::snapshot::{
-    ApiVersions, BrokerList, Error, ErrorKind, Expected, Gauge, MetricsPage, Node, NodeId, NodeKind, Probe, Role,
-    Snapshot, Topics,
+    ApiVersions, BrokerList, Error, ErrorKind, Expected, Gauge, LeaderEpochs, MetricsPage, Node, NodeId, NodeKind,
+    Probe, Role, Snapshot, Topics,
 };
 use crate::signals::gauge::Gauges;
 use crate::signals::identity::NodeIndex;
@@ -52,6 +52,7 @@ pub(crate) struct Once<'a> {
     pub(crate) broker_on_zookeeper: OnceCell<SignalResult<bool>>,
     pub(crate) cluster_ids: OnceCell<ClusterIds<'a>>,
     pub(crate) cluster_match: OnceCell<SignalResult<ClusterMatch>>,
+    pub(crate) current_epochs: OnceCell<Option<(NodeId, LeaderEpochs)>>,
     pub(crate) listed_by_all: OnceCell<BTreeSet<NodeId>>,
     pub(crate) broker_settings: OnceCell<Vec<BrokerSetting<'a>>>,
     pub(crate) min_isrs: OnceCell<MinIsrs<'a>>,
@@ -220,6 +221,9 @@ impl<'a> ClusterView<'a> {
         if let Some(other) = responding.next() {
             let message = format!("{} and {} both respond as this broker", node.endpoint, other.endpoint);
             return unknown(ErrorKind::Ambiguous, message, api_versions_evidence(node, "ApiKeys"));
+        }
+        if let Some(error) = node.misdirection() {
+            return unavailable(error.clone(), api_versions_evidence(node, "ApiKeys"));
         }
         match role(node)? {
             Role::Controller => wrong_role(node, Role::Controller),

@@ -178,7 +178,12 @@ impl Cluster {
             broker.in_sync_from = Some(self.now);
         }
         let ids: Vec<NodeId> = self.brokers.keys().copied().collect();
-        self.topics = Arc::new(initial_topics(&ids));
+        self.set_topics(Arc::new(initial_topics(&ids)));
+    }
+
+    /// Before the metadata migration.
+    pub fn set_topics(&mut self, topics: Arc<Vec<Topic>>) {
+        self.topics = topics;
         self.znodes = Arc::new(content::znodes(&self.topics));
     }
 

@@ -98,7 +98,7 @@ const DRIP: Duration = Duration::from_millis(10);
 impl Fault {
     /// Each fault with the nodes that can have it, and what such a node does.
     pub const ALL: [(Self, FaultTarget, &'static str); 51] = [
-        (Self::Refuse, Any, "refuses connections"),
+        (Self::Refuse, Any, "refuses connections, like a node that has just stopped"),
         (Self::Silent, Any, "accepts connections but never responds"),
         (Self::Slow(SLOW), Any, "responds after 2 s, or after a given time as in slow:3s"),
         (Self::Cut, Any, "closes the connection halfway through each response"),

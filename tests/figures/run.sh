@@ -7,6 +7,7 @@
 #   sh tests/figures/run.sh content      updates only the table of the comparison with ZooKeeper
 #   sh tests/figures/run.sh next-file    updates only the table of --server-properties
 #   sh tests/figures/run.sh plan         updates only the table of plan
+#   sh tests/figures/run.sh round-trips  updates only the table of round trips
 #   sh tests/figures/run.sh smoke        tests the measurement with a debug build and 10 brokers; updates nothing
 set -eu
 cd "$(dirname "$0")/../.."

@@ -11,6 +11,7 @@ use std::str::from_utf8;
 use std::sync::Arc;
 use std::time::Duration;
 
+use kraft_check::kafka::connection::Limits;
 use kraft_check::kafka;
 use kraft_check::probe::network::{HttpRequest, HttpResponse, Network};
 use kraft_check::probe::pool::ConnectionPool;
@@ -38,7 +39,7 @@ struct OnePage(String);
 impl Network for OnePage {
     type Stream = Empty;
 
-    async fn connect(&self, _: NodeKind, _: &Endpoint) -> Result<Empty, kafka::Error> {
+    async fn connect(&self, _: NodeKind, _: &Endpoint, _: Limits) -> Result<Empty, kafka::Error> {
         Err(kafka::Error::new(kafka::ErrorKind::Refused, "connection refused"))
     }
 

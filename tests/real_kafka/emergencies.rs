@@ -1,8 +1,8 @@
 //! From each broken state, a script that only reads the fields of `gate rollback` ends with a healthy ZooKeeper cluster.
 
 mod clients;
-mod script;
-mod site;
+pub(crate) mod script;
+pub(crate) mod site;
 
 use serde_json::Value;
 

@@ -33,6 +33,7 @@ mod lost_disks;
 mod lost_metadata;
 mod membership;
 mod misconfigured;
+mod networks;
 mod new_brokers;
 mod next_files;
 mod node_identity;
@@ -66,6 +67,7 @@ mod harness {
     pub(crate) mod jolokia;
     pub(crate) mod jvm;
     pub(crate) mod lab;
+    pub(crate) mod network;
     pub(crate) mod node;
     pub(crate) mod polling;
     pub(crate) mod ports;

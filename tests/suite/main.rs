@@ -26,6 +26,7 @@ mod wire {
     pub(crate) mod logins_set;
     mod logs;
     pub(crate) mod memory_limits;
+    pub(crate) mod names;
     mod pages;
     pub(crate) mod protocol {
         mod decode;
@@ -100,6 +101,7 @@ mod verdicts {
         mod one_node;
         mod several_nodes;
     }
+    pub(crate) mod networks;
     mod rollback;
     mod since;
     pub(crate) mod upgrade {

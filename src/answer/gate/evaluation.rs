@@ -18,6 +18,7 @@ use crate::judge::question::{GateQuery, Parameter, Steps};
 use crate::probe::snapshot::NodeKind;
 use crate::report::text::clause;
 use crate::report::{FindingStatus, Verdict, Warning};
+use crate::signals::presence::Presence;
 use crate::signals::roles::roles;
 use crate::signals::stop::controller_lists::{dependent_brokers, stops_controller};
 use crate::signals::stop::stopping;
@@ -118,7 +119,7 @@ fn evaluate_cluster(query: &GateQuery<'_>, checks: &[&'static Check], done: Opti
         }
         None
     };
-    let outages = if is_next { outages(query.view()) } else { Vec::new() };
+    let outages = if is_next { outages(query.view()) } else { blind_spots(&results, query.view()) };
     GateEvaluation { results, outages, done, is_next, stopping: None, accepted }
 }
 
@@ -174,7 +175,15 @@ fn evaluate_stop(query: &GateQuery<'_>) -> GateEvaluation {
         // What waiting would cure has the same cause, or doesn't matter yet.
         results.retain(|it| it.finding.status != FindingStatus::NotYet);
     }
-    GateEvaluation { results, outages: Vec::new(), done: None, is_next: true, stopping: None, accepted: Vec::new() }
+    let outages = blind_spots(&results, view);
+    GateEvaluation { results, outages, done: None, is_next: true, stopping: None, accepted: Vec::new() }
+}
+
+/// The nodes that this host can't reach, if the answer is unknown. Nodes that are down have their own checks.
+fn blind_spots(results: &[CheckResult], view: &ClusterView<'_>) -> Vec<Outage> {
+    let mut outages = if verdict(results) == Verdict::Unknown { outages(view) } else { Vec::new() };
+    outages.retain(|outage| outage.presence == Presence::NotReached || !view.any_response());
+    outages
 }
 
 /// The first check of the turn that doesn't pass, or else the last one. `None` if the step isn't a rolling restart, or if

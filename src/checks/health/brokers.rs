@@ -3,7 +3,9 @@
 use crate::checks::certificates::CERTIFICATES_VALID;
 use crate::checks::manual_steps::BROKERS;
 use crate::checks::scope::Scope::ExpectedBrokers;
-use crate::checks::shared::root_causes::{BROKERS_NOT_COMMANDED, CLUSTER_HAS_CONTROLLER};
+use crate::checks::shared::root_causes::{
+    BROKER_ADDRESS_WORKS, BROKER_GETS_METADATA, BROKERS_NOT_COMMANDED, CLUSTER_HAS_CONTROLLER,
+};
 use crate::checks::shared::{BROKER_IN_EXPECTED_CLUSTER, BROKER_LISTS_OTHERS, BROKERS_KNOWN, NO_UNEXPECTED_BROKER};
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::remedies::shared::{CHECK_BROKER, START_NODE};
@@ -27,6 +29,7 @@ pub(crate) const BROKER_RESPONDS: Check = check(Definition {
 pub(super) static CHECKS: &[Check] = &[
     BROKER_RESPONDS,
     CLUSTER_HAS_CONTROLLER,
+    BROKER_ADDRESS_WORKS,
     check(Definition {
         id: "broker-listed",
         scope: ExpectedBrokers,
@@ -34,7 +37,7 @@ pub(super) static CHECKS: &[Check] = &[
         failure: Failure::Symptom(Severity::Error),
         predicate: "are listed by every broker",
         passed: "every broker lists {node}",
-        failed: "{node} is running, but not every broker lists it",
+        failed: "{node} isn't listed by every broker",
         unknown: "can't tell whether every broker lists {node}",
         because: "A broker that is missing in a list is fenced or not registered, or the network is split.",
         source: "Metadata: Brokers; KRaftMetadataCache.scala lists brokers that are not fenced",
@@ -42,6 +45,7 @@ pub(super) static CHECKS: &[Check] = &[
         remedy: CHECK_BROKER,
     })
     .symptom_of(BROKERS_NOT_COMMANDED),
+    BROKER_GETS_METADATA,
     NO_UNEXPECTED_BROKER,
     BROKER_LISTS_OTHERS,
     BROKERS_KNOWN,

@@ -9,6 +9,7 @@ use crate::checks::scope::Scope::Cluster;
 use crate::checks::shared::root_causes::BROKERS_NOT_COMMANDED;
 use crate::checks::stop::REPLACE_REMOVED_REPLICA;
 use crate::checks::{Check, Definition, Failure, Severity, check};
+use crate::remedies::caution::Caution;
 use crate::remedies::question::Question;
 use crate::remedies::rescue::{ELECT_ONLY_REPLICA, unelected};
 use crate::remedies::shared::{KEEP_MIN_ISR, WAIT_FOR_REASSIGNMENT};
@@ -20,8 +21,10 @@ use crate::signals::topics::{
     TOPICS_TO_DELETE, UNDER_MIN_ISR, UNDER_REPLICATED,
 };
 
-const WAIT_FOR_REPLICAS: &str = "Wait until all replicas are in sync. If the number of affected partitions doesn't \
-    fall, check for slow or failed brokers.";
+const WAIT_FOR_REPLICAS: Remedy = Remedy::new("wait-for-replicas", "Wait until all replicas are in sync.").cautions(|_, _| {
+    let advice = "If the number of affected partitions doesn't fall, check for slow brokers, and whether the brokers reach each other.";
+    vec![Caution::new("check-connections", advice)]
+});
 
 /// Waiting doesn't help then.
 const CORRECT_PROTOCOL: Remedy = Remedy::new(
@@ -168,7 +171,7 @@ pub(super) static PARTITIONS: &[Check] = &[
         because: "Every restart takes another replica offline, so these partitions can lose their last one.",
         source: "Metadata: ReplicaNodes, IsrNodes",
         manual_steps: &[TOPICS],
-        remedy: Remedy::new("wait-for-replicas", WAIT_FOR_REPLICAS),
+        remedy: WAIT_FOR_REPLICAS,
     }).symptom_of(BROKERS_NOT_COMMANDED)
     .or_cheaper(has_misunderstood_protocol, CORRECT_PROTOCOL)
     .never("Don't restart another broker before all replicas are in sync."),
@@ -184,7 +187,7 @@ pub(super) static PARTITIONS: &[Check] = &[
         because: "Producers with acks=all can't write to a partition below min.insync.replicas.",
         source: "Partition.scala: isUnderMinIsr; DescribeConfigs: min.insync.replicas",
         manual_steps: &[TOPICS],
-        remedy: Remedy::new("wait-for-replicas", WAIT_FOR_REPLICAS),
+        remedy: WAIT_FOR_REPLICAS,
     }).symptom_of(BROKERS_NOT_COMMANDED)
     .never("Don't lower min.insync.replicas to continue with the migration."),
     check(Definition {

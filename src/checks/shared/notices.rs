@@ -98,10 +98,13 @@ fn unidentified_brokers<'a>(
     occasion: Occasion<'a>,
 ) -> impl Iterator<Item = (&'a Endpoint, &'a BTreeSet<NodeId>)> {
     let is_missing = |subject| BROKER_MODE.read(view, subject).is_err();
-    let matters = view.declared.brokers.is_none() || Scope::ExpectedBrokers.resolve(view).into_iter().any(is_missing);
+    let expected = Scope::ExpectedBrokers.resolve(view);
+    let lacks_broker = expected.is_empty() || expected.into_iter().any(is_missing);
     view.index.unidentified.iter().filter_map(move |(node, ids)| {
         let is_problem = unusable(node, ids).is_some_and(|error| occasion.problems.contains(&error.kind.id()));
         let responds = node.node_kind == NodeKind::Broker && node.api_versions.result.is_ok();
+        let may_be_unlisted = view.declared.brokers.is_none() && (!ids.is_empty() || node.lists_no_broker());
+        let matters = (lacks_broker || may_be_unlisted) && node.reported_id.result.is_err();
         (matters && responds && !is_problem).then_some((&node.endpoint, ids))
     })
 }

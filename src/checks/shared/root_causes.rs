@@ -1,27 +1,74 @@
 //! The checks whose failure makes replicas fall behind, and brokers disappear from the lists of the others.
 
-use crate::checks::conditions::{Condition, MIGRATED_AND_ON_ZOOKEEPER, applies};
-use crate::checks::manual_steps::{CONTROLLER_ZNODE, STATUS, TO_BROKERS_LOG};
+use crate::checks::conditions::{BROKER_ANSWERS, Condition, MIGRATED_AND_ON_ZOOKEEPER, applies};
+use crate::checks::manual_steps::{ADVERTISED, CONTROLLER_ZNODE, STATUS, TO_BROKERS_LOG};
 use crate::checks::scope::Scope::{Cluster, ExpectedBrokers, Quorum};
 use crate::checks::shared::ZOOKEEPER_RUNS;
 use crate::checks::shared::causes::BROKER_NOT_FOLLOWING;
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::probe::certificates::inter_broker_listener;
+use crate::probe::snapshot::Endpoint;
 use crate::remedies::caution::{Caution, When};
 use crate::remedies::config_changes::own_configs;
 use crate::remedies::question::Question;
 use crate::remedies::shared::CHECK_BROKER;
-use crate::remedies::{Remedy, Targets};
-use crate::signals::brokers::REPORTED_CONTROLLER;
+use crate::remedies::{Pace, Remedy, Targets};
+use crate::signals::brokers::{ADVERTISES_LOOPBACK, REPORTED_CONTROLLER, inner_address};
 use crate::signals::control::{BROKER_IS_CONTROLLER, all_running_without_flag, any_broker_uses_quorum};
 use crate::signals::elections::REPEATED_ELECTIONS;
 use crate::signals::measured;
+use crate::signals::old_metadata::MISSES_UPDATES;
 use crate::signals::subject::{Subject, join};
 use crate::signals::values::ReportedController;
 use crate::signals::view::ClusterView;
 
 /// Without a controller that commands them, the brokers learn nothing about each other or about new leaders.
-pub(crate) static BROKERS_NOT_COMMANDED: &[Check] = &[LEADER_STAYS, BROKER_FOLLOWS_QUORUM, ZOOKEEPER_RUNS];
+pub(crate) static BROKERS_NOT_COMMANDED: &[Check] =
+    &[LEADER_STAYS, BROKER_ADDRESS_WORKS, BROKER_FOLLOWS_QUORUM, ZOOKEEPER_RUNS, BROKER_GETS_METADATA];
+
+pub(crate) const BROKER_ADDRESS_WORKS: Check = check(Definition {
+    id: "broker-address-works",
+    scope: ExpectedBrokers,
+    assertion: ADVERTISES_LOOPBACK.is(false),
+    failure: Failure::Problem(Severity::Error),
+    predicate: "aren't cut off by a loopback address",
+    passed: "no loopback address cuts off {node}",
+    failed: "{node} advertises an address that other hosts can't reach{examples}",
+    unknown: "can't tell whether {node} advertises a loopback address",
+    because: "The other brokers and the controller connect to their own host instead of this broker.",
+    source: "DescribeConfigs: advertised.listeners, inter.broker.listener.name; observed on 3.9.2",
+    manual_steps: &[ADVERTISED],
+    remedy: Remedy::new(
+        "correct-advertised-listener",
+        "Put the host name of {nodes} into advertised.listeners, for the listener between the brokers. Then {restart}.",
+    )
+    .stops(Pace::InTurn),
+})
+.when(&BROKER_ANSWERS);
+
+pub(crate) const BROKER_GETS_METADATA: Check = check(Definition {
+    id: "broker-gets-metadata",
+    scope: ExpectedBrokers,
+    assertion: MISSES_UPDATES.is(false),
+    failure: Failure::Problem(Severity::Error),
+    predicate: "get the metadata from the active controller",
+    passed: "{node} knows the current partition leaders",
+    failed: "{node} has old metadata{examples}",
+    unknown: "can't tell whether {node} knows the current partition leaders",
+    because: "The active controller connects to each ZooKeeper broker. A broker that it can't reach never learns that \
+        it leads a partition, so this partition refuses writes.",
+    source: "Metadata: LeaderEpoch; ControllerChannelManager.scala; observed on 3.9.2",
+    manual_steps: &[CONTROLLER_ZNODE, ADVERTISED],
+    remedy: Remedy::new(
+        "reconnect-controller",
+        "Restore the connection from the active controller to {nodes}. The log of that controller has the error.",
+    )
+    .cautions(|view, nodes| vec![reach_brokers(view, nodes)]),
+})
+.optional()
+.when(&BROKER_ANSWERS)
+.symptom_of(&[LEADER_STAYS, BROKER_FOLLOWS_QUORUM, ZOOKEEPER_RUNS])
+.never("Don't restart another broker before this one has up-to-date metadata.");
 
 pub(crate) const LEADER_STAYS: Check = check(Definition {
     id: "leader-stays",
@@ -103,21 +150,23 @@ const CHECK_CONTROLLERS: Remedy =
 
 /// The controllers connect to the brokers for the first time after the metadata migration.
 fn needs_of_controllers(view: &ClusterView<'_>, brokers: &[Subject]) -> Vec<Caution> {
-    let addresses: Vec<String> = brokers.iter().filter_map(|broker| inter_broker_address(view, *broker)).collect();
-    let addresses = if addresses.is_empty() { "the listener between the brokers".to_owned() } else { join(&addresses) };
-    let reach = "Every controller must reach {addresses}, with the TLS settings and the login of this listener.";
     let authorize = "If the log has CLUSTER_AUTHORIZATION_FAILED, add the user of the controllers to super.users of \
         the brokers.";
-    vec![
-        Caution::new("reach-brokers", reach).with("addresses", addresses),
-        Caution::new("authorize-controllers", authorize),
-    ]
+    vec![reach_brokers(view, brokers), Caution::new("authorize-controllers", authorize)]
+}
+
+fn reach_brokers(view: &ClusterView<'_>, brokers: &[Subject]) -> Caution {
+    let address = |broker: &Subject| registered_address(view, *broker).or_else(|| inner_address(view, broker.id()?));
+    let addresses: Vec<String> = brokers.iter().filter_map(address).map(|address| address.to_string()).collect();
+    let addresses = if addresses.is_empty() { "the listener between the brokers".to_owned() } else { join(&addresses) };
+    let reach = "Every controller must reach {addresses}, with the TLS settings and the login of this listener.";
+    Caution::new("reach-brokers", reach).with("addresses", addresses)
 }
 
 /// The address that the controllers take from the registration of the broker.
-fn inter_broker_address(view: &ClusterView<'_>, broker: Subject) -> Option<String> {
+fn registered_address(view: &ClusterView<'_>, broker: Subject) -> Option<Endpoint> {
     let name = inter_broker_listener(own_configs(view, broker)?);
     let registration = view.log().ok()?.broker(broker.id()?)?;
     let listener = registration.listeners.iter().find(|listener| listener.name.eq_ignore_ascii_case(name))?;
-    Some(listener.endpoint.to_string())
+    Some(listener.endpoint.clone())
 }

@@ -83,6 +83,15 @@ pub struct ReplicaSet<'a> {
     pub in_sync: &'a [NodeId],
 }
 
+/// What a broker knows about some topics. Brokers with the same metadata return the same numbers.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct LeaderEpochs {
+    pub partitions: u32,
+    /// Every change of a leader increases it. `None` before Kafka 2.1.
+    pub sum: Option<i64>,
+}
+
 /// The topics with a replica on a broker.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]

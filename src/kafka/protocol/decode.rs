@@ -291,20 +291,29 @@ pub fn configs(reader: &mut Reader<'_>, version: i16) -> Result<Configs, Error> 
         (None, _) => {
             has_code(protocol::CLUSTER_AUTHORIZATION_FAILED)
                 .try_for_each(|denied| DescribeConfigsRequest::check(denied.error_code))?;
+            if let [resource] = &*resources
+                && let (Some(actual), Ok(asked)) = (expected_id(resource), resource.name.parse::<NodeId>())
+            {
+                return Err(Error::new(
+                    ErrorKind::Ambiguous,
+                    format!("the address of node {asked} leads to node {actual}"),
+                ));
+            }
             Err(Error::new(ErrorKind::ErrorCode, "DescribeConfigs rejected every known node id"))
         }
     }
 }
 
-/// Reads the id from `Unexpected broker id, expected 1 or empty string, but received 2` (`ConfigHelper.scala`).
 pub fn broker_id(reader: &mut Reader<'_>, version: i16) -> Result<NodeId, Error> {
-    let resources = resources(reader, version)?;
-    let id = resources.iter().find_map(|resource| {
-        let rest = resource.error_message.strip_prefix(b"Unexpected broker id, expected ")?;
-        let digits = rest.split(|byte| !byte.is_ascii_digit()).next()?;
-        str::from_utf8(digits).ok()?.parse().ok()
-    });
+    let id = resources(reader, version)?.iter().find_map(expected_id);
     id.ok_or_else(|| Error::new(ErrorKind::NotShown, "the broker doesn't report its id"))
+}
+
+/// Reads the id from `Unexpected broker id, expected 1 or empty string, but received 2` (`ConfigHelper.scala`).
+fn expected_id(resource: &Resource<'_>) -> Option<NodeId> {
+    let rest = resource.error_message.strip_prefix(b"Unexpected broker id, expected ")?;
+    let digits = rest.split(|byte| !byte.is_ascii_digit()).next()?;
+    str::from_utf8(digits).ok()?.parse().ok()
 }
 
 /// From `TopicConfig.java`.

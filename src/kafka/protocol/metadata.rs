@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use kafka_protocol::messages::MetadataRequest;
 
-use crate::kafka::model::topics::{LedPartitions, Partition, Topics};
+use crate::kafka::model::topics::{LeaderEpochs, LedPartitions, Partition, Topics};
 use crate::kafka::model::{BrokerList, Metadata};
 use crate::kafka::protocol::metadata::summary::Summary;
 use crate::kafka::protocol::reader::{Malformed, Reader};
@@ -23,6 +23,8 @@ pub const TOPICS_LIMIT: usize = 12 * 1024 * 1024;
 /// Maximum number of degraded partitions kept per response. In memory, a partition takes more than ten times its size
 /// on the wire.
 pub const DEGRADED_MAX: usize = 10_000;
+/// The version of Kafka 2.1 (KIP-320).
+const FIRST_WITH_EPOCH: i16 = 7;
 /// Bounds memory.
 const PARTITIONS_ON_BROKER_MAX: usize = 50_000;
 /// Maximum length of a topic name in bytes (`Topic.java`). Longer names are truncated.
@@ -144,6 +146,24 @@ pub fn missing_topics(reader: &mut Reader<'_>, version: i16) -> Result<Vec<Arc<s
     topics_with_error(reader, version, UNKNOWN_TOPIC_OR_PARTITION)
 }
 
+/// Reads a response with named topics.
+pub fn leader_epochs(reader: &mut Reader<'_>, version: i16) -> Result<LeaderEpochs, Error> {
+    skip_to_topics(reader)?;
+    let (mut partitions, mut sum, mut is_denied) = (0, 0, false);
+    each_topic(reader, version, |reader| {
+        is_denied |= topic_start(reader, version)?.0 == TOPIC_AUTHORIZATION_FAILED;
+        for _ in 0..reader.count()? {
+            partitions += 1;
+            sum += i64::from(partition_with_epoch(reader, version)?.1.unwrap_or_default());
+        }
+        Ok(())
+    })?;
+    if is_denied {
+        return Err(Error::new(ErrorKind::NotShown, "this broker hides topics that another one shows"));
+    }
+    Ok(LeaderEpochs { partitions, sum: (version >= FIRST_WITH_EPOCH).then_some(sum) })
+}
+
 fn topics_with_error(reader: &mut Reader<'_>, version: i16, code: i16) -> Result<Vec<Arc<str>>, Error> {
     skip_to_topics(reader)?;
     let mut topics = Vec::new();
@@ -232,12 +252,14 @@ pub(crate) fn topic_name(name: Option<&[u8]>) -> Arc<str> {
 
 /// The caller sets the topic name.
 fn partition(reader: &mut Reader<'_>, version: i16) -> Result<Partition, Malformed> {
+    Ok(partition_with_epoch(reader, version)?.0)
+}
+
+fn partition_with_epoch(reader: &mut Reader<'_>, version: i16) -> Result<(Partition, Option<i32>), Malformed> {
     let (error_code, index, leader) = (reader.short()?, reader.int()?, reader.int()?);
-    if version >= 7 {
-        reader.take(4)?; // LeaderEpoch
-    }
+    let epoch = if version >= FIRST_WITH_EPOCH { Some(reader.int()?) } else { None };
     let (replicas, isr) = (reader.ints()?, reader.ints()?);
     let offline = if version >= 5 { reader.ints()? } else { Vec::new() };
     reader.tags()?;
-    Ok(Partition { topic: Arc::default(), index, error_code, leader, replicas, isr, offline })
+    Ok((Partition { topic: Arc::default(), index, error_code, leader, replicas, isr, offline }, epoch))
 }

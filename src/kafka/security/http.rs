@@ -3,9 +3,12 @@
 use std::sync::Arc;
 
 use reqwest::Client;
+use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 use reqwest::redirect::Policy;
 use rustls::crypto::ring;
 use rustls::{ClientConfig, RootCertStore};
+
+use crate::kafka::dns;
 
 /// Ignores proxies and redirects, so that no other server receives credentials.
 /// Without `tls`, the client trusts no certificate and doesn't load any.
@@ -15,10 +18,23 @@ pub fn client(tls: Option<&ClientConfig>) -> Result<Client, String> {
     let tls = tls.map_or_else(empty_trust_config, |tls| Ok(tls.clone()))?;
     let builder = Client::builder()
         .tls_backend_preconfigured(tls)
+        .dns_resolver(Arc::new(Names))
         .no_proxy()
         .redirect(Policy::none())
         .user_agent(concat!("kraft-check/", env!("CARGO_PKG_VERSION")));
     builder.build().map_err(|error| format!("can't create the HTTP client ({})", innermost(&error)))
+}
+
+/// Resolves the same names as the connections to Kafka.
+struct Names;
+
+impl Resolve for Names {
+    fn resolve(&self, name: Name) -> Resolving {
+        Box::pin(async move {
+            let addresses = dns::resolve(name.as_str(), 0).await.map_err(|error| error.message)?;
+            Ok(Box::new(addresses.into_iter()) as Addrs)
+        })
+    }
 }
 
 fn empty_trust_config() -> Result<ClientConfig, String> {

@@ -1,6 +1,7 @@
 use serde_json::{Value, json};
 use tokio::io::DuplexStream;
 
+use crate::kafka::connection::Limits;
 use crate::kafka::{Endpoint, Error, ErrorKind};
 use crate::probe::metrics::prometheus::{Lines, read};
 use crate::probe::metrics::{self, Requests, jolokia};
@@ -80,7 +81,7 @@ struct Agent(Value);
 impl Network for Agent {
     type Stream = DuplexStream;
 
-    async fn connect(&self, _: NodeKind, _: &Endpoint) -> Result<DuplexStream, Error> {
+    async fn connect(&self, _: NodeKind, _: &Endpoint, _: Limits) -> Result<DuplexStream, Error> {
         Err(Error::new(ErrorKind::Refused, "connection refused"))
     }
 

@@ -120,7 +120,7 @@ async fn try_peers(client: Client, peers: Vec<(Peer, Endpoint)>, concurrency: us
 
 impl Client {
     async fn attempt(&self, peer: Peer, endpoint: &Endpoint, logins: &Semaphore) -> Result<Outcome, Error> {
-        let tcp = self.within_limit("connection", tcp::connect_tcp(endpoint)).await?;
+        let tcp = tcp::connect_within(endpoint, self.limits, self.limits.request_timeout).await?;
         let security = match &self.security {
             Ok(security) => security,
             Err(obstacle) => {

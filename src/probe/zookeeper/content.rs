@@ -126,25 +126,24 @@ impl<S: ByteStream> ContentReader<'_, S> {
 
     async fn acls(&mut self) -> Result<(), Error> {
         for (root, is_prefix) in [("/kafka-acl", false), ("/kafka-acl-extended/prefixed", true)] {
-            for resource_type in RESOURCE_TYPES {
-                let parent = format!("{root}/{resource_type}");
-                let resources = self.children(&parent, &[Kind::Acls]).await?;
-                self.parse_each(&parent, &resources, &[Kind::Acls], |found, resource, data: AclData| {
-                    data.acls.into_iter().try_for_each(|entry| {
-                        let acl = Acl {
-                            resource_type: resource_type.to_owned(),
-                            resource: resource.to_string(),
-                            is_prefix,
-                            principal: entry.principal,
-                            host: entry.host,
-                            operation: usual_spelling(&entry.operation, &OPERATIONS),
-                            permission: usual_spelling(&entry.permission_type, &PERMISSIONS),
-                        };
-                        found.add(Item::Acl(Arc::new(acl)), Value::Present)
-                    })
+            let types = RESOURCE_TYPES.map(Arc::from);
+            let resources = self.grandchildren(root, &types, &[Kind::Acls]).await?;
+            self.parse_each(root, &resources, &[Kind::Acls], |found, path, data: AclData| {
+                let (resource_type, resource) = path.split_once('/').unwrap_or_default();
+                data.acls.into_iter().try_for_each(|entry| {
+                    let acl = Acl {
+                        resource_type: resource_type.to_owned(),
+                        resource: resource.to_owned(),
+                        is_prefix,
+                        principal: entry.principal,
+                        host: entry.host,
+                        operation: usual_spelling(&entry.operation, &OPERATIONS),
+                        permission: usual_spelling(&entry.permission_type, &PERMISSIONS),
+                    };
+                    found.add(Item::Acl(Arc::new(acl)), Value::Present)
                 })
-                .await?;
-            }
+            })
+            .await?;
         }
         Ok(())
     }
@@ -158,20 +157,37 @@ impl<S: ByteStream> ContentReader<'_, S> {
         let (parent, kinds) = ("/config/users", &[Kind::UserQuotas, Kind::ScramUsers]);
         let users = self.children(parent, kinds).await?;
         self.parse_each(parent, &users, kinds, |found, user, data| found.add_quotas(&[("user", user)], data)).await?;
-        let mut pairs: Vec<Arc<str>> = Vec::new();
-        let path = |user: &str| format!("{parent}/{user}/clients");
-        self.request_each(Operation::Children, &users, path, kinds, |found, user, znode| {
-            znode.children()?.into_iter().flatten().try_for_each(|client| {
-                pairs.push(format!("{user}/clients/{client}").into());
-                found.count(NAME_BYTES + user.len() + client.len())
-            })
-        })
-        .await?;
+        let clients: Vec<Arc<str>> = users.iter().map(|user| format!("{user}/clients").into()).collect();
+        let pairs = self.grandchildren(parent, &clients, kinds).await?;
         self.parse_each(parent, &pairs, kinds, |found, pair, data| {
             let (user, client) = pair.split_once("/clients/").unwrap_or_default();
             found.add_quotas(&[("user", user), ("client-id", client)], data)
         })
         .await
+    }
+
+    /// Returns the children of these znodes below `root`, each as `parent/child`.
+    async fn grandchildren(
+        &mut self,
+        root: &str,
+        parents: &[Arc<str>],
+        kinds: &[Kind],
+    ) -> Result<Vec<Arc<str>>, Error> {
+        let mut paths = Vec::new();
+        self.request_each(
+            Operation::Children,
+            parents,
+            |name| format!("{root}/{name}"),
+            kinds,
+            |found, parent, znode| {
+                znode.children()?.into_iter().flatten().try_for_each(|child| {
+                    paths.push(format!("{parent}/{child}").into());
+                    found.count(NAME_BYTES + parent.len() + child.len())
+                })
+            },
+        )
+        .await?;
+        Ok(paths)
     }
 
     /// Empty if the znode doesn't exist, or requires a login.

@@ -127,8 +127,28 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
 
     /// Sends all requests before it reads a response. An item is `None` if there is no such znode.
     pub(crate) async fn get(&mut self, paths: &[String]) -> Result<Vec<Option<Stored>>, Error> {
+        let ids = self.request_all(Operation::Data, paths).await?;
+        self.stored(ids, paths).await
+    }
+
+    /// Needs one round trip for both.
+    pub(crate) async fn get_and_close(mut self, paths: &[String]) -> Result<Vec<Option<Stored>>, Error> {
+        let ids = self.request_all(Operation::Data, paths).await?;
+        let mut request = BytesMut::new();
+        request.put_i32(self.request_id + 1);
+        request.put_i32(CLOSE_SESSION);
+        let closing = self.send(&request).await;
+        let data = self.stored(ids, paths).await?;
+        // ZooKeeper closes the connection after its response. If anything fails, the session expires.
+        if closing.is_ok() {
+            let _ = self.receive().await;
+        }
+        Ok(data)
+    }
+
+    async fn stored(&mut self, ids: Range<i32>, paths: &[String]) -> Result<Vec<Option<Stored>>, Error> {
         let mut data = Vec::new();
-        for (id, path) in self.request_all(Operation::Data, paths).await?.zip(paths) {
+        for (id, path) in ids.zip(paths) {
             data.push(match self.znode(id, path).await? {
                 Znode::Denied => Err(Error::new(ErrorKind::Denied, format!("ZooKeeper requires a login for {path}"))),
                 Znode::Found(body) => Stored::read(body).map(Some),
@@ -179,14 +199,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
         if request_id == expected_id { Ok((number(&mut response)?, response)) } else { Err(malformed()) }
     }
 
-    pub(crate) async fn close(mut self) {
-        let mut request = BytesMut::new();
-        request.put_i32(self.request_id + 1);
-        request.put_i32(CLOSE_SESSION);
-        // ZooKeeper closes the connection after its response. If anything fails, the session expires.
-        if self.send(&request).await.is_ok() {
-            let _ = self.receive().await;
-        }
+    pub(crate) async fn close(self) {
+        let _ = self.get_and_close(&[]).await;
     }
 
     async fn send(&mut self, request: &[u8]) -> Result<(), Error> {

@@ -4,18 +4,19 @@ use std::time::Duration;
 
 use crate::checks::scope::Scope;
 use crate::kafka::model::Generation;
-use crate::probe::snapshot::{ErrorKind, Node, NodeId, Waiver};
+use crate::probe::snapshot::{ErrorKind, NodeId, Waiver};
 use crate::signals::brokers::{self, ANSWERS_AS_BROKER, BROKER_MODE, REPORTED_CONTROLLER, any_in_mode, has_mode};
 use crate::signals::content::{have_writes_stopped, with_zookeeper};
 use crate::signals::control::is_controlled_by;
 use crate::signals::elections::{REPEATED_ELECTIONS, stable_log};
 use crate::signals::migration_state::MIGRATION_STATE;
+use crate::signals::presence::{Presence, is_fenced, is_member, presence};
 use crate::signals::process::is_shutting_down;
 use crate::signals::proposal::Stop;
 use crate::signals::rollback_step::{
     RollbackStep, belongs_to_controllers, controllers_stopped, responding_controllers, rollback_step,
 };
-use crate::signals::stop::harms::{has_no_leader, is_fenced, is_useless};
+use crate::signals::stop::harms::has_no_leader;
 use crate::signals::subject::Subject;
 use crate::signals::turn::rounds::out_of_sync;
 use crate::signals::turn::{Progress, Queue, declared_brokers, queue, registered_brokers, turn};
@@ -148,22 +149,18 @@ pub(super) fn are_kraft_brokers_stuck(view: &ClusterView<'_>) -> bool {
         && !ROLLING_RESTART_POSSIBLE.read(view, Subject::Quorum).is_ok_and(|is_possible| is_possible.value)
 }
 
-/// Without a working controller, the brokers keep listing a broker that has stopped.
+/// Whether the broker has failed, and no client uses it any more. Without a working controller, the brokers keep listing
+/// a broker that has stopped.
 pub(super) fn is_down(view: &ClusterView<'_>, id: NodeId) -> bool {
-    let Err(failure) = view.broker(id) else { return false };
     let are_lists_current =
-        view.has_broker_list() && (is_controlled_by(view, Control::Broker) || view.live_leader().is_ok());
-    let is_refused = failure.error.kind == ErrorKind::Refused || is_refused_without_id(view, id);
+        || view.has_broker_list() && (is_controlled_by(view, Control::Broker) || view.live_leader().is_ok());
+    let has_left = || is_member(view, Subject::Broker(id)) == Some(false);
     view.known_brokers.contains(&id)
-        && (is_fenced(view, id) || if are_lists_current { is_useless(view, id) } else { is_refused })
-}
-
-/// Whether the broker has no known address, and as many addresses in `-b` refuse connections as brokers have none.
-fn is_refused_without_id(view: &ClusterView<'_>, id: NodeId) -> bool {
-    let has_no_address = |id: &NodeId| !view.index.brokers.contains_key(id);
-    let refuses = |node: &&Node| node.api_versions.result.as_ref().is_err_and(|it| it.kind == ErrorKind::Refused);
-    let missing = view.known_brokers.iter().filter(|id| has_no_address(id)).count();
-    has_no_address(&id) && view.unidentified_brokers().filter(refuses).count() >= missing
+        && match presence(view, Subject::Broker(id)) {
+            Presence::Down => has_left() || !are_lists_current(),
+            Presence::Hangs => is_fenced(view, id) || has_left() && are_lists_current(),
+            Presence::Responds | Presence::Fenced | Presence::NotReached => false,
+        }
 }
 
 pub const BROKER_RUNS: Signal<bool> = signal("running broker", |view, subject| {

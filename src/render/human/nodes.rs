@@ -6,6 +6,7 @@ use crate::kafka::NodeId;
 use crate::render::layout::aligned;
 use crate::render::sanitize;
 use crate::report::{ControllerRole, NodeStatus};
+use crate::signals::presence::Presence;
 use crate::signals::subject::{Subject, ranges};
 use crate::signals::values::BrokerMode;
 
@@ -58,12 +59,12 @@ pub(crate) fn groups(nodes: &[NodeStatus], down: &str) -> Vec<(String, String)> 
 }
 
 fn group(node: &NodeStatus) -> Group {
-    let rank = match (node.is_down, node.mode) {
-        (true, _) => Rank::Down,
+    let rank = match (node.presence, node.mode) {
+        (Presence::Down, _) => Rank::Down,
+        (Presence::Fenced, _) | (_, None) => Rank::Unknown,
         (_, Some(BrokerMode::Kraft)) => Rank::Kraft,
         (_, Some(BrokerMode::Migration)) => Rank::Migration,
         (_, Some(BrokerMode::Zookeeper)) => Rank::Zookeeper,
-        (_, None) => Rank::Unknown,
     };
     match node.node {
         Some(Subject::Controller(_)) => Group::Controllers,
@@ -117,8 +118,13 @@ pub(crate) fn table(nodes: &[NodeStatus]) -> String {
 }
 
 fn state(node: &NodeStatus) -> &'static str {
-    match (node.is_down, node.mode, node.role) {
-        (true, ..) => DOWN,
+    match (node.presence, node.mode, node.role) {
+        (Presence::Down, ..) => DOWN,
+        (Presence::Hangs, ..) => "hangs",
+        (Presence::Fenced, Some(BrokerMode::Kraft), _) => "KRaft, fenced",
+        (Presence::Fenced, ..) => "migration mode, fenced",
+        (Presence::NotReached, _, Some(ControllerRole::Leader)) => "leader, not reached",
+        (Presence::NotReached, ..) => "not reached",
         (_, Some(BrokerMode::Kraft), Some(ControllerRole::Leader)) => "KRaft, leader",
         (_, Some(BrokerMode::Kraft), Some(ControllerRole::Voter)) => "KRaft, voter",
         (_, Some(BrokerMode::Kraft), Some(ControllerRole::Observer)) => "KRaft, observer",

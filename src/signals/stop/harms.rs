@@ -1,15 +1,15 @@
 //! Whether a node may stop now, judged as if it had already stopped. So two failed nodes don't wait for each other.
 
-use crate::probe::snapshot::{BrokerList, ErrorKind, Generation, NodeId, Partition, Role, Waiver};
-use crate::signals::brokers::{
-    BROKER_MODE, BROKER_ON_ZOOKEEPER, LAST_KNOWN_BROKER_MODE, ZK_MIGRATION_READY, uses_plain_zookeeper,
-};
+use crate::probe::snapshot::{ErrorKind, Generation, NodeId, Partition, Role, Waiver};
+use crate::signals::brokers::{BROKER_MODE, BROKER_ON_ZOOKEEPER, LAST_KNOWN_BROKER_MODE, ZK_MIGRATION_READY};
 use crate::signals::cluster::CLUSTER_MATCH;
 use crate::signals::configuration::{KNOWS_VOTERS, configs};
 use crate::signals::content::unstorable;
 use crate::signals::control::is_controlled_by;
 use crate::signals::deltas::{LEADER_UNCHANGED, LOST_RECORDS, METADATA_EXISTS};
 use crate::signals::migration_state::{IN_DUAL_WRITE, MIGRATION_STATE, POST_MIGRATION_OBSERVED};
+use crate::signals::old_metadata::has_old_metadata;
+use crate::signals::presence::{Presence, is_fenced, is_listed, presence, require_reached};
 use crate::signals::process::is_shutting_down;
 use crate::signals::quorum::{REGISTERED_MIGRATION_FLAG, VOTERS};
 use crate::signals::roles::roles;
@@ -48,6 +48,7 @@ const BROKER_HARMS: &[Harm] = &[
     metadata_is_lost,
     nobody_elects_leaders,
     replicas_are_needed,
+    successor_has_old_metadata,
 ];
 const CONTROLLER_HARMS: &[Harm] =
     &[controller_needs_zookeeper, voters_are_missing, election_finalizes, election_stops_writes, majority_is_lost];
@@ -59,8 +60,7 @@ fn harmful_if(fact: SignalResult<bool>, reason: &str) -> SignalResult<bool> {
 
 /// No client can use a broker that neither responds nor is listed.
 pub(crate) fn is_useless(view: &ClusterView<'_>, id: NodeId) -> bool {
-    let is_listed = |list: &&BrokerList| list.iter().any(|(other, _)| *other == id);
-    view.broker(id).is_err() && view.has_broker_list() && !view.broker_lists.iter().any(is_listed)
+    view.broker(id).is_err() && view.has_broker_list() && !is_listed(view, id)
 }
 
 /// Brokers that hang don't wait for each other. The controllers remove a fenced broker from all in-sync replicas, so its
@@ -69,7 +69,7 @@ fn other_broker_is_down(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool
     if is_fenced(view, id) {
         return measured(false, None);
     }
-    let hangs = |id: NodeId| view.broker(id).is_err_and(|failure| failure.error.kind == ErrorKind::TimedOut);
+    let hangs = |id: NodeId| presence(view, Subject::Broker(id)) == Presence::Hangs;
     let others = view.known_brokers.iter().copied().filter(|other| *other != id && !(hangs(id) && hangs(*other)));
     any(others.map(|other| match view.broker(other) {
         Ok(_) if is_shutting_down(view, other) && !is_shutting_down(view, id) => {
@@ -82,15 +82,28 @@ fn other_broker_is_down(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool
         // It has been emptied to be removed.
         Err(_) if HAS_REPLICAS.read(view, Subject::Broker(other)).is_ok_and(|it| !it.value) => measured(false, None),
         Err(_) if hangs(other) => harmful(format!("broker {other} isn't responding")),
-        Err(_) => harmful(format!("broker {other} is down")),
+        Err(_) => require_reached(view, other).and_then(|()| harmful(format!("broker {other} is down"))),
     }))
 }
 
-/// Only controllers that have the metadata decide about in-sync replicas.
-pub(crate) fn is_fenced(view: &ClusterView<'_>, id: NodeId) -> bool {
-    view.log().is_ok_and(|log| log.broker(id).is_some_and(|registration| registration.fenced))
-        && !uses_plain_zookeeper(view, id)
-        && MIGRATION_STATE.at_least(ZkMigrationState::Migration).holds(view, Subject::Quorum).is_ok_and(|it| it.value)
+/// The restart of such a broker can be the cure. A fenced broker takes over nothing.
+fn successor_has_old_metadata(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
+    if is_fenced(view, id) || has_old_metadata(view, id).is_ok_and(|is_old| is_old) {
+        return measured(false, None);
+    }
+    let may_take_over = |other: &NodeId| *other != id && presence(view, Subject::Broker(*other)) == Presence::Responds;
+    any(view.known_brokers.iter().copied().filter(may_take_over).map(|other| {
+        if has_old_metadata(view, other)? && shares_partition(view, id, other) {
+            harmful(format!("broker {other} would take over, but has old metadata"))
+        } else {
+            measured(false, None)
+        }
+    }))
+}
+
+fn shares_partition(view: &ClusterView<'_>, one: NodeId, other: NodeId) -> bool {
+    let mut sets = reported_topics(view).0.into_iter().flat_map(|(_, topics)| topics.replica_sets());
+    sets.any(|set| set.in_sync.contains(&one) && set.in_sync.contains(&other))
 }
 
 const WITHOUT_ZOOKEEPER: &str = "it couldn't start again, because ZooKeeper refuses connections";
@@ -290,12 +303,9 @@ pub(crate) fn controllers_without_flag(view: &ClusterView<'_>) -> Vec<NodeId> {
     view.known_controllers.iter().copied().filter(|id| needs_flag && flag(id) == Some(false)).collect()
 }
 
-/// Whether a majority of the controllers responds without a leader, or too many refuse connections for a majority.
+/// Whether a majority of the controllers responds without a leader, or too many are down for a majority.
 pub(crate) fn has_no_leader(view: &ClusterView<'_>) -> bool {
-    let refuses = |id: &&NodeId| {
-        let error = view.index.controllers.get(id).and_then(|node| node.api_versions.result.as_ref().err());
-        error.is_some_and(|error| error.kind == ErrorKind::Refused)
-    };
-    let refusing = view.known_controllers.iter().filter(refuses).count();
-    matches!(view.leader, Ok(None)) || view.leader.is_err() && refusing * 2 >= view.known_controllers.len().max(1)
+    let is_down = |id: &&NodeId| presence(view, Subject::Controller(**id)) == Presence::Down;
+    let down = || view.known_controllers.iter().filter(is_down).count();
+    matches!(view.leader, Ok(None)) || view.leader.is_err() && down() * 2 >= view.known_controllers.len().max(1)
 }

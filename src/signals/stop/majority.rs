@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use crate::probe::snapshot::{ErrorKind, NodeId, Replica};
 use crate::signals::deltas::VOTER_FETCHES;
 use crate::signals::leader::Leader;
+use crate::signals::presence::{Presence, presence};
 use crate::signals::process::is_shutting_down;
 use crate::signals::stop::{harmful, stopping};
 use crate::signals::subject::Subject;
@@ -116,8 +117,7 @@ fn without_leader(view: &ClusterView<'_>, id: NodeId, stopping: &BTreeSet<NodeId
 /// Whether its response to `DescribeQuorum` is missing, although nothing shows that the controller has stopped.
 fn may_lead(view: &ClusterView<'_>, id: NodeId) -> bool {
     let Some(node) = view.index.controllers.get(&id) else { return false };
-    let is_stopped = node.api_versions.result.as_ref().is_err_and(|error| error.kind == ErrorKind::Refused);
-    node.quorum.result.is_err() && !is_stopped
+    node.quorum.result.is_err() && presence(view, Subject::Controller(id)) != Presence::Down
 }
 
 /// Whether the controller responds, and names no leader in its response to `Fetch`.

@@ -4,6 +4,7 @@ mod brokers;
 mod kafka;
 mod next_file;
 mod plan;
+mod round_trips;
 mod rounds;
 mod spent;
 mod tables;
@@ -62,7 +63,7 @@ impl Places {
 fn main() {
     let words: Vec<String> = env::args().skip(1).collect();
     let [program, scratch, sizes] = words.as_slice() else {
-        panic!("kraft-check-figures PROGRAM SCRATCH smoke|rounds|content|next-file|plan|BROKERS,BROKERS")
+        panic!("kraft-check-figures PROGRAM SCRATCH smoke|rounds|content|next-file|plan|round-trips|BROKERS,BROKERS")
     };
     let places = Places { program: absolute(program), scratch: absolute(scratch) };
     if sizes == "smoke" {
@@ -72,7 +73,11 @@ fn main() {
         println!("{}", rounds::table(&places, &[10], 1));
         println!("{}", plan::table(&places, &[10], 1));
         println!("{}", next_file::table(&places, 10, 1));
+        println!("{}", round_trips::table(&places, 1));
         return;
+    }
+    if sizes == "round-trips" {
+        return tables::write(&[("round-trips", round_trips::table(&places, 5))]);
     }
     if sizes == "plan" {
         return tables::write(&[("plan", plan::table(&places, &FLEETS, 3))]);
@@ -94,6 +99,7 @@ fn main() {
         ("rounds", rounds::table(&places, &FLEETS, 5)),
         ("next-file", next_file::table(&places, 50, 11)),
         ("plan", plan::table(&places, &FLEETS, 3)),
+        ("round-trips", round_trips::table(&places, 5)),
         ("users", brokers::table(&places, &sizes, 41)),
         ("machine", tables::machine()),
     ]);

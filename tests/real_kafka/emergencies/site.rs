@@ -18,9 +18,9 @@ use crate::harness::ports::relay;
 use crate::harness::zookeeper::ZooKeeper;
 use crate::record::{Recordings, Snapshot};
 
-pub(super) const BROKERS: [i32; 2] = [1, 2];
-pub(super) const CONTROLLER: i32 = 3001;
-pub(super) const CONTROLLERS: [i32; 3] = [CONTROLLER, 3002, 3003];
+pub(crate) const BROKERS: [i32; 2] = [1, 2];
+pub(crate) const CONTROLLER: i32 = 3001;
+pub(crate) const CONTROLLERS: [i32; 3] = [CONTROLLER, 3002, 3003];
 
 const FLAG: &str = "zookeeper.metadata.migration.enable";
 const OF_BROKERS: &str = "offsets.topic.replication.factor=2\noffsets.topic.num.partitions=1\n\
@@ -28,15 +28,15 @@ const OF_BROKERS: &str = "offsets.topic.replication.factor=2\noffsets.topic.num.
 const OF_QUORUM: &str = "controller.listener.names=CONTROLLER\n\
     listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT\n";
 
-pub(super) struct Site {
-    pub(super) lab: Lab,
-    pub(super) name: &'static str,
-    pub(super) recordings: Recordings,
-    pub(super) zookeeper: SocketAddr,
+pub(crate) struct Site {
+    pub(crate) lab: Lab,
+    pub(crate) name: &'static str,
+    pub(crate) recordings: Recordings,
+    pub(crate) zookeeper: SocketAddr,
     /// What every question gets in addition to the addresses of the brokers.
-    pub(super) flags: String,
+    pub(crate) flags: String,
     /// The hosts of the controllers.
-    pub(super) controllers: Vec<i32>,
+    pub(crate) controllers: Vec<i32>,
     voters: String,
     original_files: BTreeMap<i32, String>,
     topics: BTreeSet<String>,
@@ -44,12 +44,12 @@ pub(super) struct Site {
 }
 
 impl Site {
-    pub(super) fn on_zookeeper(name: &'static str) -> Self {
+    pub(crate) fn on_zookeeper(name: &'static str) -> Self {
         Self::of_release(name, KAFKA, "")
     }
 
     /// `extra` are further lines for the brokers.
-    pub(super) fn of_release(name: &'static str, version: &'static str, extra: &str) -> Self {
+    pub(crate) fn of_release(name: &'static str, version: &'static str, extra: &str) -> Self {
         let lines = format!("{OF_BROKERS}inter.broker.protocol.version={}\n{extra}\n", &version[..3]);
         let lab = Lab::on_zookeeper(&Distribution::fetch(version), 1, &BROKERS, &lines);
         lab.create_topics(&[(TOPIC.to_owned(), vec![vec![1, 2], vec![2, 1]], None)]);
@@ -70,7 +70,7 @@ impl Site {
         }
     }
 
-    pub(super) fn in_dual_write(name: &'static str, controllers: &[i32]) -> Self {
+    pub(crate) fn in_dual_write(name: &'static str, controllers: &[i32]) -> Self {
         let mut site = Self::on_zookeeper(name);
         site.provision(controllers, "");
         site.enter_migration_mode();
@@ -79,12 +79,12 @@ impl Site {
     }
 
     /// `extra` are further lines for the controllers.
-    pub(super) fn provision(&mut self, ids: &[i32], extra: &str) {
+    pub(crate) fn provision(&mut self, ids: &[i32], extra: &str) {
         self.start_controllers(&ids.iter().map(|id| (*id, *id)).collect::<Vec<_>>(), extra);
     }
 
     /// The only controller gets this node id.
-    pub(super) fn provision_as(&mut self, node_id: i32) {
+    pub(crate) fn provision_as(&mut self, node_id: i32) {
         self.start_controllers(&[(CONTROLLER, node_id)], "");
     }
 
@@ -112,7 +112,7 @@ impl Site {
     }
 
     /// Waits only until the brokers respond, because the metadata migration can break the cluster.
-    pub(super) fn enter_migration_mode(&mut self) {
+    pub(crate) fn enter_migration_mode(&mut self) {
         let has_leader = |id: &i32| ask::quorum(self.lab.controller(*id)).is_ok();
         self.lab.eventually(|| require(self.controllers.iter().any(has_leader), || "no leader".to_owned()));
         for id in BROKERS {
@@ -131,14 +131,14 @@ impl Site {
         });
     }
 
-    pub(super) fn await_migration(&self) {
+    pub(crate) fn await_migration(&self) {
         self.lab.eventually(|| match self.znodes().get("/migration") {
             Ok(Some(data)) if !data.contains("\"kraft_metadata_offset\":-1") => Ok(()),
             data => Err(format!("/migration: {data:?}")),
         });
     }
 
-    pub(super) fn move_to_kraft(&mut self, ids: &[i32]) {
+    pub(crate) fn move_to_kraft(&mut self, ids: &[i32]) {
         for id in ids {
             self.lab.stop(&[*id]);
             self.edit_for_kraft(*id);
@@ -148,18 +148,18 @@ impl Site {
         }
     }
 
-    pub(super) fn edit_for_kraft(&self, id: i32) {
+    pub(crate) fn edit_for_kraft(&self, id: i32) {
         let remove = [FLAG, "zookeeper.connect", "inter.broker.protocol.version"];
         let change = json!({"set": {"process.roles": "broker"}, "rename": {"broker.id": "node.id"}, "remove": remove});
         self.lab.configure(id, &change);
     }
 
-    pub(super) fn remove_lines(&self, id: i32, names: &[&str]) {
+    pub(crate) fn remove_lines(&self, id: i32, names: &[&str]) {
         self.lab.configure(id, &json!({"set": {}, "rename": {}, "remove": names}));
     }
 
     /// Restarts the brokers with the files from before the migration.
-    pub(super) fn revert_files(&mut self) {
+    pub(crate) fn revert_files(&mut self) {
         for id in BROKERS {
             fs::write(self.lab.file(id), &self.original_files[&id]).expect("a written file");
             self.restart(&[id]);
@@ -168,7 +168,7 @@ impl Site {
     }
 
     /// The brokers will reach the only controller through the returned relay, and kraft-check without it.
-    pub(super) fn relay_controller(&mut self) -> impl Sized + use<> {
+    pub(crate) fn relay_controller(&mut self) -> impl Sized + use<> {
         let (own, of_relay) = (self.lab.controller(CONTROLLER), self.lab.ports.take_local());
         self.voters = format!("{CONTROLLER}@{of_relay}");
         self.lab.append(CONTROLLER, &format!("controller.quorum.voters={}", self.voters));
@@ -177,27 +177,27 @@ impl Site {
         relay(of_relay, own)
     }
 
-    pub(super) fn restart(&mut self, ids: &[i32]) {
+    pub(crate) fn restart(&mut self, ids: &[i32]) {
         self.lab.stop(ids);
         for id in ids {
             self.lab.start(*id);
         }
     }
 
-    pub(super) fn await_port(&self, id: i32) {
+    pub(crate) fn await_port(&self, id: i32) {
         self.lab.eventually(|| ask::api_versions(self.lab.broker(id)).map_err(|error| error.to_string()));
     }
 
-    pub(super) fn create_topic(&mut self, name: &str) {
+    pub(crate) fn create_topic(&mut self, name: &str) {
         self.lab.create_topics(&[(name.to_owned(), vec![vec![1, 2]], None)]);
         self.topics.insert(name.to_owned());
     }
 
-    pub(super) fn delete_znode(&self, path: &str) {
+    pub(crate) fn delete_znode(&self, path: &str) {
         assert!(self.znodes().delete(path).expect("ZooKeeper responds"), "no {path}");
     }
 
-    pub(super) fn await_deletion_in_zookeeper(&self, topic: &str) {
+    pub(crate) fn await_deletion_in_zookeeper(&self, topic: &str) {
         let is_deleted = || self.znodes().get(&format!("/brokers/topics/{topic}")).is_ok_and(|data| data.is_none());
         self.lab.eventually(|| require(is_deleted(), || format!("ZooKeeper still has {topic}")));
     }
@@ -207,12 +207,12 @@ impl Site {
         ZooKeeper { server: self.zookeeper, limit: Duration::from_secs(10) }
     }
 
-    pub(super) fn log(&self, id: i32) -> String {
+    pub(crate) fn log(&self, id: i32) -> String {
         fs::read_to_string(self.lab.log(id)).expect("a log")
     }
 
     /// Asks until the answer has this problem, and records the situation.
-    pub(super) fn until(&self, question: &str, problem: &str) -> Value {
+    pub(crate) fn until(&self, question: &str, problem: &str) -> Value {
         let snapshot = Snapshot::new();
         let answer = self.lab.eventually(|| {
             let answer = self.lab.ask(&format!("{question} {} {}", self.flags, snapshot.flag()));
@@ -223,7 +223,7 @@ impl Site {
     }
 
     /// Stops the clients, and checks that the cluster has kept their records. Returns the topics that are gone.
-    pub(super) fn finish(&mut self) -> BTreeSet<String> {
+    pub(crate) fn finish(&mut self) -> BTreeSet<String> {
         self.clients.take().expect("running clients").stop().assert_kept(&self.lab);
         self.topics.iter().filter(|topic| self.lab.partitions(topic).is_empty()).cloned().collect()
     }

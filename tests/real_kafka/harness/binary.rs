@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use support::secrets;
 
-use crate::harness::jvm;
+use crate::harness::{jvm, network};
 
 /// `KRAFT_CHECK_TEST_BINARY` selects another build, to prove that a new test fails on an earlier release.
 pub(crate) fn path() -> PathBuf {
@@ -27,7 +27,7 @@ pub(crate) fn folder() -> PathBuf {
 /// The environment is empty, because kraft-check warns about the variables of the tests.
 pub(crate) fn command() -> Command {
     let mut command = jvm::mortal(path());
-    command.env_clear();
+    network::run_on(network::ASKER, command.env_clear());
     command
 }
 

@@ -20,7 +20,7 @@ use crate::harness::jvm::Jvm;
 use crate::harness::polling::eventually;
 use crate::harness::ports::Ports;
 use crate::harness::properties::edited;
-use crate::harness::{ask, node, tools};
+use crate::harness::{ask, network, node, tools};
 
 const PATIENCE: Duration = Duration::from_mins(2);
 pub(crate) const ZOOKEEPER_IDS: [i32; 3] = [101, 102, 103];
@@ -216,6 +216,7 @@ impl Lab {
         let mut java: Command = kafka.java(256);
         java.args(self.is_verbose.then(|| node::configure_logging(kafka, &folder)));
         java.args(&self.jvm_option).current_dir(folder).arg("-cp").arg(kafka.class_path()).args(words);
+        network::run_on(id, &mut java);
         Jvm::start(java, &self.log(id))
     }
 
@@ -314,6 +315,14 @@ impl Lab {
     /// The addresses of the node as a broker and as a controller.
     pub(crate) fn listeners(&self, id: i32) -> (Option<SocketAddr>, Option<SocketAddr>) {
         self.hosts.get(&id).map(|host| (host.broker, host.controller)).unwrap_or_default()
+    }
+
+    /// Where the node or ZooKeeper server accepts its clients, according to its file.
+    pub(crate) fn ports_of(&self, id: i32) -> BTreeSet<u16> {
+        let file = fs::read_to_string(self.file(id)).expect("a properties file");
+        let values =
+            file.lines().filter_map(|line| line.strip_prefix("listeners=").or(line.strip_prefix("clientPort=")));
+        values.flat_map(|value| value.split(',')).filter_map(|entry| entry.rsplit(':').next()?.parse().ok()).collect()
     }
 
     pub(crate) fn broker(&self, id: i32) -> SocketAddr {

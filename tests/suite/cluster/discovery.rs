@@ -59,7 +59,7 @@ fn a_verbose_report_lists_the_nodes_and_how_far_brokers_lag() {
         "  broker 2          KRaft    3.9   node.example:2",
         "  controller 3001   leader   3.9   node.example:3001",
         "  controller 3002   voter    3.9   node.example:3002",
-        "  controller 3003   down           node.example:3003",
+        "  controller 3003   hangs          node.example:3003",
     ];
     assert!(text.contains(&nodes.join("\n")), "{text}");
     assert!(text.contains("  broker 1 has to apply 1 more metadata record\n"), "{text}");

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use kraft_check::kafka;
+use kraft_check::kafka::connection::Limits;
 use kraft_check::probe::network::{HttpRequest, HttpResponse, Network};
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Endpoint, Error, Expected, Gauge, NodeId, NodeKind, PageOwner, Snapshot};
@@ -39,7 +40,7 @@ impl Both {
 impl Network for Both {
     type Stream = DuplexStream;
 
-    async fn connect(&self, _: NodeKind, endpoint: &Endpoint) -> Result<DuplexStream, kafka::Error> {
+    async fn connect(&self, _: NodeKind, endpoint: &Endpoint, _: Limits) -> Result<DuplexStream, kafka::Error> {
         let (cluster, id) = (self.cluster(&endpoint.host), NodeId::from(endpoint.port));
         if !cluster.with(|cluster| cluster.is_listening(id)) {
             return Err(refused());

@@ -2,6 +2,7 @@
 
 use kraft_check::kafka;
 use kraft_check::kafka::ErrorKind;
+use kraft_check::kafka::connection::Limits;
 use std::collections::BTreeMap;
 use std::io;
 use std::time::Duration;
@@ -53,7 +54,7 @@ pub(crate) fn address(port: u16) -> Address {
 impl Network for Memory {
     type Stream = DuplexStream;
 
-    async fn connect(&self, _: NodeKind, endpoint: &Endpoint) -> Result<DuplexStream, kafka::Error> {
+    async fn connect(&self, _: NodeKind, endpoint: &Endpoint, _: Limits) -> Result<DuplexStream, kafka::Error> {
         let manner = self.nodes.get(&endpoint.port).cloned().ok_or_else(refused)?;
         assert!(!matches!(manner, Behavior::Breaks), "simulated panic during connect");
         let (ours, theirs) = duplex(64 * 1024);

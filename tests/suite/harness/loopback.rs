@@ -6,6 +6,7 @@ use std::net::TcpStream;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use kraft_check::kafka::connection::Limits;
 use kraft_check::probe::network::TcpNetwork;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::security::ClientSecurity;
@@ -166,4 +167,8 @@ pub(crate) fn state(url: &str) -> Result<ZkMigrationState, Error> {
     let snapshot = snapshot(probe_at(url, ClientSecurity::default()));
     let view = ClusterView::new(&snapshot, &snapshot.probes[0]);
     MIGRATION_STATE.read(&view, Subject::Quorum).map(|seen| seen.value).map_err(|unseen| unseen.error)
+}
+
+pub(crate) fn limits() -> Limits {
+    Limits { deadline: Instant::now() + Duration::from_secs(30), request_timeout: Duration::from_secs(5) }
 }

@@ -2,6 +2,7 @@
 
 pub(crate) mod limited;
 
+use kraft_check::kafka::connection::Limits;
 use kraft_check::kafka::{self, ErrorKind};
 use kraft_check::probe::network::{HttpRequest, HttpResponse, Network};
 use kraft_check::probe::pool::ConnectionPool;
@@ -98,7 +99,7 @@ impl Simulated {
 impl Network for Simulated {
     type Stream = DuplexStream;
 
-    async fn connect(&self, _: NodeKind, endpoint: &Endpoint) -> Result<DuplexStream, kafka::Error> {
+    async fn connect(&self, _: NodeKind, endpoint: &Endpoint, _: Limits) -> Result<DuplexStream, kafka::Error> {
         let id = NodeId::from(endpoint.port);
         let fate = self.fate();
         let listens = |cluster: &mut Cluster| cluster.is_listening(id) && !cluster.faults.has(id, Fault::Refuse);
@@ -116,7 +117,13 @@ impl Network for Simulated {
         Ok(ours)
     }
 
-    async fn zookeeper(&self, endpoint: &Endpoint, _: bool) -> Result<DuplexStream, kafka::Error> {
+    async fn zookeeper(
+        &self,
+        endpoint: &Endpoint,
+        _: bool,
+        _: Limits,
+        _: Duration,
+    ) -> Result<DuplexStream, kafka::Error> {
         if endpoint.host == ZOOKEEPER_DOWN || self.cluster.with(|it| it.faults.any(Fault::ZookeeperDown).is_some()) {
             return Err(refused());
         }

@@ -293,5 +293,5 @@ async fn broker_without_a_known_address_is_not_down() {
     plan.brokers.truncate(1);
     let report = status(&observe(&cluster, &plan).await, None);
     let text = render(&report, Format::Human, Style::default(), &[]);
-    assert!(text.contains("\n  unknown       brokers 1, 2\n"), "{text}");
+    assert!(text.contains("\n  not reached   brokers 1, 2\n"), "{text}");
 }

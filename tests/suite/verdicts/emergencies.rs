@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use kraft_check::probe::snapshot::{Error, ErrorKind, Node, Response, Snapshot, Waiver};
+use kraft_check::probe::snapshot::{Snapshot, Waiver};
 use kraft_check::questions::migration::status::status;
 use kraft_check::remedies::caution::When;
 use kraft_check::report::{Report, Verdict};
@@ -11,9 +11,9 @@ use strum::IntoEnumIterator;
 use support::recordings::snapshots;
 
 use crate::harness::gates::rollback;
-use crate::harness::simulated::endpoint;
 use crate::harness::worded::Worded;
 use crate::verdicts::migration::gates::{matches_schema, snapshot as in_phase};
+use crate::verdicts::networks::kill;
 
 fn recording(name: &str) -> Snapshot {
     let found = snapshots().iter().find(|(path, _)| path.ends_with(&format!("/emergencies/{name}")));
@@ -139,13 +139,7 @@ async fn finalization_and_a_lagging_zookeeper_cannot_be_accepted() {
 #[tokio::test(start_paused = true)]
 async fn broker_that_has_just_stopped_starts_before_the_next_restart() {
     let mut snapshot = in_phase("broker-1-on-kraft").await;
-    let nodes = snapshot.probes.iter_mut().flat_map(|probe| &mut probe.nodes);
-    for node in nodes.filter(|node| node.endpoint == endpoint(2)) {
-        let result = Err(Error::new(ErrorKind::Refused, "connection refused"));
-        let (node_kind, configured_id, endpoint) = (node.node_kind, node.configured_id, node.endpoint.clone());
-        let api_versions = Response { result, ..Response::default() };
-        *node = Node { node_kind, configured_id, endpoint, api_versions, ..Node::default() };
-    }
+    kill(&mut snapshot, 2);
     let report = rollback(None, &snapshot);
     assert_eq!((report.verdict, steps(&report)[0]), (Verdict::NotYet, "start-node"), "{}", report.summary);
     assert!(!steps(&report).contains(&"restart-anyway"));

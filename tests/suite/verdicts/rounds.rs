@@ -115,7 +115,7 @@ async fn gate_opens_beside_a_broker_that_is_down() {
         assert_eq!(open_for(&snapshot), [7], "after {wait_ms} ms: {}", turn_of(7, &snapshot).summary);
         let report = turn_of(7, &snapshot);
         assert!(report.summary.to_string().contains("shares no partition with broker 4"), "{}", report.summary);
-        assert!(report.nodes.iter().any(|node| node.node == Some(Subject::Broker(4)) && node.is_down));
+        assert!(report.nodes.iter().any(|node| node.node == Some(Subject::Broker(4)) && node.presence.has_failed()));
         assert_ne!(gate(STAGES[2], None, &snapshot).verdict, Verdict::Complete);
     }
 }

@@ -1,6 +1,7 @@
 //! Repeated probes reuse connections but repeat every request. Tested in memory and over sockets.
 
 use kraft_check::kafka;
+use kraft_check::kafka::connection::Limits;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -136,7 +137,7 @@ impl Nodes {
 impl Network for Nodes {
     type Stream = DuplexStream;
 
-    async fn connect(&self, _: NodeKind, endpoint: &Endpoint) -> Result<DuplexStream, kafka::Error> {
+    async fn connect(&self, _: NodeKind, endpoint: &Endpoint, _: Limits) -> Result<DuplexStream, kafka::Error> {
         let (ours, theirs) = duplex(256 * 1024);
         self.accept(NodeId::from(endpoint.port), theirs);
         Ok(ours)

@@ -8,8 +8,8 @@ use std::time::Duration;
 use hickory_resolver::proto::op::{Message, ResponseCode};
 use hickory_resolver::proto::rr::rdata::SRV;
 use hickory_resolver::proto::rr::{Name, RData, Record};
+use kraft_check::kafka::dns::services;
 use kraft_check::kafka::security::kerberos::Source;
-use kraft_check::kafka::security::kerberos::dns::services;
 use kraft_check::probe::snapshot::{Error, ErrorKind, NodeKind};
 
 use crate::harness::kdc::{Kdc, krb_error, receive};
@@ -18,7 +18,7 @@ use crate::wire::kerberos::{Files, error_of, probe_brokers};
 use crate::wire::login::first_errors;
 
 /// Serves UDP and TCP on the same port. It is below the ports of outgoing connections and of the tests on real Kafka.
-fn server(
+pub(crate) fn server(
     by_udp: impl Fn(&[u8]) -> Vec<u8> + Send + 'static,
     by_tcp: impl Fn(TcpStream) + Send + 'static,
 ) -> SocketAddr {

@@ -2,6 +2,7 @@
 //! The tests run in memory under a paused clock, and once over TLS.
 
 use kraft_check::kafka;
+use kraft_check::kafka::connection::Limits;
 use kraft_check::kafka::security::{Login, ScramHash, Secret, Security};
 use kraft_check::probe::network::{HttpRequest, HttpResponse, Network, TcpNetwork};
 use kraft_check::probe::pool::ConnectionPool;
@@ -63,7 +64,7 @@ impl Guarded {
 impl Network for Guarded {
     type Stream = DuplexStream;
 
-    async fn connect(&self, _: NodeKind, endpoint: &Endpoint) -> Result<DuplexStream, kafka::Error> {
+    async fn connect(&self, _: NodeKind, endpoint: &Endpoint, _: Limits) -> Result<DuplexStream, kafka::Error> {
         let id = NodeId::from(endpoint.port);
         if !self.cluster.with(|cluster| cluster.is_listening(id)) {
             return Err(refused());

@@ -1,6 +1,7 @@
 //! Checks which requests each node receives. Nodes return recorded frames, or are simulated where topics are requested.
 
 use kraft_check::kafka;
+use kraft_check::kafka::connection::Limits;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::{Arc, Mutex};
@@ -49,7 +50,7 @@ struct Recorded {
 impl Network for Recorded {
     type Stream = DuplexStream;
 
-    async fn connect(&self, _: NodeKind, endpoint: &Endpoint) -> Result<DuplexStream, kafka::Error> {
+    async fn connect(&self, _: NodeKind, endpoint: &Endpoint, _: Limits) -> Result<DuplexStream, kafka::Error> {
         let (id, frames) = self.nodes.get(endpoint).cloned().ok_or_else(refused)?;
         let (ours, theirs) = duplex(64 * 1024);
         tokio::spawn(serve(theirs, id, frames, self.denies == Some(id), Arc::clone(&self.asked)));
@@ -233,7 +234,7 @@ struct Counting {
 impl Network for Counting {
     type Stream = DuplexStream;
 
-    async fn connect(&self, _: NodeKind, endpoint: &Endpoint) -> Result<DuplexStream, kafka::Error> {
+    async fn connect(&self, _: NodeKind, endpoint: &Endpoint, _: Limits) -> Result<DuplexStream, kafka::Error> {
         let id = NodeId::from(endpoint.port);
         if !self.cluster.with(|cluster| cluster.is_listening(id)) {
             return Err(refused());
@@ -243,7 +244,7 @@ impl Network for Counting {
         Ok(ours)
     }
 
-    async fn zookeeper(&self, _: &Endpoint, _: bool) -> Result<DuplexStream, kafka::Error> {
+    async fn zookeeper(&self, _: &Endpoint, _: bool, _: Limits, _: Duration) -> Result<DuplexStream, kafka::Error> {
         let (ours, theirs) = duplex(64 * 1024);
         tokio::spawn(kraft_check::simulator::serve_zookeeper(theirs, self.cluster.clone()));
         Ok(ours)

@@ -18,6 +18,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::Instant;
 
 use crate::harness::authority::{Authority, Leaf, builder, listen, mutual, server, store};
+use crate::harness::loopback::limits;
 
 const HOST: &str = "127.0.0.1";
 
@@ -103,7 +104,7 @@ async fn zookeeper_gets_its_own_tls_settings() {
     let connect = async |is_enabled, tls: &Option<_>, uses_tls| {
         let zookeeper = ZookeeperSecurity { is_enabled, tls: tls.clone() };
         let network = TcpNetwork::new(ClientSecurity { zookeeper, ..ClientSecurity::default() });
-        let connection = network.zookeeper(&server, uses_tls).await;
+        let connection = network.zookeeper(&server, uses_tls, limits(), Duration::from_secs(1)).await;
         let mut stream = connection.map_err(|error| error.kind)?;
         // Without TLS, the server sends an alert or nothing.
         stream.write_all(&[0, 0, 1, 0, 0, 0, 0, 0]).await.expect("an open connection");

@@ -1,32 +1,33 @@
 //! A ZooKeeper broker blocks a request thread for the settings of a topic until ZooKeeper responds.
 
 use std::io;
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU16, AtomicUsize, Ordering};
+use std::time::Duration;
 
 use bytes::BytesMut;
 use kafka_protocol::messages::DescribeConfigsRequest;
+use kraft_check::kafka::connection::Limits;
 use kraft_check::kafka::protocol::RawRequest;
 use kraft_check::probe::Plan;
 use kraft_check::probe::network::{HttpRequest, HttpResponse, Network};
 use kraft_check::probe::pool::ConnectionPool;
-use kraft_check::probe::snapshot::{Depth, Endpoint, Error, ErrorKind, Expected, Node, NodeId, NodeKind, Snapshot};
+use kraft_check::probe::snapshot::{Depth, Endpoint, Error, ErrorKind, Expected, NodeId, NodeKind, Snapshot};
 use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::status::status;
 use kraft_check::report::{Report, Verdict};
 use kraft_check::signals::subject::Subject;
 use kraft_check::simulator::{Cluster, Mode, SharedCluster, Version, answer, phases, serve_zookeeper};
-use support::answers::probe_response;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
 
 use crate::harness::gates::{gate, restart};
 use crate::harness::simulated::{cluster, content_plan, two_probes};
+use crate::verdicts::networks::kill;
 
 const BROKERS: [NodeId; 3] = [1, 2, 3];
 const BROKER_HOST: [u8; 4] = [127, 0, 0, 1];
-const OTHER_HOST: [u8; 4] = [127, 0, 0, 2];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Zookeeper {
@@ -54,7 +55,7 @@ struct Outage {
 impl Network for Outage {
     type Stream = DuplexStream;
 
-    async fn connect(&self, _: NodeKind, endpoint: &Endpoint) -> Result<DuplexStream, Error> {
+    async fn connect(&self, _: NodeKind, endpoint: &Endpoint, _: Limits) -> Result<DuplexStream, Error> {
         let (ours, theirs) = duplex(64 * 1024);
         let blocked = (self.zookeeper != Zookeeper::Running).then(|| Arc::clone(&self.blocked));
         tokio::spawn(serve(theirs, self.cluster.clone(), NodeId::from(endpoint.port), blocked));
@@ -67,11 +68,11 @@ impl Network for Outage {
         Some((BROKER_HOST, PORT.fetch_add(1, Ordering::Relaxed)).into())
     }
 
-    async fn source_address(&self, _: &Endpoint) -> Option<IpAddr> {
-        Some(if self.zookeeper == Zookeeper::Overflowed { BROKER_HOST } else { OTHER_HOST }.into())
+    async fn is_own_host(&self, _: &str) -> bool {
+        self.zookeeper == Zookeeper::Overflowed
     }
 
-    async fn zookeeper(&self, _: &Endpoint, _: bool) -> Result<DuplexStream, Error> {
+    async fn zookeeper(&self, _: &Endpoint, _: bool, _: Limits, _: Duration) -> Result<DuplexStream, Error> {
         let (ours, mut theirs) = duplex(64 * 1024);
         match self.zookeeper {
             Zookeeper::Refuses => return Err(Error::new(ErrorKind::Refused, "connection refused")),
@@ -169,10 +170,7 @@ async fn zookeeper_comes_before_a_broker_that_is_down() {
         ("broker-2-on-kraft", Zookeeper::Refuses, "zookeeper-runs"),
     ] {
         let (mut snapshot, _) = probe_in_a_loop(at(phase), zookeeper).await;
-        for node in snapshot.probes.iter_mut().flat_map(|probe| &mut probe.nodes).filter(|it| it.endpoint.port == 3) {
-            let api_versions = probe_response(Err(Error::new(ErrorKind::Refused, "connection refused")));
-            *node = Node { endpoint: node.endpoint.clone(), configured_id: Some(3), api_versions, ..Node::default() };
-        }
+        kill(&mut snapshot, 3);
         for report in [health(&snapshot), status(&snapshot, None), restart(&[Subject::Broker(1)], &snapshot)] {
             let actions: Vec<&str> = report.actions.iter().map(|action| action.id).take(2).collect();
             assert_eq!(actions, ["start-zookeeper", "start-node"], "{zookeeper:?}: {}", report.summary);

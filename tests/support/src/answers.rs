@@ -54,6 +54,8 @@ fn node(kind: NodeKind, given: Option<NodeId>, port: u16, keys: &[i16], flag: bo
         cluster_check: Response::default(),
         log: Response::default(),
         topics: Response::default(),
+        leader_epochs: Response::default(),
+        reported_id: Response::default(),
         missing_topics: Response::default(),
         min_isr: Response::default(),
         eligible_leaders: Response::default(),

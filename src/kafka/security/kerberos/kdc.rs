@@ -7,16 +7,16 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::{UdpSocket, lookup_host};
+use tokio::net::UdpSocket;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout, timeout_at};
 
+use crate::kafka::dns::{ResolvConf, resolve, services};
 use crate::kafka::io_errors::from_io_error;
-use crate::kafka::security::kerberos::dns::{name_servers, services};
 use crate::kafka::security::kerberos::krb5_conf::Krb5Conf;
 use crate::kafka::security::kerberos::messages::{KRB_ERROR, KdcResponse};
 use crate::kafka::security::kerberos::refusal::{RESPONSE_TOO_BIG, UNAVAILABLE};
-use crate::kafka::tcp::connect_tcp;
+use crate::kafka::tcp::connect_any;
 use crate::kafka::{Endpoint, Error, ErrorKind};
 
 /// For a connection, and for a response by UDP. A KDC that has accepted a connection has time until the deadline.
@@ -113,7 +113,8 @@ async fn find(conf: &Krb5Conf, realm: &str) -> Result<Vec<Kdc>, Error> {
     let mut endpoints = conf.kdcs(realm);
     for protocol in ["tcp", "udp"] {
         if endpoints.is_empty() && !conf.is_off("dns_lookup_kdc") {
-            endpoints = Box::pin(services(&format!("_kerberos._{protocol}.{realm}"), &name_servers())).await;
+            endpoints =
+                Box::pin(services(&format!("_kerberos._{protocol}.{realm}"), &ResolvConf::read().servers)).await;
         }
     }
     if endpoints.is_empty() {
@@ -172,7 +173,7 @@ async fn in_time<T>(work: impl Future<Output = Result<T, Error>>) -> Result<T, E
 }
 
 async fn by_tcp(kdc: &Endpoint, request: &[u8]) -> Result<Vec<u8>, Error> {
-    let mut stream = in_time(connect_tcp(kdc)).await?;
+    let mut stream = in_time(async { connect_any(resolve(&kdc.host, kdc.port).await?).await }).await?;
     let exchange = async {
         stream.write_all(&[&u32::try_from(request.len()).unwrap_or_default().to_be_bytes(), request].concat()).await?;
         let length = stream.read_u32().await?;
@@ -185,8 +186,9 @@ async fn by_tcp(kdc: &Endpoint, request: &[u8]) -> Result<Vec<u8>, Error> {
 }
 
 async fn by_udp(kdc: &Endpoint, request: &[u8]) -> Result<Vec<u8>, Error> {
+    let addresses = resolve(&kdc.host, kdc.port).await?;
     let exchange = async {
-        let address = lookup_host((kdc.host.as_str(), kdc.port)).await?.next().ok_or(io::ErrorKind::NotFound)?;
+        let address = addresses.first().ok_or(io::ErrorKind::NotFound)?;
         let socket = UdpSocket::bind(if address.is_ipv4() { "0.0.0.0:0" } else { "[::]:0" }).await?;
         socket.connect(address).await?;
         socket.send(request).await?;

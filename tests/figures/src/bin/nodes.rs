@@ -32,7 +32,9 @@ fn main() -> io::Result<()> {
         if let [count, migrated @ ..] = topics {
             let topics = (0..count.parse().expect("a number of topics")).map(|number| topic(number, brokers.into()));
             let topics = Arc::new(topics.collect());
-            if migrated.is_empty() || is_unmigrated {
+            if is_unmigrated {
+                rehearsal.with(|cluster| cluster.set_topics(topics));
+            } else if migrated.is_empty() {
                 rehearsal.with(|cluster| cluster.topics = topics);
             } else {
                 rehearsal.act(|cluster| migrate_again(cluster, topics)).await?;
@@ -108,6 +110,7 @@ fn config(rehearsal: &Rehearsal, brokers: u16) -> String {
     let _ = writeln!(text, "metrics = [{}]", quoted(pages));
     let _ = writeln!(text, "broker-metrics = \"{}\"", rehearsal.broker_pages());
     let _ = writeln!(text, "expect-brokers = \"1-{brokers}\"");
+    let _ = writeln!(text, "# zookeeper = \"{}\"", rehearsal.with(|cluster| cluster.zookeeper_connect.clone()));
     // Long timeouts, so that a busy machine makes a run slow instead of ending the measurement.
     let _ = writeln!(text, "timeout = \"30m\"\nrequest-timeout = \"5m\"\npage-timeout = \"5m\"");
     text

@@ -5,8 +5,9 @@ use std::future::pending;
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
-use bytes::{Buf, Bytes, BytesMut};
+use bytes::Bytes;
 use kafka_protocol::messages::describe_configs_response::DescribeConfigsResult;
 use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
 use kafka_protocol::messages::{
@@ -17,12 +18,14 @@ use kafka_protocol::messages::{
 };
 use kafka_protocol::protocol::{Request, StrBytes};
 use kraft_check::kafka;
+use kraft_check::kafka::connection::Limits;
 use kraft_check::kafka::protocol;
 use kraft_check::kafka::protocol::{CLIENT_ID, CLUSTER_AUTHORIZATION_FAILED, RawRequest, TOPIC_AUTHORIZATION_FAILED};
 use kraft_check::probe::network::{HttpRequest, HttpResponse, Network};
 use kraft_check::probe::snapshot::{Endpoint, Error, NodeId, NodeKind};
 use kraft_check::simulator::{Cluster, Fault, NodeFault};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
+use tokio::time::timeout_at;
 
 use crate::harness::in_memory_network::refused;
 use crate::harness::simulated::Simulated;
@@ -231,9 +234,9 @@ impl Failure {
         }
     }
 
-    async fn connect(self) -> Result<DuplexStream, Error> {
+    async fn connect(self, limits: Limits) -> Result<DuplexStream, Error> {
         if self != Self::Silent {
-            return Err(self.happen().await);
+            return Err(timeout_at(limits.request_deadline(), self.happen()).await.unwrap_or(limits.no_connection()));
         }
         let (ours, theirs) = duplex(64 * 1024);
         tokio::spawn(async move {
@@ -247,14 +250,14 @@ impl Failure {
 impl Network for Limited {
     type Stream = DuplexStream;
 
-    async fn connect(&self, kind: NodeKind, endpoint: &Endpoint) -> Result<DuplexStream, kafka::Error> {
-        let Some(hidden) = self.hidden else { return self.cluster.connect(kind, endpoint).await };
+    async fn connect(&self, kind: NodeKind, endpoint: &Endpoint, limits: Limits) -> Result<DuplexStream, kafka::Error> {
+        let Some(hidden) = self.hidden else { return self.cluster.connect(kind, endpoint, limits).await };
         let id = NodeId::from(endpoint.port);
         if let Some(failure) = hidden.of_node(kind, id) {
             self.has_hidden.store(true, Ordering::Relaxed);
-            return failure.connect().await;
+            return failure.connect(limits).await;
         }
-        let node = self.cluster.connect(kind, endpoint).await?;
+        let node = self.cluster.connect(kind, endpoint, limits).await?;
         if !matches!(hidden, Hidden::Permission(_) | Hidden::Api(..)) {
             return Ok(node);
         }
@@ -263,13 +266,19 @@ impl Network for Limited {
         Ok(ours)
     }
 
-    async fn zookeeper(&self, endpoint: &Endpoint, uses_tls: bool) -> Result<DuplexStream, kafka::Error> {
+    async fn zookeeper(
+        &self,
+        endpoint: &Endpoint,
+        uses_tls: bool,
+        limits: Limits,
+        timeout: Duration,
+    ) -> Result<DuplexStream, kafka::Error> {
         match self.hidden {
             Some(Hidden::Zookeeper) => {
                 self.has_hidden.store(true, Ordering::Relaxed);
-                pending().await
+                Failure::TimedOut.connect(limits).await
             }
-            _ => self.cluster.zookeeper(endpoint, uses_tls).await,
+            _ => self.cluster.zookeeper(endpoint, uses_tls, limits, timeout).await,
         }
     }
 
@@ -298,7 +307,7 @@ impl Network for Limited {
     }
 }
 
-/// Forwards all requests but the hidden ones.
+/// Forwards all requests but the hidden ones, one at a time like Kafka.
 async fn relay(
     mut client: DuplexStream,
     mut node: DuplexStream,
@@ -306,40 +315,32 @@ async fn relay(
     id: NodeId,
     has_hidden: Arc<AtomicBool>,
 ) -> io::Result<()> {
-    let (mut requests, mut responses) = (BytesMut::new(), BytesMut::new());
     loop {
-        tokio::select! {
-            read = client.read_buf(&mut requests) => {
-                if read? == 0 {
-                    return Ok(());
-                }
-                while let Some(frame) = next_frame(&mut requests) {
-                    let request = RawRequest::read(frame.slice(4..)).expect("a valid request");
-                    match hidden.replace(id, &request) {
-                        Replacement::None => node.write_all(&frame).await?,
-                        replacement => {
-                            has_hidden.store(true, Ordering::Relaxed);
-                            match replacement {
-                                Replacement::Request(frame) => node.write_all(&frame).await?,
-                                Replacement::Response(frame) => client.write_all(&frame).await?,
-                                Replacement::Silence | Replacement::None => {}
-                            }
-                        }
-                    }
-                }
-            }
-            read = node.read_buf(&mut responses) => {
-                if read? == 0 {
-                    return Ok(());
-                }
-                client.write_all_buf(&mut responses).await?;
-            }
-        }
+        let frame = tokio::select! {
+            frame = next_frame(&mut client) => frame?,
+            _closed = node.read_u8() => return Ok(()),
+        };
+        let replacement = hidden.replace(id, &RawRequest::read(frame.slice(4..)).expect("a valid request"));
+        has_hidden.fetch_or(!matches!(replacement, Replacement::None), Ordering::Relaxed);
+        let response = match replacement {
+            Replacement::None => exchange(&mut node, &frame).await?,
+            Replacement::Request(frame) => exchange(&mut node, &frame).await?,
+            Replacement::Response(frame) => frame,
+            Replacement::Silence => return client.read_to_end(&mut Vec::new()).await.map(drop),
+        };
+        client.write_all(&response).await?;
     }
 }
 
+async fn exchange(node: &mut DuplexStream, request: &[u8]) -> io::Result<Bytes> {
+    node.write_all(request).await?;
+    next_frame(node).await
+}
+
 /// Includes the length prefix.
-fn next_frame(received: &mut BytesMut) -> Option<Bytes> {
-    let length = 4 + received.first_chunk().map(|prefix| u32::from_be_bytes(*prefix))? as usize;
-    (received.remaining() >= length).then(|| received.split_to(length).freeze())
+async fn next_frame(stream: &mut DuplexStream) -> io::Result<Bytes> {
+    let length = stream.read_u32().await?;
+    let mut frame = length.to_be_bytes().to_vec();
+    stream.take(length.into()).read_to_end(&mut frame).await?;
+    Ok(frame.into())
 }

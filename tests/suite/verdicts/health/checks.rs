@@ -241,7 +241,9 @@ fn baseline_is_healthy_and_every_check_has_a_case() {
     assert_eq!(after(|_| ()).verdict, Verdict::Complete);
     // `leader-stays` never fails or is hidden without `leader-unchanged`. `verdicts::emergencies` has its recording.
     // `broker-registered` needs a migration, which `verdicts::migration::defects` has.
-    let tried: BTreeSet<&str> = CASES.iter().map(|(id, ..)| *id).chain(["leader-stays", "broker-registered"]).collect();
+    // `verdicts::networks` has the last two.
+    let elsewhere = ["leader-stays", "broker-registered", "broker-gets-metadata", "broker-address-works"];
+    let tried: BTreeSet<&str> = CASES.iter().map(|(id, ..)| *id).chain(elsewhere).collect();
     assert_eq!(tried, health_checks().map(|check| check.id).collect());
 }
 
@@ -310,6 +312,7 @@ fn silent_cluster_has_unknown_health() {
             | "dynamic-settings-applied"
             | "controller-knows-voters"
             | "broker-lists-others"
+            | "broker-address-works"
             | "broker-addresses-known"
             | "broker-of-cluster"
             | "all-topics-shown"

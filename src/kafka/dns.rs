@@ -1,0 +1,133 @@
+//! Resolves host names, and asks DNS for the hosts of a service (RFC 2782), which the standard library can't.
+
+use std::cmp::Reverse;
+use std::net::{IpAddr, SocketAddr};
+use std::time::Duration;
+use std::{fs, io};
+
+use hickory_resolver::Resolver;
+use hickory_resolver::config::{NameServerConfig, ResolveHosts, ResolverConfig};
+use hickory_resolver::lookup::Lookup;
+use hickory_resolver::net::NetError;
+use hickory_resolver::net::runtime::TokioRuntimeProvider;
+use hickory_resolver::proto::rr::{RData, RecordType};
+use tokio::net::lookup_host;
+use tokio::time::timeout;
+
+use crate::kafka::{Endpoint, Error, ErrorKind};
+
+/// For each name server.
+const TIMEOUT: Duration = Duration::from_secs(1);
+/// Short, so that an unknown host doesn't look like a slow name server.
+const SECOND_OPINION_TIMEOUT: Duration = Duration::from_secs(2);
+const PORT: u16 = 53;
+/// As in the C library.
+const SERVERS_MAX: usize = 3;
+
+/// What `/etc/resolv.conf` says.
+#[derive(Debug, Default)]
+pub struct ResolvConf {
+    pub servers: Vec<SocketAddr>,
+    pub search_domains: Vec<String>,
+}
+
+impl ResolvConf {
+    pub(crate) fn read() -> Self {
+        Self::parse(&fs::read_to_string("/etc/resolv.conf").unwrap_or_default())
+    }
+
+    pub fn parse(text: &str) -> Self {
+        let mut conf = Self::default();
+        for line in text.lines() {
+            let mut words = line.split_whitespace().take_while(|word| !word.starts_with(['#', ';']));
+            match words.next() {
+                Some("nameserver") => {
+                    let address = words.next().and_then(|word| word.parse::<IpAddr>().ok());
+                    conf.servers.extend(address.map(|address| SocketAddr::new(address, PORT)));
+                }
+                Some("search" | "domain") => conf.search_domains = words.map(ToOwned::to_owned).collect(),
+                _ => {}
+            }
+        }
+        conf.servers.truncate(SERVERS_MAX);
+        conf
+    }
+
+    /// Finds the names that Java resolves, but musl doesn't. musl adds no search domain to a name with a dot, and
+    /// gives up if only the query for IPv6 fails.
+    pub async fn addresses(&self, host: &str) -> Vec<IpAddr> {
+        let domains = self.search_domains.iter().filter(|_| !host.ends_with('.'));
+        let mut names: Vec<String> = domains.map(|domain| format!("{host}.{domain}")).collect();
+        names.insert(if host.contains('.') { 0 } else { names.len() }, host.to_owned());
+        for name in names {
+            for kind in [RecordType::A, RecordType::AAAA] {
+                let addresses: Vec<_> =
+                    records(&name, kind, &self.servers).await.iter().filter_map(RData::ip_addr).collect();
+                if !addresses.is_empty() {
+                    return addresses;
+                }
+            }
+        }
+        Vec::new()
+    }
+}
+
+/// Returns the addresses in the order of the resolver.
+pub(crate) async fn resolve(host: &str, port: u16) -> Result<Vec<SocketAddr>, Error> {
+    let error = match lookup_host((host, port)).await {
+        Ok(addresses) => return Ok(addresses.collect()),
+        Err(error) => lookup_error(&error),
+    };
+    if !cfg!(target_env = "musl") {
+        return Err(error);
+    }
+    let conf = ResolvConf::read();
+    let addresses = timeout(SECOND_OPINION_TIMEOUT, Box::pin(conf.addresses(host))).await.unwrap_or_default();
+    if addresses.is_empty() { Err(error) } else { Ok(addresses.into_iter().map(|ip| (ip, port).into()).collect()) }
+}
+
+/// The host is only unknown if the resolver says so (glibc and musl). Any other error can be temporary.
+fn lookup_error(error: &io::Error) -> Error {
+    let text = error.to_string();
+    match text.rsplit(": ").next().unwrap_or_default() {
+        "Name or service not known"
+        | "No address associated with hostname"
+        | "Name does not resolve"
+        | "Name has no usable address" => Error::new(ErrorKind::UnknownHost, "unknown host"),
+        reason => Error::new(ErrorKind::DnsFailed, format!("can't resolve the host name ({reason})")),
+    }
+}
+
+/// Sorted by priority and weight. Empty if there are none.
+pub async fn services(name: &str, servers: &[SocketAddr]) -> Vec<Endpoint> {
+    let records = records(name, RecordType::SRV, servers).await.into_iter();
+    let mut services: Vec<_> =
+        records.filter_map(|record| if let RData::SRV(service) = record { Some(service) } else { None }).collect();
+    services.sort_by_key(|service| (service.priority, Reverse(service.weight)));
+    let endpoints = services.iter().map(|service| (service.target.to_ascii(), service.port));
+    endpoints.filter_map(|(host, port)| Endpoint::of_peer(host.trim_end_matches('.'), port)).collect()
+}
+
+async fn records(name: &str, kind: RecordType, servers: &[SocketAddr]) -> Vec<RData> {
+    // One resolver for all servers would give up after the first one that refuses the question.
+    for server in servers {
+        match ask(*server, name, kind).await {
+            Ok(response) => return response.answers().iter().map(|record| record.data.clone()).collect(),
+            Err(error) if error.is_no_records_found() => break,
+            Err(_) => {}
+        }
+    }
+    Vec::new()
+}
+
+async fn ask(address: SocketAddr, name: &str, kind: RecordType) -> Result<Lookup, NetError> {
+    let mut server = NameServerConfig::udp_and_tcp(address.ip());
+    for connection in &mut server.connections {
+        connection.port = address.port();
+    }
+    let config = ResolverConfig::from_name_servers(vec![server]);
+    let mut resolver = Resolver::builder_with_config(config, TokioRuntimeProvider::default());
+    let options = resolver.options_mut();
+    (options.timeout, options.attempts, options.use_hosts_file) = (TIMEOUT, 0, ResolveHosts::Never);
+    resolver.build()?.lookup(format!("{}.", name.trim_end_matches('.')), kind).await
+}

@@ -1,0 +1,54 @@
+//! Asks every ZooKeeper broker about the same topics. The controller pushes their metadata, and no offset shows that a
+//! broker has missed it.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use crate::probe::collector::store_updates;
+use crate::probe::network::Network;
+use crate::probe::pool::ProbeContext;
+use crate::probe::snapshot::{Node, Role, Topics};
+use crate::probe::{Nodes, Stopwatch};
+
+/// For all responses together, which then have about 2 MB.
+const PARTITIONS_MAX: usize = 50_000;
+/// Keeps the request small.
+const TOPICS_MAX: usize = 1_000;
+
+pub(super) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nodes) {
+    let is_on_zookeeper = |node: &Node| node.role() == Some(Role::ZookeeperBroker);
+    let is_asked = |node: &&Node| {
+        let has_metadata = node.metadata.result.is_ok() && !node.lists_no_broker();
+        is_on_zookeeper(node) && has_metadata || node.topics.result.is_ok()
+    };
+    let brokers: Vec<&Node> = nodes.values().filter(is_asked).collect();
+    if brokers.len() < 2 || !brokers.iter().copied().any(is_on_zookeeper) {
+        return;
+    }
+    let topics = sample(nodes, PARTITIONS_MAX / brokers.len());
+    let tasks = brokers.into_iter().map(|node| read_node(Arc::clone(context), node.clone(), Arc::clone(&topics)));
+    let tasks = tasks.filter(|_| !topics.is_empty()).collect();
+    store_updates(context, nodes, tasks).await;
+}
+
+/// Topics with about this many partitions. Their checksums decide, so that each probe takes the same ones.
+fn sample(nodes: &Nodes, partitions: usize) -> Arc<[Arc<str>]> {
+    let lists = || nodes.values().flat_map(|node| &node.topics.result);
+    let per_topic = lists().map(|list| list.partitions.div_ceil(list.topics.max(1))).max().unwrap_or(1).max(1);
+    let names: BTreeSet<(u32, &Arc<str>)> =
+        lists().flat_map(names).map(|name| (crc32c::crc32c(name.as_bytes()), name)).collect();
+    let count = (partitions / per_topic as usize).clamp(1, TOPICS_MAX);
+    names.into_iter().take(count).map(|(_, name)| Arc::clone(name)).collect()
+}
+
+fn names(topics: &Topics) -> impl Iterator<Item = &Arc<str>> {
+    let healthy = topics.placement.iter().flat_map(|placement| placement.iter()).map(|placement| &placement.topic);
+    healthy.chain(topics.degraded.iter().map(|partition| &partition.topic))
+}
+
+async fn read_node<N: Network>(context: Arc<ProbeContext<N>>, mut node: Node, topics: Arc<[Arc<str>]>) -> Node {
+    let stopwatch = Stopwatch::start();
+    let response = context.with_connection(&node, async |connection| connection.leader_epochs(&topics).await).await;
+    node.leader_epochs = response.unwrap_or_else(|error| stopwatch.error(error));
+    node
+}

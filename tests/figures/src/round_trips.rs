@@ -1,0 +1,79 @@
+//! Counts the round trips in a row, from the time that a command loses behind relays that delay the responses.
+
+use std::fmt::Write as _;
+use std::io::{self, Read, Write};
+use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
+use std::sync::mpsc;
+use std::time::{Duration, Instant};
+use std::{fs, thread};
+
+use crate::spent::{Spent, Summary, run};
+use crate::{CONFIG, Places};
+
+const ROUND_TRIP: Duration = Duration::from_millis(100);
+const QUESTIONS: [&str; 4] = ["stage brokers-migrated", "health", "gate restart 2", "gate finalized"];
+
+pub(crate) fn table(places: &Places, repetitions: usize) -> String {
+    let _cluster = places.start_cluster(3, None);
+    run(places.command("wait health"));
+    let config = fs::read_to_string(places.scratch.join(CONFIG)).expect("the config file");
+    let flags = |to_kafka, to_zookeeper| {
+        let [brokers, controllers] =
+            ["bootstrap-server", "bootstrap-controller"].map(|key| relays(&config, key, to_kafka));
+        format!("-b {brokers} -C {controllers} --zookeeper {}", relays(&config, "# zookeeper", to_zookeeper))
+    };
+    let networks =
+        [flags(Duration::ZERO, Duration::ZERO), flags(ROUND_TRIP, Duration::ZERO), flags(ROUND_TRIP, ROUND_TRIP)];
+    let mut text = "| command | Kafka is far | ZooKeeper is far too |\n|---|---:|---:|\n".to_owned();
+    for question in QUESTIONS {
+        let [near, kafka, both] = networks.each_ref().map(|flags| {
+            let runs: Vec<Spent> =
+                (0..repetitions).map(|_| run(places.command(&format!("{question} {flags}")))).collect();
+            Summary::of(&runs).wall_ms / 1e3 / ROUND_TRIP.as_secs_f64()
+        });
+        let _ = writeln!(text, "| `{question}` | {:.0} | {:.0} |", kafka - near, both - near);
+    }
+    text
+}
+
+/// Starts a relay for each address of this key, and returns their addresses with the same ids.
+fn relays(config: &str, key: &str, delay: Duration) -> String {
+    let line = config.lines().find(|line| line.starts_with(key)).expect("the key");
+    let entries = line.split('"').skip(1).step_by(2).map(|entry| {
+        let (id, address) = entry.split_at(entry.find('@').map_or(0, |at| at + 1));
+        format!("{id}{}", relay(address.parse().expect("an address"), delay))
+    });
+    entries.collect::<Vec<_>>().join(",")
+}
+
+fn relay(target: SocketAddr, delay: Duration) -> SocketAddr {
+    let listener = (19_000..20_000).find_map(|port| TcpListener::bind(("127.0.0.1", port)).ok()).expect("a free port");
+    let address = listener.local_addr().expect("an address");
+    thread::spawn(move || -> io::Result<()> {
+        loop {
+            let (client, server) = (listener.accept()?.0, TcpStream::connect(target)?);
+            forward(client.try_clone()?, server.try_clone()?, Duration::ZERO);
+            forward(server, client, delay);
+        }
+    });
+    address
+}
+
+/// Bytes that are sent together arrive together.
+fn forward(mut from: TcpStream, mut to: TcpStream, delay: Duration) {
+    let (sender, in_flight) = mpsc::channel();
+    thread::spawn(move || {
+        let mut buffer = [0; 16 * 1024];
+        while let Ok(length @ 1..) = from.read(&mut buffer) {
+            let _ = sender.send((Instant::now() + delay, buffer[..length].to_vec()));
+        }
+    });
+    thread::spawn(move || {
+        to.set_nodelay(true)?;
+        for (arrival, bytes) in in_flight {
+            thread::sleep(arrival.saturating_duration_since(Instant::now()));
+            to.write_all(&bytes)?;
+        }
+        to.shutdown(Shutdown::Write)
+    });
+}
