@@ -3,10 +3,13 @@
 
 mod answers;
 mod content;
+mod cuts;
 mod disturbances;
 mod history;
 mod layouts;
+mod mistakes;
 mod operator;
+mod past;
 mod questions;
 mod referees;
 mod site;
@@ -22,27 +25,39 @@ use self::layouts::Layout;
 use self::operator::Operator;
 use self::questions::Question;
 use self::referees::Referees;
+use crate::KAFKA;
+use crate::harness::network;
 
 /// On ZooKeeper, the last in-sync replica loses its disk. On KRaft, a broker is killed during a reassignment.
 #[test]
 fn fixed_seeds_keep_the_promises() {
-    explore([596, 5], 1);
+    explore(Layout::choose, [596, 5], 1);
 }
 
 #[test]
 #[ignore = "takes five minutes for each seed, so only the release tier runs it"]
 fn random_seeds_keep_the_promises() {
+    explore_at_random(Layout::choose, 3);
+}
+
+#[test]
+#[ignore = "needs root, and takes ten minutes for each seed, so only the release tier runs it"]
+fn rough_migrations_keep_the_promises() {
+    network::isolated(&[KAFKA, past::KAFKA_2], || explore_at_random(Layout::choose_rough, 2));
+}
+
+fn explore_at_random(choose: fn(&mut Rng) -> Layout, clusters: u64) {
     let number = |variable, default| random::number(variable).unwrap_or(default);
-    let seeds = (0..number("KRAFT_CHECK_TEST_CLUSTERS", 3)).map(|index| random::seed() + index);
-    explore(seeds, number("KRAFT_CHECK_TEST_STEPS", 8));
+    let seeds = (0..number("KRAFT_CHECK_TEST_CLUSTERS", clusters)).map(|index| random::seed() + index);
+    explore(choose, seeds, number("KRAFT_CHECK_TEST_STEPS", 8));
 }
 
 /// A fault doesn't end the run, so that one run can find several kinds.
-fn explore(seeds: impl IntoIterator<Item = u64>, steps: u64) {
+fn explore(choose: fn(&mut Rng) -> Layout, seeds: impl IntoIterator<Item = u64>, steps: u64) {
     let mut failures = Vec::new();
     for seed in seeds {
         let mut history = History::begin(seed);
-        if let Err(panic) = catch_unwind(AssertUnwindSafe(|| explore_cluster(seed, steps, &mut history))) {
+        if let Err(panic) = catch_unwind(AssertUnwindSafe(|| explore_cluster(choose, seed, steps, &mut history))) {
             history.fault(Fault::Harness, panic.downcast_ref::<String>().map_or("a panic", String::as_str));
             history.end_step(Outcome::Abandoned);
         }
@@ -51,9 +66,12 @@ fn explore(seeds: impl IntoIterator<Item = u64>, steps: u64) {
     assert!(failures.is_empty(), "\n{}", failures.join("\n\n"));
 }
 
-fn explore_cluster(seed: u64, steps: u64, history: &mut History) {
+fn explore_cluster(choose: fn(&mut Rng) -> Layout, seed: u64, steps: u64, history: &mut History) {
     let mut random = Rng::with_seed(seed);
-    let layout = Layout::choose(&mut random);
+    let layout = choose(&mut random);
+    if layout.is_rough {
+        network::heal();
+    }
     let content = Content::choose(&mut random, &layout);
     history.describe(&layout, &content);
     let mut site = layout.build(&content);
@@ -76,7 +94,8 @@ fn explore_cluster(seed: u64, steps: u64, history: &mut History) {
         let outcome = Operator::new(&mut site, &mut referees, history).work(disturbances, &question);
         history.keep_logs(&site);
         history.end_step(outcome);
-        if outcome == Outcome::Abandoned {
+        let is_finalized = !site.controllers().is_empty() && !site.can_roll_back();
+        if outcome == Outcome::Abandoned || layout.is_rough && is_finalized {
             return;
         }
     }

@@ -6,29 +6,36 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
-use super::site::{BROKERS, Site};
+use super::site::Site;
 use crate::everyday::ids;
+use crate::harness::ask;
 use crate::harness::binary::kraft_check;
+use crate::harness::lab::{Lab, ZOOKEEPER_IDS};
+use crate::harness::polling::within;
 use crate::record::Snapshot;
 
 /// For a gate that opens by itself, such as after a restart.
 const BEFORE_ACCEPTING: Duration = Duration::from_secs(25);
 const BEFORE_FORCING: Duration = Duration::from_secs(50);
+const START: Duration = Duration::from_secs(90);
+const STEPS_MAX: usize = 14;
 const PATIENCE: Duration = Duration::from_mins(3);
 
 #[derive(Debug, Default)]
-pub(super) struct Outcome {
+pub(crate) struct Outcome {
     /// The ids of the actions that were taken, other than acceptances.
     pub(super) steps: Vec<String>,
     /// Without `may-restart`, because Kafka can leave a leader stuck in any rollback.
     pub(super) accepted: BTreeSet<String>,
 }
 
-struct Script<'a> {
-    site: &'a mut Site,
+pub(crate) struct Script {
     /// The arguments of the next question.
     question: Vec<String>,
-    outcome: Outcome,
+    /// What the operator knows without any answer: `zookeeper.connect`, and the hosts of the controllers.
+    zookeeper: String,
+    controllers: Vec<i32>,
+    pub(crate) outcome: Outcome,
     /// What the accepted answers list as missing in ZooKeeper.
     named: BTreeSet<String>,
     slowest: Duration,
@@ -40,9 +47,14 @@ impl Site {
     pub(super) fn roll_back(&mut self) -> Outcome {
         let mut question = self.lab.command(&format!("gate rollback {}", self.flags));
         question.retain(|word| word != "-o" && word != "json");
-        let (outcome, named, slowest) = Default::default();
-        let mut script = Script { site: self, question, outcome, named, slowest, has_stopped_controllers: false };
-        script.run();
+        let mut script = Script::new(question, self.zookeeper.to_string(), self.controllers.clone());
+        let result = script.run(&mut self.lab, PATIENCE, |snapshot, action| {
+            // The last step is the same in every emergency.
+            if action != "leave-migration-mode" {
+                self.recordings.keep(snapshot, &format!("{} {action}", self.name));
+            }
+        });
+        result.unwrap_or_else(|answer| panic!("{}: {answer:#}", self.lab.folder().display()));
         let Script { outcome, named, slowest, .. } = script;
         self.lab.until("health --expect-brokers 1,2", 0);
         for topic in self.finish() {
@@ -53,36 +65,54 @@ impl Site {
     }
 }
 
-impl Script<'_> {
-    fn run(&mut self) {
-        let mut closed_since = Instant::now();
+impl Script {
+    pub(crate) fn new(question: Vec<String>, zookeeper: String, controllers: Vec<i32>) -> Self {
+        let (outcome, named, slowest) = Default::default();
+        Self { question, zookeeper, controllers, outcome, named, slowest, has_stopped_controllers: false }
+    }
+
+    /// Returns the last answer if it leads nowhere for this long. Another call continues from there. `on_action` gets the
+    /// first action of each answer that the script has acted on.
+    pub(crate) fn run(
+        &mut self,
+        lab: &mut Lab,
+        patience: Duration,
+        mut on_action: impl FnMut(&Snapshot, &str),
+    ) -> Result<(), Value> {
+        let (mut closed_since, steps_max) = (Instant::now(), self.outcome.steps.len() + STEPS_MAX);
+        let mut restarted_leaders = BTreeSet::new();
         loop {
+            lab.reap();
             let snapshot = Snapshot::new();
             let answer =
                 self.ask(&[self.question.clone(), snapshot.flag().split(' ').map(String::from).collect()].concat());
             let has_acted = match answer["exit_code"].as_i64() {
-                Some(4) => match list(&answer["next_actions"]).iter().find(|it| it["id"] == "restart-stuck-leaders") {
-                    Some(restart) => closed_since.elapsed() > BEFORE_FORCING && self.restart_leader(restart),
-                    None => return self.run_commands(&answer["next_actions"][0]),
-                },
-                Some(0) => self.take(&answer["next_actions"][0]),
-                _ => list(&answer["next_actions"]).iter().any(|it| self.react(it, &answer, closed_since.elapsed())),
+                Some(4) => {
+                    let Some(action) =
+                        list(&answer["next_actions"]).iter().find(|it| it["id"] == "restart-stuck-leaders")
+                    else {
+                        run_commands(lab, &answer["next_actions"][0]);
+                        return Ok(());
+                    };
+                    let leader = nodes(action)[0];
+                    closed_since.elapsed() > BEFORE_FORCING
+                        && restarted_leaders.insert(leader)
+                        && restart(lab, &[leader])
+                }
+                Some(0) => self.take(lab, &answer["next_actions"][0]),
+                _ => {
+                    list(&answer["next_actions"]).iter().any(|it| self.react(lab, it, &answer, closed_since.elapsed()))
+                }
             };
             if has_acted {
-                self.record(&snapshot, ids(&answer["next_actions"])[0]);
+                on_action(&snapshot, ids(&answer["next_actions"])[0]);
                 closed_since = Instant::now();
             } else {
                 sleep(Duration::from_secs(1));
             }
-            let folder = self.site.lab.folder().display();
-            assert!(closed_since.elapsed() < PATIENCE && self.outcome.steps.len() < 12, "{folder}: {answer:#}");
-        }
-    }
-
-    /// The last step is the same in every emergency.
-    fn record(&self, snapshot: &Snapshot, action: &str) {
-        if action != "leave-migration-mode" {
-            self.site.recordings.keep(snapshot, &format!("{} {action}", self.site.name));
+            if closed_since.elapsed() > patience || self.outcome.steps.len() >= steps_max {
+                return Err(answer);
+            }
         }
     }
 
@@ -97,16 +127,15 @@ impl Script<'_> {
     }
 
     /// For an action of a closed gate. Returns whether the script has done something.
-    fn react(&mut self, action: &Value, answer: &Value, waited: Duration) -> bool {
+    fn react(&mut self, lab: &mut Lab, action: &Value, answer: &Value, waited: Duration) -> bool {
         match action["id"].as_str().expect("an id") {
             "name-zookeeper" => {
                 self.outcome.steps.push("name-zookeeper".to_owned());
-                self.question.push(format!("--zookeeper={}", self.site.zookeeper));
+                self.question.push(format!("--zookeeper={}", self.zookeeper));
             }
             "find-controller" => {
                 self.outcome.steps.push("find-controller".to_owned());
-                self.question
-                    .push(format!("--bootstrap-controller={}", self.site.lab.controller(self.site.controllers[0])));
+                self.question.push(format!("--bootstrap-controller={}", lab.controller(self.controllers[0])));
             }
             "confirm-stop" if self.has_stopped_controllers => {
                 self.question = command(&action["cautions"][0]["refers_to"]);
@@ -114,11 +143,11 @@ impl Script<'_> {
             "accept-risk" if waited > BEFORE_ACCEPTING || answer["exit_code"] == 2 => self.accept(action, answer),
             "restart-anyway" if waited > BEFORE_FORCING => {
                 let open = self.ask(&command(&action["refers_to"]));
-                return open["exit_code"] == 0 && self.take(&open["next_actions"][0]);
+                return open["exit_code"] == 0 && self.take(lab, &open["next_actions"][0]);
             }
             // The script knows the brokers that it has just started.
-            "start-node" if nodes(action).iter().any(|id| self.site.lab.is_running(*id)) => return false,
-            _ if !action["config"].is_null() && !action["only_if"].is_null() => return self.take(action),
+            "start-node" if nodes(action).iter().any(|id| lab.is_running(*id)) => return false,
+            _ if !action["config"].is_null() && !action["only_if"].is_null() => return self.take(lab, action),
             _ => return false,
         }
         true
@@ -132,52 +161,58 @@ impl Script<'_> {
     }
 
     /// Returns false if the precondition is closed.
-    fn take(&mut self, action: &Value) -> bool {
-        if !action["only_if"].is_null() && self.ask(&command(&action["only_if_question"]))["exit_code"] != 0 {
+    fn take(&mut self, lab: &mut Lab, action: &Value) -> bool {
+        if !action["only_if"].is_null() && self.ask(&arguments(&action["only_if"]))["exit_code"] != 0 {
             return false;
         }
         self.outcome.steps.push(text(&action["id"]));
         if action["id"] == "stop-controllers" {
-            self.site.lab.stop(&self.site.controllers);
+            lab.stop(&self.controllers);
             self.has_stopped_controllers = true;
         }
         if !action["config"].is_null() {
-            self.restart(action);
+            reconfigure(lab, action);
         }
-        self.run_commands(action);
+        run_commands(lab, action);
         if !action["refers_to"].is_null() {
             self.question = command(&action["refers_to"]);
         }
         true
     }
+}
 
-    fn restart_leader(&mut self, action: &Value) -> bool {
-        let leader = nodes(action)[0];
-        self.site.restart(&[leader]);
-        self.site.await_port(leader);
-        true
+fn reconfigure(lab: &mut Lab, action: &Value) {
+    let mut brokers = nodes(action);
+    if action["pace"] != "together" {
+        brokers.truncate(1);
     }
-
-    fn restart(&mut self, action: &Value) {
-        let mut brokers = nodes(action);
-        brokers.truncate(if action["pace"] == "together" { BROKERS.len() } else { 1 });
-        let must_kill = ids(&action["cautions"]).contains(&"kill-brokers");
-        for id in brokers.iter().filter(|_| must_kill) {
-            self.site.lab.kill(*id);
-        }
-        for id in &brokers {
-            self.site.lab.configure(*id, &action["config"]);
-        }
-        self.site.restart(&brokers);
-        for id in brokers {
-            self.site.await_port(id);
-        }
+    let must_kill = ids(&action["cautions"]).contains(&"kill-brokers");
+    for id in brokers.iter().filter(|_| must_kill) {
+        lab.kill(*id);
     }
+    for id in &brokers {
+        lab.configure(*id, &action["config"]);
+    }
+    restart(lab, &brokers);
+}
 
-    fn run_commands(&self, action: &Value) {
-        for command in list(&action["commands"]) {
-            self.site.lab.paste(BROKERS[0], &text(command));
-        }
+/// Returns whether all brokers respond. The next answer deals with one that has exited.
+fn restart(lab: &mut Lab, brokers: &[i32]) -> bool {
+    lab.stop(brokers);
+    for id in brokers {
+        lab.start(*id);
+    }
+    let result = within(START, || {
+        lab.reap();
+        let silent: Vec<_> = brokers.iter().filter(|id| ask::api_versions(lab.broker(**id)).is_err()).collect();
+        if silent.iter().any(|id| lab.is_running(**id)) { Err(()) } else { Ok(silent.is_empty()) }
+    });
+    result == Ok(true)
+}
+
+fn run_commands(lab: &Lab, action: &Value) {
+    for command in list(&action["commands"]) {
+        lab.paste(ZOOKEEPER_IDS[0], &text(command));
     }
 }
 
@@ -189,9 +224,13 @@ fn text(value: &Value) -> String {
     value.as_str().expect("a text").to_owned()
 }
 
-/// The arguments of a question, without the name of the program.
 fn command(question: &Value) -> Vec<String> {
-    list(&question["command"]).iter().skip(1).map(text).collect()
+    arguments(&question["command"])
+}
+
+/// Without the name of the program.
+fn arguments(command: &Value) -> Vec<String> {
+    list(command).iter().skip(1).map(text).collect()
 }
 
 fn nodes(action: &Value) -> Vec<i32> {

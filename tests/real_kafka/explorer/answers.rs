@@ -6,7 +6,7 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use crate::harness::binary::kraft_check;
+use crate::harness::{binary, network};
 
 pub(super) const OPEN: i32 = 0;
 pub(super) const NOT_YET: i32 = 1;
@@ -24,8 +24,14 @@ pub(super) struct Answer {
 
 impl Answer {
     pub(super) fn to(words: &[String], snapshot: Option<&Path>) -> Self {
+        Self::on_host(network::ASKER, words, snapshot)
+    }
+
+    pub(super) fn on_host(host: i32, words: &[String], snapshot: Option<&Path>) -> Self {
         let snapshot = snapshot.map(|file| format!("--snapshot={}", file.display()));
-        let output = kraft_check(&[words, &["--output=json".to_owned()], snapshot.as_slice()].concat());
+        let mut command = binary::command();
+        network::run_on(host, &mut command);
+        let output = binary::output(command.args(words).arg("--output=json").args(snapshot));
         let document: Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
         let summary = document["summary"].as_str().or(document["error"]["message"].as_str());
         let summary =
@@ -36,6 +42,10 @@ impl Answer {
     /// Whether it is about the cluster, and not an error of the program or its arguments.
     pub(super) fn is_verdict(&self) -> bool {
         self.document.is_object() && matches!(self.code, OPEN..=DONE | DENIED | TIMEOUT)
+    }
+
+    pub(super) fn names_limits(&self) -> bool {
+        !list(&self.document["not_tried"]).is_empty()
     }
 
     pub(super) fn actions(&self) -> Vec<Action> {
@@ -118,6 +128,13 @@ impl Action {
 
     pub(super) fn commands(&self) -> Vec<String> {
         strings(&self.0["commands"])
+    }
+
+    /// For a new controller. Version 0.2.0 has the command only in the text.
+    pub(super) fn format_commands(&self) -> Vec<String> {
+        let commands = self.commands();
+        let in_text = || Some(self.0["text"].as_str()?.split_once("Then run ")?.1.split_once(',')?.0.to_owned());
+        if commands.is_empty() { Vec::from_iter(in_text()) } else { commands }
     }
 
     /// The arguments of the command in `only_if`.

@@ -52,7 +52,7 @@ impl Content {
         }
         Self {
             topics,
-            filler_topics: if random.u8(..10) == 0 { FILLER_TOPICS } else { 0 },
+            filler_topics: if random.u8(..10) == 0 && !layout.is_rough { FILLER_TOPICS } else { 0 },
             offsets_replicas: if random.u8(..6) == 0 { 1 } else { widest },
             strict_broker: Some(any_broker(random)).filter(|_| random.u8(..3) == 0 && layout.release() == KAFKA),
             settings,
@@ -94,6 +94,7 @@ impl Content {
         for (owner, name, value) in &self.settings {
             configure(site, owner, name, Some(value));
         }
+        site.layout.past.add_values(site, self);
         if self.has_quota {
             site.administer(|broker| admin::limit_producer(broker, LIMITED_CLIENT, 1e6));
         }

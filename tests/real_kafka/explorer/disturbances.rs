@@ -6,11 +6,14 @@ use bytes::Bytes;
 use fastrand::Rng;
 
 use super::content::{self, Content};
+use super::cuts::Cut;
 use super::layouts::USER;
+use super::mistakes::Mistake;
 use super::referees::Referees;
 use super::site::{PATIENCE, Site};
 use crate::harness::ask;
 use crate::harness::ask::admin::{self, Owner};
+use crate::harness::network;
 use crate::harness::polling::within;
 
 const THROTTLE: &str = "follower.replication.throttled.rate";
@@ -44,6 +47,9 @@ pub(super) enum Disturbance {
     ZookeeperFrozen,
     /// The question comes during the controlled shutdown of this broker.
     Stopping(i32),
+    Cut(Cut),
+    /// In the file of the next node that takes a step.
+    WrongFile(Mistake),
 }
 
 /// Up to two, on different nodes.
@@ -90,6 +96,12 @@ fn candidates(random: &mut Rng, site: &Site, content: &Content) -> Vec<Disturban
         let denied = |operation| Disturbance::Denied { resource, name: name.to_owned(), operation };
         candidates.extend([ask::DESCRIBE, ask::DESCRIBE_CONFIGS].map(denied));
     }
+    if site.layout.is_rough {
+        candidates.retain(|it| !matches!(it, Disturbance::LostDisk(id) if brokers.contains(id)));
+        candidates.extend(controllers.iter().take(2).map(|id| Disturbance::Killed(*id)));
+        candidates.extend((0..8).map(|_| Disturbance::Cut(Cut::choose(random, site))));
+        candidates.extend((0..6).map(|_| Disturbance::WrongFile(Mistake::choose(random, site))));
+    }
     candidates
 }
 
@@ -102,8 +114,32 @@ impl Disturbance {
             | Self::FullDisk(id)
             | Self::LostDisk(id)
             | Self::Stopping(id) => Some(id),
-            Self::Reassignment { .. } | Self::Denied { .. } | Self::ZookeeperDown | Self::ZookeeperFrozen => None,
+            Self::Reassignment { .. }
+            | Self::Denied { .. }
+            | Self::ZookeeperDown
+            | Self::ZookeeperFrozen
+            | Self::Cut(_)
+            | Self::WrongFile(_) => None,
         }
+    }
+
+    pub(super) fn involves_any(&self, nodes: &[i32]) -> bool {
+        match self {
+            Self::Cut(cut) => cut.ends().iter().any(|id| nodes.contains(id)),
+            _ => self.node().is_some_and(|id| nodes.contains(&id)),
+        }
+    }
+
+    pub(super) fn cuts_any(&self, nodes: &[i32]) -> bool {
+        matches!(self, Self::Cut(_)) && self.involves_any(nodes)
+    }
+
+    pub(super) fn is_wrong_file(&self) -> bool {
+        matches!(self, Self::WrongFile(_))
+    }
+
+    pub(super) fn breaks_connection(&self) -> bool {
+        matches!(self, Self::Cut(_) | Self::WrongFile(_))
     }
 
     /// Changes need a working cluster, so they come first. A disk is lost last, when it can have the only new records.
@@ -115,7 +151,9 @@ impl Disturbance {
             Self::Killed(_) | Self::Frozen(_) | Self::FullDisk(_) => 3,
             Self::ZookeeperDown | Self::ZookeeperFrozen => 4,
             Self::LostDisk(_) => 5,
-            Self::Stopping(_) => 6,
+            Self::Cut(_) => 6,
+            Self::WrongFile(_) => 7,
+            Self::Stopping(_) => 8,
         }
     }
 
@@ -148,6 +186,8 @@ impl Disturbance {
             }
             Self::ZookeeperDown => majority.for_each(|id| site.lab.kill(id)),
             Self::ZookeeperFrozen => majority.for_each(|id| freeze(site, id)),
+            Self::Cut(cut) => cut.apply(site, referees),
+            Self::WrongFile(_) => site.wrong_line = None,
             Self::Stopping(id) => return begin_shutdown(site, referees.content(), id),
         }
         if let Some(id) = self.node() {
@@ -158,7 +198,8 @@ impl Disturbance {
     /// Whether [`Disturbance::repair`] has anything to do. Nodes that are down are left to the advice.
     pub(super) fn needs_person(&self, site: &Site) -> bool {
         match self {
-            Self::Reassignment { .. } | Self::Denied { .. } | Self::Vanished(_) => true,
+            Self::Reassignment { .. } | Self::Denied { .. } | Self::Vanished(_) | Self::Cut(_) => true,
+            Self::WrongFile(_) => site.wrong_line.is_some(),
             Self::Frozen(id) => site.frozen.contains(id),
             Self::ZookeeperDown | Self::ZookeeperFrozen => !site.zookeeper_servers().iter().all(|id| site.is_up(*id)),
             Self::Killed(_) | Self::FullDisk(_) | Self::LostDisk(_) | Self::Stopping(_) => false,
@@ -175,6 +216,14 @@ impl Disturbance {
                 revive(site, id);
             }
             Self::Frozen(id) => revive(site, id),
+            Self::Cut(_) => network::heal(),
+            Self::WrongFile(_) => {
+                if let Some(line) = site.wrong_line.take().filter(|line| line.exists(site)) {
+                    line.correct(site);
+                    site.stop(&[line.node]);
+                    site.lab.start(line.node);
+                }
+            }
             Self::ZookeeperDown | Self::ZookeeperFrozen => {
                 site.zookeeper_servers().into_iter().for_each(|id| revive(site, id));
             }

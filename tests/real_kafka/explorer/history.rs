@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process;
 use std::time::Instant;
 
+use super::answers::Answer;
 use super::content::{Content, longest_name};
 use super::disturbances::Disturbance;
 use super::layouts::Layout;
@@ -33,6 +34,8 @@ pub(super) enum Fault {
     EndlessAdvice,
     /// All disturbances are over, but the cluster isn't healthy, and no advice can be followed.
     DeadEnd,
+    /// `gate rollback` doesn't lead back to ZooKeeper.
+    Irreversible,
     /// The explorer itself has panicked, for example because a cluster didn't start.
     Harness,
 }
@@ -42,6 +45,7 @@ pub(super) enum Outcome {
     /// The gate reported that the step had been taken, or ended with an error.
     Answered,
     Taken,
+    RolledBack,
     Closed,
     /// The gate was closed, and the restart did harm.
     RightlyClosed,
@@ -66,7 +70,7 @@ pub(super) struct History {
 struct Step {
     number: u64,
     began: Instant,
-    /// The disturbances and the question.
+    /// The disturbances, the question and the summary of its first answer.
     plan: String,
     exit_code: Option<i32>,
     events: Vec<String>,
@@ -103,12 +107,14 @@ impl History {
     }
 
     pub(super) fn plan(&mut self, disturbances: &[Disturbance], question: &Question) {
-        self.step.plan = format!("{disturbances:?}\t{}", question.words);
+        let then = question.emergency.map(|emergency| format!(", then {emergency:?}")).unwrap_or_default();
+        self.step.plan = format!("{disturbances:?}\t{}{then}", question.words);
         println!("seed {}, step {}: {}", self.seed, self.step.number, self.step.plan);
     }
 
-    pub(super) fn first_answer(&mut self, exit_code: i32) {
-        self.step.exit_code = Some(exit_code);
+    pub(super) fn first_answer(&mut self, answer: &Answer) {
+        self.step.exit_code = Some(answer.code);
+        self.step.plan = format!("{}\t{}", self.step.plan, answer.summary.replace(&longest_name(), "xxx…"));
     }
 
     /// Omits an event that has just happened, such as the same answer while the operator waits.

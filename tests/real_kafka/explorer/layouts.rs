@@ -1,10 +1,12 @@
 //! The kinds of clusters, and how each is set up.
 
 use std::fmt::Write as _;
+use std::fs;
 
 use fastrand::Rng;
 
 use super::content::Content;
+use super::past::{FIRST_GENERATED_ID, Past};
 use super::site::{self, Site};
 use crate::KAFKA;
 use crate::harness::distribution::Distribution;
@@ -22,6 +24,9 @@ const RACKS: [&str; 3] = ["a", "b", "c"];
 const COMMON: &str = "broker.session.timeout.ms=9000\nbroker.heartbeat.interval.ms=1000\n\
     initial.broker.registration.timeout.ms=180000\ncontrolled.shutdown.retry.backoff.ms=500\n\
     offsets.topic.num.partitions=3\n";
+
+/// Kafka must notice a firewall soon.
+const ROUGH: &str = "replica.lag.time.max.ms=10000\ncontroller.socket.timeout.ms=10000";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Origin {
@@ -51,6 +56,11 @@ pub(super) struct Layout {
     pub(super) racks: bool,
     pub(super) acls: bool,
     pub(super) tls: bool,
+    pub(super) past: Past,
+    /// Whether the migration meets firewalls, wrong files and emergencies. This needs a network namespace.
+    pub(super) is_rough: bool,
+    /// Whether the operator passes the next file of a node to the gate.
+    pub(super) tries_files: bool,
 }
 
 impl Layout {
@@ -81,6 +91,25 @@ impl Layout {
             racks: random.u8(..3) == 0,
             acls: random.u8(..4) == 0,
             tls: random.u8(..4) == 0,
+            past: Past::default(),
+            is_rough: false,
+            tries_files: false,
+        }
+    }
+
+    /// An old cluster on its way to KRaft.
+    pub(super) fn choose_rough(random: &mut Rng) -> Self {
+        let first = if random.u8(..3) == 0 { FIRST_GENERATED_ID } else { 1 };
+        Self {
+            origin: Origin::Zookeeper { servers: 1 },
+            brokers: (first..first + 3).collect(),
+            controllers: if random.u8(..3) == 0 { vec![11, 12, 13] } else { vec![11] },
+            migration_steps: random.u64(..6),
+            rollback_steps: None,
+            past: Past::choose(random),
+            is_rough: true,
+            tries_files: random.bool(),
+            ..Self::choose(random)
         }
     }
 
@@ -118,6 +147,12 @@ impl Layout {
         if self.acls || self.tls {
             self.add_secured_listeners(&mut site, certificates.as_ref());
         }
+        for id in site.brokers().into_iter().filter(|_| self.is_rough) {
+            site.lab.append(id, ROUGH);
+        }
+        self.past.before_start(&mut site);
+        site.first_files =
+            self.brokers.iter().map(|id| (*id, fs::read_to_string(site.lab.file(*id)).expect("a file"))).collect();
         site.lab.boot();
         let nodes = site.nodes();
         // If the first leader of a dynamic quorum is replaced at once, a broker that has followed it truncates its log and

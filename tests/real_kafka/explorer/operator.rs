@@ -2,6 +2,8 @@
 //! The operator knows the state of the hosts, such as a lost disk, but nothing about replicas or the quorum.
 
 mod actions;
+mod emergency;
+mod files;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::thread::{scope, sleep};
@@ -10,7 +12,7 @@ use std::time::{Duration, Instant};
 use super::answers::{Action, Answer, BLOCKED, DONE, NOT_YET, OPEN, UNKNOWN};
 use super::disturbances::Disturbance;
 use super::history::{Fault, History, Outcome};
-use super::questions::{Intent, Question};
+use super::questions::{Emergency, Intent, Question};
 use super::referees::{OUTAGE, Referees};
 use super::site::{PATIENCE, Site};
 
@@ -28,6 +30,13 @@ pub(super) struct Operator<'a> {
     referees: &'a mut Referees,
     history: &'a mut History,
     intent: Intent,
+    /// The words of the question.
+    gate: String,
+    /// The node whose next file has passed the gate.
+    tried: Option<i32>,
+    /// Whether the open gate has named what it didn't try.
+    names_limits: bool,
+    has_failed_start: bool,
     /// The disturbances that no person has repaired yet.
     trouble: Vec<Disturbance>,
     /// Actions for the time when all nodes are running again.
@@ -47,6 +56,10 @@ impl<'a> Operator<'a> {
             referees,
             history,
             intent: Intent::Advance,
+            gate: String::new(),
+            tried: None,
+            names_limits: false,
+            has_failed_start: false,
             trouble: Vec::new(),
             deferred: Vec::new(),
             lost_topics: BTreeSet::new(),
@@ -65,7 +78,12 @@ impl<'a> Operator<'a> {
         }
         (self.trouble, self.intent) = (disturbances, question.intent.clone());
         let answer = self.ask_first(question);
-        let result = self.react(question, answer).and_then(|outcome| self.recover().map(|()| outcome));
+        self.gate.clone_from(&question.words);
+        let result = self.react(question, answer).and_then(|outcome| match question.emergency {
+            Some(emergency) if self.site.can_roll_back() => self.roll_back(emergency == Emergency::Revert),
+            _ => Ok(outcome),
+        });
+        let result = result.and_then(|outcome| self.recover().map(|()| outcome));
         result.map_or(Outcome::Abandoned, |outcome| {
             self.referees.check_content(self.site, self.history);
             outcome
@@ -76,7 +94,7 @@ impl<'a> Operator<'a> {
     fn ask_first(&mut self, question: &Question) -> Answer {
         let stopping =
             self.trouble.iter().find(|it| matches!(it, Disturbance::Stopping(_))).and_then(Disturbance::node);
-        let before = stopping.is_none().then(|| self.referees.write(self.site));
+        let before = (stopping.is_none() && !self.has_cut_between_nodes()).then(|| self.referees.write(self.site));
         let monitors: Vec<Vec<String>> =
             question.monitors.iter().map(|it| self.arguments(&it.words, it.host)).collect();
         let (answer, reports) = scope(|scope| {
@@ -84,7 +102,7 @@ impl<'a> Operator<'a> {
             let answer = self.ask(&question.words);
             (answer, monitors.into_iter().map(|it| it.join().expect("no panic")).collect::<Vec<Answer>>())
         });
-        self.history.first_answer(answer.code);
+        self.history.first_answer(&answer);
         self.site.stop(stopping.as_slice());
         for (monitor, report) in question.monitors.iter().zip(&reports) {
             self.note(&monitor.words, report);
@@ -94,9 +112,22 @@ impl<'a> Operator<'a> {
             self.history.fault(Fault::AskingHarms, &harm);
         }
         if reports.iter().any(|report| report.code == OPEN) && self.yardstick() == "status" {
-            self.referees.check_health(self.site, self.history);
+            self.check_health();
         }
         answer
+    }
+
+    /// Kafka notices a cut late, and can add a cut-off replica to the in-sync replicas again for seconds.
+    fn has_cut_between_nodes(&self) -> bool {
+        self.trouble.iter().any(|it| matches!(it, Disturbance::Cut(cut) if cut.can_hide(None)))
+    }
+
+    /// Behind a cut, "healthy" is only a fault if it is still the answer after the writes have failed.
+    fn check_health(&mut self) {
+        let Err(error) = self.referees.check_health(self.site) else { return };
+        if !self.has_cut_between_nodes() || self.ask("status").code == OPEN {
+            self.history.fault(Fault::FalseHealthy, &error);
+        }
     }
 
     fn react(&mut self, question: &Question, mut answer: Answer) -> Result<Outcome, Stuck> {
@@ -112,6 +143,7 @@ impl<'a> Operator<'a> {
             }
             Intent::Restart { nodes, defies: true } => Ok(self.defy(question, nodes)),
             Intent::Restart { .. } => Ok(Outcome::Closed),
+            Intent::Advance if question.emergency.is_some() && answer.code != OPEN => Ok(Outcome::Closed),
             Intent::Advance | Intent::Remove(_) | Intent::Join(..) => self.pass_gate(&question.words, answer),
         }
     }
@@ -210,7 +242,7 @@ impl<'a> Operator<'a> {
             let answer = self.follow(words)?;
             let has_passed = [OPEN, DONE].contains(&answer.code);
             if has_passed && words == "status" {
-                self.referees.check_health(self.site, self.history);
+                self.check_health();
             }
             if has_passed && !self.deferred.is_empty() {
                 for action in std::mem::take(&mut self.deferred) {
@@ -259,7 +291,9 @@ impl<'a> Operator<'a> {
                 idle_since = Instant::now();
                 continue;
             }
-            let says_wait = !std::mem::take(&mut self.is_referral_blocked) && says_wait(&answer);
+            let awaits_repair = self.trouble.iter().any(Disturbance::breaks_connection)
+                && answer.actions().iter().any(Action::asks_to_check_connections);
+            let says_wait = !std::mem::take(&mut self.is_referral_blocked) && !awaits_repair && says_wait(&answer);
             // With a disturbance, a gate can wait for a repair that only `status` names.
             let is_excused = if words == self.yardstick() {
                 !says_wait && (self.site.is_deserted() || self.trouble.iter().any(|it| it.needs_person(self.site)))

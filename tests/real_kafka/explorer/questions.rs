@@ -33,6 +33,15 @@ pub(super) struct Question {
     pub(super) words: String,
     pub(super) intent: Intent,
     pub(super) monitors: Vec<Monitor>,
+    /// Follows the answer and its step, while the disturbances are still there.
+    pub(super) emergency: Option<Emergency>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Emergency {
+    RollBack,
+    /// The brokers first get their old files back.
+    Revert,
 }
 
 /// Asks at the same time as the operator. Exit code 0 claims that the whole cluster is healthy.
@@ -45,12 +54,14 @@ pub(super) struct Monitor {
 
 impl Question {
     fn new(words: impl Into<String>, intent: Intent) -> Self {
-        Self { words: words.into(), intent, monitors: Vec::new() }
+        Self { words: words.into(), intent, monitors: Vec::new(), emergency: None }
     }
 
     pub(super) fn choose(random: &mut Rng, site: &mut Site, content: &Content, trouble: &[Disturbance]) -> Self {
         let is_migrating = site.nodes().into_iter().any(|id| site.has_migration_flag(id));
         let question = match random.u8(..12) {
+            3..6 if site.layout.is_rough => Some(Self::give_up(random, site, trouble)),
+            6.. if site.layout.is_rough => Some(Self::migrate(site)),
             0..6 => None,
             6..10 if is_migrating => Some(Self::continue_migration(site)),
             6..8 if site.layout.release() != KAFKA_4 => Some(Self::continue_migration(site)),
@@ -63,6 +74,15 @@ impl Question {
             trouble.contains(&Disturbance::ZookeeperDown) || trouble.contains(&Disturbance::ZookeeperFrozen);
         let monitors = if has_outage { 8 } else { 1 };
         Self { monitors: (0..monitors).map(|_| monitor(random, site)).collect(), ..question }
+    }
+
+    fn give_up(random: &mut Rng, site: &mut Site, trouble: &[Disturbance]) -> Self {
+        let question = Self::migrate(site);
+        let can_revert = trouble.is_empty() && question.words == "gate brokers-in-migration";
+        Self {
+            emergency: Some(if can_revert && random.u8(..4) > 0 { Emergency::Revert } else { Emergency::RollBack }),
+            ..question
+        }
     }
 
     pub(super) fn continue_migration(site: &mut Site) -> Self {
@@ -133,7 +153,7 @@ fn restart(random: &mut Rng, site: &Site, trouble: &[Disturbance]) -> Question {
         1 => format!("gate restart --only {names} --without-interruption"),
         _ => format!("gate restart --only {names}"),
     };
-    Question::new(words, Intent::Restart { nodes, defies: random.u8(..3) == 0 })
+    Question::new(words, Intent::Restart { nodes, defies: random.u8(..3) == 0 || site.layout.is_rough })
 }
 
 /// Leaves enough brokers for the replicas, and for two disturbances.

@@ -78,19 +78,20 @@ impl Referees {
     }
 
     /// For an answer that calls the whole cluster healthy.
-    pub(super) fn check_health(&mut self, site: &Site, history: &mut History) {
+    pub(super) fn check_health(&mut self, site: &Site) -> Result<(), String> {
         let mut down = site.nodes();
         // A broker without replicas may vanish.
         down.retain(|id| !site.is_up(*id) && !site.vanished.contains(id));
-        let result = if !down.is_empty() {
+        // The cluster needs no controller until a broker knows one.
+        if site.brokers().into_iter().all(|id| site.is_before_migration(id)) {
+            down.retain(|id| site.brokers().contains(id));
+        }
+        if !down.is_empty() {
             Err(format!("the nodes {down:?} are down"))
         } else if site.lacks_zookeeper() {
             Err("ZooKeeper has no majority".to_owned())
         } else {
             self.clients.await_writes(site, self.clients.all(), OUTAGE)
-        };
-        if let Err(error) = result {
-            history.fault(Fault::FalseHealthy, &error);
         }
     }
 

@@ -7,6 +7,7 @@ use std::time::Duration;
 use std::{fs, io};
 
 use super::layouts::{Layout, Origin};
+use super::mistakes::WrongLine;
 use crate::harness::ask;
 use crate::harness::lab::{Lab, ZOOKEEPER_IDS};
 use crate::harness::polling::within;
@@ -34,6 +35,9 @@ pub(super) struct Site {
     pub(super) lost_disks: BTreeSet<i32>,
     /// Brokers whose hosts were switched off and removed from every list.
     pub(super) vanished: BTreeSet<i32>,
+    pub(super) wrong_line: Option<WrongLine>,
+    /// Of the brokers, before the migration.
+    pub(super) first_files: BTreeMap<i32, String>,
 }
 
 impl Site {
@@ -49,6 +53,8 @@ impl Site {
             frozen: BTreeSet::new(),
             lost_disks: BTreeSet::new(),
             vanished: BTreeSet::new(),
+            wrong_line: None,
+            first_files: BTreeMap::new(),
         }
     }
 
@@ -99,6 +105,17 @@ impl Site {
 
     pub(super) fn lacks_zookeeper(&self) -> bool {
         self.brokers().into_iter().any(|id| self.is_on_zookeeper(id)) && !self.has_majority(&self.zookeeper_servers())
+    }
+
+    /// From the first controller until the finalization.
+    pub(super) fn can_roll_back(&self) -> bool {
+        let controllers = self.controllers();
+        !controllers.is_empty() && controllers.into_iter().all(|id| self.has_migration_flag(id))
+    }
+
+    pub(super) fn zookeeper_connect(&self) -> String {
+        let mut lines = self.first_files.values().flat_map(|file| file.lines()).rev();
+        lines.find_map(|line| line.strip_prefix("zookeeper.connect=")).expect("a ZooKeeper broker").to_owned()
     }
 
     /// Whether a rollback has stopped the controllers.

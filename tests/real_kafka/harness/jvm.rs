@@ -1,7 +1,8 @@
 //! A child process, usually a JVM, that never outlives the test process.
 
 use std::ffi::OsStr;
-use std::fs::OpenOptions;
+use std::fs::{self, OpenOptions};
+use std::os::unix::fs::MetadataExt;
 use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Child, Command, ExitStatus, Stdio};
@@ -53,7 +54,10 @@ impl Jvm {
 
     /// Every further write to a file fails, as on a full disk. The JVM ignores SIGXFSZ, so it gets an `IOException`.
     pub(crate) fn forbid_writes(&self) {
-        let output = Command::new("prlimit").args(["--fsize=0", "--pid", &self.child.id().to_string()]).output();
+        // Linux only lets a process with the same group change the limits, and a firewall gives each node its own group.
+        let group = fs::metadata(format!("/proc/{}", self.child.id())).expect("a running process").gid();
+        let output =
+            Command::new("prlimit").gid(group).args(["--fsize=0", "--pid", &self.child.id().to_string()]).output();
         assert!(output.as_ref().is_ok_and(|output| output.status.success()), "prlimit: {output:?}");
     }
 

@@ -1,6 +1,7 @@
 //! What the operator does for each entry of `next_actions`. An action that isn't known here asks for a person.
 
 use std::collections::BTreeSet;
+use std::fs;
 
 use serde_json::Value;
 
@@ -10,6 +11,7 @@ use crate::explorer::answers::{Action, Answer, BLOCKED, DENIED, OPEN};
 use crate::explorer::disturbances::Disturbance;
 use crate::explorer::history::Fault;
 use crate::explorer::layouts::KAFKA_4;
+use crate::explorer::past::STRAY_DIRECTORY;
 use crate::explorer::questions::Intent;
 use crate::explorer::referees::OUTAGE;
 use crate::explorer::site::{PATIENCE, join};
@@ -34,6 +36,11 @@ impl Action {
         self.when() == Some("no-cause-found") || LAST_RESTARTS.contains(&self.id())
     }
 
+    /// Advice to wait, or to start a node, that also says where to look if this doesn't help.
+    pub(super) fn asks_to_check_connections(&self) -> bool {
+        self.caution("check-connections").is_some()
+    }
+
     pub(super) fn needs_no_person(&self) -> bool {
         let needs_reading = self.cautions().any(|caution| READINGS.contains(&caution.id()));
         self.id().starts_with("wait-") && self.id() != "wait-for-turn" || self.id() == "start-node" && !needs_reading
@@ -53,6 +60,20 @@ impl Operator<'_> {
         let answers: Vec<&Answer> = permission.iter().chain([answer]).filter(|it| it.code == OPEN).collect();
         let nodes = action.nodes();
         match (action.id(), nodes.first().copied()) {
+            // The log of the node names the wrong line.
+            ("start-node", _) if self.site.wrong_line.as_ref().is_some_and(|line| nodes.contains(&line.node)) => {
+                return Ok(self.call_person());
+            }
+            // The log of a node that has failed to start names the connection.
+            ("start-node", _) if self.has_failed_start && self.trouble.iter().any(|it| it.cuts_any(&nodes)) => {
+                return Ok(self.call_person());
+            }
+            ("move-stray-directories", Some(id)) => {
+                self.stop(&[id], &answers);
+                fs::remove_dir_all(self.site.lab.data(id).join(STRAY_DIRECTORY))
+                    .expect("this broker has the stray directory");
+                self.start_again(&[id])?;
+            }
             ("start-node", _) => {
                 let has_flag = nodes.iter().any(|id| self.site.has_migration_flag(*id));
                 if has_flag && action.caution("needs-zookeeper").is_some() {
@@ -93,7 +114,10 @@ impl Operator<'_> {
                 self.site.leave_controllers();
                 self.run_commands(action)?;
             }
-            ("provision-controllers", Some(id)) if action.config().is_some() => self.provision(id, action)?,
+            ("provision-controllers", Some(id)) if action.config().is_some() => {
+                self.names_limits = answer.names_limits();
+                self.provision(id, action)?;
+            }
             ("start-observer" | "format-again", Some(id)) => self.start_with_new_disk(id, action)?,
             ("add-voter", Some(_)) => self.add_voter(action)?,
             (_, Some(id)) if action.is_restart() && self.site.nodes().contains(&id) => {
@@ -107,6 +131,7 @@ impl Operator<'_> {
 
     /// The answers name what is interrupted. Without an open gate, nothing was promised.
     pub(super) fn stop(&mut self, nodes: &[i32], answers: &[&Answer]) {
+        self.names_limits = answers.iter().any(|answer| answer.names_limits());
         let before = self.referees.write(self.site);
         self.history.note(&format!("stop {nodes:?}"));
         self.site.stop(nodes);
@@ -116,7 +141,7 @@ impl Operator<'_> {
         let named: Option<Vec<BTreeSet<String>>> = answers.iter().map(|it| it.interrupted_topics()).collect();
         let named: Option<BTreeSet<String>> = named.map(|lists| lists.into_iter().flatten().collect());
         if let Some((fault, harm)) = self.referees.find_harm(self.site, before, named.as_ref(), OUTAGE) {
-            self.history.fault(fault, &harm);
+            self.report_harm(fault, &harm);
         }
     }
 
@@ -130,12 +155,19 @@ impl Operator<'_> {
         if !self.site.has_controller() && nodes.iter().any(|id| self.site.brokers().contains(id)) {
             return Err(format!("{nodes:?} can't join, because the cluster has no controller"));
         }
-        self.site.await_ready(nodes, PATIENCE)
+        let is_hindered = self.trouble.iter().any(Disturbance::breaks_connection);
+        self.site
+            .await_ready(nodes, if is_hindered { PATIENCE / 4 } else { PATIENCE })
+            .inspect_err(|_| self.has_failed_start = true)
     }
 
     /// After a step that an answer has allowed, the nodes must come back.
     pub(super) fn start_again(&mut self, nodes: &[i32]) -> Result<(), Stuck> {
         let Err(error) = self.start(nodes) else { return Ok(()) };
+        if self.is_beyond_promise() {
+            self.report_harm(Fault::NodeStaysDown, &error);
+            return Ok(());
+        }
         if self.site.has_controller() {
             return Err(self.fail(Fault::NodeStaysDown, &error));
         }
@@ -225,8 +257,20 @@ impl Operator<'_> {
         if self.site.lost_disks.contains(&id) || self.site.vanished.contains(&id) {
             return Ok(false);
         }
-        self.stop(&[id], answers);
+        let file = self.site.lab.file(id);
+        let present = fs::read(&file).expect("a file");
         self.configure(id, action);
+        let is_step =
+            answers.last().is_some_and(|open| open.actions().first().is_some_and(|it| it.id() == action.id()));
+        let is_allowed = !is_step || self.prepare_file(id);
+        // The site reads the mode of a running node from its file.
+        let next = fs::read(&file).expect("a file");
+        fs::write(&file, present).expect("a written file");
+        if !is_allowed {
+            return Ok(false);
+        }
+        self.stop(&[id], answers);
+        fs::write(&file, next).expect("a written file");
         if INSTALLATIONS.contains(&action.id()) {
             self.site.lab.install(id, &Distribution::fetch(KAFKA_4));
         }
@@ -254,8 +298,11 @@ impl Operator<'_> {
     fn provision(&mut self, id: i32, action: &Action) -> Result<(), Stuck> {
         self.site.lab.add_host(id, None, Some(self.site.planned_controllers[&id]), "");
         self.configure(id, action);
-        for command in action.commands() {
+        for command in action.format_commands() {
             self.paste(id, &command.replace("NEW_FILE", "FILE"))?;
+        }
+        if !self.prepare_file(id) && self.trouble.is_empty() {
+            self.history.fault(Fault::EndlessAdvice, "the gate refuses the file that it has printed");
         }
         self.start_again(&[id])
     }

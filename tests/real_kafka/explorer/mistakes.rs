@@ -1,0 +1,91 @@
+//! What a configuration management gets wrong in the next file of a node.
+
+use fastrand::Rng;
+use serde_json::json;
+
+use super::site::Site;
+
+const PROTOCOLS: &str = "listener.security.protocol.map";
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Mistake {
+    /// The node would use TLS towards the other kind of node.
+    OtherProtocol,
+    /// It would log in there, although it has no login.
+    MissingLogin,
+    /// It would deny the requests of the other nodes.
+    MissingPermission,
+    OtherVoters,
+    OtherChroot,
+    MissingListenerName,
+}
+
+/// A line of a file that has a mistake.
+#[derive(Debug)]
+pub(super) struct WrongLine {
+    pub(super) node: i32,
+    name: &'static str,
+    wrong: String,
+    right: String,
+}
+
+impl Mistake {
+    pub(super) fn choose(random: &mut Rng, site: &Site) -> Self {
+        let of_acls = if site.layout.acls { Self::MissingPermission } else { Self::OtherProtocol };
+        let all = [
+            Self::OtherProtocol,
+            Self::MissingLogin,
+            of_acls,
+            Self::OtherVoters,
+            Self::OtherChroot,
+            Self::MissingListenerName,
+        ];
+        all[random.usize(..all.len())]
+    }
+
+    /// Kafka doesn't report the present value, and a login can be in a JAAS file that only the JVM knows.
+    pub(super) fn is_hidden(self) -> bool {
+        matches!(self, Self::MissingPermission | Self::MissingLogin)
+    }
+
+    /// `None` if the file has no such line.
+    pub(super) fn make(self, site: &Site, node: i32) -> Option<WrongLine> {
+        let name = match self {
+            Self::OtherProtocol | Self::MissingLogin => PROTOCOLS,
+            Self::MissingPermission => "super.users",
+            Self::OtherVoters => "controller.quorum.voters",
+            Self::OtherChroot => "zookeeper.connect",
+            Self::MissingListenerName => "controller.listener.names",
+        };
+        let right = site.property(node, name)?;
+        let of_peers = if site.brokers().contains(&node) { "CONTROLLER" } else { "PLAINTEXT" };
+        let with_protocol =
+            |protocol| right.replace(&format!("{of_peers}:PLAINTEXT"), &format!("{of_peers}:{protocol}"));
+        let wrong = match self {
+            Self::OtherProtocol => with_protocol("SSL"),
+            Self::MissingLogin => with_protocol("SASL_PLAINTEXT"),
+            Self::MissingPermission => "User:admin".to_owned(),
+            Self::OtherVoters => right.replace("127.0.0.1", "127.0.0.9"),
+            Self::OtherChroot => format!("{right}/staging"),
+            Self::MissingListenerName => String::new(),
+        };
+        let line = (wrong != right).then_some(WrongLine { node, name, wrong, right })?;
+        line.set(site, &line.wrong);
+        Some(line)
+    }
+}
+
+impl WrongLine {
+    /// A later step can have replaced the line.
+    pub(super) fn exists(&self, site: &Site) -> bool {
+        site.nodes().contains(&self.node) && site.property(self.node, self.name).as_ref() == Some(&self.wrong)
+    }
+
+    pub(super) fn correct(&self, site: &Site) {
+        self.set(site, &self.right);
+    }
+
+    fn set(&self, site: &Site, value: &str) {
+        site.lab.configure(self.node, &json!({"set": {self.name: value}, "rename": {}, "remove": []}));
+    }
+}

@@ -1,0 +1,51 @@
+//! The operator gives up the migration, and rolls back without repairing anything first.
+
+use std::fs;
+use std::time::Duration;
+
+use super::{Operator, Stuck};
+use crate::emergencies::script::Script;
+use crate::explorer::history::{Fault, Outcome};
+
+/// Longer than the script waits before it accepts a risk.
+const PATIENCE: Duration = Duration::from_secs(75);
+
+impl Operator<'_> {
+    /// A person only repairs what a cluster without controllers needs too, and only if the rollback can't continue.
+    pub(super) fn roll_back(&mut self, reverts_files: bool) -> Result<Outcome, Stuck> {
+        let controllers = self.site.controllers();
+        if reverts_files {
+            self.revert_files();
+        }
+        let mut script =
+            Script::new(self.arguments("gate rollback", None), self.site.zookeeper_connect(), controllers.clone());
+        let mut repairs = self.trouble.clone();
+        repairs.retain(|it| !it.involves_any(&controllers) && !it.is_wrong_file());
+        while script.run(&mut self.site.lab, PATIENCE, |_, action| self.history.note(action)).is_err() {
+            let answer = self.ask("gate rollback");
+            repairs.retain(|it| it.needs_person(self.site));
+            let Some(disturbance) = repairs.pop() else {
+                return Err(self.fail(Fault::Irreversible, &format!("after {:?}: {}", script.outcome, answer.summary)));
+            };
+            self.history.note(&format!("a person repairs {disturbance:?}"));
+            disturbance.repair(self.site);
+        }
+        self.history.note(&format!("{:?}", script.outcome));
+        for id in controllers {
+            self.site.remove(id);
+        }
+        self.site.end_rollback();
+        Ok(Outcome::RolledBack)
+    }
+
+    /// The natural rollback of a configuration management, which knows nothing about the znodes.
+    fn revert_files(&mut self) {
+        self.history.note("revert the files of the brokers, and stop the controllers");
+        for (id, file) in self.site.first_files.clone() {
+            self.site.stop(&[id]);
+            fs::write(self.site.lab.file(id), file).expect("a written file");
+            self.site.lab.start(id);
+        }
+        self.site.stop(&self.site.controllers());
+    }
+}

@@ -1,0 +1,59 @@
+//! The next file of a node, which can have a mistake. Only some operators let the gate try it.
+
+use super::Operator;
+use crate::explorer::answers::{Answer, DONE, OPEN};
+use crate::explorer::disturbances::Disturbance;
+use crate::explorer::history::Fault;
+use crate::explorer::questions::Intent;
+
+impl Operator<'_> {
+    /// The file already has the changes of the step. Returns false if the gate refuses even the right file.
+    pub(super) fn prepare_file(&mut self, id: i32) -> bool {
+        let mistake =
+            self.trouble.iter().find_map(|it| if let Disturbance::WrongFile(it) = it { Some(*it) } else { None });
+        if let Some(mistake) = mistake.filter(|_| self.site.wrong_line.is_none()) {
+            self.site.wrong_line = mistake.make(self.site, id);
+            self.history.note(&format!("{:?}", self.site.wrong_line));
+        }
+        if !self.site.layout.tries_files || self.intent != Intent::Advance || self.try_file(id) {
+            return true;
+        }
+        let Some(line) = self.site.wrong_line.take() else { return false };
+        line.correct(self.site);
+        self.trouble.retain(|it| !it.is_wrong_file());
+        self.try_file(id)
+    }
+
+    fn try_file(&mut self, id: i32) -> bool {
+        let words = format!("{} {id} --server-properties={}", self.gate, self.site.lab.file(id).display());
+        let answer = Answer::on_host(id, &self.arguments(&words, None), Some(&self.history.next_snapshot()));
+        if !answer.is_verdict() && answer.summary.contains("--server-properties") {
+            self.history.note("this release can't try a file");
+            return true;
+        }
+        self.note(&format!("{} {id} with its file", self.gate), &answer);
+        let is_open = [OPEN, DONE].contains(&answer.code);
+        self.tried = is_open.then_some(id);
+        is_open
+    }
+
+    /// An open gate names the files and connections that it didn't try, and promises nothing about them.
+    pub(super) fn is_beyond_promise(&self) -> bool {
+        let is_untried = |disturbance: &Disturbance| match disturbance {
+            Disturbance::Cut(cut) => cut.can_hide(self.tried),
+            Disturbance::WrongFile(mistake) => {
+                self.site.wrong_line.is_some() && (self.tried.is_none() || mistake.is_hidden())
+            }
+            _ => false,
+        };
+        self.names_limits && self.trouble.iter().any(is_untried)
+    }
+
+    pub(super) fn report_harm(&mut self, fault: Fault, harm: &str) {
+        if self.is_beyond_promise() {
+            self.history.note(&format!("the gate didn't try what has caused this: {harm}"));
+        } else {
+            self.history.fault(fault, harm);
+        }
+    }
+}
