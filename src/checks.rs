@@ -20,6 +20,7 @@ pub mod server_file;
 pub mod shared;
 pub mod step;
 pub mod stop;
+pub mod stray_directories;
 pub mod zookeeper;
 
 use std::collections::BTreeSet;

@@ -62,12 +62,15 @@ impl Format {
 }
 
 #[derive(Debug, Clone, Copy, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "the options are independent")]
 pub struct Style {
     /// Whether to list every check with its evidence.
     pub findings: bool,
     /// Whether text output includes the table of nodes and the latency of each node.
     pub times: bool,
     pub coloured: bool,
+    /// Whether a report is a single line of text, for the log of `--watch`.
+    pub one_line: bool,
     /// Width of the terminal. `None` if the output is piped, which turns off wrapping and indentation.
     pub width: Option<usize>,
 }

@@ -110,8 +110,8 @@ fn throttles_before_stop(view: &ClusterView<'_>, occasion: Occasion<'_>) -> Vec<
         let (topics, rate) = throttles.after_restart(id)?;
         let topics = join(&topics.into_iter().map(ToOwned::to_owned).collect::<Vec<_>>());
         let clause = format!(
-            "a throttle is left over, so broker {id} would copy {topics} at {rate} after a restart, and might never \
-             catch up. Remove it first (kraft-check explain throttle-left)"
+            "a throttle is left over, so broker {id} would copy {topics} at {rate} after a restart \
+             (kraft-check explain throttle-left)"
         );
         Some(WarningText::new(Some(Subject::Broker(id)), clause))
     };

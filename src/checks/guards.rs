@@ -114,9 +114,9 @@ pub static GUARDS: &[Check] = &[
     CONTROLLER_HAS_BROKER_ID,
 ];
 
-/// The gate for new controllers has a check with the same id.
+/// Before the controllers run, `controller-id-free` checks the same.
 pub(crate) const CONTROLLER_HAS_BROKER_ID: Check = guard(Danger {
-    id: "controller-id-free",
+    id: "controller-has-broker-id",
     scope: Controllers,
     conditions: &[ID_OF_ZOOKEEPER_BROKER.is(true)],
     message: "a broker has the same id as {node}",

@@ -257,7 +257,7 @@ pub(crate) const QUORUM_HAS_LEADER: Check = check(Definition {
 .never("Don't format a controller to repair the quorum, because the metadata can be lost.");
 
 /// If a broker is still the active controller, the controllers are left over from an earlier attempt.
-fn are_in_charge(view: &ClusterView<'_>) -> bool {
+pub(crate) fn are_in_charge(view: &ClusterView<'_>) -> bool {
     any_broker_uses_quorum(view) || !is_controlled_by(view, Control::Broker)
 }
 

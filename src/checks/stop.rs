@@ -2,12 +2,14 @@
 
 use crate::checks::certificates::CERTIFICATE_NOT_CHECKED;
 use crate::checks::controller_lists::CONTROLLER_LIST_NOT_CHECKED;
-use crate::checks::manual_steps::{REPLICATION, TOPIC_REPLICAS, TOPICS};
-use crate::checks::notice::{Notice, WarningText};
+use crate::checks::manual_steps::{BROKER_CONFIGURATION, REPLICATION, TOPIC_REPLICAS, TOPICS};
+use crate::checks::notice::{Notice, WarningText, warn};
 use crate::checks::scope::Scope::Nodes;
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
+use crate::probe::node::CONTROLLED_SHUTDOWN;
 use crate::remedies::question::Question;
 use crate::remedies::{Pace, Remedy};
+use crate::signals::configuration::configs;
 use crate::signals::stop::harms::NEEDED_FOR_GOOD;
 use crate::signals::stop::interruptions::{INTERRUPTED_TOPICS, Interruptions, MIN_ISR_ARRIVED, SHARED_TOPICS};
 use crate::signals::stop::majority::ENOUGH_VOTERS_REMAIN;
@@ -113,8 +115,29 @@ pub(crate) const INTERRUPTIONS_CHECKED: Check = check(Definition {
 });
 
 /// What every open gate warns about if it stops a node.
-pub(crate) static STOP_NOTICES: [&Notice; 3] =
-    [&TOPICS_UNAVAILABLE, &CERTIFICATE_NOT_CHECKED, &CONTROLLER_LIST_NOT_CHECKED];
+pub(crate) static STOP_NOTICES: [&Notice; 4] =
+    [&TOPICS_UNAVAILABLE, &NO_CONTROLLED_SHUTDOWN, &CERTIFICATE_NOT_CHECKED, &CONTROLLER_LIST_NOT_CHECKED];
+
+static NO_CONTROLLED_SHUTDOWN: Notice = Notice {
+    id: "no-controlled-shutdown",
+    find: |view, _| {
+        let is_off = |broker: &Subject| {
+            configs(view, *broker).is_ok_and(|(configs, _)| configs.value(CONTROLLED_SHUTDOWN) == Some("false"))
+        };
+        let brokers: Vec<Subject> = view.proposal.stop.ids().into_iter().map(Subject::Broker).filter(is_off).collect();
+        if brokers.is_empty() {
+            return Vec::new();
+        }
+        let brokers = list(&brokers);
+        warn(format!(
+            "{CONTROLLED_SHUTDOWN} is false on {brokers}, so a stop leaves partitions without a leader for seconds"
+        ))
+    },
+    meaning: "Without a controlled shutdown, a broker keeps the lead of its partitions until the controller misses it.",
+    manual_steps: &[BROKER_CONFIGURATION],
+    advice: "Remove controlled.shutdown.enable=false from server.properties. The change only helps from the next restart on.",
+    documentation: documentation::RESTARTS,
+};
 
 static TOPICS_UNAVAILABLE: Notice = Notice {
     id: "topics-unavailable",

@@ -23,7 +23,7 @@ use crate::probe::snapshot::{MetricName, NodeId, Waiver};
 use crate::probe::{ConnectString, PageTemplate};
 use crate::questions::{GATES, every_stage};
 
-const WATCH: &str = "Check again every 5 seconds until Ctrl+C, and print the report whenever it changes";
+const WATCH: &str = "Check again every 5 seconds until Ctrl+C, and print a line for each change";
 
 #[derive(Debug, Args)]
 pub struct PlanArgs {

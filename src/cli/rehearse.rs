@@ -32,7 +32,7 @@ pub struct RehearseArgs {
     /// Number of controllers. Ids start at 3001, or at 30001 with more than 3,000 brokers
     #[arg(long, value_name = "N", default_value_t = CONTROLLERS, value_parser = clap::value_parser!(u16).range(1..=9))]
     pub controllers: u16,
-    /// Inject a fault into a node, such as 2=silent or 3001=slow:3s. `help` lists all faults. Can be repeated
+    /// Inject a fault into a node, such as 2=silent or 3001=slow:3s. `help` lists the faults. Can be repeated
     #[arg(long = "fault", value_name = "NODE=FAULT", value_parser = fault)]
     pub faults: Vec<NodeFault>,
     /// Port of the first node. The others get the next ones. Default: free ports from 10000 on
@@ -77,7 +77,8 @@ fn fault(text: &str) -> Result<NodeFault, BoxedError> {
     if text != "help" {
         return Ok(text.parse::<NodeFault>()?);
     }
-    let rows = Fault::ALL.map(|(fault, target, description)| {
+    let listed = Fault::ALL.into_iter().filter(|(fault, ..)| !fault.is_protocol_test());
+    let rows = listed.map(|(fault, target, description)| {
         let target = match target {
             FaultTarget::Any => "",
             FaultTarget::Brokers => "Broker: ",
@@ -86,6 +87,7 @@ fn fault(text: &str) -> Result<NodeFault, BoxedError> {
         };
         (fault.name(), format!("{target}{description}"))
     });
+    let rows: Vec<_> = rows.collect();
     Err(RequestedList(table(rows.iter().map(|(name, description)| (*name, description.as_str())))).into())
 }
 
@@ -111,7 +113,7 @@ impl FromStr for NodeFault {
         let (name, duration) = fault.split_once(':').map_or((fault, None), |(name, value)| (name, Some(value)));
         let Some((fault, ..)) = Fault::ALL.into_iter().find(|(fault, ..)| fault.name() == name) else {
             let hint = did_you_mean(name, Fault::ALL.iter().map(|(fault, ..)| fault.name()));
-            let hint = hint.unwrap_or_else(|| "--fault help lists all faults".to_owned());
+            let hint = hint.unwrap_or_else(|| "--fault help lists the faults".to_owned());
             return Err(InvalidValue(format!("unknown fault '{name}'. {hint}")));
         };
         let Some(duration) = duration else { return Ok(Self { node, fault }) };

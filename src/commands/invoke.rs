@@ -58,7 +58,7 @@ pub fn invoke_with(
     live_output: &mut dyn LiveOutput,
     run: impl FnOnce(&Command, Settings, &mut dyn Listener) -> RunResult,
 ) -> CommandResult {
-    let error_outcome = |error| outcome(Err(error), &output_args_fallback(args), (&[], &[]), terminal, "");
+    let error_outcome = |error| outcome(Err(error), &output_args_fallback(args), (&[], &[]), terminal, "", false);
     let file = ConfigCache::new();
     let attempt = || match load(args, None, &file) {
         Ok((Cli { command, output, .. }, settings)) => {
@@ -72,8 +72,7 @@ pub fn invoke_with(
             let result = result.and_then(|command_output| refuse_without_verdict(command_output, &output));
             let repeats = result.is_ok() && command.watches();
             let events = reporter.buffer.as_deref().unwrap_or_default();
-            let outcome = outcome(result, &output, (&command.words(), &flags), terminal, events);
-            CommandResult { repeats, ..outcome }
+            outcome(result, &output, (&command.words(), &flags), terminal, events, repeats)
         }
         Err(EarlyExit::Asked(stdout)) => CommandResult::help(&exit::COMPLETE, stdout, String::new()),
         Err(EarlyExit::NoCommand(stderr)) => CommandResult::help(&exit::USAGE, String::new(), stderr),
@@ -111,6 +110,7 @@ fn outcome(
     command: (&[String], &[String]),
     terminal: Terminal,
     events: &str,
+    repeats: bool,
 ) -> CommandResult {
     let is_error = result.is_err();
     let CommandOutput { document, mut files } = result.unwrap_or_else(CommandOutput::from);
@@ -139,8 +139,10 @@ fn outcome(
         (String::new(), String::new())
     } else {
         let coloured = output.color == ColorChoice::Always || output.color == ColorChoice::Auto && terminal.coloured;
-        let style = Style { coloured: coloured && format == Format::Human, width: terminal.width, ..plain };
+        let is_human = format == Format::Human;
+        let one_line = repeats && is_human && !plain.findings;
+        let style = Style { coloured: coloured && is_human, one_line, width: terminal.width, ..plain };
         (render(document, format, style, command(format)), String::new())
     };
-    CommandResult { exit: format.exit(document), format, stdout, stderr, files, repeats: false }
+    CommandResult { exit: format.exit(document), format, stdout, stderr, files, repeats }
 }

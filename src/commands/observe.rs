@@ -76,7 +76,11 @@ pub(super) fn observe_or_load(
             let pool = Arc::new(ConnectionPool::new(TcpNetwork::new(access.clone())).with_history(history));
             let deadline = Instant::now() + timeout;
             let snapshot = with_runtime(async {
-                let mut snapshot = snapshot_for(goal, &pool, &plan, expected, deadline).await?;
+                let mut snapshot = snapshot_for(goal, &pool, &plan, expected.clone(), deadline).await?;
+                if watches && let Some(brokers) = watch::other_brokers(&plan.brokers, &snapshot) {
+                    let plan = Plan { brokers, ..plan.clone() };
+                    snapshot = snapshot_for(goal, &pool, &plan, expected, Instant::now() + timeout).await?;
+                }
                 if let Some(goal) = goal {
                     tried = goal.try_file(&mut snapshot, &pool, &plan).await?;
                 }

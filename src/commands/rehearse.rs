@@ -31,6 +31,7 @@ use crate::render::{Document, Style};
 use crate::report::exit::{self, EXITS, Exit};
 use crate::report::settings::Settings;
 use crate::report::{PhaseReport, RehearsalReport};
+use crate::simulator::topics::initial_topics;
 use crate::simulator::{Cluster, Fault, FaultTarget, NodeFault, Phase, Rehearsal, node_ids, phases};
 
 /// Lets kraft-check in other terminals connect to the simulated cluster.
@@ -79,6 +80,15 @@ fn refuse_misplaced(
         FaultTarget::Controllers => (is_controller, "a controller"),
         FaultTarget::Strangers => (!is_broker && !is_controller, "an unused id"),
     };
+    if fits && matches!(fault, Fault::UnderReplicated | Fault::Offline) {
+        let partitions = initial_topics(brokers).into_iter().flat_map(|topic| topic.partitions);
+        let last = partitions.flat_map(|partition| partition.replicas).max().unwrap_or_default();
+        if node > last {
+            let message =
+                format!("--fault: {} requires a broker with replicas, which are brokers 1-{last}", fault.name());
+            return Err(config::usage_error(message));
+        }
+    }
     if fits {
         return Ok(());
     }

@@ -1,13 +1,16 @@
-//! Runs `--watch`: repeats the command, and prints its report whenever it changes.
+//! Runs `--watch`: repeats the command, and prints a line whenever its report changes.
 
-use std::sync::{Arc, LazyLock};
+use std::collections::BTreeMap;
+use std::sync::{Arc, LazyLock, Mutex, PoisonError};
 use std::thread::sleep;
 use std::time::Duration;
 
 use crate::cli::streams;
 use crate::commands::invoke::CommandResult;
+use crate::probe::Address;
 use crate::probe::history::History;
-use crate::probe::snapshot::Timestamp;
+use crate::probe::snapshot::{Endpoint, Snapshot, Timestamp};
+use crate::questions::wait::former_brokers::{FormerBrokers, is_cut_off};
 use crate::render::Format;
 use crate::report::text::time;
 
@@ -18,6 +21,21 @@ const PAUSE: Duration = Duration::from_secs(5);
 pub(crate) fn history() -> Arc<History> {
     static HISTORY: LazyLock<Arc<History>> = LazyLock::new(Arc::default);
     Arc::clone(&HISTORY)
+}
+
+/// Remembers the brokers that respond. Returns their addresses for another probe if none in `-b` responds now.
+pub(crate) fn other_brokers(configured: &[Address], snapshot: &Snapshot) -> Option<Vec<Address>> {
+    // One command can watch several clusters.
+    static BROKERS: Mutex<BTreeMap<Vec<Endpoint>, FormerBrokers>> = Mutex::new(BTreeMap::new());
+    let mut clusters = BROKERS.lock().unwrap_or_else(PoisonError::into_inner);
+    let brokers = clusters.entry(configured.iter().map(|address| address.endpoint.clone()).collect()).or_default();
+    if is_cut_off(snapshot) {
+        return brokers.add_missing(configured, snapshot);
+    }
+    // A watch can outlast the removal of a broker.
+    *brokers = FormerBrokers::default();
+    brokers.remember(snapshot);
+    None
 }
 
 /// Returns the first result that isn't a report of `--watch`, or that can't be written.
@@ -32,7 +50,7 @@ pub fn repeat(mut invoke: impl FnMut() -> CommandResult) -> CommandResult {
         if !result.repeats || result.files.iter().any(|(file, text)| streams::write_file(file, text).is_err()) {
             return result;
         }
-        if last.as_ref() != Some(&result.stdout) && streams::write_to_reader(&entry(&result, last.is_none())).is_err() {
+        if last.as_ref() != Some(&result.stdout) && streams::write_to_reader(&entry(&result)).is_err() {
             return result;
         }
         last = Some(result.stdout);
@@ -41,10 +59,10 @@ pub fn repeat(mut invoke: impl FnMut() -> CommandResult) -> CommandResult {
 }
 
 /// Other formats contain their time.
-fn entry(CommandResult { stdout, format, .. }: &CommandResult, is_first: bool) -> String {
+fn entry(CommandResult { stdout, format, .. }: &CommandResult) -> String {
     if *format != Format::Human || stdout.is_empty() {
         return stdout.clone();
     }
     let time = time(Timestamp::now()).replace('T', " ");
-    format!("{}{} UTC\n{stdout}", if is_first { "" } else { "\n" }, time.split('.').next().unwrap_or_default())
+    format!("{} UTC  {stdout}", time.split('.').next().unwrap_or_default())
 }

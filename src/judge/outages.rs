@@ -183,8 +183,8 @@ fn broker_outage(view: &ClusterView<'_>, id: NodeId) -> Option<Outage> {
             view.unidentified_brokers().filter_map(|node| Some((&node.endpoint, node_error(node)?))).collect();
         let may_hang = silent.is_empty() || silent.iter().any(|(_, error)| error.kind.is_timeout());
         let message = match silent.first() {
-            Some((endpoint, error)) => format!("no broker lists it ({endpoint}: {})", error.message),
-            None => "no broker lists it".to_owned(),
+            Some((endpoint, error)) => format!("not listed by any broker ({endpoint}: {})", error.message),
+            None => "not listed by any broker".to_owned(),
         };
         let error = Error::new(ErrorKind::NoAddress, message);
         return is_listed_by_none.then_some(Outage { may_hang, ..Outage::new(node, kind, None, error) });

@@ -1,13 +1,18 @@
-//! Reads the log directories of the brokers, which show failed disks and the topics that `Metadata` hides.
+//! Reads the log directories of the brokers, which show failed disks, stray directories, and the topics that `Metadata` hides.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use crate::kafka::connection::{ByteStream, Connection};
+use crate::kafka::model::topics::PartitionDirectory;
 use crate::probe::collector::store_updates;
 use crate::probe::network::Network;
 use crate::probe::pool::ProbeContext;
-use crate::probe::snapshot::{Node, NodeKind};
-use crate::probe::{Nodes, Stopwatch};
+use crate::probe::snapshot::{Error, Node, NodeId, NodeKind, Role};
+use crate::probe::{ContentPlan, Nodes, Stopwatch};
+
+/// For each broker. The next probe finds the rest after their removal.
+const STRAYS_MAX: usize = 1_000;
 
 /// Returns the topics that exist. `None` if the brokers have no authorizer, because they hide nothing then.
 pub(crate) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nodes) -> Option<BTreeSet<Arc<str>>> {
@@ -22,9 +27,47 @@ pub(crate) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut
     has_authorizer.then_some(topics)
 }
 
-async fn read_node<N: Network>(context: Arc<ProbeContext<N>>, mut node: Node, all_topics: bool) -> Node {
+async fn read_node<N: Network>(context: Arc<ProbeContext<N>>, mut node: Node, keeps_topics: bool) -> Node {
     let stopwatch = Stopwatch::start();
-    let response = context.with_connection(&node, async |connection| connection.log_dirs(all_topics).await).await;
-    node.log_dirs = response.unwrap_or_else(|error| stopwatch.error(error));
+    let owner_of_strays = node.own_id().filter(|_| needs_strays(&node, context.plan.content));
+    let response = context.with_connection(&node, async |connection| {
+        let mut response = connection.log_dirs(keeps_topics || owner_of_strays.is_some()).await;
+        let Ok(log_dirs) = &mut response.result else { return response };
+        log_dirs.topics.retain(|_| keeps_topics);
+        let unused = std::mem::take(&mut log_dirs.unused);
+        if let Some(id) = owner_of_strays.filter(|_| !unused.is_empty()) {
+            match strays(connection, id, unused).await {
+                Ok(strays) => log_dirs.strays = strays,
+                Err(error) => response.result = Err(error),
+            }
+        }
+        response
+    });
+    node.log_dirs = response.await.unwrap_or_else(|error| stopwatch.error(error));
     node
+}
+
+/// Only the migration minds stray directories. A broker without metadata can't tell which of its directories are stray.
+fn needs_strays(node: &Node, content: ContentPlan) -> bool {
+    let has_flag = node.versions().is_some_and(|versions| versions.zk_migration_ready == Some(true));
+    let has_metadata = node.metadata.result.as_ref().is_ok_and(|metadata| !metadata.brokers.is_empty());
+    let is_migrating = has_flag || content != ContentPlan::Never;
+    is_migrating && node.role() == Some(Role::ZookeeperBroker) && has_metadata
+}
+
+/// A broker that has just started doesn't use any directory yet, so the assignment decides.
+async fn strays<S: ByteStream>(
+    connection: &mut Connection<S>,
+    broker: NodeId,
+    mut unused: Vec<PartitionDirectory>,
+) -> Result<Vec<PartitionDirectory>, Error> {
+    let partitions = connection.partitions_of(broker).await.result?;
+    let assigned: BTreeSet<(&str, i32)> = partitions.iter().map(|it| (&*it.topic, it.index)).collect();
+    unused.retain(|directory| !assigned.contains(&(&*directory.topic, directory.index)));
+    unused.sort();
+    unused.truncate(STRAYS_MAX);
+    let topics: BTreeSet<Arc<str>> = unused.iter().map(|directory| Arc::clone(&directory.topic)).collect();
+    let hidden = connection.denied_topics(&Vec::from_iter(topics)).await.result?;
+    unused.retain(|directory| !hidden.contains(&directory.topic));
+    Ok(unused)
 }

@@ -55,6 +55,7 @@ const PROPERTIES: [&str; 17] = [
 
 /// KRaft refuses a dynamic value.
 pub const ADVERTISED_LISTENERS: &str = "advertised.listeners";
+pub const CONTROLLED_SHUTDOWN: &str = "controlled.shutdown.enable";
 pub const BROKER_RACK: &str = "broker.rack";
 /// Kafka 4.3 and newer.
 pub const CORDONED_LOG_DIRS: &str = "cordoned.log.dirs";
@@ -87,7 +88,10 @@ pub const ZOOKEEPER_PROPERTIES: [&str; 16] = [
 fn properties(depth: Depth) -> &'static [&'static str] {
     static ALL: LazyLock<Vec<&str>> = LazyLock::new(|| {
         let settings = CONTROLLER_SETTINGS.iter().flat_map(|setting| [Some(setting.name), setting.former_name]);
-        let others = ZOOKEEPER_PROPERTIES.into_iter().chain([ADVERTISED_LISTENERS]).chain(settings.flatten());
+        let others = ZOOKEEPER_PROPERTIES
+            .into_iter()
+            .chain([ADVERTISED_LISTENERS, CONTROLLED_SHUTDOWN])
+            .chain(settings.flatten());
         let dynamic = THREAD_COUNTS.into_iter().chain(LISTENERS).chain(RETENTION).chain([CLEANER_ENABLE]);
         let of_topics = INTERNAL_TOPICS.iter().flat_map(|topic| [Some(topic.factor), topic.min_isr]).flatten();
         let names = PROPERTIES.into_iter().chain(others).chain(REPLICA_PROPERTIES).chain(dynamic).chain(of_topics);

@@ -2,24 +2,28 @@
 
 use crate::advice::rounds::Rounds;
 use crate::answer::gate::answer_in_rounds;
+use crate::checks::conditions::{Condition, DUAL_WRITE_CHECKED, applies};
 use crate::checks::documentation;
 use crate::checks::dynamic_settings::{DYNAMIC_SETTINGS_KEPT, DYNAMIC_SETTINGS_UNCONFIRMED};
 use crate::checks::health::Health;
 use crate::checks::manual_steps::{CONTROLLER_ZNODE, ManualStep, REPLICATION, TOPIC_REPLICAS};
 use crate::checks::notice::{Notice, WarningText, warn};
 use crate::checks::scope::Scope::Voters;
-use crate::checks::shared::MAY_RESTART;
+use crate::checks::shared::{DUAL_WRITE_WORKS, MAY_RESTART, ZOOKEEPER_RUNS, are_in_charge};
 use crate::checks::step::{Omission, Step};
 use crate::checks::stop::{MAJORITY_REMAINS, NO_SHARED_PARTITION, REPLICAS_CAN_RETURN};
 use crate::checks::zookeeper::ZOOKEEPER_NOT_REACHED;
 use crate::judge::addendum::Addendum;
 use crate::judge::question::{Arguments, Gate, GateQuery, Parameter, Steps};
-use crate::probe::snapshot::Snapshot;
+use crate::probe::snapshot::{Role, Snapshot};
 use crate::report::Report;
-use crate::signals::Known;
-use crate::signals::brokers::zookeeper_controller;
+use crate::signals::brokers::{any_in_mode, zookeeper_controller};
+use crate::signals::presence::is_fenced;
 use crate::signals::subject::{Subject, list};
+use crate::signals::truth::all;
+use crate::signals::values::BrokerMode;
 use crate::signals::view::ClusterView;
+use crate::signals::{Known, measured};
 
 /// The operator knows what the restart is for, so an open gate has no actions.
 pub static GATE: Gate = Gate {
@@ -37,7 +41,15 @@ pub fn restart_in_rounds(at_once: usize, addendum: Addendum, snapshot: &Snapshot
 }
 
 static RESTART: Step = Step {
-    checks: &[MAY_RESTART, REPLICAS_CAN_RETURN, DYNAMIC_SETTINGS_KEPT, NO_SHARED_PARTITION, MAJORITY_REMAINS],
+    checks: &[
+        MAY_RESTART,
+        DUAL_WRITE_WORKS.when(&LEADERS_MOVE_THROUGH_ZOOKEEPER),
+        ZOOKEEPER_RUNS.when(&KRAFT_BROKER_HANDS_OVER),
+        REPLICAS_CAN_RETURN,
+        DYNAMIC_SETTINGS_KEPT,
+        NO_SHARED_PARTITION,
+        MAJORITY_REMAINS,
+    ],
     notices: &[
         ONLY_METADATA_COPY,
         LEADERS_NOT_BACK,
@@ -48,6 +60,28 @@ static RESTART: Step = Step {
     omits: &[Omission { groups: Health::ALL, because: "a restart is often the repair of an unhealthy cluster" }],
     ..Step::new("restart a node")
 };
+
+/// The controllers tell ZooKeeper brokers about a new partition leader only after ZooKeeper has it.
+static LEADERS_MOVE_THROUGH_ZOOKEEPER: Condition = applies(
+    "to the restart of a running broker, while the KRaft controllers command ZooKeeper brokers",
+    |view, subject| {
+        let leaders_move = stopping_brokers(view).next().is_some() && are_in_charge(view);
+        all([measured(leaders_move, None), (DUAL_WRITE_CHECKED.holds)(view, subject)])
+    },
+);
+
+/// `may-restart` reports a ZooKeeper that the restarting broker needs itself.
+static KRAFT_BROKER_HANDS_OVER: Condition =
+    applies("to the restart of a running KRaft broker, while another broker uses ZooKeeper", |view, _| {
+        let is_kraft = stopping_brokers(view).any(|role| role != Role::ZookeeperBroker);
+        measured(is_kraft && any_in_mode(view, BrokerMode::Migration), None)
+    });
+
+/// Those that can lead partitions.
+fn stopping_brokers(view: &ClusterView<'_>) -> impl Iterator<Item = Role> {
+    let ids = view.proposal.stop.ids().into_iter().filter(|id| !is_fenced(view, *id));
+    ids.filter_map(|id| Some(view.broker(id).ok()?.1))
+}
 
 const ONLY_METADATA_COPY: Notice = Notice {
     id: "only-metadata-copy",
@@ -65,7 +99,7 @@ const ONLY_METADATA_COPY: Notice = Notice {
 };
 
 /// The previous restart isn't over until the broker leads its partitions again.
-const LEADERS_NOT_BACK: Notice = Notice {
+pub(crate) const LEADERS_NOT_BACK: Notice = Notice {
     id: "leaders-not-back",
     find: |view, _| {
         let led_by_others = view.topics().into_iter().flat_map(|(_, topics)| &topics.led_by_others);
@@ -75,7 +109,9 @@ const LEADERS_NOT_BACK: Notice = Notice {
             return Vec::new();
         }
         let count: u32 = counts.iter().sum();
-        warn(format!("other brokers still lead {count} partitions of {} since the last restart", list(&brokers)))
+        let verb = if brokers.len() == 1 { "hasn't" } else { "haven't" };
+        let plural = if count == 1 { "" } else { "s" };
+        warn(format!("{} {verb} regained the lead of {count} partition{plural}", list(&brokers)))
     },
     meaning: "After a restart, other brokers still lead the partitions of this broker, and have its load.",
     manual_steps: &[TOPIC_REPLICAS, ELECT_PREFERRED],

@@ -17,10 +17,10 @@ use crate::report::FindingStatus;
 use crate::report::action::Action;
 use crate::report::comparison::{Comparison, Counterpart};
 use crate::report::text::format_age;
-use crate::signals::brokers::any_in_mode;
+use crate::signals::brokers::{any_in_mode, uses_plain_zookeeper};
 use crate::signals::content::with_recording;
 use crate::signals::subject::{Subject, list};
-use crate::signals::values::BrokerMode;
+use crate::signals::values::{BrokerMode, Phase};
 use crate::signals::view::{ClusterView, earlier};
 use crate::signals::{Signal, Unavailable, measured, signal};
 
@@ -96,8 +96,16 @@ const NODES_NOT_COMPARED: Notice = Notice {
     id: "nodes-not-compared",
     find: |view, _| {
         let Some((recorded, age)) = recording(view) else { return Vec::new() };
-        let Err(failure) = processes(recorded).and(processes(view)) else { return Vec::new() };
-        warn(format!("can't compare the nodes with the snapshot {age} ago: {}", failure.error.message))
+        // Without controllers, there is no metadata log to miss.
+        if [recorded, view].iter().any(|view| view.phase() == Phase::OnZookeeper) {
+            return Vec::new();
+        }
+        let reason = match processes(view).map(|_| processes(recorded)) {
+            Err(failure) => failure.error.message.into_owned(),
+            Ok(Err(failure)) => format!("at that time, {}", failure.error.message),
+            Ok(Ok(_)) => return Vec::new(),
+        };
+        warn(format!("can't compare the nodes with the snapshot {age} ago: {reason}"))
     },
     meaning: "kraft-check can't tell whether nodes were added, removed, replaced or restarted since the snapshot in \
         --since, because it needs the metadata log of both times.",
@@ -149,6 +157,7 @@ fn has_lost_metadata(recorded: &ClusterView<'_>, current: &ClusterView<'_>) -> b
 }
 
 /// What identifies the process and the disks of a node.
+#[derive(Default)]
 struct Process<'a> {
     /// Each start has its own id. `None` if the node doesn't register.
     incarnation: Option<&'a str>,
@@ -156,7 +165,7 @@ struct Process<'a> {
     directories: Vec<&'a str>,
 }
 
-/// The registered brokers and the voters.
+/// The brokers and the voters.
 fn processes<'a>(view: &ClusterView<'a>) -> Result<BTreeMap<Subject, Process<'a>>, Box<Unavailable>> {
     let (log, leader) = (view.log()?, view.live_leader()?);
     let brokers = log.records.brokers.iter().map(|broker| {
@@ -168,7 +177,9 @@ fn processes<'a>(view: &ClusterView<'a>) -> Result<BTreeMap<Subject, Process<'a>
         let directories = leader.quorum_info.directories.get(id).map(String::as_str).into_iter().collect();
         (Subject::Controller(*id), Process { incarnation, directories })
     });
-    Ok(brokers.chain(controllers).collect())
+    let unregistered = view.known_brokers.iter().filter(|id| uses_plain_zookeeper(view, **id));
+    let unregistered = unregistered.map(|id| (Subject::Broker(*id), Process::default()));
+    Ok(unregistered.chain(brokers).chain(controllers).collect())
 }
 
 fn change(before: Option<&Process<'_>>, now: Option<&Process<'_>>) -> Option<&'static str> {

@@ -71,7 +71,7 @@ pub(crate) const CHOOSE_DIRECTION: Remedy = Remedy::new(
 /// If `/migration` doesn't exist, as after its deletion in a rollback.
 pub(crate) const DIRECTION_WITHOUT_MIGRATION_ZNODE: Remedy = Remedy {
     advice: "Don't start the controllers if somebody is rolling back to ZooKeeper, because the cluster would have two \
-             ({question}).",
+             active controllers ({question}).",
     ..CHOOSE_DIRECTION.cautions(|_, _| {
         let sign = Caution::new("no-migration-znode", "ZooKeeper has no /migration, as in a rollback.");
         vec![start_controllers(START_THEM), sign]

@@ -74,7 +74,10 @@ pub(crate) const RESTART_LEADER: Remedy = Remedy::new(
 .on(Targets::Leader)
 .unless(OBSTACLES)
 .cautions(|_, _| {
-    vec![Caution::new("ask-status", "If that doesn't help, run {question}.").refers_to(Question::status())]
+    vec![
+        Caution::new("ask-status", "After that restart, {question} shows whether it has helped.")
+            .refers_to(Question::status()),
+    ]
 });
 
 pub(crate) const RESTART_WITH_FLAG: Remedy = Remedy::new(

@@ -22,6 +22,8 @@ pub(crate) enum Medium<'a> {
     Report,
     /// Only the commands follow. This question prints the configuration.
     Plugin(&'a Question),
+    /// The gate in the precondition prints the configuration.
+    Status,
     /// The fix of a problem. If it is due, an action has both.
     Fix { is_due: bool },
     /// A page of `explain`, which fits every cluster. It has the words for the nodes, and the noun for one of them.
@@ -72,7 +74,7 @@ impl<'a> Wording<'a> {
         paragraphs
     }
 
-    fn instruction(self, action: &Action) -> String {
+    pub(crate) fn instruction(self, action: &Action) -> String {
         let text = match &action.instruction {
             Instruction::Error(kind) => errors::of_error(*kind).fix.to_owned(),
             Instruction::Phrase(phrase) => {
@@ -126,13 +128,14 @@ impl<'a> Wording<'a> {
         match self.medium {
             Medium::Report | Medium::Manual { .. } => "below".to_owned(),
             Medium::Plugin(question) => format!("from {}", command_in_text(question)),
+            Medium::Status => "that the gate prints".to_owned(),
             Medium::Fix { .. } => self.place_of_commands().to_owned(),
         }
     }
 
     fn place_of_commands(self) -> &'static str {
         match self.medium {
-            Medium::Report | Medium::Plugin(_) => "below",
+            Medium::Report | Medium::Plugin(_) | Medium::Status => "below",
             Medium::Manual { .. } => "in the report",
             Medium::Fix { is_due: true } => "in next_actions",
             Medium::Fix { is_due: false } => "that kraft-check prints once this step is due",

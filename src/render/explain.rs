@@ -5,6 +5,7 @@
 mod actions;
 mod chapters;
 pub mod errors;
+mod guides;
 pub mod output;
 mod sentences;
 pub mod warnings;
@@ -34,7 +35,6 @@ use crate::questions::health::cluster;
 use crate::questions::migration::driver::DRIVER_STALLED;
 use crate::questions::migration::slow_stage::{RESUME_STAGE, SLOW_STAGE};
 use crate::questions::migration::stages::STAGES;
-use crate::questions::upgrade::client_advice::OLD_CLIENTS;
 use crate::questions::{GATES, every_check, every_notice, every_stage};
 use crate::remedies::ConfigChange;
 use crate::render::explain::errors::{LAST_LINES, OPEN_PORTS, Texts, texts};
@@ -165,7 +165,7 @@ pub fn topics() -> Vec<Topic> {
     let causes = || checks.iter().flat_map(|check| check.causes.iter().map(move |cause| (*check, cause)));
     let stages = new("stages", Kind::Guide, "All stages with their checks.".to_owned());
     let mut topics = vec![stages, exit_codes()];
-    topics.extend(guides());
+    topics.extend(guides::guides());
     topics.extend(checklists().into_iter().map(of_checklist));
     topics.extend(GATES.iter().copied().map(of_gate));
     topics.extend(GUARDS.iter().map(of_check));
@@ -198,7 +198,8 @@ pub fn find(word: &str) -> Result<Topic, Vec<&'static str>> {
     let query = exit.map_or(word, |exit| plain(exit.name));
     let mut topics = topics();
     let position = |id: &str| topics.iter().position(|topic| plain(topic.id) == id);
-    if let Some(index) = position(&query).or_else(|| position(&format!("gate-{query}"))) {
+    let by_id = position(&query).or_else(|| position(&format!("gate-{query}")));
+    if let Some(index) = by_id.or_else(|| position(guides::translating(&query)?)) {
         return Ok(topics.swap_remove(index));
     }
     let mut ids: Vec<&'static str> = topics.iter().map(|topic| topic.id).collect();
@@ -209,28 +210,6 @@ pub fn find(word: &str) -> Result<Topic, Vec<&'static str>> {
 
 fn plain(word: &str) -> String {
     word.trim().to_lowercase().replace([' ', ':', '_'], "-")
-}
-
-/// Guides with a text of their own.
-fn guides() -> impl Iterator<Item = Topic> {
-    let guides = [
-        ("agents", "Instructions for AI agents, for AGENTS.md.", include_str!("explain/agents.md")),
-        ("controllers", "How to add, remove, replace and restore controllers.", include_str!("explain/controllers.md")),
-        ("divergence", "What happens if ZooKeeper and KRaft differ.", include_str!("explain/divergence.md")),
-        (
-            "lost-disk",
-            "How to replace the disk of a broker without losing records.",
-            include_str!("explain/lost-disk.md"),
-        ),
-        (OLD_CLIENTS, "Which clients stop working on Kafka 4.", include_str!("explain/old-clients.md")),
-        ("rollback", "How to roll back to ZooKeeper.", include_str!("explain/rollback.md")),
-        ("soak-period", "How to enforce a wait before finalizing.", include_str!("explain/soak-period.md")),
-    ];
-    let topic = |(id, brief, text): (&'static str, &str, &str)| Topic {
-        meaning: Some(text.to_owned()),
-        ..new(id, Kind::Guide, brief.to_owned())
-    };
-    guides.into_iter().map(topic)
 }
 
 fn exit_codes() -> Topic {

@@ -6,10 +6,13 @@ pub mod event;
 pub mod nodes;
 mod roadmap;
 
+use std::collections::BTreeSet;
+
 use crate::kafka::releases::metadata_version::level_name;
 use crate::kafka::server_properties::edit::Difference;
 use crate::questions::health::releases::{RELEASE_WITH_DEFECTS, UPGRADE_UNFINISHED};
 use crate::questions::migration::stages::STAGES;
+use crate::questions::restart::LEADERS_NOT_BACK;
 use crate::remedies::question::Topic;
 use crate::render::advice::Wording;
 use crate::render::headline::{headline, tag};
@@ -45,6 +48,9 @@ const LINES_MAX: usize = 8;
 
 /// What is wrong and what to do come first, then the stage and the nodes.
 pub(crate) fn report(report: &Report, style: Style) -> String {
+    if style.one_line {
+        return log_line(report, style);
+    }
     let mut text = Text { text: String::new(), width: style.width };
     let name = report.summary.name();
     let headline = headline(report);
@@ -53,8 +59,8 @@ pub(crate) fn report(report: &Report, style: Style) -> String {
     let recorded = if cluster.is_none() { recording_suffix(report) } else { String::new() };
     text.line("", &format!("{name}{}{recorded}{id}", headline.text));
     // A step that damages metadata must not hide its warning behind the configuration.
-    let (important, warnings): (Vec<&Warning>, Vec<&Warning>) =
-        report.warnings.iter().partition(|warning| report.is_open_gate() && warning.id == RELEASE_WITH_DEFECTS.id);
+    let (important, warnings): (Vec<&Warning>, Vec<&Warning>) = shown_warnings(report, style)
+        .partition(|warning| report.is_open_gate() && warning.id == RELEASE_WITH_DEFECTS.id);
     let messages =
         |warnings: Vec<&Warning>| warnings.into_iter().map(|warning| warning.message.clone()).collect::<Vec<_>>();
     text.list("Warning: ", &messages(important), LINES_MAX);
@@ -96,6 +102,23 @@ pub(crate) fn report(report: &Report, style: Style) -> String {
     }
     details(&mut text, report, style);
     if style.coloured { coloured(&text.text, report) } else { text.text }
+}
+
+/// The cause and the answer, and the ids of everything else that is wrong.
+fn log_line(report: &Report, style: Style) -> String {
+    let headline = headline(report);
+    let mut parts = vec![format!("{}{}", report.summary.name(), headline.text)];
+    parts.extend(headline.cause.map(tag).into_iter().chain(headline.answer.clone()));
+    let problems = headline.other_problems(report).map(|problem| problem.id);
+    let others: BTreeSet<&str> = problems.chain(shown_warnings(report, style).map(|warning| warning.id)).collect();
+    parts.extend((!others.is_empty()).then(|| format!("Also: {}.", Vec::from_iter(others).join(", "))));
+    let line = format!("{}\n", sanitize(&parts.join(" ")));
+    if style.coloured { coloured(&line, report) } else { line }
+}
+
+/// Only `-v` prints what Kafka repairs by itself.
+fn shown_warnings(report: &Report, style: Style) -> impl Iterator<Item = &Warning> {
+    report.warnings.iter().filter(move |warning| style.times || warning.id != LEADERS_NOT_BACK.id)
 }
 
 /// The changes of the file as a diff, and the parts that weren't tried.
@@ -186,6 +209,11 @@ pub(crate) fn in_colour(text: &str, verdict: Verdict) -> String {
 
 /// Colours the first clause, after the name of the cluster.
 fn coloured(text: &str, report: &Report) -> String {
+    // In green, the name of an unfinished stage would read like its completion.
+    let is_under_way = report.phase == Phase::Migrating && report.stage.is_some_and(|it| !it.verdict.is_yes());
+    if report.is_status() && report.verdict.is_yes() && is_under_way {
+        return text.to_owned();
+    }
     let (name, text) = text.split_at(report.summary.name().len());
     // Addresses contain colons and periods.
     let ends = [": ", ". ", ".\n", "\n"].into_iter().filter_map(|end| text.find(end));

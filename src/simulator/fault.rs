@@ -164,6 +164,29 @@ impl Fault {
         self.into()
     }
 
+    /// Whether it only tests how kraft-check treats a faulty peer, so that an operator has nothing to rehearse.
+    pub fn is_protocol_test(self) -> bool {
+        matches!(
+            self,
+            Self::Cut
+                | Self::Drip(_)
+                | Self::Garbage
+                | Self::OtherCorrelationId
+                | Self::Huge
+                | Self::LyingCounts
+                | Self::Error35
+                | Self::ClosesAfterFirst
+                | Self::ControllerIdStuck
+                | Self::PageNotLoaded
+                | Self::PageTwoValues
+                | Self::PageEndless
+                | Self::PageRedirect
+                | Self::PageHtml
+                | Self::ReassignmentsSilent
+                | Self::ReassignmentsDenied
+        )
+    }
+
     pub fn target(self) -> FaultTarget {
         Self::ALL.into_iter().find(|(fault, ..)| fault.is_same_kind(self)).map_or(Any, |(_, target, _)| target)
     }

@@ -12,7 +12,7 @@ use kraft_check::report::Report;
 use kraft_check::signals::subject::Subject;
 use serde::de::IgnoredAny;
 
-const EVERYTHING: Style = Style { findings: true, times: true, coloured: false, width: None };
+const EVERYTHING: Style = Style { findings: true, times: true, coloured: false, one_line: false, width: None };
 /// Old receivers of plugin output read at most this many bytes.
 const NAGIOS_MAX: usize = 4096;
 const NODES: [Subject; 2] = [Subject::Broker(1), Subject::Controller(3001)];

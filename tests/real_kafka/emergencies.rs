@@ -4,6 +4,8 @@ mod clients;
 pub(crate) mod script;
 pub(crate) mod site;
 
+use std::fs;
+
 use serde_json::Value;
 
 use self::site::{CONTROLLER, CONTROLLERS, Site};
@@ -155,11 +157,11 @@ fn controller_has_the_id_of_a_broker() {
     for question in ["status", "stage quorum-provisioned", "gate brokers-in-migration 1"] {
         let controller = site.lab.controller(CONTROLLER);
         let answer = site.lab.until(&format!("{question} -C 1@{controller} --expect-brokers 1,2"), 2);
-        assert_eq!(ids(&answer["problems"])[0], "controller-id-free", "{answer:#}");
+        assert_eq!(ids(&answer["problems"])[0], "controller-has-broker-id", "{answer:#}");
     }
     site.enter_migration_mode();
     site.await_migration();
-    assert_eq!(ids(&site.until("status", "controller-id-free")["next_actions"]), ["roll-back"]);
+    assert_eq!(ids(&site.until("status", "controller-has-broker-id")["next_actions"]), ["roll-back"]);
 
     let outcome = site.roll_back();
     assert_eq!(Vec::from_iter(&outcome.accepted), NOTHING);
@@ -254,4 +256,29 @@ fn principal_without_a_type_stops_the_writes_to_zookeeper() {
     site.until("status", "zookeeper-can-store");
 
     assert!(site.roll_back().accepted.contains("zookeeper-can-store"));
+}
+
+#[test]
+#[ignore = "each emergency needs a cluster, so only the release tier runs it"]
+fn directory_without_a_topic_id_is_named_and_moved() {
+    let mut site = Site::on_zookeeper("stray-directory");
+    let directories = [1, 2].map(|id| (id, site.lab.data(id).join("deleted-0")));
+    for (_, directory) in &directories {
+        fs::create_dir(directory).expect("a directory");
+    }
+    site.provision(&[CONTROLLER], "");
+    site.enter_migration_mode();
+    site.await_migration();
+    for (id, directory) in directories.iter().rev() {
+        let status = site.until("status", "stray-directories-renamed");
+        let advice = action(&status, "move-stray-directories")["text"].as_str().expect("text");
+        assert!(advice.contains(&directory.display().to_string()), "{status:#}");
+        site.lab.until(&format!("gate restart {id}"), 0);
+        site.lab.stop(&[*id]);
+        fs::remove_dir_all(directory).expect("a removed directory");
+        site.lab.start(*id);
+        site.await_port(*id);
+    }
+    site.lab.until("health", 0);
+    assert!(site.finish().is_empty());
 }

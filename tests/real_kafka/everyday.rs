@@ -103,11 +103,11 @@ fn remove_broker(kafka: &Distribution, cluster: &mut Cluster) {
 
 /// The exit codes of the commands for Compose, Kubernetes and systemd, on broker 1 and controller 3001.
 fn recipes(cluster: &Cluster) -> [i32; 3] {
-    let page = include_str!("../../docs/operations.md");
+    let page = include_str!("../../src/render/explain/readiness.md").replace("\\\n", "");
     let between = |start, end| page.split_once(start).and_then(|(_, rest)| rest.split(end).next()).expect(start);
     let commands = [
         between("test: [CMD, ", "]").replace(", ", " "),
-        between("command: [sh, -c, '", "']").to_owned(),
+        between("- -c\n        - ", "\n").to_owned(),
         between("ExecStartPost=-/usr/bin/", "\n").replace("5m", "5s"),
     ];
     commands.map(|command| {

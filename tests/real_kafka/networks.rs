@@ -236,8 +236,8 @@ fn cuts_around_the_controllers() {
 
         let [leader, ..] = recover(lab);
         cut(leader, lab.ports_of(ZOOKEEPER), Filter::Drop);
-        expect("health", 1, &["zookeeper-gets-changes"]);
-        expect("gate restart 1", 1, &["ZooKeeper"]);
+        expect("health", 2, &["dual-write-active"]);
+        expect("gate restart 1", 2, &["dual-write-active"]);
         answers.finish();
     });
 }

@@ -1,4 +1,4 @@
-//! The options of `docs/migration.md` for large fleets: a dynamic quorum, and a new broker in each stage.
+//! The steps of `explain dynamic-quorum` and `explain new-broker`.
 
 use std::fs;
 use std::time::Duration;

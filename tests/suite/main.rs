@@ -148,6 +148,7 @@ mod cli {
 
 /// Texts, formats and documents.
 mod output {
+    mod brevity;
     mod commands;
     mod documents;
     pub(crate) mod nagios;

@@ -7,6 +7,7 @@ use crate::checks::shared::root_causes::{
     BROKER_ADDRESS_WORKS, BROKER_GETS_METADATA, BROKERS_NOT_COMMANDED, CLUSTER_HAS_CONTROLLER,
 };
 use crate::checks::shared::{BROKER_IN_EXPECTED_CLUSTER, BROKER_LISTS_OTHERS, BROKERS_KNOWN, NO_UNEXPECTED_BROKER};
+use crate::checks::stray_directories::STRAYS_RENAMED;
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::remedies::shared::{CHECK_BROKER, START_NODE};
 use crate::signals::brokers::{ANSWERS_AS_BROKER, LISTED_BY_ALL_BROKERS};
@@ -46,6 +47,7 @@ pub(super) static CHECKS: &[Check] = &[
     })
     .symptom_of(BROKERS_NOT_COMMANDED),
     BROKER_GETS_METADATA,
+    STRAYS_RENAMED,
     NO_UNEXPECTED_BROKER,
     BROKER_LISTS_OTHERS,
     BROKERS_KNOWN,

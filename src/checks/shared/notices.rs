@@ -143,7 +143,8 @@ const BROKERS_NOT_ASKED: Notice = Notice {
     id: "brokers-not-asked",
     find: |view, occasion| {
         let is_required = occasion.checks.iter().any(|check| check.scope == Scope::ExpectedBrokers);
-        if is_required || !view.known_brokers.is_empty() {
+        let has_address = view.probe.nodes_of(NodeKind::Broker).next().is_some();
+        if is_required || has_address || !view.known_brokers.is_empty() {
             return Vec::new();
         }
         warn("no broker was checked: add one with -b HOST:PORT")

@@ -5,6 +5,7 @@ use crate::checks::manual_steps::{ADVERTISED, CONTROLLER_ZNODE, STATUS, TO_BROKE
 use crate::checks::scope::Scope::{Cluster, ExpectedBrokers, Quorum};
 use crate::checks::shared::ZOOKEEPER_RUNS;
 use crate::checks::shared::causes::BROKER_NOT_FOLLOWING;
+use crate::checks::stray_directories::STRAYS_RENAMED;
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::probe::certificates::inter_broker_listener;
 use crate::probe::snapshot::Endpoint;
@@ -24,7 +25,7 @@ use crate::signals::view::ClusterView;
 
 /// Without a controller that commands them, the brokers learn nothing about each other or about new leaders.
 pub(crate) static BROKERS_NOT_COMMANDED: &[Check] =
-    &[LEADER_STAYS, BROKER_ADDRESS_WORKS, BROKER_FOLLOWS_QUORUM, ZOOKEEPER_RUNS, BROKER_GETS_METADATA];
+    &[LEADER_STAYS, BROKER_ADDRESS_WORKS, BROKER_FOLLOWS_QUORUM, ZOOKEEPER_RUNS, BROKER_GETS_METADATA, STRAYS_RENAMED];
 
 pub(crate) const BROKER_ADDRESS_WORKS: Check = check(Definition {
     id: "broker-address-works",

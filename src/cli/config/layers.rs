@@ -119,7 +119,9 @@ fn merge(
     let (mut settings, mut values) = match (file::read(config.as_deref(), flags, cache)?, selection.text()) {
         (Some(file), _) => file.select(&selection, needs_cluster)?,
         (None, Some(name)) => {
-            return Err(config_error(format!("--cluster {name}: no config file found. Set one with --config FILE")));
+            let flag =
+                if matches!(selection, Selection::All) { "--all".to_owned() } else { format!("--cluster {name}") };
+            return Err(config_error(format!("{flag}: no config file found. Set one with --config FILE")));
         }
         (None, None) => (Settings::default(), Values::new()),
     };

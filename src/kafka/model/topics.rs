@@ -115,6 +115,26 @@ pub struct LogDirs {
     /// Topics with a replica on this broker. Not recorded, because [`Topics::hidden`] has what matters.
     #[serde(skip)]
     pub topics: BTreeSet<Arc<str>>,
+    /// Of partitions that aren't assigned to this broker. Only read from ZooKeeper brokers, for the migration.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub strays: Vec<PartitionDirectory>,
+    /// Directories that the broker has loaded, but doesn't use as replicas. Not recorded: they are candidates for `strays`.
+    #[serde(skip)]
+    pub unused: Vec<PartitionDirectory>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct PartitionDirectory {
+    pub log_dir: Arc<str>,
+    pub topic: Arc<str>,
+    pub index: i32,
+}
+
+impl fmt::Display for PartitionDirectory {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}/{}-{}", self.log_dir, self.topic, self.index)
+    }
 }
 
 /// The file system of a log directory, in bytes.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use kafka_protocol::messages::DescribeLogDirsRequest;
 
-use crate::kafka::model::topics::{Disk, LogDirs, ReplicaSize};
+use crate::kafka::model::topics::{Disk, LogDirs, PartitionDirectory, ReplicaSize};
 use crate::kafka::protocol::metadata::topic_name;
 use crate::kafka::protocol::reader::{Malformed, Reader};
 use crate::kafka::protocol::{self, ApiRequest};
@@ -13,12 +13,21 @@ use crate::kafka::{Error, ErrorKind};
 
 /// Bounds memory.
 const TOPICS_ON_BROKER_MAX: usize = 100_000;
+const UNUSED_MAX: usize = 50_000;
+/// The `OffsetLag` of a log that belongs to no partition of the broker (`ReplicaManager.getLogEndOffsetLag`).
+const WITHOUT_PARTITION: i64 = -1;
 
 pub fn log_dirs(reader: &mut Reader<'_>, version: i16) -> Result<LogDirs, Error> {
-    let mut topics = BTreeSet::new();
-    let log_dirs = directories(reader, version, |name, partitions| {
-        // PartitionIndex, PartitionSize, OffsetLag, IsFutureKey
-        partitions.array(|partition| partition.take(21).map(drop))?;
+    let (mut topics, mut unused) = (BTreeSet::new(), Vec::new());
+    let log_dirs = directories(reader, version, |log_dir, name, partitions| {
+        partitions.array(|partition| {
+            let (index, _size, lag) = (partition.int()?, partition.long()?, partition.long()?);
+            let is_future = partition.byte()? != 0;
+            if lag == WITHOUT_PARTITION && !is_future && unused.len() < UNUSED_MAX {
+                unused.push(PartitionDirectory { log_dir: Arc::clone(log_dir), topic: Arc::clone(&name), index });
+            }
+            Ok(())
+        })?;
         if topics.len() <= TOPICS_ON_BROKER_MAX {
             topics.insert(name);
         }
@@ -28,13 +37,13 @@ pub fn log_dirs(reader: &mut Reader<'_>, version: i16) -> Result<LogDirs, Error>
         let message = format!("the broker has more than {TOPICS_ON_BROKER_MAX} topics");
         return Err(Error::new(ErrorKind::TooLarge, message));
     }
-    Ok(LogDirs { topics, ..log_dirs })
+    Ok(LogDirs { topics, unused, ..log_dirs })
 }
 
 /// Skips the incomplete copy of a replica that is moving to another directory.
 pub fn replica_sizes(reader: &mut Reader<'_>, version: i16) -> Result<Vec<ReplicaSize>, Error> {
     let mut sizes = Vec::new();
-    directories(reader, version, |topic, partitions| {
+    directories(reader, version, |_, topic, partitions| {
         let read = |partition: &mut Reader<'_>| {
             let (index, bytes) = (partition.int()?, partition.long()?);
             partition.take(8)?; // OffsetLag
@@ -48,12 +57,12 @@ pub fn replica_sizes(reader: &mut Reader<'_>, version: i16) -> Result<Vec<Replic
     Ok(sizes)
 }
 
-/// `read` gets the name of each topic, and reads its partitions. Before version 3, a user without the permission gets
+/// `read` gets the directory and the name of each topic, and reads its partitions. Before version 3, a user without the permission gets
 /// an empty response.
 fn directories<'a>(
     reader: &mut Reader<'a>,
     version: i16,
-    mut read: impl FnMut(Arc<str>, &mut Reader<'a>) -> Result<(), Malformed>,
+    mut read: impl FnMut(&Arc<str>, Arc<str>, &mut Reader<'a>) -> Result<(), Malformed>,
 ) -> Result<LogDirs, Error> {
     reader.take(4)?; // ThrottleTimeMs
     if version >= 3 {
@@ -62,7 +71,8 @@ fn directories<'a>(
     let mut log_dirs = LogDirs::default();
     let directories = reader.array(|directory| {
         let (error_code, path) = (directory.short()?, directory.text()?);
-        directory.array(|topic| read(topic_name(topic.raw_text()?), topic))?;
+        let log_dir = Arc::from(path);
+        directory.array(|topic| read(&log_dir, topic_name(topic.raw_text()?), topic))?;
         let (total, usable) = if version >= 4 { (directory.long()?, directory.long()?) } else { (-1, -1) };
         if error_code != protocol::NO_ERROR {
             log_dirs.failed.push(path.to_owned());

@@ -12,6 +12,7 @@ pub enum Waiver {
     SettingsConfirmed,
     AddressAdvertised,
     DynamicSettingsKept,
+    NoStrayDirectory,
     // The risks of a rollback.
     RollbackAllowed,
     ControllersWork,

@@ -196,8 +196,9 @@ fn restart_leaders(view: &ClusterView<'_>) -> Option<Action> {
 
 pub(crate) const RESTART_LEADERS: Remedy = Remedy::new(
     "restart-stuck-leaders",
-    "Some replicas aren't in sync yet. If they make no progress for some minutes, restart {nodes}{in_turn}, because a \
-     leader can be stuck after a rollback. Its partitions without another in-sync replica are offline meanwhile.",
+    "Some replicas aren't in sync yet. If they make no progress for some minutes, check whether the brokers reach each \
+     other. If they do, restart {nodes}{in_turn}, because a leader can be stuck after a rollback. \
+     Its partitions without another in-sync replica are offline meanwhile.",
 )
 .pace(Pace::InTurn)
 .when(When::NoCauseFound);

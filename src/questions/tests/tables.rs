@@ -84,7 +84,7 @@ fn finding_ids_are_pinned() {
         "separate-quorums",
         "zookeeper-beside-kafka-4",
         "kafka-4-before-the-end",
-        "controller-id-free",
+        "controller-has-broker-id",
     ];
     assert_eq!(guards, pinned);
 }

@@ -55,7 +55,8 @@ pub(crate) fn unregister_controllers(view: &ClusterView<'_>, _: Subject) -> Vec<
 
 /// `kafka-features.sh` has `--release-version` from Kafka 4.0 on.
 pub(crate) fn raise_features(view: &ClusterView<'_>, _: Subject) -> Vec<ToolCommand> {
-    let Some(release) = newest_level(view).and_then(metadata_version::release) else { return Vec::new() };
+    // The operator must fill in a release that is newer than kraft-check.
+    let release = newest_level(view).and_then(metadata_version::release).unwrap_or("RELEASE");
     let option = if runs_kafka_3(view) { "--metadata" } else { "--release-version" };
     vec![ToolCommand::new(Tool::Features, bootstrap_server(view)).args(["upgrade", option, release])]
 }

@@ -21,14 +21,18 @@ impl FormerBrokers {
     /// The addresses for another probe, if no broker has responded, or if a stage counts too few brokers. A broker that
     /// has been removed for good never turns a yes into a no.
     pub fn complete(&self, configured: &[Address], report: &Report, snapshot: &Snapshot) -> Option<Vec<Address>> {
-        let view = ClusterView::latest(snapshot);
-        let is_cut_off = view.brokers().all(|node| node.versions().is_none());
         let counts_brokers = matches!(report.question.topic, Topic::Stage(_))
             && report.verdict == Verdict::NotYet
             && snapshot.depth == Depth::Stage;
-        if !(is_cut_off && report.verdict != Verdict::Complete || counts_brokers) {
+        if !(is_cut_off(snapshot) && report.verdict != Verdict::Complete || counts_brokers) {
             return None;
         }
+        self.add_missing(configured, snapshot)
+    }
+
+    /// `None` if the snapshot has all brokers.
+    pub(crate) fn add_missing(&self, configured: &[Address], snapshot: &Snapshot) -> Option<Vec<Address>> {
+        let view = ClusterView::latest(snapshot);
         let is_unused = |endpoint: &Endpoint| configured.iter().all(|it| it.endpoint != *endpoint || it.id.is_none());
         let missing =
             self.0.iter().filter(|(id, endpoint)| !view.index.brokers.contains_key(id) && is_unused(endpoint));
@@ -37,4 +41,8 @@ impl FormerBrokers {
         let others = configured.iter().filter(|address| missing.iter().all(|it| it.endpoint != address.endpoint));
         (!missing.is_empty()).then(|| others.chain(&missing).cloned().collect())
     }
+}
+
+pub(crate) fn is_cut_off(snapshot: &Snapshot) -> bool {
+    ClusterView::latest(snapshot).brokers().all(|node| node.versions().is_none())
 }

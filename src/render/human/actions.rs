@@ -1,11 +1,12 @@
 //! The next actions as text, with their configuration, commands and preconditions.
 
+use crate::questions::migration::stages::STAGES;
 use crate::questions::restart;
 use crate::remedies::Assignments;
 use crate::remedies::question::Topic;
 use crate::remedies::{ConfigChange, Pace};
 use crate::render::Style;
-use crate::render::advice::{Paragraph, Wording};
+use crate::render::advice::{Medium, Paragraph, Wording};
 use crate::render::human::{LINES_MAX, Text, describe};
 use crate::report::action::{Action, Names};
 use crate::report::text::lowercase_first;
@@ -55,6 +56,11 @@ pub(super) fn next(text: &mut Text, report: &Report, mut problems: Vec<&Problem>
         (_, Some(gate)) => {
             text.literal("Next: ask the gate for the steps: ", &shell::command(&wording.tools.ask(gate)));
         }
+        ([step], _) if !style.times && is_left_to_gate(step, report) => {
+            let instruction = wording.for_medium(Medium::Status).instruction(step);
+            advice(text, "Next: ", &[Paragraph { text: instruction, commands: Vec::new() }]);
+            precondition(text, step, report);
+        }
         (actions @ [first, _, ..], _) if actions.iter().all(|it| new_file(it).is_some()) => {
             new_files(text, "Next: ", first, actions, wording);
         }
@@ -70,6 +76,12 @@ pub(super) fn next(text: &mut Text, report: &Report, mut problems: Vec<&Problem>
         }
     }
     text.list("Problem: ", &problems.into_iter().map(describe).collect::<Vec<_>>(), LINES_MAX);
+}
+
+/// The gate of a stage prints the configuration and the cautions of its step, so `status` doesn't repeat them.
+fn is_left_to_gate(step: &Action, report: &Report) -> bool {
+    let has_gate = step.only_if.as_ref().is_some_and(|gate| STAGES.iter().any(|it| gate.topic == Topic::Gate(it.id)));
+    has_gate && report.is_status() && report.faults().next().is_none() && step.commands.is_empty()
 }
 
 /// Without their preconditions.
@@ -138,7 +150,7 @@ pub(crate) fn instructions(text: &mut Text, label: &str, action: &Action, wordin
 
 fn precondition(text: &mut Text, action: &Action, report: &Report) {
     let Some(question) = &action.only_if else { return };
-    let label = if action.pace == Pace::Together {
+    let label = if action.pace == Pace::Together && !report.is_status() {
         return text.line("      ", "Run this gate again before each round.");
     } else if !action.stops_nodes || action.nodes.len() < 2 {
         "Before that, this must return 0"

@@ -377,6 +377,7 @@ const BROKEN: &[(&str, &str, &[&str])] = &[
     ("af.toml", "[clusters.prod.eu]\ntimeout = 1", &["unknown key 'eu' in [clusters.prod]", "[clusters.\"prod.eu\"]"]),
     ("ag.toml", "[clusters.a.b.c]\ntimeout = 1", &["For a cluster called a.b.c, write [clusters.\"a.b.c\"]"]),
     ("ah.toml", "[prod]\ntimeout = 1", &["unknown key 'prod'. For a cluster called prod, write [clusters.prod]"]),
+    ("dotted.toml", "bootstrap.servers = 'b:1'", &["Did you mean 'bootstrap-server'?"]),
     ("ai.toml", "['R&D'.eu]\ntimeout = 1", &["write [clusters.\"R&D.eu\"]"]),
     ("aj.json", "{\"prod\": {\"timeout\": 1}}", &["[clusters.prod]"]),
     ("am.toml", "[clusters.a]\nsoak = 72", &["soak in [clusters.a]: 72 has no unit. Write \"72h\" for hours"]),
@@ -625,4 +626,11 @@ fn secrets_are_hidden_in_every_output_format() {
         assert!(!text.contains("hunter2") && text.contains("***"), "{text}");
         assert!(text.contains("1=http://***@h/m,2=http://***@h/m") && text.contains("30s"), "{text}");
     }
+}
+
+#[test]
+fn path_in_the_config_file_can_begin_with_the_home_directory() {
+    let host = Host::with("bootstrap-server = 'b:1'\ncommand-config = '~/missing.properties'");
+    let ran = host.run(&[("HOME", "/nowhere")], "status --config kraft-check.toml");
+    assert!(ran.error().contains("/nowhere/missing.properties"), "{ran:?}");
 }

@@ -68,6 +68,21 @@ fn file_isnt_blamed_while_the_controllers_are_missing() {
 }
 
 #[test]
+fn file_of_a_controller_is_tried_while_the_first_ones_run() {
+    let printed = HeldRehearsal::at("nothing-begun", "").ask("gate quorum-provisioned");
+    let held = HeldRehearsal::at("quorum-up", "--fault 3003=refuse");
+    let config = fs::read_to_string(held.host.path("work/kraft-check.toml")).expect("a config file");
+    let voters: Vec<&str> = config.split(['"', ',']).filter(|it| it.starts_with("300") && it.contains('@')).collect();
+    let lines = printed["next_actions"][2]["config"]["set"].as_object().expect("lines").iter();
+    let mut lines: Vec<String> = lines.map(|(name, it)| format!("{name}={}", it.as_str().expect("text"))).collect();
+    lines.push(format!("controller.quorum.voters={},3003@192.0.2.1:9093", voters[..2].join(",")));
+    lines.push("listeners=CONTROLLER://192.0.2.1:9093\nlog.dirs=/nowhere".to_owned());
+    held.host.write("work/next", lines.join("\n"));
+    let answer = held.ask("gate quorum-provisioned 3003 --server-properties next");
+    assert_eq!(answer["verdict"], "open", "{:#}", answer["problems"]);
+}
+
+#[test]
 fn host_with_the_data_of_the_node_tries_its_disk_and_connections() {
     let held = HeldRehearsal::at("quorum-up", "--brokers 2");
     let cluster_id = held.ask("status")["cluster"]["id"].as_str().expect("an id").to_owned();

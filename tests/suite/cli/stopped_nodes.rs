@@ -39,7 +39,7 @@ fn broker_that_left_zookeeper_is_down() {
     let held = HeldRehearsal::at("nothing-begun", "--brokers 3 --fault 3=down");
     let problem = &ask(&held, "status")["problems"][0];
     assert_eq!(problem["id"], "broker-answers");
-    assert_eq!(problem["message"], "Broker 3 is down: no broker lists it.");
+    assert_eq!(problem["message"], "Broker 3 is down: not listed by any broker.");
     assert_eq!(problem["fix"], "Start broker 3 before you restart another node.");
     let doctor = ask(&held, "doctor");
     assert_eq!(

@@ -1,4 +1,4 @@
-//! `status --watch` prints a report whenever it changes.
+//! `status --watch` prints a line whenever the report changes.
 
 use std::io::{BufRead, BufReader, Read};
 use std::os::unix::process::ExitStatusExt;
@@ -17,8 +17,7 @@ fn watch_prints_each_change_once_and_ends_quietly() {
     watch.args(["status", "--watch", "--request-timeout", "20s", "-o", &format!("json={}", file.display())]);
     let mut watch = watch.spawn().expect("the binary starts");
     let mut lines = BufReader::new(watch.stdout.take().expect("a pipe")).lines().map(|line| line.expect("text"));
-    assert!(lines.next().is_some_and(|line| line.ends_with(" UTC")));
-    assert!(lines.next().is_some_and(|line| line.ends_with("1 of 3 brokers run KRaft.")));
+    assert!(lines.next().is_some_and(|line| line.contains(" UTC  ") && line.ends_with("1 of 3 brokers run KRaft.")));
     // The file gets every report, also an unchanged one.
     std::fs::remove_file(&file).expect("the file of the first report");
     while !file.exists() {
@@ -26,7 +25,7 @@ fn watch_prints_each_change_once_and_ends_quietly() {
         std::thread::sleep(std::time::Duration::from_millis(50));
     }
     held.go_on_to("broker-2-on-kraft");
-    let next = lines.find(|line| line.contains("brokers run KRaft")).expect("another report");
+    let next = lines.next().expect("another report");
     assert!(next.ends_with("2 of 3 brokers run KRaft."), "{next}");
     signals::send("-TERM", watch.id());
     let mut errors = String::new();

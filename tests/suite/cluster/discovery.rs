@@ -10,7 +10,7 @@ use support::answers::{ON_KRAFT, broker, leader, lists, page, probe, silent, sna
 
 use crate::harness::schema;
 
-const VERBOSE: Style = Style { findings: false, times: true, coloured: false, width: None };
+const VERBOSE: Style = Style { findings: false, times: true, coloured: false, one_line: false, width: None };
 
 fn found(node: Node, from: DiscoveredVia) -> Node {
     Node { found: Some(from), ..node }

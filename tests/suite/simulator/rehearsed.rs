@@ -206,7 +206,7 @@ fn invalid_rehearse_arguments_give_a_one_line_error() {
         ("--hold metadata-copy", "unknown phase 'metadata-copy'. Did you mean 'metadata-copied'"),
         ("--hold xyz", "unknown phase 'xyz'. --hold help lists all phases"),
         ("--fault 2=silence", "unknown fault 'silence'. Did you mean 'silent'"),
-        ("--fault 2=xyz", "unknown fault 'xyz'. --fault help lists all faults"),
+        ("--fault 2=xyz", "unknown fault 'xyz'. --fault help lists the faults"),
         ("--fault 2", "'2' is invalid. Use NODE=FAULT"),
         ("--fault 7=silent", "silent requires a node, not 7. The brokers are 1-5, the controllers 3001-3003"),
         ("--fault 3001=controller-id-stuck", "requires a broker"),
@@ -234,7 +234,10 @@ fn help_lists_all_phases_and_faults() {
     let all = document["phases"].as_array().expect("phases");
     assert_eq!(ids, all.iter().map(|phase| phase["id"].as_str().expect("an id")).collect::<Vec<_>>());
     let faults = run("rehearse --fault help");
-    assert_eq!((faults.code, faults.stdout.lines().count()), (0, Fault::ALL.len()));
+    let is_listed = |name| faults.stdout.lines().any(|line| line.starts_with(name));
+    assert_eq!((faults.code, is_listed("zookeeper-down"), is_listed("lying-counts")), (0, true, false));
+    let without_replicas = run("rehearse --brokers 50 --fault 31=under-replicated");
+    assert!(without_replicas.error().contains("requires a broker with replicas"), "{without_replicas:?}");
 }
 
 /// Faults, stage, expected verdict, and text that the report must contain.

@@ -19,7 +19,7 @@ use support::recordings::snapshots;
 
 use crate::harness::schema;
 
-const EVERYTHING: Style = Style { findings: true, times: true, coloured: false, width: None };
+const EVERYTHING: Style = Style { findings: true, times: true, coloured: false, one_line: false, width: None };
 
 fn forget<T>(answer: &mut Response<T>) {
     answer.result = Err(Error::new(ErrorKind::TimedOut, "no answer in time"));

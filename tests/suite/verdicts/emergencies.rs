@@ -42,7 +42,7 @@ fn status_begins_with_the_cause_and_names_the_way_out() {
         ("resigning-status", "leader-stays", "roll-back"),
         ("no-majority-status", "connection-refused", "roll-back"),
         ("no-commands-status", "broker-follows-quorum", "roll-back"),
-        ("same-id-status", "controller-id-free", "roll-back"),
+        ("same-id-status", "controller-has-broker-id", "roll-back"),
         ("reverted-status", "cluster-has-controller", "finish-rollback"),
         ("come-back-status", "cluster-has-controller", "finish-rollback"),
         ("early-status", "finalized-over-zookeeper", "join-finalized-controllers"),

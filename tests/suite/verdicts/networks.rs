@@ -9,6 +9,7 @@ use kraft_check::signals::subject::Subject::Broker;
 
 use crate::harness::gates::restart;
 use crate::harness::simulated::endpoint;
+use crate::simulator::rehearsed::HeldRehearsal;
 use crate::verdicts::migration::gates::snapshot as in_phase;
 
 /// The responses of this broker, one for each probe.
@@ -100,4 +101,13 @@ async fn only_the_broker_that_advertises_localhost_is_blamed() {
     let report = health(&snapshot);
     assert_eq!((report.problems[0].id, report.actions[0].id), ("broker-address-works", "correct-advertised-listener"));
     assert!(report.problems.iter().all(|problem| problem.nodes == [Broker(3)]), "{:#?}", report.problems);
+}
+
+#[test]
+fn no_broker_restarts_while_zookeeper_brokers_get_no_new_leaders() {
+    for (fault, cause) in [("3002=dual-write-stopped", "dual-write-active"), ("2=zookeeper-down", "zookeeper-runs")] {
+        let ask = |phase| HeldRehearsal::at(phase, &format!("--brokers 3 --fault {fault}")).ask("gate restart 1");
+        assert_eq!(ask("broker-1-on-kraft")["problems"][0]["id"], cause);
+        assert_eq!(ask("broker-3-on-kraft")["verdict"], "open", "{fault}");
+    }
 }

@@ -123,3 +123,12 @@ fn lengthen(quorum: &mut Quorum) {
         info.epoch += 5;
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn steps_of_the_migration_are_no_changes_of_the_nodes() {
+    let current = snapshot("metadata-copied").await;
+    for phase in ["nothing-begun", "quorum-up"] {
+        let report = status_with(&current, None, changes(&snapshot(phase).await, &current));
+        assert!(report.warnings.is_empty(), "{phase}: {:?}", report.warnings);
+    }
+}

@@ -23,7 +23,7 @@ options:
     description: How many brokers may restart at the same time, if they share no partition. See RV(rounds).
     type: int
   args:
-    description: Further flags, such as C(-b b1:9092) or C(--cluster production).
+    description: Further flags, with one item for each word, such as C([-b, "b1:9092"]) or C([--cluster, production]).
     type: list
     elements: str
     default: []

@@ -140,6 +140,14 @@ impl Source {
         if key == DEFAULT_CLUSTER {
             return "Move the key above the first table".to_owned();
         }
+        // TOML reads Kafka's `bootstrap.servers = …` as a table.
+        let inner = value.as_table().and_then(|table| table.keys().next()).filter(|it| !self.keys.contains_key(*it));
+        let dotted = inner.map(|inner| format!("{key}-{inner}"));
+        if let Some(known) =
+            self.keys.keys().find(|it| dotted.as_ref().is_some_and(|key| key.starts_with(*it) && it.contains('-')))
+        {
+            return format!("Did you mean '{known}'?");
+        }
         // `[cluster.east]` is a misspelling of `clusters`, so it gets the suggestion for a key below.
         if value.is_table() && !["cluster", CLUSTERS].contains(&key.to_lowercase().as_str()) {
             let name = cluster.into_iter().chain([key]).chain(only_tables(value)).collect::<Vec<_>>().join(".");
@@ -216,7 +224,15 @@ fn pasted(text: &str, line: usize) -> &'static str {
 }
 
 fn to_text(value: &Toml) -> Option<String> {
-    value.as_str().map(ToOwned::to_owned).or_else(|| value.as_integer().map(|number| number.to_string()))
+    value.as_str().map(expand_home).or_else(|| value.as_integer().map(|number| number.to_string()))
+}
+
+/// For a flag, the shell does this.
+fn expand_home(text: &str) -> String {
+    match (text.strip_prefix("~/"), std::env::var("HOME")) {
+        (Some(path), Ok(home)) if !home.is_empty() => format!("{home}/{path}"),
+        _ => text.to_owned(),
+    }
 }
 
 /// `[1, 2, 3]` is the same as `1,2,3`.

@@ -15,6 +15,7 @@ use crate::checks::shared::{
     NO_UNEXPECTED_BROKER, QUORUM_HAS_LEADER, SAME_CLUSTER,
 };
 use crate::checks::step::{Milestone, Omission, Stage, Step, Turn, turn};
+use crate::checks::stray_directories::NO_STRAY_DIRECTORY;
 use crate::checks::zookeeper::MIGRATION_ZNODE_NOT_CHECKED;
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::kafka::server_properties::settings::Mode;
@@ -102,6 +103,7 @@ pub static ENTER_MIGRATION: Step = Step {
         PROTOCOL_FITS.optional(),
         NO_PADDED_VALUE,
         ZNODES_CAN_MIGRATE,
+        NO_STRAY_DIRECTORY,
         check(Definition {
             id: "protocol-matches-controllers",
             scope: ExpectedBrokers,

@@ -10,6 +10,7 @@ use crate::checks::shared::{
     QUORUM_HAS_LEADER, SAME_CLUSTER, VOTER_CAUGHT_UP, VOTER_HAS_DISK,
 };
 use crate::checks::step::{Milestone, Omission, Stage, Step};
+use crate::checks::stray_directories::NO_STRAY_DIRECTORY;
 use crate::checks::zookeeper::MIGRATION_ZNODE_NOT_CHECKED;
 use crate::checks::{Definition, Failure, Severity, check};
 use crate::kafka::server_properties::settings::Mode;
@@ -109,6 +110,7 @@ pub static PROVISION_QUORUM: Step = Step {
         ONE_PROTOCOL,
         NO_PADDED_VALUE,
         ZNODES_CAN_MIGRATE,
+        NO_STRAY_DIRECTORY,
         check(Definition {
             id: "no-absent-broker-with-replicas",
             scope: Cluster,

@@ -240,9 +240,15 @@ fn finding_status(report: &Report, id: &str) -> FindingStatus {
 fn baseline_is_healthy_and_every_check_has_a_case() {
     assert_eq!(after(|_| ()).verdict, Verdict::Complete);
     // `leader-stays` never fails or is hidden without `leader-unchanged`. `verdicts::emergencies` has its recording.
-    // `broker-registered` needs a migration, which `verdicts::migration::defects` has.
+    // The next two need a migration, which `verdicts::migration` has.
     // `verdicts::networks` has the last two.
-    let elsewhere = ["leader-stays", "broker-registered", "broker-gets-metadata", "broker-address-works"];
+    let elsewhere = [
+        "leader-stays",
+        "broker-registered",
+        "stray-directories-renamed",
+        "broker-gets-metadata",
+        "broker-address-works",
+    ];
     let tried: BTreeSet<&str> = CASES.iter().map(|(id, ..)| *id).chain(elsewhere).collect();
     assert_eq!(tried, health_checks().map(|check| check.id).collect());
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use kraft_check::kafka::ErrorKind;
 use kraft_check::kafka::model::DEFAULT_CONFIG;
+use kraft_check::kafka::model::topics::PartitionDirectory;
 use kraft_check::probe::snapshot::Waiver;
 use kraft_check::probe::snapshot::content::{Contents, Item, Items, Value, ZookeeperContent};
 use kraft_check::probe::snapshot::{
@@ -98,10 +99,39 @@ fn store_in_zookeeper(snapshot: &mut Snapshot, item: &Item, value: &str) {
     }
 }
 
+fn add_stray_directory(snapshot: &mut Snapshot) {
+    for node in nodes(snapshot, NodeKind::Broker).filter(|node| node.endpoint.port == 2) {
+        let directory = PartitionDirectory { log_dir: "/data".into(), topic: "deleted".into(), index: 0 };
+        node.log_dirs.result.as_mut().expect("log directories").strays.push(directory);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn stray_directory_only_fails_health_after_the_metadata_migration() {
+    for (phase, expected) in [("quorum-up", None), ("metadata-copied", Some("stray-directories-renamed"))] {
+        let mut snapshot = snapshot(phase).await;
+        add_stray_directory(&mut snapshot);
+        assert_eq!(health(&snapshot).problems.first().map(|problem| problem.id), expected);
+        assert_eq!(restart(&[Subject::Broker(2)], &snapshot).verdict_word(), "open");
+        snapshot.expected.accepted.insert(Waiver::NoStrayDirectory);
+        assert!(gate(STAGES[1], None, &snapshot).verdict.is_yes(), "{phase}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn gate_warns_about_a_broker_without_a_controlled_shutdown() {
+    let mut snapshot = snapshot("finalized").await;
+    let second = nodes(&mut snapshot, NodeKind::Broker).filter(|node| node.endpoint.port == 2);
+    second.for_each(|node| set(node, "controlled.shutdown.enable", "false"));
+    let warns =
+        |id| restart(&[Subject::Broker(id)], &snapshot).warnings.iter().any(|it| it.id == "no-controlled-shutdown");
+    assert_eq!(BROKERS.map(warns), [false, true, false]);
+}
+
 type Change = fn(&mut Snapshot);
 
 /// The index of the gate, the check, and the change that makes it fail.
-const CASES: [(usize, &str, Change); 17] = [
+const CASES: [(usize, &str, Change); 18] = [
     (0, "release-can-migrate", |it| limit_versions(it, &OF_2_8)),
     (0, "release-keeps-metadata", |it| limit_versions(it, &[(FETCH, 15)])),
     (0, "protocol-allows-migration", |it| {
@@ -130,6 +160,7 @@ const CASES: [(usize, &str, Change); 17] = [
     (0, "znodes-can-migrate", |it| {
         store_in_zookeeper(it, &Item::BrokerSetting { broker: "one".into(), name: "num.io.threads".into() }, "8");
     }),
+    (0, "no-stray-directory", add_stray_directory),
     (0, "no-absent-broker-with-replicas", |it| {
         for topics in nodes(it, NodeKind::Broker).flat_map(|node| &mut node.topics.result) {
             topics.assigned.get_or_insert_default().insert(9, vec!["orders".into()]);
@@ -394,7 +425,7 @@ async fn topics_that_a_restart_makes_unavailable_are_warnings() {
     let any_restart = restart(&[Subject::Broker(1)], &snapshot);
     let (last, others) = any_restart.warnings.split_last().expect("warnings");
     assert_eq!(others, report.warnings);
-    assert_eq!(last.message, "Other brokers still lead 4 partitions of broker 3 since the last restart.");
+    assert_eq!(last.message, "Broker 3 hasn't regained the lead of 4 partitions.");
     let strict = |only| {
         let mut snapshot = snapshot.clone();
         snapshot.expected.without_interruption = true;

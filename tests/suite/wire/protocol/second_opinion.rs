@@ -19,6 +19,7 @@ use kafka_protocol::messages::{
 };
 use kafka_protocol::protocol::Request;
 use kraft_check::kafka::dynamic_settings::DynamicSetting;
+use kraft_check::kafka::model::topics::PartitionDirectory;
 
 use kraft_check::kafka::model::topics::{
     Disk, EligibleLeaders, HighestTimestamp, LedPartitions, LogDirs, LogEnd, MinIsr, Reassignment, ReplicaSize,
@@ -352,7 +353,15 @@ fn log_dirs(response: &DescribeLogDirsResponse) -> Option<LogDirs> {
         let (total, usable) = (it.total_bytes.unsigned_abs(), it.usable_bytes.try_into().ok()?);
         Some(Disk { path: it.log_dir.to_string(), total, usable })
     });
-    is_allowed.then(|| LogDirs { failed: failed.collect(), disks: disks.collect(), topics: topics.collect() })
+    let mut unused = Vec::new();
+    for (result, topic) in response.results.iter().flat_map(|it| it.topics.iter().map(move |topic| (it, topic))) {
+        for partition in topic.partitions.iter().filter(|it| it.offset_lag == -1 && !it.is_future_key) {
+            let (log_dir, topic) = (result.log_dir.as_str().into(), topic.name.as_str().into());
+            unused.push(PartitionDirectory { log_dir, topic, index: partition.partition_index });
+        }
+    }
+    let (failed, disks, topics) = (failed.collect(), disks.collect(), topics.collect());
+    is_allowed.then(|| LogDirs { failed, disks, topics, strays: Vec::new(), unused })
 }
 
 fn replica_sizes(response: &DescribeLogDirsResponse) -> Option<Vec<ReplicaSize>> {
