@@ -119,7 +119,7 @@ pub(crate) const CONTROLLER_HAS_BROKER_ID: Check = guard(Danger {
     id: "controller-has-broker-id",
     scope: Controllers,
     conditions: &[ID_OF_ZOOKEEPER_BROKER.is(true)],
-    message: "a broker has the same id as {node}",
+    message: "{node} runs with the id of a broker",
     because: "Brokers and controllers share one range of ids. The migration begins, but that broker stays fenced.",
     source: "observed on 3.9.2: the broker is missing among the observers of the quorum",
     manual_steps: &[ZOOKEEPER_BROKERS],

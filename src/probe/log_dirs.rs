@@ -47,7 +47,7 @@ async fn read_node<N: Network>(context: Arc<ProbeContext<N>>, mut node: Node, ke
     node
 }
 
-/// Only the migration minds stray directories. A broker without metadata can't tell which of its directories are stray.
+/// Stray directories only matter for the migration. On a broker without metadata, every directory would look stray.
 fn needs_strays(node: &Node, content: ContentPlan) -> bool {
     let has_flag = node.versions().is_some_and(|versions| versions.zk_migration_ready == Some(true));
     let has_metadata = node.metadata.result.as_ref().is_ok_and(|metadata| !metadata.brokers.is_empty());

@@ -116,7 +116,7 @@ fn log_line(report: &Report, style: Style) -> String {
     if style.coloured { coloured(&line, report) } else { line }
 }
 
-/// Only `-v` prints what Kafka repairs by itself.
+/// Only `-v` prints the warnings that need no action.
 fn shown_warnings(report: &Report, style: Style) -> impl Iterator<Item = &Warning> {
     report.warnings.iter().filter(move |warning| style.times || warning.id != LEADERS_NOT_BACK.id)
 }

@@ -199,7 +199,7 @@ pub(crate) fn listed(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
     Ok(Measurement::new(false, evidence).with_examples(nodes.map(|node| format!("not {}", node.endpoint))))
 }
 
-/// An expected broker that lists nobody has no metadata. That is its own fault, and not one of all others.
+/// An expected broker with an empty list of brokers has no metadata. The other brokers are not at fault.
 fn listed_by_all(view: &ClusterView<'_>) -> BTreeSet<NodeId> {
     let without_metadata = view.brokers().filter(|node| node.lists_no_broker());
     let culprits: Option<BTreeSet<NodeId>> =

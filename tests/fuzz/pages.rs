@@ -11,8 +11,8 @@ use std::str::from_utf8;
 use std::sync::Arc;
 use std::time::Duration;
 
-use kraft_check::kafka::connection::Limits;
 use kraft_check::kafka;
+use kraft_check::kafka::connection::Limits;
 use kraft_check::probe::network::{HttpRequest, HttpResponse, Network};
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{
