@@ -8,11 +8,12 @@ use crate::probe::snapshot::Waiver;
 use crate::remedies::caution::Caution;
 use crate::remedies::{Pace, Remedy};
 use crate::signals::brokers::REPORTED_CONTROLLER;
+use crate::signals::old_metadata::has_old_metadata;
 use crate::signals::subject::Subject;
 use crate::signals::truth::all;
 use crate::signals::values::ReportedController;
 use crate::signals::view::ClusterView;
-use crate::signals::{Measurement, Signal, measured, read_response, signal};
+use crate::signals::{Measurement, Signal, broker_id, measured, read_response, signal};
 
 pub(crate) const NO_STRAY_DIRECTORY: Check = check(Definition {
     id: "no-stray-directory",
@@ -66,6 +67,10 @@ const STRAY_DIRECTORIES: Signal<u64> = signal("number of directories of former p
     }
     let node = view.node(subject)?;
     let (log_dirs, evidence) = read_response(node, &node.log_dirs, "DescribeLogDirs", "OffsetLag")?;
+    // A broker that has missed a partition would take its own replica for a stray. `broker-gets-metadata` reports it.
+    if !log_dirs.strays.is_empty() && has_old_metadata(view, broker_id(subject)?)? {
+        return measured(0, evidence);
+    }
     Ok(Measurement::count(&log_dirs.strays, evidence))
 });
 

@@ -42,7 +42,9 @@ fn gates_report_all_wrong_settings_at_once() {
         let text = text.replace("inter.broker.protocol.version=3.3", "inter.broker.protocol.version=3.8");
         text.replace(&format!(",{two_disks}"), "")
     });
-    assert_eq!(exit(&open("quorum-provisioned", &only_brokers(&cluster))), 0);
+    until(|| run(&["health"], &only_brokers(&cluster)), 0);
+    let closed = run(&["gate", "quorum-provisioned"], &only_brokers(&cluster));
+    assert_eq!((exit(&closed), &closed["problems"][0]["id"]), (2, &"one-protocol-version".into()), "{closed:#}");
     cluster.provision_controllers();
     cluster.restart_edited(3001, |text| {
         let kept = |line: &&str| !line.starts_with("authorizer") && !line.starts_with("inter.broker.listener");

@@ -38,6 +38,7 @@ impl Answers {
         let result = within(PATIENCE, || {
             let output = kraft_check(&format!("{words} -o json").split(' ').collect::<Vec<_>>());
             let answer: Value = serde_json::from_slice(&output.stdout).expect("a document");
+            require(answer["next_actions"].is_array(), || format!("{words}: {answer}"))?;
             let (summary, actions) = (&answer["summary"], ids(&answer["next_actions"]));
             let main = format!("{summary} {} {actions:?} {}", answer["problems"][0], answer["warnings"]);
             let has =

@@ -187,6 +187,6 @@ fn unreachable_advertised_address_is_explained() {
     let lost = from_outside(outside.to_string());
     assert_eq!(Verdict::of(&lost), Unknown, "{lost:#}");
     let words = lost.to_string();
-    assert!(words.contains("connection refused") && words.contains("ID@HOST:PORT"), "{lost:#}");
+    assert!(words.contains("connection refused") && words.contains(&format!("-b 1@{outside}")), "{lost:#}");
     assert_eq!(Verdict::of(&from_outside(format!("1@{outside}"))), Complete);
 }

@@ -57,8 +57,8 @@ pub fn replica_sizes(reader: &mut Reader<'_>, version: i16) -> Result<Vec<Replic
     Ok(sizes)
 }
 
-/// `read` gets the directory and the name of each topic, and reads its partitions. Before version 3, a user without the permission gets
-/// an empty response.
+/// `read` gets the directory and the name of each topic, and reads its partitions. Before version 3, a user without the
+/// permission gets an empty response.
 fn directories<'a>(
     reader: &mut Reader<'a>,
     version: i16,

@@ -15,7 +15,8 @@ const QUESTIONS: [&str; 4] = ["stage brokers-migrated", "health", "gate restart 
 
 pub(crate) fn table(places: &Places, repetitions: usize) -> String {
     let _cluster = places.start_cluster(3, None);
-    run(places.command("wait health"));
+    // In the first seconds of a cluster, `health` takes a second probe.
+    run(places.command("wait health --stable-for 15s"));
     let config = fs::read_to_string(places.scratch.join(CONFIG)).expect("the config file");
     let flags = |to_kafka, to_zookeeper| {
         let [brokers, controllers] =

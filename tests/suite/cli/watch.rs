@@ -4,6 +4,10 @@ use std::io::{BufRead, BufReader, Read};
 use std::os::unix::process::ExitStatusExt;
 use std::process::{Command, Stdio};
 
+use support::ports::blocking_listener;
+use tokio::net::{TcpListener, TcpStream};
+use tokio::task::JoinSet;
+
 use crate::cli::signals;
 use crate::harness::binary::run;
 use crate::simulator::rehearsed::HeldRehearsal;
@@ -31,6 +35,34 @@ fn watch_prints_each_change_once_and_ends_quietly() {
     let mut errors = String::new();
     watch.stderr.take().expect("a pipe").read_to_string(&mut errors).expect("text");
     assert_eq!((watch.wait().expect("an end").signal(), errors.as_str()), (Some(15), ""));
+}
+
+#[tokio::test]
+async fn watch_asks_the_other_brokers_once_its_address_fails() {
+    let held = HeldRehearsal::at("broker-1-on-kraft", "--brokers 3");
+    let broker = held.ask("health 1")["nodes"][0]["endpoint"].as_str().expect("an address").to_owned();
+    let listener = blocking_listener();
+    listener.set_nonblocking(true).expect("a socket");
+    let address = listener.local_addr().expect("an address").to_string();
+    let tunnel = tokio::spawn(async move {
+        let (listener, mut connections) = (TcpListener::from_std(listener).expect("a socket"), JoinSet::new());
+        while let Ok((mut client, _)) = listener.accept().await {
+            let mut server = TcpStream::connect(&broker).await.expect("a broker");
+            connections.spawn(async move { tokio::io::copy_bidirectional(&mut client, &mut server).await });
+        }
+    });
+    let mut watch = Command::new(env!("CARGO_BIN_EXE_kraft-check"));
+    watch.env_clear().stdout(Stdio::piped());
+    watch.args(["status", "--watch", "--request-timeout=20s", "-b", &format!("1@{address}")]);
+    let second_line = tokio::task::spawn_blocking(move || {
+        let mut watch = watch.spawn().expect("the binary starts");
+        let lines = BufReader::new(watch.stdout.take().expect("a pipe")).lines();
+        let line = lines.inspect(|_| tunnel.abort()).nth(1);
+        watch.kill().and_then(|()| watch.wait()).expect("an end");
+        line.expect("a change").expect("text")
+    });
+    let line = second_line.await.expect("no panic");
+    assert!(line.contains(&format!("Broker 1 ({address})")) && line.contains("Stage 3 of 4"), "{line}");
 }
 
 #[test]

@@ -119,6 +119,15 @@ async fn stray_directory_only_fails_health_after_the_metadata_migration() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn no_directory_is_moved_on_a_broker_with_old_metadata() {
+    let mut snapshot = snapshot("metadata-copied").await;
+    add_stray_directory(&mut snapshot);
+    let second = nodes(&mut snapshot, NodeKind::Broker).filter(|node| node.endpoint.port == 2);
+    second.flat_map(|node| &mut node.leader_epochs.result).for_each(|epochs| epochs.partitions -= 1);
+    assert_eq!(health(&snapshot).problems.iter().map(|it| it.id).collect::<Vec<_>>(), ["broker-gets-metadata"]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn gate_warns_about_a_broker_without_a_controlled_shutdown() {
     let mut snapshot = snapshot("finalized").await;
     let second = nodes(&mut snapshot, NodeKind::Broker).filter(|node| node.endpoint.port == 2);
