@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 use std::net::{IpAddr, SocketAddr};
+use std::pin::pin;
 use std::time::Duration;
 use std::{fs, io};
 
@@ -20,6 +21,8 @@ use crate::kafka::{Endpoint, Error, ErrorKind};
 const TIMEOUT: Duration = Duration::from_secs(1);
 /// Short, so that an unknown host doesn't look like a slow name server.
 const SECOND_OPINION_TIMEOUT: Duration = Duration::from_secs(2);
+/// musl repeats a failing query for IPv6 for 5 seconds, although it has the IPv4 address.
+const MUSL_HEAD_START: Duration = Duration::from_millis(500);
 const PORT: u16 = 53;
 /// As in the C library.
 const SERVERS_MAX: usize = 3;
@@ -74,16 +77,34 @@ impl ResolvConf {
 
 /// Returns the addresses in the order of the resolver.
 pub(crate) async fn resolve(host: &str, port: u16) -> Result<Vec<SocketAddr>, Error> {
-    let error = match lookup_host((host, port)).await {
-        Ok(addresses) => return Ok(addresses.collect()),
-        Err(error) => lookup_error(&error),
-    };
+    let mut lookup =
+        pin!(async { lookup_host((host, port)).await.map(Vec::from_iter).map_err(|it| lookup_error(&it)) });
     if !cfg!(target_env = "musl") {
-        return Err(error);
+        return lookup.await;
     }
+    match timeout(MUSL_HEAD_START, &mut lookup).await {
+        Ok(Ok(addresses)) => Ok(addresses),
+        Ok(Err(error)) => second_opinion(host, port).await.ok_or(error),
+        Err(_) => {
+            let mut second = pin!(second_opinion(host, port));
+            tokio::select! {
+                result = &mut lookup => match result {
+                    Err(error) => second.await.ok_or(error),
+                    found => found,
+                },
+                addresses = &mut second => match addresses {
+                    Some(addresses) => Ok(addresses),
+                    None => lookup.await,
+                },
+            }
+        }
+    }
+}
+
+async fn second_opinion(host: &str, port: u16) -> Option<Vec<SocketAddr>> {
     let conf = ResolvConf::read();
-    let addresses = timeout(SECOND_OPINION_TIMEOUT, Box::pin(conf.addresses(host))).await.unwrap_or_default();
-    if addresses.is_empty() { Err(error) } else { Ok(addresses.into_iter().map(|ip| (ip, port).into()).collect()) }
+    let addresses = timeout(SECOND_OPINION_TIMEOUT, Box::pin(conf.addresses(host))).await.ok()?;
+    (!addresses.is_empty()).then(|| addresses.into_iter().map(|ip| (ip, port).into()).collect())
 }
 
 /// The host is only unknown if the resolver says so (glibc and musl). Any other error can be temporary.

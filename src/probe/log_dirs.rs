@@ -31,9 +31,12 @@ async fn read_node<N: Network>(context: Arc<ProbeContext<N>>, mut node: Node, ke
     let stopwatch = Stopwatch::start();
     let owner_of_strays = node.own_id().filter(|_| needs_strays(&node, context.plan.content));
     let response = context.with_connection(&node, async |connection| {
-        let mut response = connection.log_dirs(keeps_topics || owner_of_strays.is_some()).await;
+        let mut response = if owner_of_strays.is_some() && !keeps_topics {
+            connection.unused_directories().await
+        } else {
+            connection.log_dirs(keeps_topics).await
+        };
         let Ok(log_dirs) = &mut response.result else { return response };
-        log_dirs.topics.retain(|_| keeps_topics);
         let unused = std::mem::take(&mut log_dirs.unused);
         if let Some(id) = owner_of_strays.filter(|_| !unused.is_empty()) {
             match strays(connection, id, unused).await {

@@ -160,6 +160,10 @@ impl<S: ByteStream> Connection<S> {
         self.request(&request, log_dirs::log_dirs).await
     }
 
+    pub async fn unused_directories(&mut self) -> Response<LogDirs> {
+        self.request(&DescribeLogDirsRequest::default().with_topics(None), log_dirs::unused_directories).await
+    }
+
     /// The partitions of a topic must follow each other.
     pub async fn replica_sizes(&mut self, replicas: &[(Arc<str>, i32)]) -> Response<Vec<ReplicaSize>> {
         let topics = replicas.chunk_by(|(one, _), (other, _)| one == other).filter_map(|of_topic| {

@@ -18,18 +18,27 @@ const UNUSED_MAX: usize = 50_000;
 const WITHOUT_PARTITION: i64 = -1;
 
 pub fn log_dirs(reader: &mut Reader<'_>, version: i16) -> Result<LogDirs, Error> {
+    replicas(reader, version, true)
+}
+
+/// Like [`log_dirs`], but without the names of all topics, which take most of the time.
+pub(crate) fn unused_directories(reader: &mut Reader<'_>, version: i16) -> Result<LogDirs, Error> {
+    replicas(reader, version, false)
+}
+
+fn replicas(reader: &mut Reader<'_>, version: i16, keeps_topics: bool) -> Result<LogDirs, Error> {
     let (mut topics, mut unused) = (BTreeSet::new(), Vec::new());
     let log_dirs = directories(reader, version, |log_dir, name, partitions| {
         partitions.array(|partition| {
             let (index, _size, lag) = (partition.int()?, partition.long()?, partition.long()?);
             let is_future = partition.byte()? != 0;
             if lag == WITHOUT_PARTITION && !is_future && unused.len() < UNUSED_MAX {
-                unused.push(PartitionDirectory { log_dir: Arc::clone(log_dir), topic: Arc::clone(&name), index });
+                unused.push(PartitionDirectory { log_dir: Arc::clone(log_dir), topic: topic_name(name), index });
             }
             Ok(())
         })?;
-        if topics.len() <= TOPICS_ON_BROKER_MAX {
-            topics.insert(name);
+        if keeps_topics && topics.len() <= TOPICS_ON_BROKER_MAX {
+            topics.insert(topic_name(name));
         }
         Ok(())
     })?;
@@ -43,7 +52,8 @@ pub fn log_dirs(reader: &mut Reader<'_>, version: i16) -> Result<LogDirs, Error>
 /// Skips the incomplete copy of a replica that is moving to another directory.
 pub fn replica_sizes(reader: &mut Reader<'_>, version: i16) -> Result<Vec<ReplicaSize>, Error> {
     let mut sizes = Vec::new();
-    directories(reader, version, |_, topic, partitions| {
+    directories(reader, version, |_, name, partitions| {
+        let topic = topic_name(name);
         let read = |partition: &mut Reader<'_>| {
             let (index, bytes) = (partition.int()?, partition.long()?);
             partition.take(8)?; // OffsetLag
@@ -62,7 +72,7 @@ pub fn replica_sizes(reader: &mut Reader<'_>, version: i16) -> Result<Vec<Replic
 fn directories<'a>(
     reader: &mut Reader<'a>,
     version: i16,
-    mut read: impl FnMut(&Arc<str>, Arc<str>, &mut Reader<'a>) -> Result<(), Malformed>,
+    mut read: impl FnMut(&Arc<str>, Option<&'a [u8]>, &mut Reader<'a>) -> Result<(), Malformed>,
 ) -> Result<LogDirs, Error> {
     reader.take(4)?; // ThrottleTimeMs
     if version >= 3 {
@@ -72,7 +82,7 @@ fn directories<'a>(
     let directories = reader.array(|directory| {
         let (error_code, path) = (directory.short()?, directory.text()?);
         let log_dir = Arc::from(path);
-        directory.array(|topic| read(&log_dir, topic_name(topic.raw_text()?), topic))?;
+        directory.array(|topic| read(&log_dir, topic.raw_text()?, topic))?;
         let (total, usable) = if version >= 4 { (directory.long()?, directory.long()?) } else { (-1, -1) };
         if error_code != protocol::NO_ERROR {
             log_dirs.failed.push(path.to_owned());
