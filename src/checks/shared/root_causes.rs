@@ -64,7 +64,11 @@ pub(crate) const BROKER_GETS_METADATA: Check = check(Definition {
         "reconnect-controller",
         "Restore the connection from the active controller to {nodes}. The log of that controller has the error.",
     )
-    .cautions(|view, nodes| vec![reach_brokers(view, nodes)]),
+    .cautions(|view, nodes| {
+        let forget = "If the connection works, restart each broker that still lists a deleted topic, one at a time. \
+            This happens after a rollback that has lost topics.";
+        vec![reach_brokers(view, nodes), Caution::new("forget-deleted-topics", forget).when(When::NoCauseFound)]
+    }),
 })
 .optional()
 .when(&BROKER_ANSWERS)

@@ -56,12 +56,27 @@ impl Site {
         });
         result.unwrap_or_else(|answer| panic!("{}: {answer:#}", self.lab.folder().display()));
         let Script { outcome, named, slowest, .. } = script;
+        self.forget_lost_topics(&named);
         self.lab.until("health --expect-brokers 1,2", 0);
         for topic in self.finish() {
             assert!(named.contains(&format!("topic {topic}")), "{topic} is lost, but the answers name only {named:?}");
         }
         println!("{}: {outcome:?}, slowest answer {slowest:.1?}", self.name);
         outcome
+    }
+
+    /// A broker that the rollback didn't restart still lists them.
+    fn forget_lost_topics(&mut self, lost: &BTreeSet<String>) {
+        let lists_any = |id: &i32| {
+            let topics = ask::metadata(self.lab.broker(*id)).into_iter().flat_map(|metadata| metadata.topics);
+            topics.filter_map(|topic| topic.name).any(|name| lost.contains(&format!("topic {}", name.as_str())))
+        };
+        let brokers: Vec<i32> = [1, 2].into_iter().filter(lists_any).collect();
+        if brokers.len() == 1
+            && self.lab.ask("health --expect-brokers 1,2").to_string().contains("forget-deleted-topics")
+        {
+            assert!(restart(&mut self.lab, &brokers));
+        }
     }
 }
 

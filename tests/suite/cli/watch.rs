@@ -62,7 +62,7 @@ async fn watch_asks_the_other_brokers_once_its_address_fails() {
         line.expect("a change").expect("text")
     });
     let line = second_line.await.expect("no panic");
-    assert!(line.contains(&format!("Broker 1 ({address})")) && line.contains("Stage 3 of 4"), "{line}");
+    assert!(line.contains(&format!("Broker 1 ({address})")) && line.contains("2 of 3 brokers"), "{line}");
 }
 
 #[test]
