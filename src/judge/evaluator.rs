@@ -10,9 +10,11 @@ use crate::judge::check_result::{CheckResult, evaluate_scope, verdict, without_v
 use crate::judge::dangers::find_danger;
 use crate::probe::snapshot::{NodeKind, Snapshot, Timestamp};
 use crate::report::{FindingStatus, Verdict};
+use crate::signals::control::{is_controlled_by, sets_up_controller};
 use crate::signals::identity::wrong_id;
 use crate::signals::rollback_step::{RollbackStep, rollback_step};
 use crate::signals::subject::Subject;
+use crate::signals::values::Control;
 use crate::signals::view::ClusterView;
 
 pub(crate) struct Evaluator<'a> {
@@ -95,7 +97,9 @@ fn are_controllers_absent(view: &ClusterView<'_>) -> bool {
         RollbackStep::DeleteZnodes => view.declared.controllers_stopped,
         RollbackStep::LeaveMigration | RollbackStep::Done => true,
     };
-    !controllers.any(|node| node.api_versions.result.is_ok()) && rollback_step(view).is_ok_and(needs_none)
+    let is_incomplete = sets_up_controller(view) && is_controlled_by(view, Control::Broker);
+    is_incomplete
+        || !controllers.any(|node| node.api_versions.result.is_ok()) && rollback_step(view).is_ok_and(needs_none)
 }
 
 /// An address with a wrong id hides the node that has this id.

@@ -55,3 +55,10 @@ pub(crate) fn all_running_without_flag(view: &ClusterView<'_>) -> bool {
     let mut running = view.known_brokers.iter().filter(|id| view.broker(**id).is_ok()).peekable();
     running.peek().is_some() && running.all(|id| uses_plain_zookeeper(view, *id))
 }
+
+/// Whether the question tries the file of a controller that isn't running yet, and that no broker would use. The first
+/// controllers can already be running.
+pub(crate) fn sets_up_controller(view: &ClusterView<'_>) -> bool {
+    let is_new = |node: Subject| matches!(node, Subject::Controller(_)) && view.node(node).is_err();
+    view.proposal.file_of.is_some_and(is_new) && all_running_without_flag(view)
+}

@@ -19,7 +19,7 @@ use crate::questions::migration::stages::brokers_migrated::{self, RUN_KRAFT};
 use crate::questions::migration::stages::finalized::{self, FINALIZE};
 use crate::questions::migration::stages::quorum_provisioned::{self, PROVISION_QUORUM};
 use crate::report::action::Action;
-use crate::signals::control::all_running_without_flag;
+use crate::signals::control::sets_up_controller;
 use crate::signals::subject::Subject;
 use crate::signals::values::Phase;
 use crate::signals::view::ClusterView;
@@ -33,17 +33,14 @@ pub static QUORUM_PROVISIONED: Gate = Gate {
         "gate:quorum-provisioned",
         Steps::Variants {
             all: &[&PROVISION_QUORUM, &COMPLETE_QUORUM],
-            choose: |view, _| if sets_up_controller(view) { &PROVISION_QUORUM } else { &COMPLETE_QUORUM },
+            choose: |view, _| {
+                let is_due = view.phase() == Phase::OnZookeeper || sets_up_controller(view);
+                if is_due { &PROVISION_QUORUM } else { &COMPLETE_QUORUM }
+            },
         },
         |query| provision(query.view()),
     )
 };
-
-/// The first controller can be running when the file of the next one is tried.
-fn sets_up_controller(view: &ClusterView<'_>) -> bool {
-    let is_new = view.proposal.file_of.is_some_and(|node| view.node(node).is_err());
-    view.phase() == Phase::OnZookeeper || is_new && all_running_without_flag(view)
-}
 
 /// Controllers that respond have been set up, so only the stage itself is left to check.
 static COMPLETE_QUORUM: Step = Step {

@@ -69,8 +69,17 @@ fn file_isnt_blamed_while_the_controllers_are_missing() {
 
 #[test]
 fn file_of_a_controller_is_tried_while_the_first_ones_run() {
+    try_file_of_last_controller("--fault 3003=refuse");
+}
+
+#[test]
+fn file_of_a_controller_is_tried_before_the_quorum_has_a_majority() {
+    try_file_of_last_controller("--fault 3002=down --fault 3003=down");
+}
+
+fn try_file_of_last_controller(faults: &str) {
     let printed = HeldRehearsal::at("nothing-begun", "").ask("gate quorum-provisioned");
-    let held = HeldRehearsal::at("quorum-up", "--fault 3003=refuse");
+    let held = HeldRehearsal::at("quorum-up", faults);
     let config = fs::read_to_string(held.host.path("work/kraft-check.toml")).expect("a config file");
     let voters: Vec<&str> = config.split(['"', ',']).filter(|it| it.starts_with("300") && it.contains('@')).collect();
     let lines = printed["next_actions"][2]["config"]["set"].as_object().expect("lines").iter();
