@@ -35,7 +35,8 @@ pub(crate) async fn read<N: Network>(
         (_, Err(error)) => stopwatch.error(error.clone()),
         (_, Ok(_)) => Response::default(),
     };
-    let has_nothing_to_compare = context.plan.content == ContentPlan::DuringDualWrite && zookeeper.result.is_err();
+    let has_nothing_to_compare = context.plan.content == ContentPlan::BeforeMigration
+        || context.plan.content == ContentPlan::DuringDualWrite && zookeeper.result.is_err();
     let kraft = if has_nothing_to_compare || log.is_some_and(|log| log.awaits_migration()) {
         Response::default()
     } else {

@@ -62,7 +62,7 @@ pub struct ZookeeperContent {
     /// The kinds with a znode that requires a login. Their items are incomplete.
     pub denied: BTreeSet<Kind>,
     /// The children of `/brokers/topics/TOPIC/partitions`, if they aren't exactly the partitions of the topic's znode.
-    /// `None` if there is no such znode.
+    /// `None` if there is no such znode. Only valid together with the content of KRaft.
     pub partition_znodes: BTreeMap<Arc<str>, Option<BTreeSet<u32>>>,
 }
 

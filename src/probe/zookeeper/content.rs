@@ -10,6 +10,7 @@ use tokio::time::timeout_at;
 
 use crate::kafka::connection::{ByteStream, Limits};
 use crate::kafka::content::{DEFAULT_ENTITY, OPERATIONS, PERMISSIONS, RESOURCE_TYPES, replicas_checksum};
+use crate::probe::ContentPlan;
 use crate::probe::snapshot::content::{Acl, Item, Kind, Value, ZookeeperContent, check_size};
 use crate::probe::snapshot::{Error, ErrorKind, NodeId};
 use crate::probe::zookeeper::session::{Operation, REQUESTS_AT_ONCE, Session, Znode};
@@ -23,10 +24,15 @@ pub(crate) async fn read<S: ByteStream>(
     session: &mut Session<S>,
     chroot: &str,
     limits: Limits,
+    plan: ContentPlan,
 ) -> Result<ZookeeperContent, Error> {
     session.response_max = RESPONSE_MAX;
     let mut reader = ContentReader { session, chroot, limits, found: Found::default() };
-    reader.topics().await?;
+    let partition_counts = reader.topics().await?;
+    // They take a third of the requests, and only the comparison with KRaft needs them.
+    if plan != ContentPlan::BeforeMigration {
+        reader.partition_znodes(&partition_counts).await?;
+    }
     reader.broker_settings().await?;
     reader.acls().await?;
     reader.quotas().await?;
@@ -84,7 +90,8 @@ impl Found {
 }
 
 impl<S: ByteStream> ContentReader<'_, S> {
-    async fn topics(&mut self) -> Result<(), Error> {
+    /// Returns the number of partitions of each topic.
+    async fn topics(&mut self) -> Result<BTreeMap<Arc<str>, u32>, Error> {
         let kinds = &[Kind::Topics, Kind::TopicSettings];
         let mut counts: BTreeMap<Arc<str>, u32> = BTreeMap::new();
         let names = self.children("/brokers/topics", kinds).await?;
@@ -97,6 +104,16 @@ impl<S: ByteStream> ContentReader<'_, S> {
         })
         .await?;
         let names: Vec<Arc<str>> = counts.keys().cloned().collect();
+        self.parse_each("/config/topics", &names, &[Kind::TopicSettings], |found, topic, data| {
+            found.add_settings(data, |name| Item::TopicSetting { topic: Arc::clone(topic), name })
+        })
+        .await?;
+        Ok(counts)
+    }
+
+    async fn partition_znodes(&mut self, counts: &BTreeMap<Arc<str>, u32>) -> Result<(), Error> {
+        let kinds = &[Kind::Topics, Kind::TopicSettings];
+        let names: Vec<Arc<str>> = counts.keys().cloned().collect();
         let path = |name: &str| format!("/brokers/topics/{name}/partitions");
         self.request_each(Operation::Children, &names, path, kinds, |found, name, znode| {
             let indexes: Option<BTreeSet<u32>> =
@@ -107,10 +124,6 @@ impl<S: ByteStream> ContentReader<'_, S> {
                 found.partition_znodes.insert(Arc::clone(name), indexes);
             }
             Ok(())
-        })
-        .await?;
-        self.parse_each("/config/topics", &names, &[Kind::TopicSettings], |found, topic, data| {
-            found.add_settings(data, |name| Item::TopicSetting { topic: Arc::clone(topic), name })
         })
         .await
     }
