@@ -21,7 +21,7 @@ use support::random;
 
 use self::content::Content;
 use self::history::{Fault, History, Outcome};
-use self::layouts::Layout;
+use self::layouts::{Layout, ROUGH_STEPS};
 use self::operator::Operator;
 use self::questions::Question;
 use self::referees::Referees;
@@ -66,7 +66,7 @@ fn explore(choose: fn(&mut Rng) -> Layout, seeds: impl IntoIterator<Item = u64>,
     assert!(failures.is_empty(), "\n{}", failures.join("\n\n"));
 }
 
-fn explore_cluster(choose: fn(&mut Rng) -> Layout, seed: u64, steps: u64, history: &mut History) {
+fn explore_cluster(choose: fn(&mut Rng) -> Layout, seed: u64, mut steps: u64, history: &mut History) {
     let mut random = Rng::with_seed(seed);
     let layout = choose(&mut random);
     if layout.is_rough {
@@ -77,14 +77,16 @@ fn explore_cluster(choose: fn(&mut Rng) -> Layout, seed: u64, steps: u64, histor
     let mut site = layout.build(&content);
     content.create(&site);
     let mut referees = Referees::new(content, &site);
-    let undisturbed_steps = layout.migration_steps + layout.rollback_steps.unwrap_or(0);
-    for step in 1..=undisturbed_steps + steps {
+    // The steps up to this one lead to a random phase of the migration.
+    let mut last_forward = layout.migration_steps;
+    for step in 1.. {
         history.begin_step(step);
-        let (disturbances, question) = if step <= layout.migration_steps {
+        let (disturbances, question) = if step <= last_forward {
             (Vec::new(), Question::migrate(&mut site))
-        } else if step <= undisturbed_steps {
+        } else if step <= last_forward + layout.rollback_steps.unwrap_or(0) {
             (Vec::new(), Question::continue_migration(&mut site))
         } else {
+            steps = steps.saturating_sub(1);
             // With its own generator, the number of choices in one step doesn't change the next.
             let random = &mut random.fork();
             let disturbances = disturbances::choose(random, &site, referees.content());
@@ -95,8 +97,12 @@ fn explore_cluster(choose: fn(&mut Rng) -> Layout, seed: u64, steps: u64, histor
         history.keep_logs(&site);
         history.end_step(outcome);
         let is_finalized = !site.controllers().is_empty() && !site.can_roll_back();
-        if outcome == Outcome::Abandoned || layout.is_rough && is_finalized {
+        if steps == 0 || outcome == Outcome::Abandoned || layout.is_rough && is_finalized {
             return;
+        }
+        // Otherwise, the rollbacks would keep most steps in the first stages.
+        if outcome == Outcome::RolledBack {
+            last_forward = if step > last_forward { step + random.u64(..=ROUGH_STEPS) } else { step };
         }
     }
 }

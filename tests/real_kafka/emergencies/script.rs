@@ -152,6 +152,10 @@ impl Script {
                 self.outcome.steps.push("find-controller".to_owned());
                 self.question.push(format!("--bootstrap-controller={}", lab.controller(self.controllers[0])));
             }
+            // Version 0.2.0 has the flag only in the text.
+            "confirm-stop" if self.has_stopped_controllers && action["cautions"].is_null() => {
+                self.question.push("--controllers-stopped".to_owned());
+            }
             "confirm-stop" if self.has_stopped_controllers => {
                 self.question = command(&action["cautions"][0]["refers_to"]);
             }
@@ -201,7 +205,7 @@ fn reconfigure(lab: &mut Lab, action: &Value) {
     if action["pace"] != "together" {
         brokers.truncate(1);
     }
-    let must_kill = ids(&action["cautions"]).contains(&"kill-brokers");
+    let must_kill = list(&action["cautions"]).iter().any(|caution| caution["id"] == "kill-brokers");
     for id in brokers.iter().filter(|_| must_kill) {
         lab.kill(*id);
     }

@@ -14,7 +14,7 @@ pub(super) const BLOCKED: i32 = 2;
 pub(super) const UNKNOWN: i32 = 3;
 pub(super) const DONE: i32 = 4;
 pub(super) const DENIED: i32 = 77;
-const TIMEOUT: i32 = 124;
+pub(super) const TIMEOUT: i32 = 124;
 
 pub(super) struct Answer {
     pub(super) code: i32,

@@ -134,6 +134,11 @@ impl Disturbance {
         matches!(self, Self::Cut(_)) && self.involves_any(nodes)
     }
 
+    /// Whether it keeps kraft-check from reading a node that works.
+    pub(super) fn blinds(&self) -> bool {
+        matches!(self, Self::Denied { .. }) || self.cuts_any(&[network::ASKER])
+    }
+
     pub(super) fn is_wrong_file(&self) -> bool {
         matches!(self, Self::WrongFile(_))
     }

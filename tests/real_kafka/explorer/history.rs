@@ -49,7 +49,11 @@ pub(super) enum Outcome {
     Closed,
     /// The gate was closed, and the restart did harm.
     RightlyClosed,
-    /// The gate was closed, but clients didn't notice the restart.
+    /// Clients didn't notice the restart, but a partition lacked two of its replicas.
+    ClosedForCopies,
+    /// Clients didn't notice the restart, but a firewall or an ACL kept kraft-check from knowing that.
+    ClosedUnread,
+    /// The gate was closed, and protected nothing.
     NeedlesslyClosed,
     /// The cluster didn't become healthy again, so it has no further step.
     Abandoned,

@@ -18,6 +18,8 @@ use crate::harness::security::password;
 pub(super) const KAFKA_4: &str = "4.4.0";
 /// The user of kraft-check in a cluster with ACLs. The referees and the nodes are the superuser `User:ANONYMOUS`.
 pub(super) const USER: &str = "probe";
+/// Up to the last restart of a rough migration's three brokers.
+pub(super) const ROUGH_STEPS: u64 = 6;
 const RACKS: [&str; 3] = ["a", "b", "c"];
 
 /// Nodes must survive a busy machine, and a first consumer group must not take long.
@@ -104,7 +106,7 @@ impl Layout {
             origin: Origin::Zookeeper { servers: 1 },
             brokers: (first..first + 3).collect(),
             controllers: if random.u8(..3) == 0 { vec![11, 12, 13] } else { vec![11] },
-            migration_steps: random.u64(..6),
+            migration_steps: random.u64(..=ROUGH_STEPS),
             rollback_steps: None,
             past: Past::choose(random),
             is_rough: true,

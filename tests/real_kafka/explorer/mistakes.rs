@@ -6,6 +6,7 @@ use serde_json::json;
 use super::site::Site;
 
 const PROTOCOLS: &str = "listener.security.protocol.map";
+const VOTERS: &str = "controller.quorum.voters";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Mistake {
@@ -53,7 +54,7 @@ impl Mistake {
         let name = match self {
             Self::OtherProtocol | Self::MissingLogin => PROTOCOLS,
             Self::MissingPermission => "super.users",
-            Self::OtherVoters => "controller.quorum.voters",
+            Self::OtherVoters => VOTERS,
             Self::OtherChroot => "zookeeper.connect",
             Self::MissingListenerName => "controller.listener.names",
         };
@@ -79,6 +80,12 @@ impl WrongLine {
     /// A later step can have replaced the line.
     pub(super) fn exists(&self, site: &Site) -> bool {
         site.nodes().contains(&self.node) && site.property(self.node, self.name).as_ref() == Some(&self.wrong)
+    }
+
+    /// Whether a broker runs with it, and needs the controllers but can't connect to them.
+    pub(super) fn isolates_broker(&self, site: &Site) -> bool {
+        let needs_controllers = site.brokers().contains(&self.node) && !site.is_before_migration(self.node);
+        needs_controllers && self.exists(site) && [PROTOCOLS, VOTERS].contains(&self.name)
     }
 
     pub(super) fn correct(&self, site: &Site) {

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::thread::{scope, sleep};
 use std::time::{Duration, Instant};
 
-use super::answers::{Action, Answer, BLOCKED, DONE, NOT_YET, OPEN, UNKNOWN};
+use super::answers::{Action, Answer, BLOCKED, DENIED, DONE, NOT_YET, OPEN, TIMEOUT, UNKNOWN};
 use super::disturbances::Disturbance;
 use super::history::{Fault, History, Outcome};
 use super::questions::{Emergency, Intent, Question};
@@ -37,6 +37,7 @@ pub(super) struct Operator<'a> {
     /// Whether the open gate has named what it didn't try.
     names_limits: bool,
     has_failed_start: bool,
+    has_tried_rollback: bool,
     /// The disturbances that no person has repaired yet.
     trouble: Vec<Disturbance>,
     /// Actions for the time when all nodes are running again.
@@ -60,6 +61,7 @@ impl<'a> Operator<'a> {
             tried: None,
             names_limits: false,
             has_failed_start: false,
+            has_tried_rollback: false,
             trouble: Vec::new(),
             deferred: Vec::new(),
             lost_topics: BTreeSet::new(),
@@ -84,6 +86,7 @@ impl<'a> Operator<'a> {
             _ => Ok(outcome),
         });
         let result = result.and_then(|outcome| self.recover().map(|()| outcome));
+        let result = result.or_else(|Stuck| self.escape());
         result.map_or(Outcome::Abandoned, |outcome| {
             self.referees.check_content(self.site, self.history);
             outcome
@@ -137,23 +140,25 @@ impl<'a> Operator<'a> {
         }
         match &question.intent {
             _ if !answer.is_verdict() => Ok(Outcome::Answered),
-            Intent::Restart { nodes, .. } if answer.code == OPEN => {
+            Intent::Restart(nodes) if answer.code == OPEN => {
                 self.stop(nodes, &[&answer]);
                 self.start_again(nodes).map(|()| Outcome::Taken)
             }
-            Intent::Restart { nodes, defies: true } => Ok(self.defy(question, nodes)),
-            Intent::Restart { .. } => Ok(Outcome::Closed),
+            Intent::Restart(nodes) => Ok(self.defy(question, &answer, nodes)),
             Intent::Advance if question.emergency.is_some() && answer.code != OPEN => Ok(Outcome::Closed),
             Intent::Advance | Intent::Remove(_) | Intent::Join(..) => self.pass_gate(&question.words, answer),
         }
     }
 
     /// Restarts nodes behind a closed gate, to find out whether the gate was right.
-    fn defy(&mut self, question: &Question, nodes: &[i32]) -> Outcome {
+    fn defy(&mut self, question: &Question, closed: &Answer, nodes: &[i32]) -> Outcome {
         self.history.note(&format!("restart {nodes:?}, although the gate is closed"));
         let mut unavoidable = self.referees.content().fragile_topics();
         unavoidable.retain(|_| nodes.len() == 1 && !question.words.contains("--without-interruption"));
         let before = self.referees.write(self.site);
+        let takes_second_copy = self.referees.takes_second_copy(self.site, nodes);
+        let is_blind =
+            [UNKNOWN, DENIED, TIMEOUT].contains(&closed.code) && self.trouble.iter().any(Disturbance::blinds);
         self.site.stop(nodes);
         let harm = self.referees.find_harm(self.site, before, Some(&unavoidable), OUTAGE / 2).map(|(_, harm)| harm);
         match self.start(nodes).err().or(harm) {
@@ -161,6 +166,8 @@ impl<'a> Operator<'a> {
                 self.history.note(&harm);
                 Outcome::RightlyClosed
             }
+            None if takes_second_copy => Outcome::ClosedForCopies,
+            None if is_blind => Outcome::ClosedUnread,
             None => Outcome::NeedlesslyClosed,
         }
     }

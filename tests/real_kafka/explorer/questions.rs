@@ -12,15 +12,12 @@ use super::site::{Site, join};
 /// A cluster has a small block of ports.
 const NEW_CONTROLLERS_MAX: i32 = 3;
 const FIRST_NEW_ID: i32 = 20;
-const WAIT: &str = "--timeout=15s";
+const WAIT: &str = "--timeout=10s";
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Intent {
-    /// With `defies`, the nodes restart even if the gate is closed.
-    Restart {
-        nodes: Vec<i32>,
-        defies: bool,
-    },
+    /// The nodes restart even if the gate is closed, which shows what the gate has protected.
+    Restart(Vec<i32>),
     /// The next step of a migration, a rollback or an upgrade.
     Advance,
     Remove(i32),
@@ -78,7 +75,7 @@ impl Question {
 
     fn give_up(random: &mut Rng, site: &mut Site, trouble: &[Disturbance]) -> Self {
         let question = Self::migrate(site);
-        let can_revert = trouble.is_empty() && question.words == "gate brokers-in-migration";
+        let can_revert = trouble.is_empty() && question.words.starts_with("gate brokers-");
         Self {
             emergency: Some(if can_revert && random.u8(..4) > 0 { Emergency::Revert } else { Emergency::RollBack }),
             ..question
@@ -153,7 +150,7 @@ fn restart(random: &mut Rng, site: &Site, trouble: &[Disturbance]) -> Question {
         1 => format!("gate restart --only {names} --without-interruption"),
         _ => format!("gate restart --only {names}"),
     };
-    Question::new(words, Intent::Restart { nodes, defies: random.u8(..3) == 0 || site.layout.is_rough })
+    Question::new(words, Intent::Restart(nodes))
 }
 
 /// Leaves enough brokers for the replicas, and for two disturbances.

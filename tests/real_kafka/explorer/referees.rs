@@ -77,6 +77,20 @@ impl Referees {
         self.clients.await_writes(site, promised, limit).err().map(|error| (Fault::UnnamedInterruption, error))
     }
 
+    /// Whether the stop takes an in-sync replica from a partition that then lacks at least two replicas.
+    pub(super) fn takes_second_copy(&self, site: &Site, stopping: &[i32]) -> bool {
+        let partitions = self.clients.all();
+        let topics: BTreeSet<&str> = partitions.iter().map(|(topic, _)| topic.as_str()).collect();
+        let brokers = site.live_brokers().into_values();
+        brokers.flat_map(|broker| ask::metadata_of(broker, topics.iter().copied())).any(|metadata| {
+            ask::partitions(&metadata).any(|partition| {
+                let in_sync = ask::ids(&partition.isr_nodes).into_iter().filter(|id| site.is_up(*id));
+                let (taken, left): (Vec<i32>, Vec<i32>) = in_sync.partition(|id| stopping.contains(id));
+                !taken.is_empty() && left.len() + 2 <= partition.replica_nodes.len()
+            })
+        })
+    }
+
     /// For an answer that calls the whole cluster healthy.
     pub(super) fn check_health(&mut self, site: &Site) -> Result<(), String> {
         let mut down = site.nodes();
@@ -88,6 +102,8 @@ impl Referees {
         }
         if !down.is_empty() {
             Err(format!("the nodes {down:?} are down"))
+        } else if let Some(line) = site.wrong_line.as_ref().filter(|line| line.isolates_broker(site)) {
+            Err(format!("broker {} can't connect to the controllers", line.node))
         } else if site.lacks_zookeeper() {
             Err("ZooKeeper has no majority".to_owned())
         } else {
