@@ -83,6 +83,11 @@ pub(crate) fn is_listed(view: &ClusterView<'_>, id: NodeId) -> bool {
     view.broker_lists.iter().any(|list| list.iter().any(|(listed, _)| *listed == id))
 }
 
+/// No client can use a broker that neither responds nor is listed.
+pub(crate) fn is_useless(view: &ClusterView<'_>, id: NodeId) -> bool {
+    view.broker(id).is_err() && view.has_broker_list() && !is_listed(view, id)
+}
+
 /// Only controllers that have the metadata decide about in-sync replicas.
 pub(crate) fn is_fenced(view: &ClusterView<'_>, id: NodeId) -> bool {
     view.log().is_ok_and(|log| log.broker(id).is_some_and(|registration| registration.fenced))

@@ -175,7 +175,10 @@ fn evaluate_stop(query: &GateQuery<'_>) -> GateEvaluation {
         // What waiting would cure has the same cause, or doesn't matter yet.
         results.retain(|it| it.finding.status != FindingStatus::NotYet);
     }
-    let outages = blind_spots(&results, view);
+    let is_about_controller = query.nodes.iter().filter_map(|node| node.id()).any(|id| roles(view, id).is_controller);
+    // Controllers that are down are the reason why nothing is known about the quorum.
+    let lacks_quorum = is_about_controller && verdict(&results) == Verdict::Unknown && view.leader.is_err();
+    let outages = if lacks_quorum { outages(view) } else { blind_spots(&results, view) };
     GateEvaluation { results, outages, done: None, is_next: true, stopping: None, accepted: Vec::new() }
 }
 

@@ -9,12 +9,12 @@ use crate::signals::control::is_controlled_by;
 use crate::signals::deltas::{LEADER_UNCHANGED, LOST_RECORDS, METADATA_EXISTS};
 use crate::signals::migration_state::{IN_DUAL_WRITE, MIGRATION_STATE, POST_MIGRATION_OBSERVED};
 use crate::signals::old_metadata::has_old_metadata;
-use crate::signals::presence::{Presence, is_fenced, is_listed, presence, require_reached};
+use crate::signals::presence::{Presence, is_fenced, is_useless, presence, require_reached};
 use crate::signals::process::is_shutting_down;
 use crate::signals::quorum::{REGISTERED_MIGRATION_FLAG, VOTERS};
 use crate::signals::roles::roles;
 use crate::signals::stop::harmful;
-use crate::signals::stop::majority::majority_is_lost;
+use crate::signals::stop::majority::{has_no_majority_to_lose, is_entry_of, majority_is_lost};
 use crate::signals::subject::Subject;
 use crate::signals::topics::{
     ALL_TOPICS_SHOWN, HAS_REPLICAS, TOPICS_ONLY_ON_BROKERS, on_removed_brokers, reported_topics,
@@ -56,11 +56,6 @@ const CONTROLLER_HARMS: &[Harm] =
 /// If the fact is true, the restart does harm for this reason.
 fn harmful_if(fact: SignalResult<bool>, reason: &str) -> SignalResult<bool> {
     if fact?.value { harmful(reason) } else { measured(false, None) }
-}
-
-/// No client can use a broker that neither responds nor is listed.
-pub(crate) fn is_useless(view: &ClusterView<'_>, id: NodeId) -> bool {
-    view.broker(id).is_err() && view.has_broker_list() && !is_listed(view, id)
 }
 
 /// Brokers that hang don't wait for each other. The controllers remove a fenced broker from all in-sync replicas, so its
@@ -141,8 +136,7 @@ fn broker_cant_register(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool
         Err(failure) if !is_hidden(failure.error.kind) => return measured(false, None),
         configs => configs?,
     };
-    let is_leader = |voter: &str| voter.split_once('@').is_some_and(|(id, _)| id.trim() == leader.id().to_string());
-    if configs.value(VOTERS).is_none_or(|voters| voters.split(',').any(is_leader)) {
+    if configs.value(VOTERS).is_none_or(|voters| voters.split(',').any(|voter| is_entry_of(leader.id(), voter))) {
         return measured(false, evidence);
     }
     harmful(format!("its {VOTERS} lacks controller {}, which leads, so it couldn't register again", leader.id()))
@@ -262,13 +256,19 @@ fn election_finalizes(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> 
     if let Some(other) = without_flag.first().filter(|_| may_be_in_dual_write(view)) {
         return harmful(format!("the election of controller {other} would finalize the migration"));
     }
-    let others = view.known_controllers.iter().filter(|other| **other != id);
+    let others = view.known_controllers.iter().filter(|other| **other != id && may_be_elected(view, **other));
     let any_lacks_flag =
         any(others.map(|other| not(REGISTERED_MIGRATION_FLAG.read(view, Subject::Controller(*other)))));
     harmful_if(
         all([IN_DUAL_WRITE.read(view, Subject::Quorum), any_lacks_flag]),
         "an election would finalize the migration",
     )
+}
+
+/// A controller that is down, in a quorum without a leader, only takes part in an election after its own start.
+fn may_be_elected(view: &ClusterView<'_>, id: NodeId) -> bool {
+    let is_down = presence(view, Subject::Controller(id)) == Presence::Down;
+    !(is_down && view.leader.is_err() && has_no_majority_to_lose(view, id))
 }
 
 /// Brokers that use ZooKeeper get no new partition leaders from a controller that can't write to ZooKeeper.

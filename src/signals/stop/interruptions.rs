@@ -4,6 +4,7 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use crate::probe::snapshot::{Error, ErrorKind, NodeId, ReplicaSet, Topics};
+use crate::signals::presence::is_useless;
 use crate::signals::stop::stopping;
 use crate::signals::subject::Subject;
 use crate::signals::topics::{ALL_TOPICS_SHOWN, reported_topics};
@@ -94,7 +95,9 @@ pub const INTERRUPTED_TOPICS: Signal<u64> = signal("topics that need these nodes
 /// Topics with a partition that has several replicas on the nodes. Racks don't matter, because Kafka doesn't enforce them.
 pub const SHARED_TOPICS: Signal<u64> = signal("topics with several replicas on these nodes", |view, subject| {
     let stopping = stopping(view, subject);
-    if stopping.iter().filter(|id| view.knows_broker(**id)).count() < 2 {
+    let brokers: Vec<_> = stopping.iter().filter(|id| view.knows_broker(**id)).collect();
+    // Brokers that are all down can start together.
+    if brokers.len() < 2 || brokers.iter().all(|id| is_useless(view, **id)) {
         return measured(0, None);
     }
     let (node, topics) = view.topics()?;

@@ -3,12 +3,17 @@
 use std::collections::BTreeSet;
 
 use crate::probe::snapshot::{ErrorKind, NodeId, Replica};
+use crate::signals::brokers::all_without_flag;
+use crate::signals::configuration::configs;
+use crate::signals::control::is_controlled_by;
 use crate::signals::deltas::VOTER_FETCHES;
 use crate::signals::leader::Leader;
-use crate::signals::presence::{Presence, presence};
+use crate::signals::presence::{Presence, is_useless, presence};
 use crate::signals::process::is_shutting_down;
+use crate::signals::quorum::VOTERS;
 use crate::signals::stop::{harmful, stopping};
 use crate::signals::subject::Subject;
+use crate::signals::values::Control;
 use crate::signals::view::ClusterView;
 use crate::signals::{Measurement, Signal, SignalResult, measured, signal, unknown};
 
@@ -23,7 +28,7 @@ fn is_majority(count: usize, voters: usize) -> bool {
 pub const ENOUGH_VOTERS_REMAIN: Signal<bool> = signal("majority of the other voters", |view, subject| {
     let stopping = stopping(view, subject);
     let (voters, down) = (view.voters.len(), view.voters.intersection(&stopping).count());
-    let is_only_voter_alone = voters == 1 && stopping.len() == 1;
+    let is_only_voter_alone = voters == 1 && stopping.difference(&view.voters).all(|id| is_useless(view, *id));
     let is_enough = down == 0 || is_only_voter_alone || is_majority(voters - down, voters);
     Ok(Measurement::new(is_enough, None).with_examples([format!("{down} of {voters} voters would be down")]))
 });
@@ -36,8 +41,32 @@ pub(super) fn majority_is_lost(view: &ClusterView<'_>, id: NodeId) -> SignalResu
         Err(_) if matches!(view.leader, Ok(None)) => without_leader(view, id, &stopping),
         // A controller that responds and knows no leader belongs to no majority.
         Err(_) if knows_no_leader(view, id) => measured(false, None),
+        Err(_) if has_failed(view, id) && has_no_majority_to_lose(view, id) => measured(false, None),
         Err(failure) => Err(failure),
     }
+}
+
+fn has_failed(view: &ClusterView<'_>, controller: NodeId) -> bool {
+    presence(view, Subject::Controller(controller)).has_failed()
+}
+
+/// Behind a firewall, a quorum that works can look as if it had failed. So another node must be the witness.
+pub(super) fn has_no_majority_to_lose(view: &ClusterView<'_>, id: NodeId) -> bool {
+    view.known_controllers.iter().any(|other| knows_no_leader(view, *other))
+        || is_only_voter_of_brokers(view, id)
+        || all_without_flag(view) && is_controlled_by(view, Control::Broker)
+}
+
+fn is_only_voter_of_brokers(view: &ClusterView<'_>, id: NodeId) -> bool {
+    let configs = view.known_brokers.iter().flat_map(|broker| configs(view, Subject::Broker(*broker)));
+    let lists: Vec<&str> = configs.filter_map(|(it, _)| it.value(VOTERS)).filter(|list| !list.is_empty()).collect();
+    let mut voters = lists.iter().flat_map(|list| list.split(','));
+    view.known_controllers.len() == 1 && !lists.is_empty() && voters.all(|voter| is_entry_of(id, voter))
+}
+
+/// For an entry of `controller.quorum.voters`.
+pub(super) fn is_entry_of(id: NodeId, voter: &str) -> bool {
+    voter.split_once('@').is_some_and(|(listed, _)| listed.trim() == id.to_string())
 }
 
 /// The stop does harm if it would even with every voter whose state is unknown. It is unknown if these voters decide.

@@ -69,3 +69,28 @@ fn health_of_a_node_is_found_through_another_broker() {
     let silent = run("health 2 -b 127.0.0.1:1");
     assert!(silent.code == 3 && silent.stdout.starts_with("Can't reach any broker: 127.0.0.1:1"), "{silent:?}");
 }
+
+#[test]
+fn nodes_that_are_down_may_start() {
+    for (phase, flags, nodes) in [
+        ("quorum-up", "--controllers 1 --fault 3001=down", "3001"),
+        ("broker-1-on-kraft", "--controllers 1 --fault 3001=down", "3001"),
+        ("broker-1-on-kraft", "--controllers 1 --fault 3=down", "3,3001"),
+        ("broker-1-on-kraft", "--fault 3001=down --fault 3002=down", "3001,3002"),
+        ("broker-1-on-kraft", "--fault 2=down --fault 3=down", "2,3"),
+    ] {
+        let held = HeldRehearsal::at(phase, &format!("--brokers 3 {flags}"));
+        let ran = held.host.run(&[], &format!("gate restart {nodes} --wait --timeout 30s"));
+        assert_eq!(ran.code, 0, "{phase} {flags}: {ran:?}");
+    }
+}
+
+/// A firewall that rejects connections looks the same from this host.
+#[test]
+fn controllers_that_all_refuse_connections_need_a_start_and_no_restart() {
+    let held = HeldRehearsal::at("metadata-copied", "--fault 3001=refuse --fault 3002=refuse --fault 3003=refuse");
+    let answer = held.ask("gate restart 3001");
+    assert_eq!(answer["verdict"], "unknown", "{}", answer["summary"]);
+    let problem = answer["problems"][0]["message"].as_str().expect("a message");
+    assert!(problem.starts_with("Controllers 3001, 3002 and 3003 "), "{problem}");
+}
