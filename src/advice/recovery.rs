@@ -18,6 +18,7 @@ use crate::report::action::Action;
 use crate::signals::brokers::any_in_mode;
 use crate::signals::deltas::METADATA_EXISTS;
 use crate::signals::migration_state::MIGRATION_STATE;
+use crate::signals::presence::lacks_witness;
 use crate::signals::quorum::REGISTERED_MIGRATION_FLAG;
 use crate::signals::rollback_step::has_unused_migration_znode;
 use crate::signals::subject::{Subject, count_nodes};
@@ -66,6 +67,7 @@ fn start_by_id(down: &[&Outage], view: &ClusterView<'_>) -> Option<Action> {
     if !have_hung {
         action.cautions.extend(down.iter().any(|outage| outage.may_hang).then(restart_if_hanging));
         action.cautions.extend(obstacles(&roles, view));
+        action.cautions.extend(roles.iter().any(|node| lacks_witness(view, *node)).then(check_firewall));
     }
     if action.nodes.iter().all(|node| needs_its_disk(*node, &action.cautions)) {
         action.when = Some(When::DiskIntact);
@@ -94,6 +96,10 @@ fn needs_migration_mode(nodes: &[Subject], view: &ClusterView<'_>) -> bool {
     let is_waiting = state.is_ok_and(|state| state.value == ZkMigrationState::PreMigration && state.upper.is_none());
     let are_brokers = nodes.iter().all(|node| matches!(node, Subject::Broker(_)));
     is_waiting && are_brokers && any_in_mode(view, BrokerMode::Migration)
+}
+
+fn check_firewall() -> Caution {
+    Caution::new("check-connections", "If Kafka is already running there, check whether a firewall rejects this host.")
 }
 
 fn restart_if_hanging() -> Caution {

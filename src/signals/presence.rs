@@ -4,10 +4,10 @@ use strum::IntoStaticStr;
 
 use crate::kafka::error::is_network_error;
 use crate::probe::snapshot::{Endpoint, Error, ErrorKind, Node, NodeId};
-use crate::signals::brokers::uses_plain_zookeeper;
+use crate::signals::brokers::{any_in_mode, uses_plain_zookeeper};
 use crate::signals::migration_state::MIGRATION_STATE;
 use crate::signals::subject::Subject;
-use crate::signals::values::ZkMigrationState;
+use crate::signals::values::{BrokerMode, ZkMigrationState};
 use crate::signals::view::ClusterView;
 use crate::signals::{Known, unknown};
 
@@ -108,6 +108,15 @@ fn is_proven_to_run(view: &ClusterView<'_>, node: Subject) -> bool {
         Subject::Quorum | Subject::Cluster => false,
     };
     is_proven || is_member(view, node) == Some(true) && fetches_unreached(view, node)
+}
+
+/// Whether no other node can confirm that this node has stopped. The leader knows who fetches its log, and only KRaft
+/// brokers report a leader.
+pub(crate) fn lacks_witness(view: &ClusterView<'_>, node: Subject) -> bool {
+    match node {
+        Subject::Broker(id) => is_listed(view, id) && !view.live_leader().is_ok_and(|it| it.is_followed_by(id)),
+        _ => view.live_leader().is_err() && view.has_broker_list() && !any_in_mode(view, BrokerMode::Kraft),
+    }
 }
 
 /// If no advertised address works, although one of the brokers responds elsewhere, all these addresses are wrong here.

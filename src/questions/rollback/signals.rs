@@ -10,6 +10,7 @@ use crate::signals::content::{have_writes_stopped, with_zookeeper};
 use crate::signals::control::is_controlled_by;
 use crate::signals::elections::{REPEATED_ELECTIONS, stable_log};
 use crate::signals::migration_state::MIGRATION_STATE;
+use crate::signals::old_metadata::MISSES_UPDATES;
 use crate::signals::presence::{Presence, is_fenced, is_member, presence};
 use crate::signals::process::is_shutting_down;
 use crate::signals::proposal::Stop;
@@ -123,9 +124,11 @@ fn obstacle_to_rolling_restart(view: &ClusterView<'_>) -> Option<String> {
         "they no longer write to ZooKeeper"
     } else if running().all(|id| is_fenced(view, id)) {
         "every broker is fenced"
-    } else {
-        let broker = running().find(|id| is_without_commands(view, *id))?;
+    } else if let Some(broker) = running().find(|id| is_without_commands(view, *id)) {
         return Some(format!("broker {broker} has got no metadata from them"));
+    } else {
+        let broker = running().find(|id| misses_commands(view, *id))?;
+        return Some(format!("broker {broker} no longer gets metadata from them"));
     };
     Some(reason.to_owned())
 }
@@ -136,6 +139,13 @@ fn is_without_commands(view: &ClusterView<'_>, id: NodeId) -> bool {
     has_mode(view, id, BrokerMode::Migration)
         && !is_fenced(view, id)
         && reported.is_ok_and(|reported| reported.value == ReportedController::Nobody)
+}
+
+/// The broker would never learn that it leads the partitions of the next broker that stops.
+fn misses_commands(view: &ClusterView<'_>, id: NodeId) -> bool {
+    has_mode(view, id, BrokerMode::Migration)
+        && !is_fenced(view, id)
+        && MISSES_UPDATES.read(view, Subject::Broker(id)).is_ok_and(|misses| misses.value)
 }
 
 /// Whether a person has accepted that the KRaft brokers restart at the same time, and that is necessary.

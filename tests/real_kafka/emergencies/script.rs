@@ -159,6 +159,7 @@ impl Script {
             "confirm-stop" if self.has_stopped_controllers => {
                 self.question = command(&action["cautions"][0]["refers_to"]);
             }
+            "accept-risk" if gives_up_working_broker(lab, action, answer) => return false,
             "accept-risk" if waited > BEFORE_ACCEPTING || answer["exit_code"] == 2 => self.accept(action, answer),
             "restart-anyway" if waited > BEFORE_FORCING => {
                 let open = self.ask(&command(&action["refers_to"]));
@@ -198,6 +199,13 @@ impl Script {
         }
         true
     }
+}
+
+/// A person must first make sure that the brokers that don't respond to kraft-check are stopped.
+fn gives_up_working_broker(lab: &Lab, action: &Value, answer: &Value) -> bool {
+    let silent = list(&answer["nodes"]).iter().filter(|node| node["reachable"] == false);
+    let mut brokers = silent.filter_map(|node| node["node"].as_str()?.strip_prefix("broker/")?.parse().ok());
+    ids(&action["cautions"]).contains(&"broker-answers") && brokers.any(|id| ask::api_versions(lab.broker(id)).is_ok())
 }
 
 fn reconfigure(lab: &mut Lab, action: &Value) {

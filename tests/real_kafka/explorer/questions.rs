@@ -59,6 +59,8 @@ impl Question {
         let question = match random.u8(..12) {
             3..6 if site.layout.is_rough => Some(Self::give_up(random, site, trouble)),
             6.. if site.layout.is_rough => Some(Self::migrate(site)),
+            // Only a step of the migration changes a file.
+            _ if trouble.iter().any(Disturbance::is_wrong_file) => Some(Self::migrate(site)),
             0..6 => None,
             6..10 if is_migrating => Some(Self::continue_migration(site)),
             6..8 if site.layout.release() != KAFKA_4 => Some(Self::continue_migration(site)),

@@ -1,13 +1,15 @@
 //! What only this host sees isn't the state of the cluster, and a broker with old metadata isn't healthy.
 
-use kraft_check::probe::snapshot::{Error, ErrorKind, LeaderEpochs, Node, NodeId, Peer, Quorum, Response, Snapshot};
+use kraft_check::probe::snapshot::{
+    Error, ErrorKind, LeaderEpochs, Node, NodeId, Peer, Quorum, Response, Snapshot, Waiver,
+};
 use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::status::status;
 use kraft_check::report::{Report, Verdict};
 use kraft_check::signals::presence::Presence;
 use kraft_check::signals::subject::Subject::Broker;
 
-use crate::harness::gates::restart;
+use crate::harness::gates::{restart, rollback};
 use crate::harness::simulated::endpoint;
 use crate::simulator::rehearsed::HeldRehearsal;
 use crate::verdicts::migration::gates::snapshot as in_phase;
@@ -82,6 +84,28 @@ async fn broker_with_old_metadata_must_not_take_over() {
             }
             assert_eq!(restart(&[Broker(3)], &snapshot).verdict, Verdict::Complete, "{phase}");
         }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn rollback_can_continue_if_the_controllers_no_longer_reach_a_broker() {
+    let mut snapshot = in_phase("broker-1-on-kraft").await;
+    responses(&mut snapshot, 3).flat_map(|node| &mut node.leader_epochs.result).for_each(|it| it.partitions -= 1);
+    let closed = rollback(None, &snapshot);
+    let acceptance = closed.actions.iter().find(|action| action.id == "accept-risk").expect("a way out");
+    assert_eq!(acceptance.solves, ["controllers-work"]);
+    snapshot.expected.accepted.insert(Waiver::ControllersWork);
+    let open = rollback(None, &snapshot);
+    assert_eq!((open.verdict, open.actions[0].id), (Verdict::Complete, "stop-controllers"), "{}", open.summary);
+}
+
+#[tokio::test(start_paused = true)]
+async fn start_mentions_a_firewall_unless_another_node_confirms_the_stop() {
+    for (phase, expected) in [("nothing-begun", true), ("finalized", false)] {
+        let mut snapshot = in_phase(phase).await;
+        kill(&mut snapshot, 3);
+        let start = &status(&snapshot, None).actions[0];
+        assert_eq!((start.id, start.text().contains("firewall")), ("start-node", expected), "{}", start.text());
     }
 }
 
