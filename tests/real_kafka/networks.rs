@@ -10,7 +10,7 @@ use hickory_resolver::proto::rr::{RData, Record, RecordType};
 use serde_json::Value;
 
 use crate::KAFKA;
-use crate::emergencies::site::{CONTROLLERS, Site};
+use crate::emergencies::site::{CONTROLLER, CONTROLLERS, Site};
 use crate::everyday::ids;
 use crate::harness::ask;
 use crate::harness::binary::kraft_check;
@@ -253,4 +253,18 @@ fn recover(lab: &Lab) -> [i32; 3] {
         require(ask::quorum(lab.controller(controllers[0])).is_ok(), || "no leader".to_owned())
     });
     controllers
+}
+
+#[test]
+#[ignore = "needs root, so only the release tier runs it"]
+fn rollback_ends_although_the_controller_has_lost_a_broker() {
+    isolated(&[KAFKA], || {
+        let mut site = Site::in_dual_write("lost-broker", &[CONTROLLER]);
+        site.move_to_kraft(&[1]);
+        cut(CONTROLLER, site.lab.ports_of(2), Filter::Refuse);
+        ask::create_placed_topics(site.lab.broker(1), &[("missed".to_owned(), vec![vec![1]], None)]).expect("a topic");
+        site.until("gate rollback", "controllers-work");
+
+        assert_eq!(site.roll_back().steps[..3], ["stop-controllers", "return-together", "delete-znodes"]);
+    });
 }

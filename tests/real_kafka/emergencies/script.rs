@@ -24,7 +24,7 @@ const PATIENCE: Duration = Duration::from_mins(3);
 #[derive(Debug, Default)]
 pub(crate) struct Outcome {
     /// The ids of the actions that were taken, other than acceptances.
-    pub(super) steps: Vec<String>,
+    pub(crate) steps: Vec<String>,
     /// Without `may-restart`, because Kafka can leave a leader stuck in any rollback.
     pub(super) accepted: BTreeSet<String>,
 }
@@ -44,7 +44,7 @@ pub(crate) struct Script {
 
 impl Site {
     /// Ends with a healthy ZooKeeper cluster that has every record, and every topic that no answer has named.
-    pub(super) fn roll_back(&mut self) -> Outcome {
+    pub(crate) fn roll_back(&mut self) -> Outcome {
         let mut question = self.lab.command(&format!("gate rollback {}", self.flags));
         question.retain(|word| word != "-o" && word != "json");
         let mut script = Script::new(question, self.zookeeper.to_string(), self.controllers.clone());

@@ -37,7 +37,7 @@ pub(super) struct Operator<'a> {
     /// Whether the open gate has named what it didn't try.
     names_limits: bool,
     has_failed_start: bool,
-    has_tried_rollback: bool,
+    rollbacks: usize,
     /// The disturbances that no person has repaired yet.
     trouble: Vec<Disturbance>,
     /// Actions for the time when all nodes are running again.
@@ -61,7 +61,7 @@ impl<'a> Operator<'a> {
             tried: None,
             names_limits: false,
             has_failed_start: false,
-            has_tried_rollback: false,
+            rollbacks: 0,
             trouble: Vec::new(),
             deferred: Vec::new(),
             lost_topics: BTreeSet::new(),

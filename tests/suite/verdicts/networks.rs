@@ -11,6 +11,7 @@ use kraft_check::signals::subject::Subject::Broker;
 
 use crate::harness::gates::{restart, rollback};
 use crate::harness::simulated::endpoint;
+use crate::harness::worded::Worded;
 use crate::simulator::rehearsed::HeldRehearsal;
 use crate::verdicts::migration::gates::snapshot as in_phase;
 

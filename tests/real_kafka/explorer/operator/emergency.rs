@@ -13,7 +13,7 @@ const PATIENCE: Duration = Duration::from_secs(75);
 impl Operator<'_> {
     /// After a fault, the cluster is in a state that nobody has foreseen. The rollback must work there too.
     pub(super) fn escape(&mut self) -> Result<Outcome, Stuck> {
-        if self.has_tried_rollback || !self.site.layout.is_rough || !self.site.can_roll_back() {
+        if self.rollbacks > 0 || !self.site.layout.is_rough || !self.site.can_roll_back() {
             return Err(Stuck);
         }
         let outcome = self.roll_back(false)?;
@@ -22,7 +22,7 @@ impl Operator<'_> {
 
     /// A person only repairs what a cluster without controllers needs too, and only if the rollback can't continue.
     pub(super) fn roll_back(&mut self, reverts_files: bool) -> Result<Outcome, Stuck> {
-        self.has_tried_rollback = true;
+        self.rollbacks += 1;
         let controllers = self.site.controllers();
         if reverts_files {
             self.revert_files();
