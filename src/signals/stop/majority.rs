@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use crate::probe::snapshot::{ErrorKind, NodeId, Replica};
-use crate::signals::brokers::all_without_flag;
 use crate::signals::configuration::configs;
 use crate::signals::control::is_controlled_by;
 use crate::signals::deltas::VOTER_FETCHES;
@@ -52,9 +51,9 @@ fn has_failed(view: &ClusterView<'_>, controller: NodeId) -> bool {
 
 /// Behind a firewall, a quorum that works can look as if it had failed. So another node must be the witness.
 pub(super) fn has_no_majority_to_lose(view: &ClusterView<'_>, id: NodeId) -> bool {
-    view.known_controllers.iter().any(|other| knows_no_leader(view, *other))
-        || is_only_voter_of_brokers(view, id)
-        || all_without_flag(view) && is_controlled_by(view, Control::Broker)
+    let has_witness = view.known_controllers.iter().any(|other| knows_no_leader(view, *other));
+    // Controllers that a rollback has stopped would take over the cluster again, with old metadata.
+    is_controlled_by(view, Control::Controllers) && (has_witness || is_only_voter_of_brokers(view, id))
 }
 
 fn is_only_voter_of_brokers(view: &ClusterView<'_>, id: NodeId) -> bool {

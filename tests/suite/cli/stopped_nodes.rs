@@ -73,7 +73,6 @@ fn health_of_a_node_is_found_through_another_broker() {
 #[test]
 fn nodes_that_are_down_may_start() {
     for (phase, flags, nodes) in [
-        ("quorum-up", "--controllers 1 --fault 3001=down", "3001"),
         ("broker-1-on-kraft", "--controllers 1 --fault 3001=down", "3001"),
         ("broker-1-on-kraft", "--controllers 1 --fault 3=down", "3,3001"),
         ("broker-1-on-kraft", "--fault 3001=down --fault 3002=down", "3001,3002"),
@@ -82,6 +81,14 @@ fn nodes_that_are_down_may_start() {
         let held = HeldRehearsal::at(phase, &format!("--brokers 3 {flags}"));
         let ran = held.host.run(&[], &format!("gate restart {nodes} --wait --timeout 30s"));
         assert_eq!(ran.code, 0, "{phase} {flags}: {ran:?}");
+    }
+}
+
+#[test]
+fn controller_that_a_rollback_has_removed_must_not_start() {
+    for phase in ["controllers-removed", "broker-3-back-on-zookeeper"] {
+        let answer = HeldRehearsal::at(phase, "--brokers 3 --controllers 1").ask("gate restart controller/3001");
+        assert_eq!(answer["verdict"], "unknown", "{phase}: {}", answer["summary"]);
     }
 }
 
