@@ -48,7 +48,7 @@ impl<N: Network> TopicConfigs<'_, N> {
     /// For topics with a replica out of sync. Before a stop, for all topics that can lose a replica and stay online.
     pub(crate) async fn read_min_isr(&self, nodes: &mut Nodes) {
         let (mut topics, mut degraded) = (BTreeSet::new(), BTreeSet::new());
-        for set in nodes.values().flat_map(|node| &node.topics.result).flat_map(Topics::replica_sets) {
+        for set in nodes.values().flat_map(|node| &node.topics.result).flat_map(Topics::typical_replica_sets) {
             if set.in_sync.len() < set.replicas.len() {
                 degraded.insert(set.topic);
                 topics.insert(set.topic);
@@ -82,7 +82,7 @@ impl<N: Network> TopicConfigs<'_, N> {
             return;
         }
         let (history, are_all) = (&self.context.pool.history, self.context.plan.interruptions);
-        let sets = nodes.values().flat_map(|node| &node.topics.result).flat_map(Topics::replica_sets);
+        let sets = nodes.values().flat_map(|node| &node.topics.result).flat_map(Topics::typical_replica_sets);
         let sets = sets.filter(|set| are_all || set.in_sync.len() < set.replicas.len());
         let topics = Vec::from_iter(sets.map(|set| Arc::clone(set.topic)).collect::<BTreeSet<_>>());
         if topics.is_empty() {

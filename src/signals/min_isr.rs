@@ -40,8 +40,22 @@ impl<'a> MinIsrs<'a> {
 
     /// The replicas that must be in sync for a write with `acks=all`, if any of these brokers leads.
     pub(crate) fn required(&self, set: ReplicaSet<'_>, leaders: impl Iterator<Item = NodeId>) -> Known<usize> {
+        self.required_by(self.of_topic(set.topic), set, leaders)
+    }
+
+    pub(crate) fn of_topic(&self, topic: &str) -> Option<&'a MinIsr> {
+        self.of_topics.get(topic).copied()
+    }
+
+    /// Like [`Self::required`], for a caller that looks up the setting once for several sets of leaders.
+    pub(crate) fn required_by(
+        &self,
+        setting: Option<&MinIsr>,
+        set: ReplicaSet<'_>,
+        leaders: impl Iterator<Item = NodeId>,
+    ) -> Known<usize> {
         let topic = set.topic;
-        let (value, is_inherited) = match (self.of_topics.get(&**topic), self.failure) {
+        let (value, is_inherited) = match (setting, self.failure) {
             (Some(MinIsr { min_isr: Some(value), is_inherited, .. }), _) => (*value, *is_inherited),
             (Some(_), _) => {
                 return unknown(ErrorKind::Denied, format!("this user lacks DescribeConfigs on topic {topic}"), None);

@@ -1,7 +1,7 @@
 //! The values that signals can have, besides truths and numbers.
 
-use std::collections::BTreeMap;
 use std::collections::BTreeSet;
+use std::collections::{BTreeMap, HashMap};
 use std::fmt;
 use std::time::Duration;
 use strum::Display;
@@ -183,7 +183,7 @@ impl fmt::Display for Millis {
 
 /// An index of the responses, because a cluster can have 200,000 partitions.
 pub(crate) struct MinIsrs<'a> {
-    pub(super) of_topics: BTreeMap<&'a str, &'a MinIsr>,
+    pub(super) of_topics: HashMap<&'a str, &'a MinIsr>,
     /// Why the settings of the topics weren't read.
     pub(super) failure: Option<&'a Error>,
     /// Only brokers that respond.

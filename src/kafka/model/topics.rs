@@ -54,6 +54,13 @@ impl Topics {
         let healthy = self.placement.iter().flat_map(|placement| placement.iter()).flat_map(Placement::replica_sets);
         healthy.chain(self.degraded.iter().map(Partition::replica_set))
     }
+
+    /// Like [`Self::replica_sets`], if only the numbers of replicas matter. One set stands for each [`Placement`].
+    pub fn typical_replica_sets(&self) -> impl Iterator<Item = ReplicaSet<'_>> {
+        let placements = self.placement.iter().flat_map(|placement| placement.iter());
+        let healthy = placements.filter_map(|placement| placement.replica_sets().next());
+        healthy.chain(self.degraded.iter().map(Partition::replica_set))
+    }
 }
 
 /// The partitions of one topic that are in sync and have the same number of replicas.

@@ -1,9 +1,10 @@
 //! What clients notice while a set of nodes is down.
 
 use std::borrow::Cow;
+use std::cell::LazyCell;
 use std::collections::BTreeSet;
 
-use crate::probe::snapshot::{Error, ErrorKind, NodeId, ReplicaSet, Topics};
+use crate::probe::snapshot::{Error, ErrorKind, MinIsr, NodeId, ReplicaSet, Topics};
 use crate::signals::presence::is_useless;
 use crate::signals::stop::stopping;
 use crate::signals::subject::Subject;
@@ -32,7 +33,8 @@ impl<'a> Interruptions<'a> {
         if !stopping.iter().any(|id| view.knows_broker(*id)) {
             return Self::default();
         }
-        let (responses, failure) = reported_topics(view);
+        let (mut responses, failure) = reported_topics(view);
+        responses.dedup_by_key(|(_, topics)| *topics);
         let mut interruptions = Self { unread: failure.map(|failure| failure.error), ..Self::default() };
         let min_isrs = MinIsrs::of(view);
         if let Err(hidden) = ALL_TOPICS_SHOWN.read(view, Subject::Cluster) {
@@ -41,10 +43,11 @@ impl<'a> Interruptions<'a> {
         for (_, topics) in responses {
             interruptions.unread = interruptions.unread.or_else(|| incomplete(topics, min_isrs));
             for set in topics.replica_sets() {
+                let setting = LazyCell::new(|| min_isrs.of_topic(set.topic));
                 for id in set.in_sync.iter().filter(|id| stopping.contains(id)) {
                     let is_down =
                         |other: &NodeId| other == id || !view.proposal.stop.is_in_turn() && stopping.contains(other);
-                    interruptions.add(set, is_down, min_isrs);
+                    interruptions.add(set, is_down, *setting, min_isrs);
                 }
             }
         }
@@ -52,13 +55,19 @@ impl<'a> Interruptions<'a> {
         interruptions
     }
 
-    fn add(&mut self, set: ReplicaSet<'a>, is_down: impl Fn(&NodeId) -> bool, min_isrs: &MinIsrs<'_>) {
+    fn add(
+        &mut self,
+        set: ReplicaSet<'a>,
+        is_down: impl Fn(&NodeId) -> bool,
+        setting: Option<&MinIsr>,
+        min_isrs: &MinIsrs<'_>,
+    ) {
         let remaining = || set.in_sync.iter().copied().filter(|id| !is_down(id));
         if remaining().next().is_none() {
             self.offline.insert(set.topic);
             return;
         }
-        match min_isrs.required(set, remaining()) {
+        match min_isrs.required_by(setting, set, remaining()) {
             Ok(required) if remaining().count() < required => _ = self.read_only.insert(set.topic),
             Ok(_) => {}
             Err(failure) => _ = self.unread.get_or_insert(failure.error),

@@ -13,7 +13,7 @@ use crate::kafka::protocol::metadata::{DEGRADED_MAX, REPLICAS_MAX, topic_name};
 /// Maximum number of brokers in [`Topics::assigned`], more than any cluster has.
 const ASSIGNED_MAX: usize = 10_000;
 /// Maximum number of example topics per broker.
-const EXAMPLES: usize = 3;
+const EXAMPLES: u32 = 3;
 /// Maximum number of example topics in total. Bounds memory if a malicious peer sends many long names.
 const NAMES_MAX: usize = 10_000;
 
@@ -64,9 +64,6 @@ impl Summary {
         {
             *count.or_default() += 1;
         }
-        for id in &partition.replicas {
-            self.assign(&mut topic.name, *id);
-        }
         for id in partition.replicas.iter().take(ASSIGNED_MAX) {
             let width = topic.widths.entry(*id).or_default();
             *width = partition.replicas.len().max(*width);
@@ -101,13 +98,8 @@ impl Summary {
     fn assign(&mut self, name: &mut LazyName<'_>, id: NodeId) {
         let Some(entry) = bounded_entry(self.topics.assigned.get_or_insert_default(), id) else { return };
         let examples = entry.or_default();
-        if examples.len() >= EXAMPLES || self.examples >= NAMES_MAX {
-            return;
-        }
-        let name = name.get();
-        // The partitions of a topic are consecutive, so only the last example can be the same topic.
-        if examples.last().is_none_or(|last| !Arc::ptr_eq(last, &name)) {
-            examples.push(name);
+        if self.examples < NAMES_MAX {
+            examples.push(name.get());
             self.examples += 1;
         }
     }
@@ -119,6 +111,9 @@ impl Summary {
         load.topics = load.topics.saturating_add(1);
         if replicas > load.replicas {
             (load.widest, load.replicas) = (name.get(), replicas);
+        }
+        if load.topics <= EXAMPLES {
+            self.assign(name, id);
         }
     }
 
