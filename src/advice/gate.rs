@@ -14,6 +14,7 @@ use crate::judge::question::{GateQuery, Parameter};
 use crate::remedies::Remedy;
 use crate::report::Verdict;
 use crate::report::action::Action;
+use crate::signals::control::may_go_back;
 use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;
 
@@ -42,6 +43,9 @@ pub(crate) fn actions_while_closed(
     match query.gate.parameter {
         // The question is only about these nodes, so the advice doesn't repair the rest of the cluster.
         Parameter::Nodes if verdict == Verdict::Blocked => merge_remedies(dangers(&results), view),
+        Parameter::Nodes if outages.iter().any(Outage::has_stopped) && may_go_back(view) => {
+            next_actions(&results, outages, view)
+        }
         Parameter::Nodes => after_starts(before_restart(&results, view), view),
         _ if after.is_some() => advise_in_order(after, true, &results, outages, &query.evaluator),
         _ if query.step.way_out.is_some() && view.any_response() => next_actions(&results, &[], view),

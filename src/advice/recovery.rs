@@ -4,7 +4,6 @@ use crate::advice::start_obstacles::{needs_its_disk, obstacles, without_controll
 use crate::judge::check_result::CheckResult;
 use crate::judge::outages::Outage;
 use crate::judge::problems::add_new;
-use crate::kafka::error::is_connection_error;
 use crate::probe::snapshot::{Endpoint, ErrorKind, NodeKind};
 use crate::remedies::caution::{Caution, When};
 use crate::remedies::outages::{
@@ -16,6 +15,7 @@ use crate::remedies::shared::START_ZOOKEEPER;
 use crate::remedies::{Pace, Remedy};
 use crate::report::action::Action;
 use crate::signals::brokers::any_in_mode;
+use crate::signals::control::may_go_back;
 use crate::signals::deltas::METADATA_EXISTS;
 use crate::signals::migration_state::MIGRATION_STATE;
 use crate::signals::presence::lacks_witness;
@@ -155,17 +155,6 @@ fn outage_of_migrating_controller(actions: &[Action], view: &ClusterView<'_>) ->
     };
     let start = actions.iter().find(|action| action.id == START.id && action.nodes.iter().any(has_flag))?;
     start.solves.first().copied()
-}
-
-/// Whether the controllers may have been stopped in the rollback: all are down, and no broker is known to
-/// run KRaft.
-fn may_go_back(view: &ClusterView<'_>) -> bool {
-    let controllers: Vec<_> = view.probe.nodes_of(NodeKind::Controller).collect();
-    !controllers.is_empty()
-        && controllers
-            .iter()
-            .all(|node| node.api_versions.result.as_ref().is_err_and(|error| is_connection_error(error.kind)))
-        && !any_in_mode(view, BrokerMode::Kraft)
 }
 
 fn choose_direction(outages: &[Outage], view: &ClusterView<'_>) -> Action {

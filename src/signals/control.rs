@@ -1,6 +1,7 @@
 //! Who controls the cluster while it can still use ZooKeeper.
 
-use crate::probe::snapshot::{ErrorKind, NodeId};
+use crate::kafka::error::is_connection_error;
+use crate::probe::snapshot::{ErrorKind, NodeId, NodeKind};
 use crate::signals::brokers::{REPORTED_CONTROLLER, any_in_mode, uses_plain_zookeeper, zookeeper_controller};
 use crate::signals::subject::Subject;
 use crate::signals::values::{BrokerMode, Control, ReportedController};
@@ -61,4 +62,15 @@ pub(crate) fn all_running_without_flag(view: &ClusterView<'_>) -> bool {
 pub(crate) fn sets_up_controller(view: &ClusterView<'_>) -> bool {
     let is_new = |node: Subject| matches!(node, Subject::Controller(_)) && view.node(node).is_err();
     view.proposal.file_of.is_some_and(is_new) && all_running_without_flag(view)
+}
+
+/// Whether the controllers may have been stopped in the rollback: all are down, and no broker is known to
+/// run KRaft.
+pub(crate) fn may_go_back(view: &ClusterView<'_>) -> bool {
+    let controllers: Vec<_> = view.probe.nodes_of(NodeKind::Controller).collect();
+    !controllers.is_empty()
+        && controllers
+            .iter()
+            .all(|node| node.api_versions.result.as_ref().is_err_and(|error| is_connection_error(error.kind)))
+        && !any_in_mode(view, BrokerMode::Kraft)
 }

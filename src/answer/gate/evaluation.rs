@@ -18,14 +18,13 @@ use crate::judge::question::{GateQuery, Parameter, Steps};
 use crate::probe::snapshot::NodeKind;
 use crate::report::text::clause;
 use crate::report::{FindingStatus, Verdict, Warning};
-use crate::signals::control::is_controlled_by;
 use crate::signals::presence::Presence;
 use crate::signals::roles::roles;
 use crate::signals::stop::controller_lists::{dependent_brokers, stops_controller};
 use crate::signals::stop::stopping;
 use crate::signals::subject::Subject;
 use crate::signals::turn::all_nodes;
-use crate::signals::values::{Control, Phase};
+use crate::signals::values::Phase;
 use crate::signals::view::ClusterView;
 
 pub(super) struct GateEvaluation {
@@ -177,10 +176,9 @@ fn evaluate_stop(query: &GateQuery<'_>) -> GateEvaluation {
         results.retain(|it| it.finding.status != FindingStatus::NotYet);
     }
     let is_about_controller = query.nodes.iter().filter_map(|node| node.id()).any(|id| roles(view, id).is_controller);
-    // The state of the quorum is unknown because controllers are down. After a rollback, they must stay down.
+    // The state of the quorum is unknown because controllers are down.
     let lacks_quorum = is_about_controller && verdict(&results) == Verdict::Unknown && view.leader.is_err();
-    let is_outage = lacks_quorum && is_controlled_by(view, Control::Controllers);
-    let outages = if is_outage { outages(view) } else { blind_spots(&results, view) };
+    let outages = if lacks_quorum { outages(view) } else { blind_spots(&results, view) };
     GateEvaluation { results, outages, done: None, is_next: true, stopping: None, accepted: Vec::new() }
 }
 

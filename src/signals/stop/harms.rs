@@ -5,7 +5,7 @@ use crate::signals::brokers::{BROKER_MODE, BROKER_ON_ZOOKEEPER, LAST_KNOWN_BROKE
 use crate::signals::cluster::CLUSTER_MATCH;
 use crate::signals::configuration::{KNOWS_VOTERS, configs};
 use crate::signals::content::unstorable;
-use crate::signals::control::is_controlled_by;
+use crate::signals::control::{is_controlled_by, may_go_back};
 use crate::signals::deltas::{LEADER_UNCHANGED, LOST_RECORDS, METADATA_EXISTS};
 use crate::signals::migration_state::{IN_DUAL_WRITE, MIGRATION_STATE, POST_MIGRATION_OBSERVED};
 use crate::signals::old_metadata::has_old_metadata;
@@ -23,7 +23,7 @@ use crate::signals::truth::{all, any, not};
 use crate::signals::values::{BrokerMode, ClusterMatch, Control, MinIsrs, ZkMigrationState};
 use crate::signals::view::ClusterView;
 use crate::signals::zookeeper::ZOOKEEPER_REFUSES;
-use crate::signals::{Signal, SignalResult, generation, is_hidden, measured, signal, unknown};
+use crate::signals::{Signal, SignalResult, generation, is_hidden, measured, signal, unavailable, unknown};
 
 /// A harm that can't be ruled out leaves the answer unknown.
 pub const MAY_STOP: Signal<bool> = signal("no harm by a restart", |view, subject| {
@@ -50,8 +50,14 @@ const BROKER_HARMS: &[Harm] = &[
     replicas_are_needed,
     successor_has_old_metadata,
 ];
-const CONTROLLER_HARMS: &[Harm] =
-    &[controller_needs_zookeeper, voters_are_missing, election_finalizes, election_stops_writes, majority_is_lost];
+const CONTROLLER_HARMS: &[Harm] = &[
+    start_undoes_rollback,
+    controller_needs_zookeeper,
+    voters_are_missing,
+    election_finalizes,
+    election_stops_writes,
+    majority_is_lost,
+];
 
 /// If the fact is true, the restart does harm for this reason.
 fn harmful_if(fact: SignalResult<bool>, reason: &str) -> SignalResult<bool> {
@@ -163,6 +169,18 @@ fn fate_of_stray_replicas(view: &ClusterView<'_>, id: NodeId) -> &'static str {
         Some((_, newest)) if newest.minor() < (3, 7) => "delete its replicas",
         _ => "delete its replicas, or rename them to *-stray from Kafka 3.7 on",
     }
+}
+
+/// Controllers that a rollback has stopped would take over the cluster again, with old metadata. Only a person knows
+/// whether a rollback or a failure has stopped them.
+fn start_undoes_rollback(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
+    let (Err(without_quorum), Err(_)) = (&view.leader, view.controller(id)) else { return measured(false, None) };
+    // Until the next step of the rollback, `/controller` still names the stopped controllers.
+    let are_all_stopped = may_go_back(view) && presence(view, Subject::Controller(id)) != Presence::Hangs;
+    if are_all_stopped || !is_controlled_by(view, Control::Controllers) {
+        return unavailable(without_quorum.clone(), None);
+    }
+    measured(false, None)
 }
 
 /// The first controller that restarted without its list of voters shows what the others have in their files.

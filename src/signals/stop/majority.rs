@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use crate::probe::snapshot::{ErrorKind, NodeId, Replica};
 use crate::signals::configuration::configs;
-use crate::signals::control::is_controlled_by;
 use crate::signals::deltas::VOTER_FETCHES;
 use crate::signals::leader::Leader;
 use crate::signals::presence::{Presence, is_useless, presence};
@@ -12,7 +11,6 @@ use crate::signals::process::is_shutting_down;
 use crate::signals::quorum::VOTERS;
 use crate::signals::stop::{harmful, stopping};
 use crate::signals::subject::Subject;
-use crate::signals::values::Control;
 use crate::signals::view::ClusterView;
 use crate::signals::{Measurement, Signal, SignalResult, measured, signal, unknown};
 
@@ -52,8 +50,7 @@ fn has_failed(view: &ClusterView<'_>, controller: NodeId) -> bool {
 /// Behind a firewall, a quorum that works can look as if it had failed. So another node must be the witness.
 pub(super) fn has_no_majority_to_lose(view: &ClusterView<'_>, id: NodeId) -> bool {
     let has_witness = view.known_controllers.iter().any(|other| knows_no_leader(view, *other));
-    // Controllers that a rollback has stopped would take over the cluster again, with old metadata.
-    is_controlled_by(view, Control::Controllers) && (has_witness || is_only_voter_of_brokers(view, id))
+    has_witness || is_only_voter_of_brokers(view, id)
 }
 
 fn is_only_voter_of_brokers(view: &ClusterView<'_>, id: NodeId) -> bool {

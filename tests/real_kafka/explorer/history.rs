@@ -53,6 +53,8 @@ pub(super) enum Outcome {
     ClosedForCopies,
     /// Clients didn't notice the restart, but a firewall or an ACL kept kraft-check from knowing that.
     ClosedUnread,
+    /// The start of a controller did no harm, but it would if a rollback had stopped the controller.
+    ClosedForRollback,
     /// The gate was closed, and protected nothing.
     NeedlesslyClosed,
     /// The cluster didn't become healthy again, so it has no further step.

@@ -159,6 +159,7 @@ impl<'a> Operator<'a> {
         let takes_second_copy = self.referees.takes_second_copy(self.site, nodes);
         let is_blind =
             [UNKNOWN, DENIED, TIMEOUT].contains(&closed.code) && self.trouble.iter().any(Disturbance::blinds);
+        let resembles_rollback = [UNKNOWN, TIMEOUT].contains(&closed.code) && self.site.resembles_rollback(nodes);
         self.site.stop(nodes);
         let harm = self.referees.find_harm(self.site, before, Some(&unavoidable), OUTAGE / 2).map(|(_, harm)| harm);
         match self.start(nodes).err().or(harm) {
@@ -168,6 +169,7 @@ impl<'a> Operator<'a> {
             }
             None if takes_second_copy => Outcome::ClosedForCopies,
             None if is_blind => Outcome::ClosedUnread,
+            None if resembles_rollback => Outcome::ClosedForRollback,
             None => Outcome::NeedlesslyClosed,
         }
     }

@@ -118,6 +118,14 @@ impl Site {
         lines.find_map(|line| line.strip_prefix("zookeeper.connect=")).expect("a ZooKeeper broker").to_owned()
     }
 
+    /// Whether one of these nodes is a controller that is down, as it would be during a rollback.
+    pub(super) fn resembles_rollback(&self, nodes: &[i32]) -> bool {
+        let controllers = self.controllers();
+        nodes.iter().any(|id| controllers.contains(id) && !self.is_up(*id))
+            && !self.has_majority(&controllers)
+            && self.brokers().into_iter().all(|id| self.is_on_zookeeper(id))
+    }
+
     /// Whether a rollback has stopped the controllers.
     pub(super) fn has_left_controllers(&self) -> bool {
         self.is_rolling_back && self.planned_controllers.is_empty()

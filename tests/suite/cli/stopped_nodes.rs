@@ -85,10 +85,18 @@ fn nodes_that_are_down_may_start() {
 }
 
 #[test]
-fn controller_that_a_rollback_has_removed_must_not_start() {
-    for phase in ["controllers-removed", "broker-3-back-on-zookeeper"] {
-        let answer = HeldRehearsal::at(phase, "--brokers 3 --controllers 1").ask("gate restart controller/3001");
-        assert_eq!(answer["verdict"], "unknown", "{phase}: {}", answer["summary"]);
+fn controller_that_a_rollback_has_stopped_must_not_start() {
+    for (phase, advice) in [
+        ("controllers-stopped", Some("choose-direction")),
+        ("controllers-removed", Some("choose-direction")),
+        ("broker-3-back-on-zookeeper", None),
+    ] {
+        for controllers in [1, 3] {
+            let held = HeldRehearsal::at(phase, &format!("--brokers 3 --controllers {controllers}"));
+            let answer = held.ask("gate restart controller/3001");
+            assert_eq!(answer["verdict"], "unknown", "{phase}, {controllers}: {}", answer["summary"]);
+            assert_eq!(answer["next_actions"][0]["id"].as_str(), advice, "{phase}, {controllers}");
+        }
     }
 }
 
