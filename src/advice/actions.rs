@@ -87,13 +87,22 @@ fn leader(view: &ClusterView<'_>) -> Option<Subject> {
 pub(crate) fn pass_on_waivers(action: &mut Action, asked: &Question, view: &ClusterView<'_>) {
     let of_cautions = action.cautions.iter_mut().filter_map(|caution| caution.refers_to.as_mut());
     let referrals = action.refers_to.iter_mut().chain(of_cautions).filter(|question| question.topic == asked.topic);
-    // The risk of a restart is accepted for one broker at a time.
-    let lasting = || view.declared.accepted.iter().filter(|waiver| **waiver != Waiver::MayRestart);
+    let lasting = || view.declared.accepted.iter().filter(|waiver| is_lasting(**waiver, view));
     for question in referrals.chain(&mut action.only_if) {
         question.accepted.extend(lasting());
         question.controllers_stopped |= asked.controllers_stopped && question.topic == asked.topic;
     }
     if let Some(question) = action.only_if.as_mut().filter(|_| action.id == RESTORE_SETTINGS.id) {
         question.accepted.insert(Waiver::DynamicSettingsKept);
+    }
+}
+
+fn is_lasting(waiver: Waiver, view: &ClusterView<'_>) -> bool {
+    match waiver {
+        // The risk of a restart is accepted for one broker at a time.
+        Waiver::MayRestart => false,
+        // Once the missing brokers are back, it would only hide the next broker that restarts.
+        Waiver::BrokerAnswers => view.known_brokers.iter().any(|id| view.broker(*id).is_err()),
+        _ => true,
     }
 }

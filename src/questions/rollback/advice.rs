@@ -44,7 +44,16 @@ pub(super) fn actions(query: &GateQuery<'_>) -> Vec<Action> {
         restart.nodes.sort_by_key(|node| queue.iter().position(|(other, _)| other == node));
         restart.only_if = Some(gate_for(NAME, &restart.nodes, view.declared.brokers.is_some()));
     }
+    for restart in actions.iter_mut().filter(|action| action.stops_nodes) {
+        restart.cautions.extend(view.declared.accepts(Waiver::BrokerAnswers).then(await_restart));
+    }
     actions.into_iter().map(|action| with_commands(action, view)).collect()
+}
+
+fn await_restart() -> Caution {
+    let template = "Check yourself that each restarted broker is back, because --accept broker-answers keeps the gate from waiting. \
+        Once all brokers respond, ask without broker-answers.";
+    Caution::new("await-restart", template)
 }
 
 /// For a gate that is closed or done.

@@ -10,14 +10,15 @@ use crate::checks::risk::Risk;
 use crate::checks::scope::Scope::{ExpectedBrokers, Quorum};
 use crate::checks::shared::MAY_RESTART;
 use crate::checks::shared::root_causes::LEADER_STAYS;
+use crate::checks::step::turn;
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
 use crate::probe::snapshot::Waiver;
 use crate::questions::rollback::changes::{return_to_migration_mode, return_to_zookeeper};
 use crate::questions::rollback::losses::LATER_CHANGES_LOST;
 use crate::questions::rollback::signals::{
     BROKER_RUNS, CONTROLLERS_STOPPED, MIGRATION_ZNODE_UNCHANGED, ROLLBACK_STEP_KNOWN, ROLLING_RESTART_POSSIBLE,
-    STATE_FOR_ROLLBACK, STOP_CONFIRMED, WITHOUT_KRAFT_CONTROLLER, are_kraft_brokers_stuck, is_down, is_forced,
-    is_given_up,
+    STATE_FOR_ROLLBACK, STOP_CONFIRMED, TURN_TO_GO_BACK, WITHOUT_KRAFT_CONTROLLER, are_kraft_brokers_stuck, is_down,
+    is_forced, is_given_up,
 };
 use crate::remedies::caution::{Caution, When};
 use crate::remedies::question::Question;
@@ -132,7 +133,7 @@ pub(crate) const RETURN_TOGETHER: Remedy = Remedy::new(
 
 /// A rolling restart waits for a broker that is down, unless the question is about this broker.
 pub(super) const BROKER_IS_BACK: Check =
-    Check { assertion: BROKER_RUNS.is(true), ..BROKER_RESPONDS }.when(&NO_NODE_NAMED).acceptable(BROKER_IS_GONE);
+    Check { assertion: BROKER_RUNS.is(true), ..BROKER_RESPONDS }.when(&ABSENCE_IS_REPORTED).acceptable(BROKER_IS_GONE);
 
 /// A KRaft broker that only this host can't reach would keep serving its clients, without any controller.
 pub(super) const NO_BROKER_HIDDEN: Check = BROKER_RESPONDS.when(&NOT_DOWN).acceptable(BROKER_IS_GONE);
@@ -141,6 +142,13 @@ const BROKER_IS_GONE: Risk = Risk::of_both(
     Waiver::BrokerAnswers,
     "Make sure that each broker that doesn't respond is stopped, and starts only with a file from this gate.",
 );
+
+/// Some steps are for the whole cluster, so waiting alone doesn't bring the turn of a broker.
+pub(super) const BROKER_IS_NEXT: Check = Check {
+    remedy: Remedy::new("wait-for-turn", "Follow {question} until it is the turn of this node, and ask again.")
+        .refers_to(|_| Question::gate("rollback")),
+    ..turn("turn-to-go-back", ExpectedBrokers, TURN_TO_GO_BACK.is(true), "{node} must not be restarted yet{examples}")
+};
 
 pub(super) const DUE_BROKER_MAY_STOP: Check = MAY_RESTART.when(&RESTART_IS_DUE);
 
@@ -296,9 +304,11 @@ pub(super) static JOINS_CONTROLLERS: Condition =
 static KRAFT_BROKER_RUNS: Condition =
     applies("while a broker runs KRaft", |view, _| measured(any_in_mode(view, BrokerMode::Kraft), None));
 
-static NO_NODE_NAMED: Condition = applies("if the question names no broker", |view, _| {
-    measured(!matches!(view.proposal.stop, Stop::Together(_)), None)
-});
+/// A broker that has been given up closes no gate, but each answer warns about it.
+static ABSENCE_IS_REPORTED: Condition =
+    applies("if the question names no broker, and to brokers that a person has given up", |view, subject| {
+        measured(!matches!(view.proposal.stop, Stop::Together(_)) || is_given_up(view, broker_id(subject)?), None)
+    });
 
 static NOT_DOWN: Condition = applies("to brokers that aren't known to be down", |view, subject| {
     measured(!is_down(view, broker_id(subject)?), None)

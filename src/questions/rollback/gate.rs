@@ -4,7 +4,7 @@ use crate::checks::guards::{BROKER_LOST_MIGRATION_FLAG, CONTROLLER_HAS_BROKER_ID
 use crate::checks::health::Health;
 use crate::checks::scope::Scope::ExpectedBrokers;
 use crate::checks::shared::{BROKER_IN_EXPECTED_CLUSTER, BROKERS_KNOWN, NO_UNEXPECTED_BROKER, ZOOKEEPER_RUNS};
-use crate::checks::step::{Omission, Step, Turn, WayOut, turn};
+use crate::checks::step::{Omission, Step, Turn, WayOut};
 use crate::checks::zookeeper::content::DELETED_COMES_BACK;
 use crate::checks::{Check, documentation};
 use crate::judge::question::{Gate, Parameter, Steps};
@@ -13,19 +13,17 @@ use crate::probe::ContentPlan;
 use crate::questions::migration::status_checks::CONTROLLER_KEEPS_FLAG;
 use crate::questions::rollback::advice::{actions, other_actions};
 use crate::questions::rollback::checks::{
-    ALL_CONTROLLERS_STOPPED, BROKER_IS_BACK, BROKER_LEFT_KRAFT, BROKER_LEFT_MIGRATION, BROKERS_LEFT_KRAFT_TOGETHER,
-    CONTROLLERS_WORK, DUE_BROKER_MAY_STOP, FORMATTED_DIRECTORIES, JOINS_CONTROLLERS, MAY_BE_ELECTED, NO_BROKER_HIDDEN,
-    NO_CONTROLLER_HIDDEN, NOT_GIVEN_UP, ROLLBACK_ALLOWED, STEP_KNOWN, STOPPED_ON_PURPOSE, ZNODES_DELETED,
-    ZOOKEEPER_IS_QUIET,
+    ALL_CONTROLLERS_STOPPED, BROKER_IS_BACK, BROKER_IS_NEXT, BROKER_LEFT_KRAFT, BROKER_LEFT_MIGRATION,
+    BROKERS_LEFT_KRAFT_TOGETHER, CONTROLLERS_WORK, DUE_BROKER_MAY_STOP, FORMATTED_DIRECTORIES, JOINS_CONTROLLERS,
+    MAY_BE_ELECTED, NO_BROKER_HIDDEN, NO_CONTROLLER_HIDDEN, NOT_GIVEN_UP, ROLLBACK_ALLOWED, STEP_KNOWN,
+    STOPPED_ON_PURPOSE, ZNODES_DELETED, ZOOKEEPER_IS_QUIET,
 };
 use crate::questions::rollback::comparison::comparison;
 use crate::questions::rollback::losses::{
     CAN_STORE, DUAL_WRITE_CONTINUES, HAS_CONTENT, HAS_PARTITIONS, HAS_TOPICS, KNOWS_REPLICAS, NOTHING_IS_REASSIGNED,
     ZOOKEEPER_COMPARED, ZOOKEEPER_HAS_CHANGES,
 };
-use crate::questions::rollback::signals::{
-    ON_PLAIN_ZOOKEEPER, TURN_TO_GO_BACK, is_down, must_return_together, queue_to_go_back,
-};
+use crate::questions::rollback::signals::{ON_PLAIN_ZOOKEEPER, is_down, must_return_together, queue_to_go_back};
 use crate::signals::rollback_step::{RollbackStep, needs_migration_mode, rollback_step};
 use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;
@@ -73,16 +71,7 @@ fn due_step(view: &ClusterView<'_>, node: Option<Subject>) -> &'static Step {
 const fn step(text: &'static str) -> Step {
     const HEALTH: Omission = Omission { groups: Health::ALL, because: "a rollback starts from a broken cluster" };
     const CURES: &[Check] = &[BROKER_LOST_MIGRATION_FLAG, QUORUM_WITHOUT_MIGRATION, CONTROLLER_HAS_BROKER_ID];
-    const TURN: Turn = Turn {
-        done: ON_PLAIN_ZOOKEEPER,
-        queue: queue_to_go_back,
-        next: &[turn(
-            "turn-to-go-back",
-            ExpectedBrokers,
-            TURN_TO_GO_BACK.is(true),
-            "{node} must not be restarted yet{examples}",
-        )],
-    };
+    const TURN: Turn = Turn { done: ON_PLAIN_ZOOKEEPER, queue: queue_to_go_back, next: &[BROKER_IS_NEXT] };
     Step {
         notices: &[FORMATTED_DIRECTORIES],
         omits: &[HEALTH],

@@ -87,15 +87,15 @@ fn nodes_that_are_down_may_start() {
 #[test]
 fn controller_that_a_rollback_has_stopped_must_not_start() {
     for (phase, advice) in [
-        ("controllers-stopped", Some("choose-direction")),
-        ("controllers-removed", Some("choose-direction")),
-        ("broker-3-back-on-zookeeper", None),
+        ("controllers-stopped", "choose-direction"),
+        ("controllers-removed", "choose-direction"),
+        ("broker-3-back-on-zookeeper", "solve-problem"),
     ] {
         for controllers in [1, 3] {
             let held = HeldRehearsal::at(phase, &format!("--brokers 3 --controllers {controllers}"));
             let answer = held.ask("gate restart controller/3001");
             assert_eq!(answer["verdict"], "unknown", "{phase}, {controllers}: {}", answer["summary"]);
-            assert_eq!(answer["next_actions"][0]["id"].as_str(), advice, "{phase}, {controllers}");
+            assert_eq!(answer["next_actions"][0]["id"], advice, "{phase}, {controllers}");
         }
     }
 }
@@ -108,4 +108,28 @@ fn controllers_that_all_refuse_connections_need_a_start_and_no_restart() {
     assert_eq!(answer["verdict"], "unknown", "{}", answer["summary"]);
     let problem = answer["problems"][0]["message"].as_str().expect("a message");
     assert!(problem.starts_with("Controllers 3001, 3002 and 3003 "), "{problem}");
+}
+
+#[test]
+fn rollback_names_the_broker_that_it_no_longer_waits_for() {
+    let held = HeldRehearsal::at("controllers-removed", "--brokers 5 --fault 5=down");
+    let answer = held.ask("gate rollback 1 --accept broker-answers,may-restart");
+    assert_eq!(answer["exit_code"], 0, "{}", answer["summary"]);
+    assert!(answer["warnings"].to_string().contains("Broker 5 is down (accepted)"), "{}", answer["warnings"]);
+}
+
+/// With the id, the gate for broker 2 would open while broker 1 restarts.
+#[test]
+fn rollback_stops_accepting_missing_brokers_once_all_respond() {
+    let held = HeldRehearsal::at("controllers-removed", "--brokers 3");
+    let restart = &held.ask("gate rollback --accept broker-answers,controllers-work")["next_actions"][0];
+    assert_eq!(restart["only_if_question"]["accept"], serde_json::json!(["controllers-work"]), "{restart:#}");
+    assert_eq!(restart["cautions"][0]["id"], "await-restart");
+}
+
+#[test]
+fn broker_that_waits_for_a_step_of_the_whole_cluster_is_referred_to_it() {
+    let answer = HeldRehearsal::at("broker-3-back-in-migration-mode", "--brokers 3").ask("gate rollback 1");
+    let advice = answer["next_actions"][0]["text"].as_str().expect("a text");
+    assert!(advice.starts_with("Follow kraft-check gate rollback "), "{advice}");
 }
