@@ -61,7 +61,10 @@ pub(super) fn other_actions(query: &GateQuery<'_>, verdict: Verdict, mut repairs
     let view = query.view();
     if verdict == Verdict::Done {
         let actions = [remove_controllers(view), restart_leaders(view)];
-        return actions.into_iter().flatten().filter(|_| query.nodes.is_empty()).collect();
+        // These brokers have missed the rollback, so their files can still be those of KRaft mode.
+        let given_up = view.known_brokers.iter().copied().filter(|id| is_given_up(view, *id));
+        let starts = given_up.map(|id| start_behind_gate(id, view));
+        return actions.into_iter().flatten().chain(starts).filter(|_| query.nodes.is_empty()).collect();
     }
     let starts = start_brokers(view);
     if !starts.is_empty() && verdict != Verdict::Blocked {
@@ -93,8 +96,11 @@ fn start_brokers(view: &ClusterView<'_>) -> Vec<Action> {
         return Vec::new();
     }
     let down = view.known_brokers.iter().copied().filter(|id| is_down(view, *id) && !is_given_up(view, *id));
-    let gate = |id| Question::gate(NAME).about(&[Subject::Broker(id)]);
-    down.map(|id| Action { only_if: Some(gate(id)), ..start_broker(id, view) }).collect()
+    down.map(|id| start_behind_gate(id, view)).collect()
+}
+
+fn start_behind_gate(id: NodeId, view: &ClusterView<'_>) -> Action {
+    Action { only_if: Some(Question::gate(NAME).about(&[Subject::Broker(id)])), ..start_broker(id, view) }
 }
 
 /// The usual start with its cautions, but in the mode that the rollback needs.

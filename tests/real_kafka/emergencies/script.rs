@@ -131,6 +131,14 @@ impl Script {
         }
     }
 
+    /// After the rollback: the brokers that have missed it, with the changes that their files need.
+    pub(crate) fn brokers_left_behind(&mut self) -> Vec<(i32, Value)> {
+        let done = self.ask(&self.question.clone());
+        let starts =
+            list(&done["next_actions"]).iter().filter(|it| it["id"] == "start-node" && it["config"].is_object());
+        starts.map(|start| (nodes(start)[0], start["config"].clone())).collect()
+    }
+
     fn ask(&mut self, words: &[String]) -> Value {
         let began = Instant::now();
         let output = kraft_check(&[words, &["--output=json".to_owned()]].concat());

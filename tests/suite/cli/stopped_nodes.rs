@@ -133,3 +133,13 @@ fn broker_that_waits_for_a_step_of_the_whole_cluster_is_referred_to_it() {
     let advice = answer["next_actions"][0]["text"].as_str().expect("a text");
     assert!(advice.starts_with("Follow kraft-check gate rollback "), "{advice}");
 }
+
+#[test]
+fn finished_rollback_has_the_file_for_a_broker_that_has_missed_it() {
+    let held = HeldRehearsal::at("broker-3-back-on-zookeeper", "--brokers 3 --fault 3=down");
+    let done = held.ask("gate rollback --accept broker-answers");
+    assert_eq!(done["verdict"], "done", "{}", done["summary"]);
+    let start = done["next_actions"].as_array().and_then(|actions| actions.last()).expect("an action");
+    assert_eq!((&start["id"], &start["config"]["set"]["broker.id"]), (&"start-node".into(), &"3".into()));
+    assert_eq!(held.ask("gate rollback 3 --accept broker-answers")["exit_code"], 0);
+}

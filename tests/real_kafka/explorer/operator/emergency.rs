@@ -41,6 +41,12 @@ impl Operator<'_> {
             disturbance.repair(self.site);
         }
         self.history.note(&format!("{:?}", script.outcome));
+        // `status` advises their start.
+        for (id, config) in script.brokers_left_behind() {
+            self.history.note(&format!("broker {id} gets the file of the rollback"));
+            self.site.stop(&[id]);
+            self.site.lab.configure(id, &config);
+        }
         for id in controllers {
             self.site.remove(id);
         }
