@@ -51,10 +51,12 @@ pub(super) enum Outcome {
     RightlyClosed,
     /// Clients didn't notice the restart, but a partition lacked two of its replicas.
     ClosedForCopies,
-    /// Clients didn't notice the restart, but a firewall or an ACL kept kraft-check from knowing that.
+    /// Clients didn't notice the restart, but a firewall, an ACL or an unknown rack kept kraft-check from knowing that.
     ClosedUnread,
     /// The start of a controller did no harm, but it would if a rollback had stopped the controller.
     ClosedForRollback,
+    /// A broker stopped together with the only controller, and happened to hand over its partitions in time.
+    ClosedForRace,
     /// The gate was closed, and protected nothing.
     NeedlesslyClosed,
     /// The cluster didn't become healthy again, so it has no further step.

@@ -157,8 +157,11 @@ impl<'a> Operator<'a> {
         unavoidable.retain(|_| nodes.len() == 1 && !question.words.contains("--without-interruption"));
         let before = self.referees.write(self.site);
         let takes_second_copy = self.referees.takes_second_copy(self.site, nodes);
-        let is_blind =
-            [UNKNOWN, DENIED, TIMEOUT].contains(&closed.code) && self.trouble.iter().any(Disturbance::blinds);
+        // A rack whose brokers are all down looks like a mistyped name for a rack that is running.
+        let is_rack_unknown = question.words.contains("rack/") && !nodes.iter().any(|id| self.site.is_up(*id));
+        let is_blind = [UNKNOWN, DENIED, TIMEOUT].contains(&closed.code)
+            && (is_rack_unknown || self.trouble.iter().any(Disturbance::blinds));
+        let is_race = self.site.stops_broker_with_only_voter(nodes);
         let resembles_rollback = [UNKNOWN, TIMEOUT].contains(&closed.code) && self.site.resembles_rollback(nodes);
         self.site.stop(nodes);
         let harm = self.referees.find_harm(self.site, before, Some(&unavoidable), OUTAGE / 2).map(|(_, harm)| harm);
@@ -170,6 +173,7 @@ impl<'a> Operator<'a> {
             None if takes_second_copy => Outcome::ClosedForCopies,
             None if is_blind => Outcome::ClosedUnread,
             None if resembles_rollback => Outcome::ClosedForRollback,
+            None if is_race => Outcome::ClosedForRace,
             None => Outcome::NeedlesslyClosed,
         }
     }

@@ -118,6 +118,14 @@ impl Site {
         lines.find_map(|line| line.strip_prefix("zookeeper.connect=")).expect("a ZooKeeper broker").to_owned()
     }
 
+    /// Whether a broker would have to hand over its partitions while the only controller stops.
+    pub(super) fn stops_broker_with_only_voter(&self, nodes: &[i32]) -> bool {
+        let [voter] = self.controllers()[..] else { return false };
+        let is_in_charge =
+            !self.has_left_controllers() && !self.brokers().iter().any(|id| self.is_before_migration(*id));
+        is_in_charge && nodes.contains(&voter) && nodes.iter().any(|id| *id != voter && self.is_up(*id))
+    }
+
     /// Whether one of these nodes is a controller that is down, as it would be during a rollback.
     pub(super) fn resembles_rollback(&self, nodes: &[i32]) -> bool {
         let controllers = self.controllers();
