@@ -83,9 +83,9 @@ pub(crate) fn is_listed(view: &ClusterView<'_>, id: NodeId) -> bool {
     view.broker_lists.iter().any(|list| list.iter().any(|(listed, _)| *listed == id))
 }
 
-/// No client can use a broker that neither responds nor is listed.
+/// No client can use a broker that neither responds nor is listed. If no broker has a list, the controllers decide.
 pub(crate) fn is_useless(view: &ClusterView<'_>, id: NodeId) -> bool {
-    view.broker(id).is_err() && view.has_broker_list() && !is_listed(view, id)
+    view.broker(id).is_err() && if view.has_broker_list() { !is_listed(view, id) } else { is_fenced(view, id) }
 }
 
 /// Only controllers that have the metadata decide about in-sync replicas.

@@ -77,6 +77,7 @@ fn nodes_that_are_down_may_start() {
         ("broker-1-on-kraft", "--controllers 1 --fault 3=down", "3,3001"),
         ("broker-1-on-kraft", "--fault 3001=down --fault 3002=down", "3001,3002"),
         ("broker-1-on-kraft", "--fault 2=down --fault 3=down", "2,3"),
+        ("finalized", "--fault 1=down --fault 2=down --fault 3=down", "3"),
     ] {
         let held = HeldRehearsal::at(phase, &format!("--brokers 3 {flags}"));
         let ran = held.host.run(&[], &format!("gate restart {nodes} --wait --timeout 30s"));
