@@ -77,7 +77,8 @@ fn rescues(results: &[CheckResult], view: &ClusterView<'_>) -> Vec<Action> {
 /// Every step requires a healthy cluster.
 fn restore_health(results: &[CheckResult], outages: &[Outage], view: &ClusterView<'_>) -> Urgent {
     let repairs = if outages.is_empty() {
-        cure_failures(results, view)
+        let cures = cure_failures(results, view);
+        if cures.is_empty() { postponed_restarts(results, view) } else { cures }
     } else {
         let pressing = failures(results).filter(|it| is_pressing(it, outages, view));
         let pressing = restarts_first(merge_remedies(pressing, view), view);
@@ -179,8 +180,21 @@ fn may_stop(node: Subject, view: &ClusterView<'_>) -> bool {
 }
 
 fn cure_failures(results: &[CheckResult], view: &ClusterView<'_>) -> Vec<Action> {
-    let faults = failures(results).filter(|it| it.check.severity().is_some());
-    restarts_first(merge_remedies(faults, view), view)
+    restarts_first(all_cures(results, view), view)
+}
+
+fn all_cures(results: &[CheckResult], view: &ClusterView<'_>) -> Vec<Action> {
+    merge_remedies(failures(results).filter(|it| it.check.severity().is_some()), view)
+}
+
+/// If every cure is a restart that would do harm now, as in a quorum of two, only its gate knows what comes first.
+fn postponed_restarts(results: &[CheckResult], view: &ClusterView<'_>) -> Vec<Action> {
+    let postpone = |restart: Action| {
+        let caution =
+            Caution::new("follow-gate-first", "The gate for this restart is closed, so follow its advice first.");
+        Action { only_if: Some(gate_restart(&restart.nodes)), ..restart }.with_cautions([caution])
+    };
+    all_cures(results, view).into_iter().filter(|restart| !restart.nodes.is_empty()).map(postpone).collect()
 }
 
 /// Restarts that do no harm come first, because the other failures can be their consequences.

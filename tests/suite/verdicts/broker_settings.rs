@@ -102,6 +102,21 @@ async fn dropped_settings_are_unhealthy() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn cure_is_named_even_if_its_restart_would_do_harm() {
+    let mut snapshot = snapshot("finalized", &[]).await;
+    set_dynamic(&mut snapshot, 1, FETCHERS, ["1", "4", "1"]);
+    for configs in broker(&mut snapshot, 1).flat_map(|node| &mut node.configs.result) {
+        let voters = configs.properties.iter_mut().find(|(name, _)| name == "controller.quorum.voters");
+        voters.expect("a list of voters").1 = Some("3009@c9:9093".to_owned());
+    }
+    let cure = &health(&snapshot).actions[0];
+    assert_eq!((cure.id, cure.cautions[0].id), ("restore-dynamic-settings", "follow-gate-first"));
+    assert!(cure.precondition().is_some());
+    snapshot.expected.accepted = [Waiver::DynamicSettingsKept].into();
+    assert_ne!(restart(&[Broker(1)], &snapshot).verdict, Verdict::Complete);
+}
+
+#[tokio::test(start_paused = true)]
 async fn unread_settings_keep_the_restart_closed() {
     let mut snapshot = snapshot("finalized", &[]).await;
     broker(&mut snapshot, 2).for_each(|node| node.configs.result = Err(Error::new(ErrorKind::TimedOut, "no answer")));

@@ -41,6 +41,12 @@ impl Action {
         self.caution("check-connections").is_some()
     }
 
+    /// For the only repair in a quorum of two, the operator prefers a short outage to the third voter that the gate advises.
+    fn is_worth_an_outage(&self, gate: &Answer) -> bool {
+        self.caution("follow-gate-first").is_some()
+            && matches!(&gate.actions()[..], [only] if only.id() == "keep-majority")
+    }
+
     pub(super) fn needs_no_person(&self) -> bool {
         let needs_reading = self.cautions().any(|caution| READINGS.contains(&caution.id()));
         self.id().starts_with("wait-") && self.id() != "wait-for-turn" || self.id() == "start-node" && !needs_reading
@@ -54,7 +60,7 @@ impl Operator<'_> {
             let name: Vec<&str> = words.iter().map(String::as_str).take_while(|it| !it.starts_with('-')).collect();
             self.run(&format!("only if {}", name.join(" ")), &words)
         });
-        if permission.as_ref().is_some_and(|it| it.code != OPEN) {
+        if permission.as_ref().is_some_and(|it| it.code != OPEN && !action.is_worth_an_outage(it)) {
             return Ok(false);
         }
         let answers: Vec<&Answer> = permission.iter().chain([answer]).filter(|it| it.code == OPEN).collect();
