@@ -1,5 +1,7 @@
 //! Works out the steps that remain, with the changes that their gates will print.
 
+use std::collections::BTreeMap;
+
 use crate::advice::rounds::Rounds;
 use crate::checks::Check;
 use crate::checks::scope::Scope::{Controllers, ExpectedBrokers};
@@ -49,6 +51,8 @@ pub(super) struct Planner<'a> {
     brokers: Vec<Subject>,
     /// The file that the first gate prints. `None` once the controllers exist.
     planned_controller: Option<Configs>,
+    /// By the brokers that restart. Most steps restart all of them, and finding the topics takes a look at every replica.
+    interrupted: BTreeMap<Vec<Subject>, InterruptedTopics>,
 }
 
 impl<'a> Planner<'a> {
@@ -65,7 +69,7 @@ impl<'a> Planner<'a> {
         let file = is_new.then(|| provision(&view).into_iter().find_map(|action| action.config)).flatten();
         let planned_controller =
             file.map(|file| Configs { properties: file.set.into_iter().collect(), ..Configs::default() });
-        Self { snapshot, view, brokers, planned_controller }
+        Self { snapshot, view, brokers, planned_controller, interrupted: BTreeMap::new() }
     }
 
     /// Once one step remains, all later ones do.
@@ -162,13 +166,16 @@ impl<'a> Planner<'a> {
         let queue: Queue = self.brokers.iter().map(|broker| (*broker, progress(broker))).collect();
         let at_once = self.view.declared.at_once;
         let rounds = at_once.and_then(|at_once| Rounds::of_queue(&queue, at_once, &self.view).ok().flatten());
+        let interrupted = self.interrupted.entry(brokers.to_vec());
+        let interrupted =
+            interrupted.or_insert_with(|| InterruptedTopics::of(&Interruptions::of(&self.view, Subject::Cluster)));
         let step = unplanned(gate, brokers.to_vec());
         PlannedStep {
             before: Question { at_once, ..step.before },
             restarts: brokers.len(),
             rounds: rounds.as_ref().map_or(brokers.len(), |rounds| rounds.nodes.len()),
             schedule: rounds.map(|rounds| rounds.nodes).unwrap_or_default(),
-            interrupted: Some(InterruptedTopics::of(&Interruptions::of(&self.view, Subject::Cluster))),
+            interrupted: Some(interrupted.clone()),
             ..step
         }
     }

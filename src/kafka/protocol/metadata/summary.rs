@@ -2,7 +2,7 @@
 //! replicas, so that memory stays small.
 
 use std::collections::btree_map::Entry;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
 use crate::kafka::NodeId;
@@ -24,6 +24,10 @@ pub(super) struct Summary {
     placement: Vec<Placement>,
     /// The number of topic names in [`Topics::assigned`].
     examples: usize,
+    /// Of the topic that is being decoded, from 1 on.
+    topic_number: usize,
+    /// For each broker, with the number of the last topic that it counts.
+    loads: HashMap<NodeId, (Load, usize)>,
 }
 
 /// The topic whose partitions are being decoded.
@@ -31,8 +35,6 @@ pub(super) struct Topic<'a> {
     name: LazyName<'a>,
     /// The distinct sets of replicas of healthy partitions, ordered by their size.
     replica_sets: BTreeSet<(usize, Vec<NodeId>)>,
-    /// For each broker, the largest number of replicas among its partitions.
-    widths: BTreeMap<NodeId, usize>,
 }
 
 /// A topic name that is allocated only if it is needed, and then shared between partitions.
@@ -50,11 +52,12 @@ impl LazyName<'_> {
 impl Summary {
     /// An error of the whole topic counts as one degraded partition with the index −1.
     pub(super) fn begin_topic<'a>(&mut self, name: Option<&'a [u8]>, error_code: i16) -> Topic<'a> {
+        self.topic_number += 1;
         let mut name = LazyName { raw: name, shared: None };
         if error_code != NO_ERROR {
             self.add_degraded(&mut name, Partition { index: -1, error_code, leader: -1, ..Partition::default() });
         }
-        Topic { name, replica_sets: BTreeSet::new(), widths: BTreeMap::new() }
+        Topic { name, replica_sets: BTreeSet::new() }
     }
 
     pub(super) fn add_partition(&mut self, topic: &mut Topic<'_>, mut partition: Partition) {
@@ -64,9 +67,9 @@ impl Summary {
         {
             *count.or_default() += 1;
         }
+        let width = u32::try_from(partition.replicas.len()).unwrap_or(u32::MAX);
         for id in partition.replicas.iter().take(ASSIGNED_MAX) {
-            let width = topic.widths.entry(*id).or_default();
-            *width = partition.replicas.len().max(*width);
+            self.add_load(&mut topic.name, *id, width);
         }
         if is_healthy(&partition) {
             partition.replicas.sort_unstable();
@@ -76,10 +79,7 @@ impl Summary {
         }
     }
 
-    pub(super) fn end_topic(&mut self, Topic { mut name, replica_sets, widths }: Topic<'_>) {
-        for (id, width) in widths {
-            self.add_load(&mut name, id, u32::try_from(width).unwrap_or(u32::MAX));
-        }
+    pub(super) fn end_topic(&mut self, Topic { mut name, replica_sets }: Topic<'_>) {
         let replica_sets: Vec<(usize, Vec<NodeId>)> = replica_sets.into_iter().collect();
         for sets in replica_sets.chunk_by(|(one, _), (other, _)| one == other) {
             let brokers: Box<[NodeId]> = sets.iter().flat_map(|(_, replicas)| replicas).copied().collect();
@@ -90,30 +90,35 @@ impl Summary {
     pub(super) fn into_topics(mut self, count: u32) -> Topics {
         // `None` would stand for an older recording, and not for a cluster without topics.
         self.topics.assigned.get_or_insert_default();
-        self.topics.loads.get_or_insert_default();
+        self.topics.loads = Some(self.loads.into_iter().map(|(id, (load, _))| (id, load)).collect());
         Topics { topics: count, placement: Some(self.placement.into()), ..self.topics }
     }
 
     /// Notes that the broker has a replica, and keeps the topic as an example while there is room.
     fn assign(&mut self, name: &mut LazyName<'_>, id: NodeId) {
-        let Some(entry) = bounded_entry(self.topics.assigned.get_or_insert_default(), id) else { return };
-        let examples = entry.or_default();
+        let examples = self.topics.assigned.get_or_insert_default().entry(id).or_default();
         if self.examples < NAMES_MAX {
             examples.push(name.get());
             self.examples += 1;
         }
     }
 
-    /// Counts the topic for the broker, and keeps it if it has more replicas per partition than the earlier topics.
+    /// Counts the topic once for the broker, and keeps it if it has more replicas per partition than the earlier topics.
     fn add_load(&mut self, name: &mut LazyName<'_>, id: NodeId, replicas: u32) {
-        let Some(entry) = bounded_entry(self.topics.loads.get_or_insert_default(), id) else { return };
-        let load = entry.or_insert_with(|| Load { topics: 0, widest: name.get(), replicas });
-        load.topics = load.topics.saturating_add(1);
+        if self.loads.len() >= ASSIGNED_MAX && !self.loads.contains_key(&id) {
+            return;
+        }
+        let (load, last_topic) =
+            self.loads.entry(id).or_insert_with(|| (Load { topics: 0, widest: name.get(), replicas }, 0));
         if replicas > load.replicas {
             (load.widest, load.replicas) = (name.get(), replicas);
         }
-        if load.topics <= EXAMPLES {
-            self.assign(name, id);
+        if *last_topic != self.topic_number {
+            *last_topic = self.topic_number;
+            load.topics = load.topics.saturating_add(1);
+            if load.topics <= EXAMPLES {
+                self.assign(name, id);
+            }
         }
     }
 
