@@ -170,7 +170,8 @@ impl Rehearsal {
         controllers: u16,
         node_faults: &[NodeFault],
     ) -> io::Result<Self> {
-        let mut ports = (port.unwrap_or_else(|| fastrand::u16(FIRST_PORTS))..=u16::MAX).map(Listening::reserve);
+        let reserve = if port.is_some() { Listening::reserve_fixed } else { Listening::reserve_free };
+        let mut ports = (port.unwrap_or_else(|| fastrand::u16(FIRST_PORTS))..=u16::MAX).map(reserve);
         let is_skipped = |error: &io::Error| {
             port.is_none() && matches!(error.kind(), io::ErrorKind::AddrInUse | io::ErrorKind::PermissionDenied)
         };
@@ -261,7 +262,17 @@ where
 }
 
 impl Listening {
-    fn reserve(port: u16) -> io::Result<Self> {
+    /// One bind both checks and takes the port, so rehearsals that start at the same time can't share it.
+    fn reserve_free(port: u16) -> io::Result<Self> {
+        let address = (Ipv4Addr::LOCALHOST, port).into();
+        let reserved = TcpSocket::new_v4()?;
+        reserved.bind(address)?;
+        reserved.set_reuseport(true)?;
+        Ok(Self { address, _reserved: reserved, task: None })
+    }
+
+    /// Also takes a port where connections of an earlier rehearsal are still closing.
+    fn reserve_fixed(port: u16) -> io::Result<Self> {
         let address = (Ipv4Addr::LOCALHOST, port).into();
         // SO_REUSEPORT would share the port with another rehearsal. Without it, the bind fails if the port is taken.
         let exclusive = TcpSocket::new_v4()?;

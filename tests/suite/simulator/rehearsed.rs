@@ -1,19 +1,22 @@
 //! Tests for `rehearse`: all phases, `--hold`, and the report for every fault.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::io::{BufRead, BufReader, Write};
 use std::path::PathBuf;
 use std::process::{Child, ChildStderr, Command, Stdio};
-use std::thread::sleep;
+use std::sync::Barrier;
+use std::thread::{scope, sleep};
 use std::time::{Duration, Instant};
 
 use serde_json::Value;
+use tokio::runtime::Builder;
 
 use crate::cli::signals;
 use crate::harness::binary::run;
 use crate::harness::host::Host;
 use kraft_check::questions::migration::complete::evaluate_stages;
-use kraft_check::simulator::{Fault, Version};
+use kraft_check::simulator::{Fault, Rehearsal, Version};
 use support::recordings::snapshots;
 
 /// A running `rehearse --hold` with a separate working directory.
@@ -115,6 +118,25 @@ fn free_ports_are_below_those_of_outgoing_connections() {
     let nodes = status["nodes"].as_array().expect("nodes");
     let ports = nodes.iter().filter_map(|node| node["endpoint"].as_str()?.strip_prefix("127.0.0.1:")?.parse().ok());
     assert_eq!(ports.filter(|port: &u16| (10_000..32_768).contains(port)).count(), 6, "{status:#}");
+}
+
+#[test]
+fn rehearsals_that_start_at_the_same_time_share_no_port() {
+    const THREADS: usize = 4;
+    let barrier = Barrier::new(THREADS);
+    for seed in 0..50 {
+        let start = || {
+            let runtime = Builder::new_current_thread().enable_all().build().expect("a runtime");
+            // All threads try the same ports.
+            fastrand::seed(seed);
+            barrier.wait();
+            runtime.block_on(Rehearsal::start(Version::V3_9, 30, 3, &[])).expect("ports")
+        };
+        let rehearsals =
+            scope(|scope| [start; THREADS].map(|it| scope.spawn(it)).map(|it| it.join().expect("a start")));
+        let addresses: BTreeSet<_> = rehearsals.iter().flat_map(Rehearsal::brokers).map(|(_, it)| it).collect();
+        assert_eq!(addresses.len(), THREADS * 30);
+    }
 }
 
 #[test]
