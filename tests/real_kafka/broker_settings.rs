@@ -111,7 +111,7 @@ fn broker_keeps_its_dynamic_settings_with_the_printed_lines() {
     configure(&lab, BROKER_1, &format!("{of_listener}=8"));
     configure(&lab, ALL_BROKERS, "num.io.threads=4");
     let cure = lab.until(GATE, 2)["next_actions"][0].clone();
-    assert_eq!(cure["config"]["set"], json!({ "num.io.threads": "16" }));
+    assert_eq!(cure["config"]["set"], json!({ "num.io.threads": "16", of_listener: "8" }));
     assert_eq!(ids(&lab.until("gate upgrade --to 4.0", 2)["problems"]), ["dynamic-settings-kept"]);
     add_lines(&lab, &cure);
     let open = lab.until(&format!("{GATE} --accept dynamic-settings-kept"), 0);
