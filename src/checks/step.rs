@@ -7,8 +7,12 @@ use crate::checks::scope::Scope;
 use crate::checks::{Check, Definition, Failure, check, unique};
 use crate::kafka::server_properties::settings::Mode;
 use crate::remedies::Remedy;
+use crate::remedies::caution::Caution;
+use crate::remedies::question::Question;
 use crate::signals::assertion::Assertion;
-use crate::signals::turn::Queue;
+use crate::signals::presence::presence;
+use crate::signals::subject::Subject;
+use crate::signals::turn::{Queue, all_nodes};
 use crate::signals::values::{BrokerMode, ZkMigrationState};
 use crate::signals::view::ClusterView;
 use crate::signals::{Known, Signal};
@@ -133,6 +137,14 @@ pub(crate) const fn turn(id: &'static str, scope: Scope, assertion: Assertion, f
         because: "Two nodes that are down at the same time can make partitions or the quorum unavailable.",
         source: "registrations in the metadata log",
         manual_steps: &[REPLICATION],
-        remedy: Remedy::new("wait-for-turn", "Wait until it is the turn of this node, and ask again."),
+        remedy: Remedy::new("wait-for-turn", "Wait until it is the turn of this node, and ask again.")
+            .cautions(|view, _| Vec::from_iter(if_node_stays_down(view))),
     })
+}
+
+/// A node that restarts looks like one that has failed, and only the first one comes back by itself.
+fn if_node_stays_down(view: &ClusterView<'_>) -> Option<Caution> {
+    let caution = Caution::new("node-stays-down", "If a node stays down, run {question}.");
+    let has_failed = |node: Subject| presence(view, node).has_failed();
+    all_nodes(view).into_iter().any(has_failed).then(|| caution.refers_to(Question::status()))
 }

@@ -13,7 +13,7 @@ use crate::judge::question::GateQuery;
 use crate::probe::snapshot::{ErrorKind, NodeId, Partition, Waiver};
 use crate::questions::rollback::changes::{commands_to_leave_controllers, start_in_rollback};
 use crate::questions::rollback::checks::{DELETE_ZNODES_ID, STOP_CONTROLLERS_ID};
-use crate::questions::rollback::signals::{is_down, is_given_up, queue_to_go_back};
+use crate::questions::rollback::signals::{asks_about_start, is_down, is_given_up, queue_to_go_back};
 use crate::remedies::caution::{Caution, Phrase, When};
 use crate::remedies::question::Question;
 use crate::remedies::shared::START_NODE;
@@ -66,7 +66,7 @@ pub(super) fn other_actions(query: &GateQuery<'_>, verdict: Verdict, mut repairs
         let starts = given_up.map(|id| start_behind_gate(id, view));
         return actions.into_iter().flatten().chain(starts).filter(|_| query.nodes.is_empty()).collect();
     }
-    let starts = start_brokers(view);
+    let starts = start_brokers(query);
     if !starts.is_empty() && verdict != Verdict::Blocked {
         repairs.retain(|action| ![START_NODE.id, MAY_RESTART.remedy.id].contains(&action.id));
         return [starts, repairs].concat();
@@ -90,9 +90,12 @@ fn just_stopped(view: &ClusterView<'_>) -> Vec<Outage> {
     outages(view).into_iter().filter(|outage| outage.has_stopped() && is_needed(outage)).collect()
 }
 
-/// Step 3 doesn't wait for them, because the cluster has no controller until then.
-fn start_brokers(view: &ClusterView<'_>) -> Vec<Action> {
-    if !matches!(rollback_step(view), Ok(RollbackStep::LeaveKraft | RollbackStep::LeaveMigration)) {
+/// Step 3 doesn't wait for them, because the cluster has no controller until then. If the closed gate is itself about such
+/// a start, the advice must repair what closes the gate.
+fn start_brokers(query: &GateQuery<'_>) -> Vec<Action> {
+    let view = query.view();
+    let needs_brokers = matches!(rollback_step(view), Ok(RollbackStep::LeaveKraft | RollbackStep::LeaveMigration));
+    if !needs_brokers || asks_about_start(view, query.node()) {
         return Vec::new();
     }
     let down = view.known_brokers.iter().copied().filter(|id| is_down(view, *id) && !is_given_up(view, *id));

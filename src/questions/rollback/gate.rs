@@ -23,7 +23,9 @@ use crate::questions::rollback::losses::{
     CAN_STORE, DUAL_WRITE_CONTINUES, HAS_CONTENT, HAS_PARTITIONS, HAS_TOPICS, KNOWS_REPLICAS, NOTHING_IS_REASSIGNED,
     ZOOKEEPER_COMPARED, ZOOKEEPER_HAS_CHANGES,
 };
-use crate::questions::rollback::signals::{ON_PLAIN_ZOOKEEPER, is_down, must_return_together, queue_to_go_back};
+use crate::questions::rollback::signals::{
+    ON_PLAIN_ZOOKEEPER, asks_about_start, must_return_together, queue_to_go_back,
+};
 use crate::signals::rollback_step::{RollbackStep, needs_migration_mode, rollback_step};
 use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;
@@ -57,7 +59,7 @@ pub static GATE: Gate = Gate {
 fn due_step(view: &ClusterView<'_>, node: Option<Subject>) -> &'static Step {
     match rollback_step(view) {
         Err(_) => &UNKNOWN_STEP,
-        Ok(_) if node.and_then(Subject::id).is_some_and(|id| is_down(view, id)) => &START_BROKER,
+        Ok(_) if asks_about_start(view, node) => &START_BROKER,
         Ok(RollbackStep::LeaveKraft) if node.is_none() && must_return_together(view) => &LEAVE_KRAFT_TOGETHER,
         Ok(RollbackStep::LeaveKraft) => &LEAVE_KRAFT,
         Ok(RollbackStep::StopControllers) => &STOP_CONTROLLERS,

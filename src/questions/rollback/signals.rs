@@ -159,6 +159,11 @@ pub(super) fn are_kraft_brokers_stuck(view: &ClusterView<'_>) -> bool {
         && !ROLLING_RESTART_POSSIBLE.read(view, Subject::Quorum).is_ok_and(|is_possible| is_possible.value)
 }
 
+/// A question about a broker that is down is about its start, whichever step the rollback has reached.
+pub(super) fn asks_about_start(view: &ClusterView<'_>, node: Option<Subject>) -> bool {
+    node.and_then(Subject::id).is_some_and(|id| is_down(view, id))
+}
+
 /// Whether the broker has failed, and no client uses it any more. Without a working controller, the brokers keep listing
 /// a broker that has stopped.
 pub(super) fn is_down(view: &ClusterView<'_>, id: NodeId) -> bool {

@@ -119,6 +119,22 @@ fn host_with_the_data_of_the_node_tries_its_disk_and_connections() {
 }
 
 #[test]
+fn broker_that_is_down_must_not_start_with_a_file_that_has_closed_its_gate() {
+    let held = HeldRehearsal::at("broker-3-on-kraft", "--brokers 3 --fault 2=down");
+    let cluster_id = held.ask("status")["cluster"]["id"].as_str().expect("an id").to_owned();
+    held.host.write("work/meta.properties", format!("cluster.id={cluster_id}\nversion=0\nbroker.id=2"));
+    let file = "process.roles=broker\nnode.id=2\nlisteners=PLAINTEXT://127.0.0.1:9092\n\
+        controller.listener.names=CONTROLLER\nlistener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT\n\
+        controller.quorum.voters=3001@127.0.0.1:1,3002@127.0.0.1:1,3003@127.0.0.1:1\nlog.dirs=";
+    held.host.write("work/next", format!("{file}{}", held.host.path("work").display()));
+    for gate in ["rollback", "restart"] {
+        let answer = held.ask(&format!("gate {gate} 2 --server-properties next -o properties=new"));
+        let actions: Vec<_> = answer["next_actions"].as_array().expect("actions").iter().map(|it| &it["id"]).collect();
+        assert_eq!(actions, ["open-connection"], "{answer:#}");
+    }
+}
+
+#[test]
 fn wrong_use_gets_one_sentence() {
     let held = held("quorum-up");
     symlink("server.properties", held.host.path("work/link")).expect("a link");

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use kraft_check::probe::snapshot::{Snapshot, Waiver};
+use kraft_check::probe::snapshot::{Error, ErrorKind, Snapshot, Waiver};
 use kraft_check::questions::migration::status::status;
 use kraft_check::remedies::caution::When;
 use kraft_check::report::{Report, Verdict};
@@ -115,6 +115,16 @@ fn only_the_broker_that_is_down_may_start() {
     let change = start.actions[0].config.as_ref().expect("a configuration");
     assert_eq!(change.set["zookeeper.metadata.migration.enable"].as_deref(), Some("true"));
     assert!(change.remove.contains(&"process.roles"));
+}
+
+#[test]
+fn closed_gate_of_a_broker_that_is_down_advises_its_repair_and_not_the_start() {
+    let mut snapshot = recording("no-start-start-node");
+    for probe in &mut snapshot.probes {
+        probe.zookeeper.result = Err(Error::new(ErrorKind::Refused, "connection refused"));
+    }
+    let report = rollback(Some(Subject::Broker(2)), &snapshot);
+    assert_eq!((report.verdict, steps(&report)), (Verdict::NotYet, vec!["start-zookeeper"]), "{}", report.summary);
 }
 
 #[test]
