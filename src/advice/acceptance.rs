@@ -6,6 +6,7 @@ use crate::judge::problems::add_new;
 use crate::remedies::Remedy;
 use crate::remedies::caution::{Caution, When};
 use crate::remedies::question::Question;
+use crate::report::FindingStatus;
 use crate::report::action::Action;
 use crate::report::text::time;
 use crate::signals::view::ClusterView;
@@ -16,8 +17,11 @@ pub(crate) const ACCEPT_RISK: Remedy =
         .when(When::Approved)
         .refers_to(|_| Question::gate("rollback"));
 
-/// `None` if no result can be accepted.
+/// `None` if no result can be accepted, or if nothing that a person accepts would open the gate.
 pub(crate) fn accept_risks(mut question: Question, results: &[CheckResult], view: &ClusterView<'_>) -> Option<Action> {
+    if results.iter().any(is_final) {
+        return None;
+    }
     let mut action = Action::plain(&ACCEPT_RISK);
     for (result, risk) in results.iter().filter_map(|it| Some((it, it.risk()?))) {
         question.accepted.insert(risk.waiver);
@@ -25,6 +29,11 @@ pub(crate) fn accept_risks(mut question: Question, results: &[CheckResult], view
         add_new(&mut action.cautions, [stake(risk, view)]);
     }
     (!action.solves.is_empty()).then_some(Action { refers_to: Some(question), ..action })
+}
+
+/// A person could have accepted a doubt about this blocker, but it is known, such as a finalized migration.
+fn is_final(result: &CheckResult) -> bool {
+    result.finding.status == FindingStatus::Blocked && result.check.risk.is_some() && result.risk().is_none()
 }
 
 fn stake(risk: &Risk, view: &ClusterView<'_>) -> Caution {

@@ -136,6 +136,7 @@ fn running_controller_keeps_the_znodes_whatever_is_accepted() {
 #[tokio::test(start_paused = true)]
 async fn finalization_and_a_lagging_zookeeper_cannot_be_accepted() {
     for snapshot in [in_phase("finalized").await, recording("early-status")] {
+        assert_eq!(risks(&rollback(None, &snapshot)), BTreeSet::new(), "no --accept is offered");
         assert_eq!(rollback(None, &accepting(snapshot, Waiver::iter())).verdict, Verdict::Blocked);
     }
     let mut lagging = accepting(in_phase("broker-3-back-in-migration-mode").await, Waiver::iter());
