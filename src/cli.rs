@@ -97,7 +97,7 @@ pub struct ExplainArgs {
     /// Id from a report, name of a stage or gate, or exit code. Without it, the main topics are listed
     #[arg(value_name = "ID")]
     pub topic: Option<String>,
-    /// After `gate` or `stage`
+    /// The second word, as in `gate restart` or `dual write`
     #[arg(value_name = "NAME", hide = true)]
     name: Option<String>,
 }
@@ -138,8 +138,7 @@ impl Command {
                 Self::Wait(args)
             }
             Self::Explain(ExplainArgs { topic: Some(kind), name: Some(name) }) => {
-                let id =
-                    question_id(&kind, Some(&name)).unwrap_or_else(|| Err(format!("unexpected argument '{name}'")));
+                let id = question_id(&kind, Some(&name)).unwrap_or_else(|| Ok(format!("{kind} {name}")));
                 Self::Explain(ExplainArgs { topic: Some(id?), name: None })
             }
             command => command,

@@ -17,6 +17,7 @@ const BAD: &[(&str, i32, &[&str])] = &[
     ("explain finalised", 64, &["unknown topic 'finalised'. Did you mean 'finalized'?", "kraft-check explain -v"]),
     ("explain voter-without", 64, &["'voter-without'", "voter-without-flag"]),
     ("completions tcsh", 64, &["unknown value 'tcsh'. Did you mean 'zsh'?"]),
+    ("explain two words", 64, &["unknown topic 'two words'."]),
     ("explain 5", 64, &["unknown topic '5'. kraft-check explain -v lists"]),
     ("stage", 64, &["the name of the stage is missing"]),
     ("stage finalised -b h:1", 64, &["unknown value 'finalised'. Did you mean 'finalized'?"]),

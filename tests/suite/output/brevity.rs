@@ -25,8 +25,16 @@ fn only_verbose_output_has_a_warning_that_needs_no_action() {
 
 #[test]
 fn explain_finds_the_words_of_other_projects() {
-    for word in ["dual-write", "hybrid", "PRE_MIGRATION", "ZkMigrationState", "KIP-866", "PURE_DUAL_WRITE", "PreKRaft"]
-    {
+    for word in [
+        "dual write",
+        "dual-write",
+        "hybrid",
+        "PRE_MIGRATION",
+        "ZkMigrationState",
+        "KIP-866",
+        "PURE_DUAL_WRITE",
+        "PreKRaft",
+    ] {
         let ran = run(&format!("explain {word}"));
         assert!(ran.code == 0 && ran.stdout.contains("KRaftDualWriting"), "{word}: {ran:?}");
     }
