@@ -15,10 +15,10 @@ use crate::checks::stop::{MAJORITY_REMAINS, NO_SHARED_PARTITION, REPLICAS_CAN_RE
 use crate::checks::zookeeper::ZOOKEEPER_NOT_REACHED;
 use crate::judge::addendum::Addendum;
 use crate::judge::question::{Arguments, Gate, GateQuery, Parameter, Steps};
-use crate::probe::snapshot::{Role, Snapshot};
+use crate::probe::snapshot::{NodeId, Role, Snapshot};
 use crate::report::Report;
 use crate::signals::brokers::{any_in_mode, zookeeper_controller};
-use crate::signals::presence::is_fenced;
+use crate::signals::presence::{Presence, is_fenced, is_useless, presence};
 use crate::signals::subject::{Subject, list};
 use crate::signals::truth::all;
 use crate::signals::values::BrokerMode;
@@ -73,14 +73,18 @@ static LEADERS_MOVE_THROUGH_ZOOKEEPER: Condition = applies(
 /// `may-restart` reports a ZooKeeper that the restarting broker needs itself.
 static KRAFT_BROKER_HANDS_OVER: Condition =
     applies("to the restart of a running KRaft broker, while another broker uses ZooKeeper", |view, _| {
-        let is_kraft = stopping_brokers(view).any(|role| role != Role::ZookeeperBroker);
+        let is_kraft = stopping_brokers(view).any(|id| !is_on_zookeeper(view, id));
         measured(is_kraft && any_in_mode(view, BrokerMode::Migration), None)
     });
 
-/// Those that can lead partitions.
-fn stopping_brokers(view: &ClusterView<'_>) -> impl Iterator<Item = Role> {
-    let ids = view.proposal.stop.ids().into_iter().filter(|id| !is_fenced(view, *id));
-    ids.filter_map(|id| Some(view.broker(id).ok()?.1))
+/// Those that can lead partitions, which includes a listed broker that this host can't query.
+fn stopping_brokers(view: &ClusterView<'_>) -> impl Iterator<Item = NodeId> {
+    let ids = view.proposal.stop.ids().into_iter().filter(|id| view.knows_broker(*id) && !is_fenced(view, *id));
+    ids.filter(|id| !is_useless(view, *id) && presence(view, Subject::Broker(*id)) != Presence::Down)
+}
+
+fn is_on_zookeeper(view: &ClusterView<'_>, id: NodeId) -> bool {
+    view.broker(id).is_ok_and(|(_, role)| role == Role::ZookeeperBroker)
 }
 
 const ONLY_METADATA_COPY: Notice = Notice {

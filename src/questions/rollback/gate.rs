@@ -10,12 +10,11 @@ use crate::checks::{Check, documentation};
 use crate::judge::question::{Gate, Parameter, Steps};
 use crate::kafka::server_properties::settings::Mode;
 use crate::probe::ContentPlan;
-use crate::questions::migration::status_checks::CONTROLLER_KEEPS_FLAG;
 use crate::questions::rollback::advice::{actions, other_actions};
 use crate::questions::rollback::checks::{
     ALL_CONTROLLERS_STOPPED, BROKER_IS_BACK, BROKER_IS_NEXT, BROKER_LEFT_KRAFT, BROKER_LEFT_MIGRATION,
-    BROKERS_LEFT_KRAFT_TOGETHER, CONTROLLERS_WORK, DUE_BROKER_MAY_STOP, FORMATTED_DIRECTORIES, JOINS_CONTROLLERS,
-    MAY_BE_ELECTED, NO_BROKER_HIDDEN, NO_CONTROLLER_HIDDEN, NOT_GIVEN_UP, ROLLBACK_ALLOWED, STEP_KNOWN,
+    BROKERS_LEFT_KRAFT_TOGETHER, CANDIDATE_KEEPS_FLAG, CONTROLLERS_WORK, DUE_BROKER_MAY_STOP, FORMATTED_DIRECTORIES,
+    JOINS_CONTROLLERS, NO_BROKER_HIDDEN, NO_CONTROLLER_HIDDEN, NOT_GIVEN_UP, ROLLBACK_ALLOWED, STEP_KNOWN,
     STOPPED_ON_PURPOSE, ZNODES_DELETED, ZOOKEEPER_IS_QUIET,
 };
 use crate::questions::rollback::comparison::comparison;
@@ -95,7 +94,7 @@ static LEAVE_KRAFT: Step = Step {
     checks: &[
         ROLLBACK_ALLOWED,
         ZOOKEEPER_NEEDED,
-        CONTROLLER_KEEPS_FLAG.when(&MAY_BE_ELECTED),
+        CANDIDATE_KEEPS_FLAG,
         CONTROLLERS_WORK,
         ZOOKEEPER_COMPARED,
         CAN_STORE,

@@ -14,6 +14,7 @@ use crate::signals::old_metadata::MISSES_UPDATES;
 use crate::signals::presence::{Presence, is_fenced, is_member, presence};
 use crate::signals::process::is_shutting_down;
 use crate::signals::proposal::Stop;
+use crate::signals::quorum::LIVE_LEADER;
 use crate::signals::rollback_step::{
     RollbackStep, belongs_to_controllers, controllers_stopped, responding_controllers, rollback_step,
 };
@@ -95,6 +96,8 @@ pub const BOTH_SIDES_READ: Signal<bool> = signal("metadata log and ZooKeeper", |
     // Metrics can replace a log that this user isn't allowed to read, but only in snapshots without the content.
     if view.probe.content.is_none() {
         view.live_leader()?;
+        // This is unknown if only the brokers report the leader.
+        LIVE_LEADER.read(view, Subject::Quorum)?;
     } else if stable_log(view)?.records.awaits_migration() {
         return unknown(ErrorKind::NotLoaded, METADATA_LOST, evidence);
     } else {

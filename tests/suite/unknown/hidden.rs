@@ -378,8 +378,32 @@ async fn compare(case: &Case<'_>, questions: &[Question], findings: &mut Finding
 
 #[tokio::test(start_paused = true)]
 async fn what_is_hidden_never_opens_a_gate() {
-    let (phases, questions, mut findings) = (clusters(), questions(), Findings::new());
-    for case in selected_cases(&phases) {
+    compare_all(selected_cases(&clusters())).await;
+}
+
+/// The random part of a short run would miss these cases.
+#[tokio::test(start_paused = true)]
+async fn running_node_that_this_host_cannot_query_still_closes_the_gate() {
+    let phases = clusters();
+    let case = |phase: &str, faults: &[(NodeId, Fault)], hidden: &[Hidden]| Case {
+        phase: phases.iter().find(|(id, _)| id == phase).expect("a phase"),
+        faults: faults.to_vec(),
+        addresses: Addresses::All,
+        hidden: hidden.to_vec(),
+    };
+    let node = |id| [Failure::Refused, Failure::Silent].map(|failure| Hidden::Node(id, failure));
+    compare_all(vec![
+        case("broker-1-on-kraft", &CONTROLLERS.map(|id| (id, Fault::DualWriteStopped)), &node(2)),
+        case("broker-1-on-kraft", &[(3001, Fault::ZookeeperDown)], &node(1)),
+        case("broker-1-on-kraft", &[(3001, Fault::FlagOff)], &[Hidden::Controllers(Failure::TimedOut)]),
+        case("controller-3001-without-the-flag", &[], &node(3001)),
+    ])
+    .await;
+}
+
+async fn compare_all(cases: Vec<Case<'_>>) {
+    let (questions, mut findings) = (questions(), Findings::new());
+    for case in cases {
         compare(&case, &questions, &mut findings).await;
     }
     let (mut text, mut last) = (String::new(), "");
