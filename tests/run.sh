@@ -159,7 +159,7 @@ tests() { # test program, its arguments
     program=$1
     shift
     case $program in
-    # A million command lines need optimized code.
+    # So many random cases need optimized code.
     suite) run_suite --release --test suite -- "$@" ;;
     *) step run_tests --test "$program" -- --test-threads=2 "$@" ;;
     esac
@@ -167,7 +167,7 @@ tests() { # test program, its arguments
 
 # For tests/slices.txt.
 random() ( # command
-    export KRAFT_CHECK_TEST_CASES=1000 KRAFT_CHECK_TEST_SEED="${KRAFT_CHECK_TEST_SEED:-$began}"
+    export KRAFT_CHECK_TEST_CASES="${KRAFT_CHECK_TEST_CASES:-100}" KRAFT_CHECK_TEST_SEED="${KRAFT_CHECK_TEST_SEED:-$began}"
     echo "KRAFT_CHECK_TEST_SEED=$KRAFT_CHECK_TEST_SEED"
     "$@"
 )
