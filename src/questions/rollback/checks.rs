@@ -27,7 +27,6 @@ use crate::remedies::{Pace, Remedy, Targets};
 use crate::signals::brokers::{BROKER_MODE, any_in_mode};
 use crate::signals::control::control;
 use crate::signals::migration_state::POST_MIGRATION_OBSERVED;
-use crate::signals::presence::{Presence, presence};
 use crate::signals::proposal::Stop;
 use crate::signals::quorum::REGISTERED_MIGRATION_FLAG;
 use crate::signals::rollback_step::{needs_migration_mode, responding_controllers};
@@ -294,16 +293,16 @@ pub(super) const FORMATTED_DIRECTORIES: Notice = Notice {
 pub(super) const STOP_CONTROLLERS_ID: &str = "stop-controllers";
 pub(super) const DELETE_ZNODES_ID: &str = "delete-znodes";
 
-/// A controller that this host can't query has registered its flag in the metadata log.
+/// A controller that doesn't respond can come back and be elected. It has registered its flag in the metadata log.
 pub(super) const CANDIDATE_KEEPS_FLAG: Check =
     Check { assertion: REGISTERED_MIGRATION_FLAG.is(true), ..CONTROLLER_KEEPS_FLAG }.when(&MAY_BE_ELECTED);
 
 /// Without the metadata log, `zookeeper-compared` closes the gate, which a person can accept.
 static MAY_BE_ELECTED: Condition =
-    applies("to controllers that aren't down, until the migration is finalized", |view, subject| {
+    applies("to controllers that respond or have registered, until the migration is finalized", |view, subject| {
         let is_finalized = POST_MIGRATION_OBSERVED.read(view, subject).is_ok_and(|observed| observed.value);
         let is_readable = view.node(subject).is_ok() || REGISTERED_MIGRATION_FLAG.read(view, subject).is_ok();
-        measured(is_readable && presence(view, subject) != Presence::Down && !is_finalized, None)
+        measured(is_readable && !is_finalized, None)
     });
 
 pub(super) static JOINS_CONTROLLERS: Condition =

@@ -350,11 +350,20 @@ fn is_too_careful(question: &Question, before: &Answer, case: &Case<'_>, hidden:
     // A node that accepts connections and never responds hangs, whatever its role, and a restart is the cure.
     let is_cure = |id: NodeId| question.command == format!("gate restart --only controller/{id}");
     matches!(hidden, Hidden::Node(id, Failure::Silent) if is_cure(id))
+        || starts_stopped_broker(question, case, hidden)
         || before.code == UNKNOWN.code && is_about_others && case.faults.iter().any(is_down)
         || question.command.starts_with("gate rollback --only") && hidden == Hidden::Controllers(Failure::Refused)
         || question.command.starts_with("stage")
             && question.command.contains("--only")
             && (before.code == BLOCKED.code || case.phase.0 == "controllers-stopped")
+}
+
+/// A rollback lets every broker start that is down. Without controllers, no node shows that a refusing broker still runs.
+fn starts_stopped_broker(question: &Question, case: &Case<'_>, hidden: Hidden) -> bool {
+    let Some(id) = question.command.strip_prefix("gate rollback --only broker/") else { return false };
+    let id: NodeId = id.parse().expect("an id");
+    case.faults.contains(&(id, Fault::Down))
+        || case.phase.0 == "controllers-stopped" && hidden == Hidden::Node(id, Failure::Refused)
 }
 
 async fn compare(case: &Case<'_>, questions: &[Question], findings: &mut Findings) {
@@ -399,6 +408,18 @@ async fn running_node_that_this_host_cannot_query_still_closes_the_gate() {
         case("controller-3001-without-the-flag", &[], &node(3001)),
     ])
     .await;
+}
+
+/// Its start would finalize the migration while brokers return to ZooKeeper.
+#[tokio::test(start_paused = true)]
+async fn stopped_controller_without_the_flag_closes_the_rollback() {
+    let phases = clusters();
+    let (_, cluster) = phases.iter().find(|(id, _)| id == "controller-3001-without-the-flag").expect("a phase");
+    let stopped = happen(&[(3001, Fault::Down)], cluster);
+    let report = rollback(None, &snapshot(&stopped, Addresses::All, None).await.expect("a complete snapshot"));
+    assert!(!report.verdict.is_yes(), "{}", report.summary);
+    let repair = &report.actions[0];
+    assert_eq!((repair.id, repair.nodes.as_slice()), ("restart-with-flag", [Subject::Controller(3001)].as_slice()));
 }
 
 async fn compare_all(cases: Vec<Case<'_>>) {
