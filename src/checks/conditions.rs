@@ -87,10 +87,14 @@ pub(crate) static CLUSTER_DECLARED: Condition =
 /// Kafka before 3.7 doesn't report the configuration of a controller.
 pub(crate) static CONFIGURATION_REPORTED: Condition = Condition {
     allows_no_subjects: true,
-    // `quorum-has-leader` reports why the condition is unknown.
-    is_reported_elsewhere: true,
     ..applies("to controllers that report their configuration, if the quorum has a leader", |view, subject| {
-        all([LIVE_LEADER.read(view, subject), reports_configuration(view, subject)])
+        // `quorum-has-leader` reports a leader that is missing or unknown.
+        let has_leader = LIVE_LEADER.read(view, subject).is_ok_and(|has_leader| has_leader.value);
+        match reports_configuration(view, subject) {
+            // A stage doesn't need DescribeConfigs, and the other questions report the missing permission.
+            Err(failure) if failure.error.kind.is_access_denied() => measured(false, None),
+            is_reported => all([measured(has_leader, None), is_reported]),
+        }
     })
 };
 
