@@ -29,7 +29,6 @@ fn healthy_probe(second: bool) -> Probe {
     for broker in &mut brokers {
         broker.metadata = lists(&listed);
         broker.topics = shows(Vec::new());
-        broker.configs = Response::default();
         broker.api_versions.result.as_mut().expect("it answers").features.epoch = Some(7);
     }
     let mut leader = leader(3001, &[(3002, Some(400))]);
@@ -37,6 +36,9 @@ fn healthy_probe(second: bool) -> Probe {
     let [one, two] = brokers;
     let pages = [page(3001, 1.0), page(3002, 1.0), MetricsPage { owner: PageOwner::Id(1), ..page(1, 4.0) }];
     let mut probe = probe([leader, standby(3002), one, two], pages);
+    for node in &mut probe.nodes {
+        node.configs = Response::default();
+    }
     for (at, bean, value) in [
         (0, "GlobalTopicCount", "4.0"),
         (0, "FencedBrokerCount", "0.0"),
@@ -190,7 +192,7 @@ const CASES: [(&str, Option<Change>, Change, FindingStatus); 41] = [
     ("zookeeper-runs", None, |_| (), FindingStatus::Skipped),
     ("controller-knows-voters", Some(|it| both(it, |probe| {
         probe.nodes[STANDBY].configs = probe_response(Ok(Configs { id: 3002, ..Configs::default() }));
-    })), |_| (), FindingStatus::Skipped),
+    })), |it| both(it, |probe| probe.nodes[STANDBY].configs = silent()), FindingStatus::Unknown),
     ("controller-answers", None, |it| both(it, |probe| probe.nodes[STANDBY].api_versions = silent()), FindingStatus::Unknown),
     ("quorum-has-leader", Some(|it| both(it, |probe| probe.nodes[LEADER] = standby(3001))), no_quorum, FindingStatus::Unknown),
     ("controller-votes", Some(|it| quorum(it, |said| said.observers = said.voters.split_off(1))), no_quorum, FindingStatus::Unknown),
