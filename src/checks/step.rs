@@ -142,7 +142,7 @@ pub(crate) const fn turn(id: &'static str, scope: Scope, assertion: Assertion, f
     })
 }
 
-/// A node that restarts looks like one that has failed, and only the first one comes back by itself.
+/// A node that has failed looks like a node that is restarting, but waiting does not bring it back.
 fn if_node_stays_down(view: &ClusterView<'_>) -> Option<Caution> {
     let caution = Caution::new("node-stays-down", "If a node stays down, run {question}.");
     let has_failed = |node: Subject| presence(view, node).has_failed();
