@@ -15,9 +15,9 @@ use crate::checks::stop::{MAJORITY_REMAINS, NO_SHARED_PARTITION, REPLICAS_CAN_RE
 use crate::checks::zookeeper::ZOOKEEPER_NOT_REACHED;
 use crate::judge::addendum::Addendum;
 use crate::judge::question::{Arguments, Gate, GateQuery, Parameter, Steps};
-use crate::probe::snapshot::{NodeId, Role, Snapshot};
+use crate::probe::snapshot::{NodeId, Snapshot};
 use crate::report::Report;
-use crate::signals::brokers::{any_in_mode, zookeeper_controller};
+use crate::signals::brokers::{any_in_mode, is_on_zookeeper, zookeeper_controller};
 use crate::signals::presence::{Presence, is_fenced, is_useless, presence};
 use crate::signals::subject::{Subject, list};
 use crate::signals::truth::all;
@@ -81,10 +81,6 @@ static KRAFT_BROKER_HANDS_OVER: Condition =
 fn stopping_brokers(view: &ClusterView<'_>) -> impl Iterator<Item = NodeId> {
     let ids = view.proposal.stop.ids().into_iter().filter(|id| view.knows_broker(*id) && !is_fenced(view, *id));
     ids.filter(|id| !is_useless(view, *id) && presence(view, Subject::Broker(*id)) != Presence::Down)
-}
-
-fn is_on_zookeeper(view: &ClusterView<'_>, id: NodeId) -> bool {
-    view.broker(id).is_ok_and(|(_, role)| role == Role::ZookeeperBroker)
 }
 
 const ONLY_METADATA_COPY: Notice = Notice {

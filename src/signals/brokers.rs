@@ -123,6 +123,11 @@ pub(crate) fn all_in_mode(view: &ClusterView<'_>, wanted: BrokerMode) -> bool {
     !view.known_brokers.is_empty() && view.known_brokers.iter().all(|id| has_mode(view, *id, wanted))
 }
 
+/// Whether the broker responds and uses ZooKeeper, with or without the migration flag.
+pub(crate) fn is_on_zookeeper(view: &ClusterView<'_>, id: NodeId) -> bool {
+    view.broker(id).is_ok_and(|(_, role)| role == Role::ZookeeperBroker)
+}
+
 /// Whether the broker certainly doesn't have the migration flag. Kafka 3.4 doesn't report it.
 pub(crate) fn uses_plain_zookeeper(view: &ClusterView<'_>, id: NodeId) -> bool {
     mode(view, id).is_ok_and(|mode| mode.upper_bound() == BrokerMode::Zookeeper)
@@ -139,8 +144,8 @@ pub(crate) fn any_on_zookeeper(view: &ClusterView<'_>) -> SignalResult<bool> {
 
 /// An address without a known id still counts as a broker.
 fn find_broker_on_zookeeper(view: &ClusterView<'_>) -> SignalResult<bool> {
-    let is_on_zookeeper = |node: &&Node| node.versions().is_some_and(|it| it.role() == Some(Role::ZookeeperBroker));
-    if let Some(node) = view.unidentified_brokers().find(is_on_zookeeper) {
+    let uses_zookeeper = |node: &&Node| node.versions().is_some_and(|it| it.role() == Some(Role::ZookeeperBroker));
+    if let Some(node) = view.unidentified_brokers().find(uses_zookeeper) {
         return measured(true, api_versions_evidence(node, "ApiKeys"));
     }
     let mut missing: Option<Box<Unavailable>> = None;

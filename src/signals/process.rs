@@ -1,9 +1,9 @@
 //! The process of a node: whether it has restarted or is shutting down, and its rack.
 
 use crate::probe::node::BROKER_RACK;
-use crate::probe::snapshot::{ErrorKind, Incarnation, NodeId, Role};
+use crate::probe::snapshot::{ErrorKind, Incarnation, NodeId};
 use crate::probe::zookeeper::as_zookeeper_error;
-use crate::signals::brokers::uses_plain_zookeeper;
+use crate::signals::brokers::{is_on_zookeeper, uses_plain_zookeeper};
 use crate::signals::configuration::configs;
 use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;
@@ -32,7 +32,7 @@ pub(crate) fn incarnation(view: &ClusterView<'_>, id: NodeId) -> Known<Incarnati
     if in_zookeeper.is_some() || in_log.is_some() || !is_running {
         return Ok(Incarnation { in_zookeeper, in_log });
     }
-    if view.broker(id).is_ok_and(|(_, role)| role == Role::ZookeeperBroker) {
+    if is_on_zookeeper(view, id) {
         znodes.map_err(as_zookeeper_error).or_else(|error| unavailable(error, None))?;
         return unknown(ErrorKind::NotShown, "its registration in ZooKeeper wasn't read", None);
     }

@@ -1,6 +1,7 @@
 //! A node is a process with one or two roles.
 
 use crate::probe::snapshot::{NodeId, Role};
+use crate::signals::brokers::is_on_zookeeper;
 use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;
 use crate::signals::{Signal, api_versions_evidence, controller_id, measured, signal};
@@ -22,7 +23,7 @@ impl Roles {
 /// `process.roles`, so the setting of a running node decides.
 pub(crate) fn roles(view: &ClusterView<'_>, id: NodeId) -> Roles {
     // A controller with the id of a ZooKeeper broker is another process.
-    if view.broker(id).is_ok_and(|(_, role)| role == Role::ZookeeperBroker) {
+    if is_on_zookeeper(view, id) {
         return Roles { is_broker: true, is_controller: false };
     }
     let nodes = [Subject::Broker(id), Subject::Controller(id)];

@@ -75,11 +75,10 @@ impl<'a> ClusterView<'a> {
         };
         let broker_lists: Vec<&BrokerList> = probe.broker_lists().collect();
         let listed = broker_lists.iter().flat_map(|list| list.iter()).map(|(id, _)| id);
-        // A ZooKeeper broker that is down is in no list, but still has its replicas. During the migration, the controllers
-        // register it.
-        let has_controllers = probe.nodes_of(NodeKind::Controller).any(|node| node.versions().is_some());
+        // A broker that is down is in no list, but still has its replicas. Only the metadata log tells it from a removed one.
+        let has_log = probe.nodes.iter().any(|node| node.log.result.is_ok());
         let topics = probe.nodes.iter().flat_map(|node| &node.topics.result).flat_map(|topics| &topics.assigned);
-        let with_replicas = topics.flat_map(BTreeMap::keys).filter(|_| declared.brokers.is_none() && !has_controllers);
+        let with_replicas = topics.flat_map(BTreeMap::keys).filter(|_| declared.brokers.is_none() && !has_log);
         let discovered: BTreeSet<NodeId> = listed.chain(index.brokers.keys()).chain(with_replicas).copied().collect();
         // The leader also knows a controller that can't be reached from here and doesn't vote. One that has just been
         // removed and stopped is still an observer, but refuses connections.

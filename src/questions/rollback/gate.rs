@@ -191,5 +191,5 @@ static LEAVE_MIGRATION: Step = Step {
     ..step("take the last step of the rollback: restart the brokers without the migration flag")
 };
 
-/// No broker has the migration flag any more.
-static FINISH: Step = Step { ..LEAVE_MIGRATION };
+/// No known broker has the migration flag any more.
+static FINISH: Step = Step { done: &[BROKER_LEFT_MIGRATION, BROKERS_KNOWN], ..LEAVE_MIGRATION };

@@ -1,12 +1,15 @@
 //! Whether a node may stop now, judged as if it had already stopped. So two failed nodes don't wait for each other.
 
-use crate::probe::snapshot::{ErrorKind, Generation, NodeId, Partition, Role, Waiver};
-use crate::signals::brokers::{BROKER_MODE, BROKER_ON_ZOOKEEPER, LAST_KNOWN_BROKER_MODE, ZK_MIGRATION_READY};
+use crate::probe::snapshot::{ErrorKind, Generation, NodeId, Partition, Waiver};
+use crate::signals::brokers::{
+    BROKER_MODE, BROKER_ON_ZOOKEEPER, LAST_KNOWN_BROKER_MODE, ZK_MIGRATION_READY, is_on_zookeeper,
+};
 use crate::signals::cluster::CLUSTER_MATCH;
 use crate::signals::configuration::{KNOWS_VOTERS, configs};
 use crate::signals::content::unstorable;
 use crate::signals::control::{is_controlled_by, may_go_back};
-use crate::signals::deltas::{LEADER_UNCHANGED, LOST_RECORDS, METADATA_EXISTS};
+use crate::signals::deltas::{LEADER_UNCHANGED, LOST_RECORDS, METADATA_EXISTS, VOTER_FETCHES};
+use crate::signals::identity::node_error;
 use crate::signals::migration_state::{IN_DUAL_WRITE, MIGRATION_STATE, POST_MIGRATION_OBSERVED};
 use crate::signals::old_metadata::has_old_metadata;
 use crate::signals::presence::{Presence, is_fenced, is_useless, presence, require_reached};
@@ -118,8 +121,8 @@ fn zookeeper_refuses(view: &ClusterView<'_>) -> SignalResult<bool> {
 }
 
 fn broker_needs_zookeeper(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
-    let is_on_zookeeper = BROKER_MODE.at_most(BrokerMode::Migration).holds(view, Subject::Broker(id));
-    harmful_if(all([zookeeper_refuses(view), is_on_zookeeper]), WITHOUT_ZOOKEEPER)
+    let uses_zookeeper = BROKER_MODE.at_most(BrokerMode::Migration).holds(view, Subject::Broker(id));
+    harmful_if(all([zookeeper_refuses(view), uses_zookeeper]), WITHOUT_ZOOKEEPER)
 }
 
 fn controller_needs_zookeeper(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
@@ -150,8 +153,7 @@ fn broker_cant_register(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool
 
 /// A broker that starts drops the replicas of all topics that the controllers don't have.
 fn metadata_is_lost(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
-    let is_on_zookeeper = view.broker(id).is_ok_and(|(_, role)| role == Role::ZookeeperBroker);
-    if is_on_zookeeper || !view.live_leader().is_ok_and(|leader| !leader.is_followed_by(id)) {
+    if is_on_zookeeper(view, id) || !view.live_leader().is_ok_and(|leader| !leader.is_followed_by(id)) {
         return measured(false, None);
     }
     let reason = format!("the controllers have lost metadata, so it would {}", fate_of_stray_replicas(view, id));
@@ -185,12 +187,25 @@ fn start_undoes_rollback(view: &ClusterView<'_>, id: NodeId) -> SignalResult<boo
 
 /// The first controller that restarted without its list of voters shows what the others have in their files.
 fn voters_are_missing(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
-    let others = view.known_controllers.iter().filter(|other| **other != id && view.controller(**other).is_ok());
-    any(others.map(|other| match KNOWS_VOTERS.read(view, Subject::Controller(*other)) {
+    if !view.live_leader().is_ok_and(|leader| !leader.quorum_info.is_dynamic()) {
+        return measured(false, None);
+    }
+    // A voter that hangs, but still fetches, has to stand in for one that stops. A closed port is no sign of a fault.
+    let stands_in = |other: NodeId| {
+        let other = Subject::Controller(other);
+        presence(view, other) == Presence::Hangs
+            && VOTER_FETCHES.read(view, other).is_ok_and(|fetches| fetches.value)
+            && !presence(view, Subject::Controller(id)).has_failed()
+    };
+    let counts = |other: &NodeId| *other != id && (view.controller(*other).is_ok() || stands_in(*other));
+    let others = view.known_controllers.iter().copied().filter(counts);
+    any(others.map(|other| match KNOWS_VOTERS.read(view, Subject::Controller(other)) {
         Ok(knows) if !knows.value => {
             harmful(format!("controller {other} has lost {VOTERS}, so correct the files of all controllers first"))
         }
-        Err(failure) if is_hidden(failure.error.kind) && view.live_leader().is_ok() => Err(failure),
+        Err(failure) if is_hidden(failure.error.kind) => Err(failure),
+        // After a lost response, a node gets no further request.
+        Err(_) if let Some(error) = view.controller(other).ok().and_then(node_error) => unavailable(error, None),
         _ => measured(false, None),
     }))
 }

@@ -1,6 +1,8 @@
 //! What can't be read never opens a gate. Every question is asked twice: by a login that sees everything, and with one
 //! thing hidden. The second answer never allows what the first one forbids.
 
+mod exceptions;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::sync::Arc;
@@ -16,8 +18,10 @@ use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::complete::{Options, evaluate_with};
 use kraft_check::questions::migration::status::status;
 use kraft_check::questions::{GATES, ask, every_stage};
-use kraft_check::report::Report;
-use kraft_check::report::exit::{BLOCKED, COMPLETE, DONE, UNKNOWN, for_report};
+use kraft_check::remedies::question::Topic;
+use kraft_check::report::action::Action;
+use kraft_check::report::exit::{COMPLETE, DONE, for_report};
+use kraft_check::report::{FindingStatus, Report};
 use kraft_check::signals::subject::{Member, Subject};
 use kraft_check::simulator::{Cluster, Fault, FaultTarget, NodeFault, Phase, SharedCluster, Version, phases};
 use support::random::{cases, seed};
@@ -26,6 +30,7 @@ use crate::harness::gates::membership;
 use crate::harness::gates::rollback;
 use crate::harness::simulated::limited::{Failure, Hidden, Limited, Permission};
 use crate::harness::simulated::{Fate, Simulated, cluster, endpoint, plan, two_probes};
+use crate::unknown::hidden::exceptions::Pair;
 use crate::unknown::silent_nodes::SIMILAR;
 
 const BROKERS: [NodeId; 3] = [1, 2, 3];
@@ -121,14 +126,26 @@ pub(crate) struct Answer {
     summary: String,
     /// The actions that delete data or can't be undone.
     dangerous: BTreeSet<&'static str>,
+    /// Whether the question is about one node, and this node has passed all of its own checks.
+    has_node_passed: bool,
+    knows_leader: bool,
 }
 
 impl Answer {
     pub(crate) fn of(report: &Report) -> Self {
         let dangerous = report.actions.iter().filter(|action| action.deletes_data || action.irreversible);
+        // The answer of `health` is compared, too.
+        let needs_health = |action: &Action| action.only_if.as_ref().is_some_and(|it| it.topic == Topic::Health);
+        let has_passed = |node| {
+            let own = report.findings.iter().filter(|finding| finding.subject == node && finding.expected.is_some());
+            own.map(|finding| finding.status)
+                .all(|status| [FindingStatus::Pass, FindingStatus::Skipped].contains(&status))
+        };
         Self {
+            has_node_passed: report.only.is_some_and(has_passed),
+            knows_leader: report.high_watermark.is_some(),
             code: for_report(report).code,
-            dangerous: dangerous.map(|action| action.id).collect(),
+            dangerous: dangerous.filter(|action| !needs_health(action)).map(|action| action.id).collect(),
             summary: report.summary.to_string(),
         }
     }
@@ -246,8 +263,7 @@ pub(crate) const SITUATIONS: [Situation; 17] = [
     ),
 ];
 
-/// Further situations, with up to two random faults in a random phase.
-const RANDOM_SITUATIONS: usize = 40;
+const RANDOM_SITUATIONS: u32 = 40;
 
 /// Excluded like [`SIMILAR`], which hide a node as [`Hidden::Node`] does, or because only the node itself shows the fault.
 const OF_NODE: [Fault; 3] = [Fault::Cut, Fault::TwoLeaders, Fault::OtherCluster];
@@ -301,32 +317,40 @@ struct Case<'a> {
     hidden: Vec<Hidden>,
 }
 
-/// Hides everything in each of [`SITUATIONS`], and something in random ones. Returns a random part, unless all cases are
-/// tested.
-fn selected_cases(phases: &[(String, Cluster)]) -> Vec<Case<'_>> {
+const ADDRESSES: [Addresses; 2] = [Addresses::All, Addresses::Bootstrap];
+
+/// Hides everything in each of [`SITUATIONS`]. Returns a random part, unless all cases are tested.
+fn known_cases(phases: &[(String, Cluster)]) -> Vec<Case<'_>> {
     let mut random = fastrand::Rng::with_seed(seed());
-    let (faults, mut things) = (every_fault(), hidden_things());
+    let mut things = hidden_things();
     let mut all = Vec::new();
     for (phase, faults) in SITUATIONS {
         let phase = phases.iter().find(|(id, _)| id == phase).expect("a phase");
         random.shuffle(&mut things);
         for hidden in things.chunks(THINGS) {
-            let addresses = random.choice([Addresses::All, Addresses::Bootstrap]).expect("one of two");
+            let addresses = random.choice(ADDRESSES).expect("one of two");
             all.push(Case { phase, faults: faults.to_vec(), addresses, hidden: hidden.to_vec() });
         }
-    }
-    for _ in 0..RANDOM_SITUATIONS {
-        let count = random.usize(0..=2);
-        all.push(Case {
-            phase: random.choice(phases).expect("a phase"),
-            faults: random.choose_multiple(faults.iter().copied(), count),
-            addresses: random.choice([Addresses::All, Addresses::Bootstrap]).expect("one of two"),
-            hidden: random.choose_multiple(things.iter().copied(), THINGS),
-        });
     }
     random.shuffle(&mut all);
     all.truncate(cases(u32::try_from(all.len()).expect("a number of cases")) as usize);
     all
+}
+
+/// Hides something in a random phase with up to two random faults.
+fn random_cases(phases: &[(String, Cluster)]) -> Vec<Case<'_>> {
+    let mut random = fastrand::Rng::with_seed(seed());
+    let (faults, things) = (every_fault(), hidden_things());
+    let case = |_| {
+        let count = random.usize(0..=2);
+        Case {
+            phase: random.choice(phases).expect("a phase"),
+            faults: random.choose_multiple(faults.iter().copied(), count),
+            addresses: random.choice(ADDRESSES).expect("one of two"),
+            hidden: random.choose_multiple(things.iter().copied(), THINGS),
+        }
+    };
+    (0..cases(RANDOM_SITUATIONS)).map(case).collect()
 }
 
 /// Why the second answer is wrong.
@@ -340,44 +364,24 @@ pub(crate) fn difference(before: &Answer, after: &Answer) -> Option<String> {
 /// For each question and each wrong answer, what was hidden.
 type Findings = BTreeMap<(String, String), Vec<String>>;
 
-/// Whether a broker that is down makes the answer about another node unknown, because it might use ZooKeeper again. And
-/// `stage --only` reports what one node has done, unless a danger elsewhere is known. In a rollback, no controller needs
-/// to run for that, and controllers that crash look like stopped ones.
-fn is_too_careful(question: &Question, before: &Answer, case: &Case<'_>, hidden: Hidden) -> bool {
-    let is_down = |(node, fault): &(NodeId, Fault)| *fault == Fault::Down && BROKERS.contains(node);
-    let is_about_others =
-        ["--only", "-controller", "quorum-provisioned"].iter().any(|it| question.command.contains(it));
-    // A node that accepts connections and never responds hangs, whatever its role, and a restart is the cure.
-    let is_cure = |id: NodeId| question.command == format!("gate restart --only controller/{id}");
-    matches!(hidden, Hidden::Node(id, Failure::Silent) if is_cure(id))
-        || starts_stopped_broker(question, case, hidden)
-        || before.code == UNKNOWN.code && is_about_others && case.faults.iter().any(is_down)
-        || question.command.starts_with("gate rollback --only") && hidden == Hidden::Controllers(Failure::Refused)
-        || question.command.starts_with("stage")
-            && question.command.contains("--only")
-            && (before.code == BLOCKED.code || case.phase.0 == "controllers-stopped")
-}
-
-/// A rollback lets every broker start that is down. Without controllers, no node shows that a refusing broker still runs.
-fn starts_stopped_broker(question: &Question, case: &Case<'_>, hidden: Hidden) -> bool {
-    let Some(id) = question.command.strip_prefix("gate rollback --only broker/") else { return false };
-    let id: NodeId = id.parse().expect("an id");
-    case.faults.contains(&(id, Fault::Down))
-        || case.phase.0 == "controllers-stopped" && hidden == Hidden::Node(id, Failure::Refused)
-}
-
 async fn compare(case: &Case<'_>, questions: &[Question], findings: &mut Findings) {
     let Case { phase: (phase, cluster), faults, addresses, hidden } = case;
     let cluster = happen(faults, cluster);
     let complete = snapshot(&cluster, *addresses, None).await.expect("a complete snapshot");
     let answers = questions.iter().map(|question| (question, Answer::of(&(question.ask)(&complete))));
-    let closed: Vec<_> = answers.filter(|(_, answer)| !answer.is_green()).collect();
+    let mut closed: Vec<_> = answers.filter(|(_, answer)| !answer.is_green()).collect();
+    // Any answer may repeat a repair that `health` advises when it sees everything.
+    let repairs = Answer::of(&health(&complete)).dangerous;
+    for (_, answer) in &mut closed {
+        answer.dangerous.extend(&repairs);
+    }
     let faults: Vec<String> = faults.iter().map(|(node, fault)| format!(" {node}={}", fault.name())).collect();
     for hidden in hidden {
         let Some(less) = snapshot(&cluster, *addresses, Some(*hidden)).await else { continue };
-        let is_compared = |(question, before): &&(&Question, Answer)| !is_too_careful(question, before, case, *hidden);
-        for (question, before) in closed.iter().filter(is_compared) {
-            if let Some(difference) = difference(before, &Answer::of(&(question.ask)(&less))) {
+        for (question, before) in &closed {
+            let after = &Answer::of(&(question.ask)(&less));
+            let pair = Pair { command: &question.command, case, hidden: *hidden, before, after };
+            if let Some(difference) = difference(before, after).filter(|_| !pair.is_exception()) {
                 let answer = format!("{phase};{} ({addresses:?}): {difference}", faults.concat());
                 findings.entry((question.command.clone(), answer)).or_default().push(hidden.to_string());
             }
@@ -387,7 +391,12 @@ async fn compare(case: &Case<'_>, questions: &[Question], findings: &mut Finding
 
 #[tokio::test(start_paused = true)]
 async fn what_is_hidden_never_opens_a_gate() {
-    compare_all(selected_cases(&clusters())).await;
+    compare_all(known_cases(&clusters())).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn what_is_hidden_opens_no_gate_after_random_faults() {
+    compare_all(random_cases(&clusters())).await;
 }
 
 /// The random part of a short run would miss these cases.
@@ -407,6 +416,26 @@ async fn running_node_that_this_host_cannot_query_still_closes_the_gate() {
         case("broker-1-on-kraft", &[(3001, Fault::FlagOff)], &[Hidden::Controllers(Failure::TimedOut)]),
         case("controller-3001-without-the-flag", &[], &node(3001)),
         case("broker-1-on-kraft", &[(3003, Fault::NoStaticList)], &[Hidden::Api(ApiKey::DescribeConfigs, Some(3003))]),
+        case("broker-1-on-kraft", &[(3003, Fault::NoStaticList)], &node(3003)),
+        case("broker-1-on-kraft", &[(3002, Fault::NoStaticList)], &[Hidden::Api(ApiKey::DescribeQuorum, Some(3002))]),
+    ])
+    .await;
+}
+
+/// No broker lists it, and `--expect-brokers` isn't set.
+#[tokio::test(start_paused = true)]
+async fn stopped_broker_closes_the_gate_without_the_metadata_log() {
+    let phases = clusters();
+    let case = |phase: &str, faults: &[(NodeId, Fault)], permission| Case {
+        phase: phases.iter().find(|(id, _)| id == phase).expect("a phase"),
+        faults: faults.to_vec(),
+        addresses: Addresses::Bootstrap,
+        hidden: vec![Hidden::Permission(permission), Hidden::Api(ApiKey::Fetch, None)],
+    };
+    compare_all(vec![
+        case("broker-2-on-kraft", &[(2, Fault::UnderReplicated), (1, Fault::Down)], Permission::ClusterAction),
+        case("metadata-copied", &[(1, Fault::Down)], Permission::ClusterAction),
+        case("quorum-up", &[(2, Fault::Down)], Permission::Any),
     ])
     .await;
 }

@@ -1,0 +1,126 @@
+//! The cases in which an answer may allow more with less knowledge, each with its reason.
+
+use kafka_protocol::messages::ApiKey;
+use kraft_check::probe::snapshot::NodeId;
+use kraft_check::report::exit::{BLOCKED, DONE, UNKNOWN};
+use kraft_check::simulator::Fault;
+
+use crate::harness::simulated::limited::{Failure, Hidden, Permission};
+use crate::unknown::hidden::{Answer, BROKERS, CONTROLLERS, Case, NEW_BROKER};
+
+/// Two answers to the same question: with everything visible, and with one thing hidden.
+pub(super) struct Pair<'a> {
+    pub(super) command: &'a str,
+    pub(super) case: &'a Case<'a>,
+    pub(super) hidden: Hidden,
+    pub(super) before: &'a Answer,
+    pub(super) after: &'a Answer,
+}
+
+impl Pair<'_> {
+    pub(super) fn is_exception(&self) -> bool {
+        self.cures_hanging_node()
+            || self.starts_stopped_broker()
+            || self.misses_stopped_broker()
+            || self.reports_own_step()
+            || self.takes_controllers_for_stopped()
+            || self.forgets_stopped_controllers()
+            || self.trusts_voter_behind_firewall()
+            || self.finds_leader()
+            || self.restarts_without_majority()
+            || self.stops_idle_controllers()
+    }
+
+    /// The id at the end of a command that begins with this text.
+    fn id_after(&self, prefix: &str) -> Option<NodeId> {
+        self.command.strip_prefix(prefix).map(|id| id.parse().expect("an id"))
+    }
+
+    fn is_stage_of_node(&self) -> bool {
+        self.command.starts_with("stage") && self.command.contains("--only")
+    }
+
+    fn has_broker_with(&self, fault: Fault) -> bool {
+        BROKERS.iter().any(|id| self.case.faults.contains(&(*id, fault)))
+    }
+
+    /// A node that accepts connections and never responds hangs, and a restart is the cure. Brokers that hang don't wait
+    /// for each other.
+    fn cures_hanging_node(&self) -> bool {
+        let Hidden::Node(id, Failure::Silent) = self.hidden else { return false };
+        self.id_after("gate restart --only controller/") == Some(id)
+            || self.id_after("gate restart --only broker/") == Some(id) && self.has_broker_with(Fault::Silent)
+    }
+
+    /// A rollback lets every broker start that is down. Only the metadata log and the leader can show that a fenced or a
+    /// refusing broker still runs.
+    fn starts_stopped_broker(&self) -> bool {
+        let Some(id) = self.id_after("gate rollback --only broker/") else { return false };
+        let refuses =
+            self.hidden == Hidden::Node(id, Failure::Refused) || self.case.faults.contains(&(id, Fault::Refuse));
+        [Fault::Down, Fault::Fenced].iter().any(|fault| self.case.faults.contains(&(id, *fault)))
+            || refuses && !self.after.knows_leader
+    }
+
+    /// A broker that is down makes the answer about another node unknown, because it might use ZooKeeper again.
+    fn misses_stopped_broker(&self) -> bool {
+        let is_about_others =
+            ["--only", "-controller", "quorum-provisioned"].iter().any(|it| self.command.contains(it));
+        self.before.code == UNKNOWN.code && is_about_others && self.has_broker_with(Fault::Down)
+    }
+
+    /// `--only` reports what one node has done, unless a danger elsewhere is known or in doubt.
+    fn reports_own_step(&self) -> bool {
+        let doubts_others = self.before.code == UNKNOWN.code && self.before.has_node_passed;
+        self.is_stage_of_node() && (self.before.code == BLOCKED.code || doubts_others)
+            || self.after.code == DONE.code && doubts_others
+    }
+
+    /// In a rollback, controllers that this host can't reach look like stopped ones.
+    fn takes_controllers_for_stopped(&self) -> bool {
+        self.command.starts_with("gate rollback --only") && self.hidden == Hidden::Controllers(Failure::Refused)
+    }
+
+    /// After the rollback has stopped the controllers, only a broker with the migration flag makes an answer wait for them.
+    fn forgets_stopped_controllers(&self) -> bool {
+        let phase = &self.case.phase.0;
+        let are_stopped = phase.starts_with("controllers-") || phase.ends_with("back-on-zookeeper");
+        are_stopped && (self.is_stage_of_node() || self.command == format!("gate remove-broker {NEW_BROKER}"))
+    }
+
+    /// A controller may restart if the ports of the others are closed to this host. Only they know their lists of voters.
+    fn trusts_voter_behind_firewall(&self) -> bool {
+        let is_closed = |id: NodeId| {
+            matches!(self.hidden, Hidden::Controllers(_)) || self.hidden == Hidden::Node(id, Failure::Refused)
+        };
+        let lacks_voters =
+            |(id, fault): &(NodeId, Fault)| *fault == Fault::NoStaticList && CONTROLLERS.contains(id) && is_closed(*id);
+        let stops_controller = ["gate restart --only controller/", "gate replace-controller"]
+            .iter()
+            .any(|it| self.command.starts_with(it));
+        stops_controller && self.case.faults.iter().any(lacks_voters)
+    }
+
+    /// Only one broker is asked for the leader. If this one is hidden, the next one can know more.
+    fn finds_leader(&self) -> bool {
+        self.after.knows_leader && !self.before.knows_leader
+    }
+
+    /// A quorum without a leader has no majority to lose if one of its two remaining controllers seems to hang.
+    fn restarts_without_majority(&self) -> bool {
+        let hangs = matches!(self.hidden, Hidden::Api(ApiKey::DescribeQuorum, _) | Hidden::Node(3001.., _));
+        let has_no_leader = self.case.faults.iter().any(|(_, fault)| *fault == Fault::NoLeader);
+        self.id_after("gate restart --only controller/").is_some() && hangs && has_no_leader
+    }
+
+    /// Before the metadata is migrated, the controllers hold nothing, so their stop doesn't depend on ZooKeeper. Its address
+    /// is in the settings of the nodes.
+    fn stops_idle_controllers(&self) -> bool {
+        let phase = &self.case.phase.0;
+        let is_idle = phase == "quorum-up" || phase.ends_with("in-migration-mode") && !phase.contains("back");
+        let hides_settings =
+            matches!(self.hidden, Hidden::Permission(Permission::DescribeConfigsOfCluster | Permission::Any));
+        let is_zookeeper_down = self.case.faults.iter().any(|(_, fault)| *fault == Fault::ZookeeperDown);
+        self.command == "gate rollback" && is_idle && hides_settings && is_zookeeper_down
+    }
+}
