@@ -2,10 +2,10 @@
 
 use std::rc::Rc;
 
-use crate::checks::Check;
 use crate::checks::cause::{Cause, CauseStatus, Proof};
 use crate::checks::conditions::Condition;
 use crate::checks::risk::{Covers, Risk};
+use crate::checks::{Check, Failure};
 use crate::judge::compare::{Outcome, compare};
 use crate::judge::placeholders::fill_finding;
 use crate::probe::snapshot::{Error, ErrorKind};
@@ -83,7 +83,13 @@ pub(crate) fn evaluate_scope(check: &'static Check, view: &ClusterView<'_>) -> V
 pub(crate) fn evaluate_node(checks: &[&'static Check], view: &ClusterView<'_>, node: Subject) -> Vec<CheckResult> {
     let node_checks = || checks.iter().copied().filter(|check| check.scope.includes(node));
     let matching = node_checks().filter(|check| check.scope.resolve(view).contains(&node));
-    let results: Vec<CheckResult> = matching.map(|check| evaluate_subject(check, view, node)).collect();
+    let mut results: Vec<CheckResult> = matching.map(|check| evaluate_subject(check, view, node)).collect();
+    // If the step of the node isn't due yet, the checks of the cluster say what comes first.
+    let steps = || results.iter().filter(|it| it.check.failure == Failure::StepDue);
+    if steps().next().is_some() && steps().all(|it| it.finding.status == FindingStatus::Skipped) {
+        let of_cluster = checks.iter().filter(|check| check.scope.is_singleton());
+        results.extend(of_cluster.flat_map(|check| evaluate_scope(check, view)));
+    }
     if !results.is_empty() {
         return results;
     }

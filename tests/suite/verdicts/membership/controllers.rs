@@ -4,7 +4,7 @@ use kraft_check::judge::question::Gate;
 use kraft_check::probe::snapshot::{Endpoint, Node, NodeId, Placement, Snapshot};
 use kraft_check::questions::membership::controllers::{ADD, REMOVE, REPLACE};
 use kraft_check::questions::membership::dynamic_quorum::QUORUM_DYNAMIC;
-use kraft_check::questions::migration::complete::evaluate;
+use kraft_check::questions::migration::complete::{Options, evaluate, evaluate_with};
 use kraft_check::questions::migration::status::status;
 use kraft_check::report::{Report, Verdict};
 use kraft_check::signals::subject::{Member, Subject};
@@ -47,6 +47,15 @@ async fn controllers_of_a_dynamic_quorum_can_change() {
     }
     assert_eq!(answer(&ADD, 3004, &snapshot), (Verdict::NotYet, vec!["start-observer"]));
     assert_eq!(answer(&REMOVE, 3004, &snapshot), (Verdict::Done, vec![]));
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_node_has_taken_its_step_while_the_quorum_is_static() {
+    let snapshot = snapshot(STATIC, &[]).await;
+    for node in [Subject::Broker(2), Subject::Controller(3001)] {
+        let report = evaluate_with(&QUORUM_DYNAMIC, Options { only: Some(node), with_health: false }, &snapshot);
+        assert_eq!(report.summary.to_string(), "Not yet: the quorum is static.");
+    }
 }
 
 /// Each precondition in the list must be a gate that is open exactly then.

@@ -44,8 +44,11 @@ fn only_flag_evaluates_node_checks_and_all_guards() {
                 let expected = comparable_findings(&whole.findings, of_node);
                 let known = whole.findings.iter().any(|finding| finding.subject == node && !is_guard(finding));
                 if known {
+                    // A node that fails a check also gets the cause, which can be about the whole cluster.
+                    let has_failed = alone.findings.iter().any(|it| it.subject == node && fails(it));
+                    let is_cause = |finding: &Finding| has_failed && !of_node(finding) && fails(finding);
                     assert_eq!(
-                        comparable_findings(&alone.findings, |_| true),
+                        comparable_findings(&alone.findings, |finding| !is_cause(finding)),
                         expected,
                         "{node} in {} of {name}",
                         stage.id
