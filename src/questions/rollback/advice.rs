@@ -74,7 +74,7 @@ pub(super) fn other_actions(query: &GateQuery<'_>, verdict: Verdict, mut repairs
     if let [wait] = repairs.as_slice()
         && wait.id == MAY_RESTART.remedy.id
     {
-        let mut starts = start_nodes(&just_stopped(view), view);
+        let mut starts = start_nodes(&just_failed(view), view);
         // The rest is about the controllers, which stay stopped in a rollback.
         starts.retain(|action| action.id == START_NODE.id);
         return if starts.is_empty() { around_needed_brokers(query, wait.clone()) } else { [starts, repairs].concat() };
@@ -84,10 +84,10 @@ pub(super) fn other_actions(query: &GateQuery<'_>, verdict: Verdict, mut repairs
     repairs
 }
 
-/// Brokers that refuse connections, although the cluster still lists them. They keep their file.
-fn just_stopped(view: &ClusterView<'_>) -> Vec<Outage> {
+/// Brokers that refuse connections or hang, although the cluster still lists them. They keep their file.
+fn just_failed(view: &ClusterView<'_>) -> Vec<Outage> {
     let is_needed = |outage: &Outage| matches!(outage.node, Some(Subject::Broker(id)) if !is_given_up(view, id));
-    outages(view).into_iter().filter(|outage| outage.has_stopped() && is_needed(outage)).collect()
+    outages(view).into_iter().filter(|outage| outage.presence.has_failed() && is_needed(outage)).collect()
 }
 
 /// Step 3 doesn't wait for them, because the cluster has no controller until then. If the closed gate is itself about such

@@ -420,6 +420,12 @@ fn an_operator_without_judgement_gets_back_to_zookeeper() {
     review(Way::Back, &accidents.map(|accidents| (BACK_FROM, accidents)).collect::<Vec<_>>());
 }
 
+/// The sample of a short run would miss this case.
+#[test]
+fn the_way_back_begins_with_a_broker_that_hangs() {
+    review(Way::Back, &[(BACK_FROM, vec![Hung(2)])]);
+}
+
 fn review(way: Way, cases: &[(usize, Vec<Accident>)]) {
     let mut failures = Vec::new();
     for (phase, accidents) in sample(cases) {
