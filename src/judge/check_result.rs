@@ -84,9 +84,9 @@ pub(crate) fn evaluate_node(checks: &[&'static Check], view: &ClusterView<'_>, n
     let node_checks = || checks.iter().copied().filter(|check| check.scope.includes(node));
     let matching = node_checks().filter(|check| check.scope.resolve(view).contains(&node));
     let mut results: Vec<CheckResult> = matching.map(|check| evaluate_subject(check, view, node)).collect();
-    // If the step of the node isn't due yet, the checks of the cluster say what comes first.
-    let steps = || results.iter().filter(|it| it.check.failure == Failure::StepDue);
-    if steps().next().is_some() && steps().all(|it| it.finding.status == FindingStatus::Skipped) {
+    // Unless the step of the node is known to be due, the checks of the cluster say what comes first.
+    let steps = || results.iter().map(|it| it.check).filter(|check| check.failure == Failure::StepDue);
+    if steps().next().is_some() && !steps().any(|check| matches!(Applies::read(check, view, node), Applies::Yes)) {
         let of_cluster = checks.iter().filter(|check| check.scope.is_singleton());
         results.extend(of_cluster.flat_map(|check| evaluate_scope(check, view)));
     }

@@ -20,6 +20,7 @@ pub(super) struct Pair<'a> {
 impl Pair<'_> {
     pub(super) fn is_exception(&self) -> bool {
         self.cures_hanging_node()
+            || self.starts_stopped_controller()
             || self.starts_stopped_broker()
             || self.misses_stopped_broker()
             || self.reports_own_step()
@@ -44,12 +45,29 @@ impl Pair<'_> {
         BROKERS.iter().any(|id| self.case.faults.contains(&(*id, fault)))
     }
 
+    /// The id of the controller that the step stops.
+    fn stopping_controller(&self) -> Option<NodeId> {
+        let is_stopped = |id: &NodeId| {
+            let commands = [format!("gate restart --only controller/{id}"), format!("gate replace-controller {id}")];
+            commands.iter().any(|command| command == self.command)
+        };
+        CONTROLLERS.into_iter().find(is_stopped)
+    }
+
     /// A node that accepts connections and never responds hangs, and a restart is the cure. Brokers that hang don't wait
     /// for each other.
     fn cures_hanging_node(&self) -> bool {
-        let Hidden::Node(id, Failure::Silent) = self.hidden else { return false };
-        self.id_after("gate restart --only controller/") == Some(id)
-            || self.id_after("gate restart --only broker/") == Some(id) && self.has_broker_with(Fault::Silent)
+        let seems_to_hang = |id| self.hidden == Hidden::Node(id, Failure::Silent);
+        let hangs = |id| seems_to_hang(id) || self.case.faults.contains(&(id, Fault::Silent));
+        self.stopping_controller().is_some_and(hangs)
+            || self.id_after("gate restart --only broker/").is_some_and(seems_to_hang)
+                && self.has_broker_with(Fault::Silent)
+    }
+
+    /// Only the leader can show that a refusing controller still runs.
+    fn starts_stopped_controller(&self) -> bool {
+        let refuses = |id| self.hidden == Hidden::Node(id, Failure::Refused);
+        self.stopping_controller().is_some_and(refuses) && !self.after.knows_leader
     }
 
     /// A rollback lets every broker start that is down. Only the metadata log and the leader can show that a fenced or a
@@ -76,16 +94,22 @@ impl Pair<'_> {
             || self.after.code == DONE.code && doubts_others
     }
 
-    /// In a rollback, controllers that this host can't reach look like stopped ones.
+    fn are_controllers_stopped(&self) -> bool {
+        let phase = &self.case.phase.0;
+        phase.starts_with("controllers-") || phase.ends_with("back-on-zookeeper")
+    }
+
+    /// In a rollback, controllers that refuse this host look like stopped ones. So does one that was started again.
     fn takes_controllers_for_stopped(&self) -> bool {
         self.command.starts_with("gate rollback --only") && self.hidden == Hidden::Controllers(Failure::Refused)
+            || self.are_controllers_stopped()
+                && matches!(self.hidden, Hidden::Node(3001.., Failure::Refused) | Hidden::Controllers(Failure::Refused))
     }
 
     /// After the rollback has stopped the controllers, only a broker with the migration flag makes an answer wait for them.
     fn forgets_stopped_controllers(&self) -> bool {
-        let phase = &self.case.phase.0;
-        let are_stopped = phase.starts_with("controllers-") || phase.ends_with("back-on-zookeeper");
-        are_stopped && (self.is_stage_of_node() || self.command == format!("gate remove-broker {NEW_BROKER}"))
+        self.are_controllers_stopped()
+            && (self.is_stage_of_node() || self.command == format!("gate remove-broker {NEW_BROKER}"))
     }
 
     /// A controller may restart if the ports of the others are closed to this host. Only they know their lists of voters.
@@ -93,12 +117,9 @@ impl Pair<'_> {
         let is_closed = |id: NodeId| {
             matches!(self.hidden, Hidden::Controllers(_)) || self.hidden == Hidden::Node(id, Failure::Refused)
         };
-        let lacks_voters =
-            |(id, fault): &(NodeId, Fault)| *fault == Fault::NoStaticList && CONTROLLERS.contains(id) && is_closed(*id);
-        let stops_controller = ["gate restart --only controller/", "gate replace-controller"]
-            .iter()
-            .any(|it| self.command.starts_with(it));
-        stops_controller && self.case.faults.iter().any(lacks_voters)
+        let is_doubtful =
+            |id: NodeId| [Fault::NoStaticList, Fault::Silent].iter().any(|it| self.case.faults.contains(&(id, *it)));
+        self.stopping_controller().is_some() && CONTROLLERS.into_iter().any(|id| is_doubtful(id) && is_closed(id))
     }
 
     /// Only one broker is asked for the leader. If this one is hidden, the next one can know more.
@@ -110,7 +131,7 @@ impl Pair<'_> {
     fn restarts_without_majority(&self) -> bool {
         let hangs = matches!(self.hidden, Hidden::Api(ApiKey::DescribeQuorum, _) | Hidden::Node(3001.., _));
         let has_no_leader = self.case.faults.iter().any(|(_, fault)| *fault == Fault::NoLeader);
-        self.id_after("gate restart --only controller/").is_some() && hangs && has_no_leader
+        self.stopping_controller().is_some() && hangs && has_no_leader
     }
 
     /// Before the metadata is migrated, the controllers hold nothing, so their stop doesn't depend on ZooKeeper. Its address
