@@ -30,6 +30,7 @@ impl Pair<'_> {
             || self.finds_leader()
             || self.restarts_without_majority()
             || self.stops_idle_controllers()
+            || self.stops_controller_without_flag()
     }
 
     /// The id at the end of a command that begins with this text.
@@ -143,5 +144,16 @@ impl Pair<'_> {
             matches!(self.hidden, Hidden::Permission(Permission::DescribeConfigsOfCluster | Permission::Any));
         let is_zookeeper_down = self.case.faults.iter().any(|(_, fault)| *fault == Fault::ZookeeperDown);
         self.command == "gate rollback" && is_idle && hides_settings && is_zookeeper_down
+    }
+
+    /// The step stops that controller too, and the leader last. Only the metadata log shows that its flag is a danger.
+    fn stops_controller_without_flag(&self) -> bool {
+        let lacks_flag = CONTROLLERS.iter().any(|id| self.case.faults.contains(&(*id, Fault::FlagOff)));
+        let hides_log =
+            matches!(self.hidden, Hidden::Api(ApiKey::Fetch, _) | Hidden::Permission(Permission::ClusterAction));
+        self.command == "gate rollback"
+            && self.after.summary.contains("stop all controllers")
+            && lacks_flag
+            && hides_log
     }
 }
