@@ -107,7 +107,9 @@ fn is_proven_to_run(view: &ClusterView<'_>, node: Subject) -> bool {
         Subject::Controller(id) => view.leads_out_of_reach(id),
         Subject::Quorum | Subject::Cluster => false,
     };
-    is_proven || is_member(view, node) == Some(true) && fetches_unreached(view, node)
+    // No broker lists a fenced one, and only the metadata log has its address.
+    let may_be_fenced = matches!(node, Subject::Broker(_)) && view.log().is_err();
+    is_proven || (may_be_fenced || is_member(view, node) == Some(true)) && fetches_unreached(view, node)
 }
 
 /// Whether no other node can confirm that this node has stopped. The leader knows who fetches its log, and only KRaft

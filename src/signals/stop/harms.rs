@@ -190,7 +190,7 @@ fn voters_are_missing(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> 
     if !view.live_leader().is_ok_and(|leader| !leader.quorum_info.is_dynamic()) {
         return measured(false, None);
     }
-    // A voter that hangs, but still fetches, has to stand in for one that stops. A closed port is no sign of a fault.
+    // A voter that hangs, but still fetches, has to stand in for one that stops. A closed port doesn't show a fault.
     let stands_in = |other: NodeId| {
         let other = Subject::Controller(other);
         presence(view, other) == Presence::Hangs

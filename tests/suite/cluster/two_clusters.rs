@@ -156,7 +156,7 @@ async fn metrics_of_another_cluster_dont_hide_a_fenced_broker() {
     running.with(|cluster| cluster.faults.add(NodeFault { node: 3, fault: Fault::Fenced }));
     let stopped = in_phase("broker-2-on-kraft");
     stopped.with(|cluster| cluster.stop(3));
-    for (cluster, wait_ms) in [(running, 10_000), (stopped, 600_000)] {
+    for (cluster, wait_ms, is_down) in [(running, 10_000, false), (stopped, 600_000, true)] {
         cluster.with(|cluster| cluster.advance(wait_ms));
         let mut mixed = without_log(&cluster).await;
         let pages = mixed.probes.iter_mut().flat_map(|probe| &mut probe.pages);
@@ -167,7 +167,8 @@ async fn metrics_of_another_cluster_dont_hide_a_fenced_broker() {
         }
         let report = evaluate(STAGES[2], &mixed);
         assert_eq!(report.verdict, Verdict::Unknown, "{}", report.summary);
-        assert!(report.summary.to_string().contains("node 3"), "{}", report.summary);
+        let summary = report.summary.to_string();
+        assert!(summary.contains("broker 3") && summary.contains("is down") == is_down, "{summary}");
     }
 }
 
