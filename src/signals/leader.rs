@@ -195,6 +195,12 @@ impl<'a> Leader<'a> {
         is_same(earlier, self) && last_fetch > Some(earlier.now.saturating_add(FETCH_WAIT_MS))
     }
 
+    /// A new leader only lists the observers that have fetched from it.
+    pub(crate) fn has_new_observer_fetch(&self, earlier: &Leader<'_>, id: NodeId) -> bool {
+        let last_fetch = self.observer(id).and_then(|observer| observer.last_fetch);
+        last_fetch.is_some_and(|last_fetch| !is_same(earlier, self) || last_fetch > earlier.now)
+    }
+
     pub(crate) fn has_lost(&self, id: NodeId) -> bool {
         let is_old = |last_fetch| self.ago(last_fetch).is_some_and(|ago| ago > FETCH_MAX);
         id != self.id() && self.quorum_info.voter(id).is_some_and(|voter| voter.last_fetch.is_none_or(is_old))

@@ -7,7 +7,7 @@ use crate::signals::identity::is_one_name;
 use crate::signals::quorum::VOTERS;
 use crate::signals::roles::roles;
 use crate::signals::subject::{Subject, list};
-use crate::signals::view::ClusterView;
+use crate::signals::view::{ClusterView, earlier};
 use crate::signals::{Measurement, Signal, controller_id, measured, node_id, response_evidence, signal, unknown};
 
 /// Hosts often have the id of their broker.
@@ -38,10 +38,12 @@ pub const FETCHES: Signal<bool> = signal("fetches from the leader", |view, subje
     measured(is_running, leader.evidence("LastFetchTimestamp"))
 });
 
-/// Whether the controller could become a voter.
+/// Whether the controller could become a voter. The leader still lists a removed one after it has stopped, so only a
+/// fetch between the two probes counts.
 pub const OBSERVES: Signal<bool> = signal("fetches as an observer", |view, subject| {
     let (id, leader) = (controller_id(subject)?, view.live_leader()?);
-    measured(leader.is_live_observer(id), leader.evidence("Observers"))
+    let observes = leader.is_live_observer(id) && leader.has_new_observer_fetch(earlier(view)?.live_leader()?, id);
+    measured(observes, leader.evidence("Observers"))
 });
 
 pub const OTHER_VOTERS: Signal<u64> = signal("number of other voters", |view, subject| {

@@ -1,7 +1,7 @@
 //! Changes of the controllers: the next step in each state of the quorum, and each wrong order.
 
 use kraft_check::judge::question::Gate;
-use kraft_check::probe::snapshot::{Endpoint, Node, NodeId, Placement, Snapshot};
+use kraft_check::probe::snapshot::{Endpoint, Node, NodeId, Placement, Quorum, Snapshot};
 use kraft_check::questions::membership::controllers::{ADD, REMOVE, REPLACE};
 use kraft_check::questions::membership::dynamic_quorum::QUORUM_DYNAMIC;
 use kraft_check::questions::migration::complete::{Options, evaluate, evaluate_with};
@@ -146,6 +146,21 @@ async fn controller_without_a_vote_is_reported() {
     // With two voters, neither can stop before it has left the quorum.
     assert_eq!(answer(&REMOVE, 3002, &snapshot), (Verdict::Complete, vec!["remove-voter", "stop-controller"]));
     assert_eq!(restart(&[Subject::Controller(3002)], &snapshot).verdict, Verdict::Blocked);
+}
+
+/// The leader lists the last fetch of a removed controller under the id that its successor will have.
+#[tokio::test(start_paused = true)]
+async fn removed_controller_is_not_taken_for_its_successor() {
+    let mut snapshot = snapshot(DYNAMIC, &[(3003, Fault::NotAdded)]).await;
+    let mut stopped_at = None;
+    for node in snapshot.probes.iter_mut().flat_map(|probe| &mut probe.nodes) {
+        let Ok(Quorum::Leader(quorum)) = &mut node.quorum.result else { continue };
+        for observer in quorum.observers.iter_mut().filter(|observer| observer.id == 3003) {
+            *observer = stopped_at.get_or_insert_with(|| observer.clone()).clone();
+        }
+    }
+    assert_eq!(answer(&ADD, 3003, &snapshot), (Verdict::NotYet, vec!["start-observer"]));
+    assert!(answer(&REPLACE, 3003, &snapshot).1.contains(&"format-again"));
 }
 
 /// The voter that is down leaves first, never one that is running.
