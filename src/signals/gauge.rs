@@ -123,7 +123,10 @@ impl<'a> Gauges<'a> {
 
     pub(crate) fn count(&self, id: NodeId, gauge: Gauge) -> SignalResult<u64> {
         let number = self.number(id, gauge)?;
-        let Some(count) = to_integer(number.value).and_then(|count| u64::try_from(count).ok()) else {
+        // Kafka computes this lag from two offsets that different threads advance, so ZooKeeper can seem to be ahead.
+        let floor = if gauge == Gauge::ZkWriteBehindLag { 0 } else { i64::MIN };
+        let count = to_integer(number.value).map(|count| count.max(floor));
+        let Some(count) = count.and_then(|count| u64::try_from(count).ok()) else {
             let message = format!("{} is {}, which isn't a count", gauge.bean(), number.value);
             return unknown(ErrorKind::Malformed, message, number.evidence);
         };

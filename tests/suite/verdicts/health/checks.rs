@@ -349,6 +349,7 @@ fn lost_metadata_blocks() {
 fn small_deviations_are_healthy() {
     let verdict = |change: Change| after(change).verdict;
     assert_eq!(verdict(|it| gauge(it, 0, "ZkWriteBehindLag", "50.0")), Verdict::Complete);
+    assert_eq!(verdict(|it| gauge(it, 0, "ZkWriteBehindLag", "-1.0")), Verdict::Complete, "Kafka 3.9.2 under load");
     let grows = |it: &mut Snapshot| {
         export(&mut it.probes[0], 0, "ZkWriteBehindLag", "10.0");
         export(&mut it.probes[1], 0, "ZkWriteBehindLag", "50.0");
