@@ -262,6 +262,8 @@ fn topics_that_an_outage_loses_are_repaired_before_the_rollback() {
     let answer = soak.until("gate rollback", |answer| answer["exit_code"] == 0 || answer["exit_code"] == 2);
     if answer["exit_code"] == 2 {
         soak.follow(&answer, "restart-leader");
+        // Until then, the first write of the new controller would include the next change.
+        soak.until("gate rollback", |answer| answer["exit_code"] == 0);
     }
 
     set_quota(broker, &[("client-id", Some("batch"))], RATE, None);
