@@ -41,7 +41,9 @@ fuzz_target!(|bytes: &[u8]| {
     let judges_nothing =
         shown.exit.code == USAGE.code && [NO_VERDICT, ONE_DOCUMENT].iter().any(|it| result.contains(it));
     assert!([COMPLETE.code, CONFIG.code].contains(&shown.exit.code) || judges_nothing, "{shown:?}");
-    if shown.exit.code == COMPLETE.code && shown.format == Format::Human {
+    // What precedes an @ in a URL is masked, because it can be a password. The mask then reads as a user, which is refused.
+    let has_masked_url = shown.stdout.contains("://***@");
+    if shown.exit.code == COMPLETE.code && shown.format == Format::Human && !has_masked_url {
         let again = show("shown.toml", shown.stdout.as_bytes());
         // The first line and the origin after each value contain the file name.
         let settings = |shown: &CommandResult| {
