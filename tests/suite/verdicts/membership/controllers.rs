@@ -156,7 +156,7 @@ async fn removed_controller_is_not_taken_for_its_successor() {
     for node in snapshot.probes.iter_mut().flat_map(|probe| &mut probe.nodes) {
         let Ok(Quorum::Leader(quorum)) = &mut node.quorum.result else { continue };
         for observer in quorum.observers.iter_mut().filter(|observer| observer.id == 3003) {
-            *observer = stopped_at.get_or_insert_with(|| observer.clone()).clone();
+            *observer = *stopped_at.get_or_insert(*observer);
         }
     }
     assert_eq!(answer(&ADD, 3003, &snapshot), (Verdict::NotYet, vec!["start-observer"]));
