@@ -416,6 +416,7 @@ async fn running_node_that_this_host_cannot_query_still_closes_the_gate() {
         case("broker-1-on-kraft", &[(3001, Fault::FlagOff)], &[Hidden::Controllers(Failure::TimedOut)]),
         case("controller-3001-without-the-flag", &[], &node(3001)),
         case("broker-1-in-migration-mode", &[], &[Hidden::Controllers(Failure::Refused)]),
+        case("broker-1-in-migration-mode", &[(3002, Fault::Refuse), (3003, Fault::Refuse)], &node(3001)),
         case("broker-1-on-kraft", &[(3003, Fault::NoStaticList)], &[Hidden::Api(ApiKey::DescribeConfigs, Some(3003))]),
         case("broker-1-on-kraft", &[(3003, Fault::NoStaticList)], &node(3003)),
         case("broker-1-on-kraft", &[(3002, Fault::NoStaticList)], &[Hidden::Api(ApiKey::DescribeQuorum, Some(3002))]),

@@ -102,7 +102,11 @@ impl Pair<'_> {
 
     /// In a rollback, controllers that refuse this host look like stopped ones. So does one that was started again.
     fn takes_controllers_for_stopped(&self) -> bool {
-        self.command.starts_with("gate rollback --only") && self.hidden == Hidden::Controllers(Failure::Refused)
+        let refuses = |id: NodeId| {
+            [Hidden::Controllers(Failure::Refused), Hidden::Node(id, Failure::Refused)].contains(&self.hidden)
+                || [Fault::Refuse, Fault::Down].iter().any(|fault| self.case.faults.contains(&(id, *fault)))
+        };
+        self.command.starts_with("gate rollback --only") && CONTROLLERS.into_iter().all(refuses)
             || self.are_controllers_stopped()
                 && matches!(self.hidden, Hidden::Node(3001.., Failure::Refused) | Hidden::Controllers(Failure::Refused))
     }
