@@ -100,6 +100,8 @@ pub enum ContentPlan {
     DuringDualWrite,
     /// To compare two snapshots.
     Always,
+    /// Like `Always`, and compares the state of each partition, which is one more znode.
+    Rollback,
 }
 
 impl Plan {

@@ -18,6 +18,7 @@ pub mod rehearsal;
 pub(crate) mod roadmap;
 pub mod settings;
 pub mod status_line;
+mod zookeeper_shell;
 
 use clap::ValueEnum;
 
@@ -42,6 +43,8 @@ pub enum Format {
     Markdown,
     /// The file in --server-properties with the changes of the step. It is only written if the gate is open.
     Properties,
+    /// The input for zookeeper-shell.sh, if gate rollback prints a command that needs it.
+    ZookeeperShell,
 }
 
 impl Format {
@@ -144,6 +147,11 @@ pub trait Document: Send {
         String::new()
     }
 
+    /// Empty unless the advice has a command that reads it.
+    fn zookeeper_shell(&self) -> String {
+        String::new()
+    }
+
     /// The line in a report of several clusters.
     fn row(&self) -> Row {
         Row::default()
@@ -188,6 +196,10 @@ impl Document for Report {
         prometheus::report(self, self.exit())
     }
 
+    fn zookeeper_shell(&self) -> String {
+        zookeeper_shell::input(self)
+    }
+
     fn row(&self) -> Row {
         human::row(self)
     }
@@ -222,6 +234,7 @@ pub fn render(document: &dyn Document, format: Format, style: Style, command: &[
         Format::Nagios => document.nagios(style.times),
         Format::Prometheus => document.prometheus(),
         Format::Markdown => markdown::document(document, command),
+        Format::ZookeeperShell => document.zookeeper_shell(),
         // The file isn't text, and has secrets. So the command writes it.
         Format::Properties => String::new(),
     }

@@ -115,6 +115,12 @@ pub(crate) const PARTITION_ZNODES: &ManualStep = &manual_step(
     "Shows the partitions of a topic that have a znode. Compare them with the output of kafka-topics.sh --describe.",
 );
 
+pub(crate) const PARTITION_STATE: &ManualStep = &manual_step(
+    "zookeeper-shell.sh $ZOOKEEPER \\\n  get -s /brokers/topics/$TOPIC/partitions/0/state",
+    "Shows controller_epoch and leader_epoch of a partition. dataVersion is its partition epoch. The state-change.log of \
+     a broker has the epochs that it knows.",
+);
+
 pub(crate) const ACLS_LISTED: &ManualStep = &manual_step(
     "kafka-acls.sh --bootstrap-server $BROKER --list",
     "Shows the ACLs. A KRaft broker shows those of KRaft, and any other broker those of ZooKeeper.",

@@ -270,10 +270,10 @@ impl Goal {
     }
 
     pub(crate) fn content(&self) -> ContentPlan {
+        let of_since = if self.since.is_some() { ContentPlan::Always } else { ContentPlan::Never };
         match &self.question {
-            _ if self.since.is_some() => ContentPlan::Always,
-            Question::Gate(gate, _) => gate.content,
-            _ => ContentPlan::Never,
+            Question::Gate(gate, _) => gate.content.max(of_since),
+            _ => of_since,
         }
     }
 

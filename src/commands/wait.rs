@@ -208,7 +208,8 @@ impl Waiter {
             plan.brokers = brokers;
             (report, snapshot) = judge_with(&plan).await?;
         }
-        let needs_content = !report.comparisons.is_empty() || self.goal.content() == ContentPlan::BeforeMigration;
+        let needs_content = !report.comparisons.is_empty()
+            || matches!(self.goal.content(), ContentPlan::BeforeMigration | ContentPlan::Rollback);
         if report.verdict == Verdict::Complete && needs_content {
             return judge_with(&Plan { content: self.goal.content(), ..plan }).await;
         }

@@ -61,6 +61,25 @@ pub enum Value {
     },
 }
 
+/// Who leads a partition. A broker ignores a command about the partition whose epochs are below its own.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct PartitionState {
+    /// −1 for none.
+    pub leader: NodeId,
+    pub isr: Vec<NodeId>,
+    pub leader_epoch: i32,
+    /// In ZooKeeper, this is the version of the znode with the state.
+    pub partition_epoch: i32,
+}
+
+impl PartitionState {
+    /// Approximate size in a map, in bytes.
+    pub(crate) fn memory_bytes(&self) -> usize {
+        80 + size_of_val(self.isr.as_slice())
+    }
+}
+
 /// The kinds of items. ZooKeeper can require a login for some of them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]

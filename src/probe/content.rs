@@ -1,8 +1,12 @@
 //! Reads the topics, settings, ACLs, quotas and users of ZooKeeper and of KRaft.
 
+use std::collections::BTreeSet;
+use std::mem::take;
+use std::sync::Arc;
+
 use crate::probe::network::Network;
 use crate::probe::pool::ProbeContext;
-use crate::probe::snapshot::content::Contents;
+use crate::probe::snapshot::content::{Contents, Item, KraftContent, OutdatedState, PartitionState, ZookeeperContent};
 use crate::probe::snapshot::{Error, Response, Znodes};
 use crate::probe::zookeeper::Target;
 use crate::probe::{ContentPlan, Nodes, Stopwatch, metadata_log, zookeeper};
@@ -20,33 +24,66 @@ pub(crate) async fn read<N: Network>(
     let was_migrated = written.is_some() && log.is_none_or(|log| log.awaits_migration());
     let is_dual_write = was_migrated || log.is_some_and(|log| log.is_dual_write());
     match context.plan.content {
-        ContentPlan::Always => {}
+        ContentPlan::Always | ContentPlan::Rollback => {}
         ContentPlan::DuringDualWrite if is_dual_write => {}
         ContentPlan::BeforeMigration if znodes.result.is_ok() && !is_dual_write && written.is_none() => {}
         ContentPlan::BeforeMigration | ContentPlan::DuringDualWrite | ContentPlan::Kept | ContentPlan::Never => {
             return None;
         }
     }
+    // Without the metadata log, there is nothing to compare the states of the partitions with.
+    let has_log_to_compare = log.is_some_and(|log| log.is_dual_write());
+    let plan = if has_log_to_compare { context.plan.content } else { context.plan.content.min(ContentPlan::Always) };
     let stopwatch = Stopwatch::start();
     let mut zookeeper = match (target, &znodes.result) {
         (Some(Ok(target)), Ok(znodes)) => {
-            stopwatch.finish(0, zookeeper::content(context, &znodes.server, target).await)
+            stopwatch.finish(0, zookeeper::content(context, &znodes.server, target, plan).await)
         }
         (_, Err(error)) => stopwatch.error(error.clone()),
         (_, Ok(_)) => Response::default(),
     };
     let has_nothing_to_compare = context.plan.content == ContentPlan::BeforeMigration
         || context.plan.content == ContentPlan::DuringDualWrite && zookeeper.result.is_err();
-    let kraft = if has_nothing_to_compare || log.is_some_and(|log| log.awaits_migration()) {
+    let mut kraft = if has_nothing_to_compare || log.is_some_and(|log| log.awaits_migration()) {
         Response::default()
     } else {
         metadata_log::read_content(context, nodes, written.unwrap_or(i64::MAX)).await
     };
-    // Both sides are usually equal, and can share their memory.
-    if let (Ok(zookeeper), Ok(kraft)) = (&mut zookeeper.result, &kraft.result)
-        && zookeeper.items == kraft.items
-    {
-        zookeeper.items = kraft.items.clone();
+    let mut outdated_states = None;
+    if let (Ok(zookeeper), Ok(kraft)) = (&mut zookeeper.result, &mut kraft.result) {
+        outdated_states = (plan == ContentPlan::Rollback).then(|| take_outdated_states(zookeeper, kraft));
+        // Both sides are usually equal, and can share their memory.
+        if zookeeper.items == kraft.items {
+            zookeeper.items = kraft.items.clone();
+        }
     }
-    Some(Contents { zookeeper, kraft })
+    Some(Contents { zookeeper, kraft, outdated_states })
+}
+
+/// Only of topics with the same id and replicas on both sides, because no other state would fit into ZooKeeper.
+fn take_outdated_states(zookeeper: &mut ZookeeperContent, kraft: &mut KraftContent) -> Vec<OutdatedState> {
+    let (mut of_kraft, mut outdated) = (take(&mut kraft.states), Vec::new());
+    for (topic, znodes) in take(&mut zookeeper.states) {
+        let item = Item::Topic(Arc::clone(&topic));
+        let is_same_topic = zookeeper.items.get(&item) == kraft.items.get(&item);
+        let mut states = of_kraft.remove(&topic).filter(|_| is_same_topic).unwrap_or_default();
+        for (index, znode) in znodes {
+            let kraft = states.remove(&index).filter(|state| is_behind(&znode.state, state));
+            outdated.extend(kraft.map(|kraft| OutdatedState {
+                topic: Arc::clone(&topic),
+                index,
+                zookeeper: znode,
+                kraft,
+            }));
+        }
+    }
+    outdated
+}
+
+/// A higher version is normal, because each new active controller writes the znodes again.
+fn is_behind(stored: &PartitionState, current: &PartitionState) -> bool {
+    let roles = |state: &PartitionState| (state.leader, BTreeSet::from_iter(state.isr.clone()));
+    stored.leader_epoch < current.leader_epoch
+        || stored.leader_epoch == current.leader_epoch
+            && (stored.partition_epoch < current.partition_epoch || roles(stored) != roles(current))
 }

@@ -23,7 +23,7 @@ use crate::probe::network::Network;
 use crate::probe::pool::{PooledConnection, ProbeContext};
 use crate::probe::snapshot::content::KraftContent;
 use crate::probe::snapshot::{ClusterCheck, Endpoint, Error, ErrorKind, Node, NodeId, NodeKind, Response, Role};
-use crate::probe::{NodeKey, Nodes, Stopwatch, has_leader};
+use crate::probe::{ContentPlan, NodeKey, Nodes, Stopwatch, has_leader};
 
 /// Kafka honors this limit for `FetchSnapshot`, but not for `Fetch`.
 const SNAPSHOT_PART_BYTES: i32 = 1024 * 1024;
@@ -125,9 +125,13 @@ pub(crate) async fn read_content<N: Network>(
     let read = async {
         let log = node.log.result.as_ref().map_err(Clone::clone)?;
         let mut pooled = context.connection(node).await?;
-        pooled.log.take_if(|cursor| cursor.replay.content_written.is_none_or(|earlier| earlier > written));
+        let has_states = context.plan.content == ContentPlan::Rollback;
+        pooled.log.take_if(|cursor| {
+            cursor.replay.content_written.is_none_or(|earlier| earlier > written)
+                || cursor.replay.has_states != has_states
+        });
         let mut cursor = start(&mut pooled, cluster_id(nodes).as_ref());
-        cursor.replay.content_written = Some(written);
+        (cursor.replay.content_written, cursor.replay.has_states) = (Some(written), has_states);
         let leader = Leader { id: log.leader, epoch: log.epoch };
         let mut reader = LogReader { connection: &mut pooled.connection, cursor: &mut cursor, leader };
         if let ReadOutcome::LeaderChanged(_) = reader.read().await? {

@@ -185,10 +185,11 @@ pub(crate) async fn content<N: Network>(
     context: &ProbeContext<N>,
     server: &Endpoint,
     target: &Target,
+    plan: ContentPlan,
 ) -> Result<ZookeeperContent, Error> {
     let stream = connect(context, server, target).await?;
     let (mut session, _) = within_limit(context, open(context, server, stream, target, "/cluster/id")).await?;
-    let stored = content::read(&mut session, &target.address.chroot, context.limits, context.plan.content).await?;
+    let stored = content::read(&mut session, &target.address.chroot, context.limits, plan).await?;
     // If closing fails, the session expires.
     let _ = timeout_at(context.limits.request_deadline(), session.close()).await;
     Ok(stored)

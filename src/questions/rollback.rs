@@ -6,4 +6,5 @@ pub(crate) mod checks;
 mod comparison;
 pub mod gate;
 mod losses;
+mod partition_states;
 pub mod signals;

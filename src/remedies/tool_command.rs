@@ -1,10 +1,14 @@
 //! A command for one of Kafka's own tools. `render/` adds the login, and quotes the words for a shell.
 
+use std::ops::Range;
+use std::sync::Arc;
+
 use serde::Serialize;
 use serde_json::Value;
 use strum::IntoStaticStr;
 
 use crate::probe::snapshot::{Endpoint, NodeId};
+use crate::remedies::question::Question;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, IntoStaticStr)]
 pub enum Tool {
@@ -52,6 +56,7 @@ pub struct ToolCommand {
     pub arguments: Vec<String>,
     /// Must be written before the command runs.
     pub file: Option<InputFile>,
+    pub input: Option<Box<Input>>,
     /// If there are any, the command runs once for each of these ids, which is then its last argument.
     pub for_each: Vec<NodeId>,
 }
@@ -60,6 +65,23 @@ pub struct ToolCommand {
 pub struct InputFile {
     pub name: &'static str,
     pub content: String,
+}
+
+/// The standard input of `zookeeper-shell.sh`. It can have millions of lines, so only `-o zookeeper-shell` prints it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Input {
+    /// The command asks this question when it runs.
+    pub question: Question,
+    pub rewrites: Arc<[Rewrite]>,
+}
+
+/// The same data is written to a znode once for each version that the znode has before a write.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Rewrite {
+    pub path: String,
+    /// Without blanks.
+    pub data: String,
+    pub versions: Range<i32>,
 }
 
 impl ToolCommand {
@@ -72,6 +94,7 @@ impl ToolCommand {
             client_properties: None,
             arguments: Vec::new(),
             file: None,
+            input: None,
             for_each: Vec::new(),
         }
     }

@@ -7,6 +7,7 @@ use serde_json::json;
 use crate::kafka::protocol::log_encoder::{list, text};
 use crate::kafka::protocol::records::content::{CONFIG, PARTITION, TOPIC, TOPIC_RESOURCE};
 use crate::kafka::protocol::{self, Record};
+use crate::probe::snapshot::content::StateZnode;
 use crate::probe::upgrade::MIN_ISR;
 use crate::simulator::topics::Topic;
 
@@ -56,6 +57,11 @@ pub(crate) fn znodes(topics: &[Topic]) -> Znodes {
         let path = format!("/brokers/topics/{}", topic.name);
         let partitions: BTreeMap<usize, _> = topic.partitions.iter().map(|it| &it.replicas).enumerate().collect();
         znodes.extend(partitions.keys().map(|number| (format!("{path}/partitions/{number}"), String::new())));
+        for (number, partition) in (0..).zip(&topic.partitions) {
+            let (leader, isr) = (partition.leader.unwrap_or(-1), &partition.in_sync);
+            let state = json!({ "controller_epoch": 1, "leader": leader, "leader_epoch": partition.epoch, "isr": isr });
+            znodes.insert(StateZnode::path(topic.name, number), state.to_string());
+        }
         let id = protocol::uuid(topic_id(index));
         znodes.insert(path, json!({ "version": 3, "topic_id": id, "partitions": partitions }).to_string());
         let config: BTreeMap<_, _> = own_min_isr(topic).map(|value| (MIN_ISR, value)).into_iter().collect();

@@ -16,7 +16,7 @@ const GET_DATA: i32 = 4;
 const GET_CHILDREN: i32 = 8;
 const UNIMPLEMENTED: i32 = -6;
 const NO_NODE: i32 = -101;
-/// In bytes. The client ignores the statistics of a znode.
+/// In bytes. All statistics of a znode are 0, such as its version.
 const STAT_SIZE: usize = 68;
 
 /// `reply` returns the response to an operation on a path, or an error code.

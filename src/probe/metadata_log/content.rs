@@ -6,7 +6,8 @@ use std::sync::Arc;
 use crate::kafka::content::replicas_checksum;
 use crate::kafka::protocol;
 use crate::kafka::protocol::records::content::ContentRecord;
-use crate::probe::snapshot::content::{Item, KraftContent, Value};
+use crate::probe::snapshot::NodeId;
+use crate::probe::snapshot::content::{Item, KraftContent, PartitionState, Value};
 
 /// For an entry in a map with small keys and values.
 const ENTRY_BYTES: usize = 24;
@@ -28,19 +29,28 @@ struct Topic {
     name: Arc<str>,
     /// The checksum of the replicas of each partition.
     partitions: BTreeMap<i32, u32>,
+    states: BTreeMap<i32, PartitionState>,
 }
 
 impl ContentImage {
-    /// `pending_at` is the offset of the record, if ZooKeeper might not have it yet.
-    pub(crate) fn apply(&mut self, record: ContentRecord, pending_at: Option<i64>) {
+    /// `pending_at` is the offset of the record, if ZooKeeper might not have it yet. The states of the partitions are
+    /// optional, because they need four times the memory of their replicas.
+    pub(crate) fn apply(&mut self, record: ContentRecord, pending_at: Option<i64>, with_states: bool) {
         let item = match record {
             ContentRecord::Topic { id, name } => Some(self.add_topic(id, name)),
             ContentRecord::RemoveTopic(id) => self.remove_topic(id),
-            ContentRecord::Replicas { topic, partition, replicas } => self.topics.get_mut(&topic).map(|topic| {
-                let is_new = topic.partitions.insert(partition, replicas_checksum(partition, &replicas)).is_none();
-                self.memory_bytes += usize::from(is_new) * ENTRY_BYTES;
-                Item::Topic(Arc::clone(&topic.name))
-            }),
+            ContentRecord::Partition { topic, index, replicas, state } => {
+                if with_states {
+                    self.set_state(topic, index, state);
+                }
+                self.set_replicas(topic, index, &replicas)
+            }
+            ContentRecord::PartitionChange { topic, index, replicas, isr, leader } => {
+                if let Some(state) = self.topics.get(&topic).and_then(|topic| topic.states.get(&index)) {
+                    self.set_state(topic, index, changed(state, isr, leader));
+                }
+                replicas.and_then(|replicas| self.set_replicas(topic, index, &replicas))
+            }
             ContentRecord::Set(item, value) => {
                 self.set(&item, value);
                 Some(item)
@@ -61,12 +71,26 @@ impl ContentImage {
     fn add_topic(&mut self, id: [u8; 16], name: Arc<str>) -> Item {
         let item = Item::Topic(Arc::clone(&name));
         self.memory_bytes += item.memory_bytes(&Value::Present);
-        self.topics.insert(id, Topic { name, partitions: BTreeMap::new() });
+        self.topics.insert(id, Topic { name, partitions: BTreeMap::new(), states: BTreeMap::new() });
         item
     }
 
+    fn set_replicas(&mut self, topic: [u8; 16], index: i32, replicas: &[NodeId]) -> Option<Item> {
+        let topic = self.topics.get_mut(&topic)?;
+        let is_new = topic.partitions.insert(index, replicas_checksum(index, replicas)).is_none();
+        self.memory_bytes += usize::from(is_new) * ENTRY_BYTES;
+        Some(Item::Topic(Arc::clone(&topic.name)))
+    }
+
+    fn set_state(&mut self, topic: [u8; 16], index: i32, state: PartitionState) {
+        let Some(topic) = self.topics.get_mut(&topic) else { return };
+        self.memory_bytes += state.memory_bytes();
+        let previous = topic.states.insert(index, state);
+        self.memory_bytes = self.memory_bytes.saturating_sub(previous.as_ref().map_or(0, PartitionState::memory_bytes));
+    }
+
     fn remove_topic(&mut self, id: [u8; 16]) -> Option<Item> {
-        let Topic { name, partitions } = self.topics.remove(&id)?;
+        let Topic { name, partitions, states } = self.topics.remove(&id)?;
         let first = Item::TopicSetting { topic: Arc::clone(&name), name: "".into() };
         let is_own = |item: &&Item| matches!(item, Item::TopicSetting { topic, .. } if *topic == name);
         let settings: Vec<Item> =
@@ -74,7 +98,8 @@ impl ContentImage {
         for setting in &settings {
             self.set(setting, None);
         }
-        self.memory_bytes = self.memory_bytes.saturating_sub(partitions.len() * ENTRY_BYTES);
+        let of_states: usize = states.values().map(PartitionState::memory_bytes).sum();
+        self.memory_bytes = self.memory_bytes.saturating_sub(partitions.len() * ENTRY_BYTES + of_states);
         Some(Item::Topic(name)).inspect(|item| self.release(item, &Value::Present))
     }
 
@@ -101,7 +126,7 @@ impl ContentImage {
 
     /// ZooKeeper has got the records up to the offset `written`.
     pub(crate) fn to_content(&self, written: i64) -> KraftContent {
-        let topics = self.topics.iter().map(|(id, Topic { name, partitions })| {
+        let topics = self.topics.iter().map(|(id, Topic { name, partitions, .. })| {
             let value = Value::Topic {
                 id: Some(protocol::uuid(*id).into()),
                 partitions: u32::try_from(partitions.len()).unwrap_or(u32::MAX),
@@ -112,7 +137,22 @@ impl ContentImage {
         let acls = self.acls.values().map(|item| (item.clone(), Value::Present));
         let others = self.others.iter().map(|(item, value)| (item.clone(), value.clone()));
         let pending = self.changes.iter().filter(|(_, offset)| **offset > written).map(|(item, _)| item.clone());
-        KraftContent { items: topics.chain(acls).chain(others).collect(), pending: pending.collect() }
+        let with_states = self.topics.values().filter(|topic| !topic.states.is_empty());
+        KraftContent {
+            items: topics.chain(acls).chain(others).collect(),
+            pending: pending.collect(),
+            states: with_states.map(|topic| (Arc::clone(&topic.name), topic.states.clone())).collect(),
+        }
+    }
+}
+
+/// The record has no epochs, because every reader counts them (`PartitionRegistration.merge`).
+fn changed(state: &PartitionState, isr: Option<Vec<NodeId>>, leader: Option<NodeId>) -> PartitionState {
+    PartitionState {
+        leader: leader.unwrap_or(state.leader),
+        isr: isr.unwrap_or_else(|| state.isr.clone()),
+        leader_epoch: state.leader_epoch.saturating_add(leader.is_some().into()),
+        partition_epoch: state.partition_epoch.saturating_add(1),
     }
 }
 
@@ -121,6 +161,35 @@ pub(crate) fn concerns_unstorable(record: &ContentRecord) -> bool {
     match record {
         ContentRecord::Set(item, _) | ContentRecord::Acl(_, item) => !item.fits_in_zookeeper(),
         ContentRecord::RemoveAcl(_) => true,
-        ContentRecord::Topic { .. } | ContentRecord::RemoveTopic(_) | ContentRecord::Replicas { .. } => false,
+        ContentRecord::Topic { .. }
+        | ContentRecord::RemoveTopic(_)
+        | ContentRecord::Partition { .. }
+        | ContentRecord::PartitionChange { .. } => false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_change_raises_the_partition_epoch_and_a_named_leader_the_leader_epoch() {
+        let (topic, index) = ([1; 16], 0);
+        let state = PartitionState { leader: 1, isr: vec![1, 2], leader_epoch: 4, partition_epoch: 9 };
+        let change = |isr, leader| ContentRecord::PartitionChange { topic, index, replicas: None, isr, leader };
+        let mut image = ContentImage::default();
+        for record in [
+            ContentRecord::Topic { id: topic, name: "orders".into() },
+            ContentRecord::Partition { topic, index, replicas: vec![1, 2], state },
+            change(Some(vec![2]), Some(2)),
+            change(Some(vec![2, 1]), None),
+            change(None, None),
+        ] {
+            image.apply(record, None, true);
+        }
+        let expected = PartitionState { leader: 2, isr: vec![2, 1], leader_epoch: 5, partition_epoch: 12 };
+        assert_eq!(image.to_content(0).states["orders"][&index], expected);
+        image.apply(ContentRecord::RemoveTopic(topic), None, true);
+        assert_eq!(image.memory_bytes, 0);
     }
 }

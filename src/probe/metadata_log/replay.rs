@@ -27,6 +27,8 @@ const STATES_MAX: usize = 16;
 pub(crate) struct Replay {
     /// Set if all content is replayed. ZooKeeper has got the records up to this offset.
     pub(crate) content_written: Option<i64>,
+    /// Whether the content includes the states of the partitions.
+    pub(crate) has_states: bool,
     image: Image,
     /// First offset of the open transaction, and the image before it.
     open: Option<(i64, Box<Image>)>,
@@ -61,7 +63,7 @@ struct Image {
 impl Replay {
     /// Starts again from the first record.
     pub(crate) fn clear(&mut self) {
-        *self = Self { content_written: self.content_written, ..Self::default() };
+        *self = Self { content_written: self.content_written, has_states: self.has_states, ..Self::default() };
     }
 
     pub(crate) fn next(&self) -> i64 {
@@ -222,7 +224,7 @@ impl Replay {
         let record = if is_needed { ContentRecord::read(raw).map_err(malformed)? } else { None };
         let Some(record) = record.filter(|record| is_all || concerns_unstorable(record)) else { return Ok(()) };
         let pending_at = offset.filter(|offset| self.content_written.is_some_and(|written| *offset > written));
-        self.image.content.apply(record, pending_at);
+        self.image.content.apply(record, pending_at, self.has_states);
         check_size(self.image.content.memory_bytes)
     }
 }

@@ -1,12 +1,13 @@
 //! The topics, settings, ACLs, quotas and users that KRaft and ZooKeeper have.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-pub use crate::kafka::content::{Acl, Item, Kind, Value};
+pub use crate::kafka::content::{Acl, Item, Kind, PartitionState, Value};
 use crate::kafka::response::Response;
 use crate::kafka::{Error, ErrorKind};
 
@@ -20,13 +21,53 @@ pub struct Contents {
     pub zookeeper: Response<ZookeeperContent>,
     /// From the metadata log. Not requested before the metadata migration.
     pub kraft: Response<KraftContent>,
+    /// Sorted. `None` unless a rollback has read the states of both sides.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub outdated_states: Option<Vec<OutdatedState>>,
 }
+
+/// A partition whose state in ZooKeeper is behind that in the metadata log.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct OutdatedState {
+    pub topic: Arc<str>,
+    pub index: i32,
+    pub zookeeper: StateZnode,
+    pub kraft: PartitionState,
+}
+
+impl fmt::Display for OutdatedState {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}-{}", self.topic, self.index)
+    }
+}
+
+/// `/brokers/topics/TOPIC/partitions/INDEX/state`
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct StateZnode {
+    pub state: PartitionState,
+    /// Of the controller that wrote the state. KRaft controllers write the epoch of their quorum.
+    pub controller_epoch: i32,
+}
+
+impl StateZnode {
+    /// Without the chroot.
+    pub(crate) fn path(topic: &str, index: i32) -> String {
+        format!("/brokers/topics/{topic}/partitions/{index}/state")
+    }
+}
+
+/// By topic and index.
+pub type ByPartition<T> = BTreeMap<Arc<str>, BTreeMap<i32, T>>;
 
 impl Contents {
     /// Whether both sides were read, and ZooKeeper has exactly what KRaft has.
     pub(crate) fn are_equal(&self) -> bool {
         let (Ok(zookeeper), Ok(kraft)) = (&self.zookeeper.result, &self.kraft.result) else { return false };
-        zookeeper.items == kraft.items && zookeeper.partition_znodes.is_empty()
+        zookeeper.items == kraft.items
+            && zookeeper.partition_znodes.is_empty()
+            && self.outdated_states.as_ref().is_none_or(Vec::is_empty)
     }
 
     /// How long it took to read both sides.
@@ -64,6 +105,9 @@ pub struct ZookeeperContent {
     /// The children of `/brokers/topics/TOPIC/partitions`, if they aren't exactly the partitions of the topic's znode.
     /// `None` if there is no such znode. Only valid together with the content of KRaft.
     pub partition_znodes: BTreeMap<Arc<str>, Option<BTreeSet<u32>>>,
+    /// Not recorded, because [`Contents::outdated_states`] has what matters.
+    #[serde(skip)]
+    pub states: ByPartition<StateZnode>,
 }
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -72,6 +116,9 @@ pub struct KraftContent {
     pub items: Items,
     /// What was created, changed or deleted after the offset in `/migration`, so ZooKeeper might still get it.
     pub pending: BTreeSet<Item>,
+    /// Not recorded, like those of ZooKeeper.
+    #[serde(skip)]
+    pub states: ByPartition<PartitionState>,
 }
 
 pub(crate) fn check_size(memory_bytes: usize) -> Result<(), Error> {

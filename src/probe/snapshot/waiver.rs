@@ -22,6 +22,7 @@ pub enum Waiver {
     ZookeeperHasTopics,
     ZookeeperCanStore,
     ZookeeperHasPartitions,
+    ZookeeperHasEpochs,
     ZookeeperKnowsReplicas,
     NoReassignment,
     BrokerAnswers,

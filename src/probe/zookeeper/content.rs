@@ -11,9 +11,11 @@ use tokio::time::timeout_at;
 use crate::kafka::connection::{ByteStream, Limits};
 use crate::kafka::content::{DEFAULT_ENTITY, OPERATIONS, PERMISSIONS, RESOURCE_TYPES, replicas_checksum};
 use crate::probe::ContentPlan;
-use crate::probe::snapshot::content::{Acl, Item, Kind, Value, ZookeeperContent, check_size};
+use crate::probe::snapshot::content::{
+    Acl, ByPartition, Item, Kind, PartitionState, StateZnode, Value, ZookeeperContent, check_size,
+};
 use crate::probe::snapshot::{Error, ErrorKind, NodeId};
-use crate::probe::zookeeper::session::{Operation, REQUESTS_AT_ONCE, Session, Znode};
+use crate::probe::zookeeper::session::{Operation, REQUESTS_AT_ONCE, Session, Stored, Znode, malformed};
 
 /// In bytes. The names of 100,000 topics need 4 MB.
 const RESPONSE_MAX: usize = 16 * 1024 * 1024;
@@ -36,8 +38,11 @@ pub(crate) async fn read<S: ByteStream>(
     reader.broker_settings().await?;
     reader.acls().await?;
     reader.quotas().await?;
-    let Found { items, denied, partition_znodes, .. } = reader.found;
-    Ok(ZookeeperContent { items: items.into_iter().collect(), denied, partition_znodes })
+    if plan == ContentPlan::Rollback {
+        reader.states(&partition_counts).await?;
+    }
+    let Found { items, denied, partition_znodes, states, .. } = reader.found;
+    Ok(ZookeeperContent { items: items.into_iter().collect(), denied, partition_znodes, states })
 }
 
 struct ContentReader<'a, S> {
@@ -52,6 +57,7 @@ struct Found {
     items: Vec<(Item, Value)>,
     denied: BTreeSet<Kind>,
     partition_znodes: BTreeMap<Arc<str>, Option<BTreeSet<u32>>>,
+    states: ByPartition<StateZnode>,
     memory_bytes: usize,
 }
 
@@ -114,7 +120,7 @@ impl<S: ByteStream> ContentReader<'_, S> {
     async fn partition_znodes(&mut self, counts: &BTreeMap<Arc<str>, u32>) -> Result<(), Error> {
         let kinds = &[Kind::Topics, Kind::TopicSettings];
         let names: Vec<Arc<str>> = counts.keys().cloned().collect();
-        let path = |name: &str| format!("/brokers/topics/{name}/partitions");
+        let path = |name: &Arc<str>| format!("/brokers/topics/{name}/partitions");
         self.request_each(Operation::Children, &names, path, kinds, |found, name, znode| {
             let indexes: Option<BTreeSet<u32>> =
                 znode.children()?.map(|names| names.iter().filter_map(|name| name.parse().ok()).collect());
@@ -125,6 +131,27 @@ impl<S: ByteStream> ContentReader<'_, S> {
             }
             Ok(())
         })
+        .await
+    }
+
+    async fn states(&mut self, counts: &BTreeMap<Arc<str>, u32>) -> Result<(), Error> {
+        let partitions =
+            counts.iter().flat_map(|(topic, count)| (0..*count).map(move |index| (topic, index.cast_signed())));
+        self.found.count(partitions.clone().count() * size_of::<(&Arc<str>, i32)>())?;
+        let path = |(topic, index): &(&Arc<str>, i32)| StateZnode::path(topic, *index);
+        let kinds = &[Kind::Topics, Kind::TopicSettings];
+        self.request_each(
+            Operation::Data,
+            &partitions.collect::<Vec<_>>(),
+            path,
+            kinds,
+            |found, (topic, index), znode| {
+                let Some(znode) = znode.stored()?.as_ref().map(state_znode).transpose()? else { return Ok(()) };
+                found.count(znode.state.memory_bytes())?;
+                found.states.entry(Arc::clone(topic)).or_default().insert(*index, znode);
+                Ok(())
+            },
+        )
         .await
     }
 
@@ -206,7 +233,7 @@ impl<S: ByteStream> ContentReader<'_, S> {
     /// Empty if the znode doesn't exist, or requires a login.
     async fn children(&mut self, path: &str, kinds: &[Kind]) -> Result<Vec<Arc<str>>, Error> {
         let mut children = Vec::new();
-        self.request_each(Operation::Children, &[path.into()], ToOwned::to_owned, kinds, |found, _, znode| {
+        self.request_each(Operation::Children, &[path], ToString::to_string, kinds, |found, _, znode| {
             children = znode.children()?.unwrap_or_default();
             found.count(children.iter().map(|name| NAME_BYTES + name.len()).sum())
         })
@@ -222,9 +249,9 @@ impl<S: ByteStream> ContentReader<'_, S> {
         kinds: &[Kind],
         mut add: impl FnMut(&mut Found, &Arc<str>, T) -> Result<(), Error>,
     ) -> Result<(), Error> {
-        let path = |name: &str| format!("{parent}/{name}");
+        let path = |name: &Arc<str>| format!("{parent}/{name}");
         self.request_each(Operation::Data, names, path, kinds, |found, name, znode| {
-            let Some(data) = znode.data()?.filter(|data| !data.is_empty()) else { return Ok(()) };
+            let Some(data) = znode.stored()?.map(|it| it.data).filter(|data| !data.is_empty()) else { return Ok(()) };
             // The parser's message could quote a credential.
             let invalid = |_| Error::new(ErrorKind::Malformed, format!("{} has invalid data", path(name)));
             add(found, name, serde_json::from_slice(&data).map_err(invalid)?)
@@ -233,13 +260,13 @@ impl<S: ByteStream> ContentReader<'_, S> {
     }
 
     /// A znode that requires a login marks `kinds` as denied. Only one response is in memory at a time.
-    async fn request_each(
+    async fn request_each<T>(
         &mut self,
         operation: Operation,
-        names: &[Arc<str>],
-        path: impl Fn(&str) -> String,
+        names: &[T],
+        path: impl Fn(&T) -> String,
         kinds: &[Kind],
-        mut handle: impl FnMut(&mut Found, &Arc<str>, Znode) -> Result<(), Error>,
+        mut handle: impl FnMut(&mut Found, &T, Znode) -> Result<(), Error>,
     ) -> Result<(), Error> {
         let Self { session, chroot, limits, found } = self;
         for names in names.chunks(REQUESTS_AT_ONCE) {
@@ -261,6 +288,13 @@ impl<S: ByteStream> ContentReader<'_, S> {
     }
 }
 
+pub(super) fn state_znode(stored: &Stored) -> Result<StateZnode, Error> {
+    let StateData { leader, isr, leader_epoch, controller_epoch } =
+        serde_json::from_slice(&stored.data).map_err(|_| malformed())?;
+    let state = PartitionState { leader, isr, leader_epoch, partition_epoch: stored.version };
+    Ok(StateZnode { state, controller_epoch })
+}
+
 /// `None` for the default. Other names are URL-encoded (`Sanitizer.java`).
 fn entity_name(znode: &str) -> Option<Cow<'_, str>> {
     form_urlencoded::parse(znode.as_bytes()).next().map(|(name, _)| name).filter(|_| znode != DEFAULT_ENTITY)
@@ -276,6 +310,14 @@ struct TopicData {
     topic_id: Option<Arc<str>>,
     #[serde(default)]
     partitions: BTreeMap<i32, Vec<NodeId>>,
+}
+
+#[derive(Deserialize)]
+struct StateData {
+    leader: NodeId,
+    isr: Vec<NodeId>,
+    leader_epoch: i32,
+    controller_epoch: i32,
 }
 
 #[derive(Deserialize)]

@@ -49,8 +49,8 @@ pub(crate) enum Znode {
 
 impl Znode {
     /// For [`Operation::Data`].
-    pub(crate) fn data(self) -> Result<Option<Bytes>, Error> {
-        if let Self::Found(mut body) = self { buffer(&mut body).map(Some) } else { Ok(None) }
+    pub(crate) fn stored(self) -> Result<Option<Stored>, Error> {
+        if let Self::Found(body) = self { Stored::read(body).map(Some) } else { Ok(None) }
     }
 
     /// For [`Operation::Children`].
@@ -65,19 +65,23 @@ impl Znode {
     }
 }
 
-/// The data of a znode, and when it was last written.
+/// The data of a znode, and a part of its `Stat`.
 pub(crate) struct Stored {
     pub(crate) data: Bytes,
+    /// The transaction that wrote it last.
+    pub(crate) zxid: i64,
     pub(crate) modified: Option<Timestamp>,
+    /// How often the data was written again.
+    pub(crate) version: i32,
 }
 
 impl Stored {
     fn read(mut body: Bytes) -> Result<Self, Error> {
-        /// `czxid`, `mzxid` and `ctime` come first in `Stat`.
-        const BEFORE_MTIME: usize = 24;
         let data = buffer(&mut body)?;
-        let modified = body.get(BEFORE_MTIME..).and_then(|mut stat| stat.try_get_u64().ok());
-        Ok(Self { data, modified: modified.filter(|time| *time > 0).map(Timestamp) })
+        let mut long = || body.try_get_i64().map_err(|_| malformed());
+        let (_created_by, zxid, _created, modified) = (long()?, long()?, long()?, long()?);
+        let modified = u64::try_from(modified).ok().filter(|time| *time > 0).map(Timestamp);
+        Ok(Self { data, zxid, modified, version: number(&mut body)? })
     }
 }
 
@@ -151,8 +155,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
         for (id, path) in ids.zip(paths) {
             data.push(match self.znode(id, path).await? {
                 Znode::Denied => Err(Error::new(ErrorKind::Denied, format!("ZooKeeper requires a login for {path}"))),
-                Znode::Found(body) => Stored::read(body).map(Some),
-                Znode::Missing => Ok(None),
+                znode => znode.stored(),
             }?);
         }
         Ok(data)

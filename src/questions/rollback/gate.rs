@@ -22,6 +22,7 @@ use crate::questions::rollback::losses::{
     CAN_STORE, DUAL_WRITE_CONTINUES, HAS_CONTENT, HAS_PARTITIONS, HAS_TOPICS, KNOWS_REPLICAS, NOTHING_IS_REASSIGNED,
     ZOOKEEPER_COMPARED, ZOOKEEPER_HAS_CHANGES,
 };
+use crate::questions::rollback::partition_states::HAS_EPOCHS;
 use crate::questions::rollback::signals::{
     ON_PLAIN_ZOOKEEPER, asks_about_start, must_return_together, queue_to_go_back,
 };
@@ -31,7 +32,7 @@ use crate::signals::view::ClusterView;
 
 pub static GATE: Gate = Gate {
     parameter: Parameter::Turn(ExpectedBrokers),
-    content: ContentPlan::DuringDualWrite,
+    content: ContentPlan::Rollback,
     addendum: comparison,
     other_actions,
     documentation: documentation::MIGRATION,
@@ -128,6 +129,7 @@ static LEAVE_KRAFT_TOGETHER: Step = Step {
         DUAL_WRITE_CONTINUES,
         HAS_CONTENT,
         HAS_TOPICS,
+        HAS_EPOCHS,
         KNOWS_REPLICAS,
         NO_CONTROLLER_HIDDEN,
         NO_BROKER_HIDDEN,
@@ -156,6 +158,7 @@ static STOP_CONTROLLERS: Step = Step {
         ZOOKEEPER_HAS_CHANGES,
         HAS_CONTENT,
         HAS_TOPICS,
+        HAS_EPOCHS,
         NOTHING_IS_REASSIGNED,
         NO_CONTROLLER_HIDDEN,
         NO_BROKER_HIDDEN,

@@ -60,10 +60,18 @@ impl Tools<'_> {
                 format!("for id in {}; do {call} $id; done", ids.join(" "))
             }
         };
-        match &command.file {
-            Some(file) => format!("printf %s {} >{} && {call}", shell::quote(&file.content), file.name),
-            None => call,
+        match (&command.file, self.input_command(command)) {
+            (Some(file), _) => format!("printf %s {} >{} && {call}", shell::quote(&file.content), file.name),
+            // The gate is still closed, and its exit code would fail the pipe in a script with `pipefail`.
+            (None, Some(source)) => format!("({} || true) | {call}", shell::command(&source)),
+            (None, None) => call,
         }
+    }
+
+    /// The command that prints the standard input of the tool.
+    pub(crate) fn input_command(self, command: &ToolCommand) -> Option<Vec<String>> {
+        let question = &command.input.as_ref()?.question;
+        Some([self.ask(question), vec!["--output=zookeeper-shell".to_owned()]].concat())
     }
 
     /// The arguments of each call of the tool, without quotes.

@@ -51,8 +51,8 @@ fn caution<'a>(caution: &'a Caution, action: &'a Action, wording: Wording<'a>) -
 
 fn tool_commands<'a>(commands: &'a [ToolCommand], tools: Tools<'a>) -> impl Serialize {
     let calls = commands.iter().flat_map(|command| tools.calls(command).into_iter().map(move |call| (command, call)));
-    let to_json = |(command, arguments): (&'a ToolCommand, Vec<String>)| {
-        object! { tool: <&str>::from(command.tool), arguments, file: &command.file }
+    let to_json = move |(command, arguments): (&'a ToolCommand, Vec<String>)| {
+        object! { tool: <&str>::from(command.tool), arguments, file: &command.file, input: tools.input_command(command) }
     };
     calls.map(to_json).collect::<Vec<_>>()
 }

@@ -4,7 +4,9 @@
 use std::sync::Arc;
 
 use crate::kafka::NodeId;
-use crate::kafka::content::{Acl, DEFAULT_ENTITY, Item, OPERATIONS, PERMISSIONS, RESOURCE_TYPES, Value};
+use crate::kafka::content::{
+    Acl, DEFAULT_ENTITY, Item, OPERATIONS, PERMISSIONS, PartitionState, RESOURCE_TYPES, Value,
+};
 use crate::kafka::protocol::batches::RawRecord;
 use crate::kafka::protocol::reader::{Malformed, Reader};
 
@@ -26,7 +28,9 @@ const BROKER_RESOURCE: i8 = 4;
 const CLIENT_METRICS_RESOURCE: i8 = 16;
 /// `PatternType.PREFIXED`
 const PREFIXED: i8 = 4;
-/// The tag of `Replicas` in `PartitionChangeRecord`.
+// The tags of `PartitionChangeRecord`.
+const ISR_TAG: u32 = 0;
+const LEADER_TAG: u32 = 1;
 const REPLICAS_TAG: u32 = 2;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -37,10 +41,19 @@ pub enum ContentRecord {
     },
     /// Also removes the settings of the topic.
     RemoveTopic([u8; 16]),
-    Replicas {
+    Partition {
         topic: [u8; 16],
-        partition: i32,
+        index: i32,
         replicas: Vec<NodeId>,
+        state: PartitionState,
+    },
+    /// `None` leaves a value as it is.
+    PartitionChange {
+        topic: [u8; 16],
+        index: i32,
+        replicas: Option<Vec<NodeId>>,
+        isr: Option<Vec<NodeId>>,
+        leader: Option<NodeId>,
     },
     /// `None` removes the item.
     Set(Item, Option<Value>),
@@ -81,14 +94,25 @@ fn topic(fields: &mut Reader<'_>) -> Parsed {
 }
 
 fn partition(fields: &mut Reader<'_>) -> Parsed {
-    Ok(Some(ContentRecord::Replicas { partition: fields.int()?, topic: fields.uuid()?, replicas: fields.ints()? }))
+    let (index, topic, replicas, isr) = (fields.int()?, fields.uuid()?, fields.ints()?, fields.ints()?);
+    fields.ints()?; // RemovingReplicas
+    fields.ints()?; // AddingReplicas
+    let state =
+        PartitionState { leader: fields.int()?, isr, leader_epoch: fields.int()?, partition_epoch: fields.int()? };
+    Ok(Some(ContentRecord::Partition { topic, index, replicas, state }))
 }
 
-/// Most changes are about the leader and the in-sync replicas.
 fn partition_change(fields: &mut Reader<'_>) -> Parsed {
-    let (partition, topic) = (fields.int()?, fields.uuid()?);
-    let [replicas] = fields.tagged([REPLICAS_TAG])?;
-    Ok(Reader::field(replicas, Reader::ints)?.map(|replicas| ContentRecord::Replicas { topic, partition, replicas }))
+    let (index, topic) = (fields.int()?, fields.uuid()?);
+    let [isr, leader, replicas] = fields.tagged([ISR_TAG, LEADER_TAG, REPLICAS_TAG])?;
+    let (isr, replicas) = (Reader::field(isr, Reader::ints)?, Reader::field(replicas, Reader::ints)?);
+    Ok(Some(ContentRecord::PartitionChange {
+        topic,
+        index,
+        replicas,
+        isr,
+        leader: Reader::field(leader, Reader::int)?,
+    }))
 }
 
 fn config(fields: &mut Reader<'_>) -> Parsed {

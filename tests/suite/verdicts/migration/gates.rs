@@ -94,8 +94,11 @@ fn store_in_zookeeper(snapshot: &mut Snapshot, item: &Item, value: &str) {
     for probe in &mut snapshot.probes {
         let items = Items(vec![(item.clone(), Value::Text(value.into()))].into());
         let result = Ok(ZookeeperContent { items, ..ZookeeperContent::default() });
-        probe.content =
-            Some(Contents { zookeeper: Response { result, ..Response::default() }, kraft: Response::default() });
+        probe.content = Some(Contents {
+            zookeeper: Response { result, ..Response::default() },
+            kraft: Response::default(),
+            outdated_states: None,
+        });
     }
 }
 

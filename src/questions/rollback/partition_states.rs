@@ -1,0 +1,108 @@
+//! The epochs of the partitions in ZooKeeper, with which the next controller commands the brokers.
+
+use serde_json::json;
+
+use crate::checks::conditions::{Condition, applies};
+use crate::checks::manual_steps::PARTITION_STATE;
+use crate::checks::risk::Risk;
+use crate::checks::scope::Scope::Quorum;
+use crate::checks::{Check, Definition, Failure, Severity, check};
+use crate::probe::snapshot::content::{OutdatedState, PartitionState, StateZnode};
+use crate::probe::snapshot::{ErrorKind, Waiver};
+use crate::questions::rollback::signals::MISSING_IN_ZOOKEEPER;
+use crate::remedies::question::Question;
+use crate::remedies::tool_command::{Input, Rewrite, ToolCommand};
+use crate::remedies::zookeeper::{zookeeper_login, zookeeper_shell};
+use crate::remedies::{Remedy, Targets};
+use crate::signals::content::{have_writes_stopped, with_zookeeper, zookeeper_content};
+use crate::signals::control::is_controlled_by;
+use crate::signals::values::Control;
+use crate::signals::view::ClusterView;
+use crate::signals::{Measurement, Signal, measured, signal, unknown};
+
+pub(super) const HAS_EPOCHS: Check = check(Definition {
+    id: "zookeeper-has-epochs",
+    scope: Quorum,
+    assertion: OUTDATED_STATES.at_most(0),
+    failure: Failure::Blocker(Severity::Error),
+    predicate: "has the epochs of all partitions in ZooKeeper",
+    passed: "ZooKeeper has the epochs, the leader and the in-sync replicas of every partition",
+    failed: "the brokers would ignore the next controller, because ZooKeeper has old epochs of partitions[: {value}]{examples}",
+    unknown: "can't compare the epochs of the partitions with ZooKeeper",
+    because: "A broker ignores a command whose leader epoch or partition epoch is below its own. In ZooKeeper, the \
+        partition epoch is the version of a znode. It falls behind if a KRaft controller writes several changes at once.",
+    source: "Partition.scala: makeLeader; ZkTopicMigrationClient.scala; observed on 3.9.2: all writes stop",
+    manual_steps: &[PARTITION_STATE],
+    remedy: Remedy::new(
+        "rewrite-partition-states",
+        "Write the current states of these partitions to ZooKeeper with {command}. Run it while the controllers are \
+         still running. Clients don't notice it. Then ask again.",
+    )
+    .on(Targets::Nobody)
+    .commands(|view, _| vec![rewrite_command(view)])
+    .cautions(|view, _| Vec::from_iter(zookeeper_login(view))),
+})
+.when(&STATES_COMPARED)
+.never("Don't stop the controllers before that, because these partitions would refuse writes.")
+.acceptable(Risk::of_both(
+    Waiver::ZookeeperHasEpochs,
+    "These partitions can refuse writes until all their brokers have restarted. An outdated replica can become the \
+     leader, which loses records.",
+));
+
+/// While the KRaft controllers hold `/controller`, no node reads the states, so it is safe to write them.
+static STATES_COMPARED: Condition =
+    applies("while the KRaft controllers are in charge, and no write to ZooKeeper is pending", |view, subject| {
+        let is_read = with_zookeeper(view).is_ok() && outdated(view).is_some();
+        // `zookeeper-has-changes` closes the gate meanwhile.
+        let is_pending =
+            !have_writes_stopped(view) && MISSING_IN_ZOOKEEPER.read(view, subject).is_ok_and(|it| it.value > 0);
+        measured(is_read && !is_pending && is_controlled_by(view, Control::Controllers), None)
+    });
+
+const OUTDATED_STATES: Signal<u64> = signal("number of partitions with old epochs in ZooKeeper", |view, _| {
+    let (confirmed, (_, evidence)) = (confirmed(view), zookeeper_content(view)?);
+    match outdated(view) {
+        Some([first, ..]) if confirmed.is_empty() => {
+            unknown(ErrorKind::NotConfirmed, format!("{first} has changed between the two probes"), evidence)
+        }
+        _ => Ok(Measurement::count(&confirmed, evidence)),
+    }
+});
+
+fn outdated<'a>(view: &ClusterView<'a>) -> Option<&'a [OutdatedState]> {
+    view.probe.content.as_ref()?.outdated_states.as_deref()
+}
+
+/// ZooKeeper is read before the metadata log, so a partition that has just changed only seems to be behind.
+fn confirmed<'a>(view: &ClusterView<'a>) -> Vec<&'a OutdatedState> {
+    let earlier = view.earlier.as_deref().and_then(outdated).unwrap_or_default();
+    let was_the_same = |now: &&OutdatedState| {
+        let position = earlier.binary_search_by_key(&(&now.topic, now.index), |it| (&it.topic, it.index));
+        position.is_ok_and(|position| earlier.get(position).is_some_and(|before| before.kraft == now.kraft))
+    };
+    outdated(view).unwrap_or_default().iter().filter(was_the_same).collect()
+}
+
+/// The command asks the gate for its input, so that it writes nothing stale, and nothing once the controllers have stopped.
+fn rewrite_command(view: &ClusterView<'_>) -> ToolCommand {
+    let question = Question { accepted: view.declared.accepted.clone(), ..Question::gate("rollback") };
+    let rewrites = confirmed(view).into_iter().filter(|it| is_topic_name(&it.topic)).map(rewrite).collect();
+    ToolCommand { input: Some(Box::new(Input { question, rewrites })), ..zookeeper_shell(view, &[]) }
+}
+
+/// `Topic.validate`. Any other character could start a command of its own.
+fn is_topic_name(name: &str) -> bool {
+    name.bytes().all(|it| it.is_ascii_alphanumeric() || b"._-".contains(&it))
+}
+
+/// Only a write raises the version of a znode, and only by one.
+fn rewrite(OutdatedState { topic, index, zookeeper, kraft }: &OutdatedState) -> Rewrite {
+    let PartitionState { leader, isr, leader_epoch, partition_epoch } = kraft;
+    let data = json!({
+        "version": 1, "controller_epoch": zookeeper.controller_epoch, "leader": leader, "leader_epoch": leader_epoch, "isr": isr
+    });
+    let first = zookeeper.state.partition_epoch;
+    let versions = first..first.saturating_add(1).max(*partition_epoch);
+    Rewrite { path: StateZnode::path(topic, *index), data: data.to_string(), versions }
+}
