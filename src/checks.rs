@@ -8,6 +8,7 @@ pub mod controller_lists;
 pub mod controller_settings;
 pub mod documentation;
 pub mod dynamic_settings;
+pub mod epochs;
 pub mod guards;
 pub mod health;
 pub mod known_defects;

@@ -6,6 +6,7 @@ pub mod certificates;
 pub mod cluster_identity;
 mod collector;
 mod content;
+mod controller_epochs;
 pub mod controller_settings;
 pub mod discovery;
 pub mod groups;

@@ -142,6 +142,11 @@ pub(crate) const CONTROLLER_ZNODE: &ManualStep = &manual_step(
      active.",
 );
 
+pub(crate) const CONTROLLER_EPOCH: &ManualStep = &manual_step(
+    "zookeeper-shell.sh $ZOOKEEPER get /controller_epoch",
+    "Shows the epoch of the active controller. It must be at least controller_epoch of every partition.",
+);
+
 pub(crate) const MIGRATION_ZNODE: &ManualStep = &manual_step(
     "zookeeper-shell.sh $ZOOKEEPER get /migration",
     "If kraft_metadata_offset is higher than HighWatermark of the quorum, /migration is left over from an earlier \

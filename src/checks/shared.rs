@@ -8,6 +8,7 @@ use crate::checks::conditions::{
     BROKER_ANSWERS, BROKER_LIST_INCOMPLETE, BROKER_NEEDS_ZOOKEEPER, BROKERS_AND_LEADER, BROKERS_DECLARED,
     CLUSTER_DECLARED, CONTROLLERS_DECLARED, DUAL_WRITE_CHECKED, NO_BROKER_ON_ZOOKEEPER,
 };
+use crate::checks::epochs::LEADER_OBEYS;
 use crate::checks::manual_steps::{
     BROKERS, CLUSTER_ID_OF_BROKERS, CLUSTER_ID_OF_CONTROLLERS, CLUSTER_ID_ON_DISK, CONTROLLER_ZNODE, MIGRATION_ZNODE,
     REPLICATION, STATE, STATUS, TOPICS, ZOOKEEPER_BROKERS,
@@ -359,4 +360,4 @@ pub(crate) const MAY_RESTART: Check = check(Definition {
     remedy: Remedy::new("wait-to-restart", "Don't restart {nodes} yet. {question} shows what must be done first.")
         .refers_to(|_| Question::status()),
 })
-.symptom_of(&[BROKER_FOLLOWS_QUORUM, BROKER_GETS_METADATA]);
+.symptom_of(&[BROKER_FOLLOWS_QUORUM, BROKER_GETS_METADATA, LEADER_OBEYS]);

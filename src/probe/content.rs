@@ -18,7 +18,7 @@ pub(crate) async fn read<N: Network>(
     target: Option<&Result<Target, Error>>,
     znodes: &Response<Znodes>,
 ) -> Option<Contents> {
-    let written = znodes.result.as_ref().ok().and_then(|znodes| znodes.migration?.offset).filter(|offset| *offset >= 0);
+    let written = znodes.result.as_ref().ok().and_then(Znodes::written_offset);
     let log = nodes.values().find_map(|node| node.log.result.as_ref().ok());
     // Controllers with new disks wait for a metadata migration that has already taken place.
     let was_migrated = written.is_some() && log.is_none_or(|log| log.awaits_migration());

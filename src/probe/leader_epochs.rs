@@ -14,6 +14,8 @@ use crate::probe::{Nodes, Stopwatch};
 const PARTITIONS_MAX: usize = 50_000;
 /// Keeps the request small.
 const TOPICS_MAX: usize = 1_000;
+/// Keeps the response to `ListOffsets` below its limit.
+const LED_MAX: usize = 2_000;
 
 pub(super) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nodes) {
     let is_on_zookeeper = |node: &Node| node.role() == Some(Role::ZookeeperBroker);
@@ -31,8 +33,14 @@ pub(super) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut
     store_updates(context, nodes, tasks).await;
 }
 
+/// Whether the node uses ZooKeeper, in a release that accepts commands from KRaft controllers.
+pub(super) fn may_have_migrated(node: &Node) -> bool {
+    node.role() == Some(Role::ZookeeperBroker)
+        && node.versions().is_some_and(|it| it.release_before_migration().is_none())
+}
+
 /// Topics with about this many partitions. Their checksums decide, so that each probe takes the same ones.
-fn sample(nodes: &Nodes, partitions: usize) -> Arc<[Arc<str>]> {
+pub(super) fn sample(nodes: &Nodes, partitions: usize) -> Arc<[Arc<str>]> {
     let lists = || nodes.values().flat_map(|node| &node.topics.result);
     let per_topic = lists().map(|list| list.partitions.div_ceil(list.topics.max(1))).max().unwrap_or(1).max(1);
     let names: BTreeSet<(u32, &Arc<str>)> =
@@ -48,7 +56,14 @@ fn names(topics: &Topics) -> impl Iterator<Item = &Arc<str>> {
 
 async fn read_node<N: Network>(context: Arc<ProbeContext<N>>, mut node: Node, topics: Arc<[Arc<str>]>) -> Node {
     let stopwatch = Stopwatch::start();
-    let response = context.with_connection(&node, async |connection| connection.leader_epochs(&topics).await).await;
+    let (own_id, mut led) = (node.own_id().filter(|_| may_have_migrated(&node)), Vec::new());
+    let keep_led = |leader, epoch| led.extend((Some(leader) == own_id && led.len() < LED_MAX).then_some(epoch));
+    let response =
+        context.with_connection(&node, async |connection| connection.leader_epochs(&topics, keep_led).await).await;
     node.leader_epochs = response.unwrap_or_else(|error| stopwatch.error(error));
+    if node.leader_epochs.result.is_ok() && !led.is_empty() {
+        let response = context.with_connection(&node, async |connection| connection.refused_epochs(&led).await).await;
+        node.refused_epochs = response.unwrap_or_else(|error| stopwatch.error(error));
+    }
     node
 }

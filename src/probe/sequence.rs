@@ -15,8 +15,8 @@ use crate::probe::snapshot::{
 };
 use crate::probe::topic_configs::TopicConfigs;
 use crate::probe::{
-    Nodes, certificates, cluster_identity, content, discovery, groups, leader_epochs, leaderless, leaving,
-    metadata_log, reassignments, topics, upgrade, zookeeper,
+    Nodes, certificates, cluster_identity, content, controller_epochs, discovery, groups, leader_epochs, leaderless,
+    leaving, metadata_log, reassignments, topics, upgrade, zookeeper,
 };
 
 /// A silent node delays the rest of the probe. ZooKeeper then seems to have more records than the leader, because an idle
@@ -61,8 +61,11 @@ pub(super) async fn run<N: Network>(context: &Arc<ProbeContext<N>>) -> Probe {
         topics::read_for_stage(context, &mut nodes).await;
     }
     let configs = TopicConfigs { context, zookeeper: target.iter().flatten().next(), znodes: &zookeeper };
+    let mut epochs = Response::default();
     if plan.depth >= Depth::Health {
-        leader_epochs::read(context, &mut nodes).await;
+        let partitions = controller_epochs::partitions(&nodes);
+        let of_zookeeper = Box::pin(controller_epochs::read(context, partitions, configs.zookeeper, &zookeeper));
+        (epochs, ()) = tokio::join!(of_zookeeper, leader_epochs::read(context, &mut nodes));
         configs.read_min_isr(&mut nodes).await;
         configs.read_throttled_replicas(&mut nodes).await;
         leaderless::read(context, &mut nodes).await;
@@ -87,6 +90,7 @@ pub(super) async fn run<N: Network>(context: &Arc<ProbeContext<N>>) -> Probe {
         nodes: nodes.into_values().collect(),
         pages,
         zookeeper,
+        controller_epochs: epochs,
         content: both_sides,
         trial: None,
     }

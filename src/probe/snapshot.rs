@@ -10,6 +10,7 @@ pub mod recording;
 pub mod requests;
 pub mod trial;
 mod waiver;
+mod znodes;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
@@ -18,7 +19,7 @@ use serde::{Deserialize, Serialize};
 
 pub use crate::kafka::model::topics::{
     Disk, EligibleLeaders, HighestTimestamp, LeaderEpochs, LeavingBroker, Load, LogDirs, LogEnd, MinIsr, NewestRecord,
-    Partition, Placement, Reassignment, ReplicaSet, TopicSetting, Topics,
+    Partition, PartitionEpoch, Placement, Reassignment, ReplicaSet, TopicSetting, Topics,
 };
 pub use crate::kafka::model::{
     ApiVersions, BrokerList, BrokerLists, Cluster, ClusterCheck, Configs, Features, Generation, GroupMember, Metadata,
@@ -31,6 +32,7 @@ pub use crate::probe::snapshot::log::{ControllerRegistration, Listener, Metadata
 pub use crate::probe::snapshot::metrics::{Gauge, MetricName, Page, Sample};
 pub use crate::probe::snapshot::requests::{RequestCount, RequestMetrics, Software};
 pub use crate::probe::snapshot::waiver::Waiver;
+pub use crate::probe::snapshot::znodes::{ControllerEpochs, ControllerZnode, MigrationZnode, StateEpoch, Znodes};
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -113,62 +115,15 @@ pub struct Probe {
     /// Requested while the controllers write to ZooKeeper, and before the migration at health depth.
     #[serde(default, skip_serializing_if = "Response::was_skipped")]
     pub zookeeper: Response<Znodes>,
+    /// Requested at health depth, while a broker is the controller.
+    #[serde(default, skip_serializing_if = "Response::was_skipped")]
+    pub controller_epochs: Response<ControllerEpochs>,
     /// Requested as [`crate::probe::ContentPlan`] says.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub content: Option<content::Contents>,
     /// Only with `--server-properties`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trial: Option<Box<trial::Trial>>,
-}
-
-/// The znodes of the migration.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Znodes {
-    /// The ZooKeeper server that responded.
-    pub server: Endpoint,
-    /// From `/cluster/id`. `None` if there is no such znode.
-    pub cluster_id: Option<String>,
-    /// `None` without an active controller.
-    pub controller: Option<ControllerZnode>,
-    /// `None` before the first migration.
-    pub migration: Option<MigrationZnode>,
-    /// From `/controller_epoch`, which every election increases. `None` in recordings of format 4 and older.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub controller_epoch: Option<i32>,
-    /// From `/admin/reassign_partitions`. `None` if the brokers report reassignments, which they do from Kafka 2.4 on.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub reassignments: Option<Vec<Reassignment>>,
-    /// When each broker registered, from `/brokers/ids`. Only before a stop, and while a wait looks for its end.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub brokers: Option<BTreeMap<NodeId, String>>,
-    /// When `/migration` was last written, by the clock of ZooKeeper. Also `None` in recordings of format 8 and older.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub last_write: Option<Timestamp>,
-    /// The value of `--zookeeper`, which is all there is if no node reports `zookeeper.connect`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub given_address: Option<String>,
-}
-
-/// `/controller`, which belongs to the active controller.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct ControllerZnode {
-    pub id: NodeId,
-    /// −1 if a ZooKeeper broker is the controller.
-    pub kraft_epoch: i32,
-}
-
-/// `/migration`, in which the controllers note their progress.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct MigrationZnode {
-    /// The last offset of the metadata log that was written to ZooKeeper. −1 before the metadata migration, `None` if
-    /// the znode is empty.
-    pub offset: Option<i64>,
-    /// Epoch of the KRaft controller that wrote last, which is also the epoch of the partitions in ZooKeeper.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub controller_epoch: Option<i32>,
 }
 
 impl Probe {
@@ -243,6 +198,9 @@ pub struct Node {
     /// Requested from ZooKeeper brokers at health depth, and from a KRaft broker next to them. All get the same topics.
     #[serde(default, skip_serializing_if = "Response::was_skipped")]
     pub leader_epochs: Response<LeaderEpochs>,
+    /// Requested with `leader_epochs`, for the partitions that a ZooKeeper broker leads.
+    #[serde(default, skip_serializing_if = "Response::was_skipped")]
+    pub refused_epochs: Response<Vec<PartitionEpoch>>,
     /// Requested at an address that no broker advertises, if an advertised address doesn't work.
     #[serde(default, skip_serializing_if = "Response::was_skipped")]
     pub reported_id: Response<NodeId>,

@@ -6,6 +6,7 @@ mod content;
 mod node_hosts;
 pub mod session;
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,10 +22,10 @@ use crate::kafka::connection::ByteStream;
 use crate::kafka::endpoint::is_local;
 use crate::probe::network::{INNER_CONNECT_TIMEOUT, Network};
 use crate::probe::pool::ProbeContext;
-use crate::probe::snapshot::content::ZookeeperContent;
+use crate::probe::snapshot::content::{StateZnode, ZookeeperContent};
 use crate::probe::snapshot::{
-    ApiVersions, ControllerZnode, Depth, Endpoint, Error, ErrorKind, MigrationZnode, Node, NodeId, NodeKind,
-    Reassignment, Response, Role, Znodes,
+    ApiVersions, ControllerEpochs, ControllerZnode, Depth, Endpoint, Error, ErrorKind, MigrationZnode, Node, NodeId,
+    NodeKind, Reassignment, Response, Role, StateEpoch, Znodes,
 };
 use crate::probe::zookeeper::node_hosts::NodeHosts;
 use crate::probe::zookeeper::session::{REQUESTS_AT_ONCE, Session, Stored, malformed};
@@ -193,6 +194,28 @@ pub(crate) async fn content<N: Network>(
     // If closing fails, the session expires.
     let _ = timeout_at(context.limits.request_deadline(), session.close()).await;
     Ok(stored)
+}
+
+/// `server` must have just responded. In this order, an election between two reads doesn't look like a fault.
+pub(crate) async fn controller_epochs<N: Network>(
+    context: &ProbeContext<N>,
+    server: &Endpoint,
+    target: &Target,
+    partitions: BTreeSet<(Arc<str>, i32)>,
+) -> Result<ControllerEpochs, Error> {
+    let states: Vec<String> = partitions.iter().map(|(topic, index)| StateZnode::path(topic, *index)).collect();
+    let paths: Vec<&str> = states.iter().map(String::as_str).chain(["/controller_epoch", "/controller"]).collect();
+    let mut data = get(context, server, connect(context, server, target).await?, target, &paths).await?;
+    let (controller, epoch) = (data.pop().flatten(), data.pop().flatten().ok_or_else(malformed)?);
+    let found = partitions.into_iter().zip(data).filter_map(|((topic, index), stored)| {
+        Some(StateEpoch { topic, index, epoch: content::state_znode(&stored?).ok()?.controller_epoch })
+    });
+    Ok(ControllerEpochs {
+        current: parse(&epoch.data)?,
+        epoch_zxid: epoch.zxid,
+        controller_zxid: controller.map(|stored| stored.zxid),
+        highest: found.max_by_key(|state| state.epoch),
+    })
 }
 
 /// Whether `/zookeeper/config` exists, which is outside the chroot. The command `srvr` would name the release, but many

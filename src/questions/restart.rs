@@ -5,6 +5,7 @@ use crate::answer::gate::answer_in_rounds;
 use crate::checks::conditions::{Condition, DUAL_WRITE_CHECKED, applies};
 use crate::checks::documentation;
 use crate::checks::dynamic_settings::{DYNAMIC_SETTINGS_KEPT, DYNAMIC_SETTINGS_UNCONFIRMED};
+use crate::checks::epochs::{CONTROLLER_EPOCH_FITS, CONTROLLER_IS_OBEYED, WITHOUT_QUORUM};
 use crate::checks::health::Health;
 use crate::checks::manual_steps::{CONTROLLER_ZNODE, ManualStep, REPLICATION, TOPIC_REPLICAS};
 use crate::checks::notice::{Notice, WarningText, warn};
@@ -45,6 +46,8 @@ static RESTART: Step = Step {
         MAY_RESTART,
         DUAL_WRITE_WORKS.when(&LEADERS_MOVE_THROUGH_ZOOKEEPER),
         ZOOKEEPER_RUNS.when(&KRAFT_BROKER_HANDS_OVER),
+        CONTROLLER_EPOCH_FITS.when(&LEADERS_MOVE),
+        CONTROLLER_IS_OBEYED.when(&BROKERS_ELECT_LEADERS),
         REPLICAS_CAN_RETURN,
         DYNAMIC_SETTINGS_KEPT,
         NO_SHARED_PARTITION,
@@ -60,6 +63,14 @@ static RESTART: Step = Step {
     omits: &[Omission { groups: Health::ALL, because: "a restart is often the repair of an unhealthy cluster" }],
     ..Step::new("restart a node")
 };
+
+static LEADERS_MOVE: Condition =
+    applies("to the restart of a running broker", |view, _| measured(stopping_brokers(view).next().is_some(), None));
+
+static BROKERS_ELECT_LEADERS: Condition =
+    applies("to the restart of a running broker, if no KRaft controller leads", |view, subject| {
+        all([(LEADERS_MOVE.holds)(view, subject), (WITHOUT_QUORUM.holds)(view, subject)])
+    });
 
 /// The controllers tell ZooKeeper brokers about a new partition leader only after ZooKeeper has it.
 static LEADERS_MOVE_THROUGH_ZOOKEEPER: Condition = applies(

@@ -11,7 +11,7 @@ use crate::remedies::{Alternative, Remedy, Targets};
 use crate::signals::content::{MissingZnodes, missing_znodes, unstorable};
 use crate::signals::subject::{Subject, join};
 use crate::signals::view::ClusterView;
-use crate::signals::zookeeper::given_address;
+use crate::signals::zookeeper::{given_address, znodes};
 use crate::text::shell;
 
 /// People and agents run this command, so it contains no other text from the cluster than an address.
@@ -45,6 +45,23 @@ pub(crate) fn requires_login(view: &ClusterView<'_>) -> bool {
 pub(crate) fn zookeeper_login(view: &ClusterView<'_>) -> Option<Caution> {
     let template = "Use the login of a broker: export KAFKA_OPTS=-Djava.security.auth.login.config=FILE.";
     requires_login(view).then(|| Caution::new("zookeeper-login", template))
+}
+
+/// More elections than there can be before a printed command runs.
+pub(crate) const ELECTIONS_MAX: i32 = 20;
+
+/// A new value of `/controller_epoch` that stays above this epoch.
+pub(crate) fn epoch_above(epoch: i32) -> i32 {
+    epoch.saturating_add(2 * ELECTIONS_MAX)
+}
+
+/// A new value of `/controller_epoch`, if ZooKeeper has lost the one that the brokers know.
+pub(crate) fn epoch_above_any(view: &ClusterView<'_>) -> i32 {
+    /// More elections than a cluster has in its life. The epoch has room for 20,000 such steps.
+    const LOST_ELECTIONS_MAX: i32 = 100_000;
+    let stored = znodes(view, "/controller_epoch").ok().and_then(|(znodes, _)| znodes.controller_epoch);
+    let of_quorum = view.live_leader().map_or(0, |leader| leader.quorum_info.epoch);
+    stored.unwrap_or(0).saturating_add(of_quorum).saturating_add(LOST_ELECTIONS_MAX)
 }
 
 fn is_enabled(view: &ClusterView<'_>, setting: &str) -> bool {

@@ -8,7 +8,7 @@ use crate::signals::deltas::{APPLIED_LATE_MAX, METADATA_LAG};
 use crate::signals::subject::Subject;
 use crate::signals::values::Phase;
 use crate::signals::view::{ClusterView, earlier};
-use crate::signals::{Known, Measurement, Signal, broker_id, measured, read_response, signal, unknown};
+use crate::signals::{Known, Measurement, Signal, Unavailable, broker_id, measured, read_response, signal, unknown};
 
 /// A change reaches the brokers at slightly different times. So a broker must differ in two probes, and learn nothing
 /// in between.
@@ -27,12 +27,33 @@ pub const MISSES_UPDATES: Signal<bool> = signal("missed updates of the metadata"
     Ok(Measurement::new(is_stuck, evidence).with_examples(is_stuck.then_some(difference)))
 });
 
+/// A broker accepts every `UpdateMetadata`, but only a `LeaderAndIsr` with higher epochs. Both arrive one after the
+/// other, so the broker must refuse the same epoch in two probes.
+pub const IGNORED_PARTITIONS: Signal<u64> =
+    signal("number of partitions with another leader epoch", |view, subject| {
+        let (node, _) = view.broker(broker_id(subject)?)?;
+        let (refused, evidence) = read_response(node, &node.refused_epochs, "ListOffsets", "ErrorCode")?;
+        if refused.is_empty() {
+            return measured(0, evidence);
+        }
+        let before = earlier(view)?.node(subject)?;
+        let (before, _) = read_response(before, &before.refused_epochs, "ListOffsets", "ErrorCode")?;
+        let lasting: Vec<_> = refused.iter().filter(|it| before.contains(it)).collect();
+        Ok(Measurement::count(&lasting, evidence))
+    });
+
 /// For a broker of either kind. False if this release or snapshot has no such evidence.
 pub(crate) fn has_old_metadata(view: &ClusterView<'_>, id: NodeId) -> Known<bool> {
-    match MISSES_UPDATES.read(view, Subject::Broker(id)) {
-        Ok(is_old) => Ok(is_old.value),
-        Err(failure) if failure.error.kind.is_lost() || failure.error.kind == ErrorKind::NotConfirmed => Err(failure),
-        Err(_) => Ok(lag(view, id).is_some_and(|lag| lag > APPLIED_LATE_MAX)),
+    let broker = Subject::Broker(id);
+    let is_open = |failure: &Unavailable| failure.error.kind.is_lost() || failure.error.kind == ErrorKind::NotConfirmed;
+    let misses_updates = match MISSES_UPDATES.read(view, broker) {
+        Ok(is_old) => is_old.value,
+        Err(failure) if is_open(&failure) => return Err(failure),
+        Err(_) => lag(view, id).is_some_and(|lag| lag > APPLIED_LATE_MAX),
+    };
+    match IGNORED_PARTITIONS.read(view, broker) {
+        Err(failure) if !misses_updates && is_open(&failure) => Err(failure),
+        ignored => Ok(misses_updates || ignored.is_ok_and(|count| count.value > 0)),
     }
 }
 

@@ -1,6 +1,7 @@
 //! The brokers run, and know each other.
 
 use crate::checks::certificates::CERTIFICATES_VALID;
+use crate::checks::epochs::{CONTROLLER_EPOCH_FITS, CONTROLLER_IS_OBEYED, LEADER_OBEYS};
 use crate::checks::manual_steps::BROKERS;
 use crate::checks::scope::Scope::ExpectedBrokers;
 use crate::checks::shared::root_causes::{
@@ -30,6 +31,8 @@ pub(crate) const BROKER_RESPONDS: Check = check(Definition {
 pub(super) static CHECKS: &[Check] = &[
     BROKER_RESPONDS,
     CLUSTER_HAS_CONTROLLER,
+    CONTROLLER_EPOCH_FITS,
+    CONTROLLER_IS_OBEYED,
     BROKER_ADDRESS_WORKS,
     check(Definition {
         id: "broker-listed",
@@ -47,6 +50,7 @@ pub(super) static CHECKS: &[Check] = &[
     })
     .symptom_of(BROKERS_NOT_COMMANDED),
     BROKER_GETS_METADATA,
+    LEADER_OBEYS,
     STRAYS_RENAMED,
     NO_UNEXPECTED_BROKER,
     BROKER_LISTS_OTHERS,

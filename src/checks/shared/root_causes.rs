@@ -1,6 +1,7 @@
 //! The checks whose failure makes replicas fall behind, and brokers disappear from the lists of the others.
 
 use crate::checks::conditions::{BROKER_ANSWERS, Condition, MIGRATED_AND_ON_ZOOKEEPER, applies};
+use crate::checks::epochs::{CONTROLLER_IS_OBEYED, LEADER_OBEYS};
 use crate::checks::manual_steps::{ADVERTISED, CONTROLLER_ZNODE, STATUS, TO_BROKERS_LOG};
 use crate::checks::scope::Scope::{Cluster, ExpectedBrokers, Quorum};
 use crate::checks::shared::ZOOKEEPER_RUNS;
@@ -24,8 +25,16 @@ use crate::signals::values::ReportedController;
 use crate::signals::view::ClusterView;
 
 /// Without a controller that commands them, the brokers learn nothing about each other or about new leaders.
-pub(crate) static BROKERS_NOT_COMMANDED: &[Check] =
-    &[LEADER_STAYS, BROKER_ADDRESS_WORKS, BROKER_FOLLOWS_QUORUM, ZOOKEEPER_RUNS, BROKER_GETS_METADATA, STRAYS_RENAMED];
+pub(crate) static BROKERS_NOT_COMMANDED: &[Check] = &[
+    LEADER_STAYS,
+    BROKER_ADDRESS_WORKS,
+    BROKER_FOLLOWS_QUORUM,
+    ZOOKEEPER_RUNS,
+    BROKER_GETS_METADATA,
+    STRAYS_RENAMED,
+    CONTROLLER_IS_OBEYED,
+    LEADER_OBEYS,
+];
 
 pub(crate) const BROKER_ADDRESS_WORKS: Check = check(Definition {
     id: "broker-address-works",

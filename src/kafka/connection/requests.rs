@@ -19,8 +19,8 @@ use kafka_protocol::protocol::StrBytes;
 
 use crate::kafka::connection::{ByteStream, Connection, Pending};
 use crate::kafka::model::topics::{
-    HighestTimestamp, LeaderEpochs, LedPartitions, LogDirs, LogEnd, MinIsr, Partition, Reassignment, ReplicaSize,
-    TopicSetting, Topics,
+    HighestTimestamp, LeaderEpochs, LedPartitions, LogDirs, LogEnd, MinIsr, Partition, PartitionEpoch, Reassignment,
+    ReplicaSize, TopicSetting, Topics,
 };
 use crate::kafka::model::{Cluster, Configs, GroupMember, Metadata, Quorum, ReportedSetting};
 use crate::kafka::protocol::partitions::{self, EligibleLeadersPage};
@@ -37,6 +37,8 @@ const NODE_RESOURCE: i8 = 4;
 const HIGHEST_TIMESTAMP: i64 = -3;
 /// `ListOffsetsRequest.LATEST_TIMESTAMP`, which asks for the end of the log.
 const LATEST_TIMESTAMP: i64 = -1;
+/// `ListOffsetsRequest.EARLIEST_TIMESTAMP`, which a broker answers from memory.
+const EARLIEST_TIMESTAMP: i64 = -2;
 /// `ListOffsetsRequest.CONSUMER_REPLICA_ID`: only the leader of a partition responds.
 const CONSUMER: BrokerId = BrokerId(-1);
 /// `ListOffsetsRequest.DEBUGGING_REPLICA_ID`: every replica responds, and none takes the sender for a follower.
@@ -134,9 +136,27 @@ impl<S: ByteStream> Connection<S> {
         self.request(&named_topics(topics), metadata::missing_topics).await
     }
 
-    pub async fn leader_epochs(&mut self, topics: &[Arc<str>]) -> Response<LeaderEpochs> {
+    /// `visit` gets the leader and the epoch of each partition.
+    pub async fn leader_epochs(
+        &mut self,
+        topics: &[Arc<str>],
+        visit: impl FnMut(NodeId, PartitionEpoch),
+    ) -> Response<LeaderEpochs> {
         self.send(&named_topics(topics), protocol::TOPICS_LIMIT, |reader, version, _| {
-            metadata::leader_epochs(reader, version)
+            metadata::leader_epochs(reader, version, visit)
+        })
+        .await
+    }
+
+    /// Asks as a consumer does. Returns the partitions for which the broker has another leader epoch.
+    pub async fn refused_epochs(&mut self, led: &[PartitionEpoch]) -> Response<Vec<PartitionEpoch>> {
+        let names: Vec<(Arc<str>, i32)> = led.iter().map(|it| (Arc::clone(&it.topic), it.index)).collect();
+        let mut request = list_offsets(CONSUMER, EARLIEST_TIMESTAMP, &names);
+        for (partition, epoch) in request.topics.iter_mut().flat_map(|topic| &mut topic.partitions).zip(led) {
+            partition.current_leader_epoch = epoch.leader_epoch;
+        }
+        self.send(&request, ListOffsetsRequest::MAX_RESPONSE_BYTES, |reader, _, _| {
+            partitions::refused_epochs(reader, led)
         })
         .await
     }

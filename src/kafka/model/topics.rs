@@ -99,6 +99,21 @@ pub struct LeaderEpochs {
     pub sum: Option<i64>,
 }
 
+/// The leader epoch of a partition in `Metadata`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct PartitionEpoch {
+    pub topic: Arc<str>,
+    pub index: i32,
+    pub leader_epoch: i32,
+}
+
+impl fmt::Display for PartitionEpoch {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}-{}", self.topic, self.index)
+    }
+}
+
 /// The topics with a replica on a broker.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]

@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use kafka_protocol::messages::MetadataRequest;
 
-use crate::kafka::model::topics::{LeaderEpochs, LedPartitions, Partition, Topics};
+use crate::kafka::model::topics::{LeaderEpochs, LedPartitions, Partition, PartitionEpoch, Topics};
 use crate::kafka::model::{BrokerList, Metadata};
 use crate::kafka::protocol::metadata::summary::Summary;
 use crate::kafka::protocol::reader::{Malformed, Reader};
@@ -146,15 +146,24 @@ pub fn missing_topics(reader: &mut Reader<'_>, version: i16) -> Result<Vec<Arc<s
     topics_with_error(reader, version, UNKNOWN_TOPIC_OR_PARTITION)
 }
 
-/// Reads a response with named topics.
-pub fn leader_epochs(reader: &mut Reader<'_>, version: i16) -> Result<LeaderEpochs, Error> {
+/// Reads a response with named topics. `visit` gets the leader and the epoch of each partition.
+pub fn leader_epochs(
+    reader: &mut Reader<'_>,
+    version: i16,
+    mut visit: impl FnMut(NodeId, PartitionEpoch),
+) -> Result<LeaderEpochs, Error> {
     skip_to_topics(reader)?;
     let (mut partitions, mut sum, mut is_denied) = (0, 0, false);
     each_topic(reader, version, |reader| {
-        is_denied |= topic_start(reader, version)?.0 == TOPIC_AUTHORIZATION_FAILED;
+        let (error_code, name) = topic_start(reader, version)?;
+        let topic = topic_name(name);
+        is_denied |= error_code == TOPIC_AUTHORIZATION_FAILED;
         for _ in 0..reader.count()? {
             partitions += 1;
-            sum += i64::from(partition_with_epoch(reader, version)?.1.unwrap_or_default());
+            if let (Partition { index, leader, .. }, Some(leader_epoch)) = partition_with_epoch(reader, version)? {
+                sum += i64::from(leader_epoch);
+                visit(leader, PartitionEpoch { topic: Arc::clone(&topic), index, leader_epoch });
+            }
         }
         Ok(())
     })?;

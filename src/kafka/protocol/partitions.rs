@@ -1,14 +1,14 @@
 //! `ListOffsets` and `DescribeTopicPartitions`, which describe single partitions.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use kafka_protocol::messages::{DescribeTopicPartitionsRequest, ListOffsetsRequest};
 
-use crate::kafka::model::topics::{EligibleLeaders, HighestTimestamp, LogEnd, NewestRecord};
+use crate::kafka::model::topics::{EligibleLeaders, HighestTimestamp, LogEnd, NewestRecord, PartitionEpoch};
 use crate::kafka::protocol::metadata::topic_name;
 use crate::kafka::protocol::reader::{Malformed, Reader};
-use crate::kafka::protocol::{ApiRequest, UNKNOWN_TOPIC_OR_PARTITION};
+use crate::kafka::protocol::{ApiRequest, FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH, UNKNOWN_TOPIC_OR_PARTITION};
 use crate::kafka::{Error, NodeId};
 
 struct Listed {
@@ -43,7 +43,19 @@ pub fn newest_records(reader: &mut Reader<'_>, _: i16) -> Result<NewestRecords, 
 
 pub type NewestRecords = BTreeMap<(Arc<str>, i32), NewestRecord>;
 
+/// Those of the `asked` partitions whose leader epoch isn't that of the broker. Other errors have other causes.
+pub fn refused_epochs(reader: &mut Reader<'_>, asked: &[PartitionEpoch]) -> Result<Vec<PartitionEpoch>, Error> {
+    let is_refused = |it: &Listed| matches!(it.error_code, FENCED_LEADER_EPOCH | UNKNOWN_LEADER_EPOCH);
+    let refused: BTreeSet<_> = listed(reader)?.filter(is_refused).map(|it| (it.topic, it.index)).collect();
+    Ok(asked.iter().filter(|it| refused.contains(&(Arc::clone(&it.topic), it.index))).cloned().collect())
+}
+
 fn offsets(reader: &mut Reader<'_>) -> Result<Vec<Listed>, Error> {
+    let existing = listed(reader)?.filter(|it| it.error_code != UNKNOWN_TOPIC_OR_PARTITION);
+    existing.map(|it| ListOffsetsRequest::check(it.error_code).map(|()| it)).collect()
+}
+
+fn listed(reader: &mut Reader<'_>) -> Result<impl Iterator<Item = Listed> + use<>, Malformed> {
     reader.take(4)?; // ThrottleTimeMs
     let topics = reader.array(|topic| {
         let name = topic_name(topic.raw_text()?);
@@ -61,8 +73,7 @@ fn offsets(reader: &mut Reader<'_>) -> Result<Vec<Listed>, Error> {
         })
     })?;
     reader.tags()?;
-    let existing = topics.into_iter().flatten().filter(|it| it.error_code != UNKNOWN_TOPIC_OR_PARTITION);
-    existing.map(|it| ListOffsetsRequest::check(it.error_code).map(|()| it)).collect()
+    Ok(topics.into_iter().flatten())
 }
 
 /// One response to `DescribeTopicPartitions`.

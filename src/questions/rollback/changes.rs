@@ -14,7 +14,7 @@ use crate::remedies::config_changes::{
     configurations, own_value, protocol_map, replace_unknown_authorizer, restore_zookeeper_login, with_entry,
 };
 use crate::remedies::tool_command::ToolCommand;
-use crate::remedies::zookeeper::zookeeper_shell;
+use crate::remedies::zookeeper::{ELECTIONS_MAX, epoch_above, zookeeper_shell};
 use crate::signals::configuration::broker_configs;
 use crate::signals::control::is_controlled_by;
 use crate::signals::quorum::{BOOTSTRAP_SERVERS, VOTERS};
@@ -119,9 +119,6 @@ pub fn commands_to_leave_controllers(view: &ClusterView<'_>) -> Vec<ToolCommand>
     set_epoch.into_iter().chain(deletions.into_iter().flatten()).collect()
 }
 
-/// More elections than there can be while the controllers are stopped.
-const ELECTIONS_MAX: i32 = 20;
-
 /// The new value of `/controller_epoch`, if the present one is too low. The state of each partition has the epoch of the
 /// KRaft controller that changed it last, and a controller can't change the state of a later epoch (KAFKA-20488).
 fn higher_epoch(znodes: &Znodes, view: &ClusterView<'_>) -> Option<i32> {
@@ -129,6 +126,5 @@ fn higher_epoch(znodes: &Znodes, view: &ClusterView<'_>) -> Option<i32> {
     let of_controller = znodes.controller.map(|znode| znode.kraft_epoch);
     let of_migration = znodes.migration.and_then(|znode| znode.controller_epoch);
     let newest = [of_quorum, of_controller, of_migration].into_iter().flatten().max()?;
-    let required = newest.saturating_add(ELECTIONS_MAX);
-    (znodes.controller_epoch? < required).then(|| required.saturating_add(ELECTIONS_MAX))
+    (znodes.controller_epoch? < newest.saturating_add(ELECTIONS_MAX)).then(|| epoch_above(newest))
 }

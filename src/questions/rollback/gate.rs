@@ -1,5 +1,6 @@
 //! The rollback to ZooKeeper. It starts from a broken cluster, so only a harm of the step itself closes the gate.
 
+use crate::checks::epochs::{CONTROLLER_EPOCH_FITS, CONTROLLER_IS_OBEYED, LEADER_OBEYS};
 use crate::checks::guards::{BROKER_LOST_MIGRATION_FLAG, CONTROLLER_HAS_BROKER_ID, QUORUM_WITHOUT_MIGRATION};
 use crate::checks::health::Health;
 use crate::checks::scope::Scope::ExpectedBrokers;
@@ -185,6 +186,8 @@ static LEAVE_MIGRATION: Step = Step {
     done: &[BROKER_LEFT_MIGRATION],
     checks: &[
         ZOOKEEPER_NEEDED,
+        CONTROLLER_EPOCH_FITS,
+        CONTROLLER_IS_OBEYED,
         NO_UNEXPECTED_BROKER,
         BROKERS_KNOWN,
         BROKER_IN_EXPECTED_CLUSTER,
@@ -195,4 +198,17 @@ static LEAVE_MIGRATION: Step = Step {
 };
 
 /// No known broker has the migration flag any more.
-static FINISH: Step = Step { done: &[BROKER_LEFT_MIGRATION, BROKERS_KNOWN], ..LEAVE_MIGRATION };
+static FINISH: Step = Step {
+    done: &[BROKER_LEFT_MIGRATION, BROKERS_KNOWN, CONTROLLER_EPOCH_FITS, LEADER_OBEYS],
+    checks: &[
+        ZOOKEEPER_NEEDED,
+        CONTROLLER_EPOCH_FITS,
+        LEADER_OBEYS,
+        NO_UNEXPECTED_BROKER,
+        BROKERS_KNOWN,
+        BROKER_IN_EXPECTED_CLUSTER,
+        BROKER_IS_BACK,
+        DUE_BROKER_MAY_STOP,
+    ],
+    ..LEAVE_MIGRATION
+};

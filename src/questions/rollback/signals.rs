@@ -68,7 +68,7 @@ const METADATA_LOST: &str = "the controllers have lost their metadata log";
 
 /// In records. `None` without a KRaft broker, or if `/migration` has no offset.
 fn lag_behind_brokers(view: &ClusterView<'_>) -> Option<u64> {
-    let written = znodes(view, "/migration").ok()?.0.migration?.offset.filter(|offset| *offset >= 0)?;
+    let written = znodes(view, "/migration").ok()?.0.written_offset()?;
     let applied = view.known_brokers.iter().filter_map(|id| Some(brokers::applied(view, *id).ok()?.value)).max()?;
     Some(u64::try_from(applied.saturating_sub(written)).unwrap_or(0))
 }

@@ -55,6 +55,7 @@ fn node(kind: NodeKind, given: Option<NodeId>, port: u16, keys: &[i16], flag: bo
         log: Response::default(),
         topics: Response::default(),
         leader_epochs: Response::default(),
+        refused_epochs: Response::default(),
         reported_id: Response::default(),
         missing_topics: Response::default(),
         min_isr: Response::default(),

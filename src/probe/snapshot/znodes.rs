@@ -1,0 +1,95 @@
+//! What ZooKeeper says about the controller and the migration.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use crate::kafka::model::topics::Reassignment;
+use crate::kafka::response::Timestamp;
+use crate::kafka::{Endpoint, NodeId};
+
+/// The znodes of the migration.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Znodes {
+    /// The ZooKeeper server that responded.
+    pub server: Endpoint,
+    /// From `/cluster/id`. `None` if there is no such znode.
+    pub cluster_id: Option<String>,
+    /// `None` without an active controller.
+    pub controller: Option<ControllerZnode>,
+    /// `None` before the first migration.
+    pub migration: Option<MigrationZnode>,
+    /// From `/controller_epoch`, which every election increases. `None` in recordings of format 4 and older.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub controller_epoch: Option<i32>,
+    /// From `/admin/reassign_partitions`. `None` if the brokers report reassignments, which they do from Kafka 2.4 on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reassignments: Option<Vec<Reassignment>>,
+    /// When each broker registered, from `/brokers/ids`. Only before a stop, and while a wait looks for its end.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub brokers: Option<BTreeMap<NodeId, String>>,
+    /// When `/migration` was last written, by the clock of ZooKeeper. Also `None` in recordings of format 8 and older.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_write: Option<Timestamp>,
+    /// The value of `--zookeeper`, which is all there is if no node reports `zookeeper.connect`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub given_address: Option<String>,
+}
+
+impl Znodes {
+    /// `None` if `/controller` doesn't exist, or belongs to the KRaft controllers.
+    pub(crate) fn controlling_broker(&self) -> Option<NodeId> {
+        self.controller.filter(|znode| znode.kraft_epoch < 0).map(|znode| znode.id)
+    }
+
+    /// The last offset of the metadata log that ZooKeeper has. `None` if it has got nothing from KRaft controllers.
+    pub(crate) fn written_offset(&self) -> Option<i64> {
+        self.migration?.offset.filter(|offset| *offset >= 0)
+    }
+}
+
+/// `/controller`, which belongs to the active controller.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ControllerZnode {
+    pub id: NodeId,
+    /// −1 if a ZooKeeper broker is the controller.
+    pub kraft_epoch: i32,
+}
+
+/// `/migration`, in which the controllers note their progress.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct MigrationZnode {
+    /// The last offset of the metadata log that was written to ZooKeeper. −1 before the metadata migration, `None` if
+    /// the znode is empty.
+    pub offset: Option<i64>,
+    /// Epoch of the KRaft controller that wrote last, which is also the epoch of the partitions in ZooKeeper.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub controller_epoch: Option<i32>,
+}
+
+/// The epoch of the broker that is the controller, next to those in the states of some partitions.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ControllerEpochs {
+    /// From `/controller_epoch`, which is read after the states.
+    pub current: i32,
+    /// The transaction that wrote `/controller_epoch`.
+    pub epoch_zxid: i64,
+    /// The transaction that wrote `/controller`. An election writes both znodes at once. `None` during an election.
+    pub controller_zxid: Option<i64>,
+    /// The state with the highest epoch. `None` if no state was found.
+    pub highest: Option<StateEpoch>,
+}
+
+/// `controller_epoch` in the state of a partition.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct StateEpoch {
+    pub topic: Arc<str>,
+    pub index: i32,
+    pub epoch: i32,
+}
