@@ -7,15 +7,14 @@ use crate::judge::problems::add_new;
 use crate::probe::snapshot::{Endpoint, ErrorKind, NodeKind};
 use crate::remedies::caution::{Caution, When};
 use crate::remedies::outages::{
-    CHECK_SILENT_ZOOKEEPER, CHOOSE_DIRECTION, DIRECTION_AFTER_ROLLBACK, DIRECTION_WITHOUT_MIGRATION_ZNODE,
-    RESTART_HANGING_NODE, RESTART_HANGING_NODES, START, START_ADDRESS, START_ADDRESSES, START_IN_MIGRATION_MODE,
-    START_OR_REMOVE,
+    CHECK_SILENT_ZOOKEEPER, CHOOSE_DIRECTION, DIRECTION_AFTER_ROLLBACK, DIRECTION_WITHOUT_ZNODES, RESTART_HANGING_NODE,
+    RESTART_HANGING_NODES, START, START_ADDRESS, START_ADDRESSES, START_IN_MIGRATION_MODE, START_OR_REMOVE,
 };
-use crate::remedies::shared::START_ZOOKEEPER;
+use crate::remedies::shared::{GIVE_UP_CONTROLLERS, START_ZOOKEEPER};
 use crate::remedies::{Pace, Remedy};
 use crate::report::action::Action;
 use crate::signals::brokers::any_in_mode;
-use crate::signals::control::may_go_back;
+use crate::signals::control::{has_broker_taken_over, is_controlled_by, may_go_back};
 use crate::signals::deltas::METADATA_EXISTS;
 use crate::signals::migration_state::MIGRATION_STATE;
 use crate::signals::presence::lacks_witness;
@@ -23,12 +22,12 @@ use crate::signals::quorum::REGISTERED_MIGRATION_FLAG;
 use crate::signals::rollback_step::has_unused_migration_znode;
 use crate::signals::subject::{Subject, count_nodes};
 use crate::signals::topics::HAS_REPLICAS;
-use crate::signals::values::{BrokerMode, Phase, ZkMigrationState};
+use crate::signals::values::{BrokerMode, Control, Phase, ZkMigrationState};
 use crate::signals::view::ClusterView;
-use crate::signals::zookeeper::ZOOKEEPER_REFUSES;
+use crate::signals::zookeeper::{ZOOKEEPER_REFUSES, znodes};
 
 pub(crate) fn start_nodes(outages: &[Outage], view: &ClusterView<'_>) -> Vec<Action> {
-    let may_go_back = may_go_back(view) && view.phase() != Phase::OnZookeeper;
+    let may_go_back = (may_go_back(view) || has_broker_taken_over(view)) && view.phase() != Phase::OnZookeeper;
     let must_start = |outage: &&Outage| outage.is_down() && may_start(outage, may_go_back, view);
     let (unnamed, named): (Vec<_>, Vec<_>) = outages.iter().filter(must_start).partition(|it| it.is_unnamed_controller);
     let mut actions = Vec::new();
@@ -157,11 +156,14 @@ fn outage_of_migrating_controller(actions: &[Action], view: &ClusterView<'_>) ->
     start.solves.first().copied()
 }
 
+/// The operator only has a choice if the controllers are still in charge, or have never migrated the metadata.
 fn choose_direction(outages: &[Outage], view: &ClusterView<'_>) -> Action {
-    let remedy = match view.phase() {
-        Phase::GoingBack => &DIRECTION_WITHOUT_MIGRATION_ZNODE,
-        _ if has_unused_migration_znode(view) => &DIRECTION_AFTER_ROLLBACK,
-        _ => &CHOOSE_DIRECTION,
+    let remedy = match znodes(view, "/migration").map(|(znodes, _)| znodes.migration.and_then(|znode| znode.offset)) {
+        _ if is_controlled_by(view, Control::Controllers) => &CHOOSE_DIRECTION,
+        Err(_) => &DIRECTION_WITHOUT_ZNODES,
+        Ok(Some(-1)) if has_unused_migration_znode(view) => &DIRECTION_AFTER_ROLLBACK,
+        Ok(Some(-1)) if !has_broker_taken_over(view) => &CHOOSE_DIRECTION,
+        Ok(_) => &GIVE_UP_CONTROLLERS,
     };
     let controllers: Vec<&Outage> = outages.iter().filter(|outage| is_controller(outage)).collect();
     for_outages(Action::new(remedy, &[], view), &controllers).explained_by(remedy.id)

@@ -4,7 +4,7 @@ use crate::checks::manual_steps::{
     BROKER_APIS, BROKER_FLAG, CLUSTER_ID_OF_BROKERS, CLUSTER_ID_OF_CONTROLLERS, CLUSTER_ID_ON_DISK, CONTROLLER_FLAG,
     CONTROLLER_ZNODE, KAFKA_VERSION, MIGRATION_ZNODE, STATE, STATE_RECORDS, STATUS, ZOOKEEPER_BROKERS,
 };
-use crate::checks::scope::Scope::{Controllers, KnownBrokers, PossibleVoters, Quorum};
+use crate::checks::scope::Scope::{Cluster, Controllers, KnownBrokers, PossibleVoters, Quorum};
 use crate::checks::shared::KEEP_CONTROLLER_DATA;
 use crate::checks::shared::causes::BROKER_LOST_FLAG;
 use crate::checks::{Check, Danger, guard};
@@ -12,13 +12,13 @@ use crate::remedies::caution::When;
 use crate::remedies::kraft_mode::move_to_kraft;
 use crate::remedies::question::Question;
 use crate::remedies::shared::{
-    CHANGE_CONTROLLER_ID, CHECK_ADDRESSES, FLAG_OR_FORMAT, FORMAT_CONTROLLERS, RESTART_IN_MIGRATION_MODE,
-    RESTART_WITH_FLAG, ROLL_BACK,
+    CHANGE_CONTROLLER_ID, CHECK_ADDRESSES, FLAG_OR_FORMAT, FORMAT_CONTROLLERS, GIVE_UP_CONTROLLERS,
+    RESTART_IN_MIGRATION_MODE, RESTART_WITH_FLAG, ROLL_BACK,
 };
 use crate::remedies::{Pace, Remedy};
 use crate::signals::brokers::{BROKER_ON_ZOOKEEPER, LAST_KNOWN_BROKER_MODE, any_in_mode};
 use crate::signals::cluster::CLUSTER_MATCH;
-use crate::signals::control::{any_broker_uses_quorum, is_controlled_by};
+use crate::signals::control::{BROKER_NEEDS_QUORUM, BROKER_TOOK_OVER, any_broker_uses_quorum, is_controlled_by};
 use crate::signals::migration_state::{MIGRATION_STATE, POST_MIGRATION_OBSERVED, UNFINISHED_MIGRATION_OBSERVED};
 use crate::signals::quorum::{KAFKA_4_CONTROLLER, REGISTERED_MIGRATION_FLAG, RUNS_KAFKA_4, TWO_LEADERS};
 use crate::signals::roles::ID_OF_ZOOKEEPER_BROKER;
@@ -47,6 +47,7 @@ pub static GUARDS: &[Check] = &[
         "Don't restart a broker in migration mode, create topics or set the migration flag again. None of this \
          reconnects the two parts of the cluster.",
     ),
+    CONTROLLERS_OUTDATED,
     BROKER_LOST_MIGRATION_FLAG,
     guard(Danger {
         id: "voter-without-flag",
@@ -177,6 +178,20 @@ pub(crate) const SEPARATE_QUORUMS: Check = guard(Danger {
     ),
 })
 .never("Don't format more than the first controller with --standalone.");
+
+/// Without the migration flag on any broker, the rollback has ended, or `broker-lost-migration-flag` reports the same.
+pub(crate) const CONTROLLERS_OUTDATED: Check = guard(Danger {
+    id: "controllers-outdated",
+    scope: Cluster,
+    conditions: &[BROKER_TOOK_OVER.is(true), BROKER_NEEDS_QUORUM.is(true)],
+    message: "a broker has become the controller after the metadata migration, so the KRaft controllers have outdated metadata",
+    because: "The KRaft controllers never read ZooKeeper again. When one of them is elected, it takes over the cluster, \
+        and deletes every topic that it doesn't know.",
+    source: "KRaftMigrationDriver.java: SyncKRaftMetadataEvent; observed on 3.9.2: a topic was lost with its records",
+    manual_steps: &[CONTROLLER_ZNODE, MIGRATION_ZNODE],
+    remedy: GIVE_UP_CONTROLLERS,
+})
+.never("Don't start or restart a KRaft controller with its data.");
 
 pub(crate) const BROKER_LOST_MIGRATION_FLAG: Check = guard(Danger {
     id: "broker-lost-migration-flag",

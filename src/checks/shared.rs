@@ -21,9 +21,10 @@ use crate::checks::shared::root_causes::{
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::remedies::Remedy;
 use crate::remedies::question::Question;
+use crate::remedies::shared::GIVE_UP_CONTROLLERS;
 use crate::remedies::shared::{
-    CHECK_ADDRESSES, CHECK_BROKER, CHECK_QUORUM, CHECK_VOTER, CONNECT_CONTROLLERS, FORMAT_CONTROLLERS, RESTART_LEADER,
-    START_NODE, START_ZOOKEEPER, finish_removal,
+    CHECK_ADDRESSES, CHECK_BROKER, CHECK_QUORUM, CHECK_VOTER, CONNECT_CONTROLLERS, RESTART_LEADER, START_NODE,
+    START_ZOOKEEPER, finish_removal,
 };
 use crate::signals::brokers::{BOOTSTRAP_BROKERS_IDENTIFIED, BROKER_LIST_READ};
 use crate::signals::cluster::{CLUSTER_ID_MATCHES, CLUSTER_MATCH, DECLARED};
@@ -276,7 +277,7 @@ pub(crate) const DUAL_WRITE_WORKS: Check = check(Definition {
     source: "KRaftMigrationDriver.java; observed on 3.9.1 after an election while ZooKeeper was unreachable for longer \
         than its session timeout",
     manual_steps: &[CONTROLLER_ZNODE, MIGRATION_ZNODE],
-    remedy: FORMAT_CONTROLLERS,
+    remedy: GIVE_UP_CONTROLLERS,
 })
 .when(&DUAL_WRITE_CHECKED)
 .or_cheaper(are_in_charge, RESTART_LEADER)

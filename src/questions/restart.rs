@@ -3,9 +3,9 @@
 use crate::advice::rounds::Rounds;
 use crate::answer::gate::answer_in_rounds;
 use crate::checks::conditions::{Condition, DUAL_WRITE_CHECKED, applies};
-use crate::checks::documentation;
 use crate::checks::dynamic_settings::{DYNAMIC_SETTINGS_KEPT, DYNAMIC_SETTINGS_UNCONFIRMED};
 use crate::checks::epochs::{CONTROLLER_EPOCH_FITS, CONTROLLER_IS_OBEYED, WITHOUT_QUORUM};
+use crate::checks::guards::CONTROLLERS_OUTDATED;
 use crate::checks::health::Health;
 use crate::checks::manual_steps::{CONTROLLER_ZNODE, ManualStep, REPLICATION, TOPIC_REPLICAS};
 use crate::checks::notice::{Notice, WarningText, warn};
@@ -14,12 +14,15 @@ use crate::checks::shared::{DUAL_WRITE_WORKS, MAY_RESTART, ZOOKEEPER_RUNS, are_i
 use crate::checks::step::{Omission, Step};
 use crate::checks::stop::{MAJORITY_REMAINS, NO_SHARED_PARTITION, REPLICAS_CAN_RETURN};
 use crate::checks::zookeeper::ZOOKEEPER_NOT_REACHED;
+use crate::checks::{Check, documentation};
 use crate::judge::addendum::Addendum;
 use crate::judge::question::{Arguments, Gate, GateQuery, Parameter, Steps};
 use crate::probe::snapshot::{NodeId, Snapshot};
 use crate::report::Report;
 use crate::signals::brokers::{any_in_mode, is_on_zookeeper, zookeeper_controller};
+use crate::signals::control::BROKER_TOOK_OVER;
 use crate::signals::presence::{Presence, is_fenced, is_useless, presence};
+use crate::signals::roles::roles;
 use crate::signals::subject::{Subject, list};
 use crate::signals::truth::all;
 use crate::signals::values::BrokerMode;
@@ -43,6 +46,7 @@ pub fn restart_in_rounds(at_once: usize, addendum: Addendum, snapshot: &Snapshot
 
 static RESTART: Step = Step {
     checks: &[
+        CONTROLLERS_CURRENT,
         MAY_RESTART,
         DUAL_WRITE_WORKS.when(&LEADERS_MOVE_THROUGH_ZOOKEEPER),
         ZOOKEEPER_RUNS.when(&KRAFT_BROKER_HANDS_OVER),
@@ -63,6 +67,21 @@ static RESTART: Step = Step {
     omits: &[Omission { groups: Health::ALL, because: "a restart is often the repair of an unhealthy cluster" }],
     ..Step::new("restart a node")
 };
+
+/// No restart cures this danger, and that of a controller does the harm.
+const CONTROLLERS_CURRENT: Check = Check {
+    id: "controllers-current",
+    assertion: BROKER_TOOK_OVER.is(false),
+    predicate: "has controllers with the current metadata",
+    passed: "no broker is known to have become the controller after the metadata migration",
+    failed: "a KRaft controller would start with outdated metadata, because a broker has become the controller after the metadata migration",
+    unknown: "can't tell whether a broker has become the controller after the metadata migration",
+    ..CONTROLLERS_OUTDATED.when(&CONTROLLER_STARTS)
+};
+
+static CONTROLLER_STARTS: Condition = applies("to the restart of a controller", |view, _| {
+    measured(view.proposal.stop.ids().into_iter().any(|id| roles(view, id).is_controller), None)
+});
 
 static LEADERS_MOVE: Condition =
     applies("to the restart of a running broker", |view, _| measured(stopping_brokers(view).next().is_some(), None));

@@ -33,6 +33,8 @@ pub enum When {
     ControllersUnneeded,
     /// The controllers still have the data of an earlier migration.
     ControllersLeftOver,
+    /// No broker has been the controller since the metadata migration.
+    ControllersCurrent,
     ClusterHasData,
     TopicsNeeded,
     /// What the problem describes is wanted.

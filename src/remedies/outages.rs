@@ -3,6 +3,7 @@
 use crate::remedies::caution::{Caution, When};
 use crate::remedies::question::Question;
 use crate::remedies::shared::{START_NODE, START_ZOOKEEPER};
+use crate::remedies::zookeeper::zookeeper_shell;
 use crate::remedies::{Pace, Remedy};
 
 pub(crate) const START: Remedy = Remedy::new(START_NODE.id, "Start {nodes} before you restart another node.");
@@ -68,13 +69,15 @@ pub(crate) const CHOOSE_DIRECTION: Remedy = Remedy::new(
 .refers_to(|_| Question::gate("rollback"))
 .cautions(|_, _| vec![start_controllers("Otherwise start the controllers before you restart another node.")]);
 
-/// If `/migration` doesn't exist, as after its deletion in a rollback.
-pub(crate) const DIRECTION_WITHOUT_MIGRATION_ZNODE: Remedy = Remedy {
-    advice: "Don't start the controllers if somebody is rolling back to ZooKeeper, because the cluster would have two \
-             active controllers ({question}).",
-    ..CHOOSE_DIRECTION.cautions(|_, _| {
-        let sign = Caution::new("no-migration-znode", "ZooKeeper has no /migration, as in a rollback.");
-        vec![start_controllers(START_THEM), sign]
+/// If kraft-check can't read ZooKeeper, and no broker is known to follow the KRaft controllers.
+pub(crate) const DIRECTION_WITHOUT_ZNODES: Remedy = Remedy {
+    advice: "Leave the controllers stopped if you are rolling back to ZooKeeper ({question}).",
+    ..CHOOSE_DIRECTION.cautions(|view, _| {
+        let template = "Otherwise read both znodes with {commands}. Start the controllers only if /controller names one \
+            of them, or if /migration has the offset -1. In any other case, finish the rollback.";
+        let read = |path| zookeeper_shell(view, &["get", path]);
+        let start = Caution::new("start-controllers", template).when(When::ControllersCurrent);
+        vec![start.command(read("/controller")).command(read("/migration"))]
     })
 };
 
@@ -82,10 +85,10 @@ pub(crate) const DIRECTION_WITHOUT_MIGRATION_ZNODE: Remedy = Remedy {
 pub(crate) const DIRECTION_AFTER_ROLLBACK: Remedy = Remedy {
     advice: "If you have rolled back to ZooKeeper, leave the controllers stopped, and delete /migration with the \
              command of {question}.",
-    ..CHOOSE_DIRECTION.when(When::RolledBack).cautions(|_, _| vec![start_controllers(START_THEM)])
+    ..CHOOSE_DIRECTION
+        .when(When::RolledBack)
+        .cautions(|_, _| vec![start_controllers("Otherwise start them before you restart another node.")])
 };
-
-const START_THEM: &str = "Otherwise start them before you restart another node.";
 
 fn start_controllers(template: &'static str) -> Caution {
     Caution::new("start-controllers", template).when(When::Otherwise)

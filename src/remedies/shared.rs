@@ -4,8 +4,9 @@ use crate::remedies::caution::{Caution, When};
 use crate::remedies::commands::{format_storage, keep_min_isr};
 use crate::remedies::config_changes::{enter_migration_mode, restore_migration_flag};
 use crate::remedies::question::Question;
-use crate::remedies::zookeeper::OBSTACLES;
-use crate::remedies::{Pace, Remedy, Targets};
+use crate::remedies::zookeeper::{WITH_MISSING_ZNODES, WITH_UNSTORABLE};
+use crate::remedies::{Alternative, Pace, Remedy, Targets};
+use crate::signals::control::has_broker_taken_over;
 
 pub(crate) const CHECK_ADDRESSES: Remedy =
     Remedy::new("check-addresses", "Make sure that -b, -C and --expect-cluster-id belong to the same cluster.");
@@ -72,7 +73,7 @@ pub(crate) const RESTART_LEADER: Remedy = Remedy::new(
 )
 .stops(Pace::InTurn)
 .on(Targets::Leader)
-.unless(OBSTACLES)
+.unless(&[AFTER_TAKEOVER, WITH_UNSTORABLE, WITH_MISSING_ZNODES])
 .cautions(|_, _| {
     vec![
         Caution::new("ask-status", "After that restart, {question} shows whether it has helped.")
@@ -113,7 +114,18 @@ pub(crate) const FLAG_OR_FORMAT: Remedy = Remedy::new(
      Only otherwise, restart {nodes} with the migration flag.",
 )
 .refers_to(|_| Question::gate("rollback"))
-.when(When::ControllersLeftOver);
+.when(When::ControllersLeftOver)
+.unless(&[AFTER_TAKEOVER]);
+
+/// The only way forward once a broker has been the controller after the metadata migration.
+pub(crate) const GIVE_UP_CONTROLLERS: Remedy = Remedy::new(
+    "give-up-controllers",
+    "Finish the rollback with {question}. Don't start or restart the controllers with their data, because they would \
+     undo later changes. To migrate after all, delete their data after the rollback, and begin again.",
+)
+.refers_to(|_| Question::gate("rollback"));
+
+const AFTER_TAKEOVER: Alternative = Alternative { only_where: has_broker_taken_over, remedy: GIVE_UP_CONTROLLERS };
 
 pub(crate) const ROLL_BACK: Remedy =
     Remedy::new("roll-back", "If you find no repair, you can still roll back to ZooKeeper ({question}).")

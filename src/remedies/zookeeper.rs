@@ -72,14 +72,13 @@ fn configs<'a>(view: &ClusterView<'a>) -> impl Iterator<Item = &'a Configs> {
     view.probe.nodes.iter().flat_map(|node| &node.configs.result)
 }
 
-/// These remedies replace the restart of the active controller.
-pub(crate) const OBSTACLES: &[Alternative] = &[
-    Alternative {
-        only_where: |view| unstorable(view).is_some_and(|items| !items.is_empty()),
-        remedy: DELETE_UNSTORABLE,
-    },
-    Alternative { only_where: |view| !missing_znodes(view).is_empty(), remedy: CREATE_ZNODES },
-];
+// These remedies replace the restart of the active controller.
+pub(super) const WITH_UNSTORABLE: Alternative = Alternative {
+    only_where: |view| unstorable(view).is_some_and(|items| !items.is_empty()),
+    remedy: DELETE_UNSTORABLE,
+};
+pub(super) const WITH_MISSING_ZNODES: Alternative =
+    Alternative { only_where: |view| !missing_znodes(view).is_empty(), remedy: CREATE_ZNODES };
 
 pub(crate) const DELETE_UNSTORABLE: Remedy = Remedy::new(
     "delete-unstorable",

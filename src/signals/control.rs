@@ -2,12 +2,15 @@
 
 use crate::kafka::error::is_connection_error;
 use crate::probe::snapshot::{ErrorKind, NodeId, NodeKind};
-use crate::signals::brokers::{REPORTED_CONTROLLER, any_in_mode, uses_plain_zookeeper, zookeeper_controller};
+use crate::signals::brokers::{
+    REPORTED_CONTROLLER, any_in_mode, is_on_zookeeper, uses_plain_zookeeper, zookeeper_controller,
+};
+use crate::signals::migration_state::migration_state;
 use crate::signals::subject::Subject;
-use crate::signals::values::{BrokerMode, Control, ReportedController};
+use crate::signals::values::{BrokerMode, Control, ReportedController, ZkMigrationState};
 use crate::signals::view::ClusterView;
 use crate::signals::zookeeper::znodes;
-use crate::signals::{Known, Signal, measured, signal, unknown};
+use crate::signals::{Known, Measurement, Signal, measured, signal, unknown};
 
 /// `/controller` decides. If ZooKeeper can't be read, the controller id that the brokers report decides.
 pub(crate) fn control(view: &ClusterView<'_>) -> Known<Control> {
@@ -50,6 +53,40 @@ pub(crate) fn any_broker_uses_quorum(view: &ClusterView<'_>) -> bool {
     };
     any_in_mode(view, BrokerMode::Kraft) || view.known_brokers.iter().any(follows)
 }
+
+/// Whether the running brokers have accepted no command from a broker since those of the KRaft controllers. A broker can
+/// hold `/controller` all the same, if ZooKeeper was restored and has an old epoch.
+pub(crate) fn all_follow_quorum(view: &ClusterView<'_>) -> bool {
+    let may_follow_broker = |id: &NodeId| {
+        let reported = REPORTED_CONTROLLER.read(view, Subject::Broker(*id));
+        is_on_zookeeper(view, *id) && reported.map_or(true, |it| it.value == ReportedController::OneBroker)
+    };
+    any_broker_uses_quorum(view) && !view.known_brokers.iter().any(may_follow_broker)
+}
+
+/// Whether a broker has become the controller after the metadata migration. From then on, the KRaft controllers miss
+/// every change, and would overwrite it. The example is that broker.
+pub const BROKER_TOOK_OVER: Signal<bool> =
+    signal("broker as the controller after the metadata migration", |view, _| {
+        let Ok((znodes, evidence)) = znodes(view, "/controller") else { return measured(false, None) };
+        let Some(broker) = znodes.controlling_broker() else { return measured(false, evidence) };
+        let has_offset = znodes.written_offset().is_some();
+        let is_migrated = match migration_state(view) {
+            Ok(state) => state.value == ZkMigrationState::Migration,
+            Err(_) => has_offset || any_in_mode(view, BrokerMode::Kraft),
+        };
+        let took_over = is_migrated && (has_offset || !all_follow_quorum(view));
+        Ok(Measurement::new(took_over, evidence).with_examples(took_over.then(|| Subject::Broker(broker).to_string())))
+    });
+
+pub(crate) fn has_broker_taken_over(view: &ClusterView<'_>) -> bool {
+    BROKER_TOOK_OVER.read(view, Subject::Cluster).is_ok_and(|took_over| took_over.value)
+}
+
+/// Whether a running broker has the migration flag, or runs KRaft.
+pub const BROKER_NEEDS_QUORUM: Signal<bool> = signal("broker in migration mode or KRaft mode", |view, _| {
+    measured(any_in_mode(view, BrokerMode::Migration) || any_in_mode(view, BrokerMode::Kraft), None)
+});
 
 /// Whether brokers respond, and none of them would accept the KRaft controllers.
 pub(crate) fn all_running_without_flag(view: &ClusterView<'_>) -> bool {

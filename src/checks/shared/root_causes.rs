@@ -157,8 +157,11 @@ pub(crate) const BROKER_FOLLOWS_QUORUM: Check = check(Definition {
 const CHECK_CONTROLLERS: Remedy =
     Remedy::new("check-controllers", "Check the log of the active controller for failed connections to {nodes}.")
         .cautions(|view, nodes| {
-            let left_over = "If the controllers are left over from an earlier attempt, set up new ones.";
-            let left_over = Caution::new("set-up-new-controllers", left_over).when(When::ControllersLeftOver);
+            let left_over =
+                "If the controllers are left over from an earlier attempt, follow {question}, and begin again.";
+            let left_over = Caution::new("set-up-new-controllers", left_over)
+                .when(When::ControllersLeftOver)
+                .refers_to(Question::gate("rollback"));
             [needs_of_controllers(view, nodes), vec![left_over]].concat()
         });
 

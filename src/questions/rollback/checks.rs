@@ -15,7 +15,7 @@ use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
 use crate::probe::snapshot::Waiver;
 use crate::questions::migration::status_checks::CONTROLLER_KEEPS_FLAG;
 use crate::questions::rollback::changes::{return_to_migration_mode, return_to_zookeeper};
-use crate::questions::rollback::losses::LATER_CHANGES_LOST;
+use crate::questions::rollback::losses::{LATER_CHANGES_LOST, SAVE_CHANGES};
 use crate::questions::rollback::signals::{
     BROKER_RUNS, CONTROLLERS_STOPPED, MIGRATION_ZNODE_UNCHANGED, ROLLBACK_STEP_KNOWN, ROLLING_RESTART_POSSIBLE,
     STATE_FOR_ROLLBACK, STOP_CONFIRMED, TURN_TO_GO_BACK, WITHOUT_KRAFT_CONTROLLER, are_kraft_brokers_stuck, is_down,
@@ -25,7 +25,7 @@ use crate::remedies::caution::{Caution, When};
 use crate::remedies::question::Question;
 use crate::remedies::{Pace, Remedy, Targets};
 use crate::signals::brokers::{BROKER_MODE, any_in_mode};
-use crate::signals::control::control;
+use crate::signals::control::{control, has_broker_taken_over};
 use crate::signals::migration_state::POST_MIGRATION_OBSERVED;
 use crate::signals::proposal::Stop;
 use crate::signals::quorum::REGISTERED_MIGRATION_FLAG;
@@ -90,6 +90,7 @@ pub(super) const CONTROLLERS_WORK: Check = check(Definition {
         .refers_to(|_| Question::status()),
 })
 .symptom_of(&[LEADER_STAYS])
+.or_cheaper(has_broker_taken_over, SAVE_CHANGES)
 .when(&KRAFT_BROKER_RUNS)
 .acceptable(Risk::of_both(
     Waiver::ControllersWork,

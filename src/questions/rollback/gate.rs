@@ -1,7 +1,9 @@
 //! The rollback to ZooKeeper. It starts from a broken cluster, so only a harm of the step itself closes the gate.
 
 use crate::checks::epochs::{CONTROLLER_EPOCH_FITS, CONTROLLER_IS_OBEYED, LEADER_OBEYS};
-use crate::checks::guards::{BROKER_LOST_MIGRATION_FLAG, CONTROLLER_HAS_BROKER_ID, QUORUM_WITHOUT_MIGRATION};
+use crate::checks::guards::{
+    BROKER_LOST_MIGRATION_FLAG, CONTROLLER_HAS_BROKER_ID, CONTROLLERS_OUTDATED, QUORUM_WITHOUT_MIGRATION,
+};
 use crate::checks::health::Health;
 use crate::checks::scope::Scope::ExpectedBrokers;
 use crate::checks::shared::{BROKER_IN_EXPECTED_CLUSTER, BROKERS_KNOWN, NO_UNEXPECTED_BROKER, ZOOKEEPER_RUNS};
@@ -73,7 +75,8 @@ fn due_step(view: &ClusterView<'_>, node: Option<Subject>) -> &'static Step {
 /// What all steps have in common.
 const fn step(text: &'static str) -> Step {
     const HEALTH: Omission = Omission { groups: Health::ALL, because: "a rollback starts from a broken cluster" };
-    const CURES: &[Check] = &[BROKER_LOST_MIGRATION_FLAG, QUORUM_WITHOUT_MIGRATION, CONTROLLER_HAS_BROKER_ID];
+    const CURES: &[Check] =
+        &[BROKER_LOST_MIGRATION_FLAG, QUORUM_WITHOUT_MIGRATION, CONTROLLER_HAS_BROKER_ID, CONTROLLERS_OUTDATED];
     const TURN: Turn = Turn { done: ON_PLAIN_ZOOKEEPER, queue: queue_to_go_back, next: &[BROKER_IS_NEXT] };
     Step {
         notices: &[FORMATTED_DIRECTORIES],
@@ -113,7 +116,7 @@ static LEAVE_KRAFT: Step = Step {
     ],
     notices: &[DELETED_COMES_BACK, FORMATTED_DIRECTORIES],
     // A broker without the migration flag serves no partition during this rolling restart.
-    way_out: Some(WayOut { cures: &[CONTROLLER_HAS_BROKER_ID] }),
+    way_out: Some(WayOut { cures: &[CONTROLLER_HAS_BROKER_ID, CONTROLLERS_OUTDATED] }),
     ..step("take step 1 of 4 of the rollback: restart the KRaft brokers in migration mode")
 };
 

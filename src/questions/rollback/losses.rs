@@ -17,6 +17,7 @@ use crate::remedies::question::Question;
 use crate::remedies::{Remedy, Targets};
 use crate::signals::brokers::any_in_mode;
 use crate::signals::content::{TOPICS_LACKING_IN_ZOOKEEPER, have_writes_stopped, served_topics, with_zookeeper};
+use crate::signals::control::has_broker_taken_over;
 use crate::signals::measured;
 use crate::signals::subject::Subject;
 use crate::signals::topics::UNDER_REPLICATED;
@@ -48,6 +49,15 @@ pub(super) const ZOOKEEPER_COMPARED: Check = check(Definition {
 .when(&CHANGES_AT_STAKE)
 .acceptable(Risk::of_doubt(Waiver::ZookeeperCompared, LATER_CHANGES_LOST));
 
+/// Replaces every repair that needs the controllers, once they must not take over again.
+pub(super) const SAVE_CHANGES: Remedy = Remedy::new(
+    "save-changes",
+    "Don't start or restart the controllers, because they would undo later changes. If you need what ZooKeeper lacks, \
+     copy it while the brokers still serve it.",
+)
+.on(Targets::Nobody)
+.when(When::TopicsNeeded);
+
 // In `status`, these are only problems, because the migration can continue.
 const BLOCKS: Failure = Failure::Blocker(Severity::Error);
 
@@ -60,6 +70,7 @@ pub(super) const HAS_PARTITIONS: Check = Check { failure: BLOCKS, ..ZOOKEEPER_HA
     .acceptable(Risk::of_failure(Waiver::ZookeeperHasPartitions, "Partitions without a znode can lose their records."));
 
 pub(super) const DUAL_WRITE_CONTINUES: Check = Check { failure: BLOCKS, ..ZOOKEEPER_GETS_CHANGES }
+    .or_cheaper(has_broker_taken_over, SAVE_CHANGES)
     .when(&COMPARED)
     .optional()
     .acceptable(Risk::of_failure(Waiver::ZookeeperGetsChanges, LATER_CHANGES_LOST));
@@ -86,10 +97,13 @@ pub(super) const ZOOKEEPER_HAS_CHANGES: Check = check(Definition {
 .when(&WRITES_CONTINUE)
 .never("Don't stop the controllers before that, because new topics would be lost.");
 
-pub(super) const HAS_CONTENT: Check = ZOOKEEPER_HAS_CONTENT.when(&CONTENT_COMPARED).acceptable(Risk::of_failure(
-    Waiver::ZookeeperHasContent,
-    "Everything that the comparison lists as missing or different in ZooKeeper is lost.",
-));
+pub(super) const HAS_CONTENT: Check = ZOOKEEPER_HAS_CONTENT
+    .or_cheaper(has_broker_taken_over, SAVE_CHANGES)
+    .when(&CONTENT_COMPARED)
+    .acceptable(Risk::of_failure(
+        Waiver::ZookeeperHasContent,
+        "Everything that the comparison lists as missing or different in ZooKeeper is lost.",
+    ));
 
 pub(super) const HAS_TOPICS: Check = check(Definition {
     id: "zookeeper-has-topics",
