@@ -7,12 +7,17 @@ use crate::judge::problems::add_new;
 use crate::judge::question::GateQuery;
 use crate::probe::snapshot::content::{Item, Kind};
 use crate::questions::migration::comparison::comparison_with_zookeeper;
+use crate::questions::rollback::losses::HAS_TOPICS;
 use crate::report::Verdict;
 use crate::report::comparison::{Comparison, Counterpart, Difference};
 use crate::signals::content::{ServedTopics, State, served_topics, with_zookeeper};
 
 /// The topics of the brokers stand in for a metadata log that can't be read, and add to one that the brokers have left.
 pub(super) fn comparison(query: &GateQuery<'_>, verdict: Verdict) -> Addendum {
+    // A step that can't lose anything, such as the start of a broker, doesn't print losses that close no gate.
+    if query.step.checks.iter().all(|check| check.id != HAS_TOPICS.id) {
+        return Addendum::default();
+    }
     let mut addendum = comparison_with_zookeeper(query, verdict);
     let served = served_topics(query.view()).ok().filter(|_| verdict != Verdict::Done);
     let Some(ServedTopics { count, lacking }) = served else { return addendum };

@@ -62,7 +62,8 @@ pub(super) const SAVE_CHANGES: Remedy = Remedy::new(
 const BLOCKS: Failure = Failure::Blocker(Severity::Error);
 
 pub(super) const CAN_STORE: Check = Check { failure: BLOCKS, ..ZOOKEEPER_CAN_STORE }
-    .when(&COMPARED)
+    .or_cheaper(has_broker_taken_over, SAVE_CHANGES)
+    .when(&ANY_COMPARISON)
     .acceptable(Risk::of_failure(Waiver::ZookeeperCanStore, "What ZooKeeper can't store is lost."));
 
 pub(super) const HAS_PARTITIONS: Check = Check { failure: BLOCKS, ..ZOOKEEPER_HAS_PARTITIONS }
@@ -175,8 +176,12 @@ static WRITES_CONTINUE: Condition = applies("while the controllers write to ZooK
 
 static CONTENT_COMPARED: Condition =
     applies("if the content of the metadata log and of ZooKeeper was read", |view, _| {
-        measured(are_changes_at_stake(view) && with_zookeeper(view).is_ok(), None)
+        measured(with_zookeeper(view).is_ok(), None)
     });
+
+static ANY_COMPARISON: Condition = applies("if the metadata log and ZooKeeper can be compared", |view, _| {
+    measured(is_compared(view) || with_zookeeper(view).is_ok(), None)
+});
 
 static TOPICS_COMPARED: Condition =
     applies("if the brokers can have topics that the metadata log doesn't show", |view, _| {
