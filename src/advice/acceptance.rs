@@ -31,9 +31,9 @@ pub(crate) fn accept_risks(mut question: Question, results: &[CheckResult], view
     (!action.solves.is_empty()).then_some(Action { refers_to: Some(question), ..action })
 }
 
-/// A person could have accepted a doubt about this blocker, but it is known, such as a finalized migration.
+/// A blocker that no person can accept, such as a finalized migration.
 fn is_final(result: &CheckResult) -> bool {
-    result.finding.status == FindingStatus::Blocked && result.check.risk.is_some() && result.risk().is_none()
+    result.finding.status == FindingStatus::Blocked && result.risk().is_none()
 }
 
 fn stake(risk: &Risk, view: &ClusterView<'_>) -> Caution {

@@ -7,6 +7,7 @@ use crate::checks::manual_steps::{CONTROLLER_ZNODE, MIGRATION_ZNODE, ZOOKEEPER_B
 use crate::checks::notice::{Notice, Occasion, WarningText, warn};
 use crate::checks::scope::Scope::Quorum;
 use crate::checks::shared::ZOOKEEPER_RUNS;
+use crate::checks::zookeeper::obstacles::ZOOKEEPER_KNOWS_MIGRATION;
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
 use crate::probe::snapshot::{Error, ErrorKind};
 use crate::remedies::shared::RESTART_LEADER;
@@ -125,4 +126,5 @@ pub(crate) const ZOOKEEPER_GETS_CHANGES: Check = check(Definition {
     manual_steps: &[CONTROLLER_ZNODE, MIGRATION_ZNODE],
     remedy: RESTART_LEADER,
 })
+.symptom_of(&[ZOOKEEPER_KNOWS_MIGRATION])
 .never("Don't roll back to ZooKeeper before that, because new topics would be lost.");

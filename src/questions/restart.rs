@@ -14,6 +14,7 @@ use crate::checks::shared::{DUAL_WRITE_WORKS, MAY_RESTART, ZOOKEEPER_RUNS, are_i
 use crate::checks::step::{Omission, Step};
 use crate::checks::stop::{MAJORITY_REMAINS, NO_SHARED_PARTITION, REPLICAS_CAN_RETURN};
 use crate::checks::zookeeper::ZOOKEEPER_NOT_REACHED;
+use crate::checks::zookeeper::obstacles::ZOOKEEPER_NOT_RESTORED;
 use crate::checks::{Check, documentation};
 use crate::judge::addendum::Addendum;
 use crate::judge::question::{Arguments, Gate, GateQuery, Parameter, Steps};
@@ -48,6 +49,7 @@ static RESTART: Step = Step {
     checks: &[
         CONTROLLERS_CURRENT,
         MAY_RESTART,
+        ZOOKEEPER_NOT_RESTORED.when(&LEADERS_MOVE_THROUGH_ZOOKEEPER),
         DUAL_WRITE_WORKS.when(&LEADERS_MOVE_THROUGH_ZOOKEEPER),
         ZOOKEEPER_RUNS.when(&KRAFT_BROKER_HANDS_OVER),
         CONTROLLER_EPOCH_FITS.when(&LEADERS_MOVE),

@@ -56,7 +56,7 @@ pub(crate) fn format_storage(view: &ClusterView<'_>, file: &'static str) -> Tool
     command.args(["-c", file])
 }
 
-fn is_cluster_id(id: &str) -> bool {
+pub(super) fn is_cluster_id(id: &str) -> bool {
     id.len() <= 64 && id.bytes().all(|it| it.is_ascii_alphanumeric() || b"-_".contains(&it))
 }
 

@@ -4,9 +4,9 @@ use crate::remedies::caution::{Caution, When};
 use crate::remedies::commands::{format_storage, keep_min_isr};
 use crate::remedies::config_changes::{enter_migration_mode, restore_migration_flag};
 use crate::remedies::question::Question;
-use crate::remedies::zookeeper::{WITH_MISSING_ZNODES, WITH_UNSTORABLE};
+use crate::remedies::zookeeper::{WITH_MISSING_ZNODES, WITH_RESTORED_ZOOKEEPER, WITH_UNSTORABLE};
 use crate::remedies::{Alternative, Pace, Remedy, Targets};
-use crate::signals::control::has_broker_taken_over;
+use crate::signals::control::must_give_up_controllers;
 
 pub(crate) const CHECK_ADDRESSES: Remedy =
     Remedy::new("check-addresses", "Make sure that -b, -C and --expect-cluster-id belong to the same cluster.");
@@ -73,7 +73,7 @@ pub(crate) const RESTART_LEADER: Remedy = Remedy::new(
 )
 .stops(Pace::InTurn)
 .on(Targets::Leader)
-.unless(&[AFTER_TAKEOVER, WITH_UNSTORABLE, WITH_MISSING_ZNODES])
+.unless(&[WITH_USELESS_CONTROLLERS, WITH_RESTORED_ZOOKEEPER, WITH_UNSTORABLE, WITH_MISSING_ZNODES])
 .cautions(|_, _| {
     vec![
         Caution::new("ask-status", "After that restart, {question} shows whether it has helped.")
@@ -115,7 +115,7 @@ pub(crate) const FLAG_OR_FORMAT: Remedy = Remedy::new(
 )
 .refers_to(|_| Question::gate("rollback"))
 .when(When::ControllersLeftOver)
-.unless(&[AFTER_TAKEOVER]);
+.unless(&[WITH_USELESS_CONTROLLERS]);
 
 /// The only way forward once a broker has been the controller after the metadata migration.
 pub(crate) const GIVE_UP_CONTROLLERS: Remedy = Remedy::new(
@@ -125,7 +125,8 @@ pub(crate) const GIVE_UP_CONTROLLERS: Remedy = Remedy::new(
 )
 .refers_to(|_| Question::gate("rollback"));
 
-const AFTER_TAKEOVER: Alternative = Alternative { only_where: has_broker_taken_over, remedy: GIVE_UP_CONTROLLERS };
+const WITH_USELESS_CONTROLLERS: Alternative =
+    Alternative { only_where: must_give_up_controllers, remedy: GIVE_UP_CONTROLLERS };
 
 pub(crate) const ROLL_BACK: Remedy =
     Remedy::new("roll-back", "If you find no repair, you can still roll back to ZooKeeper ({question}).")

@@ -2,13 +2,18 @@
 
 use std::collections::BTreeMap;
 
+use serde_json::json;
+
 use crate::probe::snapshot::Configs;
 use crate::probe::snapshot::content::{Acl, Item};
 use crate::remedies::caution::Caution;
-use crate::remedies::commands::{alter, kraft_bootstrap_server};
+use crate::remedies::commands::{alter, is_cluster_id, kraft_bootstrap_server};
+use crate::remedies::question::Question;
 use crate::remedies::tool_command::{Target, Tool, ToolCommand};
 use crate::remedies::{Alternative, Remedy, Targets};
+use crate::signals::cluster::cluster_ids;
 use crate::signals::content::{MissingZnodes, missing_znodes, unstorable};
+use crate::signals::control::can_refill_zookeeper;
 use crate::signals::subject::{Subject, join};
 use crate::signals::view::ClusterView;
 use crate::signals::zookeeper::{given_address, znodes};
@@ -79,6 +84,43 @@ pub(super) const WITH_UNSTORABLE: Alternative = Alternative {
 };
 pub(super) const WITH_MISSING_ZNODES: Alternative =
     Alternative { only_where: |view| !missing_znodes(view).is_empty(), remedy: CREATE_ZNODES };
+
+pub(super) const WITH_RESTORED_ZOOKEEPER: Alternative =
+    Alternative { only_where: can_refill_zookeeper, remedy: RESTORE_MIGRATION_ZNODES };
+
+pub(crate) const RESTORE_MIGRATION_ZNODES: Remedy = Remedy::new(
+    "restore-migration-znodes",
+    "Give ZooKeeper back to the controllers with {commands}, in this order. Then follow {question} at once, so that \
+     they overwrite the topics, settings and ACLs in ZooKeeper with the current ones. A restart alone doesn't help.",
+)
+.on(Targets::Nobody)
+.commands(restore_commands)
+.refers_to(|_| Question::status())
+.cautions(|view, _| Vec::from_iter(zookeeper_login(view)));
+
+/// `/controller` comes first, so that no broker is elected with the higher epoch. `/migration` comes last, because the
+/// advice ends with it.
+fn restore_commands(view: &ClusterView<'_>, _: Subject) -> Vec<ToolCommand> {
+    let (Ok((znodes, _)), Ok(leader)) = (znodes(view, "/controller"), view.live_leader()) else { return Vec::new() };
+    let write =
+        |exists: bool, path, data: String| zookeeper_shell(view, &[if exists { "set" } else { "create" }, path, &data]);
+    let epoch = leader.quorum_info.epoch;
+    let controller = json!({ "version": 2, "brokerid": leader.id(), "timestamp": "0", "kraftControllerEpoch": epoch });
+    // The first offset that counts as a finished metadata migration (`ZkMigrationLeadershipState.java`).
+    let migration = json!({
+        "version": 0, "kraft_metadata_offset": 1, "kraft_metadata_epoch": 1,
+        "kraft_controller_id": leader.id(), "kraft_controller_epoch": epoch
+    });
+    let mut commands = vec![write(znodes.controller.is_some(), "/controller", controller.to_string())];
+    // Otherwise, the next broker that starts makes up another id, and exits.
+    if let Some(id) = cluster_ids(view).keys().find(|id| znodes.cluster_id.is_none() && is_cluster_id(id)) {
+        commands.push(zookeeper_shell(view, &["create", "/cluster"]));
+        commands.push(write(false, "/cluster/id", json!({ "version": "1", "id": id }).to_string()));
+    }
+    commands.push(write(znodes.controller_epoch.is_some(), "/controller_epoch", epoch_above_any(view).to_string()));
+    commands.push(write(znodes.migration.is_some(), "/migration", migration.to_string()));
+    commands
+}
 
 pub(crate) const DELETE_UNSTORABLE: Remedy = Remedy::new(
     "delete-unstorable",

@@ -9,7 +9,7 @@ use crate::signals::migration_state::migration_state;
 use crate::signals::subject::Subject;
 use crate::signals::values::{BrokerMode, Control, ReportedController, ZkMigrationState};
 use crate::signals::view::ClusterView;
-use crate::signals::zookeeper::znodes;
+use crate::signals::zookeeper::{DUAL_WRITE_ACTIVE, znodes};
 use crate::signals::{Known, Measurement, Signal, measured, signal, unknown};
 
 /// `/controller` decides. If ZooKeeper can't be read, the controller id that the brokers report decides.
@@ -81,6 +81,33 @@ pub const BROKER_TOOK_OVER: Signal<bool> =
 
 pub(crate) fn has_broker_taken_over(view: &ClusterView<'_>) -> bool {
     BROKER_TOOK_OVER.read(view, Subject::Cluster).is_ok_and(|took_over| took_over.value)
+}
+
+/// Whether the controllers have migrated the metadata, but ZooKeeper has no trace of it. Each new active controller then
+/// gives up. After the metadata migration, `/migration` gets its offset within a moment.
+pub const MIGRATION_FORGOTTEN: Signal<bool> =
+    signal("metadata migration that ZooKeeper doesn't know", |view, subject| {
+        let is_dual_write = migration_state(view).is_ok_and(|state| state.value == ZkMigrationState::Migration);
+        let Ok((znodes, evidence)) = znodes(view, "/migration") else { return measured(false, None) };
+        // An address in `--zookeeper` can be wrong, and another ZooKeeper has none of these znodes either.
+        let is_own = znodes.cluster_id.is_some() || znodes.migration.is_some() || znodes.given_address.is_none();
+        let lacks_offset = is_dual_write && is_own && znodes.written_offset().is_none();
+        measured(lacks_offset && DUAL_WRITE_ACTIVE.read(view, subject).is_ok_and(|it| !it.value), evidence)
+    });
+
+pub(crate) fn is_migration_forgotten(view: &ClusterView<'_>) -> bool {
+    MIGRATION_FORGOTTEN.read(view, Subject::Quorum).is_ok_and(|is_forgotten| is_forgotten.value)
+}
+
+/// Whether the controllers may write their metadata to a ZooKeeper that has forgotten them. It is the current metadata
+/// as long as every broker still follows them.
+pub(crate) fn can_refill_zookeeper(view: &ClusterView<'_>) -> bool {
+    is_migration_forgotten(view) && all_follow_quorum(view)
+}
+
+/// Whether a restart of the active controller would do harm, or would never help.
+pub(crate) fn must_give_up_controllers(view: &ClusterView<'_>) -> bool {
+    has_broker_taken_over(view) || is_migration_forgotten(view) && !all_follow_quorum(view)
 }
 
 /// Whether a running broker has the migration flag, or runs KRaft.

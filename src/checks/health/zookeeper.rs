@@ -1,8 +1,10 @@
 //! ZooKeeper runs while a broker needs it, and gets the changes of the controllers.
 
+use crate::checks::conditions::DUAL_WRITE_CHECKED;
 use crate::checks::manual_steps::GAUGES;
 use crate::checks::scope::Scope::Quorum;
 use crate::checks::shared::{DUAL_WRITE_WORKS, ZOOKEEPER_RUNS};
+use crate::checks::zookeeper::obstacles::ZOOKEEPER_NOT_RESTORED;
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::remedies::Remedy;
 use crate::signals::deltas::ZK_WRITE_BEHIND_GROWS;
@@ -22,6 +24,7 @@ const KEEP_KRAFT: &str = "Don't roll back to ZooKeeper before ZkWriteBehindLag i
 pub(super) static ZOOKEEPER: &[Check] = &[ZOOKEEPER_RUNS];
 
 pub(super) static DUAL_WRITE: &[Check] = &[
+    ZOOKEEPER_NOT_RESTORED.when(&DUAL_WRITE_CHECKED),
     DUAL_WRITE_WORKS,
     check(Definition {
         id: "zookeeper-keeps-up",

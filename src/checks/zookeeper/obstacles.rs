@@ -1,14 +1,40 @@
 //! What makes each new active controller stop writing to ZooKeeper. Then a restart doesn't help, but does the harm.
 
-use crate::checks::manual_steps::{ACLS_LISTED, PARTITION_ZNODES, SUBSCRIPTIONS_LISTED};
+use crate::checks::manual_steps::{
+    ACLS_LISTED, MIGRATION_ZNODE, PARTITION_ZNODES, SUBSCRIPTIONS_LISTED, TO_BROKERS_LOG,
+};
 use crate::checks::notice::{Notice, warn};
 use crate::checks::scope::Scope::Quorum;
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
-use crate::remedies::zookeeper::{CREATE_ZNODES, DELETE_UNSTORABLE};
+use crate::remedies::shared::GIVE_UP_CONTROLLERS;
+use crate::remedies::zookeeper::{CREATE_ZNODES, DELETE_UNSTORABLE, RESTORE_MIGRATION_ZNODES};
 use crate::signals::content::{TOPICS_WITHOUT_ZNODES, UNSTORABLE, unstorable};
+use crate::signals::control::{MIGRATION_FORGOTTEN, can_refill_zookeeper};
 
 const DONT_RESTART: &str = "Don't restart the active controller before that, because the next one would write nothing \
     to ZooKeeper.";
+
+pub(crate) const ZOOKEEPER_KNOWS_MIGRATION: Check = check(Definition {
+    id: "zookeeper-knows-migration",
+    scope: Quorum,
+    assertion: MIGRATION_FORGOTTEN.is(false),
+    failure: Failure::Problem(Severity::Error),
+    predicate: "has its metadata migration in ZooKeeper",
+    passed: "nothing shows that ZooKeeper was restored or replaced",
+    failed: "ZooKeeper was restored or replaced, or /migration was deleted, so it gets no more changes from the controllers",
+    unknown: "can't tell whether ZooKeeper was restored or replaced",
+    because: "The metadata log has the metadata migration, but /migration has no offset. Every active controller then \
+        gives up writing to ZooKeeper, and no longer commands the brokers that use it.",
+    source: "KRaftMigrationDriver.java: WaitForControllerQuorumEvent; observed on 3.9.2",
+    manual_steps: &[MIGRATION_ZNODE, TO_BROKERS_LOG],
+    remedy: GIVE_UP_CONTROLLERS,
+})
+.or_cheaper(can_refill_zookeeper, RESTORE_MIGRATION_ZNODES)
+.never("Don't restart a broker before that, because it would take its topics from the old ZooKeeper.");
+
+/// Where it closes a gate, waiting doesn't help.
+pub(crate) const ZOOKEEPER_NOT_RESTORED: Check =
+    Check { failure: Failure::Blocker(Severity::Critical), ..ZOOKEEPER_KNOWS_MIGRATION };
 
 pub(crate) const ZOOKEEPER_CAN_STORE: Check = check(Definition {
     id: "zookeeper-can-store",

@@ -25,7 +25,7 @@ use crate::remedies::caution::{Caution, When};
 use crate::remedies::question::Question;
 use crate::remedies::{Pace, Remedy, Targets};
 use crate::signals::brokers::{BROKER_MODE, any_in_mode};
-use crate::signals::control::{control, has_broker_taken_over};
+use crate::signals::control::{control, must_give_up_controllers};
 use crate::signals::migration_state::POST_MIGRATION_OBSERVED;
 use crate::signals::proposal::Stop;
 use crate::signals::quorum::REGISTERED_MIGRATION_FLAG;
@@ -90,7 +90,7 @@ pub(super) const CONTROLLERS_WORK: Check = check(Definition {
         .refers_to(|_| Question::status()),
 })
 .symptom_of(&[LEADER_STAYS])
-.or_cheaper(has_broker_taken_over, SAVE_CHANGES)
+.or_cheaper(must_give_up_controllers, SAVE_CHANGES)
 .when(&KRAFT_BROKER_RUNS)
 .acceptable(Risk::of_both(
     Waiver::ControllersWork,

@@ -22,8 +22,8 @@ use crate::questions::rollback::checks::{
 };
 use crate::questions::rollback::comparison::comparison;
 use crate::questions::rollback::losses::{
-    CAN_STORE, DUAL_WRITE_CONTINUES, HAS_CONTENT, HAS_PARTITIONS, HAS_TOPICS, KNOWS_REPLICAS, NOTHING_IS_REASSIGNED,
-    ZOOKEEPER_COMPARED, ZOOKEEPER_HAS_CHANGES,
+    CAN_STORE, DUAL_WRITE_CONTINUES, HAS_CONTENT, HAS_PARTITIONS, HAS_TOPICS, KNOWS_REPLICAS, NOT_RESTORED,
+    NOTHING_IS_REASSIGNED, ZOOKEEPER_COMPARED, ZOOKEEPER_HAS_CHANGES,
 };
 use crate::questions::rollback::partition_states::HAS_EPOCHS;
 use crate::questions::rollback::signals::{
@@ -102,6 +102,7 @@ static LEAVE_KRAFT: Step = Step {
         CANDIDATE_KEEPS_FLAG,
         CONTROLLERS_WORK,
         ZOOKEEPER_COMPARED,
+        NOT_RESTORED,
         CAN_STORE,
         HAS_PARTITIONS,
         DUAL_WRITE_CONTINUES,
@@ -128,6 +129,7 @@ static LEAVE_KRAFT_TOGETHER: Step = Step {
         ZOOKEEPER_NEEDED,
         CONTROLLERS_WORK,
         ZOOKEEPER_COMPARED,
+        NOT_RESTORED,
         CAN_STORE,
         HAS_PARTITIONS,
         DUAL_WRITE_CONTINUES,
@@ -156,6 +158,7 @@ static STOP_CONTROLLERS: Step = Step {
     checks: &[
         ZOOKEEPER_NEEDED,
         ZOOKEEPER_COMPARED,
+        NOT_RESTORED,
         CAN_STORE,
         HAS_PARTITIONS,
         DUAL_WRITE_CONTINUES,

@@ -7,7 +7,7 @@ use crate::checks::risk::Risk;
 use crate::checks::scope::Scope::Quorum;
 use crate::checks::zookeeper::ZOOKEEPER_GETS_CHANGES;
 use crate::checks::zookeeper::content::ZOOKEEPER_HAS_CONTENT;
-use crate::checks::zookeeper::obstacles::{ZOOKEEPER_CAN_STORE, ZOOKEEPER_HAS_PARTITIONS};
+use crate::checks::zookeeper::obstacles::{ZOOKEEPER_CAN_STORE, ZOOKEEPER_HAS_PARTITIONS, ZOOKEEPER_NOT_RESTORED};
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::probe::snapshot::Waiver;
 use crate::questions::rollback::signals::{BOTH_SIDES_READ, MISSING_IN_ZOOKEEPER};
@@ -17,7 +17,7 @@ use crate::remedies::question::Question;
 use crate::remedies::{Remedy, Targets};
 use crate::signals::brokers::any_in_mode;
 use crate::signals::content::{TOPICS_LACKING_IN_ZOOKEEPER, have_writes_stopped, served_topics, with_zookeeper};
-use crate::signals::control::has_broker_taken_over;
+use crate::signals::control::{all_follow_quorum, must_give_up_controllers};
 use crate::signals::measured;
 use crate::signals::subject::Subject;
 use crate::signals::topics::UNDER_REPLICATED;
@@ -61,8 +61,16 @@ pub(super) const SAVE_CHANGES: Remedy = Remedy::new(
 // In `status`, these are only problems, because the migration can continue.
 const BLOCKS: Failure = Failure::Blocker(Severity::Error);
 
+/// It can't be accepted, because the repair needs no more than the rollback does, and loses nothing.
+pub(super) const NOT_RESTORED: Check = ZOOKEEPER_NOT_RESTORED.when(&BROKERS_FOLLOW_QUORUM);
+
+static BROKERS_FOLLOW_QUORUM: Condition =
+    applies("while all running brokers follow the KRaft controllers", |view, _| {
+        measured(all_follow_quorum(view), None)
+    });
+
 pub(super) const CAN_STORE: Check = Check { failure: BLOCKS, ..ZOOKEEPER_CAN_STORE }
-    .or_cheaper(has_broker_taken_over, SAVE_CHANGES)
+    .or_cheaper(must_give_up_controllers, SAVE_CHANGES)
     .when(&ANY_COMPARISON)
     .acceptable(Risk::of_failure(Waiver::ZookeeperCanStore, "What ZooKeeper can't store is lost."));
 
@@ -71,7 +79,7 @@ pub(super) const HAS_PARTITIONS: Check = Check { failure: BLOCKS, ..ZOOKEEPER_HA
     .acceptable(Risk::of_failure(Waiver::ZookeeperHasPartitions, "Partitions without a znode can lose their records."));
 
 pub(super) const DUAL_WRITE_CONTINUES: Check = Check { failure: BLOCKS, ..ZOOKEEPER_GETS_CHANGES }
-    .or_cheaper(has_broker_taken_over, SAVE_CHANGES)
+    .or_cheaper(must_give_up_controllers, SAVE_CHANGES)
     .when(&COMPARED)
     .optional()
     .acceptable(Risk::of_failure(Waiver::ZookeeperGetsChanges, LATER_CHANGES_LOST));
@@ -99,7 +107,7 @@ pub(super) const ZOOKEEPER_HAS_CHANGES: Check = check(Definition {
 .never("Don't stop the controllers before that, because new topics would be lost.");
 
 pub(super) const HAS_CONTENT: Check = ZOOKEEPER_HAS_CONTENT
-    .or_cheaper(has_broker_taken_over, SAVE_CHANGES)
+    .or_cheaper(must_give_up_controllers, SAVE_CHANGES)
     .when(&CONTENT_COMPARED)
     .acceptable(Risk::of_failure(
         Waiver::ZookeeperHasContent,
