@@ -7,4 +7,5 @@ mod comparison;
 pub mod gate;
 mod losses;
 mod partition_states;
+mod sessions;
 pub mod signals;

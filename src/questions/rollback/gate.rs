@@ -26,6 +26,7 @@ use crate::questions::rollback::losses::{
     NOTHING_IS_REASSIGNED, ZOOKEEPER_COMPARED, ZOOKEEPER_HAS_CHANGES,
 };
 use crate::questions::rollback::partition_states::HAS_EPOCHS;
+use crate::questions::rollback::sessions::BROKER_HAS_SESSION;
 use crate::questions::rollback::signals::{
     ON_PLAIN_ZOOKEEPER, asks_about_start, must_return_together, queue_to_go_back,
 };
@@ -166,6 +167,7 @@ static STOP_CONTROLLERS: Step = Step {
         HAS_CONTENT,
         HAS_TOPICS,
         HAS_EPOCHS,
+        BROKER_HAS_SESSION,
         NOTHING_IS_REASSIGNED,
         NO_CONTROLLER_HIDDEN,
         NO_BROKER_HIDDEN,
@@ -194,6 +196,7 @@ static LEAVE_MIGRATION: Step = Step {
         ZOOKEEPER_NEEDED,
         CONTROLLER_EPOCH_FITS,
         CONTROLLER_IS_OBEYED,
+        BROKER_HAS_SESSION,
         HAS_TOPICS,
         NO_UNEXPECTED_BROKER,
         BROKERS_KNOWN,
