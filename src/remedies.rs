@@ -10,6 +10,7 @@ pub mod rescue;
 pub mod shared;
 pub mod tool_command;
 pub mod zookeeper;
+pub mod zookeeper_mode;
 
 use std::collections::BTreeMap;
 

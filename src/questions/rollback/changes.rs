@@ -1,72 +1,22 @@
 //! What a rollback changes in the properties files and in ZooKeeper.
 
-use std::collections::BTreeMap;
-
-use crate::kafka::releases::metadata_version::level_name;
-use crate::kafka::server_properties::settings::{
-    ACL_AUTHORIZER, AUTHORIZER, CONTROLLER_LISTENERS, MIGRATION_FLAG, PROTOCOL_MAP, STANDARD_AUTHORIZER, ZOOKEEPER,
-};
+use crate::kafka::server_properties::settings::{CONTROLLER_LISTENERS, MIGRATION_FLAG, PROTOCOL_MAP};
 use crate::probe::snapshot::{NodeId, Znodes};
-use crate::remedies::Assignments;
 use crate::remedies::ConfigChange;
-use crate::remedies::caution::Caution;
-use crate::remedies::config_changes::{
-    configurations, own_value, protocol_map, replace_unknown_authorizer, restore_zookeeper_login, with_entry,
-};
+use crate::remedies::config_changes::{own_value, protocol_map, with_entry};
 use crate::remedies::tool_command::ToolCommand;
 use crate::remedies::zookeeper::{ELECTIONS_MAX, epoch_above, zookeeper_shell};
-use crate::signals::configuration::broker_configs;
+use crate::remedies::zookeeper_mode::return_to_migration_mode;
 use crate::signals::control::is_controlled_by;
 use crate::signals::quorum::{BOOTSTRAP_SERVERS, VOTERS};
-use crate::signals::releases::metadata_version;
 use crate::signals::rollback_step::{belongs_to_controllers, needs_migration_mode};
 use crate::signals::subject::Subject;
 use crate::signals::values::Control;
 use crate::signals::view::ClusterView;
-use crate::signals::zookeeper::{given_address, znodes};
+use crate::signals::zookeeper::znodes;
 
-const PROTOCOL_VERSION: &str = "inter.broker.protocol.version";
 /// The default of `reserved.broker.max.id`. A ZooKeeper broker refuses a higher id while it could generate one.
 const RESERVED_ID_MAX: NodeId = 1_000;
-
-/// For a KRaft broker in the rollback.
-pub(crate) fn return_to_migration_mode(view: &ClusterView<'_>, broker: Subject) -> ConfigChange {
-    let reported = configurations(view).find_map(|configs| configs.value(ZOOKEEPER));
-    let zookeeper = reported.or_else(|| given_address(view)).map(ToOwned::to_owned);
-    // The controllers reject a broker with another version.
-    let version = metadata_version(view).map(|level| level_name(level).split(' ').take(1).collect());
-    let version = version.or_else(|| Some(broker_configs(view).ok()?.value(PROTOCOL_VERSION)?.to_owned()));
-    let mut change = ConfigChange {
-        set: Assignments::from_iter([
-            (MIGRATION_FLAG, Some("true".to_owned())),
-            (ZOOKEEPER, zookeeper),
-            (PROTOCOL_VERSION, version),
-        ]),
-        rename: BTreeMap::from([("node.id", "broker.id")]),
-        remove: vec!["process.roles"],
-        ..ConfigChange::default()
-    };
-    if reported.is_none() {
-        let template = "No node reports zookeeper.connect, so compare it with a former properties file. Also restore \
-            the TLS settings and the login for ZooKeeper from there.";
-        change.cautions.push(Caution::new("restore-zookeeper-settings", template));
-    }
-    restore_zookeeper_login(&mut change, view, broker);
-    // A probe for stages doesn't read the configuration of KRaft brokers, but all nodes have the same authorizer.
-    let authorizer = own_value(view, broker, AUTHORIZER);
-    match authorizer.or_else(|| configurations(view).find_map(|configs| configs.reported(AUTHORIZER))) {
-        Some("") => {}
-        Some(ACL_AUTHORIZER | STANDARD_AUTHORIZER) => {
-            change.set.insert(AUTHORIZER, Some(ACL_AUTHORIZER.to_owned()));
-        }
-        Some(other) => {
-            let caution = Caution::new("replace-authorizer", "Replace {class} by its version for ZooKeeper.");
-            change.cautions.push(caution.with("class", other));
-        }
-        None => replace_unknown_authorizer(&mut change, "StandardAuthorizer", "AclAuthorizer"),
-    }
-    change
-}
 
 /// For a broker that is down. Its file can be that of any mode, so the result doesn't depend on it.
 pub(crate) fn start_in_rollback(view: &ClusterView<'_>, id: NodeId) -> ConfigChange {

@@ -14,7 +14,7 @@ use crate::checks::step::turn;
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
 use crate::probe::snapshot::Waiver;
 use crate::questions::migration::status_checks::CONTROLLER_KEEPS_FLAG;
-use crate::questions::rollback::changes::{return_to_migration_mode, return_to_zookeeper};
+use crate::questions::rollback::changes::return_to_zookeeper;
 use crate::questions::rollback::losses::{LATER_CHANGES_LOST, SAVE_CHANGES};
 use crate::questions::rollback::signals::{
     BROKER_RUNS, CONTROLLERS_STOPPED, MIGRATION_ZNODE_UNCHANGED, ROLLBACK_STEP_KNOWN, ROLLING_RESTART_POSSIBLE,
@@ -23,6 +23,7 @@ use crate::questions::rollback::signals::{
 };
 use crate::remedies::caution::{Caution, When};
 use crate::remedies::question::Question;
+use crate::remedies::zookeeper_mode::return_to_migration_mode;
 use crate::remedies::{Pace, Remedy, Targets};
 use crate::signals::brokers::{BROKER_MODE, any_in_mode};
 use crate::signals::control::{control, must_give_up_controllers};
