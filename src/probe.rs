@@ -9,6 +9,7 @@ mod content;
 mod controller_epochs;
 pub mod controller_settings;
 pub mod discovery;
+mod former_zookeeper;
 pub mod groups;
 pub mod history;
 pub mod internal_topics;

@@ -9,6 +9,7 @@ pub mod question;
 pub mod rescue;
 pub mod shared;
 pub mod tool_command;
+pub mod unmigrated;
 pub mod zookeeper;
 pub mod zookeeper_mode;
 
@@ -171,6 +172,8 @@ pub enum Targets {
     Leader,
     /// With a new configuration, only the controllers that still have the migration flag.
     Controllers,
+    /// The brokers that have registered in KRaft mode.
+    MovedBrokers,
     /// The advice names nodes, but doesn't touch them yet.
     Nobody,
 }

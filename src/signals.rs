@@ -40,6 +40,7 @@ pub mod topics;
 pub(crate) mod truth;
 pub mod turn;
 pub(crate) mod unlisted;
+pub(crate) mod unmigrated;
 pub mod values;
 pub mod view;
 pub mod zookeeper;

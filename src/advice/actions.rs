@@ -11,6 +11,7 @@ use crate::remedies::{ConfigChange, Remedy, Targets};
 use crate::report::action::Action;
 use crate::signals::brokers::ZK_MIGRATION_READY;
 use crate::signals::subject::Subject;
+use crate::signals::unmigrated::moved_brokers;
 use crate::signals::view::ClusterView;
 
 /// For the first node only, because a list would ask whether they may be down together.
@@ -67,6 +68,7 @@ fn targets(subject: Subject, remedy: &Remedy, view: &ClusterView<'_>) -> Vec<Sub
             let controllers = Scope::Controllers.resolve(view).into_iter();
             controllers.filter(|node| remedy.config.is_none() || has_flag(node)).collect()
         }
+        Targets::MovedBrokers => moved_brokers(view).into_iter().map(Subject::Broker).collect(),
         Targets::Nobody => Vec::new(),
     }
 }

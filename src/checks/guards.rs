@@ -2,7 +2,7 @@
 
 use crate::checks::manual_steps::{
     BROKER_APIS, BROKER_FLAG, CLUSTER_ID_OF_BROKERS, CLUSTER_ID_OF_CONTROLLERS, CLUSTER_ID_ON_DISK, CONTROLLER_FLAG,
-    CONTROLLER_ZNODE, KAFKA_VERSION, MIGRATION_ZNODE, STATE, STATE_RECORDS, STATUS, ZOOKEEPER_BROKERS,
+    CONTROLLER_ZNODE, KAFKA_VERSION, MIGRATION_ZNODE, STATE, STATE_RECORDS, STATUS, TOPIC_ZNODES, ZOOKEEPER_BROKERS,
 };
 use crate::checks::scope::Scope::{Cluster, Controllers, KnownBrokers, PossibleVoters, Quorum};
 use crate::checks::shared::KEEP_CONTROLLER_DATA;
@@ -15,6 +15,7 @@ use crate::remedies::shared::{
     CHANGE_CONTROLLER_ID, CHECK_ADDRESSES, FLAG_OR_FORMAT, FORMAT_CONTROLLERS, GIVE_UP_CONTROLLERS,
     RESTART_IN_MIGRATION_MODE, RESTART_WITH_FLAG, ROLL_BACK,
 };
+use crate::remedies::unmigrated::RECOVER_STRAYS;
 use crate::remedies::{Pace, Remedy};
 use crate::signals::brokers::{BROKER_ON_ZOOKEEPER, LAST_KNOWN_BROKER_MODE, any_in_mode};
 use crate::signals::cluster::CLUSTER_MATCH;
@@ -23,6 +24,7 @@ use crate::signals::migration_state::{MIGRATION_STATE, POST_MIGRATION_OBSERVED, 
 use crate::signals::quorum::{KAFKA_4_CONTROLLER, REGISTERED_MIGRATION_FLAG, RUNS_KAFKA_4, TWO_LEADERS};
 use crate::signals::roles::ID_OF_ZOOKEEPER_BROKER;
 use crate::signals::split_quorum::STANDALONE_LEADERS;
+use crate::signals::unmigrated::{UNMIGRATED_TOPICS, is_migration_skipped};
 use crate::signals::values::{BrokerMode, ClusterMatch, Control, ZkMigrationState};
 use crate::signals::view::ClusterView;
 
@@ -66,6 +68,7 @@ pub static GUARDS: &[Check] = &[
         remedy: RESTART_WITH_FLAG,
     })
     .never("Don't stop or restart the active controller before that, because this causes an election."),
+    MIGRATION_SKIPPED,
     QUORUM_WITHOUT_MIGRATION,
     guard(Danger {
         id: "two-leaders",
@@ -215,6 +218,31 @@ pub(crate) const BROKER_LOST_MIGRATION_FLAG: Check = guard(Danger {
      would pass on outdated metadata. Don't delete data of controllers that a KRaft broker uses.",
 );
 
+pub(crate) const MIGRATION_SKIPPED: Check = guard(Danger {
+    id: "migration-skipped",
+    scope: Cluster,
+    conditions: &[UNMIGRATED_TOPICS.at_least(1)],
+    message: "ZooKeeper has topics of this cluster that the controllers never got{examples}, because brokers were \
+        moved to KRaft without a migration",
+    because: "A KRaft broker renames the directories of all partitions that the controllers don't know to *-stray. Only \
+        ZooKeeper still knows these topics.",
+    source: "LogManager.scala: isStrayKraftReplica; observed on 3.9.2",
+    manual_steps: &[TOPIC_ZNODES, STATE_RECORDS],
+    remedy: RECOVER_STRAYS,
+})
+.never("Don't stop ZooKeeper, and don't delete directories that end in -stray.");
+
+/// For gates that have no guards, or that would otherwise advise to stay on KRaft.
+pub(crate) const TOPICS_MIGRATED: Check = Check {
+    id: "topics-migrated",
+    assertion: UNMIGRATED_TOPICS.at_most(0),
+    predicate: "has no topics that only ZooKeeper knows",
+    passed: "no ZooKeeper is known to have topics that the controllers never got",
+    failed: "the brokers were moved to KRaft without a migration, so only ZooKeeper has their topics{examples}",
+    unknown: "can't tell whether ZooKeeper has topics that the controllers never got",
+    ..MIGRATION_SKIPPED.optional()
+};
+
 pub(crate) const QUORUM_WITHOUT_MIGRATION: Check = guard(Danger {
     id: "quorum-without-migration",
     scope: KnownBrokers,
@@ -228,4 +256,5 @@ pub(crate) const QUORUM_WITHOUT_MIGRATION: Check = guard(Danger {
     manual_steps: &[STATE, STATE_RECORDS],
     remedy: FORMAT_CONTROLLERS,
 })
+.or_cheaper(is_migration_skipped, RECOVER_STRAYS)
 .never(KEEP_CONTROLLER_DATA);

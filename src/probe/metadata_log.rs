@@ -158,7 +158,7 @@ fn start<S>(pooled: &mut PooledConnection<S>, cluster_id: Option<&StrBytes>) -> 
 }
 
 /// `None` if the brokers report different cluster ids.
-fn cluster_id(nodes: &Nodes) -> Option<StrBytes> {
+pub(super) fn cluster_id(nodes: &Nodes) -> Option<StrBytes> {
     let metadata = nodes.values().flat_map(|node| &node.metadata.result);
     let mut ids = metadata.filter_map(|metadata| metadata.cluster_id.as_deref());
     let first = ids.next()?;

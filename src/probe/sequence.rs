@@ -15,8 +15,8 @@ use crate::probe::snapshot::{
 };
 use crate::probe::topic_configs::TopicConfigs;
 use crate::probe::{
-    Nodes, certificates, cluster_identity, content, controller_epochs, discovery, groups, leader_epochs, leaderless,
-    leaving, metadata_log, reassignments, topics, upgrade, zookeeper,
+    Nodes, certificates, cluster_identity, content, controller_epochs, discovery, former_zookeeper, groups,
+    leader_epochs, leaderless, leaving, metadata_log, reassignments, topics, upgrade, zookeeper,
 };
 
 /// A silent node delays the rest of the probe. ZooKeeper then seems to have more records than the leader, because an idle
@@ -79,6 +79,7 @@ pub(super) async fn run<N: Network>(context: &Arc<ProbeContext<N>>) -> Probe {
     if plan.clients {
         groups::read(context, &mut nodes).await;
     }
+    let former_zookeeper = former_zookeeper::read(context, &nodes).await;
     let both_sides = content::read(context, &nodes, target.as_ref(), &zookeeper).await;
     if plan.depth >= Depth::Health {
         certificates::read(context, &mut nodes).await;
@@ -90,6 +91,7 @@ pub(super) async fn run<N: Network>(context: &Arc<ProbeContext<N>>) -> Probe {
         nodes: nodes.into_values().collect(),
         pages,
         zookeeper,
+        former_zookeeper,
         controller_epochs: epochs,
         content: both_sides,
         trial: None,

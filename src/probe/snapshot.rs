@@ -32,7 +32,9 @@ pub use crate::probe::snapshot::log::{ControllerRegistration, Listener, Metadata
 pub use crate::probe::snapshot::metrics::{Gauge, MetricName, Page, Sample};
 pub use crate::probe::snapshot::requests::{RequestCount, RequestMetrics, Software};
 pub use crate::probe::snapshot::waiver::Waiver;
-pub use crate::probe::snapshot::znodes::{ControllerEpochs, ControllerZnode, MigrationZnode, StateEpoch, Znodes};
+pub use crate::probe::snapshot::znodes::{
+    ControllerEpochs, ControllerZnode, FormerZookeeper, MigrationZnode, StateEpoch, Znodes,
+};
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -115,6 +117,9 @@ pub struct Probe {
     /// Requested while the controllers write to ZooKeeper, and before the migration at health depth.
     #[serde(default, skip_serializing_if = "Response::was_skipped")]
     pub zookeeper: Response<Znodes>,
+    /// Requested if KRaft brokers have registered without a migration, and the address of a ZooKeeper is known.
+    #[serde(default, skip_serializing_if = "Response::was_skipped")]
+    pub former_zookeeper: Response<FormerZookeeper>,
     /// Requested at health depth, while a broker is the controller.
     #[serde(default, skip_serializing_if = "Response::was_skipped")]
     pub controller_epochs: Response<ControllerEpochs>,

@@ -90,7 +90,7 @@ impl fmt::Display for ConnectString {
 
 #[derive(Clone)]
 pub(crate) struct Target {
-    address: ConnectString,
+    pub(crate) address: ConnectString,
     /// Whether the brokers connect to this address with TLS.
     uses_tls: bool,
     /// Brokers don't report them before Kafka 2.4 (KIP-455).
@@ -131,17 +131,25 @@ pub(crate) fn target(nodes: &Nodes, plan: &Plan) -> Option<Result<Target, Error>
         brokers: brokers(),
         clients: Arc::clone(&clients),
     };
-    let configured = || {
-        nodes.values().find_map(|node| {
-            let configs = node.configs.result.as_ref().ok()?;
-            let address = ConnectString::parse(configs.value("zookeeper.connect")?)?.relative_to(node);
-            Some(target(address, configs.value("zookeeper.ssl.client.enable") == Some("true")))
-        })
-    };
-    // Another address can belong to a port without TLS.
-    let given = plan.zookeeper.clone().map(|address| target(address, false));
     let unknown = || Error::new(ErrorKind::NoAddress, "no node reports zookeeper.connect");
-    Some(given.or_else(configured).ok_or_else(unknown))
+    Some(address(nodes, plan).map(|(address, uses_tls)| target(address, uses_tls)).ok_or_else(unknown))
+}
+
+/// For a ZooKeeper that no node needs any more. `None` if its address is unknown.
+pub(crate) fn former_target(nodes: &Nodes, plan: &Plan) -> Option<Target> {
+    let (address, uses_tls) = address(nodes, plan)?;
+    let clients = Arc::new(NodeHosts::new(std::iter::empty()));
+    Some(Target { address, uses_tls, has_reassignments: false, brokers: None, clients })
+}
+
+/// With whether it needs TLS. Another address than that of the nodes can belong to a port without TLS.
+fn address(nodes: &Nodes, plan: &Plan) -> Option<(ConnectString, bool)> {
+    let configured = |node: &Node| {
+        let configs = node.configs.result.as_ref().ok()?;
+        let address = ConnectString::parse(configs.value("zookeeper.connect")?)?.relative_to(node);
+        Some((address, configs.value("zookeeper.ssl.client.enable") == Some("true")))
+    };
+    plan.zookeeper.clone().map(|address| (address, false)).or_else(|| nodes.values().find_map(configured))
 }
 
 pub(crate) async fn read<N: Network>(

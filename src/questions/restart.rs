@@ -5,7 +5,7 @@ use crate::answer::gate::answer_in_rounds;
 use crate::checks::conditions::{Condition, DUAL_WRITE_CHECKED, applies};
 use crate::checks::dynamic_settings::{DYNAMIC_SETTINGS_KEPT, DYNAMIC_SETTINGS_UNCONFIRMED};
 use crate::checks::epochs::{CONTROLLER_EPOCH_FITS, CONTROLLER_IS_OBEYED, WITHOUT_QUORUM};
-use crate::checks::guards::CONTROLLERS_OUTDATED;
+use crate::checks::guards::{CONTROLLERS_OUTDATED, TOPICS_MIGRATED};
 use crate::checks::health::Health;
 use crate::checks::manual_steps::{CONTROLLER_ZNODE, ManualStep, REPLICATION, TOPIC_REPLICAS};
 use crate::checks::notice::{Notice, WarningText, warn};
@@ -48,6 +48,7 @@ pub fn restart_in_rounds(at_once: usize, addendum: Addendum, snapshot: &Snapshot
 static RESTART: Step = Step {
     checks: &[
         CONTROLLERS_CURRENT,
+        TOPICS_MIGRATED,
         MAY_RESTART,
         ZOOKEEPER_NOT_RESTORED.when(&LEADERS_MOVE_THROUGH_ZOOKEEPER),
         DUAL_WRITE_WORKS.when(&LEADERS_MOVE_THROUGH_ZOOKEEPER),

@@ -34,6 +34,8 @@ pub enum Tool {
     KraftCheck,
     #[strum(serialize = "sleep")]
     Sleep,
+    #[strum(serialize = "sh")]
+    Shell,
 }
 
 /// The server to which a tool connects. `None` if no address is known.

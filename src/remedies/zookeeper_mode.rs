@@ -15,7 +15,7 @@ use crate::signals::subject::Subject;
 use crate::signals::view::ClusterView;
 use crate::signals::zookeeper::given_address;
 
-const PROTOCOL_VERSION: &str = "inter.broker.protocol.version";
+pub(super) const PROTOCOL_VERSION: &str = "inter.broker.protocol.version";
 
 /// For a KRaft broker in the rollback.
 pub(crate) fn return_to_migration_mode(view: &ClusterView<'_>, broker: Subject) -> ConfigChange {

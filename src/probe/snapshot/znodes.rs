@@ -93,3 +93,17 @@ pub struct StateEpoch {
     pub index: i32,
     pub epoch: i32,
 }
+
+/// A ZooKeeper next to controllers whose metadata log has no migration. The topics are only compared if it has the id of
+/// the cluster, and no offset in `/migration`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct FormerZookeeper {
+    /// As in `zookeeper.connect`.
+    pub address: String,
+    pub znodes: Znodes,
+    /// The topics that the controllers have with the same id.
+    pub shared_topics: u32,
+    /// The other topics, sorted.
+    pub own_topics: Vec<Arc<str>>,
+}

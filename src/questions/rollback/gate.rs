@@ -3,6 +3,7 @@
 use crate::checks::epochs::{CONTROLLER_EPOCH_FITS, CONTROLLER_IS_OBEYED, LEADER_OBEYS};
 use crate::checks::guards::{
     BROKER_LOST_MIGRATION_FLAG, CONTROLLER_HAS_BROKER_ID, CONTROLLERS_OUTDATED, QUORUM_WITHOUT_MIGRATION,
+    TOPICS_MIGRATED,
 };
 use crate::checks::health::Health;
 use crate::checks::scope::Scope::ExpectedBrokers;
@@ -32,6 +33,7 @@ use crate::questions::rollback::signals::{
 };
 use crate::signals::rollback_step::{RollbackStep, needs_migration_mode, rollback_step};
 use crate::signals::subject::Subject;
+use crate::signals::unmigrated::is_migration_skipped;
 use crate::signals::view::ClusterView;
 
 pub static GATE: Gate = Gate {
@@ -46,6 +48,7 @@ pub static GATE: Gate = Gate {
             text: "take the next step of the rollback to ZooKeeper",
             all: &[
                 &UNKNOWN_STEP,
+                &UNDO_MOVE,
                 &LEAVE_KRAFT,
                 &LEAVE_KRAFT_TOGETHER,
                 &START_BROKER,
@@ -62,6 +65,7 @@ pub static GATE: Gate = Gate {
 
 fn due_step(view: &ClusterView<'_>, node: Option<Subject>) -> &'static Step {
     match rollback_step(view) {
+        _ if is_migration_skipped(view) => &UNDO_MOVE,
         Err(_) => &UNKNOWN_STEP,
         Ok(_) if asks_about_start(view, node) => &START_BROKER,
         Ok(RollbackStep::LeaveKraft) if node.is_none() && must_return_together(view) => &LEAVE_KRAFT_TOGETHER,
@@ -94,6 +98,10 @@ const ZOOKEEPER_NEEDED: Check = Check { when: None, ..ZOOKEEPER_RUNS };
 
 /// Never open, because its check is unknown.
 static UNKNOWN_STEP: Step = Step { checks: &[STEP_KNOWN], ..step("take the next step of the rollback") };
+
+/// Never open either. Without a migration, the way back is the remedy of this check.
+static UNDO_MOVE: Step =
+    Step { checks: &[TOPICS_MIGRATED], turn: None, ..step("return to ZooKeeper without a migration") };
 
 static LEAVE_KRAFT: Step = Step {
     done: &[BROKER_LEFT_KRAFT.when(&NOT_GIVEN_UP)],

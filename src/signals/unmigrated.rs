@@ -1,0 +1,40 @@
+//! Brokers that were moved to KRaft controllers without a migration.
+
+use crate::probe::snapshot::NodeId;
+use crate::probe::zookeeper::as_zookeeper_error;
+use crate::signals::brokers::is_on_zookeeper;
+use crate::signals::cluster::cluster_ids;
+use crate::signals::evidence::{Evidence, Source};
+use crate::signals::subject::Subject;
+use crate::signals::view::ClusterView;
+use crate::signals::{Measurement, Signal, measured, signal, unavailable};
+
+/// One shared topic proves a migration. The other topics have been deleted since.
+pub(crate) const UNMIGRATED_TOPICS: Signal<u64> =
+    signal("number of topics that the controllers never got", |view, _| {
+        let response = &view.probe.former_zookeeper;
+        let source = Source::Api { api: "ZooKeeper", version: 0, field: "/brokers/topics" };
+        let evidence = Evidence { source, endpoint: None, at: response.at, latency_us: response.latency_us };
+        let former = match &response.result {
+            Ok(former) => former,
+            Err(error) if view.declared.zookeeper && !response.was_skipped() => {
+                return unavailable(as_zookeeper_error(error), evidence);
+            }
+            // A line that is left in the file of a broker doesn't promise that this ZooKeeper still exists.
+            Err(_) => return measured(0, None),
+        };
+        let is_own = former.znodes.cluster_id.as_deref().is_some_and(|id| cluster_ids(view).keys().eq([&id]));
+        let is_skipped = is_own && former.shared_topics == 0 && !moved_brokers(view).is_empty();
+        let evidence = Evidence { endpoint: Some(former.znodes.server.clone()), ..evidence };
+        Ok(Measurement::count(if is_skipped { &former.own_topics } else { &[][..] }, evidence))
+    });
+
+pub(crate) fn is_migration_skipped(view: &ClusterView<'_>) -> bool {
+    UNMIGRATED_TOPICS.read(view, Subject::Cluster).is_ok_and(|count| count.value > 0)
+}
+
+/// The brokers that have registered in KRaft mode, unless they are back on ZooKeeper.
+pub(crate) fn moved_brokers(view: &ClusterView<'_>) -> Vec<NodeId> {
+    let registered = view.log().into_iter().flat_map(|log| &log.records.brokers);
+    registered.filter(|it| !it.migrating && !is_on_zookeeper(view, it.id)).map(|it| it.id).collect()
+}
