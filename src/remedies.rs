@@ -19,6 +19,7 @@ use serde::Serialize;
 
 use crate::kafka::server_properties::edit::Edit;
 use crate::kafka::server_properties::settings::Settings;
+use crate::probe::snapshot::Waiver;
 use crate::remedies::caution::{Caution, When};
 use crate::remedies::question::Question;
 use crate::remedies::tool_command::ToolCommand;
@@ -37,6 +38,8 @@ pub struct Remedy {
     pub pace: Pace,
     /// Whether the action stops the nodes, so that a gate must allow it.
     pub stops_nodes: bool,
+    /// What would close the gate before the restart, although the restart cures it.
+    pub cures: Option<Waiver>,
     pub irreversible: bool,
     /// Such a remedy is only advised if brokers and controllers are proved to be one cluster.
     pub deletes_data: bool,
@@ -63,6 +66,7 @@ impl Remedy {
             when: None,
             pace: Pace::Any,
             stops_nodes: false,
+            cures: None,
             irreversible: false,
             deletes_data: false,
             config: None,
@@ -101,6 +105,10 @@ impl Remedy {
 
     pub(crate) const fn stops(self, pace: Pace) -> Self {
         Self { stops_nodes: true, ..self.pace(pace) }
+    }
+
+    pub(crate) const fn cures(self, waiver: Waiver) -> Self {
+        Self { cures: Some(waiver), ..self }
     }
 
     pub(crate) const fn irreversible(self) -> Self {

@@ -1,7 +1,6 @@
 //! Turns the remedies of failed checks into actions, and names the gates to ask first.
 
 use crate::advice::safe_remedy::{ChosenRemedy, safe_remedy};
-use crate::checks::dynamic_settings::RESTORE_SETTINGS;
 use crate::checks::scope::Scope;
 use crate::judge::check_result::CheckResult;
 use crate::judge::problems::add_new;
@@ -84,7 +83,7 @@ fn leader(view: &ClusterView<'_>) -> Option<Subject> {
     view.live_leader().ok().map(|leader| Subject::Controller(leader.id()))
 }
 
-/// A precondition must not stay closed for what a person has decided, or for lines that its action adds to the file.
+/// A precondition must not stay closed for what a person has decided, or for what its own action cures.
 /// Neither must the question that was `asked`, if the advice refers to it again.
 pub(crate) fn pass_on_waivers(action: &mut Action, asked: &Question, view: &ClusterView<'_>) {
     let of_cautions = action.cautions.iter_mut().filter_map(|caution| caution.refers_to.as_mut());
@@ -94,8 +93,8 @@ pub(crate) fn pass_on_waivers(action: &mut Action, asked: &Question, view: &Clus
         question.accepted.extend(lasting());
         question.controllers_stopped |= asked.controllers_stopped && question.topic == asked.topic;
     }
-    if let Some(question) = action.only_if.as_mut().filter(|_| action.id == RESTORE_SETTINGS.id) {
-        question.accepted.insert(Waiver::DynamicSettingsKept);
+    if let Some(question) = &mut action.only_if {
+        question.accepted.extend(action.cures);
     }
 }
 

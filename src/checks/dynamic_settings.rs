@@ -36,13 +36,14 @@ pub(crate) const DYNAMIC_SETTINGS_APPLIED: Check = check(Definition {
 .when(&SETTINGS_REPORTED)
 .or_cheaper(are_causes_known, RESTORE_SETTINGS);
 
-pub(crate) const RESTORE_SETTINGS: Remedy = Remedy::new(
+const RESTORE_SETTINGS: Remedy = Remedy::new(
     "restore-dynamic-settings",
     "Add {settings} to the properties file of {nodes}, and {restart}. Until then, the \
      retention of the file applies, which can delete records.",
 )
 .config(add_lines)
-.stops(Pace::InTurn);
+.stops(Pace::InTurn)
+.cures(Waiver::DynamicSettingsKept);
 
 /// For a step after which each broker has the mode that it has now.
 pub(crate) const DYNAMIC_SETTINGS_KEPT: Check = KEPT.when(&RUNS_KRAFT);

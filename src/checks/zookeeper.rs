@@ -2,6 +2,7 @@
 
 pub mod content;
 pub mod obstacles;
+pub mod sessions;
 
 use crate::checks::manual_steps::{CONTROLLER_ZNODE, MIGRATION_ZNODE, ZOOKEEPER_BROKERS};
 use crate::checks::notice::{Notice, Occasion, WarningText, warn};

@@ -7,5 +7,4 @@ mod comparison;
 pub mod gate;
 mod losses;
 mod partition_states;
-mod sessions;
 pub mod signals;

@@ -2,7 +2,7 @@
 
 use crate::checks::scope::Scope;
 use crate::probe::snapshot::trial::Trial;
-use crate::probe::snapshot::{Endpoint, ErrorKind};
+use crate::probe::snapshot::{Endpoint, ErrorKind, Waiver};
 use crate::remedies::caution::{Caution, Phrase, When};
 use crate::remedies::question::Question;
 use crate::remedies::tool_command::ToolCommand;
@@ -36,6 +36,8 @@ pub struct Action {
     pub cautions: Vec<Caution>,
     /// The answer must be yes before each node.
     pub only_if: Option<Question>,
+    /// What `only_if` accepts, because the action cures it.
+    pub cures: Option<Waiver>,
     /// The answer continues the advice.
     pub refers_to: Option<Question>,
     /// The number of this step and of all steps, if the actions are one procedure.
@@ -80,6 +82,7 @@ impl Action {
             commands: Vec::new(),
             cautions: Vec::new(),
             only_if: None,
+            cures: remedy.cures,
             refers_to: remedy.refers_to.map(|question| question(None)),
             step: None,
             soak: remedy.soak,

@@ -5,6 +5,7 @@ use crate::checks::manual_steps::GAUGES;
 use crate::checks::scope::Scope::Quorum;
 use crate::checks::shared::{DUAL_WRITE_WORKS, ZOOKEEPER_RUNS};
 use crate::checks::zookeeper::obstacles::ZOOKEEPER_NOT_RESTORED;
+use crate::checks::zookeeper::sessions::BROKER_HAS_SESSION;
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::remedies::Remedy;
 use crate::signals::deltas::ZK_WRITE_BEHIND_GROWS;
@@ -26,6 +27,7 @@ pub(super) static ZOOKEEPER: &[Check] = &[ZOOKEEPER_RUNS];
 pub(super) static DUAL_WRITE: &[Check] = &[
     ZOOKEEPER_NOT_RESTORED.when(&DUAL_WRITE_CHECKED),
     DUAL_WRITE_WORKS,
+    BROKER_HAS_SESSION,
     check(Definition {
         id: "zookeeper-keeps-up",
         scope: Quorum,

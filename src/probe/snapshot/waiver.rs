@@ -13,6 +13,8 @@ pub enum Waiver {
     AddressAdvertised,
     DynamicSettingsKept,
     NoStrayDirectory,
+    /// The brokers without a session can reach ZooKeeper, so their restart gives them one.
+    BrokerHasSession,
     // The risks of a rollback.
     RollbackAllowed,
     ControllersWork,

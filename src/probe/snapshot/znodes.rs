@@ -27,7 +27,8 @@ pub struct Znodes {
     /// From `/admin/reassign_partitions`. `None` if the brokers report reassignments, which they do from Kafka 2.4 on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reassignments: Option<Vec<Reassignment>>,
-    /// When each broker registered, from `/brokers/ids`. Only before a stop, and while a wait looks for its end.
+    /// When each broker registered, from `/brokers/ids`. Only before a stop, while a wait looks for its end, and at
+    /// health depth during a migration.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub brokers: Option<BTreeMap<NodeId, String>>,
     /// When `/migration` was last written, by the clock of ZooKeeper. Also `None` in recordings of format 8 and older.

@@ -11,6 +11,7 @@ use crate::checks::scope::Scope::{ExpectedBrokers, Quorum};
 use crate::checks::shared::MAY_RESTART;
 use crate::checks::shared::root_causes::LEADER_STAYS;
 use crate::checks::step::turn;
+use crate::checks::zookeeper::sessions::{BROKER_HAS_SESSION, RENEW_TOGETHER};
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
 use crate::probe::snapshot::Waiver;
 use crate::questions::migration::status_checks::CONTROLLER_KEEPS_FLAG;
@@ -25,13 +26,15 @@ use crate::remedies::caution::{Caution, When};
 use crate::remedies::question::Question;
 use crate::remedies::zookeeper_mode::return_to_migration_mode;
 use crate::remedies::{Pace, Remedy, Targets};
-use crate::signals::brokers::{BROKER_MODE, any_in_mode};
-use crate::signals::control::{control, must_give_up_controllers};
+use crate::signals::brokers::{BROKER_MODE, any_in_mode, is_on_zookeeper};
+use crate::signals::control::{control, is_controlled_by, must_give_up_controllers};
 use crate::signals::migration_state::POST_MIGRATION_OBSERVED;
 use crate::signals::proposal::Stop;
 use crate::signals::quorum::REGISTERED_MIGRATION_FLAG;
 use crate::signals::rollback_step::{needs_migration_mode, responding_controllers};
+use crate::signals::subject::Subject;
 use crate::signals::values::{BrokerMode, Control, ZkMigrationState};
+use crate::signals::view::ClusterView;
 use crate::signals::{broker_id, measured};
 
 /// For a cluster whose next step is unknown.
@@ -182,6 +185,19 @@ pub(super) const ALL_CONTROLLERS_STOPPED: Check = check(Definition {
 
 /// Stopping them is part of the step, unless this host can't tell whether they are running.
 pub(super) const NO_CONTROLLER_HIDDEN: Check = ALL_CONTROLLERS_STOPPED.when(&NO_CONTROLLER_RESPONDS);
+
+/// Without sessions, the cluster would stay without a controller.
+pub(super) const BROKER_CAN_TAKE_OVER: Check =
+    BROKER_HAS_SESSION.when(&NEEDS_SESSION).or_cheaper(lacks_working_controller, RENEW_TOGETHER);
+
+fn lacks_working_controller(view: &ClusterView<'_>) -> bool {
+    !ROLLING_RESTART_POSSIBLE.read(view, Subject::Quorum).is_ok_and(|is_possible| is_possible.value)
+}
+
+static NEEDS_SESSION: Condition =
+    applies("to running brokers that use ZooKeeper, until one of them is the controller", |view, subject| {
+        measured(is_on_zookeeper(view, broker_id(subject)?) && !is_controlled_by(view, Control::Broker), None)
+    });
 
 pub(super) const STOPPED_ON_PURPOSE: Check = check(Definition {
     id: "controllers-stopped-on-purpose",

@@ -16,10 +16,10 @@ use crate::kafka::server_properties::settings::Mode;
 use crate::probe::ContentPlan;
 use crate::questions::rollback::advice::{actions, other_actions};
 use crate::questions::rollback::checks::{
-    ALL_CONTROLLERS_STOPPED, BROKER_IS_BACK, BROKER_IS_NEXT, BROKER_LEFT_KRAFT, BROKER_LEFT_MIGRATION,
-    BROKERS_LEFT_KRAFT_TOGETHER, CANDIDATE_KEEPS_FLAG, CONTROLLERS_WORK, DUE_BROKER_MAY_STOP, FORMATTED_DIRECTORIES,
-    JOINS_CONTROLLERS, NO_BROKER_HIDDEN, NO_CONTROLLER_HIDDEN, NOT_GIVEN_UP, ROLLBACK_ALLOWED, STEP_KNOWN,
-    STOPPED_ON_PURPOSE, ZNODES_DELETED, ZOOKEEPER_IS_QUIET,
+    ALL_CONTROLLERS_STOPPED, BROKER_CAN_TAKE_OVER, BROKER_IS_BACK, BROKER_IS_NEXT, BROKER_LEFT_KRAFT,
+    BROKER_LEFT_MIGRATION, BROKERS_LEFT_KRAFT_TOGETHER, CANDIDATE_KEEPS_FLAG, CONTROLLERS_WORK, DUE_BROKER_MAY_STOP,
+    FORMATTED_DIRECTORIES, JOINS_CONTROLLERS, NO_BROKER_HIDDEN, NO_CONTROLLER_HIDDEN, NOT_GIVEN_UP, ROLLBACK_ALLOWED,
+    STEP_KNOWN, STOPPED_ON_PURPOSE, ZNODES_DELETED, ZOOKEEPER_IS_QUIET,
 };
 use crate::questions::rollback::comparison::comparison;
 use crate::questions::rollback::losses::{
@@ -27,7 +27,6 @@ use crate::questions::rollback::losses::{
     NOTHING_IS_REASSIGNED, ZOOKEEPER_COMPARED, ZOOKEEPER_HAS_CHANGES,
 };
 use crate::questions::rollback::partition_states::HAS_EPOCHS;
-use crate::questions::rollback::sessions::BROKER_HAS_SESSION;
 use crate::questions::rollback::signals::{
     ON_PLAIN_ZOOKEEPER, asks_about_start, must_return_together, queue_to_go_back,
 };
@@ -175,7 +174,7 @@ static STOP_CONTROLLERS: Step = Step {
         HAS_CONTENT,
         HAS_TOPICS,
         HAS_EPOCHS,
-        BROKER_HAS_SESSION,
+        BROKER_CAN_TAKE_OVER,
         NOTHING_IS_REASSIGNED,
         NO_CONTROLLER_HIDDEN,
         NO_BROKER_HIDDEN,
@@ -204,7 +203,7 @@ static LEAVE_MIGRATION: Step = Step {
         ZOOKEEPER_NEEDED,
         CONTROLLER_EPOCH_FITS,
         CONTROLLER_IS_OBEYED,
-        BROKER_HAS_SESSION,
+        BROKER_CAN_TAKE_OVER,
         HAS_TOPICS,
         NO_UNEXPECTED_BROKER,
         BROKERS_KNOWN,

@@ -10,9 +10,10 @@ use crate::checks::documentation::{BROKER_REMOVAL, CONTROLLER_CHANGES, LEADERS, 
 use crate::checks::guards::GUARDS;
 use crate::checks::manual_steps::{
     BROKER_FLAG, BROKERS, CONTROLLER_FLAG, CONTROLLER_ZNODE, ManualStep, NEW_CONFIGURATION, REPLICATION, STATUS,
-    TOPIC_REPLICAS,
+    TOPIC_REPLICAS, ZOOKEEPER_BROKERS,
 };
 use crate::checks::scope::Scope;
+use crate::checks::zookeeper::sessions::RENEW_TOGETHER;
 use crate::judge::problems::add_new;
 use crate::questions::every_check;
 use crate::questions::membership::controllers::FORMAT_AGAIN;
@@ -37,7 +38,7 @@ const ZOOKEEPER_CLIENTS: &ManualStep = &ManualStep {
 };
 
 /// Actions that no check or safety check advises: their nodes, a command that helps to decide, and their chapter.
-const SIMPLE_ACTIONS: [(Remedy, Scope, &ManualStep, Option<&str>); 23] = [
+const SIMPLE_ACTIONS: [(Remedy, Scope, &ManualStep, Option<&str>); 24] = [
     (BEGIN_SOAK, Scope::Nodes, REGISTRATIONS, MIGRATION),
     (WAIT_FOR_SOAK, Scope::Nodes, REGISTRATIONS, MIGRATION),
     (SOLVE_PROBLEM, Scope::Nodes, STATUS, MONITORING),
@@ -51,6 +52,7 @@ const SIMPLE_ACTIONS: [(Remedy, Scope, &ManualStep, Option<&str>); 23] = [
     (ROLL_BACK, Scope::Nodes, STATUS, MIGRATION),
     (ACCEPT_RISK, Scope::Nodes, CONTROLLER_ZNODE, MIGRATION),
     (RETURN_TOGETHER, Scope::KnownBrokers, BROKER_FLAG, MIGRATION),
+    (RENEW_TOGETHER, Scope::KnownBrokers, ZOOKEEPER_BROKERS, MIGRATION),
     (RESTART_LEADERS, Scope::KnownBrokers, TOPIC_REPLICAS, MIGRATION),
     (RESTART_ANYWAY, Scope::KnownBrokers, TOPIC_REPLICAS, MIGRATION),
     (CONTINUE_FINALIZING, Scope::Nodes, CONTROLLER_FLAG, MIGRATION),

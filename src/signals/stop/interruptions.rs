@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::cell::LazyCell;
 use std::collections::BTreeSet;
 
-use crate::probe::snapshot::{Error, ErrorKind, MinIsr, NodeId, ReplicaSet, Topics};
+use crate::probe::snapshot::{Error, ErrorKind, MinIsr, NodeId, ReplicaSet, Topics, Waiver};
 use crate::signals::presence::is_useless;
 use crate::signals::stop::stopping;
 use crate::signals::subject::Subject;
@@ -121,6 +121,10 @@ pub const SHARED_TOPICS: Signal<u64> = signal("topics with several replicas on t
 /// Never false. Unknown if the request was lost, which a missing permission or a firewall doesn't explain.
 pub const MIN_ISR_ARRIVED: Signal<bool> =
     signal("min.insync.replicas of the topics", |view, _| match MinIsrs::of(view).failure() {
+        // A broker without a session isn't asked, and only its restart gives it one.
+        Some(_) if view.declared.accepts(Waiver::BrokerHasSession) && view.probe.zookeeper.result.is_ok() => {
+            measured(true, None)
+        }
         Some(error) if error.kind.is_lost() => unavailable(error.clone(), None),
         _ => measured(true, None),
     });
