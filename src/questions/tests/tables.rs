@@ -71,13 +71,16 @@ fn finding_ids_are_pinned() {
         "same-cluster",
         "voter-caught-up",
         "voter-has-disk",
+        "zookeeper-knows-migration",
     ];
     assert_eq!(ids.into_iter().collect::<Vec<_>>(), pinned);
     let guards: Vec<&str> = GUARDS.iter().map(|guard| guard.id).collect();
     let pinned = [
         "finalized-over-zookeeper",
+        "controllers-outdated",
         "broker-lost-migration-flag",
         "voter-without-flag",
+        "migration-skipped",
         "quorum-without-migration",
         "two-leaders",
         "other-cluster",

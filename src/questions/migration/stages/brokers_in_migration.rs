@@ -1,6 +1,7 @@
 //! The brokers run in migration mode, and Kafka migrates the metadata.
 
 use crate::checks::conditions::CONFIGURATION_REPORTED;
+use crate::checks::conditions::DUAL_WRITE_CHECKED;
 use crate::checks::controller_settings::CONTROLLER_HAS_SETTINGS;
 use crate::checks::health::Health;
 use crate::checks::manual_steps::{
@@ -17,6 +18,7 @@ use crate::checks::shared::{
 use crate::checks::step::{Milestone, Omission, Stage, Step, Turn, turn};
 use crate::checks::stray_directories::NO_STRAY_DIRECTORY;
 use crate::checks::zookeeper::MIGRATION_ZNODE_NOT_CHECKED;
+use crate::checks::zookeeper::obstacles::ZOOKEEPER_NOT_RESTORED;
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::kafka::server_properties::settings::Mode;
 use crate::probe::snapshot::{NodeId, Release};
@@ -82,6 +84,7 @@ pub static BROKERS_IN_MIGRATION: Stage = Stage {
         SAME_CLUSTER,
         METADATA_MIGRATED,
         BROKER_REGISTERED.symptom_of(&[METADATA_MIGRATED]),
+        ZOOKEEPER_NOT_RESTORED.when(&DUAL_WRITE_CHECKED),
         DUAL_WRITE_WORKS,
         BROKER_FOLLOWS_QUORUM,
     ],
