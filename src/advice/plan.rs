@@ -11,6 +11,7 @@ use crate::judge::outages::{Outage, outages_explain};
 use crate::judge::problems::dangers;
 use crate::judge::symptoms::{is_cause, is_symptom};
 use crate::probe::snapshot::ErrorKind;
+use crate::remedies::Pace;
 use crate::remedies::caution::Caution;
 use crate::remedies::question::Question;
 use crate::remedies::rescue;
@@ -131,7 +132,15 @@ fn has_driver_condition(result: &CheckResult) -> bool {
 /// The failures that deserve an action. Nothing cures a symptom while its cause remains.
 pub(crate) fn failures(results: &[CheckResult]) -> impl Iterator<Item = &CheckResult> {
     let failed = results.iter().filter(|it| it.has_failed());
-    failed.filter(|it| !is_symptom(it.check, results) || it.check.id == MAY_RESTART.id)
+    failed.filter(|it| {
+        !is_symptom(it.check, results) || it.check.id == MAY_RESTART.id && !must_restart_anyway(it, results)
+    })
+}
+
+/// Whether only a restart of this node that no gate allows can cure it.
+fn must_restart_anyway(closed: &CheckResult, results: &[CheckResult]) -> bool {
+    let of_node = results.iter().filter(|it| it.has_failed() && it.finding.subject == closed.finding.subject);
+    of_node.map(|it| &it.check.remedy).any(|remedy| remedy.pace != Pace::Any && !remedy.stops_nodes)
 }
 
 fn avert_dangers(results: &[CheckResult], outages: &[Outage], view: &ClusterView<'_>) -> Urgent {

@@ -132,8 +132,8 @@ pub(crate) const LEADER_OBEYS: Check = check(Definition {
     manual_steps: &[PARTITION_STATE],
     remedy: Remedy::new(
         "restart-ignoring-leader",
-        "If that lasts for a minute, restart {nodes}{in_turn}, with the same configuration. Don't wait for the replicas, \
-         which can't get in sync before. Partitions without another in-sync replica are offline during the restart.",
+        "If that lasts for a minute, restart {nodes}{in_turn}. Don't wait for a gate, because the replicas can't get in \
+         sync before this restart. Partitions without another in-sync replica are offline during the restart.",
     )
     .pace(Pace::InTurn)
     .when(When::NoCauseFound),
