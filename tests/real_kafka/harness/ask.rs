@@ -260,9 +260,25 @@ pub(crate) fn produce_with_acks(
     partition.map(|partition| partition.error_code).ok_or_else(|| io::Error::other("no partition in the response"))
 }
 
-/// The values of all committed records of a partition that is smaller than 16 MB.
+/// The values of all committed records of a partition whose segments are smaller than 16 MB.
 pub(crate) fn values(leader: SocketAddr, topic: &str, partition: i32) -> io::Result<Vec<Bytes>> {
-    let partition = FetchPartition::default().with_partition(partition).with_partition_max_bytes(16 << 20);
+    let (mut records, end) = fetch_segment(leader, topic, partition, 0)?;
+    while let Some(next) = records.last().map(|last| last.offset + 1).filter(|next| *next < end) {
+        let (further, _) = fetch_segment(leader, topic, partition, next)?;
+        if further.last().is_none_or(|last| last.offset < next) {
+            break;
+        }
+        records.extend(further);
+    }
+    Ok(records.into_iter().filter_map(|record| record.value).collect())
+}
+
+/// The records from `offset` to the end of their segment, and the high watermark.
+fn fetch_segment(leader: SocketAddr, topic: &str, partition: i32, offset: i64) -> io::Result<(Vec<Record>, i64)> {
+    let partition = FetchPartition::default()
+        .with_partition(partition)
+        .with_fetch_offset(offset)
+        .with_partition_max_bytes(16 << 20);
     let topic = FetchTopic::default()
         .with_topic(TopicName(StrBytes::from_string(topic.to_owned())))
         .with_partitions(vec![partition]);
@@ -274,7 +290,7 @@ pub(crate) fn values(leader: SocketAddr, topic: &str, partition: i32) -> io::Res
     }
     let batches =
         RecordBatchDecoder::decode_all(&mut partition.records.unwrap_or_default()).map_err(io::Error::other)?;
-    Ok(batches.into_iter().flat_map(|batch| batch.records).filter_map(|record| record.value).collect())
+    Ok((batches.into_iter().flat_map(|batch| batch.records).collect(), partition.high_watermark))
 }
 
 /// The broker must be the active controller.
