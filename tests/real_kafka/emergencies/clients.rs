@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::{self, JoinHandle, sleep};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 
@@ -26,6 +26,8 @@ pub(super) struct Clients {
 pub(super) struct Acknowledged {
     /// With the index of their partition.
     records: Vec<(i32, Bytes)>,
+    /// When each of them was acknowledged.
+    times: Vec<(i32, Instant)>,
     offset: i64,
 }
 
@@ -57,11 +59,22 @@ impl Acknowledged {
         for index in 0..2 {
             if ask::produce_value(broker, TOPIC, index, value.clone()).is_ok_and(|error| error == 0) {
                 self.records.push((index, value.clone()));
+                self.times.push((index, Instant::now()));
             }
         }
         if groups::commit_at(broker, GROUP, TOPIC, number).is_ok() {
             self.offset = number;
         }
+    }
+
+    /// The longest time since `start` in which a partition acknowledged no record.
+    pub(super) fn longest_refusal(&self, start: Instant) -> Duration {
+        let of_partition = |index| {
+            let later = self.times.iter().filter(|(of, time)| *of == index && *time > start).map(|(_, time)| *time);
+            let times: Vec<Instant> = [start].into_iter().chain(later).collect();
+            times.windows(2).map(|pair| pair[1] - pair[0]).max().unwrap_or_else(|| start.elapsed())
+        };
+        of_partition(0).max(of_partition(1))
     }
 
     pub(super) fn assert_kept(&self, lab: &Lab) {

@@ -26,7 +26,7 @@ pub(crate) struct Outcome {
     /// The ids of the actions that were taken, other than acceptances.
     pub(crate) steps: Vec<String>,
     /// Without `may-restart`, because Kafka can leave a leader stuck in any rollback.
-    pub(super) accepted: BTreeSet<String>,
+    pub(crate) accepted: BTreeSet<String>,
 }
 
 pub(crate) struct Script {
@@ -47,6 +47,7 @@ impl Site {
     pub(crate) fn roll_back(&mut self) -> Outcome {
         let mut question = self.lab.command(&format!("gate rollback {}", self.flags));
         question.retain(|word| word != "-o" && word != "json");
+        self.rollback_began = Instant::now();
         let mut script = Script::new(question, self.zookeeper.to_string(), self.controllers.clone());
         let result = script.run(&mut self.lab, PATIENCE, |snapshot, action| {
             // The last step is the same in every emergency.
@@ -63,6 +64,49 @@ impl Site {
         }
         println!("{}: {outcome:?}, slowest answer {slowest:.1?}", self.name);
         outcome
+    }
+
+    /// Follows the first action of `status` until the cluster is healthy. Returns the ids of the actions that it took.
+    pub(crate) fn follow_status(&mut self) -> Vec<String> {
+        let (mut steps, mut acted_at) = (Vec::new(), Instant::now());
+        loop {
+            let answer = self.lab.ask(&format!("status {}", self.flags));
+            if answer["exit_code"] == 0 {
+                return steps;
+            }
+            let is_going_on = acted_at.elapsed() < PATIENCE && steps.len() < STEPS_MAX;
+            assert!(is_going_on, "{}: after {steps:?}: {answer:#}", self.lab.folder().display());
+            let action = &answer["next_actions"][0];
+            match action["id"].as_str().expect("an id") {
+                "restore-migration-znodes" => run_commands(&self.lab, action),
+                "restart-leader" => {
+                    self.lab.await_precondition(action);
+                    self.restart(&nodes(action));
+                    // Until then, the answer is about the restart.
+                    self.lab
+                        .eventually(|| ask::quorum(self.lab.controller(nodes(action)[0])).map_err(|it| it.to_string()));
+                }
+                "renew-session" if acted_at.elapsed() > BEFORE_ACCEPTING => {
+                    self.record_as("renew-session", "gate rollback", "broker-has-session");
+                    self.lab.await_precondition(action);
+                    assert!(restart(&mut self.lab, &due_nodes(action)));
+                }
+                "recover-stray-directories" => {
+                    let brokers = nodes(action);
+                    self.lab.stop(&brokers);
+                    for id in &brokers {
+                        self.lab.run_commands(*id, action);
+                    }
+                    reconfigure(&mut self.lab, action);
+                }
+                _ => {
+                    sleep(Duration::from_secs(1));
+                    continue;
+                }
+            }
+            steps.push(text(&action["id"]));
+            acted_at = Instant::now();
+        }
     }
 
     /// A broker that the rollback didn't restart still lists them.
@@ -167,6 +211,11 @@ impl Script {
             "confirm-stop" if self.has_stopped_controllers => {
                 self.question = command(&action["cautions"][0]["refers_to"]);
             }
+            "rewrite-partition-states" | "raise-controller-epoch" => return self.take(lab, action),
+            "replace-ignored-controller" if waited > BEFORE_ACCEPTING => return self.take(lab, action),
+            "restart-ignoring-leader" | "renew-session" | "renew-sessions-together" if waited > BEFORE_ACCEPTING => {
+                return self.take(lab, action) && restart(lab, &due_nodes(action));
+            }
             "accept-risk" if gives_up_working_broker(lab, action, answer) => return false,
             "accept-risk" if waited > BEFORE_ACCEPTING || answer["exit_code"] == 2 => self.accept(action, answer),
             "restart-anyway" if waited > BEFORE_FORCING => {
@@ -216,11 +265,17 @@ fn gives_up_working_broker(lab: &Lab, action: &Value, answer: &Value) -> bool {
     ids(&action["cautions"]).contains(&"broker-answers") && brokers.any(|id| ask::api_versions(lab.broker(id)).is_ok())
 }
 
-fn reconfigure(lab: &mut Lab, action: &Value) {
-    let mut brokers = nodes(action);
+/// The next answer decides about the other nodes.
+fn due_nodes(action: &Value) -> Vec<i32> {
+    let mut nodes = nodes(action);
     if action["pace"] != "together" {
-        brokers.truncate(1);
+        nodes.truncate(1);
     }
+    nodes
+}
+
+fn reconfigure(lab: &mut Lab, action: &Value) {
+    let brokers = due_nodes(action);
     let must_kill = list(&action["cautions"]).iter().any(|caution| caution["id"] == "kill-brokers");
     for id in brokers.iter().filter(|_| must_kill) {
         lab.kill(*id);

@@ -3,7 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::net::SocketAddr;
-use std::time::Duration;
+use std::process::Command;
+use std::thread::sleep;
+use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
@@ -41,6 +43,9 @@ pub(crate) struct Site {
     original_files: BTreeMap<i32, String>,
     topics: BTreeSet<String>,
     clients: Option<Clients>,
+    pub(super) rollback_began: Instant,
+    /// Known after [`Site::finish`]: for how long a partition refused writes since the rollback began.
+    pub(crate) longest_refusal: Duration,
 }
 
 impl Site {
@@ -66,6 +71,8 @@ impl Site {
             original_files,
             topics: BTreeSet::from([TOPIC.to_owned()]),
             clients: Some(Clients::start(BROKERS.map(|id| lab.broker(id)).into())),
+            rollback_began: Instant::now(),
+            longest_refusal: Duration::ZERO,
             lab,
         }
     }
@@ -117,13 +124,17 @@ impl Site {
         self.lab.eventually(|| require(self.controllers.iter().any(has_leader), || "no leader".to_owned()));
         for id in BROKERS {
             self.await_replicas();
-            self.lab.append(id, &format!("{FLAG}=true\ncontroller.quorum.voters={}\n{OF_QUORUM}", self.voters));
+            self.edit_for_migration(id);
             self.restart(&[id]);
             self.await_port(id);
         }
     }
 
-    fn await_replicas(&self) {
+    pub(crate) fn edit_for_migration(&self, id: i32) {
+        self.lab.append(id, &format!("{FLAG}=true\ncontroller.quorum.voters={}\n{OF_QUORUM}", self.voters));
+    }
+
+    pub(crate) fn await_replicas(&self) {
         self.lab.eventually(|| {
             let partitions = [TOPIC, "__consumer_offsets"].map(|topic| self.lab.partitions(topic)).concat();
             let in_sync = partitions.iter().filter(|it| it.isr_nodes.len() == BROKERS.len());
@@ -197,6 +208,39 @@ impl Site {
         assert!(self.znodes().delete(path).expect("ZooKeeper responds"), "no {path}");
     }
 
+    pub(crate) fn read_znode(&self, path: &str) -> Option<String> {
+        self.znodes().get(path).expect("ZooKeeper responds")
+    }
+
+    /// Runs a shell command in the folder of the ZooKeeper server, while that is stopped.
+    pub(crate) fn on_stopped_zookeeper(&mut self, command: &str) {
+        let id = ZOOKEEPER_IDS[0];
+        self.lab.stop(&[id]);
+        let status =
+            Command::new("sh").args(["-ec", command]).current_dir(self.lab.folder().join(id.to_string())).status();
+        assert!(status.is_ok_and(|status| status.success()), "{command}");
+        self.lab.start(id);
+        self.lab.eventually(|| self.znodes().get("/").map_err(|error| error.to_string()));
+    }
+
+    /// A broker that finds the entry of an older session in `/brokers/ids` never tries to register again.
+    pub(crate) fn await_expired_sessions(&self) {
+        // Each read is a session, and too many of them would let the brokers in.
+        sleep(Duration::from_secs(15));
+        for id in BROKERS {
+            self.lab.eventually(|| {
+                require(self.read_znode(&format!("/brokers/ids/{id}")).is_none(), || format!("{id} is registered"))
+            });
+        }
+    }
+
+    /// Each session is two transactions. ZooKeeper refuses a client that has seen more of them than it has itself.
+    pub(crate) fn advance_zookeeper(&self, sessions: usize) {
+        for _ in 0..sessions {
+            self.read_znode("/");
+        }
+    }
+
     pub(crate) fn await_deletion_in_zookeeper(&self, topic: &str) {
         let is_deleted = || self.znodes().get(&format!("/brokers/topics/{topic}")).is_ok_and(|data| data.is_none());
         self.lab.eventually(|| require(is_deleted(), || format!("ZooKeeper still has {topic}")));
@@ -213,18 +257,24 @@ impl Site {
 
     /// Asks until the answer has this problem, and records the situation.
     pub(crate) fn until(&self, question: &str, problem: &str) -> Value {
+        self.record_as(question, question, problem)
+    }
+
+    pub(super) fn record_as(&self, name: &str, question: &str, problem: &str) -> Value {
         let snapshot = Snapshot::new();
         let answer = self.lab.eventually(|| {
             let answer = self.lab.ask(&format!("{question} {} {}", self.flags, snapshot.flag()));
             if ids(&answer["problems"]).contains(&problem) { Ok(answer) } else { Err(format!("{answer:#}")) }
         });
-        self.recordings.keep(&snapshot, &format!("{} {question}", self.name));
+        self.recordings.keep(&snapshot, &format!("{} {name}", self.name));
         answer
     }
 
     /// Stops the clients, and checks that the cluster has kept their records. Returns the topics that are gone.
     pub(crate) fn finish(&mut self) -> BTreeSet<String> {
-        self.clients.take().expect("running clients").stop().assert_kept(&self.lab);
+        let acknowledged = self.clients.take().expect("running clients").stop();
+        acknowledged.assert_kept(&self.lab);
+        self.longest_refusal = acknowledged.longest_refusal(self.rollback_began);
         self.topics.iter().filter(|topic| self.lab.partitions(topic).is_empty()).cloned().collect()
     }
 }

@@ -7,6 +7,7 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
+use crate::harness::binary;
 use crate::harness::cluster::Cluster;
 use crate::harness::distribution::Distribution;
 use crate::harness::jvm::{Jvm, mortal};
@@ -133,8 +134,10 @@ pub(crate) fn try_in(kafka: &Distribution, folder: &Path, line: &str, limit: Dur
         let words = [java.get_program()].into_iter().chain(java.get_args()).map(|word| word.to_str().expect("text"));
         format!("{script}() {{ {} \"$@\"; }}\n", shlex::try_join(words).expect("plain words"))
     };
+    let binary = shlex::try_quote(binary::path().to_str().expect("text")).expect("a plain path").into_owned();
+    let functions = scripts(kafka).map(function).concat() + &format!("kraft-check() {{ env -i {binary} \"$@\"; }}\n");
     let mut bash = mortal("bash");
-    bash.current_dir(folder).args(["-o", "pipefail", "-c", &(scripts(kafka).map(function).concat() + line)]);
+    bash.current_dir(folder).args(["-o", "pipefail", "-c", &(functions + line)]);
     let log = folder.join("tools.log");
     let output = || fs::read_to_string(&log).unwrap_or_default();
     let before = output().len();

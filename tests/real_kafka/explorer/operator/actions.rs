@@ -19,7 +19,8 @@ use crate::harness::distribution::{Distribution, last_lines};
 
 const INSTALLATIONS: [&str; 2] = ["upgrade-node", "install-release"];
 /// Restarts that are advised if a person finds no other cause.
-const LAST_RESTARTS: [&str; 3] = ["check-broker", "check-voter", "restart-leader"];
+const LAST_RESTARTS: [&str; 5] =
+    ["check-broker", "check-voter", "restart-leader", "renew-session", "restart-ignoring-leader"];
 /// The cautions that send a person to the manual.
 const READINGS: [&str; 2] = ["read-lost-disk", "read-controllers"];
 
