@@ -101,9 +101,11 @@ mod verdicts {
         mod one_node;
         mod several_nodes;
     }
+    mod epochs;
     pub(crate) mod networks;
     mod rollback;
     mod since;
+    mod takeovers;
     pub(crate) mod upgrade {
         mod clients;
         mod removed_requests;

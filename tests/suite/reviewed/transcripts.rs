@@ -429,7 +429,7 @@ fn back() {
 }
 
 /// One recording for each safety check.
-const SAFETY_CHECKS: [Situation; 12] = [
+const SAFETY_CHECKS: [Situation; 14] = [
     recorded(
         "Finalized while brokers still use ZooKeeper",
         "status --from 3.9.2/lost-flags/06-finalized-by-accident.json",
@@ -468,6 +468,14 @@ const SAFETY_CHECKS: [Situation; 12] = [
         "status --from 3.9.2/4-before-the-end/01-one-controller-on-kafka-4.json",
     ),
     recorded("A controller has the id of a broker", "status --from 3.9.2/emergencies/same-id-status.json"),
+    recorded(
+        "The controllers were started again after step 3 of a rollback",
+        "status --from 3.9.2/emergencies/started-again-status.json",
+    ),
+    recorded(
+        "The brokers were moved to KRaft without a migration",
+        "status --from 3.9.2/emergencies/skipped-status.json",
+    ),
     recorded(
         "A stage, while a safety check fails",
         "stage brokers-migrated --from 3.9.2/lost-flags/02-a-standby-without-its-flag.json",

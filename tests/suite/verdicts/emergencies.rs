@@ -15,23 +15,23 @@ use crate::harness::worded::Worded;
 use crate::verdicts::migration::gates::{matches_schema, snapshot as in_phase};
 use crate::verdicts::networks::kill;
 
-fn recording(name: &str) -> Snapshot {
+pub(super) fn recording(name: &str) -> Snapshot {
     let found = snapshots().iter().find(|(path, _)| path.ends_with(&format!("/emergencies/{name}")));
     found.unwrap_or_else(|| panic!("no recording {name}")).1.clone()
 }
 
-fn steps(report: &Report) -> Vec<&'static str> {
+pub(super) fn steps(report: &Report) -> Vec<&'static str> {
     report.actions.iter().map(|action| action.id).collect()
 }
 
 /// What the action `accept-risk` proposes.
-fn risks(report: &Report) -> BTreeSet<Waiver> {
+pub(super) fn risks(report: &Report) -> BTreeSet<Waiver> {
     let Some(action) = report.actions.iter().find(|action| action.id == "accept-risk") else { return BTreeSet::new() };
     assert_eq!(action.when, Some(When::Approved));
     action.refers_to.clone().expect("a question").accepted
 }
 
-fn accepting(mut snapshot: Snapshot, waivers: impl IntoIterator<Item = Waiver>) -> Snapshot {
+pub(super) fn accepting(mut snapshot: Snapshot, waivers: impl IntoIterator<Item = Waiver>) -> Snapshot {
     snapshot.expected.accepted.extend(waivers);
     snapshot
 }
