@@ -89,7 +89,7 @@ fn nodes_that_are_down_may_start() {
 fn controller_that_a_rollback_has_stopped_must_not_start() {
     for (phase, advice) in [
         ("controllers-stopped", "choose-direction"),
-        ("controllers-removed", "choose-direction"),
+        ("controllers-removed", "give-up-controllers"),
         ("broker-3-back-on-zookeeper", "solve-problem"),
     ] {
         for controllers in [1, 3] {

@@ -59,7 +59,9 @@ pub(crate) fn is_in_danger(cluster: &Cluster) -> bool {
     let is_left_over = cluster.quorum.stale && on_zookeeper(cluster);
     let shown = cluster.quorum.controllers.values().filter_map(|controller| controller.published);
     shown.chain([i64::MAX]).any(|end| match cluster.quorum.state_at(end) {
-        Some(MigrationState::PostMigration | MigrationState::None) => on_zookeeper(cluster),
+        Some(MigrationState::PostMigration) => on_zookeeper(cluster),
+        // Without any flag, no node knows the ZooKeeper that still has the topics.
+        Some(MigrationState::None) => on_zookeeper(cluster) || cluster.quorum.controllers.values().any(|it| it.flag),
         Some(MigrationState::Migration) => is_left_over || flagless_broker || (flagless_voter && on_zookeeper(cluster)),
         _ => false,
     })

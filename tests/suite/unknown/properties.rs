@@ -229,7 +229,8 @@ fn no_migration_step_is_advised_before_earlier_stages_pass() {
             assert!(!too_early || !has_step || is_cure, "{place}");
             if report.verdict < Verdict::NotYet {
                 // None of these actions restarts a running node.
-                let harmless = ["start-node", "choose-direction", "provision-controllers", "solve-problem"];
+                let harmless =
+                    ["start-node", "choose-direction", "give-up-controllers", "provision-controllers", "solve-problem"];
                 assert!(advised.iter().all(|id| harmless.contains(id)), "{place}");
             } else {
                 assert!(!advised.is_empty() || !report.problems.is_empty(), "{place}");

@@ -237,7 +237,9 @@ impl Listener for Deaf {
 
 #[tokio::test(start_paused = true)]
 async fn a_wait_compares_only_once_the_gate_would_open() {
-    for (phase, verdict, is_compared) in [(SOAK, "blocked", true), ("controllers-removed", "open", false)] {
+    for (phase, verdict, is_compared) in
+        [(SOAK, "blocked", true), ("controllers-removed", "blocked", true), ("finalized", "blocked", false)]
+    {
         let live = Live {
             access: ClientSecurity::default(),
             notices: ConfigMessages::default(),

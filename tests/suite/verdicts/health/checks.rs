@@ -251,7 +251,15 @@ fn baseline_is_healthy_and_every_check_has_a_case() {
         "broker-gets-metadata",
         "broker-address-works",
     ];
-    let tried: BTreeSet<&str> = CASES.iter().map(|(id, ..)| *id).chain(elsewhere).collect();
+    // `verdicts::epochs` and `verdicts::takeovers` have their recordings.
+    let recorded = [
+        "controller-epoch-fits",
+        "controller-is-obeyed",
+        "leader-obeys-controller",
+        "broker-has-session",
+        "zookeeper-knows-migration",
+    ];
+    let tried: BTreeSet<&str> = CASES.iter().map(|(id, ..)| *id).chain(elsewhere).chain(recorded).collect();
     assert_eq!(tried, health_checks().map(|check| check.id).collect());
 }
 
@@ -314,6 +322,7 @@ fn silent_cluster_has_unknown_health() {
             // broker-answers already reports silent brokers. The snapshot expects brokers
             // but no cluster id. Without a leader there is nothing to compare the brokers with.
             "dual-write-active"
+            | "zookeeper-knows-migration"
             | "zookeeper-runs"
             | "cluster-has-controller"
             | "broker-registered"
@@ -433,5 +442,5 @@ fn health_does_not_require_expected_nodes() {
     let undeclared = after(|it| it.expected = Expected::default());
     assert_eq!(undeclared.verdict, Verdict::Complete, "{}", undeclared.summary);
     let whole = health_checks().filter(|check| check.scope == Scope::Cluster).count();
-    assert_eq!(whole, 15, "checks for the entire cluster");
+    assert_eq!(whole, 17, "checks for the entire cluster");
 }
