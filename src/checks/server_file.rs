@@ -120,12 +120,16 @@ const LOGINS_WORK: Check = check(Definition {
     ..file_check("node-login-works", rule!(host::refused, "number of refused logins", CORRECT_LOGIN))
 });
 
-const CORRECT_LOGIN: Remedy = Remedy::new(
-    "correct-node-login",
-    "Correct the ssl and sasl lines that {nodes} uses for this listener. If the user lacks ClusterAction at a controller, \
-     add it to super.users of the controllers. At a broker, an ACL is enough: kafka-acls.sh --add --cluster --operation \
-     ClusterAction --allow-principal USER.",
-);
+const CORRECT_LOGIN: Remedy =
+    Remedy::new("correct-node-login", "Correct the ssl and sasl lines that {nodes} uses for this listener.")
+        .cautions(|view, nodes| nodes.iter().filter_map(|node| permit_user(NextFile::of(view, *node)?)).collect());
+
+fn permit_user(file: NextFile<'_, '_>) -> Option<Caution> {
+    let template = "If the user is the right one, allow it ClusterAction. For a controller, add the user to super.users of \
+        the controllers. For a broker, an ACL is enough: kafka-acls.sh --add --cluster --operation ClusterAction \
+        --allow-principal USER.";
+    host::lacks_permission(file).then(|| Caution::new("allow-cluster-action", template))
+}
 
 const CLUSTER_ACLS: &ManualStep = &ManualStep {
     command: "kafka-acls.sh --bootstrap-server $BROKER --list --cluster",

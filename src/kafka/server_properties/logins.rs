@@ -11,7 +11,7 @@ use crate::kafka::client_properties::jaas::{self, JAAS};
 use crate::kafka::client_properties::keys::{KeySupport, class};
 use crate::kafka::client_properties::notes::{PropertiesError, PropertyNotes};
 use crate::kafka::client_properties::{ClientProperties, login, stores};
-use crate::kafka::security::Security;
+use crate::kafka::security::Login;
 use crate::kafka::security::expiry::Expiry;
 use crate::kafka::server_properties::settings::{Settings, of_listener};
 use crate::kafka::server_properties::{Entry, ServerProperties};
@@ -76,14 +76,13 @@ impl ServerProperties {
     }
 
     /// What the node uses to connect to this listener of another node.
-    pub(crate) fn client(&self, settings: &Settings, listener: &str, mechanism: &str) -> Result<Security, Obstacle> {
-        let protocol = settings.protocol(listener).unwrap_or_default();
-        let login = || self.of_mechanism(listener, mechanism).login(mechanism);
-        Ok(Security {
-            tls: protocol.ends_with("SSL").then(|| self.of_listener(listener).tls()).transpose()?,
-            login: protocol.starts_with("SASL").then(login).transpose()?,
-            client_id: None,
-        })
+    pub(crate) fn client_tls(&self, listener: &str) -> Result<Arc<rustls::ClientConfig>, Obstacle> {
+        self.of_listener(listener).tls()
+    }
+
+    /// What the node uses to log in at this listener of another node.
+    pub(crate) fn client_login(&self, listener: &str, mechanism: &str) -> Result<Arc<Login>, Obstacle> {
+        self.of_mechanism(listener, mechanism).login(mechanism)
     }
 
     /// Kafka doesn't fall back to the settings without the prefix.
@@ -188,7 +187,7 @@ impl Scoped<'_> {
         module.map(drop).map_err(|reason| Obstacle::Fault(format!("{}: {reason}", place(entry))))
     }
 
-    fn login(&self, mechanism: &str) -> Result<Arc<crate::kafka::security::Login>, Obstacle> {
+    fn login(&self, mechanism: &str) -> Result<Arc<Login>, Obstacle> {
         self.require_jaas()?;
         self.refuse_plug_ins(&SASL_PLUG_INS)?;
         let properties = self.properties(&SASL, Some(mechanism))?;

@@ -10,13 +10,13 @@ use tokio::time::timeout_at;
 use crate::kafka::connection::{Connection, Limits};
 use crate::kafka::io_errors::with_client_cert_hint;
 use crate::kafka::model::controller;
-use crate::kafka::security::Security;
+use crate::kafka::security::{Login, Security};
 use crate::kafka::server_properties::ServerProperties;
 use crate::kafka::server_properties::logins::Obstacle;
 use crate::kafka::server_properties::settings::{
     BROKER_MECHANISM, CONTROLLER_MECHANISM, Settings, ZOOKEEPER, ZOOKEEPER_TLS,
 };
-use crate::kafka::tcp::{self, Stream};
+use crate::kafka::tcp;
 use crate::probe::certificates::address;
 use crate::probe::snapshot::trial::{Attempt, Outcome, Peer};
 use crate::probe::snapshot::{Endpoint, Error, ErrorKind, NodeId, Role};
@@ -26,14 +26,18 @@ use crate::probe::{ConnectString, Plan};
 
 /// How the node connects to one kind of peer.
 struct Client {
-    security: Result<Security, Obstacle>,
-    /// Of a listener with SASL.
-    mechanism: Option<String>,
-    is_tls: bool,
+    /// Without the login, so that a peer can still be asked for the mechanism.
+    transport: Result<Security, Obstacle>,
+    sasl: Option<Sasl>,
     cluster_id: Option<String>,
     /// Only for ZooKeeper.
     chroot: String,
     limits: Limits,
+}
+
+struct Sasl {
+    mechanism: String,
+    login: Result<Arc<Login>, Obstacle>,
 }
 
 pub(super) fn controllers(settings: &Settings) -> Vec<(Option<NodeId>, Endpoint)> {
@@ -50,11 +54,12 @@ pub(super) async fn try_all(
     let cluster_id = || around.cluster_id.map(ToOwned::to_owned);
     let client = |listener: &str, mechanism: &str| {
         let (protocol, mechanism) = (settings.protocol(listener).unwrap_or_default(), settings.mechanism(mechanism));
+        let is_static = require_static(settings, listener, around);
+        let tls = protocol.ends_with("SSL").then(|| is_static.clone().and_then(|()| file.client_tls(listener)));
+        let login = || is_static.and_then(|()| file.client_login(listener, mechanism));
         Client {
-            security: require_static(settings, listener, around)
-                .and_then(|()| file.client(settings, listener, mechanism)),
-            mechanism: protocol.starts_with("SASL").then(|| mechanism.to_owned()),
-            is_tls: protocol.ends_with("SSL"),
+            transport: transport(tls),
+            sasl: protocol.starts_with("SASL").then(|| Sasl { mechanism: mechanism.to_owned(), login: login() }),
             cluster_id: cluster_id(),
             chroot: String::new(),
             limits,
@@ -64,15 +69,18 @@ pub(super) async fn try_all(
     let to_controllers = client(&controller_listener, CONTROLLER_MECHANISM);
     let to_brokers = client(&settings.inter_broker_listener(), BROKER_MECHANISM);
     let (servers, chroot) = zookeeper(settings);
-    let is_tls = settings.is_true(ZOOKEEPER_TLS);
-    let security = is_tls.then(|| file.zookeeper_tls()).transpose().map(|tls| Security { tls, ..Security::default() });
-    let to_zookeeper = Client { security, mechanism: None, is_tls, cluster_id: cluster_id(), chroot, limits };
+    let tls = settings.is_true(ZOOKEEPER_TLS).then(|| file.zookeeper_tls());
+    let to_zookeeper = Client { transport: transport(tls), sasl: None, cluster_id: cluster_id(), chroot, limits };
     let (of_controllers, of_brokers, of_zookeeper) = tokio::join!(
         try_peers(to_controllers, other_controllers(settings, around.id), plan.concurrency),
         try_peers(to_brokers, other_brokers(settings, around), plan.concurrency),
         try_peers(to_zookeeper, servers, plan.concurrency),
     );
     [of_controllers, of_brokers, of_zookeeper].concat()
+}
+
+fn transport(tls: Option<Result<Arc<rustls::ClientConfig>, Obstacle>>) -> Result<Security, Obstacle> {
+    Ok(Security { tls: tls.transpose()?, ..Security::default() })
 }
 
 fn other_controllers(settings: &Settings, id: NodeId) -> Vec<(Peer, Endpoint)> {
@@ -118,15 +126,23 @@ async fn try_peers(client: Client, peers: Vec<(Peer, Endpoint)>, concurrency: us
     attempts.into_iter().map(|(_, attempt)| attempt).collect()
 }
 
+impl Sasl {
+    fn login_at(&self, endpoint: &Endpoint) -> Result<Arc<Login>, Obstacle> {
+        let login = self.login.clone()?;
+        if login.is_kerberos() && endpoint.host.parse::<IpAddr>().is_ok() {
+            let reason = "only Java looks up the host name that Kerberos needs for an IP address";
+            return Err(Obstacle::NotTried(reason.to_owned()));
+        }
+        Ok(login)
+    }
+}
+
 impl Client {
     async fn attempt(&self, peer: Peer, endpoint: &Endpoint, logins: &Semaphore) -> Result<Outcome, Error> {
         let tcp = tcp::connect_within(endpoint, self.limits, self.limits.request_timeout).await?;
-        let security = match &self.security {
+        let security = match &self.transport {
             Ok(security) => security,
-            Err(obstacle) => {
-                self.try_mechanism(Box::new(tcp)).await?;
-                return Ok(Outcome::Obstacle(obstacle.clone()));
-            }
+            Err(obstacle) => return Ok(Outcome::Obstacle(obstacle.clone())),
         };
         let stream = self.within_limit("TLS handshake", tcp::secure(Box::new(tcp), endpoint, security)).await?;
         if peer == Peer::Zookeeper {
@@ -142,14 +158,21 @@ impl Client {
         if is_controller != (versions.role() == Some(Role::Controller)) {
             return Err(Error::new(ErrorKind::WrongTarget, "another kind of node has this address"));
         }
-        if self.mechanism.as_deref() == Some("GSSAPI") && endpoint.host.parse::<IpAddr>().is_ok() {
-            let reason = "only Java looks up the host name that Kerberos needs for an IP address";
-            return Ok(Outcome::Obstacle(Obstacle::NotTried(reason.to_owned())));
+        let mut security = security.clone();
+        if let Some(sasl) = &self.sasl {
+            match sasl.login_at(endpoint) {
+                Ok(login) => security.login = Some(login),
+                Err(obstacle) => {
+                    // The handshake needs no password.
+                    connection.choose_mechanism(&sasl.mechanism).await?;
+                    return Ok(Outcome::Obstacle(obstacle));
+                }
+            }
         }
         let Ok(turn) = logins.acquire().await else {
             return Ok(Outcome::Obstacle(Obstacle::NotTried("another node has rejected the login".to_owned())));
         };
-        match connection.log_in(&endpoint.host, security).await {
+        match connection.log_in(&endpoint.host, &security).await {
             Ok(()) => logins.add_permits(1),
             Err(error) => {
                 if error.kind.is_access_denied() {
@@ -166,14 +189,6 @@ impl Client {
             connection.require_action_at_broker(cluster_id).await?;
         }
         Ok(Outcome::Works)
-    }
-
-    /// Without a login, the peer still shows whether it enables the mechanism.
-    async fn try_mechanism(&self, stream: Box<dyn Stream>) -> Result<(), Error> {
-        let Some(mechanism) = self.mechanism.as_ref().filter(|_| !self.is_tls) else { return Ok(()) };
-        let mut connection = Connection::new(stream, None, self.limits);
-        connection.api_versions().await.result?;
-        connection.choose_mechanism(mechanism).await
     }
 
     async fn within_limit<T>(&self, awaited: &str, work: impl Future<Output = Result<T, Error>>) -> Result<T, Error> {

@@ -3,7 +3,9 @@
 use crate::kafka::error::is_network_error;
 use crate::kafka::server_properties::Meta;
 use crate::kafka::server_properties::logins::Obstacle;
-use crate::kafka::server_properties::settings::{Mode, ZOOKEEPER, ZOOKEEPER_ACLS};
+use crate::kafka::server_properties::settings::{
+    BROKER_MECHANISM, CONTROLLER_MECHANISM, Mode, ZOOKEEPER, ZOOKEEPER_ACLS,
+};
 use crate::probe::snapshot::trial::{Attempt, Directory, DirectoryContent, Host, Outcome, Peer};
 use crate::probe::snapshot::{Error, ErrorKind};
 use crate::signals::cluster::cluster_ids;
@@ -113,6 +115,12 @@ pub(crate) fn refused(file: NextFile<'_, '_>) -> Vec<Flaw> {
     flaws
 }
 
+/// Whether a node has accepted the login, but denied `ClusterAction`.
+pub(crate) fn lacks_permission(file: NextFile<'_, '_>) -> bool {
+    let mut attempts = host(file).flat_map(|host| &host.attempts).filter(|it| it.peer != Peer::Zookeeper);
+    attempts.any(|it| matches!(&it.outcome, Outcome::Failed(error) if error.kind == ErrorKind::Denied))
+}
+
 fn results(file: NextFile<'_, '_>) -> impl Iterator<Item = Result> {
     let is_needed = move |it: &&Attempt| it.peer != Peer::Zookeeper || file.release() < (4, 0);
     host(file).flat_map(|host| &host.attempts).filter(is_needed).map(move |attempt| result(file, attempt))
@@ -148,6 +156,10 @@ fn result(file: NextFile<'_, '_>, attempt: &Attempt) -> Result {
         _ if is_network_error(*kind) => Result::Unreached(at_line),
         ErrorKind::KdcUnreachable | ErrorKind::NoToken => Result::Unreached(flaw),
         ErrorKind::WrongTarget => Result::Refused(at_line),
+        ErrorKind::SaslMechanism => {
+            let name = if matches!(attempt.peer, Peer::Broker(_)) { BROKER_MECHANISM } else { CONTROLLER_MECHANISM };
+            Result::Refused(file.flaw(name, format!("must be a mechanism of {peers}: {message}")).set(name, None))
+        }
         ErrorKind::Denied if attempt.peer == Peer::Zookeeper => Result::NotTried(ZOOKEEPER_LOGIN.to_owned()),
         ErrorKind::NotShown | ErrorKind::NotListed | ErrorKind::ErrorCode | ErrorKind::TlsUnsupportedKey => {
             Result::NotTried(format!("the permission at {peers}: {message}"))
