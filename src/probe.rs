@@ -17,6 +17,7 @@ mod leader_epochs;
 pub mod leaderless;
 mod leaving;
 pub mod log_dirs;
+mod mechanisms;
 pub mod metadata_log;
 pub mod metrics;
 pub mod network;

@@ -20,6 +20,7 @@ pub mod identity;
 pub mod inter_broker_protocol;
 pub mod leader;
 pub mod log;
+pub mod mechanisms;
 pub mod migration_state;
 pub mod min_isr;
 pub mod old_metadata;

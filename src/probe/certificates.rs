@@ -112,8 +112,12 @@ pub(crate) fn inter_broker_listener(configs: &Configs) -> &str {
 }
 
 fn uses_tls(configs: &Configs, listener: &str) -> bool {
-    let protocol = entry(configs, "listener.security.protocol.map", ":", listener).unwrap_or(listener);
-    ["SSL", "SASL_SSL"].iter().any(|with_tls| protocol.eq_ignore_ascii_case(with_tls))
+    ["SSL", "SASL_SSL"].contains(&protocol(configs, listener).as_str())
+}
+
+/// The security protocol of the listener, in upper case.
+pub(crate) fn protocol(configs: &Configs, listener: &str) -> String {
+    entry(configs, "listener.security.protocol.map", ":", listener).unwrap_or(listener).to_ascii_uppercase()
 }
 
 /// A listener without a host accepts connections at every address of the node.

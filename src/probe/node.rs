@@ -33,7 +33,7 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 const TLS_RETRY_INTERVAL: Duration = Duration::from_millis(1_750);
 
 /// Kafka omits properties that the release doesn't know, and the values of secrets.
-const PROPERTIES: [&str; 17] = [
+const PROPERTIES: [&str; 19] = [
     "node.id",
     BROKER_RACK,
     "process.roles",
@@ -51,6 +51,8 @@ const PROPERTIES: [&str; 17] = [
     "authorizer.class.name",
     "inter.broker.listener.name",
     "security.inter.broker.protocol",
+    "sasl.mechanism.inter.broker.protocol",
+    "sasl.mechanism.controller.protocol",
 ];
 
 /// KRaft refuses a dynamic value.

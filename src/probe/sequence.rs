@@ -16,7 +16,7 @@ use crate::probe::snapshot::{
 use crate::probe::topic_configs::TopicConfigs;
 use crate::probe::{
     Nodes, certificates, cluster_identity, content, controller_epochs, discovery, former_zookeeper, groups,
-    leader_epochs, leaderless, leaving, metadata_log, reassignments, topics, upgrade, zookeeper,
+    leader_epochs, leaderless, leaving, mechanisms, metadata_log, reassignments, topics, upgrade, zookeeper,
 };
 
 /// A silent node delays the rest of the probe. ZooKeeper then seems to have more records than the leader, because an idle
@@ -57,6 +57,7 @@ pub(super) async fn run<N: Network>(context: &Arc<ProbeContext<N>>) -> Probe {
     let zookeeper = Box::pin(read_side_by_side(context, &mut collector.nodes, proof, target.as_ref())).await;
     probe_registered_brokers(&mut collector).await;
     let Collector { mut nodes, mut pages, .. } = collector;
+    mechanisms::read(context, &mut nodes).await;
     if plan.depth == Depth::Stage {
         topics::read_for_stage(context, &mut nodes).await;
     }

@@ -190,6 +190,9 @@ pub struct Node {
     /// The node's own configuration. Requested from ZooKeeper brokers, from nodes with the migration flag, and from
     /// other nodes unless other responses identify them and their quorum.
     pub configs: Response<Configs>,
+    /// Requested from one ZooKeeper broker and from one controller next to it, if they require SASL from other nodes.
+    #[serde(default, skip_serializing_if = "Response::was_skipped")]
+    pub mechanisms: Response<Mechanisms>,
     /// Whether the node belongs to the brokers' cluster. Requested from the leader and all configured controllers.
     #[serde(default, skip_serializing_if = "Response::was_skipped")]
     pub cluster_check: Response<ClusterCheck>,
@@ -240,6 +243,15 @@ pub struct Node {
     /// set.
     #[serde(default, skip_serializing_if = "Response::was_skipped")]
     pub old_members: Response<Vec<GroupMember>>,
+}
+
+/// The SASL mechanisms of the listener to which other nodes connect.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Mechanisms {
+    /// In upper case.
+    pub listener: String,
+    pub enabled: Vec<String>,
 }
 
 /// What matters only for an upgrade to Kafka 4.

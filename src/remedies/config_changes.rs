@@ -4,14 +4,16 @@
 
 use crate::kafka::model::DEFAULT_CONFIG;
 use crate::kafka::server_properties::settings::{
-    AUTHORIZER, CONTROL_PLANE_LISTENER, CONTROLLER_LISTENERS, MIGRATION_FLAG, PROTOCOL_MAP, ZOOKEEPER,
+    AUTHORIZER, BROKER_MECHANISM, CONTROL_PLANE_LISTENER, CONTROLLER_LISTENERS, CONTROLLER_MECHANISM, ListenerLogin,
+    MECHANISMS, MIGRATION_FLAG, PROTOCOL_MAP, ZOOKEEPER, of_listener,
 };
 use crate::probe::node::ZOOKEEPER_PROPERTIES;
-use crate::probe::snapshot::{Configs, Endpoint};
+use crate::probe::snapshot::{Configs, Endpoint, NodeKind};
 use crate::remedies::Assignments;
 use crate::remedies::ConfigChange;
 use crate::remedies::caution::Caution;
 use crate::signals::controller_settings::differences;
+use crate::signals::mechanisms::Accepted;
 use crate::signals::quorum::{BOOTSTRAP_SERVERS, VOTERS};
 use crate::signals::server_file::NextFile;
 use crate::signals::subject::{Subject, join, join_first};
@@ -87,7 +89,12 @@ pub(crate) fn join_quorum(view: &ClusterView<'_>, broker: Subject, member: Optio
              the broker couldn't start in KRaft mode.",
         ));
     }
-    change.cautions.extend(listener.into_iter().flat_map(|(name, protocol)| login_at_controllers(name, protocol)));
+    if let Some((name, protocol)) = listener {
+        change.cautions.extend(protocol.ends_with("SSL").then(|| tls_at_controllers(name)));
+        if protocol.starts_with("SASL") {
+            add_login_at_controllers(&mut change, view, broker, name, member);
+        }
+    }
     if own_value(view, broker, AUTHORIZER).is_some_and(|class| !class.is_empty()) {
         let template = "Add the users of the controllers to super.users, unless an ACL allows them ClusterAction. \
             Otherwise, the broker gets no metadata after the metadata migration.";
@@ -96,16 +103,55 @@ pub(crate) fn join_quorum(view: &ClusterView<'_>, broker: Subject, member: Optio
     change
 }
 
-fn login_at_controllers(listener: &str, protocol: &str) -> Vec<Caution> {
-    let tls = "The controllers require TLS. If the ssl properties are set for single listeners, also set them with the \
-        prefix {prefix}.";
-    let tls =
-        Caution::new("controller-tls", tls).with("prefix", format!("listener.name.{}", listener.to_ascii_lowercase()));
-    let sasl =
-        "Also set sasl.mechanism.controller.protocol and its JAAS configuration: the controllers require a login.";
-    let sasl = Caution::new("controller-login", sasl);
-    let needed = [protocol.ends_with("SSL").then_some(tls), protocol.starts_with("SASL").then_some(sasl)];
-    needed.into_iter().flatten().map(Caution::about_file).collect()
+fn tls_at_controllers(listener: &str) -> Caution {
+    let template = "The controllers require TLS. If the ssl properties are set for single listeners, also set them with \
+        the prefix {prefix}.";
+    let prefix = format!("listener.name.{}", listener.to_ascii_lowercase());
+    Caution::new("controller-tls", template).with("prefix", prefix).about_file()
+}
+
+/// Only the operator has the password, so the login module is a caution.
+fn add_login_at_controllers(
+    change: &mut ConfigChange,
+    view: &ClusterView<'_>,
+    broker: Subject,
+    listener: &str,
+    member: Option<&Configs>,
+) {
+    let chosen = chosen_mechanism(view, broker);
+    let of_controllers = Accepted::by(view, NodeKind::Controller).ok().map(|it| it.preferred.mechanism);
+    let of_controllers = of_controllers.as_deref().or_else(|| member?.value(CONTROLLER_MECHANISM));
+    if let (None, Some(mechanism)) = (chosen, of_controllers) {
+        change.set.insert(CONTROLLER_MECHANISM, Some(mechanism.to_owned()));
+    }
+    let lines = match chosen.or(of_controllers) {
+        Some(mechanism) => ListenerLogin::new(listener, mechanism).property(),
+        None => format!("{CONTROLLER_MECHANISM} and its JAAS configuration"),
+    };
+    let template =
+        "The controllers require a login. Also set {lines}, unless the JAAS file of the broker has this login.";
+    change.cautions.push(Caution::new("controller-login", template).with("lines", lines).about_file());
+}
+
+/// The controllers can enable several mechanisms, so the choice in the file of the broker stays.
+fn chosen_mechanism<'a>(view: &ClusterView<'a>, broker: Subject) -> Option<&'a str> {
+    match NextFile::of(view, broker) {
+        Some(file) => file.settings.value(CONTROLLER_MECHANISM),
+        None => own_configs(view, broker).filter(|it| is_set(it, CONTROLLER_MECHANISM))?.value(CONTROLLER_MECHANISM),
+    }
+}
+
+/// For a controller. Kafka requires that its file also enables the mechanism, although it has no such listener.
+pub(crate) fn mechanism_of_brokers(login: &ListenerLogin) -> [(String, Option<String>); 2] {
+    [BROKER_MECHANISM.to_owned(), of_listener(&login.listener, MECHANISMS)]
+        .map(|it| (it, Some(login.mechanism.clone())))
+}
+
+/// For a controller with a mechanism that the brokers don't enable.
+pub(crate) fn log_in_at_brokers(view: &ClusterView<'_>, _: Subject) -> ConfigChange {
+    let Ok(Accepted { preferred, .. }) = Accepted::by(view, NodeKind::Broker) else { return ConfigChange::default() };
+    let set = mechanism_of_brokers(&preferred).into_iter().chain([(preferred.property(), None)]).collect();
+    ConfigChange { set, ..ConfigChange::default() }
 }
 
 pub(crate) fn replace_unknown_authorizer(change: &mut ConfigChange, old: &str, new: &str) {

@@ -2,8 +2,8 @@
 
 use crate::checks::conditions::{BROKER_ANSWERS, Condition, MIGRATED_AND_ON_ZOOKEEPER, applies};
 use crate::checks::epochs::{CONTROLLER_IS_OBEYED, LEADER_OBEYS};
-use crate::checks::manual_steps::{ADVERTISED, CONTROLLER_ZNODE, STATUS, TO_BROKERS_LOG};
-use crate::checks::scope::Scope::{Cluster, ExpectedBrokers, Quorum};
+use crate::checks::manual_steps::{ADVERTISED, CONTROLLER_CONFIGURATION, CONTROLLER_ZNODE, STATUS, TO_BROKERS_LOG};
+use crate::checks::scope::Scope::{Cluster, Controllers, ExpectedBrokers, Quorum};
 use crate::checks::shared::ZOOKEEPER_RUNS;
 use crate::checks::shared::causes::BROKER_NOT_FOLLOWING;
 use crate::checks::stray_directories::STRAYS_RENAMED;
@@ -11,7 +11,7 @@ use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::probe::certificates::inter_broker_listener;
 use crate::probe::snapshot::Endpoint;
 use crate::remedies::caution::{Caution, When};
-use crate::remedies::config_changes::own_configs;
+use crate::remedies::config_changes::{log_in_at_brokers, own_configs};
 use crate::remedies::question::Question;
 use crate::remedies::shared::CHECK_BROKER;
 use crate::remedies::{Pace, Remedy, Targets};
@@ -19,6 +19,7 @@ use crate::signals::brokers::{ADVERTISES_LOOPBACK, REPORTED_CONTROLLER, inner_ad
 use crate::signals::control::{BROKER_IS_CONTROLLER, all_running_without_flag, any_broker_uses_quorum};
 use crate::signals::elections::REPEATED_ELECTIONS;
 use crate::signals::measured;
+use crate::signals::mechanisms::BROKERS_ENABLE_MECHANISM;
 use crate::signals::old_metadata::MISSES_UPDATES;
 use crate::signals::subject::{Subject, join};
 use crate::signals::values::ReportedController;
@@ -27,6 +28,7 @@ use crate::signals::view::ClusterView;
 /// Without a controller that commands them, the brokers learn nothing about each other or about new leaders.
 pub(crate) static BROKERS_NOT_COMMANDED: &[Check] = &[
     LEADER_STAYS,
+    CONTROLLER_HAS_MECHANISM,
     BROKER_ADDRESS_WORKS,
     BROKER_FOLLOWS_QUORUM,
     ZOOKEEPER_RUNS,
@@ -81,8 +83,30 @@ pub(crate) const BROKER_GETS_METADATA: Check = check(Definition {
 })
 .optional()
 .when(&BROKER_ANSWERS)
-.symptom_of(&[LEADER_STAYS, BROKER_FOLLOWS_QUORUM, ZOOKEEPER_RUNS])
+.symptom_of(&[LEADER_STAYS, CONTROLLER_HAS_MECHANISM, BROKER_FOLLOWS_QUORUM, ZOOKEEPER_RUNS])
 .never("Don't restart another broker before this one has up-to-date metadata.");
+
+pub(crate) const CONTROLLER_HAS_MECHANISM: Check = check(Definition {
+    id: "controller-has-mechanism",
+    scope: Controllers,
+    assertion: BROKERS_ENABLE_MECHANISM.is(true),
+    failure: Failure::Problem(Severity::Error),
+    predicate: "have a SASL mechanism that the brokers enable",
+    passed: "the brokers enable the SASL mechanism of {node}",
+    failed: "{node} can't log in at the brokers with its sasl.mechanism.inter.broker.protocol{examples}",
+    unknown: "can't compare the SASL mechanism of {node} with those of the brokers",
+    because: "The controllers first log in at the brokers after the metadata migration. If that fails, the brokers get \
+        no metadata.",
+    source: "DescribeConfigs: sasl.enabled.mechanisms; ControllerChannelManager.scala; observed on 3.9.2",
+    manual_steps: &[CONTROLLER_CONFIGURATION, TO_BROKERS_LOG],
+    remedy: Remedy::new(
+        "add-login-at-brokers",
+        "Add {settings} to the properties file of {nodes}, with a login that the brokers accept. Then {restart}.",
+    )
+    .config(log_in_at_brokers)
+    .stops(Pace::LeaderLast),
+})
+.optional();
 
 pub(crate) const LEADER_STAYS: Check = check(Definition {
     id: "leader-stays",
@@ -146,7 +170,7 @@ pub(crate) const BROKER_FOLLOWS_QUORUM: Check = check(Definition {
 })
 .optional()
 .when(&MIGRATED_AND_ON_ZOOKEEPER)
-.symptom_of(&[LEADER_STAYS])
+.symptom_of(&[LEADER_STAYS, CONTROLLER_HAS_MECHANISM])
 .causes(BROKER_NOT_FOLLOWING)
 .or_cheaper(any_broker_uses_quorum, CHECK_BROKER.cautions(needs_of_controllers))
 .never(

@@ -34,7 +34,7 @@ pub const CONTROLLER_MECHANISM: &str = "sasl.mechanism.controller.protocol";
 pub const ACL_AUTHORIZER: &str = "kafka.security.authorizer.AclAuthorizer";
 pub const STANDARD_AUTHORIZER: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 pub const PROTOCOLS: [&str; 4] = ["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"];
-const DEFAULT_MECHANISM: &str = "GSSAPI";
+pub const DEFAULT_MECHANISM: &str = "GSSAPI";
 
 const NEEDED: [&str; 25] = [
     ROLES,
@@ -175,6 +175,25 @@ impl Listener {
     }
 }
 
+/// One SASL mechanism on one listener. A node needs a JAAS login module for each, as a server and as a client.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ListenerLogin {
+    /// In upper case.
+    pub listener: String,
+    pub mechanism: String,
+}
+
+impl ListenerLogin {
+    pub fn new(listener: &str, mechanism: &str) -> Self {
+        Self { listener: listener.to_ascii_uppercase(), mechanism: mechanism.to_owned() }
+    }
+
+    /// The name of the line with the login module.
+    pub fn property(&self) -> String {
+        of_listener(&self.listener, &format!("{}.sasl.jaas.config", self.mechanism.to_ascii_lowercase()))
+    }
+}
+
 impl Settings {
     pub fn line(&self, name: &str) -> Option<&Line> {
         self.lines.iter().find(|line| line.name == name)
@@ -271,6 +290,23 @@ impl Settings {
     /// `name` is [`BROKER_MECHANISM`] or [`CONTROLLER_MECHANISM`].
     pub fn mechanism(&self, name: &str) -> &str {
         self.value(name).unwrap_or(DEFAULT_MECHANISM)
+    }
+
+    pub fn uses_sasl(&self, listener: &str) -> bool {
+        self.protocol(listener).is_some_and(|protocol| protocol.starts_with("SASL"))
+    }
+
+    /// The login of a broker at the controllers, or of a controller at the ZooKeeper brokers. The node has no such
+    /// listener itself.
+    pub fn login_at_other_role(&self, mode: Mode) -> Option<ListenerLogin> {
+        let (listener, name) = match mode {
+            Mode::Migration | Mode::KraftBroker => {
+                (self.controller_listeners().into_iter().next()?, CONTROLLER_MECHANISM)
+            }
+            Mode::MigratingController => (self.inter_broker_listener(), BROKER_MECHANISM),
+            Mode::Zookeeper | Mode::Controller | Mode::Combined => return None,
+        };
+        self.uses_sasl(&listener).then(|| ListenerLogin::new(&listener, self.mechanism(name)))
     }
 
     /// The name of the line that lists the controllers. Kafka connects to the bootstrap servers if it has both.

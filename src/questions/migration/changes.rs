@@ -7,17 +7,19 @@ use crate::kafka::server_properties::settings::{
     ZOOKEEPER, of_listener,
 };
 use crate::probe::certificates::inter_broker_listener;
-use crate::probe::snapshot::{Endpoint, NodeId};
+use crate::probe::snapshot::{Endpoint, NodeId, NodeKind};
 use crate::remedies::Assignments;
 use crate::remedies::ConfigChange;
 use crate::remedies::caution::Caution;
 use crate::remedies::commands::format_storage;
 use crate::remedies::config_changes::{
-    CONTROLLER_LISTENER, ENCODER_SECRET, EXIT_WITH_OTHER_SECRET, is_listener, with_entry, zookeeper_properties,
+    CONTROLLER_LISTENER, ENCODER_SECRET, EXIT_WITH_OTHER_SECRET, is_listener, mechanism_of_brokers, with_entry,
+    zookeeper_properties,
 };
 use crate::remedies::tool_command::ToolCommand;
 use crate::signals::configuration::broker_configs;
 use crate::signals::controller_settings::broker_settings;
+use crate::signals::mechanisms::Accepted;
 use crate::signals::quorum::VOTERS;
 use crate::signals::values::AS_ON_BROKERS;
 use crate::signals::view::ClusterView;
@@ -99,6 +101,7 @@ pub fn new_controller(
     }
     if protocol.starts_with("SASL") {
         add_login(name, &mut set);
+        add_login_at_brokers(view, &mut set, &mut cautions);
         cautions.push(Caution::new(
             "controller-login",
             "Set sasl.mechanism.controller.protocol, but not to SCRAM: the controllers would never elect a leader.",
@@ -163,6 +166,13 @@ pub(crate) fn add_login(listener: &str, set: &mut Assignments) {
     // Otherwise, the listener would enable the mechanisms that are copied from the brokers, such as SCRAM.
     set.insert(of_listener(listener, MECHANISMS), Some("PLAIN".to_owned()));
     set.insert(of_listener(listener, "plain.sasl.jaas.config"), Some(PLAIN_LOGIN.to_owned()));
+}
+
+fn add_login_at_brokers(view: &ClusterView<'_>, set: &mut Assignments, cautions: &mut Vec<Caution>) {
+    let Ok(Accepted { preferred, .. }) = Accepted::by(view, NodeKind::Broker) else { return };
+    set.extend(mechanism_of_brokers(&preferred));
+    let template = "Also set {line} as on the brokers, unless the JAAS file of the controller has this login.";
+    cautions.push(Caution::new("login-at-brokers", template).with("line", preferred.property()));
 }
 
 pub(crate) fn is_from_kafka(class: Option<&str>) -> bool {

@@ -15,17 +15,19 @@ use crate::probe::certificates::{address, entry, inter_broker_listener};
 use crate::probe::snapshot::{Configs, Node, NodeKind};
 use crate::signals::configuration::broker_configs;
 use crate::signals::controller_settings::broker_settings;
+use crate::signals::mechanisms::{Accepted, property};
 use crate::signals::releases::metadata_version;
 use crate::signals::server_file::mode::running_mode;
 use crate::signals::server_file::{FindFlaws, Flaw, NextFile};
 
-const RULES: [FindFlaws; 10] = [
+const RULES: [FindFlaws; 11] = [
     free_id,
     voters,
     own_port,
     zookeeper_path,
     inter_broker,
     protocols,
+    mechanism,
     controller_login,
     protocol_version,
     settings_of_brokers,
@@ -126,6 +128,17 @@ fn protocols(file: NextFile<'_, '_>) -> Vec<Flaw> {
         }
     }
     flaws
+}
+
+fn mechanism(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let mode = file.settings.mode();
+    let (kind, peers) =
+        if mode.is_broker() { (NodeKind::Controller, "controllers") } else { (NodeKind::Broker, "brokers") };
+    let Some((own, accepted)) = file.settings.login_at_other_role(mode).zip(Accepted::by(file.view, kind).ok()) else {
+        return Vec::new();
+    };
+    let reason = format!(", because the {peers} don't enable {}", own.mechanism);
+    Vec::from_iter(accepted.excludes(&own).then(|| file.must_be(property(kind), accepted.preferred.mechanism, &reason)))
 }
 
 /// The controllers get the SCRAM users with the metadata migration, which needs their logins first.

@@ -51,6 +51,7 @@ fn node(kind: NodeKind, given: Option<NodeId>, port: u16, keys: &[i16], flag: bo
         quorum: silent(),
         cluster: silent(),
         configs: silent(),
+        mechanisms: Response::default(),
         cluster_check: Response::default(),
         log: Response::default(),
         topics: Response::default(),
