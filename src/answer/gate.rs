@@ -10,7 +10,7 @@ use crate::advice::gate::actions_while_closed;
 use crate::advice::rounds::{Rounds, restarting};
 use crate::answer::coverage::Coverage;
 use crate::answer::gate::evaluation::GateEvaluation;
-use crate::answer::gate::server_file::{not_tried_with_file, not_tried_without_file, tried_file};
+use crate::answer::gate::server_file::{add_unknown_logins, not_tried_with_file, not_tried_without_file, tried_file};
 use crate::answer::gate::summary::{summarize_closed, summarize_done, summarize_open};
 use crate::answer::summary::progress;
 use crate::answer::{Case, Inquiry, Judgement, Permit, conclude};
@@ -208,6 +208,7 @@ impl Inquiry for GateInquiry<'_> {
             verdict => actions_while_closed(self.query, verdict, &case.results, &case.outages),
         };
         let mut actions = (self.query.gate.other_actions)(self.query, self.verdict, repairs);
+        actions.extend(add_unknown_logins(case.view(), &case.results));
         if self.verdict != Verdict::Done && case.view().any_response() {
             actions.extend(accept_risks(case.question.clone(), &case.results, case.view()));
         }

@@ -296,3 +296,8 @@ pub struct ManualStep {
     #[serde(rename = "tells")]
     pub shows: &'static str,
 }
+
+pub(crate) const JAAS_FILE: &ManualStep = &ManualStep {
+    command: "pgrep -a java | grep -o 'login.config=[^ ]*'",
+    shows: "Run this on the node's host. Prints its JAAS file, whose section KafkaServer applies to every listener.",
+};

@@ -1,6 +1,6 @@
 //! The node will work with the file in `--server-properties`.
 
-use crate::checks::manual_steps::{DIRECTORY_VERSION, ManualStep, NEW_CONFIGURATION};
+use crate::checks::manual_steps::{DIRECTORY_VERSION, JAAS_FILE, ManualStep, NEW_CONFIGURATION};
 use crate::checks::notice::{Notice, WarningText};
 use crate::checks::scope::Scope::Nodes;
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
@@ -8,14 +8,19 @@ use crate::kafka::server_properties::settings::Mode;
 use crate::remedies::caution::{Caution, When};
 use crate::remedies::{ConfigChange, Remedy};
 use crate::signals::server_file::differences::differences;
-use crate::signals::server_file::{FindFlaws, NextFile, cluster, count_flaws, flaws, host, mode, validity};
+use crate::signals::server_file::{FindFlaws, NextFile, cluster, count_flaws, flaws, host, logins, mode, validity};
 use crate::signals::subject::{Subject, join_first};
 use crate::signals::view::ClusterView;
 use crate::signals::{Signal, signal};
 
 /// A later group means nothing while an earlier one fails.
-pub(crate) static GROUPS: [&[Check]; 4] =
-    [&[FITS_STEP], &[IS_VALID], &[FITS_CLUSTER, DISK_FITS, LISTENERS_OPEN], &[LOGINS_WORK, PEERS_REACHED]];
+pub(crate) static GROUPS: [&[Check]; 5] = [
+    &[FITS_STEP],
+    &[IS_VALID],
+    &[FITS_CLUSTER, DISK_FITS, LISTENERS_OPEN],
+    &[LOGINS_WORK, PEERS_REACHED],
+    &[HAS_LOGINS],
+];
 
 /// A macro, because a constant signal or remedy can't capture the function that finds the flaws.
 macro_rules! rule {
@@ -135,6 +140,31 @@ const CLUSTER_ACLS: &ManualStep = &ManualStep {
     command: "kafka-acls.sh --bootstrap-server $BROKER --list --cluster",
     shows: "The user of each node needs ClusterAction, unless it is in super.users.",
 };
+
+/// The last check, because the name of the line depends on a mechanism that the other nodes enable.
+pub(crate) const HAS_LOGINS: Check = check(Definition {
+    passed: "{node} lacks no login that it newly needs",
+    failed: "the file of {node} lacks a login{examples}",
+    unknown: "can't find a login that {node} newly needs",
+    because: "A broker without a login for the controllers exits at its start. A controller without a login for the \
+        brokers runs, but sends them no metadata.",
+    source: "JaasContext.java: loadServerContext; observed on 3.9.2",
+    manual_steps: &[JAAS_FILE],
+    ..file_check("node-has-logins", (logins::MISSING_LOGINS.at_most(0), ADD_LOGIN))
+});
+
+const ADD_LOGIN: Remedy = Remedy::new(
+    "add-node-login",
+    "Add the login to the file of {nodes}, with a user that the other nodes accept. Or ask again with the JAAS file of \
+     the node in KAFKA_OPTS=-Djava.security.auth.login.config=FILE.",
+)
+.config(|view, node| repair(view, node, logins::flaws))
+.cautions(|view, nodes| {
+    let template = "If kraft-check can't read the JAAS file, check its section KafkaServer yourself, and add --accept \
+        node-has-logins.";
+    let is_unknown = nodes.iter().any(|node| logins::MISSING_LOGINS.read(view, *node).is_err());
+    Vec::from_iter(is_unknown.then(|| Caution::new("accept-jaas-file", template).when(When::Approved)))
+});
 
 const PEERS_REACHED: Check = check(Definition {
     failure: Failure::Problem(Severity::Error),

@@ -12,7 +12,7 @@ use tokio::time::{Instant, timeout_at};
 
 use crate::kafka::connection::Limits;
 use crate::kafka::model::{DYNAMIC_BROKER_CONFIG, DYNAMIC_DEFAULT_BROKER_CONFIG, ReportedSetting};
-use crate::kafka::server_properties::logins::Obstacle;
+use crate::kafka::server_properties::logins::{Obstacle, is_in_jaas_file};
 use crate::kafka::server_properties::settings::{
     LOG_DIR, LOG_DIRS, Listener, METADATA_DIR, PROTOCOL_VERSION, Settings, items, of_listener, without_listener,
 };
@@ -59,7 +59,9 @@ pub async fn read<N: Network>(
         reported.retain(|it| settings.has(&it.name) || is_running && it.is_in_file || it.name == PROTOCOL_VERSION);
         reported.iter_mut().for_each(ReportedSetting::hide_secret);
     }
-    Trial { id: around.id, settings, reported, is_running, ..Trial::default() }
+    let listeners = settings.logins_without_line(settings.mode()).into_iter().map(|login| login.listener);
+    let in_jaas_file = listeners.filter(|listener| is_in_jaas_file(listener)).collect();
+    Trial { id: around.id, settings, reported, is_running, in_jaas_file, ..Trial::default() }
 }
 
 /// `None` on another host, whose disks, keys and firewall prove nothing.

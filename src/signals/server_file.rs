@@ -3,6 +3,7 @@
 pub(crate) mod cluster;
 pub(crate) mod differences;
 pub(crate) mod host;
+pub(crate) mod logins;
 pub(crate) mod mode;
 pub(crate) mod validity;
 

@@ -1,15 +1,17 @@
 //! What a gate does with `--server-properties`, and what it says about the parts that it didn't try.
 
-use crate::checks::server_file::GROUPS;
+use crate::advice::actions::merge_remedies;
+use crate::checks::server_file::{GROUPS, HAS_LOGINS};
 use crate::judge::check_result::{CheckResult, evaluate_subject};
 use crate::judge::question::GateQuery;
 use crate::kafka::server_properties::settings::{LISTENERS, Mode};
 use crate::probe::certificates::{address, inter_broker_listener};
 use crate::remedies::ConfigChange;
 use crate::remedies::kraft_mode::add_lines;
-use crate::report::TriedFile;
+use crate::report::action::Action;
+use crate::report::{FindingStatus, TriedFile};
 use crate::signals::server_file::differences::not_compared;
-use crate::signals::server_file::{NextFile, host};
+use crate::signals::server_file::{NextFile, host, logins};
 use crate::signals::view::ClusterView;
 
 /// Empty without a file.
@@ -36,6 +38,12 @@ pub(super) fn tried_file(view: &ClusterView<'_>, results: &[CheckResult], is_don
     })
 }
 
+/// An unknown result has no action otherwise, but the missing line also settles this doubt.
+pub(super) fn add_unknown_logins(view: &ClusterView<'_>, results: &[CheckResult]) -> Vec<Action> {
+    let is_unknown = |it: &&CheckResult| it.check.id == HAS_LOGINS.id && it.finding.status == FindingStatus::Unknown;
+    merge_remedies(results.iter().filter(is_unknown), view)
+}
+
 /// What the step changes in the file of its node, whether or not the gate is open.
 pub(crate) fn change_of_step(query: &GateQuery<'_>) -> ConfigChange {
     let Some(file) = NextFile::of_question(query.view()) else { return ConfigChange::default() };
@@ -60,7 +68,8 @@ pub(super) fn not_tried_with_file(view: &ClusterView<'_>, tried: &TriedFile) -> 
         Some(true) => {}
     }
     let incoming = format!("connections of other nodes to {}", file.node);
-    host::not_tried(file).into_iter().chain(not_compared(file)).chain([incoming]).chain(new_release(view)).collect()
+    let parts = [host::not_tried(file), logins::not_tried(file)].concat();
+    parts.into_iter().chain(not_compared(file)).chain([incoming]).chain(new_release(view)).collect()
 }
 
 /// For an open gate that starts a node.

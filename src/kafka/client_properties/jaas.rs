@@ -11,7 +11,6 @@ use crate::kafka::client_properties::notes::PropertiesResult;
 use crate::kafka::security::secret::MASK;
 
 pub(crate) const JAAS: &str = "sasl.jaas.config";
-const SECTION: &str = "KafkaClient";
 pub(crate) const NO_END: &str = "must end with ;";
 /// As Unicode, and as the first characters of UTF-8 and Windows-1252 files that are read as ISO-8859-1.
 const TYPOGRAPHIC_QUOTES: [&str; 15] = [
@@ -52,6 +51,11 @@ impl Module {
         self.options.get(name).map(String::as_str)
     }
 
+    /// Only the JVM can resolve `${name}` in a JAAS file.
+    pub(crate) fn has_references(&self) -> bool {
+        self.options.values().any(|value| value.contains("${"))
+    }
+
     pub(crate) fn options(&self, prefix: &str) -> impl Iterator<Item = (&str, &str)> {
         self.options.iter().filter_map(move |(name, value)| Some((name.strip_prefix(prefix)?, value.as_str())))
     }
@@ -67,9 +71,8 @@ pub(crate) fn line(text: &str) -> Result<Module, String> {
     }
 }
 
-/// Parses a JAAS file, `NAME { Class FLAG NAME="VALUE" … ; };`, and returns the module of `KafkaClient` with this class,
-/// or else the first one. Also returns the later modules with this class that can replace it.
-pub(crate) fn section(text: &str, class: &str) -> Result<(Module, Vec<Module>), String> {
+/// Parses a JAAS file, `NAME { Class FLAG NAME="VALUE" … ; };`, and returns the modules of the section with this name.
+pub(crate) fn section(text: &str, wanted: &str) -> Result<Vec<Module>, String> {
     let mut tokens = Tokens::of(text);
     while let Some(token) = tokens.next()? {
         let Token::Word(name) = token else { return Err("expected a section name before {".to_owned()) };
@@ -81,19 +84,23 @@ pub(crate) fn section(text: &str, class: &str) -> Result<(Module, Vec<Module>), 
             modules.push(module(&mut tokens)?);
         }
         tokens.skip(';');
-        if name == SECTION {
-            if modules.iter().any(|module| module.class == class) {
-                modules.retain(|module| module.class == class);
-            }
-            if let Some(index) = modules.iter().position(|module| module.is_required) {
-                modules.truncate(index + 1);
-            }
-            let mut modules = modules.into_iter();
-            let first = modules.next().ok_or_else(|| format!("{SECTION} contains no login module"))?;
-            return Ok((first, modules.collect()));
+        if name == wanted {
+            return Ok(modules);
         }
     }
-    Err(format!("the section {SECTION} is missing"))
+    Err(format!("the section {wanted} is missing"))
+}
+
+/// The module with this class, or else the first one. Also returns the later modules with this class that can replace it.
+pub(crate) fn choose(mut modules: Vec<Module>, class: &str) -> Option<(Module, Vec<Module>)> {
+    if modules.iter().any(|module| module.class == class) {
+        modules.retain(|module| module.class == class);
+    }
+    if let Some(index) = modules.iter().position(|module| module.is_required) {
+        modules.truncate(index + 1);
+    }
+    let mut modules = modules.into_iter();
+    Some((modules.next()?, modules.collect()))
 }
 
 fn module(tokens: &mut Tokens<'_>) -> Result<Module, String> {

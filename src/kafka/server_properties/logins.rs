@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::kafka::client_properties::jaas::{self, JAAS};
+use crate::kafka::client_properties::jaas::{self, JAAS, Module};
 use crate::kafka::client_properties::keys::{KeySupport, class};
 use crate::kafka::client_properties::notes::{PropertiesError, PropertyNotes};
 use crate::kafka::client_properties::{ClientProperties, login, stores};
@@ -82,7 +82,7 @@ impl ServerProperties {
 
     /// What the node uses to log in at this listener of another node.
     pub(crate) fn client_login(&self, listener: &str, mechanism: &str) -> Result<Arc<Login>, Obstacle> {
-        self.of_mechanism(listener, mechanism).login(mechanism)
+        self.of_mechanism(listener, mechanism).login(listener, mechanism)
     }
 
     /// Kafka doesn't fall back to the settings without the prefix.
@@ -100,7 +100,7 @@ impl ServerProperties {
         let protocol = settings.protocol(listener).unwrap_or_default();
         let expiry = if protocol.ends_with("SSL") { self.of_listener(listener).open_keystore(listener)? } else { None };
         for mechanism in settings.enabled_mechanisms(listener).into_iter().filter(|_| protocol.starts_with("SASL")) {
-            self.of_mechanism(listener, mechanism).require_jaas()?;
+            self.of_mechanism(listener, mechanism).modules(listener)?;
         }
         Ok(expiry)
     }
@@ -178,21 +178,35 @@ impl Scoped<'_> {
         stores::open_as_java(&properties).map_err(fault)
     }
 
-    fn require_jaas(&self) -> Result<(), Obstacle> {
-        let Some(entry) = self.entry(JAAS) else {
-            let prefix = self.prefixes.first().map_or("", String::as_str);
-            return Err(Obstacle::NotTried(format!("without {prefix}{JAAS}, the JVM needs a JAAS file")));
-        };
-        let module = jaas::line(&self.value(entry)?);
-        module.map(drop).map_err(|reason| Obstacle::Fault(format!("{}: {reason}", place(entry))))
+    /// The login modules, and where they are.
+    fn modules(&self, listener: &str) -> Result<(Vec<Module>, String), Obstacle> {
+        if let Some(entry) = self.entry(JAAS) {
+            let to_fault = |reason| Obstacle::Fault(format!("{}: {reason}", place(entry)));
+            return Ok((vec![jaas::line(&self.value(entry)?).map_err(to_fault)?], place(entry)));
+        }
+        let prefix = self.prefixes.first().map_or("", String::as_str);
+        match login::server_section(listener) {
+            Some(modules) if modules.iter().any(Module::has_references) => {
+                Err(Obstacle::NotTried("only the JVM can resolve the references in its JAAS file".to_owned()))
+            }
+            Some(modules) => Ok((modules, format!("{prefix}{JAAS} is missing, and the JAAS file in KAFKA_OPTS"))),
+            None => Err(Obstacle::NotTried(format!("without {prefix}{JAAS}, the JVM needs a JAAS file"))),
+        }
     }
 
-    fn login(&self, mechanism: &str) -> Result<Arc<Login>, Obstacle> {
-        self.require_jaas()?;
+    fn login(&self, listener: &str, mechanism: &str) -> Result<Arc<Login>, Obstacle> {
+        let (modules, place) = self.modules(listener)?;
         self.refuse_plug_ins(&SASL_PLUG_INS)?;
-        let properties = self.properties(&SASL, Some(mechanism))?;
-        login::as_java(&properties, &mut PropertyNotes::default()).map(Arc::new).map_err(not_tried)
+        if login::lacks_login(&modules, mechanism) {
+            return Err(Obstacle::Fault(format!("{place} has no user for a login with {mechanism}")));
+        }
+        login::of_node(&self.properties(&SASL, Some(mechanism))?, modules).map(Arc::new).map_err(not_tried)
     }
+}
+
+/// Whether the JAAS file in `KAFKA_OPTS` has a section for this listener.
+pub(crate) fn is_in_jaas_file(listener: &str) -> bool {
+    login::server_section(listener).is_some()
 }
 
 fn place(entry: &Entry) -> String {

@@ -296,6 +296,17 @@ impl Settings {
         self.protocol(listener).is_some_and(|protocol| protocol.starts_with("SASL"))
     }
 
+    /// The logins in this mode that have no line, so that Kafka looks for them in the JAAS file of its JVM.
+    pub fn logins_without_line(&self, mode: Mode) -> Vec<ListenerLogin> {
+        let mut logins = Vec::new();
+        for Listener { name, .. } in self.listeners().iter().filter(|it| self.uses_sasl(&it.name)) {
+            logins.extend(self.enabled_mechanisms(name).into_iter().map(|it| ListenerLogin::new(name, it)));
+        }
+        logins.extend(self.login_at_other_role(mode));
+        logins.retain(|login| !self.has(&login.property()));
+        logins
+    }
+
     /// The login of a broker at the controllers, or of a controller at the ZooKeeper brokers. The node has no such
     /// listener itself.
     pub fn login_at_other_role(&self, mode: Mode) -> Option<ListenerLogin> {

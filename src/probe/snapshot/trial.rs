@@ -1,5 +1,7 @@
 //! What was found out about the next `server.properties` of one node. It contains no secrets.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
 use crate::kafka::model::ReportedSetting;
@@ -23,6 +25,9 @@ pub struct Trial {
     /// The properties that either file has. If the node doesn't run, they are from a broker, which knows their types.
     pub reported: Response<Vec<ReportedSetting>>,
     pub is_running: bool,
+    /// The listeners that take a login from the JAAS file in `KAFKA_OPTS`.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub in_jaas_file: BTreeSet<String>,
     /// `None` on another host than that of the node.
     pub host: Option<Host>,
 }

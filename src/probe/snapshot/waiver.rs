@@ -15,6 +15,7 @@ pub enum Waiver {
     NoStrayDirectory,
     /// The brokers without a session can reach ZooKeeper, so their restart gives them one.
     BrokerHasSession,
+    NodeHasLogins,
     // The risks of a rollback.
     RollbackAllowed,
     ControllersWork,
