@@ -4,11 +4,15 @@ use std::collections::BTreeMap;
 
 use crate::probe::snapshot::{ErrorKind, LeaderEpochs, NodeId, Role};
 use crate::signals::brokers::zookeeper_controller;
+use crate::signals::cluster::is_one_cluster;
 use crate::signals::deltas::{APPLIED_LATE_MAX, METADATA_LAG};
+use crate::signals::migration_state::is_migrated;
 use crate::signals::subject::Subject;
 use crate::signals::values::Phase;
 use crate::signals::view::{ClusterView, earlier};
-use crate::signals::{Known, Measurement, Signal, Unavailable, broker_id, measured, read_response, signal, unknown};
+use crate::signals::{
+    Known, Measurement, Signal, SignalResult, Unavailable, broker_id, measured, read_response, signal, unknown,
+};
 
 /// A change reaches the brokers at slightly different times. So a broker must differ in two probes, and learn nothing
 /// in between.
@@ -41,6 +45,39 @@ pub const IGNORED_PARTITIONS: Signal<u64> =
         let lasting: Vec<_> = refused.iter().filter(|it| before.contains(it)).collect();
         Ok(Measurement::count(&lasting, evidence))
     });
+
+/// The number of topics in the metadata log if the broker lists none, and otherwise 0. Unlike [`MISSES_UPDATES`], this
+/// needs no second broker. The first topic of a cluster can be on its way, so two probes must agree.
+pub const UNLISTED_TOPICS: Signal<u64> =
+    signal("topics of the metadata log while the broker lists none", |view, subject| {
+        let id = broker_id(subject)?;
+        let count = unlisted_topics(view, id)?;
+        if count.value > 0 && unlisted_topics(earlier(view)?, id)?.value == 0 {
+            return measured(0, count.evidence);
+        }
+        Ok(count)
+    });
+
+fn unlisted_topics(view: &ClusterView<'_>, id: NodeId) -> SignalResult<u64> {
+    let (node, _) = view.broker(id)?;
+    let (listed, evidence) = read_response(node, &node.topics, "Metadata", "Topics")?;
+    if listed.topics > 0 {
+        return measured(0, evidence);
+    }
+    let hides_nothing = node.has_no_authorizer() || listed.hidden.as_ref().is_some_and(Vec::is_empty);
+    let is_log_current = is_migrated(view) && is_one_cluster(view) && view.phase() != Phase::GoingBack;
+    if !hides_nothing || !is_log_current {
+        return unknown(
+            ErrorKind::NotShown,
+            "the topics of the broker can't be compared with the metadata log",
+            evidence,
+        );
+    }
+    match view.log()?.records.topics {
+        Some(topics) => measured(topics.into(), evidence),
+        None => unknown(ErrorKind::NotAsked, "not in this snapshot", evidence),
+    }
+}
 
 /// For a broker of either kind. False if this release or snapshot has no such evidence.
 pub(crate) fn has_old_metadata(view: &ClusterView<'_>, id: NodeId) -> Known<bool> {

@@ -5,7 +5,7 @@ use crate::checks::dynamic_settings::DYNAMIC_SETTINGS_APPLIED;
 use crate::checks::manual_steps::{BROKERS, GAUGES, REPLICATION, STATUS, TOPICS_LISTED};
 use crate::checks::registration::BROKER_REGISTERED;
 use crate::checks::scope::Scope::{Cluster, ExpectedBrokers, Quorum};
-use crate::checks::shared::root_causes::CONTROLLER_HAS_MECHANISM;
+use crate::checks::shared::root_causes::{BROKER_LISTS_TOPICS, CONTROLLER_HAS_MECHANISM};
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::remedies::Remedy;
 use crate::remedies::caution::{Caution, When};
@@ -16,6 +16,7 @@ use crate::signals::topics::{FENCED_BROKERS, TOPICS_ONLY_ON_BROKERS};
 pub(super) static METADATA: &[Check] = &[
     BROKER_REGISTERED,
     CONTROLLER_HAS_MECHANISM,
+    BROKER_LISTS_TOPICS,
     check(Definition {
         id: "no-fenced-broker",
         scope: Cluster,

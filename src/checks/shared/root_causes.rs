@@ -2,27 +2,29 @@
 
 use crate::checks::conditions::{BROKER_ANSWERS, Condition, MIGRATED_AND_ON_ZOOKEEPER, applies};
 use crate::checks::epochs::{CONTROLLER_IS_OBEYED, LEADER_OBEYS};
-use crate::checks::manual_steps::{ADVERTISED, CONTROLLER_CONFIGURATION, CONTROLLER_ZNODE, STATUS, TO_BROKERS_LOG};
+use crate::checks::manual_steps::{
+    ADVERTISED, CONTROLLER_CONFIGURATION, CONTROLLER_ZNODE, STATUS, TO_BROKERS_LOG, TOPICS_LISTED,
+};
 use crate::checks::scope::Scope::{Cluster, Controllers, ExpectedBrokers, Quorum};
 use crate::checks::shared::ZOOKEEPER_RUNS;
 use crate::checks::shared::causes::BROKER_NOT_FOLLOWING;
 use crate::checks::stray_directories::STRAYS_RENAMED;
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::probe::certificates::inter_broker_listener;
-use crate::probe::snapshot::Endpoint;
+use crate::probe::snapshot::{Endpoint, NodeKind};
 use crate::remedies::caution::{Caution, When};
 use crate::remedies::config_changes::{log_in_at_brokers, own_configs};
 use crate::remedies::question::Question;
 use crate::remedies::shared::CHECK_BROKER;
 use crate::remedies::{Pace, Remedy, Targets};
-use crate::signals::brokers::{ADVERTISES_LOOPBACK, REPORTED_CONTROLLER, inner_address};
+use crate::signals::brokers::{ADVERTISES_LOOPBACK, REPORTED_CONTROLLER, any_in_mode, inner_address};
 use crate::signals::control::{BROKER_IS_CONTROLLER, all_running_without_flag, any_broker_uses_quorum};
 use crate::signals::elections::REPEATED_ELECTIONS;
 use crate::signals::measured;
-use crate::signals::mechanisms::BROKERS_ENABLE_MECHANISM;
-use crate::signals::old_metadata::MISSES_UPDATES;
+use crate::signals::mechanisms::{Accepted, BROKERS_ENABLE_MECHANISM};
+use crate::signals::old_metadata::{MISSES_UPDATES, UNLISTED_TOPICS};
 use crate::signals::subject::{Subject, join};
-use crate::signals::values::ReportedController;
+use crate::signals::values::{BrokerMode, ReportedController};
 use crate::signals::view::ClusterView;
 
 /// Without a controller that commands them, the brokers learn nothing about each other or about new leaders.
@@ -85,6 +87,31 @@ pub(crate) const BROKER_GETS_METADATA: Check = check(Definition {
 .when(&BROKER_ANSWERS)
 .symptom_of(&[LEADER_STAYS, CONTROLLER_HAS_MECHANISM, BROKER_FOLLOWS_QUORUM, ZOOKEEPER_RUNS])
 .never("Don't restart another broker before this one has up-to-date metadata.");
+
+pub(crate) const BROKER_LISTS_TOPICS: Check = check(Definition {
+    id: "broker-lists-topics",
+    scope: ExpectedBrokers,
+    assertion: UNLISTED_TOPICS.at_most(0),
+    failure: Failure::Problem(Severity::Critical),
+    predicate: "list topics if the metadata log has some",
+    passed: "{node} lists topics if the metadata log has some",
+    failed: "{node} lists no topics, although the metadata log has some",
+    unknown: "can't compare the topics of {node} with the metadata log",
+    because: "A broker that gets no metadata from the active controller responds, but refuses all reads and writes.",
+    source: "Metadata: Topics; TopicRecord of the metadata log; observed on 3.9.2",
+    manual_steps: &[TOPICS_LISTED, TO_BROKERS_LOG],
+    remedy: Remedy::new(
+        "restore-metadata-updates",
+        "Restore the connection between the active controller and {nodes}. The log of that controller has the error.",
+    )
+    .cautions(|view, nodes| {
+        if any_in_mode(view, BrokerMode::Migration) { needs_of_controllers(view, nodes) } else { Vec::new() }
+    }),
+})
+.optional()
+.when(&BROKER_ANSWERS)
+.symptom_of(BROKERS_NOT_COMMANDED)
+.never("Don't create the topics again, and don't restart the broker in KRaft mode.");
 
 pub(crate) const CONTROLLER_HAS_MECHANISM: Check = check(Definition {
     id: "controller-has-mechanism",
@@ -193,7 +220,14 @@ const CHECK_CONTROLLERS: Remedy =
 fn needs_of_controllers(view: &ClusterView<'_>, brokers: &[Subject]) -> Vec<Caution> {
     let authorize = "If the log has CLUSTER_AUTHORIZATION_FAILED, add the user of the controllers to super.users of \
         the brokers.";
-    vec![reach_brokers(view, brokers), Caution::new("authorize-controllers", authorize)]
+    let mut cautions = vec![reach_brokers(view, brokers), Caution::new("authorize-controllers", authorize)];
+    if Accepted::by(view, NodeKind::Broker).is_ok() {
+        let template =
+            "To find a missing login, run {question} with --server-properties on the host of each controller.";
+        let question = Question::gate("quorum-provisioned").about_id(None);
+        cautions.push(Caution::new("try-controller-file", template).refers_to(question));
+    }
+    cautions
 }
 
 fn reach_brokers(view: &ClusterView<'_>, brokers: &[Subject]) -> Caution {

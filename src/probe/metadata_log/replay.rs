@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::fmt::Display;
 
 use crate::kafka::protocol;
-use crate::kafka::protocol::records::content::{ACL, CONFIG, ContentRecord, REMOVE_ACL};
+use crate::kafka::protocol::records::content::{ACL, CONFIG, ContentRecord, REMOVE_ACL, REMOVE_TOPIC, TOPIC};
 use crate::kafka::protocol::{Batch, RawRecord, Record, RecordEndpoint, SnapshotId};
 use crate::probe::metadata_log::content::{ContentImage, concerns_unstorable};
 use crate::probe::snapshot::content::{KraftContent, check_size};
@@ -54,6 +54,7 @@ struct Image {
     features: BTreeMap<String, i16>,
     brokers: BTreeMap<NodeId, Registration>,
     controllers: BTreeMap<NodeId, ControllerRegistration>,
+    topics: u32,
     /// Unless all content is replayed, only what ZooKeeper can't store.
     content: ContentImage,
     /// Size of `features`, `brokers` and `controllers`, in bytes.
@@ -96,6 +97,7 @@ impl Replay {
             features: image.features.clone().into_iter().collect(),
             brokers: image.brokers.values().cloned().collect(),
             controllers: image.controllers.values().cloned().collect(),
+            topics: Some(image.topics),
             newest_registration: self.newest_registration,
             unstorable: image.is_dual_write().then(|| image.content.unstorable()),
             ..MetadataLog::default()
@@ -219,6 +221,11 @@ impl Replay {
 
     /// A snapshot has the migration state before all content (`MetadataImage.write`).
     fn take_content(&mut self, key: u32, raw: &RawRecord<'_>, offset: Option<i64>) -> Result<(), Error> {
+        match key {
+            TOPIC => self.image.topics = self.image.topics.saturating_add(1),
+            REMOVE_TOPIC => self.image.topics = self.image.topics.saturating_sub(1),
+            _ => {}
+        }
         let is_all = self.content_written.is_some();
         let is_needed = is_all || [CONFIG, ACL, REMOVE_ACL].contains(&key) && self.image.is_dual_write();
         let record = if is_needed { ContentRecord::read(raw).map_err(malformed)? } else { None };

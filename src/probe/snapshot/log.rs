@@ -38,6 +38,9 @@ pub struct MetadataLog {
     pub brokers: Vec<Registration>,
     /// Ordered by id. Requires Kafka 3.7 and `metadata.version` 3.7-IV0 or newer.
     pub controllers: Vec<ControllerRegistration>,
+    /// The number of topics. `None` in older recordings.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub topics: Option<u32>,
     /// When the newest broker in the snapshot registered, from a separate `Fetch`. If this record is deleted, the time
     /// of the oldest remaining one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
