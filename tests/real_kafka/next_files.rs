@@ -1,6 +1,7 @@
 //! `--server-properties` closes the gate for every known mistake, and a real start judges the files that it lets pass.
 
 pub(crate) mod bench;
+mod logins;
 mod random;
 
 use std::fs;

@@ -89,6 +89,7 @@ mod verdicts {
         pub(crate) mod driver;
         pub(crate) mod gates;
         pub(crate) mod histories;
+        mod logins;
         mod nodes;
         mod sidecars;
         mod slow_stage_recorded;

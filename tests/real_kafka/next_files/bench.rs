@@ -24,7 +24,7 @@ pub(crate) const TOPIC: &str = "orders";
 const BROKERS: [i32; 2] = [1, 2];
 const PRINCIPAL: &str = "kafka/localhost";
 const SUPER_USERS: &str = "super.users=User:ANONYMOUS;User:CN=node;User:node";
-const PLAIN: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required username=\"node\" \
+pub(crate) const PLAIN: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required username=\"node\" \
     password=\"hushhush\" user_node=\"hushhush\";";
 const SCRAM: &str =
     "org.apache.kafka.common.security.scram.ScramLoginModule required username=\"node\" password=\"hushhush\";";
@@ -46,7 +46,7 @@ pub(crate) struct Bench {
     login: Login,
     authority: CertifiedIssuer<'static, KeyPair>,
     kdc: Option<Kdc>,
-    flags: String,
+    pub(crate) flags: String,
 }
 
 impl Bench {

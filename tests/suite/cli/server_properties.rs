@@ -2,12 +2,18 @@
 
 use std::fs;
 use std::os::unix::fs::{PermissionsExt, symlink};
+use std::sync::Arc;
 
 use kraft_check::kafka::client_properties::java_properties::{latin1, parse};
 use kraft_check::kafka::server_properties::ServerProperties;
 use kraft_check::kafka::server_properties::edit::Edit;
+use kraft_check::simulator::SharedCluster;
 use proptest::prelude::*;
+use tokio_rustls::TlsAcceptor;
 
+use crate::harness::authority::{Authority, Leaf, server};
+use crate::harness::sasl_server::{Guard, serve};
+use crate::simulator::partitions::migrated_metadata;
 use crate::simulator::rehearsed::HeldRehearsal;
 
 /// With CR LF, a comment in ISO-8859-1, a continuation line, a repeated name, and secrets in the wrong places.
@@ -116,6 +122,65 @@ fn host_with_the_data_of_the_node_tries_its_disk_and_connections() {
     let foreign = ask("version=0\nbroker.id=1", &further);
     assert_eq!(foreign["problems"][0]["id"], "disk-fits", "{foreign:#}");
     assert!(foreign["summary"].as_str().expect("text").contains("belongs to node 2"), "{foreign:#}");
+}
+
+/// Returns the port of a controller with `SASL_SSL`.
+fn listening_controller(leaf: &Leaf, guard: Arc<Guard>) -> u16 {
+    let (listener, acceptor) = (support::ports::blocking_listener(), TlsAcceptor::from(Arc::new(server(leaf))));
+    let port = listener.local_addr().expect("an address").port();
+    listener.set_nonblocking(true).expect("a socket for Tokio");
+    std::thread::spawn(move || {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
+        runtime.block_on(async {
+            let cluster = SharedCluster::new(migrated_metadata(&[]));
+            let listener = tokio::net::TcpListener::from_std(listener).expect("a listener");
+            while let Ok((tcp, _)) = listener.accept().await {
+                let (tls, guard, cluster) = (acceptor.accept(tcp), Arc::clone(&guard), cluster.clone());
+                tokio::spawn(async move { serve(tls.await?, guard, cluster, 3001).await });
+            }
+        });
+    });
+    port
+}
+
+#[test]
+fn mechanism_and_login_of_a_jaas_file_are_tried_over_tls() {
+    const PLAIN: &str = "sasl.mechanism.controller.protocol=PLAIN";
+    let (held, authority) = (HeldRehearsal::at("quorum-up", "--brokers 2"), Authority::new("authority"));
+    let guard = Arc::new(Guard::with(&["PLAIN"]));
+    let port = listening_controller(&authority.issue(&["127.0.0.1"]), Arc::clone(&guard));
+    let cluster_id = held.ask("status")["cluster"]["id"].as_str().expect("an id").to_owned();
+    held.host.write("work/meta.properties", format!("cluster.id={cluster_id}\nversion=0\nbroker.id=1"));
+    held.host.write("work/ca.pem", authority.pem());
+    let file = format!(
+        "broker.id=1\nlog.dirs={}\nzookeeper.connect=127.0.0.1:1\nzookeeper.metadata.migration.enable=true\n\
+         controller.quorum.voters=3001@127.0.0.1:{port},3002@127.0.0.1:{port},3003@127.0.0.1:{port}\n\
+         controller.listener.names=SECURE\nlistener.security.protocol.map=PLAINTEXT:PLAINTEXT,SECURE:SASL_SSL\n\
+         ssl.truststore.type=PEM\nssl.truststore.location=ca.pem\n",
+        held.host.path("work").display()
+    );
+    let ask = |line: &str, jaas: &str| {
+        held.host.write("work/next", format!("{file}{line}"));
+        held.host.write("work/jaas", jaas);
+        let options = [("KAFKA_OPTS", "-Djava.security.auth.login.config=jaas")];
+        let ran = held.host.run(&options, "gate brokers-in-migration 1 --server-properties next -o json");
+        assert!(!ran.stdout.contains("hushhush") && !ran.stdout.contains("kafka-acls.sh"), "{}", ran.stdout);
+        ran.json()["summary"].as_str().expect("text").to_owned()
+    };
+    let without_mechanism = ask("", "");
+    assert!(without_mechanism.contains("sasl.mechanism.controller.protocol must be"), "{without_mechanism}");
+    assert!(without_mechanism.contains("enables PLAIN, but not GSSAPI"), "{without_mechanism}");
+    let without_user = ask(PLAIN, "KafkaServer { PlainLoginModule required user_probe=hushhush; };");
+    assert!(without_user.contains("listener.name.secure.plain.sasl.jaas.config is missing"), "{without_user}");
+
+    // The section of the listener comes first, and PLAIN takes the user of any module.
+    let sections = "KafkaServer { PlainLoginModule required username=probe password=hushhush; };\n\
+        secure.KafkaServer { ScramLoginModule required username=other password=hushhush; };";
+    let rejected = ask(PLAIN, sections);
+    assert!(rejected.contains("PLAIN login as other was rejected"), "{rejected}");
+    assert_eq!(guard.with_stats(|stats| (stats.accepted, stats.rejected)), (0, 1));
+    ask(PLAIN, &sections.replace("secure.", "unused."));
+    assert_eq!(guard.with_stats(|stats| (stats.accepted, stats.rejected)), (3, 1));
 }
 
 #[test]

@@ -242,12 +242,14 @@ fn finding_status(report: &Report, id: &str) -> FindingStatus {
 fn baseline_is_healthy_and_every_check_has_a_case() {
     assert_eq!(after(|_| ()).verdict, Verdict::Complete);
     // `leader-stays` never fails or is hidden without `leader-unchanged`. `verdicts::emergencies` has its recording.
-    // The next two need a migration, which `verdicts::migration` has.
+    // The next four need a migration, which `verdicts::migration` has.
     // `verdicts::networks` has the last two.
     let elsewhere = [
         "leader-stays",
         "broker-registered",
         "stray-directories-renamed",
+        "controller-has-mechanism",
+        "broker-lists-topics",
         "broker-gets-metadata",
         "broker-address-works",
     ];
