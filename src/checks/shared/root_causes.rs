@@ -2,9 +2,7 @@
 
 use crate::checks::conditions::{BROKER_ANSWERS, Condition, MIGRATED_AND_ON_ZOOKEEPER, applies};
 use crate::checks::epochs::{CONTROLLER_IS_OBEYED, LEADER_OBEYS};
-use crate::checks::manual_steps::{
-    ADVERTISED, CONTROLLER_CONFIGURATION, CONTROLLER_ZNODE, STATUS, TO_BROKERS_LOG, TOPICS_LISTED,
-};
+use crate::checks::manual_steps::{ADVERTISED, CONTROLLER_ZNODE, ManualStep, STATUS, TO_BROKERS_LOG, TOPICS_LISTED};
 use crate::checks::scope::Scope::{Cluster, Controllers, ExpectedBrokers, Quorum};
 use crate::checks::shared::ZOOKEEPER_RUNS;
 use crate::checks::shared::causes::BROKER_NOT_FOLLOWING;
@@ -125,7 +123,7 @@ pub(crate) const CONTROLLER_HAS_MECHANISM: Check = check(Definition {
     because: "The controllers first log in at the brokers after the metadata migration. If that fails, the brokers get \
         no metadata.",
     source: "DescribeConfigs: sasl.enabled.mechanisms; ControllerChannelManager.scala; observed on 3.9.2",
-    manual_steps: &[CONTROLLER_CONFIGURATION, TO_BROKERS_LOG],
+    manual_steps: &[MECHANISM_LINES, TO_BROKERS_LOG],
     remedy: Remedy::new(
         "add-login-at-brokers",
         "Add {settings} to the properties file of {nodes}, with a login that the brokers accept. Then {restart}.",
@@ -134,6 +132,11 @@ pub(crate) const CONTROLLER_HAS_MECHANISM: Check = check(Definition {
     .stops(Pace::LeaderLast),
 })
 .optional();
+
+const MECHANISM_LINES: &ManualStep = &ManualStep {
+    command: "grep -e sasl.mechanism -e sasl.enabled $PROPERTIES",
+    shows: "Run this on the hosts of a controller and a broker. Without a line, the mechanism is GSSAPI.",
+};
 
 pub(crate) const LEADER_STAYS: Check = check(Definition {
     id: "leader-stays",
