@@ -68,10 +68,11 @@ impl Tools<'_> {
         }
     }
 
-    /// The command that prints the standard input of the tool.
+    /// The command that prints the standard input of the tool. It would print nothing after the default timeout, which
+    /// can be too short for all partitions of a large cluster.
     pub(crate) fn input_command(self, command: &ToolCommand) -> Option<Vec<String>> {
         let question = &command.input.as_ref()?.question;
-        Some([self.ask(question), vec!["--output=zookeeper-shell".to_owned()]].concat())
+        Some([self.ask(question), ["--timeout=10m", "--output=zookeeper-shell"].map(String::from).into()].concat())
     }
 
     /// The arguments of each call of the tool, without quotes.

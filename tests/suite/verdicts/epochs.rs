@@ -32,9 +32,9 @@ fn old_epochs_block_the_stop_of_the_controllers_until_a_person_accepts_them() {
     assert_eq!(risks(&report), [Waiver::ZookeeperHasEpochs].into());
     matches_schema(&report, "rollback");
     let [command] = &report.actions[0].command_lines()[..] else { panic!("{:#?}", report.actions) };
-    assert!(
-        command.starts_with("(kraft-check gate rollback --output=zookeeper-shell || true) | zookeeper-shell.sh 127.")
-    );
+    assert!(command.starts_with(
+        "(kraft-check gate rollback --timeout=10m --output=zookeeper-shell || true) | zookeeper-shell.sh 127."
+    ));
 
     let open = rollback(None, &accepting(snapshot, [Waiver::ZookeeperHasEpochs]));
     assert_eq!(
