@@ -137,7 +137,7 @@ const EARLIER_ATTEMPT: &[Expected] = &[
     },
     Expected {
         phase: "left over, all flagged",
-        verdicts: [Complete, Blocked, NotYet, NotYet],
+        verdicts: [Blocked; 4],
         why: "every metric looks healthy, but /controller in ZooKeeper still belongs to a broker",
     },
 ];
@@ -164,5 +164,5 @@ fn quorum_left_over_from_an_earlier_attempt_blocks() {
     walk.judge("left over, all flagged", &cluster);
     let document = ask("brokers-in-migration", &whole(&cluster));
     assert_eq!(findings(&document, "broker-follows-quorum"), ["broker 1 not_yet", "broker 2 not_yet"]);
-    walk.end(1);
+    walk.end(0);
 }
