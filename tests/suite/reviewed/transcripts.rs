@@ -34,8 +34,8 @@ const LINE_MAX: usize = 200;
 /// Words that describe our program instead of the cluster, or that a reader has to look up.
 const UNCLEAR: [&str; 8] = ["seen", "told", "declared", "nobody", "is false", "is true", "not seen", "the flag"];
 /// Lines to paste into a terminal or a properties file start like this. They may be long.
-const TO_PASTE: [&str; 7] =
-    ["printf ", "set ", "rename ", "remove ", "Check the new file", "Before each restart", "Before that"];
+const TO_PASTE: [&str; 8] =
+    ["sh -c ", "printf ", "set ", "rename ", "remove ", "Check the new file", "Before each restart", "Before that"];
 
 const WRONG_PASSWORD: &str = "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config=\
      org.apache.kafka.common.security.plain.PlainLoginModule required username=\"probe\" password=\"wrong\";\n";
