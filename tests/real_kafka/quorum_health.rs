@@ -79,10 +79,11 @@ fn controller_without_the_static_voters_is_reported() {
 #[test]
 fn replaced_controller_disk_is_reported() {
     let kafka = Distribution::fetch(KAFKA);
-    let shape = Shape { controllers: 2, voters: Voters::Dynamic, ..SMALLEST };
+    let shape = Shape { controllers: 3, voters: Voters::Dynamic, ..SMALLEST };
     let mut cluster = Cluster::start(&kafka, shape);
     cluster.provision_controllers();
     cluster.add_voter(3002);
+    cluster.add_voter(3003);
     let flags = whole(&cluster);
     let recording = cluster.folder().join("before.json").display().to_string();
     run(&["status", "--snapshot", &recording], &flags);

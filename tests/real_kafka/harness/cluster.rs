@@ -204,11 +204,12 @@ impl Cluster {
         self.await_quorum();
     }
 
-    /// Removes a voter from a dynamic quorum and stops it. The controller stays registered.
+    /// Stops a voter of a dynamic quorum, and removes it. The controller stays registered. In the other order, Kafka 3.9.2
+    /// ends the leader if the voter's response to a heartbeat arrives after the removal.
     pub(crate) fn remove_controller(&mut self, id: i32) {
+        self.stop(id);
         let leader = self.leader();
         ask::remove_voter(self.endpoint(leader), id).unwrap_or_else(|error| panic!("voter {id}: {error}"));
-        self.stop(id);
     }
 
     /// Kills and restarts other leaders until this controller is elected.
