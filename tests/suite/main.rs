@@ -185,7 +185,6 @@ mod harness {
     pub(crate) mod loopback;
     pub(crate) mod sasl_server;
     pub(crate) mod schema;
-    pub(crate) mod simulated;
     pub(crate) mod truth;
     pub(crate) mod worded;
 }

@@ -8,8 +8,7 @@ use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::report::{Report, Verdict};
 use kraft_check::simulator::{Cluster, Mode, SharedCluster, Version};
-
-use crate::harness::simulated::{Fate, Simulated, cluster, plan, probe_at};
+use support::simulated::{Fate, Simulated, cluster, plan, probe_at};
 
 fn running(version: Version, mode: Mode) -> Cluster {
     let mut cluster = cluster(version, 2, 3, 1);

@@ -17,12 +17,10 @@ use kraft_check::questions::second_probe::confirmation_delay;
 use kraft_check::report::{Report, Verdict};
 use kraft_check::simulator::{Cluster, Fault, Mode, NodeFault, SharedCluster, Version, page, phases, serve_connection};
 use support::random::sample;
+use support::simulated::limited::{Hidden, Limited, Permission};
+use support::simulated::{self, BEGIN_MS, Fate, Simulated, plan, refused, two_probes};
 use tokio::io::{DuplexStream, duplex};
 use tokio::time::Instant;
-
-use crate::harness::in_memory_network::refused;
-use crate::harness::simulated::limited::{Hidden, Limited, Permission};
-use crate::harness::simulated::{self, BEGIN_MS, Fate, Simulated, plan, two_probes};
 
 const HOSTS: [&str; 2] = ["production.example", "staging.example"];
 const BROKERS: [NodeId; 2] = [1, 2];

@@ -1,11 +1,11 @@
 //! An in-memory `Network` for silent, slow and broken nodes, under a paused clock.
 
 use kraft_check::kafka;
-use kraft_check::kafka::ErrorKind;
 use kraft_check::kafka::connection::Limits;
 use std::collections::BTreeMap;
 use std::io;
 use std::time::Duration;
+use support::simulated::refused;
 
 use bytes::{BufMut, Bytes, BytesMut};
 use kafka_protocol::messages::api_versions_response::ApiVersion;
@@ -68,10 +68,6 @@ impl Network for Memory {
             page => page.map(HttpResponse::ok).ok_or_else(refused),
         }
     }
-}
-
-pub(crate) fn refused() -> kafka::Error {
-    kafka::Error::new(ErrorKind::Refused, "connection refused")
 }
 
 pub(crate) async fn serve<S: AsyncRead + AsyncWrite + Unpin>(mut stream: S, manner: Behavior) -> io::Result<()> {

@@ -17,6 +17,7 @@ use kraft_check::simulator::{
 };
 use support::ports::async_listener;
 use support::recordings::snapshots;
+use support::simulated::BEGIN_MS;
 use tokio::io::AsyncReadExt;
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::runtime::Builder;
@@ -26,7 +27,6 @@ use crate::harness::authority::{Authority, listen, server};
 use crate::harness::binary::{RunOutput, run_in};
 use crate::harness::host::Host;
 use crate::harness::sasl_server::{Guard, serve};
-use crate::harness::simulated::BEGIN_MS;
 use crate::reviewed::hold;
 
 /// Longer lines are hard to read on a terminal.

@@ -16,8 +16,7 @@ use kraft_check::kafka::protocol::{ApiRequest, RawRequest, metadata};
 use kraft_check::probe::snapshot::{NodeId, Partition, Topics};
 use kraft_check::simulator::{Cluster, Fault, Mode, NodeFault, Version, answer, page, phases};
 use support::recordings::decode;
-
-use crate::harness::simulated::cluster;
+use support::simulated::cluster;
 
 pub(crate) const SETTLE_MS: u64 = 5_000;
 const METADATA: i16 = 12;

@@ -11,11 +11,11 @@ use kraft_check::kafka::protocol;
 use kraft_check::probe::snapshot::NodeId;
 use kraft_check::simulator::{Cluster, Fault, Mode, Rehearsal, SharedCluster, Version, serve_connection};
 use support::recordings::decode;
+use support::simulated::cluster;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, duplex};
 use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout};
 
-use crate::harness::simulated::cluster;
 use crate::simulator::partitions::{
     SETTLE_MS, ask, degraded_partitions, five, gauges, leader, migrated_metadata, min_in_sync, on_kraft, out_of_sync,
     reassigned, restart, topics,

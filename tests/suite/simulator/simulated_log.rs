@@ -8,8 +8,7 @@ use kraft_check::kafka::protocol::{
 };
 use kraft_check::probe::snapshot::NodeId;
 use kraft_check::simulator::{Cluster, Fault, MigrationState, Mode, NodeFault, Version, answer};
-
-use crate::harness::simulated::cluster;
+use support::simulated::cluster;
 
 /// An old epoch. The error response to a fetch in it names the current leader.
 const ANY: i32 = 0;

@@ -17,8 +17,7 @@ use kraft_check::probe::snapshot::{
 };
 use kraft_check::simulator::{Cluster, Mode, SharedCluster, Version, answer};
 use support::recordings::{decode, recorded_frames, snapshots};
-
-use crate::harness::simulated::{Fate, Simulated, cluster, plan, probe_at};
+use support::simulated::{Fate, Simulated, cluster, plan, probe_at};
 
 const SETTLE_MS: u64 = 5_000;
 

@@ -13,8 +13,7 @@ use kraft_check::questions::second_probe::confirmation_delay;
 use kraft_check::report::{Report, Verdict};
 use kraft_check::simulator::{Fault, Mode, NodeFault, SharedCluster, Version, phases};
 use support::random::sample;
-
-use crate::harness::simulated::{Fate, Simulated, cluster, plan, probe_at};
+use support::simulated::{Fate, Simulated, cluster, plan, probe_at};
 
 /// Time that a cluster needs to settle, in milliseconds.
 const SETTLE_MS: u64 = 5_000;

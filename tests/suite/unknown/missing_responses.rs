@@ -17,9 +17,9 @@ use std::sync::OnceLock;
 
 use proptest::prelude::*;
 use support::random::config;
+use support::simulated::cluster;
 
 use crate::harness::schema;
-use crate::harness::simulated::cluster;
 use crate::verdicts::health::cluster::{CASES, FIVE, PHASES, QUORUM, probe_as_needed};
 
 /// Phases of the rehearsal in which no controller is running, and all brokers use ZooKeeper.

@@ -5,8 +5,9 @@ use std::collections::BTreeSet;
 use kraft_check::probe::snapshot::{Snapshot, recording};
 use serde_json::Value;
 use support::random::sample;
+use support::simulated::situations::{Addresses, SITUATIONS, clusters, happen, snapshot};
 
-use crate::unknown::hidden::{Addresses, Answer, SITUATIONS, clusters, difference, happen, questions, snapshot};
+use crate::unknown::hidden::{Answer, difference, questions};
 
 /// A field, and the field in which its object stands.
 type Field = (String, String);

@@ -14,9 +14,9 @@ use kraft_check::render::{Format, Style, render};
 use kraft_check::report::Verdict;
 use kraft_check::simulator::{Cluster, Fault, FaultTarget, NodeFault, SharedCluster, Version, phases};
 use support::random::sample;
+use support::simulated::{BEGIN_MS, Fate, Simulated, content_plan, endpoint, two_probes};
 
 use crate::harness::gates::{gate, rollback};
-use crate::harness::simulated::{BEGIN_MS, Fate, Simulated, content_plan, endpoint, two_probes};
 use crate::unknown::hidden::{Question, questions};
 
 const BROKERS: [NodeId; 2] = [1, 2];

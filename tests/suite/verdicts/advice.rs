@@ -13,10 +13,11 @@ use kraft_check::report::{FindingStatus, Report};
 use kraft_check::signals::subject::Subject;
 use kraft_check::simulator::Fault;
 use support::recordings::snapshots;
+use support::simulated::situations::{Addresses, clusters, snapshot};
 
 use crate::harness::binary::run;
 use crate::harness::gates::{gate, restart};
-use crate::unknown::hidden::{Addresses, Question, clusters, questions, snapshot};
+use crate::unknown::hidden::{Question, questions};
 use crate::verdicts::upgrade::to_kafka_4::snapshot as in_phase;
 
 fn assert_sound(report: &Report, context: &str) {

@@ -25,9 +25,9 @@ use kraft_check::simulator::content::Znodes;
 use kraft_check::simulator::{SharedCluster, Version, phases};
 use serde_json::Value;
 use support::answers::RULES;
+use support::simulated::{Fate, Simulated, cluster, content_plan, two_probes};
 
 use crate::harness::gates::{gate, rollback};
-use crate::harness::simulated::{Fate, Simulated, cluster, content_plan, two_probes};
 use crate::harness::worded::Worded;
 use crate::simulator::rehearsed::HeldRehearsal;
 use crate::verdicts::migration::gates::matches_schema;

@@ -10,10 +10,11 @@ use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::stages::finalized::FINALIZED;
 use kraft_check::report::{Report, Verdict};
+use support::simulated::situations::{Addresses, clusters, snapshot};
 
 use crate::harness::gates::gate;
 use crate::harness::worded::Worded;
-use crate::unknown::hidden::{Addresses, clusters, questions, snapshot};
+use crate::unknown::hidden::questions;
 
 /// The ids of the steps that come after the first stage that isn't complete.
 fn premature_actions(snapshot: &Snapshot) -> Vec<&'static str> {

@@ -8,9 +8,9 @@ use kraft_check::questions::migration::status::status;
 use kraft_check::report::{Report, Verdict};
 use kraft_check::signals::presence::Presence;
 use kraft_check::signals::subject::Subject::Broker;
+use support::simulated::endpoint;
 
 use crate::harness::gates::{restart, rollback};
-use crate::harness::simulated::endpoint;
 use crate::harness::worded::Worded;
 use crate::simulator::rehearsed::HeldRehearsal;
 use crate::verdicts::migration::gates::snapshot as in_phase;

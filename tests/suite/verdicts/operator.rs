@@ -21,7 +21,6 @@ use kraft_check::simulator::{Cluster, Fault, MigrationState, Mode, NodeFault, Sh
 use tokio::time::{Instant, sleep};
 
 use crate::harness::gates::{gate, restart, rollback};
-use crate::harness::simulated::{Fate, Simulated, cluster, content_plan, two_probes};
 use crate::harness::worded::Worded;
 
 const BROKERS: NodeId = 3;
@@ -60,6 +59,7 @@ use Accident::{
     Stopped,
 };
 use support::random::sample;
+use support::simulated::{Fate, Simulated, cluster, content_plan, two_probes};
 
 const ACCIDENTS: [Accident; 14] = [
     Stopped(2),

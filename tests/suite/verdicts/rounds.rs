@@ -13,9 +13,9 @@ use kraft_check::report::{Report, Verdict};
 use kraft_check::signals::subject::Subject;
 use kraft_check::simulator::topics::{Partition, Topic};
 use kraft_check::simulator::{Cluster, Fault, Mode, NodeFault, SharedCluster, Version};
+use support::simulated::{Fate, Simulated, cluster, content_plan, two_probes};
 
 use crate::harness::gates::{gate, rollback, upgrade};
-use crate::harness::simulated::{Fate, Simulated, cluster, content_plan, two_probes};
 use crate::harness::worded::Worded;
 
 const MINUTE_MS: u64 = 60_000;

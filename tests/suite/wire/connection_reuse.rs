@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use support::ports::async_listener;
+use support::simulated::{cluster, endpoint, plan};
 
 use bytes::BytesMut;
 use kraft_check::kafka::protocol::RawRequest;
@@ -20,8 +21,6 @@ use kraft_check::simulator::{Cluster, Mode, SharedCluster, Version, answer, phas
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, DuplexStream, duplex};
 use tokio::task::AbortHandle;
 use tokio::time::{Instant, sleep};
-
-use crate::harness::simulated::{cluster, endpoint, plan};
 
 const PROBE_INTERVAL: Duration = Duration::from_secs(5);
 const FETCH: i16 = 1;

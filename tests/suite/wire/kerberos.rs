@@ -19,12 +19,12 @@ use kraft_check::probe::snapshot::{Error, ErrorKind, NodeId, NodeKind, Probe};
 use kraft_check::simulator::{SharedCluster, Version};
 use support::ports::blocking_listener;
 use support::secrets;
+use support::simulated::{cluster, plan};
 
 use crate::harness::host::Host;
 use crate::harness::kdc;
 use crate::harness::kdc::{Kdc, accept_ticket, key_bytes, keytab_with_type, krb5_conf};
 use crate::harness::sasl_server::Guard;
-use crate::harness::simulated::{cluster, plan};
 use crate::wire::hostile_peers::{peer, refusing};
 use crate::wire::login::{Guarded, first_errors, probe_at};
 use crate::wire::logins_set::access;

@@ -10,12 +10,12 @@ use kraft_check::kafka::security::{Login, TokenSource};
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::NodeKind;
 use kraft_check::simulator::SharedCluster;
+use support::simulated::plan;
 
 use crate::harness::host::Host;
 use crate::harness::kdc::{Kdc, key_bytes, keytab, krb5_conf};
 use crate::harness::loopback::Server;
 use crate::harness::sasl_server::Guard;
-use crate::harness::simulated::plan;
 use crate::simulator::partitions::migrated_metadata;
 use crate::wire::kerberos::listening_broker;
 use crate::wire::login::{Guarded, first_errors, plain, probe_at, scram};

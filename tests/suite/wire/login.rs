@@ -18,13 +18,12 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 use support::ports::async_listener;
+use support::simulated::{cluster, content_plan, plan, refused};
 
 use tokio::io::{DuplexStream, duplex};
 use tokio::time::{Instant, sleep};
 
-use crate::harness::in_memory_network::refused;
 use crate::harness::sasl_server::{Guard, serve};
-use crate::harness::simulated::{cluster, content_plan, plan};
 use crate::simulator::partitions::{migrated_metadata, on_kraft};
 use crate::wire::connect::{acceptor, trusting};
 

@@ -16,11 +16,10 @@ use kraft_check::probe::snapshot::{Depth, Endpoint, Error, ErrorKind, NodeId, No
 use kraft_check::probe::{Address, ContentPlan, Plan, probe};
 use kraft_check::simulator::{Cluster, Fault, Mode, SharedCluster, answer};
 use support::recordings::{Frames, recorded_frames};
+use support::simulated::{content_plan, plan, refused};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
 use tokio::time::Instant;
 
-use crate::harness::in_memory_network::refused;
-use crate::harness::simulated::{content_plan, plan};
 use crate::simulator::partitions::{SETTLE_MS, five, leader, migrated_metadata, on_kraft, restart};
 use crate::verdicts::health::cluster::{FIVE, QUORUM, on_zookeeper};
 

@@ -5,11 +5,11 @@ use std::sync::Arc;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::NodeKind;
 use kraft_check::simulator::{SharedCluster, Version};
+use support::simulated::{cluster, plan};
 
 use crate::harness::binary::{RunOutput, run};
 use crate::harness::host::{Host, setting};
 use crate::harness::sasl_server::Guard;
-use crate::harness::simulated::{cluster, plan};
 use crate::wire::login::{Guarded, first_errors, probe_at};
 use crate::wire::logins_set::{Asked, live};
 

@@ -10,11 +10,11 @@ use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Error, ErrorKind, NodeKind, Probe};
 use kraft_check::simulator::SharedCluster;
 use support::ports::async_listener;
+use support::simulated::plan;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use crate::harness::host::Host;
 use crate::harness::sasl_server::Guard;
-use crate::harness::simulated::plan;
 use crate::simulator::partitions::migrated_metadata;
 use crate::wire::hostile_peers::refusing;
 use crate::wire::kerberos::listening_broker;

@@ -20,10 +20,10 @@ use kraft_check::questions::migration::status::status;
 use kraft_check::report::{Report, Verdict};
 use kraft_check::signals::subject::Subject;
 use kraft_check::simulator::{Cluster, Mode, SharedCluster, Version, answer, phases, serve_zookeeper};
+use support::simulated::{cluster, content_plan, two_probes};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
 
 use crate::harness::gates::{gate, restart};
-use crate::harness::simulated::{cluster, content_plan, two_probes};
 use crate::verdicts::networks::kill;
 
 const BROKERS: [NodeId; 3] = [1, 2, 3];

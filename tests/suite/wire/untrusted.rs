@@ -13,13 +13,13 @@ use kraft_check::probe::snapshot::{Configs, Endpoint, ErrorKind};
 use kraft_check::report::settings::{Origin, Setting, Settings, Value};
 use kraft_check::simulator::{SharedCluster, Version};
 use support::errors::errors;
+use support::simulated::{cluster, plan};
 
 use crate::harness::binary::{run, run_within};
 use crate::harness::host::{Host, setting};
 use crate::harness::loopback;
 use crate::harness::loopback::{Server, page};
 use crate::harness::sasl_server::Guard;
-use crate::harness::simulated::{cluster, plan};
 use crate::simulator::rehearsed::HeldRehearsal;
 use crate::wire::login::{Guarded, probe_at, scram};
 use crate::wire::logins_set::live;

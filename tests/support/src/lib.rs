@@ -10,6 +10,7 @@ pub mod programs;
 pub mod random;
 pub mod recordings;
 pub mod secrets;
+pub mod simulated;
 pub mod slices;
 pub mod verify_page;
 

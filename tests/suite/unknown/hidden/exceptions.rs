@@ -4,9 +4,10 @@ use kafka_protocol::messages::ApiKey;
 use kraft_check::probe::snapshot::NodeId;
 use kraft_check::report::exit::{BLOCKED, DONE, UNKNOWN};
 use kraft_check::simulator::Fault;
+use support::simulated::limited::{Failure, Hidden, Permission};
+use support::simulated::situations::{BROKERS, CONTROLLERS};
 
-use crate::harness::simulated::limited::{Failure, Hidden, Permission};
-use crate::unknown::hidden::{Answer, BROKERS, CONTROLLERS, Case, NEW_BROKER};
+use crate::unknown::hidden::{Answer, Case, NEW_BROKER};
 
 /// Two answers to the same question: with everything visible, and with one thing hidden.
 pub(super) struct Pair<'a> {

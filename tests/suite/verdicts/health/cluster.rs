@@ -14,9 +14,9 @@ use kraft_check::report::exit::{COMPLETE, DENIED, NOT_YET, UNKNOWN, for_report};
 use kraft_check::report::{FindingStatus, Report, Verdict};
 use kraft_check::signals::subject::Subject;
 use kraft_check::simulator::{Broker, Cluster, Fault, Mode, NodeFault, SharedCluster, Version, phases};
+use support::simulated::{Fate, Simulated, cluster, content_plan, two_probes};
 use tokio::time::Instant;
 
-use crate::harness::simulated::{Fate, Simulated, cluster, content_plan, two_probes};
 use crate::simulator::partitions::{SETTLE_MS, five, leader, migrated_metadata, on_kraft};
 
 pub(crate) const FIVE: [NodeId; 5] = [1, 2, 3, 4, 5];

@@ -12,9 +12,9 @@ use kraft_check::report::action::Action;
 use kraft_check::report::{Report, Verdict};
 use kraft_check::signals::subject::Subject;
 use kraft_check::simulator::{Fault, SharedCluster, Version};
+use support::simulated::{Fate, Simulated, cluster, content_plan, two_probes};
 
 use crate::harness::gates::{restart, upgrade};
-use crate::harness::simulated::{Fate, Simulated, cluster, content_plan, two_probes};
 use crate::harness::worded::{Worded, conditional_commands};
 use crate::simulator::rehearsed::HeldRehearsal;
 use crate::verdicts::upgrade::to_kafka_4::snapshot;

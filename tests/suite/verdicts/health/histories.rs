@@ -15,10 +15,10 @@ use kraft_check::questions::second_probe::confirmation_delay;
 use kraft_check::report::{FindingStatus, Report, Verdict};
 use kraft_check::simulator::{Cluster, Fault, FaultTarget, Faults, NodeFault, STEP_MS, SharedCluster, Version};
 use support::random::number;
+use support::simulated::{Simulated, Storm, cluster, content_plan, probe_at};
 use tokio::time::sleep;
 
 use crate::harness::health_truth::{Watched, fetches, has_no_topics, healthy, is_any_fenced};
-use crate::harness::simulated::{Simulated, Storm, cluster, content_plan, probe_at};
 use crate::harness::truth::{is_in_danger, is_left_over};
 use crate::verdicts::migration::histories::{SETTLE_MS, heal, perform, run_with_paused_clock, try_random};
 

@@ -12,9 +12,9 @@ use kraft_check::report::{Report, Verdict};
 use kraft_check::signals::subject::{Member, Subject};
 use kraft_check::simulator::{Cluster, Fault, NodeFault, SharedCluster, Version, phases};
 use serde_json::Value;
+use support::simulated::{Fate, Simulated, cluster, content_plan, endpoint, two_probes};
 
 use crate::harness::gates::{membership, restart};
-use crate::harness::simulated::{Fate, Simulated, cluster, content_plan, endpoint, two_probes};
 use crate::harness::worded::Worded;
 use crate::verdicts::health::catching_up::throttled;
 use crate::verdicts::migration::gates::matches_schema;

@@ -5,11 +5,10 @@ use std::collections::BTreeSet;
 use kraft_check::kafka::ErrorKind;
 use kraft_check::kafka::model::DEFAULT_CONFIG;
 use kraft_check::kafka::model::topics::PartitionDirectory;
-use kraft_check::probe::snapshot::Waiver;
 use kraft_check::probe::snapshot::content::{Contents, Item, Items, Value, ZookeeperContent};
 use kraft_check::probe::snapshot::{
     ApiVersions, ControllerRegistration, Error, Expected, Gauge, MigrationZnode, MinIsr, Node, NodeId, NodeKind,
-    Placement, Response, Snapshot, Topics,
+    Placement, Response, Snapshot, Topics, Waiver,
 };
 use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::complete::evaluate;
@@ -22,10 +21,10 @@ use kraft_check::signals::quorum::UpgradeLimit;
 use kraft_check::signals::subject::Subject;
 use kraft_check::simulator::{Cluster, SharedCluster, Version, phases};
 use support::recordings::snapshots;
+use support::simulated::{Fate, Simulated, cluster, content_plan, two_probes};
 
 use crate::harness::gates::{gate, restart};
 use crate::harness::schema;
-use crate::harness::simulated::{Fate, Simulated, cluster, content_plan, two_probes};
 
 const BROKERS: [NodeId; 3] = [1, 2, 3];
 const CONTROLLERS: [NodeId; 3] = [3001, 3002, 3003];

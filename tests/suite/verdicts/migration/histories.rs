@@ -16,9 +16,9 @@ use kraft_check::questions::second_probe::confirmation_delay;
 use kraft_check::report::{Report, Verdict};
 use kraft_check::simulator::{Cluster, Mode, STEP_MS, SharedCluster, Version};
 use support::random::{cases, number, seed};
+use support::simulated::{Simulated, Storm, cluster, plan, probe_at};
 use tokio::time::sleep;
 
-use crate::harness::simulated::{Simulated, Storm, cluster, plan, probe_at};
 use crate::harness::truth::{conditions, is_in_danger, is_left_over};
 
 /// Number of histories in a full run.

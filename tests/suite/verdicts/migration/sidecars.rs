@@ -20,11 +20,11 @@ use kraft_check::signals::subject::Subject;
 use kraft_check::simulator::topics::{Partition, Topic};
 use kraft_check::simulator::{Mode, SharedCluster, Version};
 use support::random::number;
+use support::simulated::{Fate, Simulated, cluster, content_plan, probe_at, two_probes};
 use tokio::task::LocalSet;
 use tokio::time::{Instant, sleep};
 
 use crate::harness::gates::gate;
-use crate::harness::simulated::{Fate, Simulated, cluster, content_plan, probe_at, two_probes};
 use crate::verdicts::migration::histories::try_random;
 
 /// Rolling restarts in a full run. The release tier does ten times as many.

@@ -9,8 +9,8 @@ use kraft_check::probe::snapshot::{Expected, MetadataLog, Snapshot};
 use kraft_check::questions::migration::slow_stage::SLOW_STAGE;
 use kraft_check::questions::migration::status::status;
 use kraft_check::simulator::{Cluster, Mode, SharedCluster};
+use support::simulated::{Fate, Simulated, content_plan, two_probes};
 
-use crate::harness::simulated::{Fate, Simulated, content_plan, two_probes};
 use crate::simulator::partitions::restart;
 use crate::verdicts::health::cluster::{FIVE, QUORUM, on_zookeeper};
 

@@ -12,9 +12,9 @@ use kraft_check::signals::subject::Member;
 use kraft_check::signals::subject::Subject::{Broker, Controller};
 use kraft_check::simulator::Fault;
 use support::answers::probe_response;
+use support::simulated::endpoint;
 
 use crate::harness::gates::{gate, membership, restart};
-use crate::harness::simulated::endpoint;
 use crate::verdicts::upgrade::to_kafka_4::snapshot;
 
 const DYNAMIC: &str = "upgrade-finalized";

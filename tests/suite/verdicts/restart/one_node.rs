@@ -11,10 +11,10 @@ use kraft_check::questions::migration::status::status;
 use kraft_check::report::Verdict;
 use kraft_check::signals::subject::Subject;
 use kraft_check::simulator::{Cluster, Fault, Mode, NodeFault, SharedCluster, Version, phases};
+use support::simulated::{Fate, Simulated, cluster, content_plan, two_probes};
 
 use crate::harness::binary::run;
 use crate::harness::gates::{gate, restart};
-use crate::harness::simulated::{Fate, Simulated, cluster, content_plan, two_probes};
 use crate::harness::worded::Worded;
 
 const BROKERS: [NodeId; 3] = [1, 2, 3];

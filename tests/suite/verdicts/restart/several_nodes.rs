@@ -12,10 +12,10 @@ use kraft_check::signals::subject::Subject;
 use kraft_check::signals::subject::Subject::{Broker, Controller};
 use kraft_check::simulator::topics::{Partition, Topic};
 use kraft_check::simulator::{Cluster, Fault, NodeFault, SharedCluster, Version, phases};
+use support::simulated::{Fate, Simulated, cluster, content_plan, probe_at, two_probes};
 use tokio::time::Instant;
 
 use crate::harness::gates::{gate, restart};
-use crate::harness::simulated::{Fate, Simulated, cluster, content_plan, probe_at, two_probes};
 use crate::simulator::rehearsed::HeldRehearsal;
 
 const BROKERS: [NodeId; 4] = [1, 2, 3, 4];

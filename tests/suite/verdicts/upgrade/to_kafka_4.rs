@@ -16,9 +16,9 @@ use kraft_check::render::advice::fix_text;
 use kraft_check::report::{Report, Verdict};
 use kraft_check::signals::subject::Subject;
 use kraft_check::simulator::{Cluster, Fault, NodeFault, SharedCluster, Version, phases};
+use support::simulated::{Fate, Simulated, cluster, content_plan, plan, two_probes};
 
 use crate::harness::gates::{gate, upgrade};
-use crate::harness::simulated::{Fate, Simulated, cluster, content_plan, plan, two_probes};
 use crate::harness::worded::Worded;
 use crate::verdicts::migration::gates::matches_schema;
 

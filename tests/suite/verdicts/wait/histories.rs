@@ -20,10 +20,10 @@ use kraft_check::report::wait::{WaitEnd, WaitSummary};
 use kraft_check::report::{Report, Verdict};
 use kraft_check::simulator::{Cluster, Fault, Mode, NodeFault, SharedCluster, Version, phases};
 use support::answers::RULES;
+use support::simulated::{Fate, Simulated, Weather, ZOOKEEPER_DOWN, cluster, content_plan, plan};
 use tokio::time::{Instant, advance, sleep};
 
 use crate::harness::schema;
-use crate::harness::simulated::{Fate, Simulated, Weather, ZOOKEEPER_DOWN, cluster, content_plan, plan};
 
 const BROKERS: [NodeId; 2] = [1, 2];
 const CONTROLLERS: [NodeId; 3] = [3001, 3002, 3003];

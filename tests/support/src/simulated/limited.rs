@@ -27,8 +27,7 @@ use kraft_check::simulator::{Cluster, Fault, NodeFault};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
 use tokio::time::timeout_at;
 
-use crate::harness::in_memory_network::refused;
-use crate::harness::simulated::Simulated;
+use crate::simulated::{Simulated, refused};
 
 /// `TOPIC` of `org.apache.kafka.common.config.ConfigResource.Type`.
 const TOPIC: i8 = 2;
@@ -40,7 +39,7 @@ const VISIBLE_TOPIC: &str = "orders";
 
 /// One thing that kraft-check can't read, although it exists.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Hidden {
+pub enum Hidden {
     /// The login lacks a permission.
     Permission(Permission),
     /// Responses to this API are lost, from one node or from all.
@@ -58,7 +57,7 @@ pub(crate) enum Hidden {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Permission {
+pub enum Permission {
     DescribeTopics,
     /// The login has permissions on a single topic.
     DescribeOtherTopics,
@@ -72,7 +71,7 @@ pub(crate) enum Permission {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Failure {
+pub enum Failure {
     Refused,
     /// A firewall drops the packets.
     TimedOut,
@@ -81,7 +80,7 @@ pub(crate) enum Failure {
 }
 
 impl Permission {
-    pub(crate) const ALL: [Self; 8] = [
+    pub const ALL: [Self; 8] = [
         Self::DescribeTopics,
         Self::DescribeOtherTopics,
         Self::DescribeConfigsOfTopics,
@@ -167,7 +166,7 @@ enum Replacement {
 
 impl Hidden {
     /// Topics are hidden by the nodes, because Kafka omits them without an error. Returns whether something is hidden.
-    pub(crate) fn prepare(self, cluster: &mut Cluster) -> bool {
+    pub fn prepare(self, cluster: &mut Cluster) -> bool {
         let fault = match self {
             Self::Permission(Permission::DescribeTopics | Permission::Any) => Fault::TopicsHidden,
             // `only_topic` hides the others.
@@ -219,11 +218,11 @@ impl fmt::Display for Hidden {
     }
 }
 
-pub(crate) struct Limited {
-    pub(crate) cluster: Simulated,
-    pub(crate) hidden: Option<Hidden>,
+pub struct Limited {
+    pub cluster: Simulated,
+    pub hidden: Option<Hidden>,
     /// Set as soon as something has been hidden.
-    pub(crate) has_hidden: Arc<AtomicBool>,
+    pub has_hidden: Arc<AtomicBool>,
 }
 
 impl Failure {

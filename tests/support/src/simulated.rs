@@ -1,6 +1,7 @@
 //! An in-memory network of simulated nodes. It works with Tokio's paused clock and can inject network faults.
 
-pub(crate) mod limited;
+pub mod limited;
+pub mod situations;
 
 use kraft_check::kafka::connection::Limits;
 use kraft_check::kafka::{self, ErrorKind};
@@ -21,31 +22,29 @@ use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex, split};
 use tokio::time::{Instant, sleep};
 
-use crate::harness::in_memory_network::refused;
-
 /// The start time of every simulated cluster, in milliseconds since the epoch.
-pub(crate) const BEGIN_MS: u64 = 1_700_000_000_000;
+pub const BEGIN_MS: u64 = 1_700_000_000_000;
 
 /// Upper bound for a valid response, in bytes.
 const ANSWER_MAX: u32 = 1024 * 1024;
 
 /// A host in `zookeeper.connect` that refuses connections.
-pub(crate) const ZOOKEEPER_DOWN: &str = "down.example";
+pub const ZOOKEEPER_DOWN: &str = "down.example";
 
 /// The port is the node id.
-pub(crate) fn endpoint(id: NodeId) -> Endpoint {
+pub fn endpoint(id: NodeId) -> Endpoint {
     Endpoint { host: "simulated.example".to_owned(), port: u16::try_from(id).expect("a small id") }
 }
 
 /// Brokers start at id 1, in ZooKeeper mode. Controllers start at id 3001 and aren't running yet.
-pub(crate) fn cluster(version: Version, brokers: NodeId, controllers: NodeId, seed: u64) -> Cluster {
+pub fn cluster(version: Version, brokers: NodeId, controllers: NodeId, seed: u64) -> Cluster {
     let places = |ids: std::ops::RangeInclusive<NodeId>| ids.map(|id| (id, endpoint(id)));
     Cluster::new(version, places(1..=brokers), places(3001..=3000 + controllers), BEGIN_MS, seed)
 }
 
 /// A network fault on one connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Fate {
+pub enum Fate {
     Calm,
     Refused,
     /// Responses from this index on are lost.
@@ -57,16 +56,16 @@ pub(crate) enum Fate {
 }
 
 /// Chooses the fault for each new connection.
-pub(crate) type Weather = Box<dyn FnMut() -> Fate + Send>;
+pub type Weather = Box<dyn FnMut() -> Fate + Send>;
 
 /// Random faults on this percentage of connections.
-pub(crate) struct Storm {
-    pub(crate) percent: u8,
-    pub(crate) random: fastrand::Rng,
+pub struct Storm {
+    pub percent: u8,
+    pub random: fastrand::Rng,
 }
 
 impl Storm {
-    pub(crate) fn fate(&mut self) -> Fate {
+    pub fn fate(&mut self) -> Fate {
         if self.random.u8(0..100) >= self.percent {
             return Fate::Calm;
         }
@@ -79,15 +78,15 @@ impl Storm {
     }
 }
 
-pub(crate) struct Simulated {
+pub struct Simulated {
     cluster: SharedCluster,
     weather: Mutex<Weather>,
     /// Incremented when the weather changes. Older connections then continue without faults.
-    pub(crate) changes: Arc<AtomicU32>,
+    pub changes: Arc<AtomicU32>,
 }
 
 impl Simulated {
-    pub(crate) fn new(cluster: SharedCluster, weather: Weather) -> Self {
+    pub fn new(cluster: SharedCluster, weather: Weather) -> Self {
         Self { cluster, weather: Mutex::new(weather), changes: Arc::default() }
     }
 
@@ -194,7 +193,7 @@ async fn relay(client: DuplexStream, node: DuplexStream, fate: Fate, changes: Ar
 }
 
 /// A plan that covers all given nodes. `with_pages` adds the controllers' metrics endpoints.
-pub(crate) fn plan(brokers: &BTreeSet<NodeId>, controllers: &BTreeSet<NodeId>, with_pages: bool) -> Plan {
+pub fn plan(brokers: &BTreeSet<NodeId>, controllers: &BTreeSet<NodeId>, with_pages: bool) -> Plan {
     let address = |id: Option<NodeId>, at: NodeId| Address { id, endpoint: endpoint(at) };
     let page = |id: &NodeId| (PageOwner::Id(*id), format!("http://simulated.example/{id}"));
     Plan {
@@ -222,17 +221,13 @@ pub(crate) fn plan(brokers: &BTreeSet<NodeId>, controllers: &BTreeSet<NodeId>, w
 }
 
 /// The plan for `health`, which includes the brokers' metrics endpoints.
-pub(crate) fn content_plan(brokers: &BTreeSet<NodeId>, controllers: &BTreeSet<NodeId>, with_pages: bool) -> Plan {
+pub fn content_plan(brokers: &BTreeSet<NodeId>, controllers: &BTreeSet<NodeId>, with_pages: bool) -> Plan {
     let broker_pages = with_pages.then(|| PageTemplate("http://simulated.example/{id}".to_owned()));
     Plan { depth: Depth::Health, broker_pages, ..plan(brokers, controllers, with_pages) }
 }
 
 /// Two probes, 1 s apart, or longer to confirm a danger.
-pub(crate) async fn two_probes<N: Network>(
-    network: &Arc<ConnectionPool<N>>,
-    plan: &Plan,
-    expected: &Expected,
-) -> Snapshot {
+pub async fn two_probes<N: Network>(network: &Arc<ConnectionPool<N>>, plan: &Plan, expected: &Expected) -> Snapshot {
     let (depth, expected, began) = (plan.depth, expected.clone(), Instant::now());
     let mut seen = Snapshot { depth, expected, metric_names: Vec::new(), probes: vec![probe_at(network, plan).await] };
     sleep(confirmation_delay(&seen).unwrap_or(Duration::from_secs(1))).await;
@@ -243,6 +238,10 @@ pub(crate) async fn two_probes<N: Network>(
     seen
 }
 
-pub(crate) async fn probe_at<N: Network>(network: &Arc<ConnectionPool<N>>, plan: &Plan) -> Probe {
+pub async fn probe_at<N: Network>(network: &Arc<ConnectionPool<N>>, plan: &Plan) -> Probe {
     probe(network, plan, Instant::now() + Duration::from_secs(10)).await
+}
+
+pub fn refused() -> kafka::Error {
+    kafka::Error::new(ErrorKind::Refused, "connection refused")
 }
