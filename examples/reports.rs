@@ -1,40 +1,186 @@
-//! Answers every question about every recording, and writes all reports into one file. After a refactoring, the file must
-//! be the same.
+//! Asks every question about every recording and every simulated situation. A refactoring must not change the output.
 //!
-//! `cargo run --example reports -- before.txt`
+//! `cargo run --release --example reports -- [PART OF A NAME] > before.txt`
 
 use std::fmt::Write as _;
 use std::fs;
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::num::NonZero;
 use std::path::{Path, PathBuf};
+use std::thread;
 use std::time::Duration;
 
 use kraft_check::judge::question::{Arguments, Parameter};
-use kraft_check::probe::snapshot::{Endpoint, Snapshot, recording};
+use kraft_check::probe::snapshot::{Endpoint, NodeId, Snapshot, Timestamp, Waiver, recording};
 use kraft_check::questions::health::cluster::health;
+use kraft_check::questions::health::node::node_health;
 use kraft_check::questions::migration::complete::{Options, evaluate, evaluate_with};
+use kraft_check::questions::migration::plan::{Times, plan};
 use kraft_check::questions::migration::status::status;
 use kraft_check::questions::{GATES, ask, every_stage};
 use kraft_check::render::{Format, Style, render};
 use kraft_check::report::{Report, exit};
 use kraft_check::signals::subject::{Member, Subject};
+use kraft_check::simulator::{Cluster, Fault, FaultTarget};
+use strum::IntoEnumIterator;
+use support::simulated::BEGIN_MS;
+use support::simulated::limited::Hidden;
+use support::simulated::situations::{Addresses, CONTROLLERS, clusters, happen, hidden_things, snapshot};
 
 const NODES: [Subject; 4] =
     [Subject::Broker(1), Subject::Broker(2), Subject::Controller(3001), Subject::Controller(3003)];
 
+/// The faults that the rules for failed nodes must tell apart.
+const OUTAGES: [Fault; 4] = [Fault::Down, Fault::Refuse, Fault::Silent, Fault::Cut];
+
+/// How many situations a thread answers before their lines are printed.
+const BATCH: usize = 32;
+
+enum Situation {
+    Recorded(String),
+    Simulated(Box<Cluster>, Addresses, Option<Hidden>),
+}
+
 fn main() {
-    let output = std::env::args().nth(1).expect("the file to write");
-    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let mut text = String::new();
-    for file in recordings(&root.join("protocol-fixtures")) {
-        let name = file.strip_prefix(root).expect("a file of the project").display();
-        for (index, line) in fs::read_to_string(&file).expect("a text file").lines().enumerate() {
-            let snapshot = recording::read(line).expect("a recording");
-            for (question, report) in reports(&snapshot) {
-                let _ = write!(text, "\n### {name} {index}: {question}\n{}", printed(&report));
+    let filter = std::env::args().nth(1).unwrap_or_default();
+    let situations: Vec<_> = recorded().into_iter().chain(simulated()).filter(|it| it.0.contains(&filter)).collect();
+    let threads = thread::available_parallelism().map_or(1, NonZero::get);
+    for round in situations.chunks(BATCH * threads) {
+        thread::scope(|scope| {
+            let batches: Vec<_> = round.chunks(BATCH).map(|batch| scope.spawn(|| lines(batch))).collect();
+            for batch in batches {
+                print!("{}", batch.join().expect("answers without a panic"));
             }
+        });
+    }
+}
+
+fn recorded() -> Vec<(String, Situation)> {
+    let (root, mut all) = (support::project("protocol-fixtures"), Vec::new());
+    for file in recordings(&root) {
+        let name = file.strip_prefix(&root).expect("a file of the project").display();
+        for (index, line) in fs::read_to_string(&file).expect("a text file").lines().enumerate() {
+            all.push((format!("recorded {name} {index}"), Situation::Recorded(line.to_owned())));
         }
     }
-    fs::write(output, text).expect("a writable file");
+    all
+}
+
+/// Each phase as it is, with each fault, and with each hidden thing.
+fn simulated() -> Vec<(String, Situation)> {
+    let mut all = Vec::new();
+    for (phase, cluster) in clusters() {
+        let mut add = |name: String, faults: &[(NodeId, Fault)], addresses, hidden| {
+            let situation = Situation::Simulated(Box::new(happen(faults, &cluster)), addresses, hidden);
+            all.push((format!("simulated {phase}, {name} ({addresses:?})"), situation));
+        };
+        for addresses in [Addresses::All, Addresses::Bootstrap] {
+            add("healthy".to_owned(), &[], addresses, None);
+        }
+        for (fault, target, _) in Fault::ALL {
+            for (ids, addresses) in victims(fault, target) {
+                let faults: Vec<_> = ids.iter().map(|id| (*id, fault)).collect();
+                add(format!("fault {} of {ids:?}", fault.name()), &faults, addresses, None);
+            }
+        }
+        for hidden in hidden_things() {
+            add(format!("without {hidden}"), &[], Addresses::All, Some(hidden));
+        }
+    }
+    all
+}
+
+/// The sets of nodes that get this fault.
+fn victims(fault: Fault, target: FaultTarget) -> Vec<(&'static [NodeId], Addresses)> {
+    if OUTAGES.contains(&fault) {
+        let sets: [&[NodeId]; 4] = [&[2], &[3001], &[3002, 3003], &CONTROLLERS];
+        return sets.map(|ids| (ids, Addresses::All)).into_iter().chain([(sets[0], Addresses::Bootstrap)]).collect();
+    }
+    let ids: &[&[NodeId]] = match target {
+        FaultTarget::Any if !fault.is_protocol_test() => &[&[2], &[3001]],
+        FaultTarget::Any | FaultTarget::Brokers | FaultTarget::Strangers => &[&[2]],
+        FaultTarget::Controllers => &[&[3001]],
+    };
+    ids.iter().map(|ids| (*ids, Addresses::All)).collect()
+}
+
+impl Situation {
+    /// `None` if no probe asks for what is hidden.
+    fn snapshot(&self) -> Option<Snapshot> {
+        let (cluster, addresses, hidden) = match self {
+            Self::Recorded(line) => return Some(recording::read(line).expect("a recording")),
+            Self::Simulated(cluster, addresses, hidden) => (cluster, *addresses, *hidden),
+        };
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build();
+        let mut snapshot = runtime.expect("a runtime").block_on(snapshot(cluster, addresses, hidden))?;
+        let first = snapshot.probes[0].began.0;
+        for probe in &mut snapshot.probes {
+            probe.began = Timestamp(BEGIN_MS + (probe.began.0 - first));
+            probe.ended = probe.began;
+        }
+        Some(snapshot)
+    }
+}
+
+fn lines(situations: &[(String, Situation)]) -> String {
+    let mut text = String::new();
+    for (name, situation) in situations {
+        for (question, report) in situation.snapshot().map(reports).unwrap_or_default() {
+            let _ = writeln!(text, "{name}\t{question}\t{}", printed(report));
+        }
+    }
+    text
+}
+
+/// The exit code, a hash of the formats for programs, and the text for people.
+fn printed(mut report: Report) -> String {
+    let mut hash = DefaultHasher::new();
+    // The times of simulated responses differ in each run.
+    for finding in &mut report.findings {
+        let source = finding.evidence.take().map(|it| format!("{:?} {:?}", it.source, it.endpoint));
+        (finding.id, finding.status, finding.subject, finding.observed, &finding.message, source).hash(&mut hash);
+    }
+    let [json, nagios, human] =
+        [Format::Json, Format::Nagios, Format::Human].map(|format| render(&report, format, Style::default(), &[]));
+    (json, nagios).hash(&mut hash);
+    format!("{}\t{:016x}\t{}", exit::for_report(&report).code, hash.finish(), human.replace('\n', "\\n"))
+}
+
+fn reports(mut snapshot: Snapshot) -> Vec<(String, Report)> {
+    let mut reports = about_state(&snapshot);
+    reports.extend(about_gates(&snapshot, "", |_| true));
+    snapshot.expected.controllers_stopped = true;
+    reports.extend(about_gates(&snapshot, " --controllers-stopped", |name| name == "rollback"));
+    snapshot.expected.controllers_stopped = false;
+    snapshot.expected.accepted = Waiver::iter().collect();
+    reports.extend(about_gates(&snapshot, " --accept", |name| !name.ends_with("-controller")));
+    reports
+}
+
+fn about_state(snapshot: &Snapshot) -> Vec<(String, Report)> {
+    let mut reports = vec![
+        ("status".to_owned(), status(snapshot, Some(Duration::from_hours(1)))),
+        ("plan".to_owned(), plan(snapshot, Times::default())),
+        ("health".to_owned(), health(snapshot)),
+    ];
+    reports.extend(NODES.map(|node| (format!("health {node}"), node_health(node, snapshot))));
+    let with_health = Options { only: None, with_health: true };
+    let only = Options { only: Some(NODES[0]), with_health: false };
+    for stage in every_stage() {
+        reports.push((stage.id.to_owned(), evaluate(stage, snapshot)));
+        reports.push((format!("{} --health", stage.id), evaluate_with(stage, with_health, snapshot)));
+        reports.push((format!("{} --only", stage.id), evaluate_with(stage, only, snapshot)));
+    }
+    reports
+}
+
+fn about_gates(snapshot: &Snapshot, flag: &str, is_asked: fn(&str) -> bool) -> Vec<(String, Report)> {
+    let mut reports = Vec::new();
+    for gate in GATES.iter().filter(|gate| is_asked(gate.name())) {
+        let ask = |(name, arguments)| (format!("{} {name}{flag}", gate.id), ask(gate, &arguments, snapshot));
+        reports.extend(arguments(gate.parameter).into_iter().map(ask));
+    }
+    reports
 }
 
 /// Each line of a `looks` file is a recording.
@@ -50,30 +196,6 @@ fn recordings(folder: &Path) -> Vec<PathBuf> {
     }
     files.sort();
     files
-}
-
-fn printed(report: &Report) -> String {
-    let json = render(report, Format::Json, Style { findings: true, ..Style::default() }, &[]);
-    let human = render(report, Format::Human, Style::default(), &[]);
-    let nagios = render(report, Format::Nagios, Style::default(), &[]);
-    format!("{json}{human}{nagios}exit code {}\n", exit::for_report(report).code)
-}
-
-fn reports(snapshot: &Snapshot) -> Vec<(String, Report)> {
-    let mut reports = vec![("status".to_owned(), status(snapshot, Some(Duration::from_hours(1))))];
-    let with_health = Options { only: None, with_health: true };
-    let only = Options { only: Some(NODES[0]), with_health: false };
-    for stage in every_stage() {
-        reports.push((stage.id.to_owned(), evaluate(stage, snapshot)));
-        reports.push((format!("{} --health", stage.id), evaluate_with(stage, with_health, snapshot)));
-        reports.push((format!("{} --only", stage.id), evaluate_with(stage, only, snapshot)));
-    }
-    reports.push(("health".to_owned(), health(snapshot)));
-    for gate in GATES {
-        let ask = |(name, arguments)| (format!("{} {name}", gate.id), ask(gate, &arguments, snapshot));
-        reports.extend(arguments(gate.parameter).into_iter().map(ask));
-    }
-    reports
 }
 
 /// Several arguments for a gate, each with its name.
