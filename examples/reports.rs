@@ -10,7 +10,8 @@ use std::path::{Path, PathBuf};
 use std::thread;
 use std::time::Duration;
 
-use kraft_check::judge::question::{Arguments, Parameter};
+use kraft_check::engine::gate::{Arguments, Parameter};
+use kraft_check::facts::subject::{Member, Subject};
 use kraft_check::probe::snapshot::{Endpoint, NodeId, Snapshot, Timestamp, Waiver, recording};
 use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::health::node::node_health;
@@ -20,7 +21,6 @@ use kraft_check::questions::migration::status::status;
 use kraft_check::questions::{GATES, ask, every_stage};
 use kraft_check::render::{Format, Style, render};
 use kraft_check::report::{Report, exit};
-use kraft_check::signals::subject::{Member, Subject};
 use kraft_check::simulator::{Cluster, Fault, FaultTarget};
 use strum::IntoEnumIterator;
 use support::simulated::BEGIN_MS;

@@ -14,7 +14,9 @@ pub mod health;
 pub mod known_defects;
 pub mod manual_steps;
 pub mod notice;
+pub mod question;
 pub mod registration;
+pub mod remedies;
 pub mod risk;
 pub mod scope;
 pub mod server_file;
@@ -31,11 +33,11 @@ use strum::IntoStaticStr;
 use crate::checks::cause::Cause;
 use crate::checks::conditions::Condition;
 use crate::checks::manual_steps::ManualStep;
+use crate::checks::remedies::{Alternative, Remedy};
 use crate::checks::risk::Risk;
 use crate::checks::scope::Scope;
-use crate::remedies::{Alternative, Remedy};
-use crate::signals::assertion::Assertion;
-use crate::signals::view::ClusterView;
+use crate::facts::assertion::Assertion;
+use crate::facts::view::ClusterView;
 
 /// What every check must state. [`check`] turns it into a [`Check`], whose methods add the optional parts.
 ///

@@ -4,16 +4,14 @@
 
 #![cfg_attr(not(test), deny(clippy::unwrap_used, clippy::expect_used, clippy::panic, clippy::indexing_slicing))]
 
-pub mod advice;
-pub mod answer;
 pub mod checks;
 pub mod cli;
 pub mod commands;
-pub mod judge;
+pub mod engine;
+pub mod facts;
 pub mod kafka;
 pub mod probe;
 pub mod questions;
-pub mod remedies;
 pub mod render;
 pub mod report;
 pub mod signals;

@@ -19,22 +19,22 @@ use strum::IntoStaticStr;
 
 use crate::checks::Severity;
 use crate::checks::cause::{Cause, CauseStatus, DriverCondition};
+use crate::checks::question::{Question, Topic};
+use crate::facts::evidence::Evidence;
+use crate::facts::presence::Presence;
+use crate::facts::subject::Subject;
+use crate::facts::values::{BrokerMode, Phase};
 use crate::kafka::model::SIMULATED_ID_PREFIX;
 use crate::kafka::server_properties::edit::Difference;
 use crate::probe::snapshot::{Endpoint, Error, ErrorKind, NodeId, Timestamp};
-use crate::remedies::question::{Question, Topic};
 use crate::report::action::Action;
 use crate::report::connection::Connection;
 use crate::report::roadmap::Roadmap;
 use crate::report::summary::{Clause, Summary};
 use crate::report::wait::WaitSummary;
-use crate::signals::evidence::Evidence;
-use crate::signals::presence::Presence;
 use crate::signals::quorum::UpgradeLimit;
-use crate::signals::rollback_step::Rollback;
+use crate::signals::reversibility::Rollback;
 use crate::signals::stop::interruptions::Interruptions;
-use crate::signals::subject::Subject;
-use crate::signals::values::{BrokerMode, Phase};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, IntoStaticStr)]
 #[strum(serialize_all = "snake_case")]

@@ -6,19 +6,19 @@ use serde_json::json;
 
 use crate::checks::manual_steps::ManualStep;
 use crate::checks::notice::{Notice, Occasion, WarningText, warn};
+use crate::checks::remedies::Remedy;
+use crate::checks::remedies::caution::When;
+use crate::checks::remedies::commands::{alter, bootstrap_server, reassign};
+use crate::checks::remedies::tool_command::{Target, ToolCommand};
 use crate::checks::scope::Scope::Cluster;
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
+use crate::facts::subject::{Subject, join, list};
+use crate::facts::view::ClusterView;
 use crate::probe::snapshot::{Disk, ErrorKind, NodeId};
 use crate::probe::throttles::{FOLLOWER, LEADER};
-use crate::remedies::Remedy;
-use crate::remedies::caution::When;
-use crate::remedies::commands::{alter, bootstrap_server, reassign};
-use crate::remedies::tool_command::{Target, ToolCommand};
 use crate::signals::configuration::broker_configs;
 use crate::signals::disks::{almost_full, free_space};
-use crate::signals::subject::{Subject, join, list};
 use crate::signals::throttles::{THROTTLED_REPLICAS, Throttles, brokers_with_rate};
-use crate::signals::view::ClusterView;
 
 const THROTTLES: &ManualStep = &ManualStep {
     command: "kafka-configs.sh --bootstrap-server $BROKER --describe \\\n  --entity-type topics | grep -e '^Dynamic' -e throttled",

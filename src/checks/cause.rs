@@ -3,9 +3,9 @@
 use std::fmt;
 
 use crate::checks::Severity;
-use crate::remedies::Remedy;
-use crate::signals::subject::Subject;
-use crate::signals::view::ClusterView;
+use crate::checks::remedies::Remedy;
+use crate::facts::subject::Subject;
+use crate::facts::view::ClusterView;
 
 #[derive(Debug)]
 pub struct Cause {

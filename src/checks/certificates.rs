@@ -2,11 +2,11 @@
 
 use crate::checks::manual_steps::CERTIFICATE_DATES;
 use crate::checks::notice::{Notice, WarningText, warn};
+use crate::checks::remedies::{Remedy, Targets};
 use crate::checks::scope::Scope;
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
-use crate::remedies::{Remedy, Targets};
+use crate::facts::subject::{Subject, dedup_nodes, list};
 use crate::signals::certificates::{CERTIFICATE_EXPIRED, date, expiring, needed_listeners};
-use crate::signals::subject::{Subject, dedup_nodes, list};
 
 /// Part of health. Every gate that stops a node also checks it for this node.
 pub(crate) const CERTIFICATES_VALID: Check = check(Definition {

@@ -1,18 +1,18 @@
 //! Conditions under which a check applies.
 
+use crate::facts::brokers::{ANSWERS_AS_BROKER, BROKER_MODE, BROKER_ON_ZOOKEEPER};
+use crate::facts::cluster::CLUSTER_MATCH;
+use crate::facts::migration_state::MIGRATION_STATE;
+use crate::facts::subject::Subject;
+use crate::facts::truth::{all, not};
+use crate::facts::values::{BrokerMode, ClusterMatch, Phase, ZkMigrationState};
+use crate::facts::view::ClusterView;
+use crate::facts::zookeeper::is_readable;
+use crate::facts::{SignalResult, measured};
 use crate::probe::snapshot::{ErrorKind, Node, NodeId, NodeKind};
-use crate::signals::brokers::{ANSWERS_AS_BROKER, BROKER_MODE, BROKER_ON_ZOOKEEPER};
-use crate::signals::cluster::CLUSTER_MATCH;
 use crate::signals::configuration::configs;
-use crate::signals::migration_state::MIGRATION_STATE;
 use crate::signals::quorum::LIVE_LEADER;
-use crate::signals::subject::Subject;
 use crate::signals::topics::TOPIC_COUNT;
-use crate::signals::truth::{all, not};
-use crate::signals::values::{BrokerMode, ClusterMatch, Phase, ZkMigrationState};
-use crate::signals::view::ClusterView;
-use crate::signals::zookeeper::is_readable;
-use crate::signals::{SignalResult, measured};
 
 #[derive(Debug, Clone, Copy)]
 pub struct Condition {

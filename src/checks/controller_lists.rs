@@ -4,19 +4,18 @@ use std::collections::BTreeMap;
 
 use crate::checks::manual_steps::{CONTROLLER_LIST, STATUS};
 use crate::checks::notice::{Notice, warn};
+use crate::checks::question::Question;
+use crate::checks::remedies::caution::When;
+use crate::checks::remedies::config_changes::own_value;
+use crate::checks::remedies::{Assignments, ConfigChange, Pace, Remedy};
 use crate::checks::scope::Scope::KnownBrokers;
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
-use crate::remedies::Assignments;
-use crate::remedies::caution::When;
-use crate::remedies::config_changes::own_value;
-use crate::remedies::question::Question;
-use crate::remedies::{ConfigChange, Pace, Remedy};
+use crate::facts::subject::{Subject, list};
+use crate::facts::view::ClusterView;
 use crate::signals::quorum::{BOOTSTRAP_SERVERS, VOTERS};
 use crate::signals::stop::controller_lists::{
     Contact, LISTS_ONLY_GONE, LISTS_ONLY_STOPPING, complete_list, controller_list, dependent_brokers, stops_controller,
 };
-use crate::signals::subject::{Subject, list};
-use crate::signals::view::ClusterView;
 
 const SOURCE: &str = "KafkaRaftClient.java: observers fetch from the bootstrap servers; KAFKA-18149";
 

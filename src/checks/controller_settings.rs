@@ -2,14 +2,14 @@
 
 use crate::checks::conditions::{Condition, applies, reports_configuration};
 use crate::checks::manual_steps::CONTROLLER_SETTINGS;
+use crate::checks::remedies::config_changes::add_settings;
+use crate::checks::remedies::{Pace, Remedy};
 use crate::checks::scope::Scope::Controllers;
 use crate::checks::{Check, Definition, Failure, Severity, check};
+use crate::facts::assertion::Assertion;
+use crate::facts::measured;
 use crate::probe::snapshot::ErrorKind;
-use crate::remedies::config_changes::add_settings;
-use crate::remedies::{Pace, Remedy};
-use crate::signals::assertion::Assertion;
 use crate::signals::controller_settings::{MISSING_CRITICAL_SETTINGS, MISSING_SETTINGS, configs_with_sources};
-use crate::signals::measured;
 
 /// Closes the gate, because no topic suffers before the metadata migration.
 pub(crate) const CONTROLLER_HAS_SETTINGS: Check =

@@ -3,15 +3,15 @@
 use crate::checks::conditions::{Condition, applies, reports_configuration};
 use crate::checks::manual_steps::DYNAMIC_SETTINGS;
 use crate::checks::notice::{Notice, WarningText};
+use crate::checks::remedies::kraft_mode::add_lines;
+use crate::checks::remedies::{Pace, Remedy};
 use crate::checks::scope::Scope::{ExpectedBrokers, Nodes};
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
+use crate::facts::subject::{Subject, join, list};
+use crate::facts::view::ClusterView;
+use crate::facts::{SignalResult, measured};
 use crate::probe::snapshot::{Role, Waiver};
-use crate::remedies::kraft_mode::add_lines;
-use crate::remedies::{Pace, Remedy};
 use crate::signals::dynamic_settings::{DROPPED_SETTINGS, MISSING_LINES, missing_lines, role};
-use crate::signals::subject::{Subject, join, list};
-use crate::signals::view::ClusterView;
-use crate::signals::{SignalResult, measured};
 
 pub(crate) const DYNAMIC_SETTINGS_APPLIED: Check = check(Definition {
     id: "dynamic-settings-applied",

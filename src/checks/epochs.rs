@@ -2,22 +2,22 @@
 
 use crate::checks::conditions::{BROKER_ANSWERS, Condition, applies};
 use crate::checks::manual_steps::{CONTROLLER_EPOCH, CONTROLLER_ZNODE, PARTITION_STATE};
+use crate::checks::remedies::caution::When;
+use crate::checks::remedies::tool_command::ToolCommand;
+use crate::checks::remedies::zookeeper::{epoch_above, epoch_above_any, zookeeper_login, zookeeper_shell};
+use crate::checks::remedies::{Pace, Remedy, Targets};
 use crate::checks::scope::Scope::{Cluster, ExpectedBrokers};
 use crate::checks::stray_directories::STRAYS_RENAMED;
 use crate::checks::{Check, Definition, Failure, Severity, check};
+use crate::facts::brokers::REPORTED_CONTROLLER;
+use crate::facts::subject::Subject;
+use crate::facts::values::ReportedController;
+use crate::facts::view::ClusterView;
+use crate::facts::zookeeper::znodes;
+use crate::facts::{Measurement, Signal, measured, signal, unavailable, unknown};
 use crate::probe::snapshot::{ControllerEpochs, ErrorKind, StateEpoch};
 use crate::probe::zookeeper::as_zookeeper_error;
-use crate::remedies::caution::When;
-use crate::remedies::tool_command::ToolCommand;
-use crate::remedies::zookeeper::{epoch_above, epoch_above_any, zookeeper_login, zookeeper_shell};
-use crate::remedies::{Pace, Remedy, Targets};
-use crate::signals::brokers::REPORTED_CONTROLLER;
 use crate::signals::old_metadata::IGNORED_PARTITIONS;
-use crate::signals::subject::Subject;
-use crate::signals::values::ReportedController;
-use crate::signals::view::ClusterView;
-use crate::signals::zookeeper::znodes;
-use crate::signals::{Measurement, Signal, measured, signal, unavailable, unknown};
 
 pub(crate) const CONTROLLER_EPOCH_FITS: Check = check(Definition {
     id: "controller-epoch-fits",

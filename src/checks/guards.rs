@@ -4,29 +4,29 @@ use crate::checks::manual_steps::{
     BROKER_APIS, BROKER_FLAG, CLUSTER_ID_OF_BROKERS, CLUSTER_ID_OF_CONTROLLERS, CLUSTER_ID_ON_DISK, CONTROLLER_FLAG,
     CONTROLLER_ZNODE, KAFKA_VERSION, MIGRATION_ZNODE, STATE, STATE_RECORDS, STATUS, TOPIC_ZNODES, ZOOKEEPER_BROKERS,
 };
+use crate::checks::question::Question;
+use crate::checks::remedies::caution::When;
+use crate::checks::remedies::kraft_mode::move_to_kraft;
+use crate::checks::remedies::shared::{
+    CHANGE_CONTROLLER_ID, CHECK_ADDRESSES, FLAG_OR_FORMAT, FORMAT_CONTROLLERS, GIVE_UP_CONTROLLERS,
+    RESTART_IN_MIGRATION_MODE, RESTART_WITH_FLAG, ROLL_BACK,
+};
+use crate::checks::remedies::unmigrated::RECOVER_STRAYS;
+use crate::checks::remedies::{Pace, Remedy};
 use crate::checks::scope::Scope::{Cluster, Controllers, KnownBrokers, PossibleVoters, Quorum};
 use crate::checks::shared::KEEP_CONTROLLER_DATA;
 use crate::checks::shared::causes::BROKER_LOST_FLAG;
 use crate::checks::{Check, Danger, guard};
-use crate::remedies::caution::When;
-use crate::remedies::kraft_mode::move_to_kraft;
-use crate::remedies::question::Question;
-use crate::remedies::shared::{
-    CHANGE_CONTROLLER_ID, CHECK_ADDRESSES, FLAG_OR_FORMAT, FORMAT_CONTROLLERS, GIVE_UP_CONTROLLERS,
-    RESTART_IN_MIGRATION_MODE, RESTART_WITH_FLAG, ROLL_BACK,
-};
-use crate::remedies::unmigrated::RECOVER_STRAYS;
-use crate::remedies::{Pace, Remedy};
-use crate::signals::brokers::{BROKER_ON_ZOOKEEPER, LAST_KNOWN_BROKER_MODE, any_in_mode};
-use crate::signals::cluster::CLUSTER_MATCH;
-use crate::signals::control::{BROKER_NEEDS_QUORUM, BROKER_TOOK_OVER, any_broker_uses_quorum, is_controlled_by};
-use crate::signals::migration_state::{MIGRATION_STATE, POST_MIGRATION_OBSERVED, UNFINISHED_MIGRATION_OBSERVED};
+use crate::facts::brokers::{BROKER_ON_ZOOKEEPER, LAST_KNOWN_BROKER_MODE, any_in_mode};
+use crate::facts::cluster::CLUSTER_MATCH;
+use crate::facts::control::{BROKER_NEEDS_QUORUM, BROKER_TOOK_OVER, any_broker_uses_quorum, is_controlled_by};
+use crate::facts::migration_state::{MIGRATION_STATE, POST_MIGRATION_OBSERVED, UNFINISHED_MIGRATION_OBSERVED};
+use crate::facts::roles::ID_OF_ZOOKEEPER_BROKER;
+use crate::facts::values::{BrokerMode, ClusterMatch, Control, ZkMigrationState};
+use crate::facts::view::ClusterView;
 use crate::signals::quorum::{KAFKA_4_CONTROLLER, REGISTERED_MIGRATION_FLAG, RUNS_KAFKA_4, TWO_LEADERS};
-use crate::signals::roles::ID_OF_ZOOKEEPER_BROKER;
 use crate::signals::split_quorum::STANDALONE_LEADERS;
 use crate::signals::unmigrated::{UNMIGRATED_TOPICS, is_migration_skipped};
-use crate::signals::values::{BrokerMode, ClusterMatch, Control, ZkMigrationState};
-use crate::signals::view::ClusterView;
 
 pub static GUARDS: &[Check] = &[
     guard(Danger {

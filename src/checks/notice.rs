@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use crate::checks::Check;
 use crate::checks::manual_steps::ManualStep;
-use crate::signals::subject::Subject;
-use crate::signals::view::ClusterView;
+use crate::facts::subject::Subject;
+use crate::facts::view::ClusterView;
 
 #[derive(Debug)]
 pub struct Notice {

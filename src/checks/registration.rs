@@ -2,16 +2,16 @@
 
 use crate::checks::conditions::{Condition, applies};
 use crate::checks::manual_steps::{BROKERS, REPLICATION};
+use crate::checks::question::Question;
+use crate::checks::remedies::Remedy;
 use crate::checks::scope::Scope::ExpectedBrokers;
 use crate::checks::{Check, Definition, Failure, Severity, check};
-use crate::remedies::Remedy;
-use crate::remedies::question::Question;
-use crate::signals::brokers::BROKER_MODE;
-use crate::signals::migration_state::MIGRATION_STATE;
+use crate::facts::brokers::BROKER_MODE;
+use crate::facts::migration_state::MIGRATION_STATE;
+use crate::facts::subject::Subject;
+use crate::facts::values::{BrokerMode, QuorumRole, ZkMigrationState};
+use crate::facts::{Measurement, Signal, broker_id, measured, signal};
 use crate::signals::quorum::role;
-use crate::signals::subject::Subject;
-use crate::signals::values::{BrokerMode, QuorumRole, ZkMigrationState};
-use crate::signals::{Measurement, Signal, broker_id, measured, signal};
 
 pub(crate) const BROKER_REGISTERED: Check = check(Definition {
     id: "broker-registered",

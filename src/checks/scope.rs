@@ -1,7 +1,7 @@
 //! The nodes that a check applies to.
 
-use crate::signals::subject::Subject;
-use crate::signals::view::ClusterView;
+use crate::facts::subject::Subject;
+use crate::facts::view::ClusterView;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Scope {

@@ -2,16 +2,16 @@
 
 use crate::checks::manual_steps::{DIRECTORY_VERSION, JAAS_FILE, ManualStep, NEW_CONFIGURATION};
 use crate::checks::notice::{Notice, WarningText};
+use crate::checks::remedies::caution::{Caution, When};
+use crate::checks::remedies::{ConfigChange, Remedy};
 use crate::checks::scope::Scope::Nodes;
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
+use crate::facts::subject::{Subject, join_first};
+use crate::facts::view::ClusterView;
+use crate::facts::{Signal, signal};
 use crate::kafka::server_properties::settings::Mode;
-use crate::remedies::caution::{Caution, When};
-use crate::remedies::{ConfigChange, Remedy};
 use crate::signals::server_file::differences::differences;
 use crate::signals::server_file::{FindFlaws, NextFile, cluster, count_flaws, flaws, host, logins, mode, validity};
-use crate::signals::subject::{Subject, join_first};
-use crate::signals::view::ClusterView;
-use crate::signals::{Signal, signal};
 
 /// A later group means nothing while an earlier one fails.
 pub(crate) static GROUPS: [&[Check]; 5] = [
@@ -31,10 +31,7 @@ macro_rules! rule {
     }};
 }
 
-const fn file_check(
-    id: &'static str,
-    (assertion, remedy): (crate::signals::assertion::Assertion, Remedy),
-) -> Definition {
+const fn file_check(id: &'static str, (assertion, remedy): (crate::facts::assertion::Assertion, Remedy)) -> Definition {
     Definition {
         id,
         scope: Nodes,

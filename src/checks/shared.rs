@@ -13,33 +13,32 @@ use crate::checks::manual_steps::{
     BROKERS, CLUSTER_ID_OF_BROKERS, CLUSTER_ID_OF_CONTROLLERS, CLUSTER_ID_ON_DISK, CONTROLLER_ZNODE, MIGRATION_ZNODE,
     REPLICATION, STATE, STATUS, TOPICS, ZOOKEEPER_BROKERS,
 };
+use crate::checks::question::Question;
+use crate::checks::remedies::Remedy;
+use crate::checks::remedies::shared::{
+    CHECK_ADDRESSES, CHECK_BROKER, CHECK_QUORUM, CHECK_VOTER, CONNECT_CONTROLLERS, GIVE_UP_CONTROLLERS, RESTART_LEADER,
+    START_NODE, START_ZOOKEEPER, finish_removal,
+};
 use crate::checks::scope::Scope::{Cluster, ExpectedBrokers, ExpectedControllers, KnownBrokers, Quorum, Voters};
 use crate::checks::shared::causes::{NO_VOTE, REGISTRATION_REMAINS};
 use crate::checks::shared::root_causes::{
     BROKER_FOLLOWS_QUORUM, BROKER_GETS_METADATA, BROKERS_NOT_COMMANDED, LEADER_STAYS,
 };
 use crate::checks::{Check, Definition, Failure, Severity, check};
-use crate::remedies::Remedy;
-use crate::remedies::question::Question;
-use crate::remedies::shared::GIVE_UP_CONTROLLERS;
-use crate::remedies::shared::{
-    CHECK_ADDRESSES, CHECK_BROKER, CHECK_QUORUM, CHECK_VOTER, CONNECT_CONTROLLERS, RESTART_LEADER, START_NODE,
-    START_ZOOKEEPER, finish_removal,
-};
-use crate::signals::brokers::{BOOTSTRAP_BROKERS_IDENTIFIED, BROKER_LIST_READ};
-use crate::signals::cluster::{CLUSTER_ID_MATCHES, CLUSTER_MATCH, DECLARED};
-use crate::signals::control::{any_broker_uses_quorum, is_controlled_by};
-use crate::signals::leader::FETCH_MAX;
-use crate::signals::migration_state::MIGRATING_BROKERS;
+use crate::facts::brokers::{BOOTSTRAP_BROKERS_IDENTIFIED, BROKER_LIST_READ};
+use crate::facts::cluster::{CLUSTER_ID_MATCHES, CLUSTER_MATCH, DECLARED};
+use crate::facts::control::{any_broker_uses_quorum, is_controlled_by};
+use crate::facts::leader::FETCH_MAX;
+use crate::facts::migration_state::MIGRATING_BROKERS;
+use crate::facts::values::{ClusterMatch, Control, QuorumRole};
+use crate::facts::view::ClusterView;
+use crate::facts::zookeeper::{DUAL_WRITE_ACTIVE, ZOOKEEPER_REFUSES};
 use crate::signals::quorum::{
     ANSWERS_AS_CONTROLLER, BOOTSTRAP_CONTROLLERS_IDENTIFIED, HAS_NEW_DISK, LIVE_LEADER, QUORUM_ROLE, VOTER_LAG,
 };
 use crate::signals::split_quorum::all_controllers_respond;
 use crate::signals::stop::harms::MAY_STOP;
 use crate::signals::topics::EVERY_BROKER_FOUND;
-use crate::signals::values::{ClusterMatch, Control, QuorumRole};
-use crate::signals::view::ClusterView;
-use crate::signals::zookeeper::{DUAL_WRITE_ACTIVE, ZOOKEEPER_REFUSES};
 
 pub(crate) const KEEP_CONTROLLER_DATA: &str = "Don't start the controllers with the migration flag on their old data, \
     because the elected controller then crashes. Don't delete their data if a KRaft broker uses this quorum.";

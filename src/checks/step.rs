@@ -3,19 +3,19 @@
 use crate::checks::health::{Health, health_checks_except};
 use crate::checks::manual_steps::REPLICATION;
 use crate::checks::notice::Notice;
+use crate::checks::question::Question;
+use crate::checks::remedies::Remedy;
+use crate::checks::remedies::caution::Caution;
 use crate::checks::scope::Scope;
 use crate::checks::{Check, Definition, Failure, check, unique};
+use crate::facts::assertion::Assertion;
+use crate::facts::presence::presence;
+use crate::facts::subject::Subject;
+use crate::facts::values::{BrokerMode, ZkMigrationState};
+use crate::facts::view::ClusterView;
+use crate::facts::{Known, Signal};
 use crate::kafka::server_properties::settings::Mode;
-use crate::remedies::Remedy;
-use crate::remedies::caution::Caution;
-use crate::remedies::question::Question;
-use crate::signals::assertion::Assertion;
-use crate::signals::presence::presence;
-use crate::signals::subject::Subject;
 use crate::signals::turn::{Queue, all_nodes};
-use crate::signals::values::{BrokerMode, ZkMigrationState};
-use crate::signals::view::ClusterView;
-use crate::signals::{Known, Signal};
 
 /// A state that the cluster can reach, such as a stage of the migration.
 #[derive(Debug)]

@@ -4,17 +4,17 @@ use crate::checks::certificates::CERTIFICATE_NOT_CHECKED;
 use crate::checks::controller_lists::CONTROLLER_LIST_NOT_CHECKED;
 use crate::checks::manual_steps::{BROKER_CONFIGURATION, REPLICATION, TOPIC_REPLICAS, TOPICS};
 use crate::checks::notice::{Notice, WarningText, warn};
+use crate::checks::question::Question;
+use crate::checks::remedies::{Pace, Remedy};
 use crate::checks::scope::Scope::Nodes;
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
+use crate::facts::subject::{Subject, list};
+use crate::facts::values::MinIsrs;
 use crate::probe::node::CONTROLLED_SHUTDOWN;
-use crate::remedies::question::Question;
-use crate::remedies::{Pace, Remedy};
 use crate::signals::configuration::configs;
 use crate::signals::stop::harms::NEEDED_FOR_GOOD;
 use crate::signals::stop::interruptions::{INTERRUPTED_TOPICS, Interruptions, MIN_ISR_ARRIVED, SHARED_TOPICS};
 use crate::signals::stop::majority::ENOUGH_VOTERS_REMAIN;
-use crate::signals::subject::{Subject, list};
-use crate::signals::values::MinIsrs;
 
 /// More names make a warning unreadable. The JSON report has all of them.
 const NAMES_MAX: usize = 50;

@@ -2,18 +2,18 @@
 
 use crate::checks::conditions::{BROKER_ANSWERS, Condition, MIGRATED_AND_ON_ZOOKEEPER, applies};
 use crate::checks::manual_steps::ManualStep;
+use crate::checks::remedies::caution::Caution;
+use crate::checks::remedies::{Pace, Remedy};
 use crate::checks::scope::Scope::ExpectedBrokers;
 use crate::checks::{Check, Definition, Failure, Severity, check};
+use crate::facts::brokers::REPORTED_CONTROLLER;
+use crate::facts::subject::Subject;
+use crate::facts::truth::all;
+use crate::facts::values::ReportedController;
+use crate::facts::view::ClusterView;
+use crate::facts::{Measurement, Signal, broker_id, measured, read_response, signal};
 use crate::probe::snapshot::Waiver;
-use crate::remedies::caution::Caution;
-use crate::remedies::{Pace, Remedy};
-use crate::signals::brokers::REPORTED_CONTROLLER;
 use crate::signals::old_metadata::has_old_metadata;
-use crate::signals::subject::Subject;
-use crate::signals::truth::all;
-use crate::signals::values::ReportedController;
-use crate::signals::view::ClusterView;
-use crate::signals::{Measurement, Signal, broker_id, measured, read_response, signal};
 
 pub(crate) const NO_STRAY_DIRECTORY: Check = check(Definition {
     id: "no-stray-directory",

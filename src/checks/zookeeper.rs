@@ -6,22 +6,22 @@ pub mod sessions;
 
 use crate::checks::manual_steps::{CONTROLLER_ZNODE, MIGRATION_ZNODE, ZOOKEEPER_BROKERS};
 use crate::checks::notice::{Notice, Occasion, WarningText, warn};
+use crate::checks::remedies::shared::RESTART_LEADER;
+use crate::checks::remedies::zookeeper::read_znode;
 use crate::checks::scope::Scope::Quorum;
 use crate::checks::shared::ZOOKEEPER_RUNS;
 use crate::checks::zookeeper::obstacles::ZOOKEEPER_KNOWS_MIGRATION;
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
-use crate::probe::snapshot::{Error, ErrorKind};
-use crate::remedies::shared::RESTART_LEADER;
-use crate::remedies::zookeeper::read_znode;
-use crate::signals::SignalResult;
-use crate::signals::brokers::BROKER_ON_ZOOKEEPER;
-use crate::signals::migration_state::{MIGRATION_STATE, is_migrated};
-use crate::signals::subject::Subject;
-use crate::signals::values::ZkMigrationState;
-use crate::signals::view::ClusterView;
-use crate::signals::zookeeper::{
+use crate::facts::SignalResult;
+use crate::facts::brokers::BROKER_ON_ZOOKEEPER;
+use crate::facts::migration_state::{MIGRATION_STATE, is_migrated};
+use crate::facts::subject::Subject;
+use crate::facts::values::ZkMigrationState;
+use crate::facts::view::ClusterView;
+use crate::facts::zookeeper::{
     CONTROLLERS_USE_ZOOKEEPER, DUAL_WRITE_ACTIVE, ZOOKEEPER_REFUSES, must_respond, needs_broker_settings,
 };
+use crate::probe::snapshot::{Error, ErrorKind};
 
 /// For a gate before the metadata migration.
 pub(crate) const MIGRATION_ZNODE_NOT_CHECKED: Notice =

@@ -7,12 +7,12 @@ use std::time::Duration;
 
 use strum::IntoEnumIterator;
 
+use crate::facts::subject::{Member, Subject};
 use crate::kafka::TargetRelease;
 use crate::kafka::client_properties::{config_providers, keys};
 use crate::kafka::security::secret::MASK;
 use crate::probe::snapshot::{Endpoint, Gauge, MetricName, NodeId, Waiver};
 use crate::probe::{Address, ConnectString};
-use crate::signals::subject::{Member, Subject};
 
 /// Program and arguments.
 pub type Argv = Vec<String>;

@@ -15,8 +15,10 @@ use crate::cli::waiting::WaitArgs;
 use crate::commands::observe::recorded;
 use crate::commands::server_file::ServerFile;
 use crate::commands::soak::{self, RequiredSoak};
-use crate::judge::addendum::Addendum;
-use crate::judge::question::{Arguments, Gate, Parameter};
+use crate::engine::addendum::Addendum;
+use crate::engine::gate::{Arguments, Gate, Parameter};
+use crate::facts::subject::{Subject, list};
+use crate::facts::view::ClusterView;
 use crate::kafka::server_properties::ServerProperties;
 use crate::probe::network::Network;
 use crate::probe::pool::ConnectionPool;
@@ -34,8 +36,6 @@ use crate::questions::{GATES, ask_with};
 use crate::report::settings::Settings;
 use crate::report::{Report, Verdict, exit};
 use crate::signals::process::brokers_in_rack;
-use crate::signals::subject::{Subject, list};
-use crate::signals::view::ClusterView;
 
 #[derive(Debug, Clone)]
 pub struct Goal {

@@ -3,12 +3,15 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use crate::answer::gate::server_file::change_of_step;
 use crate::cli::args::StepArgs;
 use crate::cli::config::CliError;
 use crate::cli::streams::write_like;
 use crate::cli::usage::Usage;
-use crate::judge::question::{Arguments, Gate, GateQuery};
+use crate::engine::gate::{Arguments, Gate, GateQuery};
+use crate::engine::gate_answer::server_file::change_of_step;
+use crate::facts::cluster::cluster_ids;
+use crate::facts::subject::Subject;
+use crate::facts::view::ClusterView;
 use crate::kafka::server_properties::ServerProperties;
 use crate::probe::Plan;
 use crate::probe::network::Network;
@@ -17,9 +20,6 @@ use crate::probe::snapshot::trial::Trial;
 use crate::probe::snapshot::{NodeId, Snapshot};
 use crate::probe::trial::{self, Surroundings};
 use crate::report::{Report, exit};
-use crate::signals::cluster::cluster_ids;
-use crate::signals::subject::Subject;
-use crate::signals::view::ClusterView;
 
 #[derive(Debug, Clone)]
 pub(super) struct ServerFile {

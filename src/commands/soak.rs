@@ -2,13 +2,13 @@
 
 use std::path::Path;
 
+use crate::checks::remedies::tool_command::{Tool, ToolCommand};
 use crate::cli::args::ProbeArgs;
 use crate::cli::config::{self, CliError, error_at, usage_error};
 use crate::cli::usage::Usage;
-use crate::judge::addendum::Addendum;
+use crate::engine::addendum::Addendum;
 use crate::probe::snapshot::{Depth, Snapshot};
 use crate::questions::migration::soak::{SoakPeriod, without_proof};
-use crate::remedies::tool_command::{Tool, ToolCommand};
 use crate::report::settings::{Origin, Settings};
 
 #[derive(Debug, Clone)]

@@ -7,22 +7,22 @@ pub mod permissions;
 use std::net::IpAddr;
 use std::str::FromStr;
 
-use crate::answer::coverage::find_warnings;
 use crate::checks::certificates::CERTIFICATE_EXPIRES;
 use crate::checks::notice::Occasion;
-use crate::judge::outages::outages;
+use crate::engine::coverage::find_warnings;
+use crate::engine::outages::outages;
+use crate::facts::identity::node_error;
+use crate::facts::migration_state::state_is_exact;
+use crate::facts::subject::Subject;
+use crate::facts::values::Phase;
+use crate::facts::view::ClusterView;
 use crate::kafka::error::is_network_error;
 use crate::kafka::security::{Login, Security};
 use crate::probe::security::ClientSecurity;
 use crate::probe::snapshot::{Error, ErrorKind, Gauge, Generation, MetricsPage, Node, NodeKind, Snapshot};
 use crate::questions::doctor::permissions::{Attempt, LOG, METADATA, PERMISSIONS, Permission};
 use crate::report::diagnosis::{Diagnosis, Hop, HopStatus, NodeDiagnosis};
-use crate::signals::identity::node_error;
-use crate::signals::migration_state::state_is_exact;
-use crate::signals::subject::Subject;
 use crate::signals::topics::{TOPICS_SHOWN, missing_topics};
-use crate::signals::values::Phase;
-use crate::signals::view::ClusterView;
 use crate::text::shell;
 
 /// The name of the hop to a metrics endpoint.

@@ -1,7 +1,5 @@
 //! Whether a node may restart now, whatever the restart is for. A danger that the restart cures doesn't matter.
 
-use crate::advice::rounds::Rounds;
-use crate::answer::gate::answer_in_rounds;
 use crate::checks::conditions::{Condition, DUAL_WRITE_CHECKED, applies};
 use crate::checks::dynamic_settings::{DYNAMIC_SETTINGS_KEPT, DYNAMIC_SETTINGS_UNCONFIRMED};
 use crate::checks::epochs::{CONTROLLER_EPOCH_FITS, CONTROLLER_IS_OBEYED, WITHOUT_QUORUM};
@@ -16,19 +14,21 @@ use crate::checks::stop::{MAJORITY_REMAINS, NO_SHARED_PARTITION, REPLICAS_CAN_RE
 use crate::checks::zookeeper::ZOOKEEPER_NOT_REACHED;
 use crate::checks::zookeeper::obstacles::ZOOKEEPER_NOT_RESTORED;
 use crate::checks::{Check, documentation};
-use crate::judge::addendum::Addendum;
-use crate::judge::question::{Arguments, Gate, GateQuery, Parameter, Steps};
+use crate::engine::addendum::Addendum;
+use crate::engine::advice::rounds::Rounds;
+use crate::engine::gate::{Arguments, Gate, GateQuery, Parameter, Steps};
+use crate::engine::gate_answer::answer_in_rounds;
+use crate::facts::brokers::{any_in_mode, is_on_zookeeper, zookeeper_controller};
+use crate::facts::control::BROKER_TOOK_OVER;
+use crate::facts::presence::{Presence, is_fenced, is_useless, presence};
+use crate::facts::roles::roles;
+use crate::facts::subject::{Subject, list};
+use crate::facts::truth::all;
+use crate::facts::values::BrokerMode;
+use crate::facts::view::ClusterView;
+use crate::facts::{Known, measured};
 use crate::probe::snapshot::{NodeId, Snapshot};
 use crate::report::Report;
-use crate::signals::brokers::{any_in_mode, is_on_zookeeper, zookeeper_controller};
-use crate::signals::control::BROKER_TOOK_OVER;
-use crate::signals::presence::{Presence, is_fenced, is_useless, presence};
-use crate::signals::roles::roles;
-use crate::signals::subject::{Subject, list};
-use crate::signals::truth::all;
-use crate::signals::values::BrokerMode;
-use crate::signals::view::ClusterView;
-use crate::signals::{Known, measured};
 
 /// The operator knows what the restart is for, so an open gate has no actions.
 pub static GATE: Gate = Gate {

@@ -4,19 +4,19 @@ use std::time::Duration;
 
 use crate::checks::guards::GUARDS;
 use crate::checks::health::health_checks;
-use crate::judge::check_result::verdict;
-use crate::judge::dangers;
-use crate::judge::evaluator::Evaluator;
+use crate::engine::check_result::verdict;
+use crate::engine::dangers;
+use crate::engine::evaluator::Evaluator;
+use crate::facts::Signal;
+use crate::facts::migration_state::MIGRATION_STATE;
+use crate::facts::subject::Subject;
+use crate::facts::values::ZkMigrationState;
+use crate::facts::view::ClusterView;
+use crate::facts::zookeeper::DUAL_WRITE_ACTIVE;
 use crate::probe::snapshot::{Depth, ErrorKind, Snapshot};
 use crate::questions::rollback::signals::MIGRATION_ZNODE_UNCHANGED;
 use crate::report::Verdict;
-use crate::signals::Signal;
 use crate::signals::elections::has_resigned;
-use crate::signals::migration_state::MIGRATION_STATE;
-use crate::signals::subject::Subject;
-use crate::signals::values::ZkMigrationState;
-use crate::signals::view::ClusterView;
-use crate::signals::zookeeper::DUAL_WRITE_ACTIVE;
 
 /// Delay before the second probe, which confirms a guard.
 const CONFIRM_GUARD_AFTER: Duration = Duration::from_secs(2);

@@ -2,27 +2,27 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::answer::coverage::find_warnings;
 use crate::checks::catching_up::DISK_WAS_ALMOST_FULL;
 use crate::checks::manual_steps::{REPLICATION, TOPICS_LISTED};
 use crate::checks::notice::{Notice, Occasion, warn};
+use crate::checks::remedies::shared::RESTORE_METADATA;
 use crate::checks::scope::Scope;
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
-use crate::judge::addendum::{Addendum, Objection, Weight};
-use crate::judge::check_result::evaluate_subject;
-use crate::judge::failed_requests::cluster_id;
+use crate::engine::addendum::{Addendum, Objection, Weight};
+use crate::engine::check_result::evaluate_subject;
+use crate::engine::coverage::find_warnings;
+use crate::engine::failed_requests::cluster_id;
+use crate::facts::brokers::{any_in_mode, uses_plain_zookeeper};
+use crate::facts::subject::{Subject, list};
+use crate::facts::values::{BrokerMode, Phase};
+use crate::facts::view::{ClusterView, earlier};
+use crate::facts::{Signal, Unavailable, measured, signal};
 use crate::probe::snapshot::Snapshot;
-use crate::remedies::shared::RESTORE_METADATA;
 use crate::report::FindingStatus;
 use crate::report::action::Action;
 use crate::report::comparison::{Comparison, Counterpart};
 use crate::report::text::format_age;
-use crate::signals::brokers::{any_in_mode, uses_plain_zookeeper};
 use crate::signals::content::with_recording;
-use crate::signals::subject::{Subject, list};
-use crate::signals::values::{BrokerMode, Phase};
-use crate::signals::view::{ClusterView, earlier};
-use crate::signals::{Signal, Unavailable, measured, signal};
 
 pub(crate) static NOTICES: &[Notice] = &[METADATA_LOST, DISK_WAS_ALMOST_FULL, NODES_NOT_COMPARED, NODES_CHANGED];
 

@@ -2,16 +2,16 @@
 
 pub mod command_lines;
 
-use crate::remedies::Pace;
-use crate::remedies::caution::{Caution, Phrase};
-use crate::remedies::question::Question;
+use crate::checks::question::Question;
+use crate::checks::remedies::Pace;
+use crate::checks::remedies::caution::{Caution, Phrase};
+use crate::facts::subject::{Subject, join, list};
 use crate::render::advice::command_lines::{Tools, question_words};
 use crate::render::explain::errors;
 use crate::report::action::{Action, Instruction};
 use crate::report::connection::Connection;
 use crate::report::text::{lowercase_first, sentence};
 use crate::report::{Fix, Problem, Report};
-use crate::signals::subject::{Subject, join, list};
 use crate::text::shell;
 use crate::text::template::{Details, fill};
 

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use serde::Serialize;
 
+use crate::facts::subject::{Subject, join, list};
 use crate::probe::snapshot::{GroupMember, Software, Timestamp};
 use crate::questions::upgrade::client_advice::summary;
 use crate::questions::upgrade::clients::{ClientVerdict, OldClients, OldRequests, for_clients};
@@ -17,7 +18,6 @@ use crate::report::action::Action;
 use crate::report::connection::Connection;
 use crate::report::exit::Exit;
 use crate::report::{Verdict, Warning};
-use crate::signals::subject::{Subject, join, list};
 
 /// More group members are only counted, unless all findings are requested.
 const MEMBERS_MAX: usize = 8;

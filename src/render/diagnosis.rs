@@ -2,6 +2,7 @@
 
 use serde::Serialize;
 
+use crate::facts::subject::{Subject, list};
 use crate::probe::snapshot::ErrorKind;
 use crate::questions::doctor::{MEMBERSHIP, METRICS, PLANNED};
 use crate::render::human::Text;
@@ -12,7 +13,6 @@ use crate::render::{Document, Style, explain, sanitize};
 use crate::report::diagnosis::{Diagnosis, Hop, HopStatus, NodeDiagnosis};
 use crate::report::exit::{self, Exit};
 use crate::report::text::{lowercase_first, sentence};
-use crate::signals::subject::{Subject, list};
 
 impl Document for Diagnosis {
     fn exit(&self) -> &'static Exit {

@@ -13,9 +13,7 @@ pub mod warnings;
 use serde::Serialize;
 use strum::EnumIter;
 
-use crate::answer::gate::way_out::RISK_ACCEPTED;
 use crate::checks::cause::{Cause, DriverCondition};
-use crate::checks::documentation;
 use crate::checks::documentation::{MIGRATION, MONITORING};
 use crate::checks::guards::GUARDS;
 use crate::checks::health::{HEALTH, Health, health_checks};
@@ -25,25 +23,26 @@ use crate::checks::manual_steps::{
     STATE_RECORDS, STATUS, ZOOKEEPER_BROKERS,
 };
 use crate::checks::notice::Notice;
+use crate::checks::remedies::ConfigChange;
 use crate::checks::scope::Scope;
 use crate::checks::step::{Omission, Stage};
-use crate::checks::{Check, unique};
-use crate::judge::problems::add_new;
-use crate::judge::question::{Gate, Steps};
+use crate::checks::{Check, documentation, unique};
+use crate::engine::gate::{Gate, Steps};
+use crate::engine::gate_answer::way_out::RISK_ACCEPTED;
+use crate::engine::problems::add_new;
+use crate::facts::Test;
+use crate::facts::assertion::Assertion;
+use crate::facts::subject::join;
 use crate::probe::snapshot::ErrorKind;
 use crate::questions::health::cluster;
 use crate::questions::migration::driver::DRIVER_STALLED;
 use crate::questions::migration::slow_stage::{RESUME_STAGE, SLOW_STAGE};
 use crate::questions::migration::stages::STAGES;
 use crate::questions::{GATES, every_check, every_notice, every_stage};
-use crate::remedies::ConfigChange;
 use crate::render::explain::errors::{LAST_LINES, OPEN_PORTS, Texts, texts};
 use crate::render::explain::sentences::{advice, configuration, one, sentence};
 use crate::report::exit::{self, EXITS, Exit};
 use crate::report::warning::SettingsWarning;
-use crate::signals::Test;
-use crate::signals::assertion::Assertion;
-use crate::signals::subject::join;
 use crate::text::template::uses;
 
 /// The number of suggestions for an unknown topic.

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use serde_json::value::RawValue;
 
+use crate::facts::subject::join;
 use crate::probe::snapshot::Timestamp;
 use crate::render::human::{Text, in_colour};
 use crate::render::json::{line, notes, object, times};
@@ -16,7 +17,6 @@ use crate::render::{Document, Row, Style, sanitize};
 use crate::report::exit::{self, Exit};
 use crate::report::warning::SettingsWarning;
 use crate::report::{Verdict, Warning};
-use crate::signals::subject::join;
 use crate::text::shell;
 
 /// Worst first. Any other exit code counts as unknown.

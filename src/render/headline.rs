@@ -1,11 +1,11 @@
 //! The first line of a report: what is wrong, before the answer that follows from it.
 
 use crate::checks::guards::GUARDS;
+use crate::facts::subject::Subject;
 use crate::probe::snapshot::ErrorKind;
 use crate::report::summary::{Label, Summary};
 use crate::report::text::{capitalize, lowercase_first, sentence};
 use crate::report::{Problem, Report, Verdict};
-use crate::signals::subject::Subject;
 
 pub(crate) struct Headline<'a> {
     /// Without the name of the cluster.

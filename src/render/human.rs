@@ -8,12 +8,15 @@ mod roadmap;
 
 use std::collections::BTreeSet;
 
+use crate::checks::question::Topic;
+use crate::facts::subject;
+use crate::facts::subject::{Subject, list as list_nodes};
+use crate::facts::values::{BrokerMode, Phase};
 use crate::kafka::releases::metadata_version::level_name;
 use crate::kafka::server_properties::edit::Difference;
 use crate::questions::health::releases::{RELEASE_WITH_DEFECTS, UPGRADE_UNFINISHED};
 use crate::questions::migration::stages::STAGES;
 use crate::questions::restart::LEADERS_NOT_BACK;
-use crate::remedies::question::Topic;
 use crate::render::advice::Wording;
 use crate::render::headline::{headline, tag};
 use crate::render::json::minute;
@@ -23,16 +26,13 @@ use crate::report::{
     Finding, FindingStatus, Fix, NodeLatency, NodeStatus, Problem, Report, TriedFile, Verdict, Warning,
 };
 use crate::signals::quorum::UpgradeLimit;
-use crate::signals::rollback_step::Rollback;
-use crate::signals::subject;
-use crate::signals::subject::{Subject, list as list_nodes};
-use crate::signals::values::{BrokerMode, Phase};
+use crate::signals::reversibility::Rollback;
 
 use crate::render::human::actions::next;
 
 pub(crate) use crate::render::human::actions::{all_instructions, instructions};
 pub use crate::render::human::event::event;
-pub(crate) use crate::render::human::event::{format_duration, wait_failure};
+pub(crate) use crate::render::human::event::wait_failure;
 
 /// For reference texts, which are wrapped everywhere.
 const WIDTH: usize = 80;
@@ -359,15 +359,6 @@ impl Text {
         if entries.len() > limit {
             self.line(label, &format!("{} more (-o json lists them).", entries.len() - limit));
         }
-    }
-}
-
-/// Lists the first names, and counts the rest of `total`.
-pub(crate) fn list(names: &[String], limit: usize, total: usize) -> String {
-    let listed = names.iter().take(limit).map(String::as_str).collect::<Vec<_>>().join(", ");
-    match total.saturating_sub(limit) {
-        0 => listed,
-        rest => format!("{listed} and {rest} more"),
     }
 }
 

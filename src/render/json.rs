@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use serde::Serialize;
 
+use crate::facts::evidence::Source;
 use crate::probe::snapshot::Timestamp;
 use crate::questions::migration::stages::STAGES;
 use crate::render::advice::{Wording, fix_text};
@@ -19,7 +20,6 @@ use crate::render::sanitize;
 use crate::report::exit::Exit;
 use crate::report::wait::WaitSummary;
 use crate::report::{Finding, FindingCause, NodeStatus, Problem, Report, StageStatus, Warning};
-use crate::signals::evidence::Source;
 use crate::text::shell::is_invisible;
 
 pub use crate::render::json::event::event;

@@ -1,4 +1,6 @@
-//! What several reports share: counted nouns, and aligned columns.
+//! What several reports share: counted nouns, lists, durations and aligned columns.
+
+use std::time::Duration;
 
 pub(crate) fn counted(count: usize, noun: &str) -> String {
     format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
@@ -14,4 +16,24 @@ pub(crate) fn aligned<const N: usize>(rows: &[[String; N]]) -> Vec<[String; N]> 
         row
     };
     rows.iter().map(pad).collect()
+}
+
+/// Rounds down to 1 s, below 10 s to 100 ms, and below 1 s to 1 ms.
+pub(crate) fn format_duration(time: Duration) -> String {
+    let ms = u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
+    let unit = match ms {
+        0..1_000 => 1,
+        1_000..10_000 => 100,
+        _ => 1_000,
+    };
+    humantime::format_duration(Duration::from_millis(ms / unit * unit)).to_string()
+}
+
+/// Lists the first names, and counts the rest of `total`.
+pub(crate) fn list(names: &[String], limit: usize, total: usize) -> String {
+    let listed = names.iter().take(limit).map(String::as_str).collect::<Vec<_>>().join(", ");
+    match total.saturating_sub(limit) {
+        0 => listed,
+        rest => format!("{listed} and {rest} more"),
+    }
 }

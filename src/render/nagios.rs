@@ -2,13 +2,13 @@
 //!
 //! Old receivers read only 4 KiB and display only the start of the first line.
 
+use crate::facts::subject::Subject;
 use crate::render::advice::{Medium, Wording};
 use crate::render::headline::headline;
 use crate::render::human::{nodes, wait_failure};
 use crate::render::{escape, sanitize};
 use crate::report::exit::Exit;
 use crate::report::{Progress, Report};
-use crate::signals::subject::Subject;
 use crate::text::shell;
 
 /// In characters, including performance data.

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::time::Duration;
 
+use crate::facts::subject::Subject;
 use crate::probe::snapshot::Timestamp;
 use crate::render::sanitize;
 use crate::report::exit::Exit;
 use crate::report::{NodeStatus, Report, Verdict};
-use crate::signals::subject::Subject;
 
 /// Unknown values are omitted. The collector refuses samples with a time of their own.
 pub(crate) fn report(report: &Report, exit: &Exit) -> String {

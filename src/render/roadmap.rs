@@ -2,10 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use crate::render::human::{format_duration, list};
-use crate::render::layout::counted;
+use crate::facts::subject::{Subject, join, ranges};
+use crate::render::layout::{counted, format_duration, list};
 use crate::report::roadmap::{NeededConnection, PlannedStep, Roadmap};
-use crate::signals::subject::{Subject, join, ranges};
 
 pub(crate) const POINT_OF_NO_RETURN: &str =
     "Point of no return: after the first restart of this step, the cluster can't go back to ZooKeeper.";

@@ -4,11 +4,12 @@
 
 use std::time::Duration;
 
+use crate::facts::subject::Subject;
 use crate::questions::wait::Rules;
 use crate::questions::wait::event::{FailingCheck, ProbeSummary, WaitProgress};
-use crate::render::human::{format_duration, list, word};
+use crate::render::human::word;
+use crate::render::layout::{format_duration, list};
 use crate::report::{Progress, Verdict};
-use crate::signals::subject::Subject;
 
 /// The width of the progress bar, in characters.
 const BAR: usize = 10;

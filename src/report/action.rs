@@ -1,14 +1,14 @@
 //! What to do next. An action is a value: only `render/` turns it into sentences.
 
+use crate::checks::question::Question;
+use crate::checks::remedies::caution::{Caution, Phrase, When};
+use crate::checks::remedies::tool_command::ToolCommand;
+use crate::checks::remedies::{ConfigChange, Pace, Remedy, Soak};
 use crate::checks::scope::Scope;
+use crate::facts::subject::{Subject, count_nodes, dedup_nodes};
+use crate::facts::view::ClusterView;
 use crate::probe::snapshot::trial::Trial;
 use crate::probe::snapshot::{Endpoint, ErrorKind, Waiver};
-use crate::remedies::caution::{Caution, Phrase, When};
-use crate::remedies::question::Question;
-use crate::remedies::tool_command::ToolCommand;
-use crate::remedies::{ConfigChange, Pace, Remedy, Soak};
-use crate::signals::subject::{Subject, count_nodes, dedup_nodes};
-use crate::signals::view::ClusterView;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Action {

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 
+use crate::facts::{Known, subject};
 use crate::probe::snapshot::content::{Item, Kind, Value};
 use crate::signals::content::{self, State};
-use crate::signals::{Known, subject};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]

@@ -2,9 +2,9 @@
 
 use strum::IntoStaticStr;
 
+use crate::facts::subject::Subject;
 use crate::probe::snapshot::{ErrorKind, Timestamp};
 use crate::report::Warning;
-use crate::signals::subject::Subject;
 
 #[derive(Debug, Clone)]
 pub struct Diagnosis {

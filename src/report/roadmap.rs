@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use serde::Serialize;
 
-use crate::remedies::question::Question;
+use crate::checks::question::Question;
+use crate::facts::subject::Subject;
 use crate::report::InterruptedTopics;
 use crate::report::action::Action;
-use crate::signals::subject::Subject;
 
 #[derive(Debug, Clone, Default)]
 pub struct Roadmap {

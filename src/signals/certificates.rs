@@ -2,12 +2,12 @@
 
 use std::time::{Duration, UNIX_EPOCH};
 
+use crate::facts::brokers::{BROKER_ON_ZOOKEEPER, uses_plain_zookeeper};
+use crate::facts::subject::{Subject, dedup_nodes, list};
+use crate::facts::view::ClusterView;
+use crate::facts::{Measurement, Signal, measured, signal, unknown};
 use crate::kafka::security::expiry::WARNING_DAYS;
 use crate::probe::snapshot::{ErrorKind, InnerListener, Node, NodeId, Timestamp};
-use crate::signals::brokers::{BROKER_ON_ZOOKEEPER, uses_plain_zookeeper};
-use crate::signals::subject::{Subject, dedup_nodes, list};
-use crate::signals::view::ClusterView;
-use crate::signals::{Measurement, Signal, measured, signal, unknown};
 
 /// For the cluster, all certificates count. For a node, those that matter if the nodes in the question stop.
 pub const CERTIFICATE_EXPIRED: Signal<bool> = signal("expired certificate between the nodes", |view, subject| {

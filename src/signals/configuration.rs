@@ -1,14 +1,12 @@
 //! Signals from the configuration of the nodes, for steps that Kafka would refuse.
 
-use crate::probe::snapshot::{Configs, Error, ErrorKind, Node, NodeId, NodeKind, Role, UpgradeResponses};
+use crate::facts::evidence::Evidence;
+use crate::facts::subject::Subject;
+use crate::facts::view::ClusterView;
+use crate::facts::{Known, Measurement, Signal, Unavailable, measured, read_response, signal, unavailable, unknown};
+use crate::probe::snapshot::{Configs, Error, ErrorKind, Node, NodeId, Role, UpgradeResponses};
 use crate::probe::upgrade::MIN_ISR;
-use crate::signals::brokers::{BROKER_MODE, uses_plain_zookeeper};
-use crate::signals::evidence::Evidence;
 use crate::signals::quorum::VOTERS;
-use crate::signals::subject::Subject;
-use crate::signals::view::ClusterView;
-use crate::signals::zookeeper::znodes;
-use crate::signals::{Known, Measurement, Signal, Unavailable, measured, read_response, signal, unavailable, unknown};
 
 /// Only a dynamic quorum can do without `controller.quorum.voters`.
 pub const KNOWS_VOTERS: Signal<bool> = signal("controller.quorum.voters in a static quorum", |view, subject| {
@@ -34,27 +32,6 @@ pub(crate) fn broker_configs<'a>(view: &ClusterView<'a>) -> Known<&'a Configs> {
 pub(crate) fn configs<'a>(view: &ClusterView<'a>, subject: Subject) -> Known<(&'a Configs, Evidence)> {
     let node = view.node(subject)?;
     read_response(node, &node.configs, "DescribeConfigs", "Configs")
-}
-
-/// Whether every broker uses ZooKeeper without the migration flag, no controller responds, and none has been running.
-/// A broker that is down counts only if its mode could be another one.
-pub(crate) fn has_not_started(view: &ClusterView<'_>) -> bool {
-    // Decides first, because checks ask for each of thousands of nodes.
-    if view.probe.nodes_of(NodeKind::Controller).any(|node| node.versions().is_some()) {
-        return false;
-    }
-    let has_controllers = view.probe.nodes_of(NodeKind::Controller).next().is_some();
-    let (responding, others): (Vec<&NodeId>, Vec<&NodeId>) =
-        view.known_brokers.iter().partition(|id| BROKER_MODE.read(view, Subject::Broker(**id)).is_ok());
-    // Controllers create this znode when they start, and brokers can't run KRaft without them.
-    let migration_znode = znodes(view, "/migration").map(|(znodes, _)| znodes.migration);
-    let is_excluded = !has_controllers || matches!(migration_znode, Ok(None));
-    // An offset means that an earlier attempt has migrated the metadata.
-    let have_started = has_controllers && matches!(migration_znode, Ok(Some(znode)) if znode.offset == Some(-1));
-    !responding.is_empty()
-        && responding.into_iter().all(|id| uses_plain_zookeeper(view, *id))
-        && (others.is_empty() || is_excluded)
-        && !have_started
 }
 
 /// The highest value in the file of a broker that a lower dynamic value replaces, with the broker and the lower value.

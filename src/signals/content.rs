@@ -6,17 +6,17 @@ use std::sync::Arc;
 
 use serde::Serialize;
 
+use crate::facts::brokers::uses_plain_zookeeper;
+use crate::facts::evidence::Evidence;
+use crate::facts::subject::Subject;
+use crate::facts::view::{ClusterView, earlier};
+use crate::facts::zookeeper::{DUAL_WRITE_ACTIVE, znodes};
+use crate::facts::{Known, Measurement, Signal, signal, unavailable, unknown};
 use crate::probe::snapshot::content::{Item, Items, Kind, KraftContent, Value, ZookeeperContent};
 use crate::probe::snapshot::{Error, ErrorKind, Node};
 use crate::probe::zookeeper::as_zookeeper_error;
-use crate::signals::brokers::uses_plain_zookeeper;
 use crate::signals::elections::stable_log;
-use crate::signals::evidence::Evidence;
-use crate::signals::subject::Subject;
 use crate::signals::topics::reported_topics;
-use crate::signals::view::{ClusterView, earlier};
-use crate::signals::zookeeper::{DUAL_WRITE_ACTIVE, znodes};
-use crate::signals::{Known, Measurement, Signal, signal, unavailable, unknown};
 
 /// How an item differs from the reference, which is KRaft or the earlier snapshot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use crate::facts::evidence::Evidence;
+use crate::facts::subject::Subject;
+use crate::facts::values::BrokerSetting;
+use crate::facts::view::ClusterView;
+use crate::facts::{Known, Measurement, Signal, SignalResult, signal, unknown};
 use crate::probe::controller_settings::{CONTROLLER_SETTINGS, ControllerSetting};
 use crate::probe::snapshot::{Configs, ErrorKind, NodeId};
 use crate::signals::configuration::configs;
-use crate::signals::evidence::Evidence;
-use crate::signals::subject::Subject;
-use crate::signals::values::BrokerSetting;
-use crate::signals::view::ClusterView;
-use crate::signals::{Known, Measurement, Signal, SignalResult, signal, unknown};
 
 /// Settings that only the brokers have in their files, so that Kafka's default applies.
 pub const MISSING_SETTINGS: Signal<u64> =

@@ -1,14 +1,14 @@
 //! Signals that compare two probes: a stable quorum and growing lags. The first probe is enough if it shows no lag.
 //! All quorum timestamps are from the leader's clock.
 
+use crate::facts::leader::{Leader, is_same};
+use crate::facts::log::LeaderLog;
+use crate::facts::subject::Subject;
+use crate::facts::values::Millis;
+use crate::facts::view::earlier;
+use crate::facts::zookeeper::MIGRATION_ZNODE_LEFT;
+use crate::facts::{Measurement, Signal, broker_id, brokers, controller_id, measured, signal, unknown};
 use crate::probe::snapshot::{ErrorKind, Gauge, NodeKind};
-use crate::signals::leader::{Leader, is_same};
-use crate::signals::log::LeaderLog;
-use crate::signals::subject::Subject;
-use crate::signals::values::Millis;
-use crate::signals::view::earlier;
-use crate::signals::zookeeper::MIGRATION_ZNODE_LEFT;
-use crate::signals::{Measurement, Signal, broker_id, brokers, controller_id, measured, signal, unknown};
 
 /// Records that a broker had applied in the first probe, but that the quorum doesn't have in the second. Committed
 /// records are never lost, unless controllers lost their data.

@@ -2,8 +2,8 @@
 
 use std::fmt;
 
+use crate::facts::view::ClusterView;
 use crate::probe::snapshot::{Disk, NodeId};
-use crate::signals::view::ClusterView;
 
 /// A number of bytes, printed with a decimal unit.
 #[derive(Debug, Clone, Copy)]

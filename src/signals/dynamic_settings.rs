@@ -1,14 +1,14 @@
 //! Whether a broker uses its dynamic settings, and keeps them when it starts in KRaft mode.
 
+use crate::facts::evidence::Evidence;
+use crate::facts::subject::Subject;
+use crate::facts::view::ClusterView;
+use crate::facts::{Known, Measurement, Signal, node_id, signal};
 use crate::kafka::dynamic_settings::{CLEANER_ENABLE, CLEANER_THREADS, DynamicSetting};
 use crate::kafka::server_properties::settings::without_listener;
 use crate::probe::snapshot::{Configs, Role, Waiver};
 use crate::signals::configuration::configs;
-use crate::signals::evidence::Evidence;
 use crate::signals::server_file::NextFile;
-use crate::signals::subject::Subject;
-use crate::signals::view::ClusterView;
-use crate::signals::{Known, Measurement, Signal, node_id, signal};
 
 pub const DROPPED_SETTINGS: Signal<u64> = signal("number of dynamic settings that aren't in effect", |view, node| {
     let (configs, evidence) = broker_configs(view, node)?;

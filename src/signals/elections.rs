@@ -1,11 +1,11 @@
 //! Whether the controllers keep a leader. An active controller resigns after every unexpected exception.
 
+use crate::facts::log::LeaderLog;
+use crate::facts::subject::Subject;
+use crate::facts::view::ClusterView;
+use crate::facts::{Known, Measurement, Signal, measured, signal, unknown};
 use crate::probe::snapshot::{ErrorKind, Node, NodeId, NodeKind};
 use crate::signals::deltas::LEADER_UNCHANGED;
-use crate::signals::log::LeaderLog;
-use crate::signals::subject::Subject;
-use crate::signals::view::ClusterView;
-use crate::signals::{Known, Measurement, Signal, measured, signal, unknown};
 
 /// A restart of the active controller causes one.
 const ELECTIONS_MAX: i32 = 1;

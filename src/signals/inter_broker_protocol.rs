@@ -1,12 +1,12 @@
 //! The protocol between ZooKeeper brokers, which `inter.broker.protocol.version` sets for each of them.
 
+use crate::facts::subject::{Subject, list};
+use crate::facts::truth::all;
+use crate::facts::view::ClusterView;
+use crate::facts::{Known, Measurement, Signal, SignalResult, measured, read_response, signal, unknown};
 use crate::kafka::releases::{self, Minor};
 use crate::probe::snapshot::{ApiVersions, ErrorKind, NodeId, Release, Role};
 use crate::signals::configuration::configs;
-use crate::signals::subject::{Subject, list};
-use crate::signals::truth::all;
-use crate::signals::view::ClusterView;
-use crate::signals::{Known, Measurement, Signal, SignalResult, measured, read_response, signal, unknown};
 
 pub(crate) const PROTOCOL_VERSION: &str = "inter.broker.protocol.version";
 

@@ -1,14 +1,14 @@
 //! The SASL mechanisms with which brokers and controllers can log in at each other.
 
+use crate::facts::brokers::ZK_MIGRATION_READY;
+use crate::facts::values::Phase;
+use crate::facts::view::ClusterView;
+use crate::facts::{Known, Measurement, Signal, read_response, signal, unknown};
 use crate::kafka::server_properties::settings::{
     BROKER_MECHANISM, CONTROLLER_MECHANISM, DEFAULT_MECHANISM, ListenerLogin,
 };
 use crate::probe::snapshot::{ErrorKind, Mechanisms, NodeKind};
-use crate::signals::brokers::ZK_MIGRATION_READY;
 use crate::signals::configuration::configs;
-use crate::signals::values::Phase;
-use crate::signals::view::ClusterView;
-use crate::signals::{Known, Measurement, Signal, read_response, signal, unknown};
 
 /// What the nodes of one kind accept from other nodes.
 pub(crate) struct Accepted<'a> {

@@ -1,11 +1,11 @@
 //! The `min.insync.replicas` that applies to a partition: the topic's own value, or else that of the partition's leader
 //! (`Partition.effectiveMinIsr`).
 
+use crate::facts::values::MinIsrs;
+use crate::facts::view::ClusterView;
+use crate::facts::{Known, unavailable, unknown};
 use crate::probe::snapshot::{Error, ErrorKind, MinIsr, NodeId, ReplicaSet};
 use crate::probe::upgrade::MIN_ISR;
-use crate::signals::values::MinIsrs;
-use crate::signals::view::ClusterView;
-use crate::signals::{Known, unavailable, unknown};
 
 impl<'a> MinIsrs<'a> {
     pub(crate) fn of<'v>(view: &'v ClusterView<'a>) -> &'v Self {

@@ -2,17 +2,17 @@
 
 use std::collections::BTreeMap;
 
-use crate::probe::snapshot::{ErrorKind, LeaderEpochs, NodeId, Role};
-use crate::signals::brokers::zookeeper_controller;
-use crate::signals::cluster::is_one_cluster;
-use crate::signals::deltas::{APPLIED_LATE_MAX, METADATA_LAG};
-use crate::signals::migration_state::is_migrated;
-use crate::signals::subject::Subject;
-use crate::signals::values::Phase;
-use crate::signals::view::{ClusterView, earlier};
-use crate::signals::{
+use crate::facts::brokers::zookeeper_controller;
+use crate::facts::cluster::is_one_cluster;
+use crate::facts::migration_state::is_migrated;
+use crate::facts::subject::Subject;
+use crate::facts::values::Phase;
+use crate::facts::view::{ClusterView, earlier};
+use crate::facts::{
     Known, Measurement, Signal, SignalResult, Unavailable, broker_id, measured, read_response, signal, unknown,
 };
+use crate::probe::snapshot::{ErrorKind, LeaderEpochs, NodeId, Role};
+use crate::signals::deltas::{APPLIED_LATE_MAX, METADATA_LAG};
 
 /// A change reaches the brokers at slightly different times. So a broker must differ in two probes, and learn nothing
 /// in between.

@@ -1,13 +1,13 @@
 //! The process of a node: whether it has restarted or is shutting down, and its rack.
 
+use crate::facts::brokers::{is_on_zookeeper, uses_plain_zookeeper};
+use crate::facts::subject::Subject;
+use crate::facts::view::ClusterView;
+use crate::facts::{Known, Measurement, Signal, signal, unavailable, unknown};
 use crate::probe::node::BROKER_RACK;
 use crate::probe::snapshot::{ErrorKind, Incarnation, NodeId};
 use crate::probe::zookeeper::as_zookeeper_error;
-use crate::signals::brokers::{is_on_zookeeper, uses_plain_zookeeper};
 use crate::signals::configuration::configs;
-use crate::signals::subject::Subject;
-use crate::signals::view::ClusterView;
-use crate::signals::{Known, Measurement, Signal, signal, unavailable, unknown};
 
 /// Whether a KRaft broker is in its controlled shutdown. It still responds then, and its controller still votes. The
 /// mark stays in the registration of a stopped broker, so it only counts while the broker runs, or ran a moment ago.

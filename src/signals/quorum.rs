@@ -1,18 +1,18 @@
 //! Signals of the controllers and their quorum.
 
-use crate::probe::snapshot::{
-    ApiVersions, ControllerRegistration, DiscoveredVia, ErrorKind, Generation, Node, NodeId, NodeKind, Replica,
-};
-use crate::signals::brokers::ZK_MIGRATION_READY;
-use crate::signals::leader::{FETCH_MAX, newest_claims, quorum_evidence};
-use crate::signals::subject::Subject;
-use crate::signals::topics::EVERY_BROKER_FOUND;
-use crate::signals::values::{Millis, QuorumRole};
-use crate::signals::view::ClusterView;
-use crate::signals::{
+use crate::facts::brokers::ZK_MIGRATION_READY;
+use crate::facts::leader::{FETCH_MAX, newest_claims, quorum_evidence};
+use crate::facts::subject::Subject;
+use crate::facts::values::{Millis, QuorumRole};
+use crate::facts::view::ClusterView;
+use crate::facts::{
     Known, Measurement, Signal, SignalResult, api_versions_evidence, controller_id, generation, measured,
     not_applicable, signal, unknown,
 };
+use crate::probe::snapshot::{
+    ApiVersions, ControllerRegistration, DiscoveredVia, ErrorKind, Generation, Node, NodeId, NodeKind, Replica,
+};
+use crate::signals::topics::EVERY_BROKER_FOUND;
 
 pub(crate) fn two_leaders(view: &ClusterView<'_>) -> SignalResult<bool> {
     match newest_claims(&view.index).as_slice() {

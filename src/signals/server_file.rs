@@ -9,15 +9,15 @@ pub(crate) mod validity;
 
 use std::fmt;
 
+use crate::facts::evidence::{Evidence, Source};
+use crate::facts::releases::{newest_level, running};
+use crate::facts::subject::Subject;
+use crate::facts::view::ClusterView;
+use crate::facts::{Measurement, SignalResult, unknown};
 use crate::kafka::releases::Minor;
 use crate::kafka::server_properties::settings::Settings;
 use crate::probe::snapshot::trial::Trial;
 use crate::probe::snapshot::{ErrorKind, NodeId};
-use crate::signals::evidence::{Evidence, Source};
-use crate::signals::releases::{newest_level, running};
-use crate::signals::subject::Subject;
-use crate::signals::view::ClusterView;
-use crate::signals::{Measurement, SignalResult, unknown};
 
 /// The file of one node, next to its cluster.
 #[derive(Clone, Copy)]

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use crate::facts::cluster::{cluster_ids_differ, nodes_in_other_cluster};
+use crate::facts::leader::former_addresses;
+use crate::facts::subject::{Subject, list};
+use crate::facts::view::ClusterView;
+use crate::facts::{Measurement, Signal, measured, signal};
 use crate::probe::snapshot::{Configs, Node, NodeKind};
-use crate::signals::cluster::{cluster_ids_differ, nodes_in_other_cluster};
-use crate::signals::leader::former_addresses;
-use crate::signals::subject::{Subject, list};
-use crate::signals::view::ClusterView;
-use crate::signals::{Measurement, Signal, measured, signal};
 
 /// Each is the only voter of its quorum, whatever the epochs are. One list must name them all, because a clone in `-C`
 /// also has the same cluster id.

@@ -9,11 +9,11 @@ pub mod majority;
 
 use std::collections::BTreeSet;
 
+use crate::facts::proposal::Stop;
+use crate::facts::subject::Subject;
+use crate::facts::view::ClusterView;
+use crate::facts::{Measurement, SignalResult};
 use crate::probe::snapshot::NodeId;
-use crate::signals::proposal::Stop;
-use crate::signals::subject::Subject;
-use crate::signals::view::ClusterView;
-use crate::signals::{Measurement, SignalResult};
 
 /// The node, and the others that the question stops at the same time. For the cluster, those that restart in turn.
 pub(crate) fn stopping(view: &ClusterView<'_>, node: Subject) -> BTreeSet<NodeId> {

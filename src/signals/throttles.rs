@@ -3,14 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
+use crate::facts::subject::Subject;
+use crate::facts::view::ClusterView;
+use crate::facts::{Known, Measurement, Signal, read_response, signal, unknown};
 use crate::kafka::protocol::REPLICAS_MAX;
 use crate::probe::snapshot::{ErrorKind, NodeId, Partition, TopicSetting};
 use crate::probe::throttles::{FOLLOWER, LEADER, Side, has_rate};
 use crate::signals::configuration::configs;
 use crate::signals::disks::Size;
-use crate::signals::subject::Subject;
-use crate::signals::view::ClusterView;
-use crate::signals::{Known, Measurement, Signal, read_response, signal, unknown};
 
 /// In bytes per second. `None` if the broker hides the value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

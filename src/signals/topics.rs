@@ -2,24 +2,23 @@
 //! Two brokers are queried and the worse response counts, because one can be stale.
 //! Kafka silently omits topics that the user can't describe, so the controllers' topic count is needed too.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use crate::probe::snapshot::{Error, ErrorKind, Gauge, Node, NodeId, NodeKind, Partition, Role, Topics};
-use crate::signals::brokers::{all_without_flag, any_on_zookeeper, uses_plain_zookeeper};
-use crate::signals::evidence::Evidence;
-use crate::signals::migration_state::migration_state;
-use crate::signals::subject::{Subject, list};
-use crate::signals::truth::{all, not};
-use crate::signals::unlisted::rule_out_unlisted_brokers;
-use crate::signals::values::{MinIsrs, Phase, ZkMigrationState};
-use crate::signals::view::{ClusterView, earlier};
-use crate::signals::zookeeper::znodes;
-use crate::signals::{
+use crate::facts::brokers::{all_without_flag, any_on_zookeeper, uses_plain_zookeeper};
+use crate::facts::evidence::Evidence;
+use crate::facts::migration_state::migration_state;
+use crate::facts::subject::{Subject, list};
+use crate::facts::truth::{all, not};
+use crate::facts::unlisted::rule_out_unlisted_brokers;
+use crate::facts::values::{MinIsrs, Phase, ZkMigrationState};
+use crate::facts::view::{ClusterView, earlier};
+use crate::facts::zookeeper::znodes;
+use crate::facts::{
     EXAMPLES_MAX, Known, Measurement, Signal, SignalResult, Unavailable, broker_id, is_hidden, measured, read_response,
     response_evidence, signal, unavailable, unknown,
 };
+use crate::probe::snapshot::{Error, ErrorKind, Gauge, Node, NodeId, NodeKind, Partition, Role, Topics};
 
 pub const REASSIGNMENTS: Signal<u64> = signal("number of partitions being reassigned", |view, _| reassignments(view));
 

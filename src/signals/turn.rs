@@ -6,15 +6,15 @@ pub mod rounds;
 
 use std::collections::BTreeSet;
 
+use crate::facts::brokers::BROKER_MODE;
+use crate::facts::leader::Leader;
+use crate::facts::presence::require_reached;
+use crate::facts::subject::{Subject, ranges};
+use crate::facts::values::{BrokerMode, Phase};
+use crate::facts::view::ClusterView;
+use crate::facts::{Known, Measurement, SignalResult, unknown};
 use crate::probe::snapshot::{ErrorKind, NodeId};
-use crate::signals::brokers::BROKER_MODE;
-use crate::signals::leader::Leader;
-use crate::signals::presence::require_reached;
-use crate::signals::subject::{Subject, ranges};
 use crate::signals::turn::rounds::Line;
-use crate::signals::values::{BrokerMode, Phase};
-use crate::signals::view::ClusterView;
-use crate::signals::{Known, Measurement, SignalResult, unknown};
 
 /// How far a node is with a step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

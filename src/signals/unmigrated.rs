@@ -1,13 +1,13 @@
 //! Brokers that were moved to KRaft controllers without a migration.
 
+use crate::facts::brokers::is_on_zookeeper;
+use crate::facts::cluster::cluster_ids;
+use crate::facts::evidence::{Evidence, Source};
+use crate::facts::subject::Subject;
+use crate::facts::view::ClusterView;
+use crate::facts::{Measurement, Signal, measured, signal, unavailable};
 use crate::probe::snapshot::NodeId;
 use crate::probe::zookeeper::as_zookeeper_error;
-use crate::signals::brokers::is_on_zookeeper;
-use crate::signals::cluster::cluster_ids;
-use crate::signals::evidence::{Evidence, Source};
-use crate::signals::subject::Subject;
-use crate::signals::view::ClusterView;
-use crate::signals::{Measurement, Signal, measured, signal, unavailable};
 
 /// One shared topic proves a migration. The other topics have been deleted since.
 pub(crate) const UNMIGRATED_TOPICS: Signal<u64> =

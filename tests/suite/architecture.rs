@@ -5,18 +5,16 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// From top to bottom, as in docs/developers/architecture.md.
-const FOLDERS: [&str; 15] = [
+const FOLDERS: [&str; 13] = [
     "commands",
     "cli",
     "render",
     "questions",
-    "answer",
-    "advice",
-    "judge",
+    "engine",
     "report",
     "checks",
-    "remedies",
     "signals",
+    "facts",
     "simulator",
     "probe",
     "kafka",
@@ -24,8 +22,7 @@ const FOLDERS: [&str; 15] = [
 ];
 /// The same for the folders of `questions`.
 const SUBJECTS: [&str; 5] = ["rollback", "migration", "upgrade", "membership", "health"];
-const WITHOUT_IO: [&str; 9] =
-    ["render", "questions", "answer", "advice", "judge", "report", "checks", "remedies", "signals"];
+const WITHOUT_IO: [&str; 7] = ["render", "questions", "engine", "report", "checks", "signals", "facts"];
 const IO: [&str; 8] =
     ["tokio", "std::net::Tcp", "std::fs", "std::env", "std::process", "reqwest", "::now(", "println!"];
 

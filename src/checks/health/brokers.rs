@@ -3,6 +3,7 @@
 use crate::checks::certificates::CERTIFICATES_VALID;
 use crate::checks::epochs::{CONTROLLER_EPOCH_FITS, CONTROLLER_IS_OBEYED, LEADER_OBEYS};
 use crate::checks::manual_steps::BROKERS;
+use crate::checks::remedies::shared::{CHECK_BROKER, START_NODE};
 use crate::checks::scope::Scope::ExpectedBrokers;
 use crate::checks::shared::root_causes::{
     BROKER_ADDRESS_WORKS, BROKER_GETS_METADATA, BROKERS_NOT_COMMANDED, CLUSTER_HAS_CONTROLLER,
@@ -10,8 +11,7 @@ use crate::checks::shared::root_causes::{
 use crate::checks::shared::{BROKER_IN_EXPECTED_CLUSTER, BROKER_LISTS_OTHERS, BROKERS_KNOWN, NO_UNEXPECTED_BROKER};
 use crate::checks::stray_directories::STRAYS_RENAMED;
 use crate::checks::{Check, Definition, Failure, Severity, check};
-use crate::remedies::shared::{CHECK_BROKER, START_NODE};
-use crate::signals::brokers::{ANSWERS_AS_BROKER, LISTED_BY_ALL_BROKERS};
+use crate::facts::brokers::{ANSWERS_AS_BROKER, LISTED_BY_ALL_BROKERS};
 
 pub(crate) const BROKER_RESPONDS: Check = check(Definition {
     id: "broker-answers",

@@ -2,6 +2,8 @@
 
 use crate::checks::conditions::{CONFIGURATION_REPORTED, CONTROLLERS_DECLARED_IF_ANY, CONTROLLERS_EXPECTED};
 use crate::checks::manual_steps::{CONTROLLER_CONFIGURATION, GAUGES, REPLICATION, STATUS};
+use crate::checks::remedies::shared::CHECK_VOTER;
+use crate::checks::remedies::{Pace, Remedy};
 use crate::checks::scope::Scope::{Controllers, Quorum, Voters};
 use crate::checks::shared::root_causes::LEADER_STAYS;
 use crate::checks::shared::{
@@ -9,8 +11,6 @@ use crate::checks::shared::{
     QUORUM_HAS_LEADER, SAME_CLUSTER, VOTER_CAUGHT_UP, VOTER_HAS_DISK,
 };
 use crate::checks::{Check, Definition, Failure, Severity, check};
-use crate::remedies::shared::CHECK_VOTER;
-use crate::remedies::{Pace, Remedy};
 use crate::signals::configuration::KNOWS_VOTERS;
 use crate::signals::deltas::{LEADER_UNCHANGED, VOTER_FETCHES};
 use crate::signals::topics::METADATA_ERRORS;

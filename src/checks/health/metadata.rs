@@ -4,12 +4,12 @@ use crate::checks::conditions::{BROKER_ANSWERS, CONTROLLERS_EXPECTED, USES_QUORU
 use crate::checks::dynamic_settings::DYNAMIC_SETTINGS_APPLIED;
 use crate::checks::manual_steps::{BROKERS, GAUGES, REPLICATION, STATUS, TOPICS_LISTED};
 use crate::checks::registration::BROKER_REGISTERED;
+use crate::checks::remedies::Remedy;
+use crate::checks::remedies::caution::{Caution, When};
+use crate::checks::remedies::shared::{CHECK_BROKER, RESTORE_METADATA, finish_removal};
 use crate::checks::scope::Scope::{Cluster, ExpectedBrokers, Quorum};
 use crate::checks::shared::root_causes::{BROKER_LISTS_TOPICS, CONTROLLER_HAS_MECHANISM};
 use crate::checks::{Check, Definition, Failure, Severity, check};
-use crate::remedies::Remedy;
-use crate::remedies::caution::{Caution, When};
-use crate::remedies::shared::{CHECK_BROKER, RESTORE_METADATA, finish_removal};
 use crate::signals::deltas::{APPLIED_LATE_MAX, LOST_RECORDS, METADATA_EXISTS, METADATA_LAG};
 use crate::signals::topics::{FENCED_BROKERS, TOPICS_ONLY_ON_BROKERS};
 

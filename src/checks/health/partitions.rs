@@ -5,15 +5,15 @@ use crate::checks::conditions::TOPICS_COMPARED;
 use crate::checks::manual_steps::{
     CLUSTER_DEFAULTS, GAUGES, LOG_DIRS, REASSIGNMENTS_LISTED, REPLICATION, TOPICS, TOPICS_LISTED,
 };
+use crate::checks::question::Question;
+use crate::checks::remedies::caution::Caution;
+use crate::checks::remedies::rescue::{ELECT_ONLY_REPLICA, unelected};
+use crate::checks::remedies::shared::{KEEP_MIN_ISR, WAIT_FOR_REASSIGNMENT};
+use crate::checks::remedies::{Alternative, Remedy};
 use crate::checks::scope::Scope::Cluster;
 use crate::checks::shared::root_causes::BROKERS_NOT_COMMANDED;
 use crate::checks::stop::REPLACE_REMOVED_REPLICA;
 use crate::checks::{Check, Definition, Failure, Severity, check};
-use crate::remedies::caution::Caution;
-use crate::remedies::question::Question;
-use crate::remedies::rescue::{ELECT_ONLY_REPLICA, unelected};
-use crate::remedies::shared::{KEEP_MIN_ISR, WAIT_FOR_REASSIGNMENT};
-use crate::remedies::{Alternative, Remedy};
 use crate::signals::configuration::MIN_ISR_OF_FILE_APPLIES;
 use crate::signals::inter_broker_protocol::has_misunderstood_protocol;
 use crate::signals::topics::{

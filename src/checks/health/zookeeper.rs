@@ -2,12 +2,12 @@
 
 use crate::checks::conditions::DUAL_WRITE_CHECKED;
 use crate::checks::manual_steps::GAUGES;
+use crate::checks::remedies::Remedy;
 use crate::checks::scope::Scope::Quorum;
 use crate::checks::shared::{DUAL_WRITE_WORKS, ZOOKEEPER_RUNS};
 use crate::checks::zookeeper::obstacles::ZOOKEEPER_NOT_RESTORED;
 use crate::checks::zookeeper::sessions::BROKER_HAS_SESSION;
 use crate::checks::{Check, Definition, Failure, Severity, check};
-use crate::remedies::Remedy;
 use crate::signals::deltas::ZK_WRITE_BEHIND_GROWS;
 use crate::signals::topics::ZK_WRITE_BEHIND;
 

@@ -4,12 +4,12 @@
 
 use crate::checks::cause::{Cause, CauseStatus, Proof};
 use crate::checks::scope::Scope;
-use crate::signals::brokers::{BROKER_MODE, REPORTED_CONTROLLER};
-use crate::signals::control::any_broker_uses_quorum;
+use crate::facts::brokers::{BROKER_MODE, REPORTED_CONTROLLER};
+use crate::facts::control::any_broker_uses_quorum;
+use crate::facts::subject::{Subject, list};
+use crate::facts::values::{BrokerMode, QuorumRole, ReportedController};
+use crate::facts::view::ClusterView;
 use crate::signals::quorum::QUORUM_ROLE;
-use crate::signals::subject::{Subject, list};
-use crate::signals::values::{BrokerMode, QuorumRole, ReportedController};
-use crate::signals::view::ClusterView;
 
 pub(crate) static BROKER_NOT_FOLLOWING: &[Cause] = &[
     Cause {

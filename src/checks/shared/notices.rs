@@ -13,18 +13,18 @@ use crate::checks::scope::Scope;
 use crate::checks::shared::NO_REGISTRATION_LEFT;
 use crate::checks::zookeeper::obstacles::UNSTORABLE_METADATA;
 use crate::checks::zookeeper::{DUAL_WRITE_NOT_CHECKED, DUAL_WRITE_STOPPED};
+use crate::facts::brokers::BROKER_MODE;
+use crate::facts::cluster::{CLUSTER_MATCH, cluster_ids, cluster_ids_differ, nodes_in_other_cluster};
+use crate::facts::evidence::{Evidence, Source};
+use crate::facts::identity::unusable;
+use crate::facts::migration_state::{MIGRATING_BROKERS, MIGRATION_STATE, differing_gauges};
+use crate::facts::roles::roles;
+use crate::facts::subject::{Subject, list};
+use crate::facts::values::Phase;
+use crate::facts::view::ClusterView;
 use crate::kafka::releases;
 use crate::probe::snapshot::{Endpoint, ErrorKind, Gauge, NodeId, NodeKind};
-use crate::signals::brokers::BROKER_MODE;
-use crate::signals::cluster::{CLUSTER_MATCH, cluster_ids, cluster_ids_differ, nodes_in_other_cluster};
-use crate::signals::evidence::{Evidence, Source};
-use crate::signals::identity::unusable;
-use crate::signals::migration_state::{MIGRATING_BROKERS, MIGRATION_STATE, differing_gauges};
 use crate::signals::quorum::LIVE_LEADER;
-use crate::signals::roles::roles;
-use crate::signals::subject::{Subject, list};
-use crate::signals::values::Phase;
-use crate::signals::view::ClusterView;
 
 pub static NOTICES: &[Notice] = &[
     ADDRESS_WITHOUT_ID,

@@ -3,27 +3,27 @@
 use crate::checks::conditions::{BROKER_ANSWERS, Condition, MIGRATED_AND_ON_ZOOKEEPER, applies};
 use crate::checks::epochs::{CONTROLLER_IS_OBEYED, LEADER_OBEYS};
 use crate::checks::manual_steps::{ADVERTISED, CONTROLLER_ZNODE, ManualStep, STATUS, TO_BROKERS_LOG, TOPICS_LISTED};
+use crate::checks::question::Question;
+use crate::checks::remedies::caution::{Caution, When};
+use crate::checks::remedies::config_changes::{log_in_at_brokers, own_configs};
+use crate::checks::remedies::shared::CHECK_BROKER;
+use crate::checks::remedies::{Pace, Remedy, Targets};
 use crate::checks::scope::Scope::{Cluster, Controllers, ExpectedBrokers, Quorum};
 use crate::checks::shared::ZOOKEEPER_RUNS;
 use crate::checks::shared::causes::BROKER_NOT_FOLLOWING;
 use crate::checks::stray_directories::STRAYS_RENAMED;
 use crate::checks::{Check, Definition, Failure, Severity, check};
+use crate::facts::brokers::{ADVERTISES_LOOPBACK, REPORTED_CONTROLLER, any_in_mode, inner_address};
+use crate::facts::control::{BROKER_IS_CONTROLLER, all_running_without_flag, any_broker_uses_quorum};
+use crate::facts::measured;
+use crate::facts::subject::{Subject, join};
+use crate::facts::values::{BrokerMode, ReportedController};
+use crate::facts::view::ClusterView;
 use crate::probe::certificates::inter_broker_listener;
 use crate::probe::snapshot::{Endpoint, NodeKind};
-use crate::remedies::caution::{Caution, When};
-use crate::remedies::config_changes::{log_in_at_brokers, own_configs};
-use crate::remedies::question::Question;
-use crate::remedies::shared::CHECK_BROKER;
-use crate::remedies::{Pace, Remedy, Targets};
-use crate::signals::brokers::{ADVERTISES_LOOPBACK, REPORTED_CONTROLLER, any_in_mode, inner_address};
-use crate::signals::control::{BROKER_IS_CONTROLLER, all_running_without_flag, any_broker_uses_quorum};
 use crate::signals::elections::REPEATED_ELECTIONS;
-use crate::signals::measured;
 use crate::signals::mechanisms::{Accepted, BROKERS_ENABLE_MECHANISM};
 use crate::signals::old_metadata::{MISSES_UPDATES, UNLISTED_TOPICS};
-use crate::signals::subject::{Subject, join};
-use crate::signals::values::{BrokerMode, ReportedController};
-use crate::signals::view::ClusterView;
 
 /// Without a controller that commands them, the brokers learn nothing about each other or about new leaders.
 pub(crate) static BROKERS_NOT_COMMANDED: &[Check] = &[

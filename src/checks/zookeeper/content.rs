@@ -2,12 +2,12 @@
 
 use crate::checks::manual_steps::{ACLS_LISTED, TOPIC_ZNODES};
 use crate::checks::notice::{Notice, WarningText, warn};
+use crate::checks::remedies::shared::RESTART_LEADER;
 use crate::checks::scope::Scope::Quorum;
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
-use crate::remedies::shared::RESTART_LEADER;
+use crate::facts::subject::join_first;
+use crate::facts::view::ClusterView;
 use crate::signals::content::{Difference, LACKING_IN_ZOOKEEPER, extra, lacking, with_zookeeper};
-use crate::signals::subject::join_first;
-use crate::signals::view::ClusterView;
 
 pub(crate) const ZOOKEEPER_HAS_CONTENT: Check = check(Definition {
     id: "zookeeper-has-content",

@@ -4,12 +4,12 @@ use crate::checks::manual_steps::{
     ACLS_LISTED, MIGRATION_ZNODE, PARTITION_ZNODES, SUBSCRIPTIONS_LISTED, TO_BROKERS_LOG,
 };
 use crate::checks::notice::{Notice, warn};
+use crate::checks::remedies::shared::GIVE_UP_CONTROLLERS;
+use crate::checks::remedies::zookeeper::{CREATE_ZNODES, DELETE_UNSTORABLE, RESTORE_MIGRATION_ZNODES};
 use crate::checks::scope::Scope::Quorum;
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
-use crate::remedies::shared::GIVE_UP_CONTROLLERS;
-use crate::remedies::zookeeper::{CREATE_ZNODES, DELETE_UNSTORABLE, RESTORE_MIGRATION_ZNODES};
+use crate::facts::control::{MIGRATION_FORGOTTEN, can_refill_zookeeper};
 use crate::signals::content::{TOPICS_WITHOUT_ZNODES, UNSTORABLE, unstorable};
-use crate::signals::control::{MIGRATION_FORGOTTEN, can_refill_zookeeper};
 
 const DONT_RESTART: &str = "Don't restart the active controller before that, because the next one would write nothing \
     to ZooKeeper.";

@@ -2,16 +2,16 @@
 
 use crate::checks::conditions::{Condition, applies};
 use crate::checks::manual_steps::ZOOKEEPER_BROKERS;
+use crate::checks::remedies::caution::{Caution, When};
+use crate::checks::remedies::{Pace, Remedy};
 use crate::checks::scope::Scope::ExpectedBrokers;
 use crate::checks::{Check, Definition, Failure, Severity, check};
+use crate::facts::brokers::is_on_zookeeper;
+use crate::facts::control::is_controlled_by;
+use crate::facts::values::Control;
+use crate::facts::zookeeper::znodes;
+use crate::facts::{Signal, broker_id, measured, signal, unknown};
 use crate::probe::snapshot::{DiscoveredVia, ErrorKind, Waiver};
-use crate::remedies::caution::{Caution, When};
-use crate::remedies::{Pace, Remedy};
-use crate::signals::brokers::is_on_zookeeper;
-use crate::signals::control::is_controlled_by;
-use crate::signals::values::Control;
-use crate::signals::zookeeper::znodes;
-use crate::signals::{Signal, broker_id, measured, signal, unknown};
 
 pub(crate) const BROKER_HAS_SESSION: Check = check(Definition {
     id: "broker-has-session",

@@ -4,11 +4,11 @@ use crate::cli::args::StepArgs;
 use crate::cli::config::{CliError, usage_error};
 use crate::cli::usage::Usage;
 use crate::cli::values::{GateArgument, Selector};
-use crate::judge::question::{Arguments, Gate, Parameter};
+use crate::engine::gate::{Arguments, Gate, Parameter};
+use crate::facts::subject::{Member, Subject};
 use crate::kafka::TargetRelease;
 use crate::probe::snapshot::{Endpoint, NodeId};
 use crate::questions::rollback;
-use crate::signals::subject::{Member, Subject};
 
 const NO_RELEASE: &str = "only gate upgrade takes a release";
 const NO_ADDRESS: &str = "only the gates that add, replace or remove a node take its address. Use the id alone";

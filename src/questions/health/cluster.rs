@@ -2,29 +2,29 @@
 
 use std::collections::BTreeSet;
 
-use crate::advice::stage_order::advise_in_order;
-use crate::answer::coverage::Coverage;
-use crate::answer::summary::{first_clause, no_response, summarize_health};
-use crate::answer::{Case, Inquiry, Judgement, conclude};
 use crate::checks::Check;
 use crate::checks::controller_lists::CONTROLLER_LIST_OUTDATED;
 use crate::checks::health::health_checks;
 use crate::checks::notice::Notice;
+use crate::checks::question::Question;
 use crate::checks::zookeeper::ZOOKEEPER_NOT_REACHED;
-use crate::judge::addendum::Addendum;
-use crate::judge::evaluator::Evaluator;
-use crate::judge::outages::outages;
+use crate::engine::addendum::Addendum;
+use crate::engine::advice::stage_order::advise_in_order;
+use crate::engine::conclusion::{Case, Inquiry, Judgement, conclude};
+use crate::engine::coverage::Coverage;
+use crate::engine::evaluator::Evaluator;
+use crate::engine::outages::outages;
+use crate::engine::summary::{first_clause, no_response, summarize_health};
+use crate::facts::values::Phase;
+use crate::facts::view::ClusterView;
 use crate::probe::snapshot::Snapshot;
 use crate::questions::health::clients::{SAME_ADVERTISED_ADDRESS, TOO_FEW_BROKERS};
 use crate::questions::health::quorum::{EVEN_VOTERS, QUORUM_STILL_STATIC, STATIC_LIST_LEFT};
 use crate::questions::health::releases::{MIXED_VERSIONS, RELEASE_WITH_DEFECTS, UPGRADE_UNFINISHED, UPGRADES_LIMITED};
 use crate::questions::health::settings::{MIN_ISR_DIFFERS, SETTINGS_DIFFER, TOPICS_WITH_ONE_REPLICA};
-use crate::remedies::question::Question;
 use crate::report::action::Action;
 use crate::report::summary::{Clause, Summary};
 use crate::report::{Report, Verdict};
-use crate::signals::values::Phase;
-use crate::signals::view::ClusterView;
 
 pub const TITLE: &str = "Cluster healthy";
 /// Informal summary of the health checks.

@@ -1,33 +1,33 @@
 //! Whether a single node is healthy, from the responses of this node and its leader. For the health checks of containers.
 
-use crate::advice::plan::next_actions;
-use crate::answer::coverage::Coverage;
-use crate::answer::summary::{first_clause, no_response, summarize_health};
-use crate::answer::{Case, Inquiry, Judgement, conclude};
 use crate::checks::health::brokers::BROKER_RESPONDS;
 use crate::checks::health::health_checks;
 use crate::checks::manual_steps::{BROKERS, STATUS};
+use crate::checks::question::Question;
+use crate::checks::remedies::shared::{CHECK_ADDRESSES, CHECK_BROKER, CHECK_QUORUM};
 use crate::checks::scope::Scope;
 use crate::checks::shared::CONTROLLER_ANSWERS;
 use crate::checks::{Check, Definition, Failure, Severity, check};
-use crate::judge::addendum::Addendum;
-use crate::judge::check_result::evaluate_subject;
-use crate::judge::evaluator::Evaluator;
-use crate::judge::outages::outages;
+use crate::engine::addendum::Addendum;
+use crate::engine::advice::plan::next_actions;
+use crate::engine::check_result::evaluate_subject;
+use crate::engine::conclusion::{Case, Inquiry, Judgement, conclude};
+use crate::engine::coverage::Coverage;
+use crate::engine::evaluator::Evaluator;
+use crate::engine::outages::outages;
+use crate::engine::summary::{first_clause, no_response, summarize_health};
+use crate::facts::brokers::LISTED_BY_ALL_BROKERS;
+use crate::facts::leader::FETCH_MAX;
+use crate::facts::subject::Subject;
+use crate::facts::view::ClusterView;
+use crate::facts::{Signal, controller_id, measured, signal, unknown};
 use crate::probe::snapshot::{ClusterCheck, ErrorKind, Node, NodeKind, Snapshot};
 use crate::questions::health::clients::TOO_FEW_BROKERS;
-use crate::remedies::question::Question;
-use crate::remedies::shared::{CHECK_ADDRESSES, CHECK_BROKER, CHECK_QUORUM};
 use crate::report::action::Action;
 use crate::report::summary::{Clause, Summary};
 use crate::report::{FindingStatus, Report, Verdict};
-use crate::signals::brokers::LISTED_BY_ALL_BROKERS;
 use crate::signals::configuration::configs;
-use crate::signals::leader::FETCH_MAX;
 use crate::signals::quorum::RUNS_KAFKA_4;
-use crate::signals::subject::Subject;
-use crate::signals::view::ClusterView;
-use crate::signals::{Signal, controller_id, measured, signal, unknown};
 
 pub(crate) static NODE_CHECKS: &[Check] = &[
     check(Definition {

@@ -4,9 +4,9 @@ use crate::checks::documentation;
 use crate::checks::manual_steps::{CONTROLLER_CONFIGURATION, STATUS};
 use crate::checks::notice::{Notice, warn};
 use crate::checks::scope::Scope::Nodes;
+use crate::facts::subject::{Subject, dedup_nodes};
 use crate::signals::configuration::HAS_STATIC_LIST;
 use crate::signals::quorum::{QUORUM_IS_DYNAMIC, VOTERS, is_dynamic};
-use crate::signals::subject::{Subject, dedup_nodes};
 
 /// The upgrade of `metadata.version` makes a quorum dynamic, but doesn't change the files.
 pub(crate) const STATIC_LIST_LEFT: Notice = Notice {

@@ -5,13 +5,13 @@ use crate::checks::known_defects::release_advice;
 use crate::checks::manual_steps::{FEATURES, KAFKA_VERSION, REPLICATION, STATUS};
 use crate::checks::notice::{Notice, WarningText, warn};
 use crate::checks::scope::Scope;
+use crate::facts::cluster::kafka_versions;
+use crate::facts::releases::{SUPPORTS_NEWEST_LEVEL, metadata_version, newest_level};
+use crate::facts::subject::{Subject, list};
+use crate::facts::values::Phase;
 use crate::kafka::releases::metadata_version::level_name;
 use crate::probe::snapshot::Release;
-use crate::signals::cluster::kafka_versions;
 use crate::signals::quorum::replaced;
-use crate::signals::releases::{SUPPORTS_NEWEST_LEVEL, metadata_version, newest_level};
-use crate::signals::subject::{Subject, list};
-use crate::signals::values::Phase;
 
 /// No step of a migration should start during a rolling upgrade.
 pub(crate) const MIXED_VERSIONS: Notice = Notice {

@@ -4,13 +4,13 @@
 use std::collections::BTreeMap;
 
 use crate::checks::manual_steps::REPLICATION;
+use crate::checks::remedies::Remedy;
 use crate::checks::scope::Scope;
 use crate::checks::{Check, Definition, Failure, Severity, check};
+use crate::facts::subject::Subject;
+use crate::facts::view::ClusterView;
 use crate::probe::snapshot::{Incarnation, NodeId, Snapshot};
-use crate::remedies::Remedy;
 use crate::signals::process::{NOT_RESTARTED, incarnation};
-use crate::signals::subject::Subject;
-use crate::signals::view::ClusterView;
 
 pub(crate) static RESTARTED_CHECKS: &[Check] = &[check(Definition {
     id: "nodes-restarted",

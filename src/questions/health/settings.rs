@@ -1,18 +1,17 @@
 //! Notices about settings that differ between the nodes, or that put new topics at risk.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::checks::controller_settings::CONTROLLER_HAS_SETTINGS;
 use crate::checks::documentation;
 use crate::checks::manual_steps::{CLUSTER_DEFAULTS, CONTROLLER_SETTINGS, TOPIC_REPLICAS};
 use crate::checks::notice::{Notice, warn};
 use crate::checks::scope::Scope::Controllers;
+use crate::facts::migration_state::is_migrated;
+use crate::facts::subject::{Subject, join, list};
+use crate::facts::values::MinIsrs;
 use crate::probe::controller_settings::REPLICATION_FACTOR;
 use crate::signals::controller_settings::{Difference, differences};
-use crate::signals::migration_state::is_migrated;
-use crate::signals::subject::{Subject, join, list};
-use crate::signals::values::MinIsrs;
 
 pub(crate) const SETTINGS_DIFFER: Notice = Notice {
     id: "controller-settings-differ",

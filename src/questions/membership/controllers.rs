@@ -1,16 +1,25 @@
 //! Whether a controller may be added, removed or replaced now (KIP-853).
 
-use crate::advice::actions::gate_restart;
 use crate::checks::controller_lists::list_all_voters;
 use crate::checks::dynamic_settings::{DYNAMIC_SETTINGS_KEPT, DYNAMIC_SETTINGS_UNCONFIRMED};
 use crate::checks::health::Health;
 use crate::checks::manual_steps::{REPLICATION, STATUS, TOPICS};
+use crate::checks::question::Question;
+use crate::checks::remedies::caution::{Caution, When};
+use crate::checks::remedies::shared::KEEP_DISK;
+use crate::checks::remedies::{Pace, Remedy};
 use crate::checks::scope::Scope::Controllers;
 use crate::checks::shared::{MAY_RESTART, QUORUM_HAS_LEADER, VOTER_HAS_DISK};
 use crate::checks::step::{Omission, Step};
 use crate::checks::stop::MAJORITY_REMAINS;
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
-use crate::judge::question::{Gate, GateQuery, Parameter, Steps};
+use crate::engine::advice::actions::gate_restart;
+use crate::engine::gate::{Gate, GateQuery, Parameter, Steps};
+use crate::facts::Signal;
+use crate::facts::leader::FETCH_MAX;
+use crate::facts::roles::roles;
+use crate::facts::subject::{Member, Subject};
+use crate::facts::view::ClusterView;
 use crate::questions::membership::changes::{
     add_voter, format_again, format_observer, lacks_other_controller, new_member,
 };
@@ -19,18 +28,9 @@ use crate::questions::membership::removal::{
 };
 use crate::questions::membership::remove_broker;
 use crate::questions::membership::signals::{FETCHES, IS_KNOWN, IS_NO_BROKER, OBSERVES, VOTES};
-use crate::remedies::caution::{Caution, When};
-use crate::remedies::question::Question;
-use crate::remedies::shared::KEEP_DISK;
-use crate::remedies::{Pace, Remedy};
 use crate::report::action::Action;
-use crate::signals::Signal;
-use crate::signals::leader::FETCH_MAX;
 use crate::signals::quorum::{VOTER_LAG, is_dynamic};
-use crate::signals::roles::roles;
 use crate::signals::stop::last_copy::LAST_COPIES;
-use crate::signals::subject::{Member, Subject};
-use crate::signals::view::ClusterView;
 
 pub static ADD: Gate = Gate {
     starts_controllers: true,

@@ -2,19 +2,19 @@
 
 use crate::checks::conditions::{Condition, applies};
 use crate::checks::manual_steps::{CONTROLLER_CONFIGURATION, STATUS};
+use crate::checks::question::Question;
+use crate::checks::remedies::{Pace, Remedy};
 use crate::checks::scope::Scope::{Controllers, Nodes, Quorum};
 use crate::checks::shared::{CONTROLLER_VOTES, QUORUM_HAS_LEADER};
 use crate::checks::step::Stage;
 use crate::checks::{Check, Definition, Failure, Severity, check};
+use crate::facts::measured;
+use crate::facts::subject::Subject;
 use crate::probe::snapshot::Waiver;
 use crate::questions::membership::changes::{advertise_listed_address, make_dynamic, replace_static_list};
 use crate::questions::membership::signals::ADVERTISES_LISTED_ADDRESS;
-use crate::remedies::question::Question;
-use crate::remedies::{Pace, Remedy};
 use crate::signals::configuration::HAS_STATIC_LIST;
-use crate::signals::measured;
 use crate::signals::quorum::{QUORUM_IS_DYNAMIC, can_become_dynamic, is_dynamic};
-use crate::signals::subject::Subject;
 
 pub static QUORUM_DYNAMIC: Stage = Stage {
     id: "quorum-dynamic",

@@ -3,18 +3,18 @@
 use crate::checks::conditions::{Condition, applies};
 use crate::checks::health::Health;
 use crate::checks::manual_steps::{STATUS, TOPICS};
+use crate::checks::question::Question;
+use crate::checks::remedies::Remedy;
+use crate::checks::remedies::caution::{Caution, When};
 use crate::checks::scope::Scope::{Controllers, Quorum};
 use crate::checks::step::Omission;
 use crate::checks::{Check, Definition, Failure, Severity, check};
+use crate::facts::measured;
+use crate::facts::subject::Subject;
+use crate::facts::view::ClusterView;
 use crate::questions::membership::changes::remove_voter;
 use crate::questions::membership::signals::{ONLY_REPLICAS, OTHER_VOTERS, VOTES};
-use crate::remedies::Remedy;
-use crate::remedies::caution::{Caution, When};
-use crate::remedies::question::Question;
-use crate::signals::measured;
 use crate::signals::quorum::QUORUM_IS_DYNAMIC;
-use crate::signals::subject::Subject;
-use crate::signals::view::ClusterView;
 
 /// One of two voters must leave the quorum while it runs, because the other one alone isn't a majority.
 pub(crate) fn is_one_of_two_voters(view: &ClusterView<'_>, node: Subject) -> bool {

@@ -8,11 +8,23 @@ use crate::checks::catching_up::{FREE_SPACE, REMOVE_THROTTLE};
 use crate::checks::conditions::{Condition, applies};
 use crate::checks::health::partitions::NO_REASSIGNMENT;
 use crate::checks::manual_steps::{BROKER_APIS, REPLICATION, STATUS, TOPICS};
+use crate::checks::question::Question;
+use crate::checks::remedies::Remedy;
+use crate::checks::remedies::caution::Caution;
+use crate::checks::remedies::shared::{START_NODE, WAIT_FOR_REASSIGNMENT};
 use crate::checks::scope::Scope;
 use crate::checks::shared::{MAY_RESTART, QUORUM_HAS_LEADER, ZOOKEEPER_RUNS};
 use crate::checks::step::Step;
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
-use crate::judge::question::{Gate, GateQuery, Parameter, Steps};
+use crate::engine::gate::{Gate, GateQuery, Parameter, Steps};
+use crate::facts::brokers::uses_plain_zookeeper;
+use crate::facts::control::any_broker_uses_quorum;
+use crate::facts::roles::roles;
+use crate::facts::subject::{Subject, list};
+use crate::facts::truth::{all, any, not};
+use crate::facts::values::Phase;
+use crate::facts::view::ClusterView;
+use crate::facts::{Measurement, Signal, SignalResult, broker_id, measured, signal, unknown};
 use crate::probe::snapshot::{ErrorKind, NodeId, Role};
 use crate::questions::membership::removal::{
     CAN_CHANGE, DEAD_NODES_MAY_LEAVE, LEFT_QUORUM, NO_ONLY_REPLICA, NOT_THE_ONLY_VOTER, REMOVE_VOTER, STOPS_FIRST,
@@ -23,20 +35,8 @@ use crate::questions::membership::remove_broker::notices::NOTICES;
 use crate::questions::membership::remove_broker::plan::{
     Outcome, cordoned_brokers, is_reassigning, plan, remaining_brokers,
 };
-use crate::remedies::Remedy;
-use crate::remedies::caution::Caution;
-use crate::remedies::question::Question;
-use crate::remedies::shared::{START_NODE, WAIT_FOR_REASSIGNMENT};
 use crate::report::action::Action;
-use crate::signals::brokers::uses_plain_zookeeper;
-use crate::signals::control::any_broker_uses_quorum;
-use crate::signals::roles::roles;
-use crate::signals::subject::{Subject, list};
 use crate::signals::topics::{HAS_REPLICAS, IS_REGISTERED, REASSIGNMENTS, reported_topics};
-use crate::signals::truth::{all, any, not};
-use crate::signals::values::Phase;
-use crate::signals::view::ClusterView;
-use crate::signals::{Measurement, Signal, SignalResult, broker_id, measured, signal, unknown};
 
 pub static GATE: Gate = Gate {
     parameter: Parameter::Broker,

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use crate::facts::identity::is_one_name;
+use crate::facts::roles::roles;
+use crate::facts::subject::{Subject, list};
+use crate::facts::view::{ClusterView, earlier};
+use crate::facts::{Measurement, Signal, controller_id, measured, node_id, response_evidence, signal, unknown};
 use crate::probe::snapshot::{Configs, Endpoint, ErrorKind, NodeId};
-use crate::signals::identity::is_one_name;
 use crate::signals::quorum::VOTERS;
-use crate::signals::roles::roles;
-use crate::signals::subject::{Subject, list};
-use crate::signals::view::{ClusterView, earlier};
-use crate::signals::{Measurement, Signal, controller_id, measured, node_id, response_evidence, signal, unknown};
 
 /// Hosts often have the id of their broker.
 pub const IS_NO_BROKER: Signal<bool> = signal("id that no broker has", |view, subject| {

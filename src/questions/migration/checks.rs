@@ -5,15 +5,15 @@ use crate::checks::manual_steps::{
     BROKER_APIS, BROKER_FLAG, BROKERS, DRIVER_LOG, DYNAMIC_PASSWORDS, MIGRATION_ZNODE, NEW_CONFIGURATION, REPLICATION,
     STATE, ZOOKEEPER_BROKERS,
 };
+use crate::checks::remedies::kraft_mode::{leave_zookeeper, move_to_kraft};
+use crate::checks::remedies::{Pace, Remedy};
 use crate::checks::scope::Scope::{ExpectedBrokers, Quorum};
 use crate::checks::{Check, Definition, Failure, Severity, check};
+use crate::facts::brokers::{BROKER_MODE, ZK_MIGRATION_READY};
+use crate::facts::migration_state::{ALL_BROKERS_KNOWN, MIGRATION_STATE};
+use crate::facts::values::{BrokerMode, ZkMigrationState};
 use crate::questions::migration::conditions::RUNS_KRAFT_AND_NOT_COMBINED;
 use crate::questions::migration::driver::METADATA_MIGRATION_BLOCKERS;
-use crate::remedies::kraft_mode::{leave_zookeeper, move_to_kraft};
-use crate::remedies::{Pace, Remedy};
-use crate::signals::brokers::{BROKER_MODE, ZK_MIGRATION_READY};
-use crate::signals::migration_state::{ALL_BROKERS_KNOWN, MIGRATION_STATE};
-use crate::signals::values::{BrokerMode, ZkMigrationState};
 
 pub(crate) const METADATA_MIGRATED: Check = check(Definition {
     id: "metadata-copied",

@@ -1,13 +1,13 @@
 //! What a gate says about the comparison of ZooKeeper with KRaft.
 
-use crate::judge::addendum::Addendum;
-use crate::judge::question::GateQuery;
+use crate::engine::addendum::Addendum;
+use crate::engine::gate::GateQuery;
+use crate::facts::migration_state::MIGRATION_STATE;
+use crate::facts::subject::Subject;
+use crate::facts::values::ZkMigrationState;
 use crate::report::Verdict;
 use crate::report::comparison::{Comparison, Counterpart};
 use crate::signals::content::with_zookeeper;
-use crate::signals::migration_state::MIGRATION_STATE;
-use crate::signals::subject::Subject;
-use crate::signals::values::ZkMigrationState;
 
 /// Only an open gate says why it has compared nothing. A closed one has more urgent things to say.
 pub(crate) fn comparison_with_zookeeper(query: &GateQuery<'_>, verdict: Verdict) -> Addendum {

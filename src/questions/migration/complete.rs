@@ -1,27 +1,27 @@
 //! Whether a stage is complete.
 
-use crate::advice::stage_order::advise_in_order;
-use crate::answer::coverage::Coverage;
-use crate::answer::summary::{failing_clause, first_clause, no_response, stage_clause, summarize, summarize_node};
-use crate::answer::{Case, Inquiry, Judgement, conclude};
 use crate::checks::health::health_checks;
+use crate::checks::question::Question;
 use crate::checks::step::Stage;
-use crate::judge::addendum::Addendum;
-use crate::judge::check_result::{CheckResult, evaluate_node};
-use crate::judge::evaluator::Evaluator;
-use crate::judge::outages::outages;
+use crate::engine::addendum::Addendum;
+use crate::engine::advice::stage_order::advise_in_order;
+use crate::engine::check_result::{CheckResult, evaluate_node};
+use crate::engine::conclusion::{Case, Inquiry, Judgement, conclude};
+use crate::engine::coverage::Coverage;
+use crate::engine::evaluator::Evaluator;
+use crate::engine::outages::outages;
+use crate::engine::summary::{failing_clause, first_clause, no_response, stage_clause, summarize, summarize_node};
+use crate::facts::migration_state::MIGRATION_STATE;
+use crate::facts::subject::Subject;
+use crate::facts::values::ZkMigrationState;
+use crate::facts::view::ClusterView;
 use crate::probe::snapshot::Snapshot;
 use crate::questions::health::cluster::health_coverage;
 use crate::questions::migration::position::stage_status_from;
 use crate::questions::migration::stages::STAGES;
-use crate::remedies::question::Question;
 use crate::report::action::Action;
 use crate::report::summary::{Clause, Summary};
 use crate::report::{Problem, Report, Verdict};
-use crate::signals::migration_state::MIGRATION_STATE;
-use crate::signals::subject::Subject;
-use crate::signals::values::ZkMigrationState;
-use crate::signals::view::ClusterView;
 
 /// Evaluates the stage and all guards against the last probe. An earlier probe confirms guards and shows changes.
 pub fn evaluate(stage: &'static Stage, snapshot: &Snapshot) -> Report {

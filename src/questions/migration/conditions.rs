@@ -1,15 +1,15 @@
 //! Conditions under which the checks of the migration apply.
 
 use crate::checks::conditions::{Condition, applies};
+use crate::facts::brokers::{BROKER_MODE, BROKER_ON_ZOOKEEPER, ZK_MIGRATION_READY, any_in_mode};
+use crate::facts::measured;
+use crate::facts::migration_state::MIGRATION_STATE;
+use crate::facts::releases::has_confluent_level;
+use crate::facts::roles::roles;
+use crate::facts::subject::Subject;
+use crate::facts::truth::{all, any, not};
+use crate::facts::values::{BrokerMode, ZkMigrationState};
 use crate::probe::snapshot::NodeId;
-use crate::signals::brokers::{BROKER_MODE, BROKER_ON_ZOOKEEPER, ZK_MIGRATION_READY, any_in_mode};
-use crate::signals::measured;
-use crate::signals::migration_state::MIGRATION_STATE;
-use crate::signals::releases::has_confluent_level;
-use crate::signals::roles::roles;
-use crate::signals::subject::Subject;
-use crate::signals::truth::{all, any, not};
-use crate::signals::values::{BrokerMode, ZkMigrationState};
 
 /// Controllers only need the migration flag while there is something to migrate.
 pub(crate) static MIGRATION_UNFINISHED: Condition =

@@ -1,23 +1,22 @@
 //! When an answer about the migration points to the rollback.
 
+use crate::checks::question::{Question, Topic};
+use crate::checks::remedies::Remedy;
+use crate::checks::remedies::caution::{Caution, When};
+use crate::checks::remedies::shared::ROLL_BACK;
 use crate::checks::shared::root_causes::{BROKER_FOLLOWS_QUORUM, LEADER_STAYS};
+use crate::facts::brokers;
+use crate::facts::brokers::any_in_mode;
+use crate::facts::log::LeaderLog;
+use crate::facts::migration_state::may_be_migrating;
+use crate::facts::values::{BrokerMode, Phase};
+use crate::facts::view::ClusterView;
 use crate::probe::snapshot::NodeId;
 use crate::probe::snapshot::log::MIGRATION;
 use crate::questions::migration::checks::BROKER_RUNS_KRAFT;
-use crate::remedies::Remedy;
-use crate::remedies::caution::{Caution, When};
-use crate::remedies::question::{Question, Topic};
-use crate::remedies::shared::ROLL_BACK;
 use crate::report::Problem;
 use crate::report::action::Action;
-use crate::signals::brokers;
-use crate::signals::brokers::any_in_mode;
-use crate::signals::log::LeaderLog;
-use crate::signals::migration_state::may_be_migrating;
 use crate::signals::stop::harms::has_no_leader;
-use crate::signals::values::BrokerMode;
-use crate::signals::values::Phase;
-use crate::signals::view::ClusterView;
 
 /// Whether somebody might be rolling back to ZooKeeper, while both directions are safe. Brokers move to KRaft in the order
 /// of their ids, so it is a sign if a broker entered migration mode after one with a higher id had moved to KRaft, or if

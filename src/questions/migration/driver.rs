@@ -7,16 +7,16 @@ pub mod signals;
 
 use crate::checks::Severity;
 use crate::checks::cause::{Cause, CauseStatus, DriverCondition};
+use crate::checks::remedies::{Pace, Remedy};
 use crate::checks::shared::causes::confirmed_for;
+use crate::facts::brokers::BROKER_ON_ZOOKEEPER;
+use crate::facts::migration_state::MIGRATION_STATE;
+use crate::facts::subject::Subject;
+use crate::facts::values::ZkMigrationState;
 use crate::questions::migration::driver::assessment::{
     a_broker_registered, assigned_registered, brokers_fetch, brokers_flagged, brokers_registered, confirmed,
     controllers_ready, copy_ends, driver_polls, driver_stalled, metadata_version, protocol_versions, zookeeper_login,
 };
-use crate::remedies::{Pace, Remedy};
-use crate::signals::brokers::BROKER_ON_ZOOKEEPER;
-use crate::signals::migration_state::MIGRATION_STATE;
-use crate::signals::subject::Subject;
-use crate::signals::values::ZkMigrationState;
 
 /// Id of the condition that known Kafka defects explain.
 pub const DRIVER_STALLED: &str = "driver-stalled";

@@ -1,14 +1,18 @@
 //! The gates before the four stages of the migration.
 
-use crate::advice::gate::remaining_actions;
-use crate::answer::coverage::Coverage;
-use crate::answer::gate::evaluation::evaluate_turn;
 use crate::checks::documentation;
 use crate::checks::health::Health;
 use crate::checks::scope::Scope;
 use crate::checks::step::{Omission, Stage, Step};
-use crate::judge::check_result::CheckResult;
-use crate::judge::question::{Gate, GateQuery, Parameter, Steps};
+use crate::engine::advice::gate::remaining_actions;
+use crate::engine::check_result::CheckResult;
+use crate::engine::coverage::Coverage;
+use crate::engine::gate::{Gate, GateQuery, Parameter, Steps};
+use crate::engine::gate_answer::evaluation::evaluate_turn;
+use crate::facts::control::sets_up_controller;
+use crate::facts::subject::Subject;
+use crate::facts::values::Phase;
+use crate::facts::view::ClusterView;
 use crate::probe::ContentPlan;
 use crate::probe::snapshot::Snapshot;
 use crate::questions::migration::comparison::comparison_with_zookeeper;
@@ -19,10 +23,6 @@ use crate::questions::migration::stages::brokers_migrated::{self, RUN_KRAFT};
 use crate::questions::migration::stages::finalized::{self, FINALIZE};
 use crate::questions::migration::stages::quorum_provisioned::{self, PROVISION_QUORUM};
 use crate::report::action::Action;
-use crate::signals::control::sets_up_controller;
-use crate::signals::subject::Subject;
-use crate::signals::values::Phase;
-use crate::signals::view::ClusterView;
 
 pub static QUORUM_PROVISIONED: Gate = Gate {
     stage: Some(&quorum_provisioned::QUORUM_PROVISIONED),

@@ -1,19 +1,19 @@
 //! The steps towards a stage.
 
-use crate::advice::stage_order::{EARLIER_STAGE_FIRST, advise_in_order};
-use crate::answer::coverage::Coverage;
+use crate::checks::remedies::Remedy;
+use crate::checks::remedies::caution::Caution;
+use crate::checks::remedies::shared::PROVISION_CONTROLLERS;
 use crate::checks::step::Stage;
-use crate::judge::evaluator::Evaluator;
-use crate::judge::outages::Outage;
+use crate::engine::advice::stage_order::{EARLIER_STAGE_FIRST, advise_in_order};
+use crate::engine::coverage::Coverage;
+use crate::engine::evaluator::Evaluator;
+use crate::engine::outages::Outage;
+use crate::facts::subject::Subject;
+use crate::facts::view::ClusterView;
 use crate::probe::snapshot::{Endpoint, NodeId, NodeKind};
 use crate::questions::migration::changes::{dynamic_quorum_option, format_command, new_controller};
-use crate::remedies::Remedy;
-use crate::remedies::caution::Caution;
-use crate::remedies::shared::PROVISION_CONTROLLERS;
 use crate::report::action::Action;
 use crate::signals::server_file::NextFile;
-use crate::signals::subject::Subject;
-use crate::signals::view::ClusterView;
 
 /// The actions for this stage, or for an earlier one that is incomplete again, such as after a node was replaced.
 /// `besides` is what must be right in addition to the stages.

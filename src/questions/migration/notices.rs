@@ -3,13 +3,13 @@
 use crate::checks::documentation;
 use crate::checks::manual_steps::{BROKER_CONFIGURATION, CLUSTER_ID_ON_DISK};
 use crate::checks::notice::{Notice, warn};
+use crate::checks::remedies::config_changes::{ENCODER_SECRET, EXIT_WITH_OTHER_SECRET};
 use crate::checks::scope::Scope::{Controllers, KnownBrokers};
+use crate::facts::releases::has_confluent_level;
+use crate::facts::subject::{join, list};
 use crate::kafka::model::STATIC_BROKER_CONFIG;
-use crate::remedies::config_changes::{ENCODER_SECRET, EXIT_WITH_OTHER_SECRET};
 use crate::signals::configuration::{broker_configs, configs};
 use crate::signals::controller_settings::broker_settings;
-use crate::signals::releases::has_confluent_level;
-use crate::signals::subject::{join, list};
 
 pub(crate) const CONTROLLERS_NOT_CHECKED: Notice = Notice {
     id: "controllers-not-checked",

@@ -2,17 +2,20 @@
 
 use std::time::Duration;
 
-use crate::advice::actions::{gate_restart, merge_remedies};
-use crate::advice::plan::urgent_actions;
-use crate::answer::coverage::Coverage;
-use crate::answer::summary::{first_clause, no_response, summarize};
-use crate::answer::{Case, Inquiry, Judgement, conclude};
+use crate::checks::question::{Question, Topic};
 use crate::checks::step::Step;
 use crate::checks::{Failure, unique};
-use crate::judge::addendum::Addendum;
-use crate::judge::check_result::{CheckResult, verdict, worst_first};
-use crate::judge::evaluator::Evaluator;
-use crate::judge::outages::outages;
+use crate::engine::addendum::Addendum;
+use crate::engine::advice::actions::{gate_restart, merge_remedies};
+use crate::engine::advice::plan::urgent_actions;
+use crate::engine::check_result::{CheckResult, verdict, worst_first};
+use crate::engine::conclusion::{Case, Inquiry, Judgement, conclude};
+use crate::engine::coverage::Coverage;
+use crate::engine::evaluator::Evaluator;
+use crate::engine::outages::outages;
+use crate::engine::summary::{first_clause, no_response, summarize};
+use crate::facts::migration_state::is_migrated;
+use crate::facts::values::Phase;
 use crate::probe::snapshot::Snapshot;
 use crate::questions::health::cluster::health_coverage;
 use crate::questions::migration::roadmap::Planner;
@@ -20,13 +23,10 @@ use crate::questions::migration::stages::STAGES;
 use crate::questions::migration::stages::brokers_in_migration::ENTER_MIGRATION;
 use crate::questions::migration::stages::quorum_provisioned::PROVISION_QUORUM;
 use crate::questions::migration::status_checks::STATUS_CHECKS;
-use crate::remedies::question::{Question, Topic};
 use crate::report::action::Action;
 use crate::report::roadmap::Roadmap;
 use crate::report::summary::{Clause, Label, Summary};
 use crate::report::{FindingStatus, Report, Verdict};
-use crate::signals::migration_state::is_migrated;
-use crate::signals::values::Phase;
 
 /// What only the operator knows.
 #[derive(Debug, Clone, Copy, Default)]

@@ -2,16 +2,16 @@
 
 use crate::checks::scope::Scope;
 use crate::checks::step::{Milestone, Stage};
-use crate::judge::check_result::{CheckResult, verdict};
-use crate::judge::evaluator::Evaluator;
+use crate::engine::check_result::{CheckResult, verdict};
+use crate::engine::evaluator::Evaluator;
+use crate::facts::brokers::BROKER_MODE;
+use crate::facts::migration_state::MIGRATION_STATE;
+use crate::facts::subject::Subject;
+use crate::facts::values::{BrokerMode, ZkMigrationState};
+use crate::facts::view::ClusterView;
 use crate::questions::migration::stages::{STAGES, next_stage};
 use crate::report::{Position, StageStatus, Verdict};
-use crate::signals::brokers::BROKER_MODE;
-use crate::signals::migration_state::MIGRATION_STATE;
 use crate::signals::quorum::ANSWERS_AS_CONTROLLER;
-use crate::signals::subject::Subject;
-use crate::signals::values::{BrokerMode, ZkMigrationState};
-use crate::signals::view::ClusterView;
 
 /// - `Past`: a subject is ahead of the stage's targets, and none is behind.
 /// - `Current`: the stage has started, and the next one hasn't.

@@ -2,17 +2,17 @@
 
 use crate::checks::conditions::{Condition, applies};
 use crate::checks::manual_steps::{BROKER_CONFIGURATION, KAFKA_VERSION};
+use crate::checks::remedies::shared::UPGRADE_BROKERS;
+use crate::checks::remedies::{ConfigChange, Pace, Remedy};
 use crate::checks::scope::Scope::ExpectedBrokers;
 use crate::checks::{Check, Definition, Failure, Severity, check};
+use crate::facts::measured;
+use crate::facts::subject::Subject;
+use crate::facts::view::ClusterView;
 use crate::questions::migration::signals::{
     LOG_DIRS_ALLOW_MIGRATION, PROTOCOL_ALLOWS_MIGRATION, RELEASE_CAN_MIGRATE, RELEASE_KEEPS_METADATA,
 };
-use crate::remedies::shared::UPGRADE_BROKERS;
-use crate::remedies::{ConfigChange, Pace, Remedy};
 use crate::signals::inter_broker_protocol::{HAS_HIGHEST_PROTOCOL, PROTOCOL_VERSION, highest_protocol, uses_zookeeper};
-use crate::signals::measured;
-use crate::signals::subject::Subject;
-use crate::signals::view::ClusterView;
 
 pub(crate) const RELEASE_MIGRATES: Check = check(Definition {
     id: "release-can-migrate",

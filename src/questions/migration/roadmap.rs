@@ -2,11 +2,19 @@
 
 use std::collections::BTreeMap;
 
-use crate::advice::rounds::Rounds;
 use crate::checks::Check;
+use crate::checks::question::{Question, Topic};
+use crate::checks::remedies::config_changes::{controller_listener, join_quorum, quorum_member};
+use crate::checks::remedies::kraft_mode::{leave_zookeeper, move_to_kraft, without_zookeeper};
+use crate::checks::remedies::{ConfigChange, Remedy};
 use crate::checks::scope::Scope::{Controllers, ExpectedBrokers};
-use crate::judge::check_result::{CheckResult, evaluate_subject};
-use crate::judge::question::{Arguments, Gate, GateQuery};
+use crate::engine::advice::rounds::Rounds;
+use crate::engine::check_result::{CheckResult, evaluate_subject};
+use crate::engine::gate::{Arguments, Gate, GateQuery};
+use crate::facts::proposal::Stop;
+use crate::facts::subject::Subject;
+use crate::facts::values::Phase;
+use crate::facts::view::ClusterView;
 use crate::kafka::server_properties::settings::{
     AUTHORIZER, Mode, PROTOCOL_MAP, ZOOKEEPER, ZOOKEEPER_ACLS, ZOOKEEPER_TLS,
 };
@@ -20,21 +28,13 @@ use crate::questions::migration::stages::brokers_in_migration::BROKER_IN_MIGRATI
 use crate::questions::migration::stages::finalized::CONTROLLER_FLAG_OFF;
 use crate::questions::upgrade::gates::UPGRADE;
 use crate::questions::upgrade::to_kafka_3_9::PROTOCOL_RAISED;
-use crate::remedies::config_changes::{controller_listener, join_quorum, quorum_member};
-use crate::remedies::kraft_mode::{leave_zookeeper, move_to_kraft, without_zookeeper};
-use crate::remedies::question::{Question, Topic};
-use crate::remedies::{ConfigChange, Remedy};
 use crate::report::action::Action;
 use crate::report::roadmap::{NeededConnection, PlannedStep};
 use crate::report::{FindingStatus, InterruptedTopics};
 use crate::signals::configuration::broker_configs;
-use crate::signals::proposal::Stop;
 use crate::signals::quorum::{BOOTSTRAP_SERVERS, VOTERS};
 use crate::signals::stop::interruptions::Interruptions;
-use crate::signals::subject::Subject;
 use crate::signals::turn::{Progress, Queue};
-use crate::signals::values::Phase;
-use crate::signals::view::ClusterView;
 
 /// For the count of restarts, until `-C` names the controllers.
 const USUAL_CONTROLLERS: usize = 3;

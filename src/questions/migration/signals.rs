@@ -1,21 +1,21 @@
 //! Signals for the steps of the migration: settings that Kafka would refuse, and whose turn it is.
 
+use crate::facts::brokers::ZK_MIGRATION_READY;
+use crate::facts::evidence::Evidence;
+use crate::facts::releases::metadata_version;
+use crate::facts::subject::Subject;
+use crate::facts::values::BrokerMode;
+use crate::facts::view::ClusterView;
+use crate::facts::{
+    Known, Measurement, Signal, SignalResult, broker_id, controller_id, measured, response_evidence, signal, unknown,
+};
 use crate::kafka::releases::metadata_version::{level, level_name};
 use crate::probe::certificates::inter_broker_listener;
 use crate::probe::snapshot::{ApiVersions, Configs, ErrorKind, NodeId, Waiver};
-use crate::signals::brokers::ZK_MIGRATION_READY;
 use crate::signals::configuration::{broker_configs, configs};
-use crate::signals::evidence::Evidence;
 use crate::signals::quorum::is_caught_up;
-use crate::signals::releases::metadata_version;
-use crate::signals::subject::Subject;
 use crate::signals::turn::{
     HasTaken, Progress, Queue, broker_progress, declared_brokers, queue, registered_brokers, turn,
-};
-use crate::signals::values::BrokerMode;
-use crate::signals::view::ClusterView;
-use crate::signals::{
-    Known, Measurement, Signal, SignalResult, broker_id, controller_id, measured, response_evidence, signal, unknown,
 };
 
 /// Kafka 3.4 or later.

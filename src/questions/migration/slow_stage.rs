@@ -3,17 +3,17 @@
 use std::time::Duration;
 
 use crate::checks::Severity;
+use crate::checks::remedies::Remedy;
+use crate::facts::brokers::BROKER_MODE;
+use crate::facts::subject::Subject;
+use crate::facts::values::BrokerMode;
+use crate::facts::view::ClusterView;
 use crate::probe::snapshot::NodeId;
 use crate::questions::migration::stages::STAGES;
-use crate::remedies::Remedy;
 use crate::report::action::Action;
 use crate::report::summary::Clause;
 use crate::report::text::{format_age, sentence};
 use crate::report::{Problem, StageStatus, Verdict};
-use crate::signals::brokers::BROKER_MODE;
-use crate::signals::subject::Subject;
-use crate::signals::values::BrokerMode;
-use crate::signals::view::ClusterView;
 
 pub(crate) const RESUME_STAGE: Remedy =
     Remedy::fix("Take the next step that kraft-check status shows. If the pause is intended, increase --slow-after.");

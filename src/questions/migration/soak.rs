@@ -3,17 +3,17 @@
 use std::time::Duration;
 
 use crate::checks::Severity;
-use crate::judge::addendum::{Addendum, Objection, SoakState, Weight};
-use crate::judge::check_result::finding;
-use crate::judge::failed_requests::cluster_id;
+use crate::checks::remedies::tool_command::ToolCommand;
+use crate::engine::addendum::{Addendum, Objection, SoakState, Weight};
+use crate::engine::check_result::finding;
+use crate::engine::failed_requests::cluster_id;
+use crate::facts::subject::Subject;
+use crate::facts::view::ClusterView;
 use crate::probe::snapshot::{Snapshot, Timestamp};
 use crate::questions::migration::complete::evaluate;
 use crate::questions::migration::stages::brokers_migrated::BROKERS_MIGRATED;
-use crate::remedies::tool_command::ToolCommand;
 use crate::report::text::{format_age, minute};
 use crate::report::{FindingStatus, Verdict};
-use crate::signals::subject::Subject;
-use crate::signals::view::ClusterView;
 
 /// The time before the migration is finalized. Restarts don't matter.
 #[derive(Debug, Clone)]

@@ -2,15 +2,24 @@
 
 use std::time::Duration;
 
-use crate::advice::stage_order::{advise_in_order, provision_hint};
-use crate::answer::coverage::Coverage;
-use crate::answer::summary::{count, first_clause, no_response, stage_clause, summarize_health};
-use crate::answer::{Case, Inquiry, Judgement, conclude};
+use crate::checks::question::Question;
+use crate::checks::remedies::Remedy;
+use crate::checks::remedies::caution::{Caution, When};
 use crate::checks::step::Stage;
-use crate::judge::addendum::Addendum;
-use crate::judge::check_result::{CheckResult, verdict};
-use crate::judge::evaluator::Evaluator;
-use crate::judge::outages::{Outage, outages};
+use crate::engine::addendum::Addendum;
+use crate::engine::advice::stage_order::{advise_in_order, provision_hint};
+use crate::engine::check_result::{CheckResult, verdict};
+use crate::engine::conclusion::{Case, Inquiry, Judgement, conclude};
+use crate::engine::coverage::Coverage;
+use crate::engine::evaluator::Evaluator;
+use crate::engine::outages::{Outage, outages};
+use crate::engine::summary::{count, first_clause, no_response, stage_clause, summarize_health};
+use crate::facts::brokers::{BROKER_MODE, all_in_mode};
+use crate::facts::control::{all_running_without_flag, is_controlled_by};
+use crate::facts::migration_state::MIGRATION_STATE;
+use crate::facts::subject::Subject;
+use crate::facts::values::{BrokerMode, Control, Phase, ZkMigrationState};
+use crate::facts::view::ClusterView;
 use crate::probe::snapshot::{Depth, Snapshot};
 use crate::questions::health::cluster::health_coverage;
 use crate::questions::migration::direction::{forward_or_back, way_out};
@@ -21,20 +30,11 @@ use crate::questions::migration::stages::finalized::FINALIZED;
 use crate::questions::migration::stages::quorum_provisioned::QUORUM_PROVISIONED;
 use crate::questions::migration::stages::{STAGES, next_stage};
 use crate::questions::migration::status_checks::{CONTROLLER_KEEPS_FLAG, STATUS_CHECKS};
-use crate::remedies::Remedy;
-use crate::remedies::caution::{Caution, When};
-use crate::remedies::question::Question;
 use crate::report::action::Action;
 use crate::report::summary::{Clause, Label, Summary};
 use crate::report::{FindingStatus, Position, Problem, Report, StageStatus, Verdict};
-use crate::signals::brokers::{BROKER_MODE, all_in_mode};
-use crate::signals::control::{all_running_without_flag, is_controlled_by};
 use crate::signals::inter_broker_protocol::release_to_replace;
-use crate::signals::migration_state::MIGRATION_STATE;
 use crate::signals::quorum::RUNS_KAFKA_4;
-use crate::signals::subject::Subject;
-use crate::signals::values::{BrokerMode, Control, Phase, ZkMigrationState};
-use crate::signals::view::ClusterView;
 
 pub(crate) const CONTINUE_FINALIZING: Remedy =
     Remedy::new("continue-finalizing", "If you are finalizing the migration, continue with {question}.")

@@ -5,19 +5,19 @@
 use crate::checks::conditions::{Condition, applies};
 use crate::checks::controller_settings::CONTROLLER_HAS_CRITICAL_SETTINGS;
 use crate::checks::manual_steps::{CONTROLLER_FLAG, CONTROLLER_ZNODE};
+use crate::checks::remedies::shared::{RESTART_WITH_FLAG, START_ZOOKEEPER};
 use crate::checks::scope::Scope::{Controllers, Quorum};
 use crate::checks::zookeeper::ZOOKEEPER_GETS_CHANGES;
 use crate::checks::zookeeper::obstacles::{ZOOKEEPER_CAN_STORE, ZOOKEEPER_HAS_PARTITIONS};
 use crate::checks::{Check, Definition, Failure, Severity, check};
+use crate::facts::brokers::{BROKER_ON_ZOOKEEPER, ZK_MIGRATION_READY};
+use crate::facts::measured;
+use crate::facts::migration_state::MIGRATION_STATE;
+use crate::facts::truth::all;
+use crate::facts::values::ZkMigrationState;
+use crate::facts::zookeeper::{ZOOKEEPER_REFUSES, is_readable};
 use crate::questions::migration::conditions::CONTROLLER_NEEDS_ZOOKEEPER;
 use crate::questions::upgrade::to_kafka_3_9::PROTOCOL_FITS;
-use crate::remedies::shared::{RESTART_WITH_FLAG, START_ZOOKEEPER};
-use crate::signals::brokers::{BROKER_ON_ZOOKEEPER, ZK_MIGRATION_READY};
-use crate::signals::measured;
-use crate::signals::migration_state::MIGRATION_STATE;
-use crate::signals::truth::all;
-use crate::signals::values::ZkMigrationState;
-use crate::signals::zookeeper::{ZOOKEEPER_REFUSES, is_readable};
 
 pub static STATUS_CHECKS: &[Check] = &[
     CONTROLLER_KEEPS_FLAG.when(&WAY_BACK_OPEN),

@@ -4,20 +4,20 @@ use std::fmt;
 
 use crate::checks::manual_steps::ManualStep;
 use crate::checks::notice::{Notice, warn};
+use crate::checks::remedies::Remedy;
+use crate::checks::remedies::commands::{alter, bootstrap_server};
+use crate::checks::remedies::tool_command::ToolCommand;
 use crate::checks::scope::Scope::Cluster;
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
+use crate::facts::evidence::Evidence;
+use crate::facts::subject::Subject;
+use crate::facts::view::ClusterView;
+use crate::facts::{Known, Measurement, Signal, signal, unknown};
 use crate::kafka::content::DEFAULT_ENTITY;
 use crate::kafka::dynamic_settings::READ_WITH_BLANKS;
 use crate::probe::snapshot::content::{Item, Kind, Value};
 use crate::probe::snapshot::{ErrorKind, NodeId};
-use crate::remedies::Remedy;
-use crate::remedies::commands::{alter, bootstrap_server};
-use crate::remedies::tool_command::ToolCommand;
 use crate::signals::content::zookeeper_content;
-use crate::signals::evidence::Evidence;
-use crate::signals::subject::Subject;
-use crate::signals::view::ClusterView;
-use crate::signals::{Known, Measurement, Signal, signal, unknown};
 
 pub(crate) const NO_PADDED_VALUE: Check = check(Definition {
     id: "no-padded-value",

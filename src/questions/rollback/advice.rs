@@ -2,32 +2,32 @@
 
 use std::collections::BTreeSet;
 
-use crate::advice::actions::gate_for;
-use crate::advice::gate::remaining_actions;
-use crate::advice::recovery::start_nodes;
-use crate::advice::start_obstacles::{needs_its_disk, obstacles};
 use crate::checks::health::brokers::BROKER_RESPONDS;
+use crate::checks::question::Question;
+use crate::checks::remedies::caution::{Caution, Phrase, When};
+use crate::checks::remedies::shared::START_NODE;
+use crate::checks::remedies::zookeeper::{zookeeper_login, zookeeper_shell};
+use crate::checks::remedies::{Pace, Remedy};
 use crate::checks::shared::MAY_RESTART;
-use crate::judge::outages::{Outage, outages};
-use crate::judge::question::GateQuery;
+use crate::engine::advice::actions::gate_for;
+use crate::engine::advice::gate::remaining_actions;
+use crate::engine::advice::recovery::start_nodes;
+use crate::engine::advice::start_obstacles::{needs_its_disk, obstacles};
+use crate::engine::gate::GateQuery;
+use crate::engine::outages::{Outage, outages};
+use crate::facts::brokers::any_in_mode;
+use crate::facts::rollback_step::{RollbackStep, has_unused_migration_znode, needs_migration_mode, rollback_step};
+use crate::facts::subject::Subject;
+use crate::facts::values::BrokerMode;
+use crate::facts::view::ClusterView;
+use crate::facts::zookeeper::{needs_broker_settings, znodes};
 use crate::probe::snapshot::{ErrorKind, NodeId, Partition, Waiver};
 use crate::questions::rollback::changes::{commands_to_leave_controllers, start_in_rollback};
 use crate::questions::rollback::checks::{DELETE_ZNODES_ID, STOP_CONTROLLERS_ID};
 use crate::questions::rollback::signals::{asks_about_start, is_down, is_given_up, queue_to_go_back};
-use crate::remedies::caution::{Caution, Phrase, When};
-use crate::remedies::question::Question;
-use crate::remedies::shared::START_NODE;
-use crate::remedies::zookeeper::{zookeeper_login, zookeeper_shell};
-use crate::remedies::{Pace, Remedy};
 use crate::report::Verdict;
 use crate::report::action::{Action, Instruction};
-use crate::signals::brokers::any_in_mode;
-use crate::signals::rollback_step::{RollbackStep, has_unused_migration_znode, needs_migration_mode, rollback_step};
-use crate::signals::subject::Subject;
 use crate::signals::turn::Progress;
-use crate::signals::values::BrokerMode;
-use crate::signals::view::ClusterView;
-use crate::signals::zookeeper::{needs_broker_settings, znodes};
 
 const NAME: &str = "rollback";
 

@@ -6,6 +6,10 @@ use crate::checks::manual_steps::{
     BROKER_APIS, BROKER_FLAG, CONTROLLER_ZNODE, DIRECTORY_VERSION, MIGRATION_ZNODE, STATE, STATUS,
 };
 use crate::checks::notice::{Notice, warn};
+use crate::checks::question::Question;
+use crate::checks::remedies::caution::{Caution, When};
+use crate::checks::remedies::zookeeper_mode::return_to_migration_mode;
+use crate::checks::remedies::{Pace, Remedy, Targets};
 use crate::checks::risk::Risk;
 use crate::checks::scope::Scope::{ExpectedBrokers, Quorum};
 use crate::checks::shared::MAY_RESTART;
@@ -13,6 +17,15 @@ use crate::checks::shared::root_causes::LEADER_STAYS;
 use crate::checks::step::turn;
 use crate::checks::zookeeper::sessions::{BROKER_HAS_SESSION, RENEW_TOGETHER};
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
+use crate::facts::brokers::{BROKER_MODE, any_in_mode, is_on_zookeeper};
+use crate::facts::control::{control, is_controlled_by, must_give_up_controllers};
+use crate::facts::migration_state::POST_MIGRATION_OBSERVED;
+use crate::facts::proposal::Stop;
+use crate::facts::rollback_step::{needs_migration_mode, responding_controllers};
+use crate::facts::subject::Subject;
+use crate::facts::values::{BrokerMode, Control, ZkMigrationState};
+use crate::facts::view::ClusterView;
+use crate::facts::{broker_id, measured};
 use crate::probe::snapshot::Waiver;
 use crate::questions::migration::status_checks::CONTROLLER_KEEPS_FLAG;
 use crate::questions::rollback::changes::return_to_zookeeper;
@@ -22,20 +35,7 @@ use crate::questions::rollback::signals::{
     STATE_FOR_ROLLBACK, STOP_CONFIRMED, TURN_TO_GO_BACK, WITHOUT_KRAFT_CONTROLLER, are_kraft_brokers_stuck, is_down,
     is_forced, is_given_up,
 };
-use crate::remedies::caution::{Caution, When};
-use crate::remedies::question::Question;
-use crate::remedies::zookeeper_mode::return_to_migration_mode;
-use crate::remedies::{Pace, Remedy, Targets};
-use crate::signals::brokers::{BROKER_MODE, any_in_mode, is_on_zookeeper};
-use crate::signals::control::{control, is_controlled_by, must_give_up_controllers};
-use crate::signals::migration_state::POST_MIGRATION_OBSERVED;
-use crate::signals::proposal::Stop;
 use crate::signals::quorum::REGISTERED_MIGRATION_FLAG;
-use crate::signals::rollback_step::{needs_migration_mode, responding_controllers};
-use crate::signals::subject::Subject;
-use crate::signals::values::{BrokerMode, Control, ZkMigrationState};
-use crate::signals::view::ClusterView;
-use crate::signals::{broker_id, measured};
 
 /// For a cluster whose next step is unknown.
 pub(super) const STEP_KNOWN: Check = check(Definition {

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::judge::addendum::Addendum;
-use crate::judge::problems::add_new;
-use crate::judge::question::GateQuery;
+use crate::engine::addendum::Addendum;
+use crate::engine::gate::GateQuery;
+use crate::engine::problems::add_new;
 use crate::probe::snapshot::content::{Item, Kind};
 use crate::questions::migration::comparison::comparison_with_zookeeper;
 use crate::questions::rollback::losses::HAS_TOPICS;

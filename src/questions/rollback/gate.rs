@@ -11,7 +11,10 @@ use crate::checks::shared::{BROKER_IN_EXPECTED_CLUSTER, BROKERS_KNOWN, NO_UNEXPE
 use crate::checks::step::{Omission, Step, Turn, WayOut};
 use crate::checks::zookeeper::content::DELETED_COMES_BACK;
 use crate::checks::{Check, documentation};
-use crate::judge::question::{Gate, Parameter, Steps};
+use crate::engine::gate::{Gate, Parameter, Steps};
+use crate::facts::rollback_step::{RollbackStep, needs_migration_mode, rollback_step};
+use crate::facts::subject::Subject;
+use crate::facts::view::ClusterView;
 use crate::kafka::server_properties::settings::Mode;
 use crate::probe::ContentPlan;
 use crate::questions::rollback::advice::{actions, other_actions};
@@ -30,10 +33,7 @@ use crate::questions::rollback::partition_states::HAS_EPOCHS;
 use crate::questions::rollback::signals::{
     ON_PLAIN_ZOOKEEPER, asks_about_start, must_return_together, queue_to_go_back,
 };
-use crate::signals::rollback_step::{RollbackStep, needs_migration_mode, rollback_step};
-use crate::signals::subject::Subject;
 use crate::signals::unmigrated::is_migration_skipped;
-use crate::signals::view::ClusterView;
 
 pub static GATE: Gate = Gate {
     parameter: Parameter::Turn(ExpectedBrokers),

@@ -3,26 +3,27 @@
 use crate::checks::conditions::{Condition, applies};
 use crate::checks::health::partitions::NO_REASSIGNMENT;
 use crate::checks::manual_steps::{CONTROLLER_ZNODE, MIGRATION_ZNODE, STATUS, TOPIC_ZNODES, TOPICS};
+use crate::checks::question::Question;
+use crate::checks::remedies::caution::When;
+use crate::checks::remedies::{Remedy, Targets};
 use crate::checks::risk::Risk;
 use crate::checks::scope::Scope::Quorum;
 use crate::checks::zookeeper::ZOOKEEPER_GETS_CHANGES;
 use crate::checks::zookeeper::content::ZOOKEEPER_HAS_CONTENT;
 use crate::checks::zookeeper::obstacles::{ZOOKEEPER_CAN_STORE, ZOOKEEPER_HAS_PARTITIONS, ZOOKEEPER_NOT_RESTORED};
 use crate::checks::{Check, Definition, Failure, Severity, check};
+use crate::facts::brokers::any_in_mode;
+use crate::facts::control::{all_follow_quorum, must_give_up_controllers};
+use crate::facts::measured;
+use crate::facts::subject::Subject;
+use crate::facts::values::BrokerMode;
+use crate::facts::view::ClusterView;
 use crate::probe::snapshot::Waiver;
-use crate::questions::rollback::signals::{BOTH_SIDES_READ, MISSING_IN_ZOOKEEPER};
-use crate::questions::rollback::signals::{are_changes_at_stake, is_zookeeper_current};
-use crate::remedies::caution::When;
-use crate::remedies::question::Question;
-use crate::remedies::{Remedy, Targets};
-use crate::signals::brokers::any_in_mode;
+use crate::questions::rollback::signals::{
+    BOTH_SIDES_READ, MISSING_IN_ZOOKEEPER, are_changes_at_stake, is_zookeeper_current,
+};
 use crate::signals::content::{TOPICS_LACKING_IN_ZOOKEEPER, have_writes_stopped, served_topics, with_zookeeper};
-use crate::signals::control::{all_follow_quorum, must_give_up_controllers};
-use crate::signals::measured;
-use crate::signals::subject::Subject;
 use crate::signals::topics::UNDER_REPLICATED;
-use crate::signals::values::BrokerMode;
-use crate::signals::view::ClusterView;
 
 pub(super) const LATER_CHANGES_LOST: &str = "ZooKeeper got its last change at {since}. Later changes of topics, \
     settings, ACLs, quotas and partition leaders are lost.";

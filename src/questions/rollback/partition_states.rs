@@ -4,21 +4,21 @@ use serde_json::json;
 
 use crate::checks::conditions::{Condition, applies};
 use crate::checks::manual_steps::PARTITION_STATE;
+use crate::checks::question::Question;
+use crate::checks::remedies::tool_command::{Input, Rewrite, ToolCommand};
+use crate::checks::remedies::zookeeper::{zookeeper_login, zookeeper_shell};
+use crate::checks::remedies::{Remedy, Targets};
 use crate::checks::risk::Risk;
 use crate::checks::scope::Scope::Quorum;
 use crate::checks::{Check, Definition, Failure, Severity, check};
+use crate::facts::control::is_controlled_by;
+use crate::facts::values::Control;
+use crate::facts::view::ClusterView;
+use crate::facts::{Measurement, Signal, measured, signal, unknown};
 use crate::probe::snapshot::content::{OutdatedState, PartitionState, StateZnode};
 use crate::probe::snapshot::{ErrorKind, Waiver};
 use crate::questions::rollback::signals::MISSING_IN_ZOOKEEPER;
-use crate::remedies::question::Question;
-use crate::remedies::tool_command::{Input, Rewrite, ToolCommand};
-use crate::remedies::zookeeper::{zookeeper_login, zookeeper_shell};
-use crate::remedies::{Remedy, Targets};
 use crate::signals::content::{have_writes_stopped, with_zookeeper, zookeeper_content};
-use crate::signals::control::is_controlled_by;
-use crate::signals::values::Control;
-use crate::signals::view::ClusterView;
-use crate::signals::{Measurement, Signal, measured, signal, unknown};
 
 pub(super) const HAS_EPOCHS: Check = check(Definition {
     id: "zookeeper-has-epochs",

@@ -3,29 +3,29 @@
 use std::time::Duration;
 
 use crate::checks::scope::Scope;
-use crate::kafka::model::Generation;
-use crate::probe::snapshot::{ErrorKind, NodeId, Waiver};
-use crate::signals::brokers::{self, ANSWERS_AS_BROKER, BROKER_MODE, REPORTED_CONTROLLER, any_in_mode, has_mode};
-use crate::signals::content::{have_writes_stopped, with_zookeeper};
-use crate::signals::control::is_controlled_by;
-use crate::signals::elections::{REPEATED_ELECTIONS, stable_log};
-use crate::signals::migration_state::MIGRATION_STATE;
-use crate::signals::old_metadata::MISSES_UPDATES;
-use crate::signals::presence::{Presence, is_fenced, is_member, presence};
-use crate::signals::process::is_shutting_down;
-use crate::signals::proposal::Stop;
-use crate::signals::quorum::LIVE_LEADER;
-use crate::signals::rollback_step::{
+use crate::facts::brokers::{self, ANSWERS_AS_BROKER, BROKER_MODE, REPORTED_CONTROLLER, any_in_mode, has_mode};
+use crate::facts::control::is_controlled_by;
+use crate::facts::migration_state::MIGRATION_STATE;
+use crate::facts::presence::{Presence, is_fenced, is_member, presence};
+use crate::facts::proposal::Stop;
+use crate::facts::rollback_step::{
     RollbackStep, belongs_to_controllers, controllers_stopped, responding_controllers, rollback_step,
 };
+use crate::facts::subject::Subject;
+use crate::facts::values::{BrokerMode, Control, ReportedController, ZkMigrationState};
+use crate::facts::view::{ClusterView, earlier};
+use crate::facts::zookeeper::{DUAL_WRITE_ACTIVE, LAG_MAX, MIGRATION_ZNODE_LEFT, znodes};
+use crate::facts::{Known, Measurement, Signal, broker_id, generation, measured, signal, unknown};
+use crate::kafka::model::Generation;
+use crate::probe::snapshot::{ErrorKind, NodeId, Waiver};
+use crate::signals::content::{have_writes_stopped, with_zookeeper};
+use crate::signals::elections::{REPEATED_ELECTIONS, stable_log};
+use crate::signals::old_metadata::MISSES_UPDATES;
+use crate::signals::process::is_shutting_down;
+use crate::signals::quorum::LIVE_LEADER;
 use crate::signals::stop::harms::has_no_leader;
-use crate::signals::subject::Subject;
 use crate::signals::turn::rounds::out_of_sync;
 use crate::signals::turn::{Progress, Queue, declared_brokers, queue, registered_brokers, turn};
-use crate::signals::values::{BrokerMode, Control, ReportedController, ZkMigrationState};
-use crate::signals::view::{ClusterView, earlier};
-use crate::signals::zookeeper::{DUAL_WRITE_ACTIVE, LAG_MAX, MIGRATION_ZNODE_LEFT, znodes};
-use crate::signals::{Known, Measurement, Signal, broker_id, generation, measured, signal, unknown};
 
 pub const ROLLBACK_STEP_KNOWN: Signal<bool> = signal("next step in a rollback", |view, _| {
     rollback_step(view)?;

@@ -2,7 +2,7 @@
 
 use crate::checks::Check;
 use crate::checks::health::health_checks;
-use crate::judge::evaluator::is_same;
+use crate::engine::evaluator::is_same;
 use crate::questions::migration::status_checks::STATUS_CHECKS;
 use crate::questions::{GATES, every_stage};
 

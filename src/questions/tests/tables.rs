@@ -6,10 +6,10 @@ use crate::checks::Check;
 use crate::checks::cause::Cause;
 use crate::checks::guards::GUARDS;
 use crate::checks::health::health_checks;
+use crate::checks::question::Topic;
+use crate::checks::remedies::{Pace, Remedy};
 use crate::questions::migration::stages::STAGES;
 use crate::questions::{GATES, every_check, every_notice, every_stage};
-use crate::remedies::question::Topic;
-use crate::remedies::{Pace, Remedy};
 use crate::report::exit::EXITS;
 use crate::text::template::{Details, fill, uses};
 

@@ -1,5 +1,13 @@
 //! Commands and configuration changes for an upgrade.
 
+use crate::checks::remedies::ConfigChange;
+use crate::checks::remedies::caution::Caution;
+use crate::checks::remedies::commands::{alter, bootstrap_server};
+use crate::checks::remedies::config_changes::further_lines;
+use crate::checks::remedies::tool_command::{Tool, ToolCommand};
+use crate::facts::releases::newest_level;
+use crate::facts::subject::Subject;
+use crate::facts::view::ClusterView;
 use crate::kafka::model::STATIC_BROKER_CONFIG;
 use crate::kafka::releases::changed_settings::{Change, known_name};
 use crate::kafka::releases::metadata_version;
@@ -8,15 +16,7 @@ use crate::probe::upgrade::{SEGMENT_BYTES, TIMESTAMP_AFTER_MAX};
 use crate::questions::upgrade::signals::{
     SEGMENT_BYTES_MIN, changed_settings, future_topics, limiting_controllers, topics_with_small_segments,
 };
-use crate::remedies::ConfigChange;
-use crate::remedies::caution::Caution;
-use crate::remedies::commands::{alter, bootstrap_server};
-use crate::remedies::config_changes::further_lines;
-use crate::remedies::tool_command::{Tool, ToolCommand};
 use crate::signals::configuration::configs;
-use crate::signals::releases::newest_level;
-use crate::signals::subject::Subject;
-use crate::signals::view::ClusterView;
 
 /// Accepts every timestamp, like Kafka 3.
 const NO_LIMIT: i64 = i64::MAX;

@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use crate::facts::is_hidden;
 use crate::kafka::TargetRelease;
 use crate::probe::snapshot::{
     Endpoint, Error, ErrorKind, Generation, GroupMember, MetricsPage, Node, NodeId, NodeKind, PageOwner, Probe,
     RequestMetrics, Snapshot, Software, Timestamp,
 };
 use crate::report::exit::{COMPLETE, DENIED, Exit, NOT_YET, UNKNOWN};
-use crate::signals::is_hidden;
 
 /// The default of `--observed`.
 pub const OBSERVED: Duration = Duration::from_hours(7 * 24);

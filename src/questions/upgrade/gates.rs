@@ -1,8 +1,10 @@
 //! The gates of an upgrade to a newer release of Kafka.
 
-use crate::advice::gate::remaining_actions;
 use crate::checks::documentation;
-use crate::judge::question::{Gate, GateQuery, Parameter, Steps};
+use crate::checks::question::Question;
+use crate::checks::remedies::caution::Caution;
+use crate::engine::advice::gate::remaining_actions;
+use crate::engine::gate::{Gate, GateQuery, Parameter, Steps};
 use crate::kafka::releases::changed_settings::defect;
 use crate::probe::snapshot::Depth;
 use crate::questions::upgrade::old_clients::old_clients;
@@ -10,8 +12,6 @@ use crate::questions::upgrade::to_kafka_3_9::{INSTALL_3_9, UPGRADE_TO_3_9};
 use crate::questions::upgrade::to_kafka_4::{
     FINISH_MIGRATION, INSTALL_RELEASE, RAISE_FEATURES, UPGRADE_NODE, UPGRADE_TO_4,
 };
-use crate::remedies::caution::Caution;
-use crate::remedies::question::Question;
 use crate::report::action::Action;
 
 pub static UPGRADE: Gate = Gate {

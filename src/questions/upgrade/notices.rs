@@ -6,11 +6,11 @@ use crate::checks::documentation;
 use crate::checks::manual_steps::{NODE_SETTINGS, ZOOKEEPER_RELEASE};
 use crate::checks::notice::{Notice, warn};
 use crate::checks::scope::Scope;
+use crate::facts::releases::{running, target};
+use crate::facts::subject::{Subject, list};
 use crate::kafka::releases::changed_settings::{METRIC_REPORTERS, plugins, reporters_with_jmx};
 use crate::signals::configuration::{configs, upgrade_responses};
 use crate::signals::inter_broker_protocol::uses_zookeeper;
-use crate::signals::releases::{running, target};
-use crate::signals::subject::{Subject, list};
 
 pub(crate) const METRICS_LOST: Notice = Notice {
     id: "metrics-lost",

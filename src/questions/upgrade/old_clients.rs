@@ -2,15 +2,15 @@
 //! what else is missing, and an upgrade of clients can take weeks.
 
 use crate::checks::Severity;
-use crate::judge::addendum::{Addendum, Objection, Weight};
-use crate::judge::check_result::finding;
-use crate::judge::question::GateQuery;
+use crate::engine::addendum::{Addendum, Objection, Weight};
+use crate::engine::check_result::finding;
+use crate::engine::gate::GateQuery;
+use crate::facts::releases::running;
+use crate::facts::subject::Subject;
 use crate::probe::snapshot::Waiver;
 use crate::questions::upgrade::client_advice::{self, OLD_CLIENTS};
 use crate::questions::upgrade::clients::{ClientVerdict, OBSERVED, OldClients, find_old_clients};
 use crate::report::{Finding, FindingStatus, Verdict, Warning};
-use crate::signals::releases::running;
-use crate::signals::subject::Subject;
 
 /// One node only gets a warning, because the gate without a node decides about old clients.
 pub(crate) fn old_clients(query: &GateQuery<'_>, verdict: Verdict) -> Addendum {

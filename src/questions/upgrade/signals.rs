@@ -2,26 +2,26 @@
 
 use std::collections::BTreeSet;
 
+use crate::facts::brokers::BROKER_ON_ZOOKEEPER;
+use crate::facts::evidence::Evidence;
+use crate::facts::log::LeaderLog;
+use crate::facts::migration_state::MIGRATION_STATE;
+use crate::facts::releases::{metadata_version, newest_level, running, target};
+use crate::facts::subject::Subject;
+use crate::facts::truth::{all, not};
+use crate::facts::values::ZkMigrationState;
+use crate::facts::view::ClusterView;
+use crate::facts::{
+    Known, Measurement, Signal, SignalResult, api_versions_evidence, measured, read_response, response_evidence,
+    signal, unavailable, unknown,
+};
 use crate::kafka::releases::changed_settings::{Change, Defect, Effect, changes, defect, is_set};
 use crate::kafka::releases::metadata_version::{level, level_name};
 use crate::probe::snapshot::{ApiVersions, ErrorKind, HighestTimestamp, Node, NodeId, TopicSetting, Waiver};
 use crate::probe::upgrade::{SEGMENT_BYTES, TIMESTAMP_AFTER_MAX, TIMESTAMP_TYPE};
-use crate::signals::brokers::BROKER_ON_ZOOKEEPER;
 use crate::signals::configuration::{configs, min_isr_change, upgrade_responses};
-use crate::signals::evidence::Evidence;
-use crate::signals::log::LeaderLog;
-use crate::signals::migration_state::MIGRATION_STATE;
 use crate::signals::quorum::is_caught_up;
-use crate::signals::releases::{metadata_version, newest_level, running, target};
-use crate::signals::subject::Subject;
-use crate::signals::truth::{all, not};
 use crate::signals::turn::{Progress, Queue, all_nodes, queue, turn};
-use crate::signals::values::ZkMigrationState;
-use crate::signals::view::ClusterView;
-use crate::signals::{
-    Known, Measurement, Signal, SignalResult, api_versions_evidence, measured, read_response, response_evidence,
-    signal, unavailable, unknown,
-};
 
 /// The lowest value of `segment.bytes` with which Kafka 4.1 starts (KIP-1030).
 pub(crate) const SEGMENT_BYTES_MIN: i64 = 1024 * 1024;

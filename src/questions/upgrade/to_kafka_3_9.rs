@@ -7,26 +7,26 @@ use crate::checks::conditions::{Condition, applies};
 use crate::checks::dynamic_settings::{DYNAMIC_SETTINGS_KEPT, DYNAMIC_SETTINGS_UNCONFIRMED};
 use crate::checks::health::Health;
 use crate::checks::manual_steps::{BROKER_CONFIGURATION, KAFKA_VERSION};
+use crate::checks::remedies::caution::When;
+use crate::checks::remedies::{ConfigChange, Pace, Remedy};
 use crate::checks::scope::Scope::{KnownBrokers, Nodes};
 use crate::checks::shared::{MAY_RESTART, NO_BROKER_FORGOTTEN};
 use crate::checks::step::{Omission, Step, Turn};
 use crate::checks::{Check, Definition, Failure, Severity, check};
+use crate::facts::measured;
+use crate::facts::subject::Subject;
+use crate::facts::values::Phase;
+use crate::facts::view::ClusterView;
 use crate::kafka::releases::changed_settings::is_set;
 use crate::questions::health::releases::UPGRADES_LIMITED;
 use crate::questions::upgrade::changes::correct_settings;
 use crate::questions::upgrade::notices::{METRICS_LOST, OLD_ZOOKEEPER, PLUGINS};
 use crate::questions::upgrade::signals::{RUNS_TARGET, queue_to_upgrade};
 use crate::questions::upgrade::to_kafka_4::TURN;
-use crate::remedies::caution::When;
-use crate::remedies::{ConfigChange, Pace, Remedy};
 use crate::signals::configuration::configs;
 use crate::signals::inter_broker_protocol::{
     PROTOCOL_UNDERSTOOD, PROTOCOL_VERSION, SPEAKS_3_9, all_run_3_9, common_protocol, uses_zookeeper,
 };
-use crate::signals::measured;
-use crate::signals::subject::Subject;
-use crate::signals::values::Phase;
-use crate::signals::view::ClusterView;
 
 /// The action that installs the new release.
 pub(crate) const INSTALL_3_9: &str = "install-3-9";

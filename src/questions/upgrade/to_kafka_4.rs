@@ -5,11 +5,17 @@ use crate::checks::dynamic_settings::{DYNAMIC_SETTINGS_KEPT, DYNAMIC_SETTINGS_UN
 use crate::checks::manual_steps::{
     CLUSTER_DEFAULTS, FEATURES, JAVA_VERSION, KAFKA_VERSION, NODE_SETTINGS, STATE, TIMESTAMPS, TOPIC_SETTINGS,
 };
+use crate::checks::question::Question;
+use crate::checks::remedies::caution::When;
+use crate::checks::remedies::shared::KEEP_MIN_ISR;
+use crate::checks::remedies::{Pace, Remedy};
 use crate::checks::scope::Scope::{Cluster, Nodes, Quorum};
 use crate::checks::shared::{MAY_RESTART, NO_BROKER_FORGOTTEN};
 use crate::checks::step::{Step, Turn, turn};
 use crate::checks::stop::{MAJORITY_REMAINS, REPLICAS_CAN_RETURN};
 use crate::checks::{Check, Definition, Failure, Severity, check};
+use crate::facts::releases::{NEWEST_LEVEL_FINALIZED, SUPPORTS_NEWEST_LEVEL, target};
+use crate::facts::{measured, unknown};
 use crate::probe::snapshot::ErrorKind;
 use crate::questions::health::releases::UPGRADES_LIMITED;
 use crate::questions::membership::dynamic_quorum::ADDRESS_ADVERTISED;
@@ -23,12 +29,6 @@ use crate::questions::upgrade::signals::{
     UNCONFIRMED_SETTINGS, can_unregister_controllers, queue_to_upgrade, runs_only_kafka_4, runs_release_before_3_6,
 };
 use crate::questions::upgrade::topic_settings::TOPIC_SETTINGS_KNOWN;
-use crate::remedies::caution::When;
-use crate::remedies::question::Question;
-use crate::remedies::shared::KEEP_MIN_ISR;
-use crate::remedies::{Pace, Remedy};
-use crate::signals::releases::{NEWEST_LEVEL_FINALIZED, SUPPORTS_NEWEST_LEVEL, target};
-use crate::signals::{measured, unknown};
 
 /// The action that installs the new release.
 pub(crate) const UPGRADE_NODE: &str = "upgrade-node";

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use crate::facts::subject::Subject;
 use crate::probe::snapshot::{ErrorKind, Node, NodeId, Probe, Snapshot};
 use crate::questions::wait::event::NAMES_MAX;
-use crate::signals::subject::Subject;
 
 /// A wait ends after this time if no configured host can be resolved. Containers can start before their DNS records
 /// exist.

@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use strum::IntoStaticStr;
 
+use crate::facts::subject::Subject;
 use crate::probe::snapshot::{NodeId, Timestamp};
 use crate::questions::wait::{Next, Rules};
 use crate::report::wait::WaitEnd;
 use crate::report::{Finding, Progress, Report, Verdict};
-use crate::signals::subject::Subject;
 
 /// Failing nodes that an event lists by id. Further nodes are only counted.
 pub const NAMES_MAX: usize = 8;

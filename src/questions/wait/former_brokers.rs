@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use crate::checks::question::Topic;
+use crate::facts::view::ClusterView;
 use crate::probe::Address;
 use crate::probe::snapshot::{Depth, Endpoint, NodeId, Snapshot};
-use crate::remedies::question::Topic;
 use crate::report::{Report, Verdict};
-use crate::signals::view::ClusterView;
 
 #[derive(Debug, Default)]
 pub struct FormerBrokers(BTreeMap<NodeId, Endpoint>);

@@ -1,10 +1,5 @@
 //! The explanations of the actions.
 
-use crate::advice::acceptance::ACCEPT_RISK;
-use crate::advice::last_resort::{ASK_STATUS, SOLVE_PROBLEM};
-use crate::advice::soak::{BEGIN_SOAK, WAIT_FOR_SOAK};
-use crate::advice::stage_order::EARLIER_STAGE_FIRST;
-use crate::answer::gate::RESTART_IN_ROUNDS;
 use crate::checks::Check;
 use crate::checks::documentation::{BROKER_REMOVAL, CONTROLLER_CHANGES, LEADERS, MIGRATION, MONITORING, RESTARTS};
 use crate::checks::guards::GUARDS;
@@ -12,9 +7,18 @@ use crate::checks::manual_steps::{
     BROKER_FLAG, BROKERS, CONTROLLER_FLAG, CONTROLLER_ZNODE, ManualStep, NEW_CONFIGURATION, REPLICATION, STATUS,
     TOPIC_REPLICAS, ZOOKEEPER_BROKERS,
 };
+use crate::checks::remedies::Remedy;
+use crate::checks::remedies::outages::CHOOSE_DIRECTION;
+use crate::checks::remedies::rescue::{ELECT_ONLY_REPLICA, RESTORE_REPLICAS, SAVE_COPIES};
+use crate::checks::remedies::shared::{PROVISION_CONTROLLERS, ROLL_BACK};
 use crate::checks::scope::Scope;
 use crate::checks::zookeeper::sessions::RENEW_TOGETHER;
-use crate::judge::problems::add_new;
+use crate::engine::advice::acceptance::ACCEPT_RISK;
+use crate::engine::advice::last_resort::{ASK_STATUS, SOLVE_PROBLEM};
+use crate::engine::advice::soak::{BEGIN_SOAK, WAIT_FOR_SOAK};
+use crate::engine::advice::stage_order::EARLIER_STAGE_FIRST;
+use crate::engine::gate_answer::RESTART_IN_ROUNDS;
+use crate::engine::problems::add_new;
 use crate::questions::every_check;
 use crate::questions::membership::controllers::FORMAT_AGAIN;
 use crate::questions::membership::remove_broker::STOP;
@@ -25,10 +29,6 @@ use crate::questions::rollback::advice::{
     NAME_ZOOKEEPER, READ_ZOOKEEPER, REMOVE_CONTROLLERS, RESTART_ANYWAY, RESTART_LEADERS,
 };
 use crate::questions::rollback::checks::RETURN_TOGETHER;
-use crate::remedies::Remedy;
-use crate::remedies::outages::CHOOSE_DIRECTION;
-use crate::remedies::rescue::{ELECT_ONLY_REPLICA, RESTORE_REPLICAS, SAVE_COPIES};
-use crate::remedies::shared::{PROVISION_CONTROLLERS, ROLL_BACK};
 use crate::render::explain::sentences::{advice, configuration, one, sentence};
 use crate::render::explain::{Checklist, Kind, REGISTRATIONS, SeeAlso, Topic, chapters, failure, new, steps_of};
 

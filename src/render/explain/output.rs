@@ -6,8 +6,8 @@ use serde::Serialize;
 use strum::IntoEnumIterator;
 
 use crate::checks::guards::GUARDS;
+use crate::checks::remedies::ConfigChange;
 use crate::questions::migration::stages::STAGES;
-use crate::remedies::ConfigChange;
 use crate::render::explain::sentences::cautions;
 use crate::render::explain::{Checklist, Kind, Topic, checklists, failure, requirement};
 use crate::render::human::wrapped;

@@ -1,14 +1,14 @@
 //! Words the templates of checks and remedies so that they fit every cluster.
 
+use crate::checks::remedies::{ConfigChange, Remedy};
 use crate::checks::scope::Scope;
+use crate::facts::subject::Subject;
+use crate::facts::view::ClusterView;
 use crate::probe::snapshot::{Depth, Expected, Probe, Snapshot};
-use crate::remedies::{ConfigChange, Remedy};
 use crate::render::advice::{Medium, Wording};
 use crate::report::action::Action;
 use crate::report::connection::Connection;
 use crate::report::text;
-use crate::signals::subject::Subject;
-use crate::signals::view::ClusterView;
 use crate::text::template::{Details, fill};
 
 /// For a text of a check. `value` stands for the observed value.

@@ -1,17 +1,16 @@
 //! The next actions as text, with their configuration, commands and preconditions.
 
+use crate::checks::question::Topic;
+use crate::checks::remedies::{Assignments, ConfigChange, Pace};
+use crate::facts::subject::{Subject, list as list_nodes};
 use crate::questions::migration::stages::STAGES;
 use crate::questions::restart;
-use crate::remedies::Assignments;
-use crate::remedies::question::Topic;
-use crate::remedies::{ConfigChange, Pace};
 use crate::render::Style;
 use crate::render::advice::{Medium, Paragraph, Wording};
 use crate::render::human::{LINES_MAX, Text, describe};
 use crate::report::action::{Action, Names};
 use crate::report::text::lowercase_first;
 use crate::report::{Problem, Report};
-use crate::signals::subject::{Subject, list as list_nodes};
 use crate::text::shell;
 
 /// The settings of a new properties file.

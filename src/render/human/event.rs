@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use crate::questions::wait::event::{Event, EventKind, HookResult, ProgressChange};
+use crate::render::layout::format_duration;
 use crate::render::sanitize;
 use crate::report::wait::{WaitEnd, WaitSummary};
 
@@ -73,15 +74,4 @@ pub(crate) fn reason(ended_by: WaitEnd) -> &'static str {
         WaitEnd::Terminated => "interrupted by SIGTERM",
         WaitEnd::HungUp => "interrupted by SIGHUP",
     }
-}
-
-/// Rounds down to 1 s, below 10 s to 100 ms, and below 1 s to 1 ms.
-pub(crate) fn format_duration(time: Duration) -> String {
-    let ms = u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
-    let unit = match ms {
-        0..1_000 => 1,
-        1_000..10_000 => 100,
-        _ => 1_000,
-    };
-    humantime::format_duration(Duration::from_millis(ms / unit * unit)).to_string()
 }

@@ -2,9 +2,9 @@
 
 use serde::Serialize;
 
-use crate::remedies::caution::Caution;
-use crate::remedies::question::{Question, Topic};
-use crate::remedies::tool_command::ToolCommand;
+use crate::checks::question::{Question, Topic};
+use crate::checks::remedies::caution::Caution;
+use crate::checks::remedies::tool_command::ToolCommand;
 use crate::render::advice::Wording;
 use crate::render::advice::command_lines::{Tools, operands};
 use crate::render::json::object;

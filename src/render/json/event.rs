@@ -2,10 +2,10 @@
 
 use serde::Serialize;
 
+use crate::facts::subject::Subject;
 use crate::questions::wait::event::{Event, EventKind, HookResult, ProgressChange, Trigger};
 use crate::questions::wait::{Next, Rules};
 use crate::render::json::{line, object, sanitize, time, whole_ms};
-use crate::signals::subject::Subject;
 
 pub fn event(event: &Event, command: &[String]) -> String {
     let probe = event.last_probe.as_ref();

@@ -1,10 +1,10 @@
 //! The answer as text, and then the nodes and the checks as tables.
 
+use crate::facts::subject::Subject;
 use crate::render::human::{self, nodes};
 use crate::render::markdown::{Page, roadmap};
 use crate::render::{Style, roadmap::nodes as name_nodes};
 use crate::report::{Finding, FindingStatus, Report};
-use crate::signals::subject::Subject;
 
 pub(crate) fn write(page: &mut Page, report: &Report) {
     match &report.roadmap {

@@ -1,7 +1,7 @@
 //! `plan` as a change ticket.
 
+use crate::checks::question::Question;
 use crate::questions::migration::next_step::MOVE_ALERTS;
-use crate::remedies::question::Question;
 use crate::render::advice::Wording;
 use crate::render::human::{Text, all_instructions};
 use crate::render::markdown::Page;

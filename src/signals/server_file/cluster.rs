@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::facts::releases::metadata_version;
 use crate::kafka::NodeId;
 use crate::kafka::client_properties::keys::is_secret;
 use crate::kafka::model::{DEFAULT_CONFIG, DYNAMIC_BROKER_CONFIG, controller};
@@ -16,7 +17,6 @@ use crate::probe::snapshot::{Configs, Node, NodeKind};
 use crate::signals::configuration::broker_configs;
 use crate::signals::controller_settings::broker_settings;
 use crate::signals::mechanisms::{Accepted, property};
-use crate::signals::releases::metadata_version;
 use crate::signals::server_file::mode::running_mode;
 use crate::signals::server_file::{FindFlaws, Flaw, NextFile};
 

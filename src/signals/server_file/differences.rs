@@ -1,5 +1,6 @@
 //! How the file differs from the one with which the node has started, apart from the changes of the step.
 
+use crate::facts::subject::join_first;
 use crate::kafka::model::ReportedSetting;
 use crate::kafka::server_properties::settings::{
     ACL_AUTHORIZER, AUTHORIZER, BOOTSTRAP_SERVERS, BROKER_ID, CONTROL_PLANE_LISTENER, CONTROLLER_LISTENERS,
@@ -8,7 +9,6 @@ use crate::kafka::server_properties::settings::{
 };
 use crate::signals::server_file::NextFile;
 use crate::signals::server_file::mode::running_mode;
-use crate::signals::subject::join_first;
 
 /// The checks cover every value of these.
 const CHECKED: [&str; 8] =

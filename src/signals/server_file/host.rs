@@ -1,5 +1,7 @@
 //! What the host of the node shows: its log directories, its listeners and its connections.
 
+use crate::facts::cluster::cluster_ids;
+use crate::facts::subject::Subject;
 use crate::kafka::error::is_network_error;
 use crate::kafka::server_properties::Meta;
 use crate::kafka::server_properties::logins::Obstacle;
@@ -8,9 +10,7 @@ use crate::kafka::server_properties::settings::{
 };
 use crate::probe::snapshot::trial::{Attempt, Directory, DirectoryContent, Host, Outcome, Peer};
 use crate::probe::snapshot::{Error, ErrorKind};
-use crate::signals::cluster::cluster_ids;
 use crate::signals::server_file::{Flaw, NextFile};
-use crate::signals::subject::Subject;
 
 /// What became of a connection.
 enum Result {

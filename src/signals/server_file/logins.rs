@@ -1,14 +1,14 @@
 //! Whether the node has each SASL login that it newly needs, in its file or in a JAAS file.
 
+use crate::facts::brokers::any_on_zookeeper;
+use crate::facts::migration_state::is_migrated;
+use crate::facts::subject::join;
+use crate::facts::{Signal, measured, signal, unknown};
 use crate::kafka::model::ReportedSetting;
 use crate::kafka::server_properties::settings::{Line, ListenerLogin, Mode, Settings};
 use crate::probe::snapshot::{ErrorKind, Waiver};
-use crate::signals::brokers::any_on_zookeeper;
-use crate::signals::migration_state::is_migrated;
 use crate::signals::server_file::mode::running_mode;
 use crate::signals::server_file::{Flaw, NextFile, count_flaws};
-use crate::signals::subject::join;
-use crate::signals::{Signal, measured, signal, unknown};
 
 /// Unknown if the node has a JAAS file that kraft-check hasn't read.
 pub(crate) const MISSING_LOGINS: Signal<u64> = signal("number of missing logins", |view, node| {

@@ -1,12 +1,12 @@
 //! Whether the file starts this node, in the mode of the step.
 
+use crate::facts::migration_state::is_migrated;
+use crate::facts::roles::roles;
+use crate::facts::subject::Subject;
+use crate::facts::values::Phase;
 use crate::kafka::server_properties::settings::{BROKER_ID, MIGRATION_FLAG, Mode, NODE_ID, ROLES};
 use crate::probe::snapshot::Role;
-use crate::signals::migration_state::is_migrated;
-use crate::signals::roles::roles;
 use crate::signals::server_file::{Flaw, NextFile};
-use crate::signals::subject::Subject;
-use crate::signals::values::Phase;
 
 pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let (mode, allowed) = (file.settings.mode(), allowed_modes(file));

@@ -1,15 +1,15 @@
 //! A broker finds the leader only through the controllers in its own list: at its start, and after each election
 //! (`KafkaRaftClient.maybeSendAnyVoterFetch`). Voters need no list, because a new leader connects to them.
 
+use crate::facts::brokers::uses_plain_zookeeper;
+use crate::facts::identity::is_one_name;
+use crate::facts::leader::Leader;
+use crate::facts::subject::{Subject, join};
+use crate::facts::view::ClusterView;
+use crate::facts::{Known, Measurement, Signal, is_hidden, measured, signal};
 use crate::probe::snapshot::{Configs, Endpoint, ErrorKind, NodeId, NodeKind};
-use crate::signals::brokers::uses_plain_zookeeper;
 use crate::signals::configuration::configs;
-use crate::signals::identity::is_one_name;
-use crate::signals::leader::Leader;
 use crate::signals::quorum::{BOOTSTRAP_SERVERS, VOTERS};
-use crate::signals::subject::{Subject, join};
-use crate::signals::view::ClusterView;
-use crate::signals::{Known, Measurement, Signal, is_hidden, measured, signal};
 
 /// What is behind an entry of a list. The best entry decides, which is the last one in this order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -1,32 +1,32 @@
 //! Whether a node may stop now, judged as if it had already stopped. So two failed nodes don't wait for each other.
 
-use crate::probe::snapshot::{ErrorKind, Generation, NodeId, Partition, Waiver};
-use crate::signals::brokers::{
+use crate::facts::brokers::{
     BROKER_MODE, BROKER_ON_ZOOKEEPER, LAST_KNOWN_BROKER_MODE, ZK_MIGRATION_READY, is_on_zookeeper,
 };
-use crate::signals::cluster::CLUSTER_MATCH;
+use crate::facts::cluster::CLUSTER_MATCH;
+use crate::facts::control::{is_controlled_by, may_go_back};
+use crate::facts::identity::node_error;
+use crate::facts::migration_state::{IN_DUAL_WRITE, MIGRATION_STATE, POST_MIGRATION_OBSERVED};
+use crate::facts::presence::{Presence, is_fenced, is_useless, presence, require_reached};
+use crate::facts::roles::roles;
+use crate::facts::subject::Subject;
+use crate::facts::truth::{all, any, not};
+use crate::facts::values::{BrokerMode, ClusterMatch, Control, MinIsrs, ZkMigrationState};
+use crate::facts::view::ClusterView;
+use crate::facts::zookeeper::ZOOKEEPER_REFUSES;
+use crate::facts::{Signal, SignalResult, generation, is_hidden, measured, signal, unavailable, unknown};
+use crate::probe::snapshot::{ErrorKind, Generation, NodeId, Partition, Waiver};
 use crate::signals::configuration::{KNOWS_VOTERS, configs};
 use crate::signals::content::unstorable;
-use crate::signals::control::{is_controlled_by, may_go_back};
 use crate::signals::deltas::{LEADER_UNCHANGED, LOST_RECORDS, METADATA_EXISTS, VOTER_FETCHES};
-use crate::signals::identity::node_error;
-use crate::signals::migration_state::{IN_DUAL_WRITE, MIGRATION_STATE, POST_MIGRATION_OBSERVED};
 use crate::signals::old_metadata::has_old_metadata;
-use crate::signals::presence::{Presence, is_fenced, is_useless, presence, require_reached};
 use crate::signals::process::is_shutting_down;
 use crate::signals::quorum::{REGISTERED_MIGRATION_FLAG, VOTERS};
-use crate::signals::roles::roles;
 use crate::signals::stop::harmful;
 use crate::signals::stop::majority::{has_no_majority_to_lose, is_entry_of, majority_is_lost};
-use crate::signals::subject::Subject;
 use crate::signals::topics::{
     ALL_TOPICS_SHOWN, HAS_REPLICAS, TOPICS_ONLY_ON_BROKERS, on_removed_brokers, reported_topics,
 };
-use crate::signals::truth::{all, any, not};
-use crate::signals::values::{BrokerMode, ClusterMatch, Control, MinIsrs, ZkMigrationState};
-use crate::signals::view::ClusterView;
-use crate::signals::zookeeper::ZOOKEEPER_REFUSES;
-use crate::signals::{Signal, SignalResult, generation, is_hidden, measured, signal, unavailable, unknown};
 
 /// A harm that can't be ruled out leaves the answer unknown.
 pub const MAY_STOP: Signal<bool> = signal("no harm by a restart", |view, subject| {

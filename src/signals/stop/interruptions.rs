@@ -4,14 +4,14 @@ use std::borrow::Cow;
 use std::cell::LazyCell;
 use std::collections::BTreeSet;
 
+use crate::facts::presence::is_useless;
+use crate::facts::subject::Subject;
+use crate::facts::values::MinIsrs;
+use crate::facts::view::ClusterView;
+use crate::facts::{Measurement, Signal, measured, response_evidence, signal, unavailable};
 use crate::probe::snapshot::{Error, ErrorKind, MinIsr, NodeId, ReplicaSet, Topics, Waiver};
-use crate::signals::presence::is_useless;
 use crate::signals::stop::stopping;
-use crate::signals::subject::Subject;
 use crate::signals::topics::{ALL_TOPICS_SHOWN, reported_topics};
-use crate::signals::values::MinIsrs;
-use crate::signals::view::ClusterView;
-use crate::signals::{Measurement, Signal, measured, response_evidence, signal, unavailable};
 
 pub(crate) const WITHOUT_PLACEMENT: Error =
     Error { kind: ErrorKind::NotShown, message: Cow::Borrowed("the snapshot doesn't have the replicas of all topics") };

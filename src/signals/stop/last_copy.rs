@@ -3,14 +3,14 @@
 
 use std::collections::BTreeMap;
 
+use crate::facts::releases::running;
+use crate::facts::subject::Subject;
+use crate::facts::view::ClusterView;
+use crate::facts::{Known, Measurement, Signal, controller_id, measured, response_evidence, signal, unknown};
 use crate::kafka::model::topics::LogEnd;
 use crate::kafka::releases::Minor;
 use crate::probe::snapshot::{ErrorKind, NodeId, Partition, ReplicaSet};
-use crate::signals::releases::running;
-use crate::signals::subject::Subject;
 use crate::signals::topics::{ALL_TOPICS_SHOWN, holders, is_online, reported_topics};
-use crate::signals::view::ClusterView;
-use crate::signals::{Known, Measurement, Signal, controller_id, measured, response_evidence, signal, unknown};
 
 /// A partition of which other brokers still have older copies.
 pub(crate) struct LastCopy<'a> {

@@ -2,17 +2,17 @@
 
 use std::collections::BTreeSet;
 
+use crate::facts::leader::Leader;
+use crate::facts::presence::{Presence, is_useless, presence};
+use crate::facts::subject::Subject;
+use crate::facts::view::ClusterView;
+use crate::facts::{Measurement, Signal, SignalResult, measured, signal, unknown};
 use crate::probe::snapshot::{ErrorKind, NodeId, Replica};
 use crate::signals::configuration::configs;
 use crate::signals::deltas::VOTER_FETCHES;
-use crate::signals::leader::Leader;
-use crate::signals::presence::{Presence, is_useless, presence};
 use crate::signals::process::is_shutting_down;
 use crate::signals::quorum::VOTERS;
 use crate::signals::stop::{harmful, stopping};
-use crate::signals::subject::Subject;
-use crate::signals::view::ClusterView;
-use crate::signals::{Measurement, Signal, SignalResult, measured, signal, unknown};
 
 const WITHOUT_MAJORITY: &str = "the quorum would lose its majority";
 

@@ -7,17 +7,17 @@
 
 use std::collections::{BTreeSet, HashMap};
 
+use crate::facts::brokers::zookeeper_controller;
+use crate::facts::roles::roles;
+use crate::facts::subject::Subject;
+use crate::facts::view::ClusterView;
+use crate::facts::{Known, unavailable};
 use crate::kafka::server_properties::settings::Mode;
 use crate::probe::snapshot::NodeId;
-use crate::signals::brokers::zookeeper_controller;
 use crate::signals::process::rack;
-use crate::signals::roles::roles;
 use crate::signals::stop::interruptions::WITHOUT_PLACEMENT;
-use crate::signals::subject::Subject;
 use crate::signals::topics::{ALL_TOPICS_SHOWN, reported_topics};
 use crate::signals::turn::{NOTHING_DUE, Progress, Queue};
-use crate::signals::view::ClusterView;
-use crate::signals::{Known, unavailable};
 
 pub(crate) struct Line<'a> {
     pub(crate) places: Vec<Place<'a>>,

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use kraft_check::judge::question::Arguments;
+use kraft_check::engine::gate::Arguments;
 use kraft_check::probe::snapshot::Depth;
 use kraft_check::questions::migration::plan::{Times, plan};
 use kraft_check::questions::migration::status::status;

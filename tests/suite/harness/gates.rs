@@ -1,12 +1,12 @@
 //! Asks each gate with its arguments.
 
 use kraft_check::checks::step::Stage;
-use kraft_check::judge::question::{Arguments, Gate};
+use kraft_check::engine::gate::{Arguments, Gate};
+use kraft_check::facts::subject::{Member, Subject};
 use kraft_check::kafka::TargetRelease;
 use kraft_check::probe::snapshot::Snapshot;
 use kraft_check::questions::{GATES, ask};
 use kraft_check::report::Report;
-use kraft_check::signals::subject::{Member, Subject};
 
 /// The gate before this stage.
 pub(crate) fn gate(stage: &Stage, only: Option<Subject>, snapshot: &Snapshot) -> Report {

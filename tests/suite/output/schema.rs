@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use kraft_check::checks::remedies::caution::When;
 use kraft_check::questions::migration::stages::STAGES;
-use kraft_check::remedies::caution::When;
 use kraft_check::render::SCHEMA;
 use kraft_check::report::exit::{EXITS, HUNG_UP, INTERRUPTED, TERMINATED};
 use serde_json::{Value, json};

@@ -1,6 +1,7 @@
 use std::time::Duration;
 
 use kraft_check::checks::step::Stage;
+use kraft_check::facts::subject::Subject;
 use kraft_check::probe::snapshot::{NodeId, Timestamp};
 use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::complete::evaluate;
@@ -9,7 +10,6 @@ use kraft_check::questions::wait::event::{FailingCheck, ProbeSummary, WaitProgre
 use kraft_check::questions::wait::{Next, ProbeTaken, Rules, Wait};
 use kraft_check::render::status_line;
 use kraft_check::report::{Finding, FindingStatus, Progress, Report, Verdict};
-use kraft_check::signals::subject::Subject;
 use proptest::prelude::*;
 use support::answers::{RULES, snapshot};
 use support::random::config;

@@ -5,8 +5,8 @@ use std::fmt::Write as _;
 use std::fs;
 use std::path::PathBuf;
 
-use kraft_check::advice::stage_order::EARLIER_STAGE_FIRST;
 use kraft_check::checks::guards::GUARDS;
+use kraft_check::engine::advice::stage_order::EARLIER_STAGE_FIRST;
 use kraft_check::probe::snapshot::{Depth, ErrorKind, Waiver};
 use kraft_check::questions::doctor::permissions::{PERMISSIONS, Permission};
 use kraft_check::questions::migration::slow_stage::SLOW_STAGE;

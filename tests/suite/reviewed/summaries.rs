@@ -2,12 +2,12 @@
 
 use std::fmt::Write as _;
 
+use kraft_check::facts::subject::{Subject, list};
 use kraft_check::probe::snapshot::{ErrorKind, Node};
 use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::status::status;
 use kraft_check::report::{Report, Warning};
-use kraft_check::signals::subject::{Subject, list};
 use support::answers::{ON_KRAFT, broker, broker_at, leader, page, probe, snapshot, standby};
 
 use crate::reviewed::hold;

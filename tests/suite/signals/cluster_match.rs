@@ -1,14 +1,14 @@
 //! What proves or disproves that brokers and controllers belong to one cluster.
 
+use kraft_check::facts::brokers::REPORTED_CONTROLLER;
+use kraft_check::facts::cluster::CLUSTER_MATCH;
+use kraft_check::facts::subject::Subject;
+use kraft_check::facts::values::{ClusterMatch, ReportedController};
+use kraft_check::facts::view::ClusterView;
 use kraft_check::probe::snapshot::{Cluster, Configs, ErrorKind, Node, NodeId, Probe, Response};
 use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::report::{Report, Verdict};
-use kraft_check::signals::brokers::REPORTED_CONTROLLER;
-use kraft_check::signals::cluster::CLUSTER_MATCH;
-use kraft_check::signals::subject::Subject;
-use kraft_check::signals::values::{ClusterMatch, ReportedController};
-use kraft_check::signals::view::ClusterView;
 use support::answers::{
     ON_KRAFT, ON_ZOOKEEPER, broker, cluster_check, leadership, page, place, probe, probe_response, snapshot, standby,
 };

@@ -3,6 +3,14 @@
 
 use std::sync::Arc;
 
+use kraft_check::facts::cluster::CLUSTER_MATCH;
+use kraft_check::facts::evidence::Source;
+use kraft_check::facts::migration_state::{
+    ALL_BROKERS_KNOWN, MIGRATING_BROKERS, MIGRATION_STATE, POST_MIGRATION_OBSERVED, UNFINISHED_MIGRATION_OBSERVED,
+};
+use kraft_check::facts::subject::Subject;
+use kraft_check::facts::values::{ClusterMatch, ZkMigrationState};
+use kraft_check::facts::view::ClusterView;
 use kraft_check::probe::snapshot::{
     ApiVersions, Configs, ControllerRegistration, Depth, Error, ErrorKind, Listener, MetadataLog, MetricsPage, Node,
     NodeId, Probe, Response, Sample,
@@ -11,15 +19,7 @@ use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::report::{FindingStatus, Report, Verdict, exit};
-use kraft_check::signals::cluster::CLUSTER_MATCH;
-use kraft_check::signals::evidence::Source;
-use kraft_check::signals::migration_state::{
-    ALL_BROKERS_KNOWN, MIGRATING_BROKERS, MIGRATION_STATE, POST_MIGRATION_OBSERVED, UNFINISHED_MIGRATION_OBSERVED,
-};
-use kraft_check::signals::subject::Subject;
 use kraft_check::signals::topics::FENCED_BROKERS;
-use kraft_check::signals::values::{ClusterMatch, ZkMigrationState};
-use kraft_check::signals::view::ClusterView;
 use support::answers::{
     ON_KRAFT, ON_ZOOKEEPER, broker, leader, leadership, lists, log, page, place, probe, probe_response, registered,
     snapshot, standby,

@@ -1,16 +1,16 @@
 //! What holds for the advice of every question about every recording.
 
+use kraft_check::checks::remedies::caution::When;
+use kraft_check::checks::remedies::tool_command::Tool;
+use kraft_check::facts::subject::Subject;
 use kraft_check::probe::snapshot::Snapshot;
 use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::health::node::node_health;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::status::status;
-use kraft_check::remedies::caution::When;
-use kraft_check::remedies::tool_command::Tool;
 use kraft_check::render::advice::{Wording, fix_text};
 use kraft_check::report::action::Action;
 use kraft_check::report::{FindingStatus, Report};
-use kraft_check::signals::subject::Subject;
 use kraft_check::simulator::Fault;
 use support::recordings::snapshots;
 use support::simulated::situations::{Addresses, clusters, snapshot};

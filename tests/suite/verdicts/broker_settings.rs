@@ -1,5 +1,7 @@
 //! Settings that a restart or an upgrade loses, and settings with which clients can't work.
 
+use kraft_check::facts::subject::Member;
+use kraft_check::facts::subject::Subject::Broker;
 use kraft_check::kafka::dynamic_settings::DynamicSetting;
 use kraft_check::kafka::model::STATIC_BROKER_CONFIG;
 use kraft_check::kafka::{Error, ErrorKind};
@@ -9,8 +11,6 @@ use kraft_check::questions::health::node::node_health;
 use kraft_check::questions::membership::controllers::REPLACE;
 use kraft_check::questions::migration::stages::brokers_migrated::BROKERS_MIGRATED;
 use kraft_check::report::{Report, Verdict};
-use kraft_check::signals::subject::Member;
-use kraft_check::signals::subject::Subject::Broker;
 
 use crate::harness::gates::{gate, membership, restart, upgrade};
 use crate::harness::worded::Worded;

@@ -1,11 +1,11 @@
 //! A guard blocks only if two probes detect it for the same subject.
 
+use kraft_check::facts::subject::Subject;
 use kraft_check::probe::snapshot::Probe;
 use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::second_probe::confirmation_delay;
 use kraft_check::report::{FindingStatus, Verdict};
-use kraft_check::signals::subject::Subject;
 use support::answers::{ON_KRAFT, ON_ZOOKEEPER, broker, leader, leadership, page, probe, silent, snapshot};
 
 /// Two brokers on ZooKeeper, the first with the migration flag. `state` is the value of `ZkMigrationState`.

@@ -9,7 +9,7 @@ use kraft_check::cli::config::{Live, Waiting};
 use kraft_check::cli::streams::{CapturedOutput, Terminal};
 use kraft_check::commands::invoke::invoke;
 use kraft_check::commands::{Goal, Waiter};
-use kraft_check::judge::question::Arguments;
+use kraft_check::engine::gate::Arguments;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::security::ClientSecurity;
 use kraft_check::probe::snapshot::content::{Contents, Item, Kind};

@@ -1,12 +1,12 @@
 //! The counters by which brokers reject a controller, in recordings of `tests/real_kafka/epochs.rs`.
 
+use kraft_check::facts::subject::Subject;
 use kraft_check::probe::snapshot::content::OutdatedState;
 use kraft_check::probe::snapshot::{Snapshot, Waiver};
 use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::status::status;
 use kraft_check::render::{Format, Style, render};
 use kraft_check::report::Report;
-use kraft_check::signals::subject::Subject;
 
 use super::emergencies::{accepting, recording, risks, steps};
 use crate::harness::gates::{restart, rollback};

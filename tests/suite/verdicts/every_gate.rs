@@ -2,7 +2,7 @@
 
 use kraft_check::checks::Failure;
 use kraft_check::checks::step::Step;
-use kraft_check::judge::question::{Arguments, Gate, Steps};
+use kraft_check::engine::gate::{Arguments, Gate, Steps};
 use kraft_check::probe::snapshot::Snapshot;
 use kraft_check::questions::ask;
 use kraft_check::questions::health::cluster::health;

@@ -7,7 +7,8 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use kraft_check::advice::stage_order::EARLIER_STAGE_FIRST;
+use kraft_check::engine::advice::stage_order::EARLIER_STAGE_FIRST;
+use kraft_check::facts::subject::Subject;
 use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Expected, NodeId, Snapshot};
@@ -16,7 +17,6 @@ use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::status::status;
 use kraft_check::report::action::Action;
 use kraft_check::report::{Report, Verdict};
-use kraft_check::signals::subject::Subject;
 use kraft_check::simulator::{Cluster, Fault, MigrationState, Mode, NodeFault, SharedCluster, Version, phases};
 use tokio::time::{Instant, sleep};
 

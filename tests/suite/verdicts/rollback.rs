@@ -1,10 +1,10 @@
 //! The rollback to ZooKeeper, on simulated clusters.
 
+use kraft_check::facts::subject::Subject;
 use kraft_check::kafka::ErrorKind;
 use kraft_check::probe::snapshot::{Error, MigrationZnode, NodeKind, Probe, Response, Timestamp};
 use kraft_check::questions::migration::stages::quorum_provisioned::QUORUM_PROVISIONED;
 use kraft_check::report::Report;
-use kraft_check::signals::subject::Subject;
 
 use crate::harness::gates::{gate, rollback};
 use crate::harness::worded::Worded;

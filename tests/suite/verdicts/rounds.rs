@@ -2,15 +2,15 @@
 
 use std::sync::Arc;
 
-use kraft_check::judge::addendum::Addendum;
+use kraft_check::checks::remedies::Pace;
+use kraft_check::engine::addendum::Addendum;
+use kraft_check::facts::subject::Subject;
 use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Depth, Expected, NodeId, Snapshot, Waiver};
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::restart::restart_in_rounds;
-use kraft_check::remedies::Pace;
 use kraft_check::report::{Report, Verdict};
-use kraft_check::signals::subject::Subject;
 use kraft_check::simulator::topics::{Partition, Topic};
 use kraft_check::simulator::{Cluster, Fault, Mode, NodeFault, SharedCluster, Version};
 use support::simulated::{Fate, Simulated, cluster, content_plan, two_probes};

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use kraft_check::judge::addendum::Addendum;
-use kraft_check::judge::question::Arguments;
+use kraft_check::engine::addendum::Addendum;
+use kraft_check::engine::gate::Arguments;
 use kraft_check::probe::snapshot::log::MetadataLog;
 use kraft_check::probe::snapshot::{Node, Quorum, Snapshot, Timestamp};
 use kraft_check::questions::ask_with;

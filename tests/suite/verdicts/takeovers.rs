@@ -1,5 +1,7 @@
 //! ZooKeeper and the controllers disagree about the migration, in recordings of `tests/real_kafka/takeovers.rs`.
 
+use kraft_check::checks::remedies::caution::When;
+use kraft_check::facts::subject::Subject;
 use kraft_check::probe::snapshot::{
     ControllerZnode, Error, ErrorKind, FormerZookeeper, MigrationZnode, Snapshot, Waiver,
 };
@@ -7,9 +9,7 @@ use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::status::status;
-use kraft_check::remedies::caution::When;
 use kraft_check::report::Report;
-use kraft_check::signals::subject::Subject;
 use strum::IntoEnumIterator;
 
 use super::emergencies::{accepting, recording, risks, steps};

@@ -4,16 +4,16 @@
 use std::thread::sleep;
 use std::time::Duration;
 
+use kraft_check::facts::evidence::Source;
+use kraft_check::facts::migration_state::MIGRATING_BROKERS;
+use kraft_check::facts::subject::Subject;
+use kraft_check::facts::values::ZkMigrationState;
+use kraft_check::facts::view::ClusterView;
 use kraft_check::probe::security::ClientSecurity;
 use kraft_check::probe::snapshot::{ErrorKind, Gauge, Probe, recording};
 use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::report::exit;
-use kraft_check::signals::evidence::Source;
-use kraft_check::signals::migration_state::MIGRATING_BROKERS;
-use kraft_check::signals::subject::Subject;
-use kraft_check::signals::values::ZkMigrationState;
-use kraft_check::signals::view::ClusterView;
 use serde_json::{Value, json};
 use support::answers;
 use support::answers::leader;

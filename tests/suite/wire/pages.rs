@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use kraft_check::facts::migration_state::{MIGRATING_BROKERS, MIGRATION_STATE};
+use kraft_check::facts::subject::Subject;
+use kraft_check::facts::values::ZkMigrationState;
+use kraft_check::facts::view::ClusterView;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Depth, Error, ErrorKind, PageOwner, Snapshot};
 use kraft_check::probe::{ContentPlan, Plan, probe};
-use kraft_check::signals::migration_state::{MIGRATING_BROKERS, MIGRATION_STATE};
-use kraft_check::signals::subject::Subject;
-use kraft_check::signals::values::ZkMigrationState;
-use kraft_check::signals::view::ClusterView;
 use support::answers;
 use support::answers::leader;
 use tokio::time::Instant;

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use bytes::BytesMut;
 use kafka_protocol::messages::DescribeConfigsRequest;
+use kraft_check::facts::subject::Subject;
 use kraft_check::kafka::connection::Limits;
 use kraft_check::kafka::protocol::RawRequest;
 use kraft_check::probe::Plan;
@@ -18,7 +19,6 @@ use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::status::status;
 use kraft_check::report::{Report, Verdict};
-use kraft_check::signals::subject::Subject;
 use kraft_check::simulator::{Cluster, Mode, SharedCluster, Version, answer, phases, serve_zookeeper};
 use support::simulated::{cluster, content_plan, two_probes};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};

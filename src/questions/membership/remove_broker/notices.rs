@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 use crate::checks::documentation;
 use crate::checks::manual_steps::{NODE_SETTINGS, TOPIC_REPLICAS};
 use crate::checks::notice::{Notice, Occasion, WarningText, warn};
+use crate::facts::subject::join;
+use crate::facts::view::ClusterView;
 use crate::probe::controller_settings::REPLICATION_FACTOR;
 use crate::probe::internal_topics::INTERNAL_TOPICS;
 use crate::questions::membership::remove_broker::plan::{Outcome, plan, remaining_brokers};
-use crate::signals::subject::join;
-use crate::signals::view::ClusterView;
 
 pub(super) static NOTICES: &[Notice] = &[FEWER_RACKS, TOO_FEW_BROKERS_REMAIN];
 

@@ -3,15 +3,15 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::facts::subject::{Subject, list};
+use crate::facts::view::ClusterView;
+use crate::facts::{Known, read_response, unknown};
 use crate::probe::node::CORDONED_LOG_DIRS;
 use crate::probe::snapshot::{Disk, ErrorKind, LeavingBroker, NodeId, Partition};
 use crate::signals::configuration::configs;
 use crate::signals::disks::{Size, free_space, reserve};
 use crate::signals::process::{is_shutting_down, rack};
-use crate::signals::subject::{Subject, list};
 use crate::signals::topics::{REASSIGNMENTS, assigned};
-use crate::signals::view::ClusterView;
-use crate::signals::{Known, read_response, unknown};
 
 pub(super) enum Outcome<'a> {
     Fits(Plan<'a>),

@@ -1,19 +1,20 @@
 //! Assesses each condition of Kafka's migration driver.
 
 use crate::checks::cause::{CauseStatus, Proof};
+use crate::checks::remedies::zookeeper::requires_login;
 use crate::checks::shared::causes::{all_modes_known, brokers, brokers_that, role};
+use crate::facts::brokers::{BROKER_MODE, ZK_MIGRATION_READY, uses_plain_zookeeper};
+use crate::facts::migration_state::{MIGRATING_BROKERS, MIGRATION_STATE};
+use crate::facts::releases;
+use crate::facts::subject::Subject;
+use crate::facts::values::{BrokerMode, QuorumRole, ZkMigrationState};
+use crate::facts::view::ClusterView;
+use crate::facts::zookeeper::CONTROLLERS_USE_ZOOKEEPER;
 use crate::kafka::releases::metadata_version::level_name;
 use crate::probe::snapshot::NodeId;
 use crate::questions::migration::driver::{DRIVER_STALLED, METADATA_MIGRATION_BLOCKERS, ZOOKEEPER_LOGIN, signals};
-use crate::remedies::zookeeper::requires_login;
-use crate::signals::brokers::{BROKER_MODE, ZK_MIGRATION_READY, uses_plain_zookeeper};
-use crate::signals::migration_state::{MIGRATING_BROKERS, MIGRATION_STATE};
 use crate::signals::quorum::is_caught_up;
-use crate::signals::subject::Subject;
-use crate::signals::values::{BrokerMode, QuorumRole, ZkMigrationState};
-use crate::signals::view::ClusterView;
-use crate::signals::zookeeper::CONTROLLERS_USE_ZOOKEEPER;
-use crate::signals::{releases, topics};
+use crate::signals::topics;
 
 /// The driver polls again after 100 ms, then doubles the delay up to a minute
 /// (`KRaftMigrationDriver.java`: `PollTimeSupplier`).

@@ -1,7 +1,6 @@
 //! The brokers run in migration mode, and Kafka migrates the metadata.
 
-use crate::checks::conditions::CONFIGURATION_REPORTED;
-use crate::checks::conditions::DUAL_WRITE_CHECKED;
+use crate::checks::conditions::{CONFIGURATION_REPORTED, DUAL_WRITE_CHECKED};
 use crate::checks::controller_settings::CONTROLLER_HAS_SETTINGS;
 use crate::checks::health::Health;
 use crate::checks::manual_steps::{
@@ -9,6 +8,10 @@ use crate::checks::manual_steps::{
     STATUS, ZOOKEEPER_LOG,
 };
 use crate::checks::registration::BROKER_REGISTERED;
+use crate::checks::remedies::shared::{
+    FORMAT_CONTROLLERS, FORMAT_FOR_RELEASE, RESTART_IN_MIGRATION_MODE, UPGRADE_BROKERS,
+};
+use crate::checks::remedies::{Alternative, Pace, Remedy, Targets};
 use crate::checks::scope::Scope::{Controllers, ExpectedBrokers, Quorum};
 use crate::checks::shared::root_causes::BROKER_FOLLOWS_QUORUM;
 use crate::checks::shared::{
@@ -20,6 +23,13 @@ use crate::checks::stray_directories::NO_STRAY_DIRECTORY;
 use crate::checks::zookeeper::MIGRATION_ZNODE_NOT_CHECKED;
 use crate::checks::zookeeper::obstacles::ZOOKEEPER_NOT_RESTORED;
 use crate::checks::{Check, Definition, Failure, Severity, check};
+use crate::facts::brokers::BROKER_MODE;
+use crate::facts::cluster::is_one_cluster;
+use crate::facts::releases::metadata_version;
+use crate::facts::subject::Subject;
+use crate::facts::values::{BrokerMode, ZkMigrationState};
+use crate::facts::view::ClusterView;
+use crate::facts::zookeeper::CONTROLLERS_USE_ZOOKEEPER;
 use crate::kafka::server_properties::settings::Mode;
 use crate::probe::snapshot::{NodeId, Release};
 use crate::questions::migration::checks::METADATA_MIGRATED;
@@ -38,17 +48,8 @@ use crate::questions::migration::signals::{
 use crate::questions::migration::stages::quorum_provisioned::QUORUM_PROVISIONED;
 use crate::questions::migration::stored_values::{NO_PADDED_VALUE, VALUES_NOT_CHECKED, ZNODES_CAN_MIGRATE};
 use crate::questions::upgrade::to_kafka_3_9::PROTOCOL_FITS;
-use crate::remedies::shared::{FORMAT_CONTROLLERS, FORMAT_FOR_RELEASE, RESTART_IN_MIGRATION_MODE, UPGRADE_BROKERS};
-use crate::remedies::{Alternative, Pace, Remedy, Targets};
-use crate::signals::brokers::BROKER_MODE;
-use crate::signals::cluster::is_one_cluster;
 use crate::signals::inter_broker_protocol::is_above_a_release;
 use crate::signals::quorum::REPLACED_CONTROLLERS;
-use crate::signals::releases::metadata_version;
-use crate::signals::subject::Subject;
-use crate::signals::values::{BrokerMode, ZkMigrationState};
-use crate::signals::view::ClusterView;
-use crate::signals::zookeeper::CONTROLLERS_USE_ZOOKEEPER;
 
 pub(crate) const BROKER_IN_MIGRATION: Check = check(Definition {
     id: "broker-in-migration",

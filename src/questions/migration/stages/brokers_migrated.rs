@@ -9,11 +9,11 @@ use crate::checks::shared::{
 use crate::checks::step::{Milestone, Stage, Step, Turn, turn};
 use crate::checks::zookeeper::MIGRATION_ZNODE_NOT_CHECKED;
 use crate::checks::zookeeper::content::{ONLY_IN_ZOOKEEPER, ZOOKEEPER_BROKERS_MISS};
+use crate::facts::values::{BrokerMode, ZkMigrationState};
 use crate::kafka::server_properties::settings::Mode;
 use crate::questions::migration::checks::{BROKER_FLAG_OFF, BROKER_RUNS_KRAFT, METADATA_MIGRATED, NO_BROKER_LEFT_OUT};
 use crate::questions::migration::signals::{IN_KRAFT_MODE, TURN_TO_RUN_KRAFT, queue_to_run_kraft};
 use crate::questions::migration::stages::brokers_in_migration::BROKERS_IN_MIGRATION;
-use crate::signals::values::{BrokerMode, ZkMigrationState};
 
 pub static BROKERS_MIGRATED: Stage = Stage {
     id: "brokers-migrated",

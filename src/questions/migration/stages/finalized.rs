@@ -3,6 +3,8 @@
 use crate::checks::health::Health;
 use crate::checks::manual_steps::{CONTROLLER_FLAG, NEW_CONFIGURATION, STATE, STATE_RECORDS, STATUS};
 use crate::checks::notice::{Notice, warn};
+use crate::checks::remedies::kraft_mode::leave_zookeeper;
+use crate::checks::remedies::{Alternative, Pace, Remedy, Soak, Targets};
 use crate::checks::scope::Scope::{Controllers, Quorum, Voters};
 use crate::checks::shared::{
     BROKER_IN_EXPECTED_CLUSTER, BROKER_LISTS_OTHERS, BROKERS_KNOWN, CONTROLLERS_KNOWN, NO_BROKER_FORGOTTEN,
@@ -12,16 +14,14 @@ use crate::checks::step::{Milestone, Omission, Stage, Step, Turn, turn};
 use crate::checks::zookeeper::MIGRATION_ZNODE_NOT_CHECKED;
 use crate::checks::zookeeper::content::ONLY_IN_ZOOKEEPER;
 use crate::checks::{Check, Definition, Failure, check, documentation};
+use crate::facts::brokers::ZK_MIGRATION_READY;
+use crate::facts::migration_state::MIGRATION_STATE;
+use crate::facts::values::{BrokerMode, ZkMigrationState};
+use crate::facts::view::ClusterView;
 use crate::kafka::server_properties::settings::Mode;
 use crate::questions::migration::checks::{BROKER_FLAG_OFF, BROKER_RUNS_KRAFT, NO_BROKER_LEFT_OUT};
 use crate::questions::migration::signals::{TURN_TO_FINALIZE, WITHOUT_MIGRATION_FLAG, queue_to_finalize};
 use crate::questions::migration::stages::brokers_migrated::BROKERS_MIGRATED;
-use crate::remedies::kraft_mode::leave_zookeeper;
-use crate::remedies::{Alternative, Pace, Remedy, Soak, Targets};
-use crate::signals::brokers::ZK_MIGRATION_READY;
-use crate::signals::migration_state::MIGRATION_STATE;
-use crate::signals::values::{BrokerMode, ZkMigrationState};
-use crate::signals::view::ClusterView;
 
 /// A macro, because `concat!` accepts no constants.
 macro_rules! finalize {

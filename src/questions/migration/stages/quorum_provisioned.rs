@@ -4,6 +4,9 @@ use crate::checks::health::Health;
 use crate::checks::manual_steps::{
     CONTROLLER_FLAG, MIGRATION_ZNODE, REPLICATION, STATE, STATE_RECORDS, TOPICS, ZOOKEEPER_BROKERS,
 };
+use crate::checks::remedies::Remedy;
+use crate::checks::remedies::shared::{CHANGE_CONTROLLER_ID, FORMAT_CONTROLLERS, RESTART_WITH_FLAG};
+use crate::checks::remedies::zookeeper::{zookeeper_login, zookeeper_shell};
 use crate::checks::scope::Scope::{Cluster, Controllers, Quorum};
 use crate::checks::shared::{
     CONTROLLER_ANSWERS, CONTROLLER_VOTES, CONTROLLERS_KNOWN, KEEP_CONTROLLER_DATA, NO_UNEXPECTED_VOTER,
@@ -13,6 +16,10 @@ use crate::checks::step::{Milestone, Omission, Stage, Step};
 use crate::checks::stray_directories::NO_STRAY_DIRECTORY;
 use crate::checks::zookeeper::MIGRATION_ZNODE_NOT_CHECKED;
 use crate::checks::{Definition, Failure, Severity, check};
+use crate::facts::brokers::ZK_MIGRATION_READY;
+use crate::facts::migration_state::MIGRATION_STATE;
+use crate::facts::values::{BrokerMode, ZkMigrationState};
+use crate::facts::zookeeper::MIGRATION_ZNODE_LEFT;
 use crate::kafka::server_properties::settings::Mode;
 use crate::questions::migration::conditions::{CONTROLLERS_CONFIGURED, MIGRATION_UNFINISHED};
 use crate::questions::migration::notices::BROKER_ID_GENERATED;
@@ -22,15 +29,8 @@ use crate::questions::migration::prerequisites::{
 use crate::questions::migration::signals::ID_IS_FREE;
 use crate::questions::migration::stored_values::{NO_PADDED_VALUE, VALUES_NOT_CHECKED, ZNODES_CAN_MIGRATE};
 use crate::questions::upgrade::to_kafka_3_9::PROTOCOL_FITS;
-use crate::remedies::Remedy;
-use crate::remedies::shared::{CHANGE_CONTROLLER_ID, FORMAT_CONTROLLERS, RESTART_WITH_FLAG};
-use crate::remedies::zookeeper::{zookeeper_login, zookeeper_shell};
-use crate::signals::brokers::ZK_MIGRATION_READY;
-use crate::signals::migration_state::MIGRATION_STATE;
 use crate::signals::quorum::QUORUM_IS_WHOLE;
 use crate::signals::topics::ABSENT_BROKERS_WITH_REPLICAS;
-use crate::signals::values::{BrokerMode, ZkMigrationState};
-use crate::signals::zookeeper::MIGRATION_ZNODE_LEFT;
 
 pub static QUORUM_PROVISIONED: Stage = Stage {
     id: "quorum-provisioned",

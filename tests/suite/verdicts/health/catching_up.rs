@@ -1,11 +1,11 @@
 //! A leftover throttle and a disk that is almost full are named before a restart, and afterwards as the cause.
 
+use kraft_check::facts::subject::Subject;
 use kraft_check::probe::snapshot::{NodeId, Snapshot, TopicSetting};
 use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::status::status_with;
 use kraft_check::questions::since::changes;
 use kraft_check::report::{Report, Verdict};
-use kraft_check::signals::subject::Subject;
 use kraft_check::simulator::{Fault, NodeFault};
 
 use crate::harness::gates::restart;

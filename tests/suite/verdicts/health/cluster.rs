@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use kraft_check::facts::subject::Subject;
 use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Expected, NodeId, Snapshot};
@@ -12,7 +13,6 @@ use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::second_probe::second_probe_delay;
 use kraft_check::report::exit::{COMPLETE, DENIED, NOT_YET, UNKNOWN, for_report};
 use kraft_check::report::{FindingStatus, Report, Verdict};
-use kraft_check::signals::subject::Subject;
 use kraft_check::simulator::{Broker, Cluster, Fault, Mode, NodeFault, SharedCluster, Version, phases};
 use support::simulated::{Fate, Simulated, cluster, content_plan, two_probes};
 use tokio::time::Instant;

@@ -3,6 +3,7 @@
 use std::fs;
 use std::sync::Arc;
 
+use kraft_check::facts::subject::Subject;
 use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Error, ErrorKind, Expected, Node, NodeId, NodeKind, Quorum};
@@ -10,7 +11,6 @@ use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::status::status;
 use kraft_check::report::action::Action;
 use kraft_check::report::{Report, Verdict};
-use kraft_check::signals::subject::Subject;
 use kraft_check::simulator::{Fault, SharedCluster, Version};
 use support::simulated::{Fate, Simulated, cluster, content_plan, two_probes};
 

@@ -1,13 +1,13 @@
 //! Changes of the controllers: the next step in each state of the quorum, and each wrong order.
 
-use kraft_check::judge::question::Gate;
+use kraft_check::engine::gate::Gate;
+use kraft_check::facts::subject::{Member, Subject};
 use kraft_check::probe::snapshot::{Endpoint, Node, NodeId, Placement, Quorum, Snapshot};
 use kraft_check::questions::membership::controllers::{ADD, REMOVE, REPLACE};
 use kraft_check::questions::membership::dynamic_quorum::QUORUM_DYNAMIC;
 use kraft_check::questions::migration::complete::{Options, evaluate, evaluate_with};
 use kraft_check::questions::migration::status::status;
 use kraft_check::report::{Report, Verdict};
-use kraft_check::signals::subject::{Member, Subject};
 use kraft_check::simulator::Fault;
 
 use crate::harness::gates::{membership, restart};

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use kraft_check::facts::subject::{Member, Subject};
 use kraft_check::kafka::model::DYNAMIC_BROKER_CONFIG;
 use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;
@@ -9,7 +10,6 @@ use kraft_check::probe::snapshot::{Disk, Error, ErrorKind, Expected, Node, NodeI
 use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::membership::remove_broker::GATE;
 use kraft_check::report::{Report, Verdict};
-use kraft_check::signals::subject::{Member, Subject};
 use kraft_check::simulator::{Cluster, Fault, NodeFault, SharedCluster, Version, phases};
 use serde_json::Value;
 use support::simulated::{Fate, Simulated, cluster, content_plan, endpoint, two_probes};

@@ -2,12 +2,12 @@
 //! Covers the checks that never fail in the recordings of real migrations.
 
 use kraft_check::checks::scope::Scope;
+use kraft_check::facts::subject::Subject;
 use kraft_check::kafka::ErrorKind;
 use kraft_check::probe::snapshot::{Error, Node, Probe, Sample};
 use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::report::{FindingStatus, Report, Verdict};
-use kraft_check::signals::subject::Subject;
 use support::answers::{
     ON_KRAFT, ON_ZOOKEEPER, broker, broker_at, cluster_check, leader, leadership, page, probe, probe_response, silent,
     snapshot, standby,

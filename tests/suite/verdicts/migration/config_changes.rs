@@ -1,13 +1,13 @@
 //! The exact change for each kind of restart.
 
+use kraft_check::checks::remedies::ConfigChange;
+use kraft_check::checks::remedies::config_changes::{add_settings, enter_migration_mode, restore_migration_flag};
+use kraft_check::checks::remedies::kraft_mode::{leave_zookeeper, move_to_kraft};
+use kraft_check::facts::subject::Subject;
+use kraft_check::facts::view::ClusterView;
 use kraft_check::kafka::model::{DEFAULT_CONFIG, DYNAMIC_BROKER_CONFIG, STATIC_BROKER_CONFIG};
 use kraft_check::probe::snapshot::{Configs, Node};
 use kraft_check::questions::migration::changes::{format_command, new_controller};
-use kraft_check::remedies::ConfigChange;
-use kraft_check::remedies::config_changes::{add_settings, enter_migration_mode, restore_migration_flag};
-use kraft_check::remedies::kraft_mode::{leave_zookeeper, move_to_kraft};
-use kraft_check::signals::subject::Subject;
-use kraft_check::signals::view::ClusterView;
 use support::answers::{
     ON_KRAFT, ON_ZOOKEEPER, broker, leader, leadership, place, probe, probe_response, snapshot, standby,
 };

@@ -1,5 +1,6 @@
 //! Known Kafka defects are reported when a migration is stuck although all requirements are met.
 
+use kraft_check::facts::subject::Subject;
 use kraft_check::kafka::releases::metadata_version::level_name;
 use kraft_check::probe::snapshot::{Depth, Probe, Snapshot};
 use kraft_check::questions::health::cluster::health;
@@ -9,7 +10,6 @@ use kraft_check::questions::migration::status::status;
 use kraft_check::render::explain::find;
 use kraft_check::render::{Format, Style, render};
 use kraft_check::report::Verdict;
-use kraft_check::signals::subject::Subject;
 use support::answers::{NOW, snapshot};
 
 use crate::verdicts::migration::driver::{

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use kraft_check::checks::cause::CauseStatus;
+use kraft_check::facts::subject::Subject;
 use kraft_check::probe::snapshot::{
     Configs, ControllerRegistration, Endpoint, MetadataLog, MigrationZnode, Node, NodeId, Probe, Registration, Replica,
     Response, Snapshot, StateRecord, Topics, Znodes,
@@ -12,7 +13,6 @@ use kraft_check::probe::snapshot::{
 use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::report::{Finding, FindingCause, FindingStatus};
-use kraft_check::signals::subject::Subject;
 use support::answers::{
     NOW, ON_KRAFT, ON_ZOOKEEPER, broker, leader, leadership, lists, log, page, probe, probe_response, registered,
     silent, snapshot, standby,

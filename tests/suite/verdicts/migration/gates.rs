@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use kraft_check::facts::subject::Subject;
 use kraft_check::kafka::ErrorKind;
 use kraft_check::kafka::model::DEFAULT_CONFIG;
 use kraft_check::kafka::model::topics::PartitionDirectory;
@@ -18,7 +19,6 @@ use kraft_check::questions::second_probe::{confirmation_delay, early_probe_delay
 use kraft_check::render::{Format, Style, render};
 use kraft_check::report::{FindingStatus, Report, Verdict};
 use kraft_check::signals::quorum::UpgradeLimit;
-use kraft_check::signals::subject::Subject;
 use kraft_check::simulator::{Cluster, SharedCluster, Version, phases};
 use support::recordings::snapshots;
 use support::simulated::{Fate, Simulated, cluster, content_plan, two_probes};

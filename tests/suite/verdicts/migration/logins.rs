@@ -1,5 +1,6 @@
 //! The SASL logins between brokers and controllers, and a broker that gets no metadata without them.
 
+use kraft_check::facts::subject::Subject::{Broker, Controller};
 use kraft_check::kafka::model::ReportedSetting;
 use kraft_check::kafka::server_properties::ServerProperties;
 use kraft_check::probe::snapshot::trial::Trial;
@@ -7,7 +8,6 @@ use kraft_check::probe::snapshot::{Mechanisms, Node, NodeId, NodeKind, Snapshot,
 use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::report::{Report, Verdict};
-use kraft_check::signals::subject::Subject::{Broker, Controller};
 use serde_json::{Value, json};
 use support::answers::{probe_response, silent};
 

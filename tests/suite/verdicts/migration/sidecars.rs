@@ -10,13 +10,13 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use kraft_check::checks::step::Stage;
+use kraft_check::facts::subject::Subject;
 use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Depth, Expected, NodeId, Snapshot};
 use kraft_check::questions::migration::gates::needs_health;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::report::Verdict;
-use kraft_check::signals::subject::Subject;
 use kraft_check::simulator::topics::{Partition, Topic};
 use kraft_check::simulator::{Mode, SharedCluster, Version};
 use support::random::number;

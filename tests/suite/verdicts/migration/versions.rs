@@ -4,15 +4,15 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use kraft_check::facts::brokers::BROKER_MODE;
+use kraft_check::facts::migration_state::MIGRATION_STATE;
+use kraft_check::facts::subject::Subject;
+use kraft_check::facts::values::{BrokerMode, ZkMigrationState};
+use kraft_check::facts::view::ClusterView;
 use kraft_check::probe::snapshot::{Generation, Node, Probe};
 use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::report::{Finding, FindingStatus, Report, Verdict};
-use kraft_check::signals::brokers::BROKER_MODE;
-use kraft_check::signals::migration_state::MIGRATION_STATE;
-use kraft_check::signals::subject::Subject;
-use kraft_check::signals::values::{BrokerMode, ZkMigrationState};
-use kraft_check::signals::view::ClusterView;
 use support::answers::{ON_KRAFT, ON_ZOOKEEPER, broker, leader, page, probe, snapshot, standby};
 use support::recordings::{accidents, snapshots};
 

@@ -1,5 +1,7 @@
 //! A node that restarts must be able to connect again: it needs valid certificates, and a controller that it knows.
 
+use kraft_check::facts::subject::Member;
+use kraft_check::facts::subject::Subject::{Broker, Controller};
 use kraft_check::probe::snapshot::{
     DiscoveredVia, Endpoint, Error, ErrorKind, Expiry, InnerListener, Node, NodeId, NodeKind, Quorum, Snapshot,
     Timestamp,
@@ -8,8 +10,6 @@ use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::membership::controllers::{REMOVE, REPLACE};
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::report::{Report, Verdict};
-use kraft_check::signals::subject::Member;
-use kraft_check::signals::subject::Subject::{Broker, Controller};
 use kraft_check::simulator::Fault;
 use support::answers::probe_response;
 use support::simulated::endpoint;

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use kraft_check::facts::subject::Subject;
 use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Error, ErrorKind, Expected, NodeId, Response, Snapshot};
@@ -9,7 +10,6 @@ use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::status::status;
 use kraft_check::report::Verdict;
-use kraft_check::signals::subject::Subject;
 use kraft_check::simulator::{Cluster, Fault, Mode, NodeFault, SharedCluster, Version, phases};
 use support::simulated::{Fate, Simulated, cluster, content_plan, two_probes};
 

@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
+use kraft_check::facts::subject::Subject;
+use kraft_check::facts::subject::Subject::{Broker, Controller};
 use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Expected, Node, NodeId, Snapshot, recording};
 use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::report::{Report, Verdict};
-use kraft_check::signals::subject::Subject;
-use kraft_check::signals::subject::Subject::{Broker, Controller};
 use kraft_check::simulator::topics::{Partition, Topic};
 use kraft_check::simulator::{Cluster, Fault, NodeFault, SharedCluster, Version, phases};
 use support::simulated::{Fate, Simulated, cluster, content_plan, probe_at, two_probes};

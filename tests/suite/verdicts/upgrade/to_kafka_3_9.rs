@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use kraft_check::facts::subject::Subject;
+use kraft_check::facts::subject::Subject::Broker;
 use kraft_check::kafka::model::topics::Reassignment;
 use kraft_check::kafka::model::{DEFAULT_CONFIG, STATIC_BROKER_CONFIG};
 use kraft_check::kafka::{Error, ErrorKind};
@@ -10,8 +12,6 @@ use kraft_check::probe::snapshot::{NodeKind, Snapshot};
 use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::status::status;
 use kraft_check::report::{Report, Verdict};
-use kraft_check::signals::subject::Subject;
-use kraft_check::signals::subject::Subject::Broker;
 use kraft_check::simulator::Fault;
 
 use crate::harness::gates::upgrade;

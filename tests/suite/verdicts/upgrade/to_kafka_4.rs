@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use kraft_check::facts::subject::Subject;
 use kraft_check::kafka::model::{DEFAULT_CONFIG, STATIC_BROKER_CONFIG};
 use kraft_check::kafka::releases::{REFUSED, Refused};
 use kraft_check::kafka::{Error, ErrorKind};
@@ -14,7 +15,6 @@ use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::status::status;
 use kraft_check::render::advice::fix_text;
 use kraft_check::report::{Report, Verdict};
-use kraft_check::signals::subject::Subject;
 use kraft_check::simulator::{Cluster, Fault, NodeFault, SharedCluster, Version, phases};
 use support::simulated::{Fate, Simulated, cluster, content_plan, plan, two_probes};
 

@@ -1,5 +1,6 @@
 use std::time::Duration;
 
+use kraft_check::facts::subject::Subject;
 use kraft_check::kafka::ErrorKind;
 use kraft_check::probe::snapshot::{Error, Node, Timestamp};
 use kraft_check::questions::migration::complete::evaluate;
@@ -11,7 +12,6 @@ use kraft_check::questions::wait::{
 };
 use kraft_check::report::wait::WaitEnd;
 use kraft_check::report::{Finding, FindingStatus, Progress, Report, Value, Verdict};
-use kraft_check::signals::subject::Subject;
 use proptest::prelude::*;
 use support::answers::{ON_KRAFT, RULES, broker, probe, probe_response, silent, snapshot};
 use support::random::config;

@@ -1,0 +1,267 @@
+//! What to do about a failed check, as data. The submodules have its parts, and the remedies that subjects share.
+
+pub mod caution;
+pub mod commands;
+pub mod config_changes;
+pub mod kraft_mode;
+pub mod outages;
+pub mod rescue;
+pub mod shared;
+pub mod tool_command;
+pub mod unmigrated;
+pub mod zookeeper;
+pub mod zookeeper_mode;
+
+use std::collections::BTreeMap;
+
+use serde::Serialize;
+
+use crate::checks::question::Question;
+use crate::checks::remedies::caution::{Caution, When};
+use crate::checks::remedies::tool_command::ToolCommand;
+use crate::facts::subject::Subject;
+use crate::facts::view::ClusterView;
+use crate::kafka::server_properties::edit::Edit;
+use crate::kafka::server_properties::settings::Settings;
+use crate::probe::snapshot::Waiver;
+
+/// What to do about a failed check or a danger. One id has one meaning, whatever needs the remedy.
+#[derive(Debug, Clone, Copy)]
+pub struct Remedy {
+    pub id: &'static str,
+    /// A template. `render/advice.rs` lists the placeholders.
+    pub advice: &'static str,
+    pub soak: Option<Soak>,
+    pub on: Targets,
+    pub when: Option<When>,
+    pub pace: Pace,
+    /// Whether the action stops the nodes, so that a gate must allow it.
+    pub stops_nodes: bool,
+    /// What would close the gate before the restart, although the restart cures it.
+    pub cures: Option<Waiver>,
+    pub irreversible: bool,
+    /// Such a remedy is only advised if brokers and controllers are proved to be one cluster.
+    pub deletes_data: bool,
+    /// What the action changes in the properties file of this node.
+    pub config: Option<fn(&ClusterView<'_>, Subject) -> ConfigChange>,
+    /// In the order in which they must run.
+    pub commands: Option<fn(&ClusterView<'_>, Subject) -> Vec<ToolCommand>>,
+    pub cautions: Option<FindCautions>,
+    /// The question whose answer continues the advice. It gets the node if there is exactly one.
+    pub refers_to: Option<fn(Option<Subject>) -> Question>,
+    /// The first of these that applies replaces this remedy, which wouldn't help before.
+    pub unless: &'static [Alternative],
+}
+
+type FindCautions = fn(&ClusterView<'_>, &[Subject]) -> Vec<Caution>;
+
+impl Remedy {
+    pub(crate) const fn new(id: &'static str, advice: &'static str) -> Self {
+        Self {
+            id,
+            advice,
+            soak: None,
+            on: Targets::Failing,
+            when: None,
+            pace: Pace::Any,
+            stops_nodes: false,
+            cures: None,
+            irreversible: false,
+            deletes_data: false,
+            config: None,
+            commands: None,
+            cautions: None,
+            refers_to: None,
+            unless: &[],
+        }
+    }
+
+    /// For the fix of a problem that needs no separate action.
+    pub(crate) const fn fix(advice: &'static str) -> Self {
+        Self::new("solve-problem", advice)
+    }
+
+    pub(crate) const fn on(self, on: Targets) -> Self {
+        Self { on, ..self }
+    }
+
+    pub(crate) const fn when(self, when: When) -> Self {
+        Self { when: Some(when), ..self }
+    }
+
+    pub(crate) const fn after_soak(self, soak: Soak) -> Self {
+        Self { soak: Some(soak), ..self.when(When::Soaked) }
+    }
+
+    pub(crate) const fn unless(self, unless: &'static [Alternative]) -> Self {
+        Self { unless, ..self }
+    }
+
+    /// For a restart that no gate can allow, because it cures what closes the gate.
+    pub(crate) const fn pace(self, pace: Pace) -> Self {
+        Self { pace, ..self }
+    }
+
+    pub(crate) const fn stops(self, pace: Pace) -> Self {
+        Self { stops_nodes: true, ..self.pace(pace) }
+    }
+
+    pub(crate) const fn cures(self, waiver: Waiver) -> Self {
+        Self { cures: Some(waiver), ..self }
+    }
+
+    pub(crate) const fn irreversible(self) -> Self {
+        Self { irreversible: true, ..self }
+    }
+
+    pub(crate) const fn deletes_data(self) -> Self {
+        Self { deletes_data: true, ..self.irreversible() }
+    }
+
+    pub(crate) const fn config(self, config: fn(&ClusterView<'_>, Subject) -> ConfigChange) -> Self {
+        Self { config: Some(config), ..self }
+    }
+
+    pub(crate) const fn commands(self, commands: fn(&ClusterView<'_>, Subject) -> Vec<ToolCommand>) -> Self {
+        Self { commands: Some(commands), ..self }
+    }
+
+    pub(crate) const fn cautions(self, cautions: FindCautions) -> Self {
+        Self { cautions: Some(cautions), ..self }
+    }
+
+    pub(crate) const fn refers_to(self, question: fn(Option<Subject>) -> Question) -> Self {
+        Self { refers_to: Some(question), ..self }
+    }
+}
+
+/// How the nodes of an action follow each other.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Pace {
+    /// The order doesn't matter.
+    Any,
+    InTurn,
+    /// Controllers in turn. The active one comes last, which needs one election instead of several.
+    LeaderLast,
+    /// All nodes in turn.
+    ControllersFirst,
+    /// The nodes belong to one round of `--at-once`.
+    Together,
+}
+
+impl Pace {
+    pub fn is_one_at_a_time(self) -> bool {
+        !matches!(self, Self::Any | Self::Together)
+    }
+}
+
+/// The templates that replace the advice if the end of a soak period is known.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Soak {
+    /// `{end}` is the end of the period.
+    pub before_end: &'static str,
+    pub after_end: &'static str,
+}
+
+/// A remedy that is right only in some clusters. kraft-check never advises a change just to make it apply.
+#[derive(Debug, Clone, Copy)]
+pub struct Alternative {
+    pub only_where: fn(&ClusterView<'_>) -> bool,
+    pub remedy: Remedy,
+}
+
+/// The nodes that a remedy touches.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Targets {
+    /// The node of the finding. None if the finding is about the quorum or the cluster.
+    Failing,
+    Leader,
+    /// With a new configuration, only the controllers that still have the migration flag.
+    Controllers,
+    /// The brokers that have registered in KRaft mode.
+    MovedBrokers,
+    /// The advice names nodes, but doesn't touch them yet.
+    Nobody,
+}
+
+/// Changes to the properties file of a node.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+pub struct ConfigChange {
+    pub set: Assignments,
+    /// From the old name to the new name. The value stays.
+    pub rename: BTreeMap<&'static str, &'static str>,
+    pub remove: Vec<&'static str>,
+    /// Whether `set` is a complete new file instead of changes to an existing one.
+    #[serde(skip)]
+    pub is_new_file: bool,
+    /// What no value can express, such as a third-party authorizer.
+    #[serde(skip)]
+    pub cautions: Vec<Caution>,
+}
+
+impl ConfigChange {
+    pub fn is_empty(&self) -> bool {
+        self.set.is_empty() && self.rename.is_empty() && self.remove.is_empty()
+    }
+
+    /// A file counts as having an unknown value if it has the property.
+    pub(crate) fn omit_present(&mut self, file: &Settings) {
+        let is_present = |name: &str, value: Option<&str>| {
+            file.line(name).is_some_and(|line| line.value.as_deref().zip(value).is_none_or(|(own, it)| own == it))
+        };
+        self.set.0.retain(|name, value| !is_present(name, value.as_deref()));
+        self.rename.retain(|from, _| file.has(from));
+        self.remove.retain(|name| file.has(name));
+    }
+
+    /// Leaves out unknown values. Of a new file, a present line stays, and a placeholder isn't written.
+    pub(crate) fn edits(&self, file: &Settings) -> Vec<Edit<'_>> {
+        let known = self.set.iter().filter_map(|(name, value)| Some((name.as_str(), value.as_deref()?)));
+        let is_due = |(name, value): &(&str, &str)| !self.is_new_file || !file.has(name) && !value.contains('<');
+        let renames = self.rename.iter().map(|(from, to)| Edit::Rename { from, to });
+        let removals = self.remove.iter().map(|name| Edit::Remove(name));
+        renames.chain(removals).chain(known.filter(is_due).map(|(name, value)| Edit::Set { name, value })).collect()
+    }
+}
+
+/// Properties with their values. A value is `None` if it can't be read from a node.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+pub struct Assignments(BTreeMap<String, Option<String>>);
+
+impl Assignments {
+    pub(crate) fn insert(&mut self, name: impl Into<String>, value: Option<String>) {
+        self.0.insert(name.into(), value);
+    }
+
+    pub(crate) fn remove(&mut self, name: &str) {
+        self.0.remove(name);
+    }
+
+    pub(crate) fn extend<N: Into<String>>(&mut self, lines: impl IntoIterator<Item = (N, Option<String>)>) {
+        self.0.extend(lines.into_iter().map(|(name, value)| (name.into(), value)));
+    }
+}
+
+impl std::ops::Deref for Assignments {
+    type Target = BTreeMap<String, Option<String>>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.0
+    }
+}
+
+impl IntoIterator for Assignments {
+    type Item = (String, Option<String>);
+    type IntoIter = std::collections::btree_map::IntoIter<String, Option<String>>;
+
+    fn into_iter(self) -> Self::IntoIter {
+        self.0.into_iter()
+    }
+}
+
+impl<N: Into<String>> FromIterator<(N, Option<String>)> for Assignments {
+    fn from_iter<I: IntoIterator<Item = (N, Option<String>)>>(lines: I) -> Self {
+        Self(lines.into_iter().map(|(name, value)| (name.into(), value)).collect())
+    }
+}

@@ -1,0 +1,68 @@
+//! Commands for Kafka's own tools that several remedies print.
+
+use serde_json::{Value, json};
+
+use crate::checks::remedies::tool_command::{Target, Tool, ToolCommand};
+use crate::facts::cluster::cluster_ids;
+use crate::facts::subject::Subject;
+use crate::facts::view::ClusterView;
+use crate::probe::snapshot::{Node, NodeId, Role};
+use crate::probe::upgrade::MIN_ISR;
+use crate::signals::configuration::{min_isr_change, replaced_min_isr};
+
+/// The first broker that responds, in the order of their ids.
+pub(crate) fn bootstrap_server(view: &ClusterView<'_>) -> Target {
+    first_responding(view.index.brokers.values().flatten().copied())
+}
+
+/// For a command about what only KRaft has. Any broker, if none runs KRaft.
+pub(crate) fn kraft_bootstrap_server(view: &ClusterView<'_>) -> Target {
+    let brokers = view.index.brokers.values().flatten().copied();
+    let on_kraft = brokers.clone().filter(|node| node.role() == Some(Role::KraftBroker));
+    first_responding(on_kraft.chain(brokers))
+}
+
+/// For a command that runs after this node has stopped.
+pub(crate) fn other_bootstrap_server(view: &ClusterView<'_>, leaving: NodeId) -> Target {
+    let others = view.index.brokers.iter().filter(|(id, _)| **id != leaving);
+    first_responding(others.flat_map(|(_, nodes)| nodes).copied())
+}
+
+fn first_responding<'a>(mut brokers: impl Iterator<Item = &'a Node>) -> Target {
+    let broker = brokers.find(|node| node.metadata.result.is_ok());
+    Target::Broker(broker.map(|node| node.endpoint.clone()))
+}
+
+/// The start of a command that changes settings of this type of entity, such as `topics`.
+pub(crate) fn alter(target: Target, entity_type: &'static str) -> ToolCommand {
+    ToolCommand::new(Tool::Configs, target).args(["--alter", "--entity-type", entity_type])
+}
+
+/// `mode` is such as `--execute`.
+pub(crate) fn reassign(target: Target, mode: &[&'static str], file: &'static str, partitions: &[Value]) -> ToolCommand {
+    let content = json!({ "version": 1, "partitions": partitions });
+    let command = ToolCommand::new(Tool::ReassignPartitions, target).args(mode.iter().copied());
+    command.json_file("--reassignment-json-file", file, &content)
+}
+
+/// `file` is the placeholder for the properties file of the node.
+pub(crate) fn format_storage(view: &ClusterView<'_>, file: &'static str) -> ToolCommand {
+    let id = cluster_ids(view).keys().copied().next().filter(|id| is_cluster_id(id));
+    let id = id.unwrap_or("<cluster id of the brokers>");
+    let command = ToolCommand::local(Tool::Storage).subcommand("format");
+    // One generated id in 64 starts with a dash, and would otherwise be taken for an option.
+    let command =
+        if id.starts_with('-') { command.arg(format!("--cluster-id={id}")) } else { command.args(["-t", id]) };
+    command.args(["-c", file])
+}
+
+pub(super) fn is_cluster_id(id: &str) -> bool {
+    id.len() <= 64 && id.bytes().all(|it| it.is_ascii_alphanumeric() || b"-_".contains(&it))
+}
+
+pub(crate) fn keep_min_isr(view: &ClusterView<'_>, _: Subject) -> Vec<ToolCommand> {
+    let replaced = replaced_min_isr(view).map(|(in_file, ..)| in_file);
+    let Some(value) = replaced.or_else(|| Some(min_isr_change(view).ok()?.0)) else { return Vec::new() };
+    let command = alter(bootstrap_server(view), "brokers").args(["--entity-default", "--add-config"]);
+    vec![command.arg(format!("{MIN_ISR}={value}"))]
+}

@@ -1,0 +1,70 @@
+//! What a node needs in its properties file to run in KRaft mode.
+
+use crate::checks::remedies::ConfigChange;
+use crate::checks::remedies::caution::Caution;
+use crate::checks::remedies::commands::{alter, bootstrap_server};
+use crate::checks::remedies::config_changes::{own_configs, own_value, replace_unknown_authorizer};
+use crate::facts::subject::Subject;
+use crate::facts::view::ClusterView;
+use crate::kafka::model::DYNAMIC_BROKER_CONFIG;
+use crate::kafka::server_properties::settings::{
+    ACL_AUTHORIZER, AUTHORIZER, CONTROL_PLANE_LISTENER, MIGRATION_FLAG, STANDARD_AUTHORIZER, ZOOKEEPER,
+};
+use crate::probe::node::ADVERTISED_LISTENERS;
+use crate::probe::snapshot::NodeId;
+use crate::signals::dynamic_settings::missing_lines;
+
+/// For a broker in migration mode that moves to KRaft.
+pub fn move_to_kraft(view: &ClusterView<'_>, broker: Subject) -> ConfigChange {
+    let mut change = leave_zookeeper(view, broker);
+    change.set.insert("process.roles", Some("broker".to_owned()));
+    change.rename.insert("broker.id", "node.id");
+    change.remove.push("inter.broker.protocol.version");
+    // Kafka refuses this property in KRaft mode. Removing a property that isn't there does no harm.
+    if own_value(view, broker, CONTROL_PLANE_LISTENER) != Some("") {
+        change.remove.push(CONTROL_PLANE_LISTENER);
+    }
+    change.set.extend(add_lines(view, broker).set);
+    let configs = own_configs(view, broker);
+    if let Some(configs) = configs.filter(|it| it.source(ADVERTISED_LISTENERS) == Some(DYNAMIC_BROKER_CONFIG)) {
+        change.set.insert(ADVERTISED_LISTENERS, configs.value(ADVERTISED_LISTENERS).map(ToOwned::to_owned));
+        change.cautions.extend(broker.id().map(|id| delete_dynamic_listeners(view, id)));
+    }
+    let passwords = "Add passwords that are set only with kafka-configs.sh to the file, because the broker can't start \
+                     without them.";
+    change.cautions.push(Caution::new("add-dynamic-passwords", passwords).about_file());
+    change
+}
+
+fn delete_dynamic_listeners(view: &ClusterView<'_>, id: NodeId) -> Caution {
+    let template = "First delete the dynamic advertised.listeners with {command}, because KRaft would discard all \
+        dynamic settings of this broker.";
+    let command = alter(bootstrap_server(view), "brokers").args(["--entity-name", &id.to_string()]);
+    Caution::new("delete-dynamic-listeners", template).command(command.args(["--delete-config", ADVERTISED_LISTENERS]))
+}
+
+/// For a KRaft broker or a controller that still has the migration flag.
+pub fn leave_zookeeper(view: &ClusterView<'_>, node: Subject) -> ConfigChange {
+    without_zookeeper(own_value(view, node, AUTHORIZER))
+}
+
+/// `authorizer` is empty if the node has none, and `None` if that is unknown.
+pub(crate) fn without_zookeeper(authorizer: Option<&str>) -> ConfigChange {
+    let mut change = ConfigChange { remove: vec![MIGRATION_FLAG, ZOOKEEPER], ..ConfigChange::default() };
+    // `AclAuthorizer` needs ZooKeeper: without `zookeeper.connect`, the node doesn't start.
+    match authorizer {
+        Some("" | STANDARD_AUTHORIZER) => {}
+        Some(ACL_AUTHORIZER) => change.set.insert(AUTHORIZER, Some(STANDARD_AUTHORIZER.to_owned())),
+        Some(other) => {
+            let caution = Caution::new("replace-authorizer", "Ask the vendor of {class} for its KRaft version first.");
+            change.cautions.push(caution.with("class", other));
+        }
+        None => replace_unknown_authorizer(&mut change, "AclAuthorizer", "StandardAuthorizer"),
+    }
+    change
+}
+
+pub(crate) fn add_lines(view: &ClusterView<'_>, node: Subject) -> ConfigChange {
+    let set = missing_lines(view, node).into_iter().map(|(name, value)| (name, Some(value))).collect();
+    ConfigChange { set, ..ConfigChange::default() }
+}

@@ -1,0 +1,95 @@
+//! The remedies for nodes that are down, or that this host can't query.
+
+use crate::checks::question::Question;
+use crate::checks::remedies::caution::{Caution, When};
+use crate::checks::remedies::shared::{START_NODE, START_ZOOKEEPER};
+use crate::checks::remedies::zookeeper::zookeeper_shell;
+use crate::checks::remedies::{Pace, Remedy};
+
+pub(crate) const START: Remedy = Remedy::new(START_NODE.id, "Start {nodes} before you restart another node.");
+
+/// A broker that starts in KRaft mode before the metadata migration drops its replicas.
+pub(crate) const START_IN_MIGRATION_MODE: Remedy = Remedy::new(
+    START_NODE.id,
+    "Start {nodes} in migration mode, not in KRaft mode, because Kafka has not migrated the metadata. Don't delete \
+     directories that end in -stray or -delete. Wait until all replicas are in sync before you restart another node.",
+);
+
+pub(crate) const START_OR_REMOVE: Remedy =
+    Remedy::new(START_NODE.id, "Start {nodes}, or finish its removal with {question}. It has no replicas.")
+        .refers_to(|node| Question::gate("remove-broker").about_id(node));
+
+pub(crate) const RESTART_HANGING_NODE: Remedy =
+    Remedy::new(START_NODE.id, "Check or restart {nodes} before you restart another node.")
+        .when(When::Hanging)
+        .stops(Pace::InTurn);
+
+pub(crate) const RESTART_HANGING_NODES: Remedy =
+    Remedy { advice: "Check {nodes}. If a restart is necessary, {restart}.", ..RESTART_HANGING_NODE };
+
+/// For controllers whose ids are unknown.
+pub(crate) const START_ADDRESS: Remedy =
+    Remedy::new(START_NODE.id, "Start the controller at {addresses} before any other node.");
+
+pub(crate) const START_ADDRESSES: Remedy =
+    Remedy::new(START_NODE.id, "Start the controllers at {addresses} before any other node.");
+
+pub(crate) const CHECK_SILENT_ZOOKEEPER: Remedy = Remedy::new(
+    START_ZOOKEEPER.id,
+    "Check ZooKeeper first. Start its servers that are down, and restart those that hang, until they have a majority.",
+)
+.when(When::Hanging);
+
+pub(crate) const REACH_CONTROLLER_PORT: Remedy = Remedy::fix(
+    "Run kraft-check where the controller port can be reached, such as in a container of the same network. Or publish \
+     this port, and add -C ID@HOST:PORT.",
+);
+
+pub(crate) const CORRECT_ID_OF_ADDRESS: Remedy = Remedy::fix("Correct the id before the @ of this address.");
+
+pub(crate) const SEPARATE_ADDRESSES: Remedy = Remedy::fix(
+    "Give each broker its own tunnel or port, and pass each with the right id: -b ID@HOST:PORT. A load balancer has no id.",
+);
+
+/// For a tunnel, or the port mapping of a container.
+pub(crate) const NAME_BROKER_ADDRESSES: Remedy = Remedy::fix(
+    "Pass each broker with its id and an address that works here, such as -b {example}. That broker is running, but \
+     advertises another address. If clients connect from here, correct advertised.listeners.",
+);
+
+pub(crate) const CHECK_METRICS_ENDPOINT: Remedy =
+    Remedy::fix("Make sure that {url} returns metrics within --page-timeout.");
+
+/// After `/controller` is deleted in a rollback, a KRaft controller must not start again.
+pub(crate) const CHOOSE_DIRECTION: Remedy = Remedy::new(
+    "choose-direction",
+    "If you are rolling back to ZooKeeper, leave the controllers stopped ({question}).",
+)
+.when(When::RollingBack)
+.refers_to(|_| Question::gate("rollback"))
+.cautions(|_, _| vec![start_controllers("Otherwise start the controllers before you restart another node.")]);
+
+/// If kraft-check can't read ZooKeeper, and no broker is known to follow the KRaft controllers.
+pub(crate) const DIRECTION_WITHOUT_ZNODES: Remedy = Remedy {
+    advice: "Leave the controllers stopped if you are rolling back to ZooKeeper ({question}).",
+    ..CHOOSE_DIRECTION.cautions(|view, _| {
+        let template = "Otherwise read both znodes with {commands}. Start the controllers only if /controller names one \
+            of them, or if /migration has the offset -1. In any other case, finish the rollback.";
+        let read = |path| zookeeper_shell(view, &["get", path]);
+        let start = Caution::new("start-controllers", template).when(When::ControllersCurrent);
+        vec![start.command(read("/controller")).command(read("/migration"))]
+    })
+};
+
+/// If a rollback may have ended, and the controllers may have been removed.
+pub(crate) const DIRECTION_AFTER_ROLLBACK: Remedy = Remedy {
+    advice: "If you have rolled back to ZooKeeper, leave the controllers stopped, and delete /migration with the \
+             command of {question}.",
+    ..CHOOSE_DIRECTION
+        .when(When::RolledBack)
+        .cautions(|_, _| vec![start_controllers("Otherwise start them before you restart another node.")])
+};
+
+fn start_controllers(template: &'static str) -> Caution {
+    Caution::new("start-controllers", template).when(When::Otherwise)
+}

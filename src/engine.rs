@@ -1,0 +1,20 @@
+//! Evaluates the checks, finds the problems, plans the advice, and concludes the report. Knows no subject.
+
+pub mod addendum;
+pub mod advice;
+pub mod check_result;
+pub(crate) mod compare;
+pub mod conclusion;
+pub mod coverage;
+pub mod dangers;
+pub mod evaluator;
+pub mod failed_requests;
+pub mod gate;
+pub mod gate_answer;
+pub(crate) mod nodes;
+pub(crate) mod outages;
+pub mod placeholders;
+pub(crate) mod problems;
+pub mod safe_remedy;
+pub mod summary;
+pub(crate) mod symptoms;

@@ -1,0 +1,86 @@
+//! What doesn't come from the checks of a question: the soak period, `--since` and old clients.
+
+use crate::checks::Severity;
+use crate::checks::question::Topic;
+use crate::checks::remedies::tool_command::ToolCommand;
+use crate::probe::snapshot::Timestamp;
+use crate::report::action::Action;
+use crate::report::comparison::Comparison;
+use crate::report::{Finding, FindingStatus, Problem, Verdict, Warning};
+
+/// It is handed in before the conclusion, so that no report is changed afterward.
+#[derive(Debug, Clone, Default)]
+pub struct Addendum {
+    pub(crate) objections: Vec<Objection>,
+    pub(crate) soak: Option<SoakState>,
+    pub(crate) warnings: Vec<Warning>,
+    pub(crate) comparisons: Vec<Comparison>,
+}
+
+impl Addendum {
+    #[must_use]
+    pub fn and(mut self, other: Self) -> Self {
+        self.objections.extend(other.objections);
+        self.soak = self.soak.or(other.soak);
+        self.warnings.extend(other.warnings);
+        self.comparisons.extend(other.comparisons);
+        self
+    }
+}
+
+/// A further reason why the answer isn't yes. Unlike a blocked check, it doesn't hide what else is missing.
+#[derive(Debug, Clone)]
+pub(crate) struct Objection {
+    pub(crate) finding: Finding,
+    pub(crate) problem: Problem,
+    pub(crate) action: Action,
+    pub(crate) weight: Weight,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Weight {
+    /// Only closes a gate that is otherwise open.
+    Last,
+    /// Joins the other reasons, unless the step is done.
+    Equal,
+    /// Replaces every other answer and its advice.
+    Overriding,
+}
+
+impl Objection {
+    pub(crate) fn new(finding: Finding, severity: Severity, action: Action, weight: Weight) -> Self {
+        let mut problem = Problem::new(&finding, severity, action.clone());
+        problem.nodes.clone_from(&action.nodes);
+        Self { action: Action { solves: vec![finding.id], ..action }, finding, problem, weight }
+    }
+
+    /// `verdict` is that of the checks.
+    pub(crate) fn counts(&self, topic: Topic, verdict: Verdict) -> bool {
+        match self.weight {
+            Weight::Last => matches!(topic, Topic::Gate(_)) && verdict == Verdict::Complete,
+            Weight::Equal => verdict != Verdict::Done,
+            Weight::Overriding => true,
+        }
+    }
+
+    pub(crate) fn verdict(&self) -> Verdict {
+        match self.finding.status {
+            FindingStatus::Blocked => Verdict::Blocked,
+            FindingStatus::NotYet => Verdict::NotYet,
+            _ => Verdict::Unknown,
+        }
+    }
+
+    /// Whether this is the main reason. Only a check that blocks comes before it.
+    pub(crate) fn leads(&self, verdict: Verdict) -> bool {
+        self.weight == Weight::Overriding || verdict != Verdict::Blocked
+    }
+}
+
+#[derive(Debug, Clone)]
+pub(crate) enum SoakState {
+    /// Nothing proves when the period began. The command creates the proof.
+    Unproved(ToolCommand),
+    Until(Timestamp),
+    Over,
+}

@@ -1,0 +1,43 @@
+//! The action with which a person takes the risks that close a gate.
+
+use crate::checks::question::Question;
+use crate::checks::remedies::Remedy;
+use crate::checks::remedies::caution::{Caution, When};
+use crate::checks::risk::Risk;
+use crate::engine::check_result::CheckResult;
+use crate::engine::problems::add_new;
+use crate::facts::view::ClusterView;
+use crate::facts::zookeeper::znodes;
+use crate::report::FindingStatus;
+use crate::report::action::Action;
+use crate::report::text::time;
+
+pub(crate) const ACCEPT_RISK: Remedy =
+    Remedy::new("accept-risk", "If you can't repair that, a person can decide to continue with {question}.")
+        .when(When::Approved)
+        .refers_to(|_| Question::gate("rollback"));
+
+/// `None` if no result can be accepted, or if nothing that a person accepts would open the gate.
+pub(crate) fn accept_risks(mut question: Question, results: &[CheckResult], view: &ClusterView<'_>) -> Option<Action> {
+    if results.iter().any(is_final) {
+        return None;
+    }
+    let mut action = Action::plain(&ACCEPT_RISK);
+    for (result, risk) in results.iter().filter_map(|it| Some((it, it.risk()?))) {
+        question.accepted.insert(risk.waiver);
+        add_new(&mut action.solves, [result.finding.id]);
+        add_new(&mut action.cautions, [stake(risk, view)]);
+    }
+    (!action.solves.is_empty()).then_some(Action { refers_to: Some(question), ..action })
+}
+
+/// A blocker that no person can accept, such as a finalized migration.
+fn is_final(result: &CheckResult) -> bool {
+    result.finding.status == FindingStatus::Blocked && result.risk().is_none()
+}
+
+fn stake(risk: &Risk, view: &ClusterView<'_>) -> Caution {
+    let last_write = znodes(view, "/migration").ok().and_then(|(znodes, _)| znodes.last_write);
+    let since = last_write.map_or_else(|| "an unknown time".to_owned(), time);
+    Caution::new(risk.waiver.id(), risk.stake).with("since", since)
+}

@@ -1,0 +1,109 @@
+//! Turns the remedies of failed checks into actions, and names the gates to ask first.
+
+use crate::checks::question::Question;
+use crate::checks::remedies::{ConfigChange, Remedy, Targets};
+use crate::checks::scope::Scope;
+use crate::engine::check_result::CheckResult;
+use crate::engine::problems::add_new;
+use crate::engine::safe_remedy::{ChosenRemedy, safe_remedy};
+use crate::facts::brokers::ZK_MIGRATION_READY;
+use crate::facts::subject::Subject;
+use crate::facts::view::ClusterView;
+use crate::probe::snapshot::Waiver;
+use crate::report::action::Action;
+use crate::signals::unmigrated::moved_brokers;
+
+/// For the first node only, because a list would ask whether they may be down together.
+pub(crate) fn gate_restart(nodes: &[Subject]) -> Question {
+    Question::gate("restart").about(nodes.get(..1).unwrap_or_default())
+}
+
+/// Names the node if there is a single one, and if all nodes that must come first are known.
+pub(crate) fn gate_for(name: &'static str, nodes: &[Subject], are_others_known: bool) -> Question {
+    let gate = Question::gate(name);
+    if nodes.len() == 1 && are_others_known { gate.about(nodes) } else { gate }
+}
+
+/// The findings that need the same remedy with the same configuration.
+struct Group {
+    chosen: ChosenRemedy,
+    config: Option<ConfigChange>,
+    nodes: Vec<Subject>,
+    solves: Vec<&'static str>,
+}
+
+/// One action for each group of findings.
+pub(crate) fn merge_remedies<'a>(
+    results: impl Iterator<Item = &'a CheckResult>,
+    view: &ClusterView<'_>,
+) -> Vec<Action> {
+    let mut groups: Vec<Group> = Vec::new();
+    for result in results {
+        let chosen = safe_remedy(result, view);
+        let remedy = chosen.remedy;
+        let nodes = targets(chosen.subject, remedy, view);
+        let config = remedy.config.zip(nodes.first()).map(|(config, node)| config(view, *node));
+        match groups.iter_mut().find(|group| group.chosen.remedy.id == remedy.id && group.config == config) {
+            Some(group) => {
+                add_new(&mut group.nodes, nodes);
+                add_new(&mut group.solves, [result.finding.id]);
+            }
+            None => groups.push(Group { chosen, config, nodes, solves: vec![result.finding.id] }),
+        }
+    }
+    let to_action = |Group { chosen, config, nodes, solves }| {
+        let action = Action::new(chosen.remedy, &restart_order(nodes, view), view);
+        Action { explain: chosen.explain, solves, config, ..action }
+    };
+    groups.into_iter().map(to_action).collect()
+}
+
+fn targets(subject: Subject, remedy: &Remedy, view: &ClusterView<'_>) -> Vec<Subject> {
+    let has_flag = |node: &Subject| ZK_MIGRATION_READY.read(view, *node).is_ok_and(|flag| flag.value);
+    match remedy.on {
+        Targets::Failing => subject.as_nodes(),
+        Targets::Leader => Vec::from_iter(leader(view)),
+        Targets::Controllers => {
+            let controllers = Scope::Controllers.resolve(view).into_iter();
+            controllers.filter(|node| remedy.config.is_none() || has_flag(node)).collect()
+        }
+        Targets::MovedBrokers => moved_brokers(view).into_iter().map(Subject::Broker).collect(),
+        Targets::Nobody => Vec::new(),
+    }
+}
+
+/// Controllers come first. Restarting the active one last needs one election instead of several.
+fn restart_order(mut nodes: Vec<Subject>, view: &ClusterView<'_>) -> Vec<Subject> {
+    let leader = leader(view);
+    nodes.sort_by_key(|node| (matches!(node, Subject::Broker(_)), Some(*node) == leader, *node));
+    nodes
+}
+
+fn leader(view: &ClusterView<'_>) -> Option<Subject> {
+    view.live_leader().ok().map(|leader| Subject::Controller(leader.id()))
+}
+
+/// A precondition must not stay closed for what a person has decided, or for what its own action cures.
+/// Neither must the question that was `asked`, if the advice refers to it again.
+pub(crate) fn pass_on_waivers(action: &mut Action, asked: &Question, view: &ClusterView<'_>) {
+    let of_cautions = action.cautions.iter_mut().filter_map(|caution| caution.refers_to.as_mut());
+    let referrals = action.refers_to.iter_mut().chain(of_cautions).filter(|question| question.topic == asked.topic);
+    let lasting = || view.declared.accepted.iter().filter(|waiver| is_lasting(**waiver, view));
+    for question in referrals.chain(&mut action.only_if) {
+        question.accepted.extend(lasting());
+        question.controllers_stopped |= asked.controllers_stopped && question.topic == asked.topic;
+    }
+    if let Some(question) = &mut action.only_if {
+        question.accepted.extend(action.cures);
+    }
+}
+
+fn is_lasting(waiver: Waiver, view: &ClusterView<'_>) -> bool {
+    match waiver {
+        // The risk of a restart is accepted for one broker at a time.
+        Waiver::MayRestart => false,
+        // Once the missing brokers are back, it would only hide the next broker that restarts.
+        Waiver::BrokerAnswers => view.known_brokers.iter().any(|id| view.broker(*id).is_err()),
+        _ => true,
+    }
+}

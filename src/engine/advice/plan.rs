@@ -1,0 +1,242 @@
+//! Finds what to do next, from the remedies of the failed checks.
+
+use crate::checks::Severity;
+use crate::checks::cause::DriverCondition;
+use crate::checks::health::partitions::NO_OFFLINE_PARTITION;
+use crate::checks::question::Question;
+use crate::checks::remedies::caution::Caution;
+use crate::checks::remedies::shared::{KEEP_DISK, RESTART_WITH_FLAG};
+use crate::checks::remedies::{Pace, rescue};
+use crate::checks::shared::MAY_RESTART;
+use crate::engine::advice::actions::{gate_restart, merge_remedies};
+use crate::engine::advice::recovery::{after_zookeeper, start_nodes};
+use crate::engine::check_result::CheckResult;
+use crate::engine::outages::{Outage, outages_explain};
+use crate::engine::problems::dangers;
+use crate::engine::symptoms::{is_cause, is_symptom};
+use crate::facts::subject::Subject;
+use crate::facts::view::ClusterView;
+use crate::probe::snapshot::ErrorKind;
+use crate::report::action::Action;
+use crate::signals::stop::harms::{MAY_STOP, controllers_without_flag};
+
+/// The topic of `explain`.
+const LOST_DISK: &str = "lost-disk";
+
+/// What comes before any step, in three parts.
+#[derive(Default)]
+struct Urgent {
+    /// Doesn't even wait for ZooKeeper.
+    first: Vec<Action>,
+    /// What makes the cluster healthy, which needs ZooKeeper. `None` if that isn't the goal now.
+    repairs: Option<Vec<Action>>,
+    last: Vec<Action>,
+}
+
+/// What is urgent, or else the steps that are due. This ignores the order of the stages, which `stage_order` adds.
+pub(crate) fn next_actions(results: &[CheckResult], outages: &[Outage], view: &ClusterView<'_>) -> Vec<Action> {
+    urgent_actions(results, outages, view).unwrap_or_else(|| due_steps(results, view))
+}
+
+/// What comes before any step: dangers, failed nodes and failed checks. `None` if there is nothing urgent.
+///
+/// Unknown findings yield no action, because the problems name what is missing.
+pub(crate) fn urgent_actions(
+    results: &[CheckResult],
+    outages: &[Outage],
+    view: &ClusterView<'_>,
+) -> Option<Vec<Action>> {
+    let has_danger = dangers(results).next().is_some();
+    let urgent = if has_danger {
+        avert_dangers(results, outages, view)
+    } else if view.any_response() {
+        restore_health(results, outages, view)
+    } else {
+        Urgent::default()
+    };
+    let repairs = urgent.repairs.map(|repairs| after_zookeeper(repairs, results, view));
+    let mut actions = [urgent.first, repairs.unwrap_or_default(), urgent.last].concat();
+    let is_calm = !has_danger && view.any_response() && outages.is_empty();
+    if actions.is_empty() && is_calm {
+        return None;
+    }
+    actions.extend(rescues(results, view));
+    Some(actions)
+}
+
+fn rescues(results: &[CheckResult], view: &ClusterView<'_>) -> Vec<Action> {
+    // While a danger has other remedies, the metadata that the brokers report might be wrong.
+    if dangers(results).any(|danger| danger.check.remedy.id != KEEP_DISK.id) {
+        return Vec::new();
+    }
+    let solves = vec![NO_OFFLINE_PARTITION];
+    let to_action = |(broker, remedy)| Action { solves: solves.clone(), ..Action::new(remedy, &[broker], view) };
+    rescue::steps(view).into_iter().map(to_action).map(|action| action.explained_by(LOST_DISK)).collect()
+}
+
+/// Every step requires a healthy cluster.
+fn restore_health(results: &[CheckResult], outages: &[Outage], view: &ClusterView<'_>) -> Urgent {
+    let repairs = if outages.is_empty() {
+        let cures = cure_failures(results, view);
+        if cures.is_empty() { postponed_restarts(results, view) } else { cures }
+    } else {
+        let pressing = failures(results).filter(|it| is_pressing(it, outages, view));
+        let pressing = restarts_first(merge_remedies(pressing, view), view);
+        [pressing, recover_nodes(results, outages, view)].concat()
+    };
+    Urgent { first: restore_flags(view), repairs: Some(repairs), last: Vec::new() }
+}
+
+/// What the failed nodes don't explain, and an election that can end the migration, don't wait for these nodes.
+fn is_pressing(failure: &CheckResult, outages: &[Outage], view: &ClusterView<'_>) -> bool {
+    let is_critical = failure.check.severity() == Some(Severity::Critical);
+    let is_unexplained = is_critical && !outages_explain(outages, failure.check, view);
+    is_unexplained || failure.check.remedy.id == RESTART_WITH_FLAG.id
+}
+
+/// Without a leader, the next election decides whether the migration ends.
+fn restore_flags(view: &ClusterView<'_>) -> Vec<Action> {
+    if view.live_leader().is_ok() {
+        return Vec::new();
+    }
+    let controllers: Vec<Subject> = controllers_without_flag(view).into_iter().map(Subject::Controller).collect();
+    harmless_restarts(vec![Action::new(&RESTART_WITH_FLAG, &controllers, view)], view)
+}
+
+/// The steps that the failed checks stand for.
+pub(crate) fn due_steps(results: &[CheckResult], view: &ClusterView<'_>) -> Vec<Action> {
+    let (of_driver, others): (Vec<_>, Vec<_>) = failures(results).partition(|it| has_driver_condition(it));
+    let mut steps = merge_remedies(others.into_iter(), view);
+    if steps.is_empty() {
+        steps = of_driver.into_iter().map(|it| advise_driver_condition(it, view)).collect();
+    }
+    match steps.iter().position(|action| action.irreversible) {
+        // The restarts that finalize the migration also remove the migration flags.
+        Some(last) => vec![steps.swap_remove(last)],
+        None => steps,
+    }
+}
+
+/// For a question about the restart of some nodes. The restart that cures a cause needs its own permission.
+pub(crate) fn before_restart(results: &[CheckResult], view: &ClusterView<'_>) -> Vec<Action> {
+    let (causes, others): (Vec<_>, Vec<_>) = failures(results).partition(|it| is_cause(it.check, results));
+    let cures = restarts_first(merge_remedies(causes.into_iter(), view), view);
+    [cures, merge_remedies(others.into_iter(), view)].concat()
+}
+
+fn has_driver_condition(result: &CheckResult) -> bool {
+    result.finding.causes.iter().any(|cause| cause.cause.driver_condition.is_some())
+}
+
+/// The failures that deserve an action. Nothing cures a symptom while its cause remains.
+pub(crate) fn failures(results: &[CheckResult]) -> impl Iterator<Item = &CheckResult> {
+    let failed = results.iter().filter(|it| it.has_failed());
+    failed.filter(|it| {
+        !is_symptom(it.check, results) || it.check.id == MAY_RESTART.id && !must_restart_anyway(it, results)
+    })
+}
+
+/// Whether only a restart of this node that no gate allows can cure it.
+fn must_restart_anyway(closed: &CheckResult, results: &[CheckResult]) -> bool {
+    let of_node = results.iter().filter(|it| it.has_failed() && it.finding.subject == closed.finding.subject);
+    of_node.map(|it| &it.check.remedy).any(|remedy| remedy.pace != Pace::Any && !remedy.stops_nodes)
+}
+
+fn avert_dangers(results: &[CheckResult], outages: &[Outage], view: &ClusterView<'_>) -> Urgent {
+    let (restarts, last) = split_restarts(merge_remedies(dangers(results), view));
+    let needs_restart = !restarts.is_empty();
+    let first = harmless_restarts(restarts, view);
+    if !needs_restart || !first.is_empty() {
+        return Urgent { first, repairs: None, last };
+    }
+    let mut repairs = start_nodes(outages, view);
+    if repairs.is_empty() {
+        repairs = cure_failures(results, view);
+    }
+    if let Some(repair) = repairs.last_mut()
+        && dangers(results).any(|danger| danger.check.is_guard())
+    {
+        // The danger stays until then, and its repair depends on the situation.
+        let ask_again = Caution::new("ask-again", "Then run {question} again without delay.");
+        repair.cautions.push(ask_again.refers_to(Question::status()));
+    }
+    Urgent { first, repairs: Some(repairs), last }
+}
+
+/// The actions that stop nodes, and the others.
+fn split_restarts(actions: Vec<Action>) -> (Vec<Action>, Vec<Action>) {
+    actions.into_iter().partition(|action| action.stops_nodes)
+}
+
+/// The restarts that do no harm now, each limited to the nodes that may stop. The other gates are closed while the node
+/// has a problem.
+fn harmless_restarts(mut restarts: Vec<Action>, view: &ClusterView<'_>) -> Vec<Action> {
+    for restart in &mut restarts {
+        restart.nodes.retain(|node| may_stop(*node, view));
+        restart.only_if = Some(gate_restart(&restart.nodes));
+    }
+    restarts.retain(|restart| !restart.nodes.is_empty());
+    restarts
+}
+
+fn may_stop(node: Subject, view: &ClusterView<'_>) -> bool {
+    match MAY_STOP.read(view, node) {
+        Ok(may_stop) => may_stop.value,
+        // A probe for a stage doesn't read topics.
+        Err(unavailable) => unavailable.error.kind == ErrorKind::NotAsked,
+    }
+}
+
+fn cure_failures(results: &[CheckResult], view: &ClusterView<'_>) -> Vec<Action> {
+    restarts_first(all_cures(results, view), view)
+}
+
+fn all_cures(results: &[CheckResult], view: &ClusterView<'_>) -> Vec<Action> {
+    merge_remedies(failures(results).filter(|it| it.check.severity().is_some()), view)
+}
+
+/// If every cure is a restart that would do harm now, as in a quorum of two, only its gate knows what comes first.
+fn postponed_restarts(results: &[CheckResult], view: &ClusterView<'_>) -> Vec<Action> {
+    let postpone = |restart: Action| {
+        let caution =
+            Caution::new("follow-gate-first", "The gate for this restart is closed, so follow its advice first.");
+        Action { only_if: Some(gate_restart(&restart.nodes)), ..restart }.with_cautions([caution])
+    };
+    all_cures(results, view).into_iter().filter(|restart| !restart.nodes.is_empty()).map(postpone).collect()
+}
+
+/// Restarts that do no harm come first, because the other failures can be their consequences.
+fn restarts_first(actions: Vec<Action>, view: &ClusterView<'_>) -> Vec<Action> {
+    let (restarts, others) = split_restarts(actions);
+    [harmless_restarts(restarts, view), others].concat()
+}
+
+/// Starts the nodes that are down. A node that is running but doesn't respond may still have the last replicas.
+fn recover_nodes(results: &[CheckResult], outages: &[Outage], view: &ClusterView<'_>) -> Vec<Action> {
+    let starts = start_nodes(outages, view);
+    let mut down = outages.iter().filter(|outage| outage.is_down());
+    if !down.all(Outage::has_hung) {
+        return starts;
+    }
+    let (restarts, others) = split_restarts(starts);
+    if restarts.is_empty() {
+        return others;
+    }
+    let permitted = harmless_restarts(restarts.clone(), view);
+    if !permitted.is_empty() {
+        return [permitted, others].concat();
+    }
+    let cures = cure_failures(results, view);
+    if cures.is_empty() { restarts } else { [cures, others].concat() }
+}
+
+/// The advice for the first unmet condition of Kafka's metadata migration, or else the remedy of the check.
+fn advise_driver_condition(result: &CheckResult, view: &ClusterView<'_>) -> Action {
+    let id = result.finding.id;
+    match result.finding.unmet_driver_condition() {
+        Some((DriverCondition { remedy, .. }, nodes)) => {
+            Action::new(remedy, nodes, view).solving(id).solving(remedy.id)
+        }
+        None => Action::new(&result.check.remedy, &[], view).solving(id),
+    }
+}

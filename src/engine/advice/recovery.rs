@@ -1,0 +1,170 @@
+//! The advice for nodes that are down.
+
+use crate::checks::remedies::caution::{Caution, When};
+use crate::checks::remedies::outages::{
+    CHECK_SILENT_ZOOKEEPER, CHOOSE_DIRECTION, DIRECTION_AFTER_ROLLBACK, DIRECTION_WITHOUT_ZNODES, RESTART_HANGING_NODE,
+    RESTART_HANGING_NODES, START, START_ADDRESS, START_ADDRESSES, START_IN_MIGRATION_MODE, START_OR_REMOVE,
+};
+use crate::checks::remedies::shared::{GIVE_UP_CONTROLLERS, START_ZOOKEEPER};
+use crate::checks::remedies::{Pace, Remedy};
+use crate::engine::advice::start_obstacles::{needs_its_disk, obstacles, without_controllers};
+use crate::engine::check_result::CheckResult;
+use crate::engine::outages::Outage;
+use crate::engine::problems::add_new;
+use crate::facts::brokers::any_in_mode;
+use crate::facts::control::{has_broker_taken_over, is_controlled_by, may_go_back};
+use crate::facts::migration_state::MIGRATION_STATE;
+use crate::facts::presence::lacks_witness;
+use crate::facts::rollback_step::has_unused_migration_znode;
+use crate::facts::subject::{Subject, count_nodes};
+use crate::facts::values::{BrokerMode, Control, Phase, ZkMigrationState};
+use crate::facts::view::ClusterView;
+use crate::facts::zookeeper::{ZOOKEEPER_REFUSES, znodes};
+use crate::probe::snapshot::{Endpoint, ErrorKind, NodeKind};
+use crate::report::action::Action;
+use crate::signals::deltas::METADATA_EXISTS;
+use crate::signals::quorum::REGISTERED_MIGRATION_FLAG;
+use crate::signals::topics::HAS_REPLICAS;
+
+pub(crate) fn start_nodes(outages: &[Outage], view: &ClusterView<'_>) -> Vec<Action> {
+    let may_go_back = (may_go_back(view) || has_broker_taken_over(view)) && view.phase() != Phase::OnZookeeper;
+    let must_start = |outage: &&Outage| outage.is_down() && may_start(outage, may_go_back, view);
+    let (unnamed, named): (Vec<_>, Vec<_>) = outages.iter().filter(must_start).partition(|it| it.is_unnamed_controller);
+    let mut actions = Vec::new();
+    // No broker starts without the controllers.
+    actions.extend(start_addresses(&unnamed, view));
+    actions.extend(start_by_id(&named, view));
+    actions.extend(may_go_back.then(|| choose_direction(outages, view)));
+    actions
+}
+
+fn may_start(outage: &Outage, may_go_back: bool, view: &ClusterView<'_>) -> bool {
+    if is_controller(outage) {
+        // In a rollback, a broker that is restarting is down too, and the controllers must stay stopped.
+        return !may_go_back;
+    }
+    // Brokers that register with formatted controllers drop their replicas.
+    let lacks_metadata = METADATA_EXISTS.read(view, Subject::Quorum).is_ok_and(|exists| !exists.value);
+    outage.kind != NodeKind::Broker || !lacks_metadata
+}
+
+fn is_controller(outage: &Outage) -> bool {
+    outage.is_unnamed_controller || matches!(outage.node, Some(Subject::Controller(_)))
+}
+
+fn start_by_id(down: &[&Outage], view: &ClusterView<'_>) -> Option<Action> {
+    let roles: Vec<Subject> = down.iter().filter_map(|outage| outage.node).collect();
+    if roles.is_empty() {
+        return None;
+    }
+    let have_hung = down.iter().all(|outage| outage.has_hung());
+    let mut action = Action::new(start_remedy(&roles, have_hung, view), &roles, view);
+    if action.nodes.len() == 1 || down.iter().any(|outage| outage.has_hung()) {
+        action.pace = Pace::InTurn;
+        action.stops_nodes = true;
+    }
+    if !have_hung {
+        action.cautions.extend(down.iter().any(|outage| outage.may_hang).then(restart_if_hanging));
+        action.cautions.extend(obstacles(&roles, view));
+        action.cautions.extend(roles.iter().any(|node| lacks_witness(view, *node)).then(check_firewall));
+    }
+    if action.nodes.iter().all(|node| needs_its_disk(*node, &action.cautions)) {
+        action.when = Some(When::DiskIntact);
+    }
+    Some(for_outages(action, down))
+}
+
+fn start_remedy(roles: &[Subject], have_hung: bool, view: &ClusterView<'_>) -> &'static Remedy {
+    let is_single = count_nodes(roles) == 1;
+    match roles.first() {
+        Some(broker @ Subject::Broker(_)) if is_single && is_empty(*broker, view) => &START_OR_REMOVE,
+        _ if have_hung && is_single => &RESTART_HANGING_NODE,
+        _ if have_hung => &RESTART_HANGING_NODES,
+        _ if needs_migration_mode(roles, view) => &START_IN_MIGRATION_MODE,
+        _ => &START,
+    }
+}
+
+fn is_empty(broker: Subject, view: &ClusterView<'_>) -> bool {
+    HAS_REPLICAS.read(view, broker).is_ok_and(|has_replicas| !has_replicas.value)
+}
+
+/// Whether only migration mode is right for these nodes.
+fn needs_migration_mode(nodes: &[Subject], view: &ClusterView<'_>) -> bool {
+    let state = MIGRATION_STATE.read(view, Subject::Quorum);
+    let is_waiting = state.is_ok_and(|state| state.value == ZkMigrationState::PreMigration && state.upper.is_none());
+    let are_brokers = nodes.iter().all(|node| matches!(node, Subject::Broker(_)));
+    is_waiting && are_brokers && any_in_mode(view, BrokerMode::Migration)
+}
+
+fn check_firewall() -> Caution {
+    Caution::new("check-connections", "If Kafka is already running there, check whether a firewall rejects this host.")
+}
+
+fn restart_if_hanging() -> Caution {
+    let template = "If the process is running, read its log, and restart it if it hangs.";
+    Caution::new("restart-if-hanging", template).when(When::Hanging)
+}
+
+fn start_addresses(unnamed: &[&Outage], view: &ClusterView<'_>) -> Option<Action> {
+    let addresses: Vec<Endpoint> = unnamed.iter().filter_map(|outage| outage.endpoint.clone()).collect();
+    let remedy = match addresses.len() {
+        0 => return None,
+        1 => &START_ADDRESS,
+        _ => &START_ADDRESSES,
+    };
+    let action = Action { addresses, ..Action::plain(remedy) };
+    Some(for_outages(action.with_cautions(without_controllers(view)), unnamed))
+}
+
+fn for_outages(mut action: Action, outages: &[&Outage]) -> Action {
+    add_new(&mut action.solves, outages.iter().map(|outage| outage.id()));
+    action.explain = action.solves.first().copied().unwrap_or(action.id);
+    action
+}
+
+/// Without ZooKeeper, a node that uses it can't start, and no replica gets in sync again. Its check can be unknown:
+/// silence also results from wrong TLS settings, and a node that is down doesn't tell whether it needs ZooKeeper.
+pub(crate) fn after_zookeeper(
+    mut actions: Vec<Action>,
+    results: &[CheckResult],
+    view: &ClusterView<'_>,
+) -> Vec<Action> {
+    let check = results.iter().find(|it| it.check.remedy.id == START_ZOOKEEPER.id && it.closes_gate());
+    let Some(problem) = check.map(|it| it.check.id).or_else(|| outage_of_migrating_controller(&actions, view)) else {
+        return actions;
+    };
+    let start = match ZOOKEEPER_REFUSES.read(view, Subject::Cluster) {
+        Ok(refuses) if refuses.value => Action::plain(&START_ZOOKEEPER),
+        Err(failure) if failure.error.kind == ErrorKind::ZookeeperFailed => {
+            Action::plain(&CHECK_SILENT_ZOOKEEPER).solving(failure.error.kind.id())
+        }
+        _ => return actions,
+    };
+    actions.retain(|action| action.id != START_ZOOKEEPER.id);
+    actions.insert(0, start.solving(problem));
+    actions
+}
+
+/// Once all brokers run KRaft, only such a controller needs ZooKeeper, and no health check does.
+fn outage_of_migrating_controller(actions: &[Action], view: &ClusterView<'_>) -> Option<&'static str> {
+    let has_flag = |node: &Subject| {
+        matches!(node, Subject::Controller(_))
+            && REGISTERED_MIGRATION_FLAG.read(view, *node).is_ok_and(|flag| flag.value)
+    };
+    let start = actions.iter().find(|action| action.id == START.id && action.nodes.iter().any(has_flag))?;
+    start.solves.first().copied()
+}
+
+/// The operator only has a choice if the controllers are still in charge, or have never migrated the metadata.
+fn choose_direction(outages: &[Outage], view: &ClusterView<'_>) -> Action {
+    let remedy = match znodes(view, "/migration").map(|(znodes, _)| znodes.migration.and_then(|znode| znode.offset)) {
+        _ if is_controlled_by(view, Control::Controllers) => &CHOOSE_DIRECTION,
+        Err(_) => &DIRECTION_WITHOUT_ZNODES,
+        Ok(Some(-1)) if has_unused_migration_znode(view) => &DIRECTION_AFTER_ROLLBACK,
+        Ok(Some(-1)) if !has_broker_taken_over(view) => &CHOOSE_DIRECTION,
+        Ok(_) => &GIVE_UP_CONTROLLERS,
+    };
+    let controllers: Vec<&Outage> = outages.iter().filter(|outage| is_controller(outage)).collect();
+    for_outages(Action::new(remedy, &[], view), &controllers).explained_by(remedy.id)
+}

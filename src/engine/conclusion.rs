@@ -1,0 +1,251 @@
+//! Concludes every report: from the results of the checks to the verdict, the problems and the next steps.
+
+use std::rc::Rc;
+
+use crate::checks::Severity;
+use crate::checks::question::Question;
+use crate::engine::addendum::{Addendum, Objection, Weight};
+use crate::engine::advice::actions::pass_on_waivers;
+use crate::engine::advice::last_resort::{await_step, solve};
+use crate::engine::check_result::{CheckResult, verdict, worst_first};
+use crate::engine::coverage::Coverage;
+use crate::engine::evaluator::Evaluator;
+use crate::engine::failed_requests::{cluster_id, latencies};
+use crate::engine::nodes::nodes;
+use crate::engine::outages::Outage;
+use crate::engine::problems::{add_new, find_problems, finding_problem};
+use crate::engine::summary::{progress, summarize};
+use crate::engine::symptoms::add_causes;
+use crate::facts::brokers::metadata_lags;
+use crate::facts::cluster::kafka_versions;
+use crate::facts::leader::Leader;
+use crate::facts::subject::Subject;
+use crate::facts::view::ClusterView;
+use crate::probe::snapshot::ErrorKind;
+use crate::report::action::Action;
+use crate::report::connection::Connection;
+use crate::report::roadmap::Roadmap;
+use crate::report::summary::Summary;
+use crate::report::{Finding, FindingStatus, InterruptedTopics, NodeStatus, Problem, Progress, Reach, Report, Verdict};
+use crate::signals::quorum::upgrade_limit;
+use crate::signals::reversibility::rollback;
+
+/// A question, and the results of its checks.
+pub(crate) struct Case<'a> {
+    pub(crate) question: Question,
+    /// Those in the question. Empty for the whole cluster.
+    pub(crate) nodes: Vec<Subject>,
+    pub(crate) coverage: Coverage,
+    /// Worst first.
+    pub(crate) results: Vec<CheckResult>,
+    pub(crate) outages: Vec<Outage>,
+    /// Whether a node that has stopped decides the answer, instead of leaving it unknown.
+    pub(crate) needs_running_nodes: bool,
+    pub(crate) evaluator: &'a Evaluator<'a>,
+}
+
+pub(crate) struct Judgement {
+    pub(crate) verdict: Verdict,
+    /// Only what is wrong, without steps that are due.
+    pub(crate) problems: Vec<Problem>,
+}
+
+/// What differs between `status`, a stage, a gate, and the health of the cluster or of a node.
+pub(crate) trait Inquiry {
+    fn judge(&self, case: &Case<'_>) -> Judgement {
+        case.judge(verdict(&case.results), &case.results)
+    }
+
+    fn summarize(&self, case: &Case<'_>, judgement: &Judgement) -> Summary;
+
+    fn advise(&self, case: &Case<'_>, judgement: &Judgement) -> Vec<Action>;
+
+    /// Only called if the answer is yes.
+    fn permit(&self) -> Permit {
+        Permit::default()
+    }
+
+    fn reach(&self, _: &Case<'_>, _: Verdict) -> Reach {
+        Reach::default()
+    }
+
+    fn roadmap(&self) -> Option<Roadmap> {
+        None
+    }
+
+    /// The nodes that the report lists.
+    fn nodes(&self, case: &Case<'_>) -> Vec<NodeStatus> {
+        nodes(case.view())
+    }
+
+    fn progress(&self, case: &Case<'_>) -> Option<Progress> {
+        progress(&case.coverage.checks, &case.results)
+    }
+}
+
+/// What an open gate says about its step.
+#[derive(Default)]
+pub(crate) struct Permit {
+    pub(crate) interrupted: Option<InterruptedTopics>,
+    pub(crate) rounds: Option<Vec<Vec<Subject>>>,
+}
+
+impl<'a> Case<'a> {
+    pub(crate) fn view(&self) -> &ClusterView<'a> {
+        &self.evaluator.view
+    }
+
+    /// Finds the problems in these results.
+    pub(crate) fn judge(&self, verdict: Verdict, results: &[CheckResult]) -> Judgement {
+        Judgement { verdict, problems: find_problems(verdict, results, &self.outages, self.view()) }
+    }
+}
+
+struct Conclusion {
+    verdict: Verdict,
+    summary: Summary,
+    problems: Vec<Problem>,
+    actions: Vec<Action>,
+}
+
+/// Creates every report. Unless the answer is yes, it has a failing finding, a problem and a next step.
+pub(crate) fn conclude(mut case: Case<'_>, inquiry: &impl Inquiry, mut addendum: Addendum) -> Report {
+    if case.needs_running_nodes {
+        fail_stopped_nodes(&mut case.results, &case.outages);
+    }
+    add_causes(&mut case.results, case.evaluator);
+    let judgement = inquiry.judge(&case);
+    addendum.objections.retain(|objection| objection.counts(case.question.topic, judgement.verdict));
+    let mut conclusion = weigh(&case, inquiry, judgement, &addendum);
+    fill_gaps(&mut conclusion, &case);
+    for action in &mut conclusion.actions {
+        pass_on_waivers(action, &case.question, case.view());
+    }
+    report(case, inquiry, conclusion, addendum)
+}
+
+/// Combines the judgement of the checks with the objections.
+fn weigh(case: &Case<'_>, inquiry: &impl Inquiry, judgement: Judgement, addendum: &Addendum) -> Conclusion {
+    let objections = &addendum.objections;
+    let overriding = objections.iter().find(|objection| objection.weight == Weight::Overriding);
+    let leading = overriding.or_else(|| objections.iter().find(|objection| objection.leads(judgement.verdict)));
+    let summary = match leading {
+        Some(objection) => summarize(objection.verdict(), objection.problem.clause.clone()),
+        None => inquiry.summarize(case, &judgement),
+    };
+    let actions = match overriding {
+        Some(objection) => vec![objection.action.clone()],
+        None => plan(case, inquiry, &judgement, addendum),
+    };
+    let Judgement { verdict, mut problems } = judgement;
+    for objection in objections {
+        let position = if objection.leads(verdict) { 0 } else { problems.len() };
+        problems.insert(position, objection.problem.clone());
+    }
+    Conclusion { verdict: leading.map_or(verdict, Objection::verdict), summary, problems, actions }
+}
+
+/// The actions for the checks come first, such as the start of a node that is down.
+fn plan(case: &Case<'_>, inquiry: &impl Inquiry, judgement: &Judgement, addendum: &Addendum) -> Vec<Action> {
+    let is_step_forbidden = judgement.verdict.is_yes() && !addendum.objections.is_empty();
+    let mut actions = if is_step_forbidden { Vec::new() } else { inquiry.advise(case, judgement) };
+    if let Some(soak) = &addendum.soak {
+        actions = soak.apply(actions);
+    }
+    actions.extend(addendum.objections.iter().map(|objection| objection.action.clone()));
+    actions
+}
+
+/// A refusal needs a problem, and a problem needs a next step.
+fn fill_gaps(conclusion: &mut Conclusion, case: &Case<'_>) {
+    let Conclusion { verdict, problems, actions, .. } = conclusion;
+    if problems.is_empty() && !verdict.is_yes() {
+        problems.extend(pending_problem(actions, case));
+    }
+    if actions.is_empty() {
+        actions.extend(problems.first().map(solve));
+    }
+}
+
+/// For a step that is due in a cluster without faults. The first action becomes the fix.
+fn pending_problem(actions: &mut Vec<Action>, case: &Case<'_>) -> Option<Problem> {
+    let mut failing = case.results.iter().filter(|it| it.closes_gate());
+    let is_solved = |it: &&CheckResult| actions.first().is_some_and(|action| action.solves.contains(&it.finding.id));
+    let pending = failing.clone().find(is_solved).or_else(|| failing.next())?;
+    if actions.is_empty() {
+        actions.push(await_step(pending, case.view()));
+    }
+    let action = actions.first_mut()?;
+    add_new(&mut action.solves, [pending.finding.id]);
+    let alike = case.results.iter().filter(|it| it.closes_gate() && it.finding.id == pending.finding.id);
+    let nodes = alike.flat_map(|it| it.finding.subject.as_nodes()).collect();
+    Some(Problem { nodes, ..finding_problem(pending, Severity::Pending, action.clone()) })
+}
+
+/// A node that has stopped leaves other questions open, but it decides the one about health.
+fn fail_stopped_nodes(results: &mut [CheckResult], outages: &[Outage]) {
+    for outage in outages.iter().filter(|outage| outage.has_stopped()) {
+        let subject = outage.node.unwrap_or(Subject::Quorum);
+        let is_about_it = |it: &&mut CheckResult| it.check.id == outage.check() && it.finding.subject == subject;
+        for result in results.iter_mut().filter(is_about_it).filter(|it| it.finding.status == FindingStatus::Unknown) {
+            result.set_status(FindingStatus::NotYet);
+        }
+    }
+    worst_first(results);
+}
+
+fn report(case: Case<'_>, inquiry: &impl Inquiry, conclusion: Conclusion, addendum: Addendum) -> Report {
+    let Conclusion { verdict, summary, problems, actions } = conclusion;
+    let view = &case.evaluator.view;
+    let leader = view.live_leader().ok();
+    let permit = if verdict == Verdict::Complete { inquiry.permit() } else { Permit::default() };
+    let is_denied = case.results.iter().any(|it| it.error_kind().is_some_and(ErrorKind::is_access_denied));
+    let faults: Vec<Problem> = problems.iter().filter(|problem| problem.is_fault()).cloned().collect();
+    Report {
+        stage: case.coverage.stage,
+        stages: case.coverage.stage_verdicts(),
+        rollback: rollback(view),
+        upgrade_limit: upgrade_limit(view),
+        only: case.nodes.first().copied().filter(|_| case.question.nodes.len() == 1),
+        interrupted: permit.interrupted,
+        rounds: permit.rounds,
+        reach: inquiry.reach(&case, verdict),
+        comparisons: addendum.comparisons,
+        roadmap: inquiry.roadmap(),
+        phase: view.phase(),
+        verdict,
+        access_denied: verdict == Verdict::Unknown && is_denied && addendum.objections.is_empty(),
+        summary,
+        nodes: inquiry.nodes(&case),
+        progress: inquiry.progress(&case),
+        voters_lag_max: leader.and_then(|leader| leader.record_lags().map(|(_, lag)| lag).max()),
+        high_watermark: leader.map(|leader| leader.quorum_info.high_watermark),
+        lagging: leader.map(Leader::lagging).unwrap_or_default(),
+        any_response: view.any_response(),
+        latencies: latencies(view),
+        metadata_lag: metadata_lags(view),
+        warnings: [case.coverage.warnings(&case.nodes, &faults, view), addendum.warnings].concat(),
+        problems,
+        actions,
+        findings: findings(case.results, addendum.objections),
+        question: case.question,
+        connection: Connection::default(),
+        cluster_name: None,
+        cluster_id: cluster_id(view),
+        kafka_versions: kafka_versions(view).into_keys().collect(),
+        began: case.evaluator.began,
+        ended: view.probe.ended,
+        recorded: None,
+        wait: None,
+    }
+}
+
+/// Worst first.
+fn findings(results: Vec<CheckResult>, objections: Vec<Objection>) -> Vec<Finding> {
+    let mut findings: Vec<Finding> = results.into_iter().map(|it| Rc::unwrap_or_clone(it.finding)).collect();
+    for Objection { finding, weight, .. } in objections {
+        let after_worse = findings.partition_point(|other| other.status <= finding.status);
+        findings.insert(if weight == Weight::Overriding { 0 } else { after_worse }, finding);
+    }
+    findings
+}

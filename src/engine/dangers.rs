@@ -1,0 +1,77 @@
+//! Evaluates guards. A guard only blocks if two probes find it on the same subject.
+
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+use std::rc::Rc;
+
+use crate::checks::Check;
+use crate::engine::check_result::{CheckResult, causes, finding, without_value};
+use crate::engine::compare::{Outcome, compare};
+use crate::engine::placeholders::fill_finding;
+use crate::facts::subject::Subject;
+use crate::facts::view::ClusterView;
+use crate::probe::snapshot::{Error, ErrorKind};
+use crate::report::{Finding, FindingStatus};
+
+const ONE_PROBE: Error =
+    Error { kind: ErrorKind::NotConfirmed, message: Cow::Borrowed("only one probe reported this") };
+
+/// A single finding if the guard rules out every subject. Includes subjects that only the earlier probe found.
+pub(crate) fn find_danger(guard: &'static Check, last: &ClusterView<'_>) -> Vec<CheckResult> {
+    let mut subjects: BTreeSet<Subject> = guard.scope.resolve(last).into_iter().collect();
+    subjects.extend(last.earlier.iter().flat_map(|view| guard.scope.resolve(view)));
+    let findings: Vec<CheckResult> =
+        subjects.iter().filter_map(|subject| evaluate_guard(guard, last, *subject)).collect();
+    if findings.is_empty() && !subjects.is_empty() {
+        let passed = without_value(guard, FindingStatus::Pass, Subject::Cluster, guard.passed);
+        return vec![CheckResult { error: None, ..passed }];
+    }
+    findings
+}
+
+pub(crate) fn triggers_for_any(guard: &Check, view: &ClusterView<'_>) -> bool {
+    guard.scope.resolve(view).into_iter().any(|subject| has_triggered(&compare(&guard.assertion, view, subject)))
+}
+
+fn has_triggered(outcome: &Outcome) -> bool {
+    outcome.holds == Some(false)
+}
+
+/// `None` if the guard rules this subject out.
+fn evaluate_guard(guard: &'static Check, last: &ClusterView<'_>, subject: Subject) -> Option<CheckResult> {
+    let now = compare(&guard.assertion, last, subject);
+    let before = last.earlier.as_ref().map(|view| compare(&guard.assertion, view, subject)).filter(has_triggered);
+    let danger = |outcome: &Outcome| fill_finding(guard.failed, subject, outcome);
+    let unconfirmed = |outcome: &Outcome| format!("{} ({})", danger(outcome), ONE_PROBE.message);
+    let is_doubt = now.holds.is_none() && before.is_none() && now.is_hidden && !is_declared_gone(subject, last);
+    let (status, message, evidence) = match (before, now.holds) {
+        (Some(_), Some(false)) => (FindingStatus::Blocked, danger(&now), now.evidence),
+        (None, Some(false)) => (FindingStatus::Unknown, unconfirmed(&now), now.evidence),
+        (Some(before), None) => (FindingStatus::Unknown, unconfirmed(&before), before.evidence),
+        (_, Some(true)) => return None,
+        (None, None) if is_doubt => {
+            (FindingStatus::Unknown, format!("{}: {}", fill_finding(guard.unknown, subject, &now), now.reason()), None)
+        }
+        _ => (FindingStatus::Skipped, format!("not checked for {subject}: a required value is unknown"), None),
+    };
+    let is_unknown = status == FindingStatus::Unknown;
+    let has_causes = !is_doubt && status != FindingStatus::Skipped;
+    Some(CheckResult {
+        finding: Rc::new(Finding {
+            evidence: evidence.map(Box::new),
+            names_doubt: is_doubt,
+            causes: if has_causes { causes(guard.causes, last, subject) } else { Vec::new() },
+            ..finding(guard.id, status, subject, message)
+        }),
+        check: guard,
+        error: is_unknown.then(|| Rc::new(now.error.filter(|_| is_doubt).unwrap_or(ONE_PROBE))),
+        is_doubt,
+        is_unconfirmed: false,
+    })
+}
+
+/// A broker that was removed can be registered forever, and doesn't respond any more.
+fn is_declared_gone(subject: Subject, view: &ClusterView<'_>) -> bool {
+    let declared = view.declared.brokers.as_ref();
+    matches!(subject, Subject::Broker(id) if declared.is_some_and(|declared| !declared.contains(&id)))
+}

@@ -1,0 +1,115 @@
+//! Evaluates each check and each guard once for the last probe. Every question about this probe shares the results.
+
+use std::cell::{OnceCell, RefCell};
+use std::rc::Rc;
+
+use crate::checks::Check;
+use crate::checks::guards::GUARDS;
+use crate::checks::shared::{BROKERS_KNOWN, CONTROLLERS_KNOWN};
+use crate::engine::check_result::{CheckResult, evaluate_scope, verdict, without_value, worst_first};
+use crate::engine::dangers::find_danger;
+use crate::facts::control::{is_controlled_by, sets_up_controller};
+use crate::facts::identity::wrong_id;
+use crate::facts::rollback_step::{RollbackStep, rollback_step};
+use crate::facts::subject::Subject;
+use crate::facts::values::Control;
+use crate::facts::view::ClusterView;
+use crate::probe::snapshot::{NodeKind, Snapshot, Timestamp};
+use crate::report::{FindingStatus, Verdict};
+
+pub(crate) struct Evaluator<'a> {
+    pub(crate) view: ClusterView<'a>,
+    /// When the first probe of the snapshot began.
+    pub(crate) began: Timestamp,
+    checks: RefCell<Vec<(&'static Check, Vec<CheckResult>)>>,
+    guards: OnceCell<Vec<CheckResult>>,
+}
+
+impl<'a> Evaluator<'a> {
+    pub(crate) fn new(snapshot: &'a Snapshot) -> Self {
+        let view = ClusterView::latest(snapshot);
+        let began = snapshot.probes.first().unwrap_or(view.probe).began;
+        Self { view, began, checks: RefCell::default(), guards: OnceCell::new() }
+    }
+
+    /// One result for each subject of each check, in the order of the checks and without the guards.
+    pub(crate) fn results(&self, checks: impl IntoIterator<Item = &'static Check>) -> Vec<CheckResult> {
+        let (mut cache, mut results) = (self.checks.borrow_mut(), Vec::new());
+        for check in checks {
+            if let Some((_, known)) = cache.iter().find(|(other, _)| is_same(check, other)) {
+                results.extend_from_slice(known);
+            } else {
+                let new = evaluate_scope(check, &self.view);
+                results.extend_from_slice(&new);
+                cache.push((check, new));
+            }
+        }
+        results
+    }
+
+    /// The verdict of these checks, without the guards.
+    pub(crate) fn verdict(&self, checks: impl IntoIterator<Item = &'static Check>) -> Verdict {
+        verdict(&self.results(checks))
+    }
+
+    /// The results of these checks and of all guards, worst first.
+    pub(crate) fn evaluate(&self, checks: impl IntoIterator<Item = &'static Check>) -> Vec<CheckResult> {
+        self.add_guards(self.results(checks), None)
+    }
+
+    /// Adds the results of all guards, and sorts worst first. `only` is set if the question is about one node.
+    pub(crate) fn add_guards(&self, mut results: Vec<CheckResult>, only: Option<Subject>) -> Vec<CheckResult> {
+        let view = &self.view;
+        results.extend_from_slice(
+            self.guards.get_or_init(|| GUARDS.iter().flat_map(|it| find_danger(it, view)).collect()),
+        );
+        // Without controllers, no guard can trigger. And what another node may hide doesn't change what this one has done.
+        let has_no_controllers = are_controllers_absent(view);
+        for doubt in results.iter_mut().filter(|it| it.is_doubt) {
+            let subject = doubt.finding.subject;
+            if has_no_controllers || only.is_some_and(|only| subject != only && subject != Subject::Quorum) {
+                doubt.is_doubt = false;
+                doubt.skip();
+            }
+        }
+        results.extend(wrong_ids(view));
+        if verdict(results.iter().filter(|it| !it.is_doubt)) != Verdict::Complete {
+            // Another finding already prevents completion.
+            results.iter_mut().filter(|it| it.is_doubt).for_each(CheckResult::skip);
+        }
+        worst_first(&mut results);
+        results
+    }
+}
+
+/// Several lists contain a copy of the same check, and some of them with another condition or failure.
+pub(crate) fn is_same(one: &Check, other: &Check) -> bool {
+    let variant = |check: &Check| (check.id, check.when.map(std::ptr::from_ref), check.is_optional, check.failure);
+    variant(one) == variant(other)
+}
+
+/// Whether the controllers aren't set up yet, or have left in the rollback. Before a broker is the controller
+/// again, only a person knows that they were stopped.
+fn are_controllers_absent(view: &ClusterView<'_>) -> bool {
+    let mut controllers = view.probe.nodes_of(NodeKind::Controller);
+    let needs_none = |step| match step {
+        RollbackStep::LeaveKraft | RollbackStep::StopControllers => false,
+        RollbackStep::DeleteZnodes => view.declared.controllers_stopped,
+        RollbackStep::LeaveMigration | RollbackStep::Done => true,
+    };
+    let is_incomplete = sets_up_controller(view) && is_controlled_by(view, Control::Broker);
+    is_incomplete
+        || !controllers.any(|node| node.api_versions.result.is_ok()) && rollback_step(view).is_ok_and(needs_none)
+}
+
+/// An address with a wrong id hides the node that has this id.
+fn wrong_ids(view: &ClusterView<'_>) -> impl Iterator<Item = CheckResult> {
+    view.index.unidentified.iter().filter_map(|(node, ids)| {
+        let error = wrong_id(node, ids)?;
+        let check = if node.node_kind == NodeKind::Broker { &BROKERS_KNOWN } else { &CONTROLLERS_KNOWN };
+        let message = format!("{}: {}: {}", check.unknown, node.endpoint, error.message);
+        let mut result = without_value(check, FindingStatus::Unknown, Subject::Cluster, &message);
+        Rc::make_mut(&mut result.finding).names_doubt = true;
+        Some(CheckResult { is_doubt: true, ..result })
+    })
+}

@@ -1,0 +1,256 @@
+//! What a subject defines to get a gate, and the arguments with which somebody asks it.
+
+use std::collections::BTreeSet;
+
+use crate::checks::question::Question;
+use crate::checks::scope::Scope;
+use crate::checks::step::{Stage, Step};
+use crate::checks::{Check, documentation};
+use crate::engine::addendum::Addendum;
+use crate::engine::check_result::evaluate_subject;
+use crate::engine::evaluator::Evaluator;
+use crate::facts::proposal::{Proposal, Stop};
+use crate::facts::roles::roles;
+use crate::facts::subject::{Member, Subject, dedup_nodes};
+use crate::facts::view::ClusterView;
+use crate::kafka::TargetRelease;
+use crate::probe::ContentPlan;
+use crate::probe::snapshot::{Depth, NodeId, Snapshot};
+use crate::report::Verdict;
+use crate::report::action::Action;
+use crate::text::template::{Details, fill};
+
+/// Answers whether a step may be taken now. `engine/gate_answer.rs` does everything that the fields don't describe.
+#[derive(Debug)]
+pub struct Gate {
+    /// The name for `explain` and MCP, such as `gate:restart`.
+    pub id: &'static str,
+    pub steps: Steps,
+    /// What the operator must do. Only called if the gate is open.
+    pub(crate) actions: fn(&GateQuery<'_>) -> Vec<Action>,
+    /// What the operator must do if the gate is closed or done. Gets the remedies of the failed checks.
+    pub(crate) other_actions: fn(&GateQuery<'_>, Verdict, Vec<Action>) -> Vec<Action>,
+    pub parameter: Parameter,
+    pub depth: Depth,
+    /// The chapter of Kafka's documentation about the step.
+    pub documentation: Option<&'static str>,
+    /// When the gate needs the topics, settings, ACLs and quotas.
+    pub content: ContentPlan,
+    /// The stage that the step leads to. Reports show how far it is.
+    pub stage: Option<&'static Stage>,
+    /// Hands in what no check can express. Gets the verdict of the checks.
+    pub(crate) addendum: fn(&GateQuery<'_>, Verdict) -> Addendum,
+    /// The notices of the step also matter while this check fails.
+    pub(crate) warns_while: Option<&'static Check>,
+    /// The gate that answers instead if the node is both broker and controller.
+    pub(crate) for_combined_node: Option<&'static Self>,
+    /// Whether the step is the first start of controllers.
+    pub(crate) starts_controllers: bool,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub enum Steps {
+    One(&'static Step),
+    /// `choose` returns the variant that fits the cluster and the node. `explain` describes the first one.
+    Variants {
+        all: &'static [&'static Step],
+        choose: ChooseStep,
+    },
+    /// `choose` returns the step that is due. The gate is only done after the last one.
+    Sequence {
+        text: &'static str,
+        all: &'static [&'static Step],
+        choose: ChooseStep,
+    },
+}
+
+type ChooseStep = fn(&ClusterView<'_>, Option<Subject>) -> &'static Step;
+
+/// What a gate is about, besides the cluster.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Parameter {
+    None,
+    /// The whole cluster, or the turn of one of these nodes.
+    Turn(Scope),
+    /// Like `Turn` for all nodes, with the new release.
+    Release,
+    /// Nodes that stop together. Guards don't apply, because a restart can be their remedy.
+    Nodes,
+    /// A controller, which can be new or gone. Health checks are about the other nodes.
+    Controller,
+    /// Like `Controller`, for a broker.
+    Broker,
+}
+
+#[derive(Debug, Clone, Default)]
+pub struct Arguments {
+    /// The nodes that restart.
+    pub nodes: Vec<Subject>,
+    /// For [`Parameter::Controller`] and [`Parameter::Broker`].
+    pub member: Option<Member>,
+    /// The target of an upgrade.
+    pub to: Option<TargetRelease>,
+}
+
+/// A gate that is being asked about one snapshot.
+pub struct GateQuery<'a> {
+    pub(crate) gate: &'static Gate,
+    pub(crate) step: &'static Step,
+    /// Empty for the whole cluster.
+    pub(crate) nodes: Vec<Subject>,
+    pub(crate) snapshot: &'a Snapshot,
+    pub(crate) evaluator: Evaluator<'a>,
+}
+
+impl Gate {
+    /// A gate for the whole cluster.
+    pub const fn new(id: &'static str, steps: Steps, actions: fn(&GateQuery<'_>) -> Vec<Action>) -> Self {
+        Self {
+            id,
+            steps,
+            actions,
+            other_actions: |_, _, remedies| remedies,
+            parameter: Parameter::None,
+            depth: Depth::Health,
+            documentation: documentation::OPERATIONS,
+            content: ContentPlan::Never,
+            stage: None,
+            addendum: |_, _| Addendum::default(),
+            warns_while: None,
+            for_combined_node: None,
+            starts_controllers: false,
+        }
+    }
+
+    /// Whether the step starts a node, whose file `--server-properties` can name.
+    pub(crate) fn takes_file(&self) -> bool {
+        self.starts_controllers || matches!(self.parameter, Parameter::Turn(_) | Parameter::Release | Parameter::Nodes)
+    }
+
+    /// `None` if the question isn't about the node with this id.
+    fn node_of_file(&self, nodes: &[Subject], id: NodeId) -> Option<Subject> {
+        match nodes {
+            [node] if self.takes_file() && node.id() == Some(id) => Some(*node),
+            [] if self.starts_controllers => Some(Subject::Controller(id)),
+            _ => None,
+        }
+    }
+
+    /// The name for `gate`.
+    pub fn name(&self) -> &'static str {
+        self.id.trim_start_matches("gate:")
+    }
+
+    /// The name, and the placeholders of its arguments.
+    pub fn usage(&self) -> String {
+        let arguments = match self.parameter {
+            Parameter::None => "",
+            Parameter::Turn(_) => " [NODE]",
+            Parameter::Release => " [RELEASE [NODE]]",
+            Parameter::Nodes | Parameter::Controller | Parameter::Broker => " NODE",
+        };
+        [self.name(), arguments].concat()
+    }
+
+    /// What the gate allows, as it follows `you can`.
+    pub fn purpose(&self) -> String {
+        let text = match self.steps {
+            Steps::Sequence { text, .. } => text,
+            _ => self.steps.all().first().map_or("", |step| step.text),
+        };
+        let node = if self.parameter == Parameter::Broker { "a broker" } else { "a controller" };
+        fill(text, Details::Omit, |name, text| text.push_str(if name == "node" { node } else { "a newer release" }))
+    }
+}
+
+impl Steps {
+    pub fn all(&self) -> &[&'static Step] {
+        match self {
+            Self::One(step) => std::slice::from_ref(step),
+            Self::Variants { all, .. } | Self::Sequence { all, .. } => all,
+        }
+    }
+}
+
+impl Parameter {
+    /// Whether the gate can be about the restart of this kind of node.
+    pub fn accepts_only(self, node: Subject) -> bool {
+        match self {
+            Self::Turn(scope) => scope.includes(node),
+            Self::Release | Self::Nodes => Scope::Nodes.includes(node),
+            Self::None | Self::Controller | Self::Broker => false,
+        }
+    }
+
+    /// Whether the gate is about a node that joins or leaves.
+    pub fn is_member(self) -> bool {
+        matches!(self, Self::Controller | Self::Broker)
+    }
+}
+
+impl<'a> GateQuery<'a> {
+    pub(crate) fn new(gate: &'static Gate, arguments: &Arguments, snapshot: &'a Snapshot) -> Self {
+        let mut evaluator = Evaluator::new(snapshot);
+        let view = &mut evaluator.view;
+        let member = arguments.member.as_ref();
+        let is_combined = member.is_some_and(|member| roles(view, member.id).is_combined());
+        let gate = gate.for_combined_node.filter(|_| is_combined).unwrap_or(gate);
+        let mut nodes = match member {
+            Some(member) if gate.parameter == Parameter::Broker => vec![Subject::Broker(member.id)],
+            Some(member) => vec![Subject::Controller(member.id)],
+            None => arguments.nodes.clone(),
+        };
+        dedup_nodes(&mut nodes);
+        let stopping = match member {
+            Some(member) => Stop::Leaving(member.clone()),
+            None if nodes.is_empty() => Stop::Nobody,
+            None => Stop::Together(nodes.iter().filter_map(|node| node.id()).collect()),
+        };
+        let file_of = view.probe.trial.as_ref().and_then(|trial| gate.node_of_file(&nodes, trial.id));
+        view.proposal = Proposal { stop: stopping, upgrade_to: arguments.to, file_of, mode: None };
+        let step = match gate.steps {
+            Steps::One(step) => step,
+            Steps::Variants { choose, .. } | Steps::Sequence { choose, .. } => choose(view, nodes.first().copied()),
+        };
+        view.proposal.mode = (step.mode)(view);
+        if nodes.is_empty() && step.turn.is_some() {
+            let due = due_restarts(step, view);
+            view.proposal.stop = if due.is_empty() { Stop::Nobody } else { Stop::InTurn(due) };
+        }
+        Self { gate, step, nodes, snapshot, evaluator }
+    }
+
+    pub(crate) fn view(&self) -> &ClusterView<'a> {
+        &self.evaluator.view
+    }
+
+    /// `None` if the question is about the whole cluster. Of several nodes, the first one stands for all.
+    pub(crate) fn node(&self) -> Option<Subject> {
+        self.nodes.first().copied()
+    }
+
+    pub(crate) fn question(&self) -> Question {
+        let view = self.view();
+        let gate = Question {
+            release: view.proposal.upgrade_to,
+            controllers_stopped: view.declared.controllers_stopped,
+            at_once: view.declared.at_once,
+            accepted: view.declared.accepted.clone(),
+            ..Question::gate(self.gate.name())
+        };
+        match &view.proposal.stop {
+            Stop::Leaving(member) => gate.about_member(member.clone()),
+            _ => gate.about(&self.nodes),
+        }
+    }
+}
+
+/// The nodes that haven't been seen to take the step.
+fn due_restarts(step: &'static Step, view: &ClusterView<'_>) -> BTreeSet<NodeId> {
+    let restarts = step.done.iter().filter(|check| check.remedy.stops_nodes);
+    let nodes = restarts.flat_map(|check| check.scope.resolve(view).into_iter().map(move |node| (check, node)));
+    nodes
+        .filter(|(check, node)| !evaluate_subject(check, view, *node).has_passed())
+        .filter_map(|it| it.1.id())
+        .collect()
+}

@@ -1,0 +1,49 @@
+//! What doesn't close a way out of a broken cluster: dangers that it cures, and risks that a person has accepted.
+
+use crate::checks::step::WayOut;
+use crate::engine::check_result::CheckResult;
+use crate::engine::outages::Outage;
+use crate::facts::view::ClusterView;
+use crate::probe::snapshot::NodeKind;
+use crate::report::Warning;
+use crate::report::text::{clause, sentence};
+use crate::signals::elections::stable_log;
+
+/// The id of the warning that repeats an accepted finding.
+pub(crate) const RISK_ACCEPTED: &str = "risk-accepted";
+
+pub(super) fn excuse_guards(way_out: WayOut, results: &mut [CheckResult], view: &ClusterView<'_>) {
+    let is_cured = |it: &CheckResult| way_out.cures.iter().any(|guard| guard.id == it.check.id);
+    for result in results.iter_mut().filter(|it| it.check.is_guard() && it.closes_gate()) {
+        if is_cured(result) || is_part_of_the_trouble(result, view) {
+            result.is_doubt = false;
+            result.skip();
+        }
+    }
+}
+
+/// A node that is down leaves guards open, and so do controllers without a readable log. The step has own checks for both.
+fn is_part_of_the_trouble(guard: &CheckResult, view: &ClusterView<'_>) -> bool {
+    let subject = guard.finding.subject;
+    let is_about_silent_node = subject.id().is_some() && view.node(subject).is_err();
+    guard.is_doubt && (is_about_silent_node || stable_log(view).is_err())
+}
+
+/// Returns a warning for each result that no longer closes the gate.
+pub(super) fn waive_accepted(results: &mut [CheckResult], view: &ClusterView<'_>) -> Vec<Warning> {
+    let is_accepted = |it: &&mut CheckResult| it.risk().is_some_and(|risk| view.declared.accepts(risk.waiver));
+    let waive = |result: &mut CheckResult| {
+        result.skip();
+        let finding = &result.finding;
+        let message = sentence(format!("{} (accepted)", clause(&finding.message)));
+        Warning { id: RISK_ACCEPTED, subject: finding.subject.id().map(|_| finding.subject), message }
+    };
+    results.iter_mut().filter(is_accepted).map(waive).collect()
+}
+
+/// Only a broker that closes the gate is a problem.
+pub(super) fn is_in_the_way(outage: &Outage, results: &[CheckResult], view: &ClusterView<'_>) -> bool {
+    let closes_gate = |it: &CheckResult| it.closes_gate() && Some(it.finding.subject) == outage.node;
+    let hides_brokers = view.known_brokers.iter().all(|id| view.broker(*id).is_err());
+    outage.kind == NodeKind::Broker && (hides_brokers || results.iter().any(closes_gate))
+}

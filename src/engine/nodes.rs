@@ -1,0 +1,88 @@
+//! The table of nodes: where each one is, and what it runs.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::facts::brokers::BROKER_MODE;
+use crate::facts::cluster::kafka_versions;
+use crate::facts::presence::{Presence, presence};
+use crate::facts::roles::roles;
+use crate::facts::subject::Subject;
+use crate::facts::view::ClusterView;
+use crate::probe::snapshot::{Node, NodeId, NodeKind};
+use crate::report::{ControllerRole, NodeStatus};
+use crate::signals::process::rack;
+
+/// Brokers come first, then controllers, then addresses without a known id. A combined node is one entry.
+pub(crate) fn nodes(view: &ClusterView<'_>) -> Vec<NodeStatus> {
+    let mut versions: BTreeMap<Subject, String> = BTreeMap::new();
+    for (version, subjects) in kafka_versions(view) {
+        versions.extend(subjects.into_iter().map(|subject| (subject, version.clone())));
+    }
+    let version = |subject: Subject| versions.get(&subject).cloned();
+    let broker = |id: &NodeId| {
+        let subject = Subject::Broker(*id);
+        let found = view.broker(*id).ok().map(|(node, _)| node);
+        let node = found.or_else(|| view.index.brokers.get(id)?.first().copied());
+        NodeStatus {
+            node: Some(subject),
+            endpoint: node.map(|node| node.endpoint.clone()),
+            reachable: node.is_some_and(is_reachable),
+            presence: presence(view, subject),
+            mode: BROKER_MODE.read(view, subject).ok().filter(|mode| mode.upper.is_none()).map(|mode| mode.value),
+            role: if roles(view, *id).is_combined() { role(view, *id) } else { None },
+            kafka_version: version(subject),
+            rack: rack(view, *id).ok().flatten().map(ToOwned::to_owned),
+        }
+    };
+    let controller = |id: NodeId| {
+        let node = view.index.controllers.get(&id).copied();
+        NodeStatus {
+            node: Some(Subject::Controller(id)),
+            endpoint: node.map(|node| node.endpoint.clone()),
+            reachable: node.is_some_and(is_reachable),
+            presence: presence(view, Subject::Controller(id)),
+            mode: None,
+            role: role(view, id),
+            kafka_version: version(Subject::Controller(id)),
+            rack: None,
+        }
+    };
+    let unidentified = |(node, _): &(&Node, BTreeSet<NodeId>)| NodeStatus {
+        node: None,
+        endpoint: Some(node.endpoint.clone()),
+        reachable: is_reachable(node),
+        presence: node
+            .api_versions
+            .result
+            .as_ref()
+            .map_or_else(|it| Presence::of_error(it.kind), |_| Presence::Responds),
+        mode: None,
+        role: None,
+        kafka_version: None,
+        rack: None,
+    };
+    let controllers: BTreeSet<NodeId> = view.known_controllers.union(&view.expected_controllers).copied().collect();
+    let only_controllers = controllers.into_iter().filter(|id| !view.known_brokers.contains(id));
+    // An address that responds belongs to a listed broker, such as one behind a load balancer.
+    let is_listed = |(node, _): &&(&Node, BTreeSet<NodeId>)| {
+        node.node_kind == NodeKind::Broker && is_reachable(node) && !view.known_brokers.is_empty()
+    };
+    let unidentified = view.index.unidentified.iter().filter(|node| !is_listed(node)).map(unidentified);
+    view.known_brokers.iter().map(broker).chain(only_controllers.map(controller)).chain(unidentified).collect()
+}
+
+fn is_reachable(node: &Node) -> bool {
+    node.api_versions.result.is_ok()
+}
+
+fn role(view: &ClusterView<'_>, id: NodeId) -> Option<ControllerRole> {
+    let leader = view.live_leader().ok()?;
+    let is_observer = || leader.quorum_info.observers.iter().any(|observer| observer.id == id);
+    if leader.id() == id {
+        Some(ControllerRole::Leader)
+    } else if view.voters.contains(&id) {
+        Some(ControllerRole::Voter)
+    } else {
+        is_observer().then_some(ControllerRole::Observer)
+    }
+}

@@ -1,0 +1,307 @@
+//! Root causes that a person must fix. A node that is down explains many other findings, which are left out.
+
+use std::collections::BTreeSet;
+
+use crate::checks::Severity;
+use crate::checks::certificates::CERTIFICATES_VALID;
+use crate::checks::guards::{OTHER_CLUSTER, SEPARATE_QUORUMS};
+use crate::checks::remedies::outages::{
+    CHECK_METRICS_ENDPOINT, CORRECT_ID_OF_ADDRESS, NAME_BROKER_ADDRESSES, REACH_CONTROLLER_PORT, SEPARATE_ADDRESSES,
+    START,
+};
+use crate::checks::remedies::shared::START_ZOOKEEPER;
+use crate::engine::check_result::CheckResult;
+use crate::engine::outages::{Outage, outages_explain};
+use crate::engine::safe_remedy::fix;
+use crate::facts::brokers::BROKER_MODE;
+use crate::facts::evidence::Source;
+use crate::facts::presence::Presence;
+use crate::facts::subject::{Subject, count_nodes, join, list, list_processes};
+use crate::facts::values::{BrokerMode, Phase};
+use crate::facts::view::ClusterView;
+use crate::kafka::error::{is_connection_error, is_network_error};
+use crate::probe::snapshot::{ErrorKind, NodeId};
+use crate::report::action::Action;
+use crate::report::summary::Clause;
+use crate::report::text::sentence;
+use crate::report::{FindingStatus, Fix, Problem, Verdict};
+use crate::text::shell;
+
+/// Dangers first, then by severity. The reasons for unknown values are only problems if `verdict` is unknown.
+pub(crate) fn find_problems(
+    verdict: Verdict,
+    results: &[CheckResult],
+    outages: &[Outage],
+    view: &ClusterView<'_>,
+) -> Vec<Problem> {
+    let mut problems = outage_problems(results, outages, view);
+    let of_outages = problems.len();
+    for danger in dangers(results) {
+        let severity = danger.check.severity().unwrap_or(Severity::Critical);
+        add(&mut problems, finding_problem(danger, severity, fix(danger, view)));
+    }
+    for result in results.iter().filter(|it| !outages.iter().any(|outage| stands_for(outage, it))) {
+        let problem = match result.finding.status {
+            FindingStatus::NotYet => failure_problem(result, outages, view),
+            FindingStatus::Unknown if verdict == Verdict::Unknown => unknown_problem(result, outages, view),
+            _ => None,
+        };
+        if let Some(problem) = problem {
+            add(&mut problems, problem);
+        }
+    }
+    // A silent ZooKeeper prevents the repair of the other problems.
+    if !problems.is_empty() {
+        let of_zookeeper = results.iter().filter(|it| it.check.remedy.id == START_ZOOKEEPER.id && it.closes_gate());
+        let silent = of_zookeeper.filter(|it| it.error_kind() == Some(ErrorKind::ZookeeperFailed));
+        for problem in silent.filter_map(|result| unknown_problem(result, &[], view)) {
+            add(&mut problems, problem);
+        }
+    }
+    problems.iter_mut().skip(of_outages).for_each(mention_other_nodes);
+    keep_root_causes(&mut problems);
+    raise_causes(&mut problems, results);
+    let dangers: BTreeSet<&str> = dangers(results).map(|danger| danger.finding.id).collect();
+    problems.sort_by_key(|problem| std::cmp::Reverse((dangers.contains(problem.id), problem.severity)));
+    problems
+}
+
+/// A cause is as severe as its worst symptom, so that it stays ahead of it.
+fn raise_causes(problems: &mut [Problem], results: &[CheckResult]) {
+    for symptom in results.iter().filter(|it| it.has_failed()) {
+        let Some(severity) = symptom.check.severity() else { continue };
+        let is_cause = |id: &str| symptom.check.symptom_of.iter().any(|cause| cause.id == id);
+        for cause in problems.iter_mut().filter(|problem| is_cause(problem.id)) {
+            cause.severity = cause.severity.max(severity);
+        }
+    }
+}
+
+/// The outage of a node stands for all its findings.
+fn stands_for(outage: &Outage, result: &CheckResult) -> bool {
+    outage.node == Some(result.finding.subject) || outage.is_unnamed_controller && outage.check() == result.check.id
+}
+
+/// Every other finding then mixes the facts of several clusters. The last one is the more precise cause.
+const MIXED_CLUSTERS: [&str; 2] = [OTHER_CLUSTER.id, SEPARATE_QUORUMS.id];
+
+fn keep_root_causes(problems: &mut Vec<Problem>) {
+    if problems.iter().any(|problem| problem.id == CERTIFICATES_VALID.id) {
+        let is_controller = |node: &Subject| matches!(node, Subject::Controller(_));
+        problems.retain(|problem| problem.id != ErrorKind::TlsExpired.id() || !problem.nodes.iter().any(is_controller));
+    }
+    if let Some(cause) = problems.iter().map(|problem| problem.id).find(|id| MIXED_CLUSTERS.contains(id)) {
+        problems.retain(|problem| problem.id == cause);
+    } else if problems.len() > 1 {
+        // If no node responds, no node is expected either. That is a consequence of the other problem.
+        problems.retain(|problem| problem.id != ErrorKind::NoExpectation.id());
+    }
+}
+
+/// The message of a check is about the first node that has failed it.
+fn mention_other_nodes(problem: &mut Problem) {
+    if let (Fix::Advice(_), [_, others @ ..]) = (&problem.fix, problem.nodes.as_slice())
+        && !others.is_empty()
+    {
+        problem.message = format!("{} The same applies to {}.", problem.message, list(others));
+    }
+}
+
+/// What blocks the next step. Guards outweigh checks, and nodes of two clusters outweigh every other danger.
+pub(crate) fn dangers(results: &[CheckResult]) -> impl Iterator<Item = &CheckResult> {
+    let weight = |it: &CheckResult| (MIXED_CLUSTERS.iter().position(|id| *id == it.finding.id), it.check.is_guard());
+    let blocked = || results.iter().filter(|it| it.finding.status == FindingStatus::Blocked);
+    let heaviest = blocked().map(weight).max();
+    blocked().filter(move |it| Some(weight(it)) == heaviest)
+}
+
+/// One problem for all nodes with the same kind of error. The first one also names what the outages do to clients.
+fn outage_problems(results: &[CheckResult], outages: &[Outage], view: &ClusterView<'_>) -> Vec<Problem> {
+    let mut groups: Vec<Vec<&Outage>> = Vec::new();
+    for outage in outages {
+        match groups.iter_mut().find(|group| group.first().is_some_and(|other| is_alike(outage, other))) {
+            Some(group) => group.push(outage),
+            None => groups.push(vec![outage]),
+        }
+    }
+    let mut problems: Vec<Problem> =
+        groups.iter().filter_map(|group| Some(group_problem(group.first()?, group, view))).collect();
+    let consequences = critical_consequences(results, outages, view);
+    if let Some(first) =
+        problems.first_mut().filter(|_| !consequences.is_empty() || has_lost_all_brokers(outages, view))
+    {
+        first.severity = Severity::Critical;
+        first.message.extend(consequences.into_iter().flat_map(|consequence| [" ", consequence]));
+    }
+    problems
+}
+
+fn is_alike(one: &Outage, other: &Outage) -> bool {
+    one.id() == other.id()
+        && one.is_unnamed_controller == other.is_unnamed_controller
+        && one.presence == other.presence
+        && one.node.is_some() == other.node.is_some()
+        && one.responds_as_broker() == other.responds_as_broker()
+}
+
+/// The sentences about critical failures that the nodes which are down explain, such as offline partitions.
+fn critical_consequences<'a>(results: &'a [CheckResult], outages: &[Outage], view: &ClusterView<'_>) -> Vec<&'a str> {
+    if !outages.iter().any(Outage::is_down) {
+        return Vec::new();
+    }
+    let critical = results.iter().filter(|it| {
+        it.finding.status == FindingStatus::NotYet
+            && it.check.severity() == Some(Severity::Critical)
+            && outages_explain(outages, it.check, view)
+    });
+    let messages: Vec<&str> = critical.map(|it| it.finding.message.as_str()).collect();
+    if messages.is_empty() && has_lost_quorum(outages, view) {
+        vec!["The controller quorum has no majority."]
+    } else {
+        messages
+    }
+}
+
+fn group_problem(first: &Outage, group: &[&Outage], view: &ClusterView<'_>) -> Problem {
+    let kind = first.error.kind;
+    let nodes: Vec<Subject> = group.iter().filter_map(|outage| outage.node).collect();
+    let addresses = group.iter().filter_map(|outage| Some(outage.endpoint.as_ref()?.to_string()));
+    let names = if nodes.is_empty() { join(&addresses.collect::<Vec<_>>()) } else { list(&nodes) };
+    let names = match (first.is_unnamed_controller, group.len()) {
+        (false, _) => names,
+        (true, 1) => format!("the controller at {names}"),
+        (true, _) => format!("the controllers at {names}"),
+    };
+    let (one, several) = state(first);
+    let state = if group.len() == 1 || count_nodes(&nodes) == 1 { one } else { several };
+    let is_running = group.iter().all(|outage| outage.responds_as_broker());
+    let clause = if is_running {
+        format!("this host reaches only the broker port of {}", list_processes(&nodes))
+    } else {
+        format!("{names} {state}")
+    };
+    let reason = &first.error.message;
+    let message = match group {
+        [Outage { node: Some(node), endpoint: Some(endpoint), .. }] if !is_running => {
+            format!("{node} ({endpoint}) {state}: {reason}")
+        }
+        _ if nodes.is_empty() && !first.is_unnamed_controller => format!("{names}: {reason}"),
+        [Outage { endpoint: Some(endpoint), node: Some(_), presence: Presence::NotReached, .. }, ..]
+            if is_network_error(kind) && !is_running =>
+        {
+            format!("{clause}: {reason} (for example {endpoint})")
+        }
+        _ => format!("{clause}: {reason}"),
+    };
+    let alias = group.iter().find_map(|outage| Some((outage.node?.id()?, outage.alias.as_ref()?)));
+    let fix = match kind {
+        _ if let Some((id, address)) = alias => {
+            Action::plain(&NAME_BROKER_ADDRESSES).with("example", shell::quote(&format!("{id}@{address}"))).into()
+        }
+        _ if is_running => Action::plain(&REACH_CONTROLLER_PORT).into(),
+        ErrorKind::NoAddress => Action::new(&START, &nodes, view).into(),
+        ErrorKind::Ambiguous if first.node.is_some() => Action::plain(&SEPARATE_ADDRESSES).into(),
+        ErrorKind::Ambiguous => Action::plain(&CORRECT_ID_OF_ADDRESS).into(),
+        kind => Fix::Error(kind),
+    };
+    Problem {
+        id: first.id(),
+        check: first.is_missing().then(|| first.check()),
+        error: Some(first.error.clone()),
+        severity: Severity::Error,
+        nodes,
+        clause: Clause { about: Some(first.id()), ..Clause::new(clause) },
+        message: sentence(message),
+        fix,
+    }
+}
+
+/// The predicate for one and for several nodes.
+fn state(outage: &Outage) -> (&'static str, &'static str) {
+    match outage.error.kind {
+        _ if outage.presence == Presence::Down => ("is down", "are down"),
+        ErrorKind::Ambiguous if outage.node.is_some() => ("has the wrong address", "have the wrong addresses"),
+        ErrorKind::Ambiguous => ("has the wrong id", "have the wrong ids"),
+        ErrorKind::TimedOut | ErrorKind::Closed => ("isn't responding", "aren't responding"),
+        ErrorKind::WrongTarget => ("is the wrong address", "are the wrong addresses"),
+        kind if is_network_error(kind) => ("can't be reached", "can't be reached"),
+        _ => ("can't be queried", "can't be queried"),
+    }
+}
+
+/// Whether too many controllers are down for a majority, in a cluster that depends on them.
+fn has_lost_quorum(outages: &[Outage], view: &ClusterView<'_>) -> bool {
+    let is_controller = |outage: &&Outage| matches!(outage.node, Some(Subject::Controller(_))) && outage.is_down();
+    let down = outages.iter().filter(is_controller).count();
+    let uses_quorum =
+        |id: &NodeId| BROKER_MODE.read(view, Subject::Broker(*id)).is_ok_and(|mode| mode.value > BrokerMode::Zookeeper);
+    view.live_leader().is_err()
+        && view.phase() != Phase::GoingBack
+        && down * 2 >= view.expected_controllers.len().max(1)
+        && view.known_brokers.iter().any(uses_quorum)
+}
+
+fn has_lost_all_brokers(outages: &[Outage], view: &ClusterView<'_>) -> bool {
+    let is_down = |id: &NodeId| outages.iter().any(|it| it.node == Some(Subject::Broker(*id)) && it.is_down());
+    !view.known_brokers.is_empty() && view.known_brokers.iter().all(is_down)
+}
+
+/// `None` if the failure only means that the next step is due, or if a node that is down explains it.
+fn failure_problem(result: &CheckResult, outages: &[Outage], view: &ClusterView<'_>) -> Option<Problem> {
+    let is_explained = is_node_missing(outages);
+    let severity = result.check.severity().filter(|_| !(is_explained && outages_explain(outages, result.check, view)));
+    if let Some(severity) = severity {
+        return Some(finding_problem(result, severity, fix(result, view)));
+    }
+    let (condition, nodes) = result.finding.unmet_driver_condition().filter(|_| !is_explained)?;
+    let problem = finding_problem(result, condition.severity?, Action::new(&condition.remedy, nodes, view));
+    Some(Problem { nodes: nodes.to_vec(), ..problem.renamed(condition.remedy.id) })
+}
+
+pub(crate) fn finding_problem(result: &CheckResult, severity: Severity, fix: Action) -> Problem {
+    Problem {
+        check: Some(result.finding.id),
+        error: result.error.as_deref().cloned(),
+        ..Problem::new(&result.finding, severity, fix)
+    }
+}
+
+/// `None` if an outage explains why the value is unknown.
+fn unknown_problem(result: &CheckResult, outages: &[Outage], view: &ClusterView<'_>) -> Option<Problem> {
+    let has_own_cause =
+        matches!(result.error_kind(), Some(ErrorKind::Ambiguous | ErrorKind::Denied | ErrorKind::NotListed));
+    if !outages.is_empty() && !has_own_cause {
+        return None;
+    }
+    let problem = finding_problem(result, Severity::Error, fix(result, view));
+    let Some(kind) = result.error_kind() else { return Some(problem) };
+    let fix = match result.finding.evidence.as_ref().map(|evidence| &evidence.source) {
+        // The text of the error is about Kafka's listeners.
+        Some(Source::Page { url, .. }) if is_connection_error(kind) => {
+            Action::plain(&CHECK_METRICS_ENDPOINT).with("url", url).into()
+        }
+        _ => Fix::Error(kind),
+    };
+    Some(Problem { fix, ..problem.renamed(kind.id()) })
+}
+
+/// With a wrong id in an address, the node that has this id is missing too.
+fn is_node_missing(outages: &[Outage]) -> bool {
+    outages.iter().any(|outage| outage.is_down() || outage.error.kind == ErrorKind::Ambiguous)
+}
+
+/// Merges problems with the same id. The first message stands for all of them.
+fn add(problems: &mut Vec<Problem>, problem: Problem) {
+    match problems.iter_mut().find(|other| other.id == problem.id) {
+        Some(other) => add_new(&mut other.nodes, problem.nodes),
+        None => problems.push(problem),
+    }
+}
+
+pub(crate) fn add_new<T: PartialEq>(items: &mut Vec<T>, new_items: impl IntoIterator<Item = T>) {
+    for item in new_items {
+        if !items.contains(&item) {
+            items.push(item);
+        }
+    }
+}

@@ -1,0 +1,48 @@
+//! Chooses the remedy of a failed check, and guards against deleting the data of another cluster.
+
+use crate::checks::remedies::Remedy;
+use crate::checks::shared::SAME_CLUSTER;
+use crate::engine::check_result::CheckResult;
+use crate::facts::brokers::any_in_mode;
+use crate::facts::cluster::is_one_cluster;
+use crate::facts::subject::Subject;
+use crate::facts::values::BrokerMode;
+use crate::facts::view::ClusterView;
+use crate::probe::snapshot::NodeId;
+use crate::report::action::Action;
+
+pub(crate) struct ChosenRemedy {
+    pub(crate) remedy: &'static Remedy,
+    /// The topic for `explain`.
+    pub(crate) explain: &'static str,
+    pub(crate) subject: Subject,
+}
+
+/// A remedy that deletes data needs proof that all nodes belong to one cluster, because a mistyped `-C` would otherwise
+/// delete the data of another cluster.
+pub(crate) fn safe_remedy(result: &CheckResult, view: &ClusterView<'_>) -> ChosenRemedy {
+    let CheckResult { finding, check, .. } = result;
+    let cheaper = check.cheaper.as_ref().filter(|cheaper| (cheaper.only_where)(view));
+    let remedy = cheaper.map_or(&check.remedy, |cheaper| &cheaper.remedy);
+    let alternative = remedy.unless.iter().find(|it| (it.only_where)(view));
+    let remedy = alternative.map_or(remedy, |it| &it.remedy);
+    if !remedy.deletes_data || !has_kraft_broker(view) && is_one_cluster(view) {
+        ChosenRemedy { remedy, explain: finding.id, subject: finding.subject }
+    } else {
+        ChosenRemedy { remedy: &SAME_CLUSTER.remedy, explain: SAME_CLUSTER.id, subject: Subject::Quorum }
+    }
+}
+
+/// The fix of a problem. Only the actions of a report have a configuration and commands.
+pub(crate) fn fix(result: &CheckResult, view: &ClusterView<'_>) -> Action {
+    let ChosenRemedy { remedy, subject, .. } = safe_remedy(result, view);
+    Action::new(&Remedy { config: None, commands: None, ..*remedy }, &subject.as_nodes(), view)
+}
+
+/// Such a broker loses its replicas with the controllers' data, also if it is down now.
+fn has_kraft_broker(view: &ClusterView<'_>) -> bool {
+    let is_stopped = |id: &NodeId| {
+        view.broker(*id).is_err() && view.log().is_ok_and(|log| log.broker(*id).is_some_and(|broker| !broker.migrating))
+    };
+    any_in_mode(view, BrokerMode::Kraft) || view.known_brokers.iter().any(is_stopped)
+}

@@ -1,0 +1,37 @@
+//! Puts the cause of a failure before its symptoms.
+
+use crate::checks::{Check, unique};
+use crate::engine::check_result::{CheckResult, worst_first};
+use crate::engine::evaluator::Evaluator;
+
+/// Adds the causes that explain a failure, even if the question doesn't ask for them, and lists them first. The verdict
+/// stays the same, because a symptom has already failed.
+pub(crate) fn add_causes(results: &mut Vec<CheckResult>, evaluator: &Evaluator<'_>) {
+    let symptoms = results.iter().filter(|it| it.has_failed());
+    let checks = unique(symptoms.flat_map(|it| it.check.symptom_of));
+    let mut causes = evaluator.results(checks);
+    causes.retain(is_fault);
+    if causes.is_empty() {
+        return;
+    }
+    results.retain(|it| !it.has_failed() || causes.iter().all(|cause| cause.check.id != it.check.id));
+    results.splice(0..0, causes);
+    worst_first(results);
+}
+
+/// Whether one of the results is a failure that explains the failure of this check.
+pub(crate) fn is_symptom(check: &Check, results: &[CheckResult]) -> bool {
+    check.symptom_of.iter().any(|cause| results.iter().any(|it| it.check.id == cause.id && is_fault(it)))
+}
+
+/// A step that is merely due explains nothing.
+fn is_fault(result: &CheckResult) -> bool {
+    let of_driver = || result.finding.unmet_driver_condition()?.0.severity;
+    result.has_failed() && result.check.severity().or_else(of_driver).is_some()
+}
+
+/// Whether one of the results is a failure that this check explains.
+pub(crate) fn is_cause(check: &Check, results: &[CheckResult]) -> bool {
+    let symptoms = results.iter().filter(|it| it.has_failed());
+    symptoms.flat_map(|it| it.check.symptom_of).any(|cause| cause.id == check.id)
+}

@@ -1,0 +1,299 @@
+//! Broker signals: mode, reported controller, and completeness of the broker list.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use crate::facts::values::{BrokerMode, ReportedController};
+use crate::facts::view::ClusterView;
+use crate::facts::{
+    Measurement, Signal, SignalResult, Unavailable, api_versions_evidence, broker_id, brokers, generation, measured,
+    read_response, response_evidence, signal, unavailable, unknown,
+};
+use crate::kafka::endpoint::is_local;
+use crate::kafka::releases::metadata_version::level;
+use crate::probe::certificates::{address, inter_broker_listener};
+use crate::probe::snapshot::{BrokerList, Endpoint, Error, ErrorKind, Generation, Node, NodeId, Role};
+
+/// Fewer identical responses could be a coincidence, see [`ReportedController::AnyBroker`].
+const SAME_CONTROLLER_CALLS: usize = 12;
+
+const FLAG_NOT_REPORTED: &str = "Kafka before 3.5 doesn't report its migration flag, so check server.properties";
+
+pub(crate) fn mode(view: &ClusterView<'_>, id: NodeId) -> SignalResult<BrokerMode> {
+    let (node, role) = view.broker(id)?;
+    let evidence = api_versions_evidence(node, "ApiKeys");
+    if role != Role::ZookeeperBroker {
+        return measured(BrokerMode::Kraft, evidence);
+    }
+    if generation(node) == Some(Generation::BeforeMigrationFlag) && flag(node).is_err() {
+        // The API list proves that the broker is on ZooKeeper, but nothing reports its migration flag.
+        let upper = Some((BrokerMode::Migration, Error::new(ErrorKind::NotListed, FLAG_NOT_REPORTED)));
+        return Ok(Measurement { upper, ..Measurement::new(BrokerMode::Zookeeper, evidence) });
+    }
+    let flag = flag(node)?;
+    measured(if flag.value { BrokerMode::Migration } else { BrokerMode::Zookeeper }, flag.evidence)
+}
+
+/// Falls back to the broker's registration in the metadata log. A broker that has gone back to ZooKeeper keeps its former
+/// registration, which is fenced.
+pub const LAST_KNOWN_BROKER_MODE: Signal<BrokerMode> = signal("last known broker mode", |view, subject| {
+    let id = broker_id(subject)?;
+    mode(view, id).or_else(|failure| match view.log() {
+        Ok(log) if runs_kafka_4(view, id) || log.broker(id).is_some_and(|it| !it.migrating && !it.fenced) => {
+            measured(BrokerMode::Kraft, log.evidence("RegisterBrokerRecord"))
+        }
+        _ => Err(failure),
+    })
+});
+
+/// With the `metadata.version` of Kafka 4, every registered broker runs Kafka 4, also if it is down.
+pub(crate) fn runs_kafka_4(view: &ClusterView<'_>, id: NodeId) -> bool {
+    view.log().is_ok_and(|log| log.broker(id).is_some() && log.metadata_version() >= level("4.0-IV0"))
+}
+
+/// Upper bound of the broker's mode.
+fn max_possible_mode(node: &Node) -> Option<BrokerMode> {
+    let api_versions = node.versions()?;
+    match (api_versions.role()?, api_versions.generation(), api_versions.zk_migration_ready) {
+        (Role::Controller, ..) => None,
+        (Role::KraftBroker, ..) => Some(BrokerMode::Kraft),
+        _ if api_versions.release_before_migration().is_some() => Some(BrokerMode::Zookeeper),
+        (_, Generation::BeforeMigrationFlag, _) | (_, _, None | Some(true)) => Some(BrokerMode::Migration),
+        _ => Some(BrokerMode::Zookeeper),
+    }
+}
+
+/// Always false on Kafka 4, which has no migration flag.
+pub(crate) fn flag(node: &Node) -> SignalResult<bool> {
+    let evidence = api_versions_evidence(node, "ZkMigrationReady");
+    let message = match &node.api_versions.result {
+        Err(error) => return unavailable(error.clone(), evidence),
+        // This release has no such flag.
+        Ok(api_versions) if api_versions.release_before_migration().is_some() => return measured(false, evidence),
+        Ok(api_versions) if api_versions.generation() == Generation::BeforeMigrationFlag => {
+            let configs = node.configs.result.as_ref().ok();
+            // An old recording can lack the property.
+            match configs.and_then(|configs| configs.value("zookeeper.metadata.migration.enable")) {
+                Some(flag) => return measured(flag == "true", evidence),
+                None => FLAG_NOT_REPORTED,
+            }
+        }
+        Ok(api_versions) => match api_versions.zk_migration_ready {
+            Some(flag) => return measured(flag, evidence),
+            None => "ApiVersions doesn't contain the migration flag before version 3",
+        },
+    };
+    unknown(ErrorKind::NotListed, message, evidence)
+}
+
+/// `FinalizedFeaturesEpoch` is the last offset of the metadata log that a KRaft broker has applied.
+pub(crate) fn applied(view: &ClusterView<'_>, id: NodeId) -> SignalResult<i64> {
+    let (node, role) = view.broker(id)?;
+    let evidence = api_versions_evidence(node, "FinalizedFeaturesEpoch");
+    let message = match node.versions().and_then(|api_versions| api_versions.features.epoch) {
+        _ if role != Role::KraftBroker => "a ZooKeeper broker doesn't use the metadata log",
+        Some(epoch) => return measured(epoch, evidence),
+        None => "the broker doesn't report its metadata offset",
+    };
+    unknown(ErrorKind::NotListed, message, evidence)
+}
+
+/// The high watermark is exclusive, the applied offset inclusive.
+pub(crate) fn behind(high_watermark: i64, applied: i64) -> u64 {
+    u64::try_from(high_watermark.saturating_sub(1).saturating_sub(applied)).unwrap_or(0)
+}
+
+/// KRaft brokers with their lag behind the metadata log, in records. A lag of one or two is normal.
+pub(crate) fn metadata_lags(view: &ClusterView<'_>) -> Vec<(NodeId, u64)> {
+    let Ok(leader) = view.live_leader() else { return Vec::new() };
+    let lag = |id: NodeId| Some((id, behind(leader.quorum_info.high_watermark, applied(view, id).ok()?.value)));
+    view.known_brokers.iter().copied().filter_map(lag).collect()
+}
+
+pub(crate) fn has_mode(view: &ClusterView<'_>, id: NodeId, wanted: BrokerMode) -> bool {
+    mode(view, id).is_ok_and(|mode| mode.value == wanted)
+}
+
+pub(crate) fn any_in_mode(view: &ClusterView<'_>, wanted: BrokerMode) -> bool {
+    view.known_brokers.iter().any(|id| has_mode(view, *id, wanted))
+}
+
+/// False if no broker is known.
+pub(crate) fn all_in_mode(view: &ClusterView<'_>, wanted: BrokerMode) -> bool {
+    !view.known_brokers.is_empty() && view.known_brokers.iter().all(|id| has_mode(view, *id, wanted))
+}
+
+/// Whether the broker responds and uses ZooKeeper, with or without the migration flag.
+pub(crate) fn is_on_zookeeper(view: &ClusterView<'_>, id: NodeId) -> bool {
+    view.broker(id).is_ok_and(|(_, role)| role == Role::ZookeeperBroker)
+}
+
+/// Whether the broker certainly doesn't have the migration flag. Kafka 3.4 doesn't report it.
+pub(crate) fn uses_plain_zookeeper(view: &ClusterView<'_>, id: NodeId) -> bool {
+    mode(view, id).is_ok_and(|mode| mode.upper_bound() == BrokerMode::Zookeeper)
+}
+
+/// Whether every known broker uses ZooKeeper without the migration flag.
+pub(crate) fn all_without_flag(view: &ClusterView<'_>) -> bool {
+    !view.known_brokers.is_empty() && view.known_brokers.iter().all(|id| uses_plain_zookeeper(view, *id))
+}
+
+pub(crate) fn any_on_zookeeper(view: &ClusterView<'_>) -> SignalResult<bool> {
+    view.once.broker_on_zookeeper.get_or_init(|| find_broker_on_zookeeper(view)).clone()
+}
+
+/// An address without a known id still counts as a broker.
+fn find_broker_on_zookeeper(view: &ClusterView<'_>) -> SignalResult<bool> {
+    let uses_zookeeper = |node: &&Node| node.versions().is_some_and(|it| it.role() == Some(Role::ZookeeperBroker));
+    if let Some(node) = view.unidentified_brokers().find(uses_zookeeper) {
+        return measured(true, api_versions_evidence(node, "ApiKeys"));
+    }
+    let mut missing: Option<Box<Unavailable>> = None;
+    for id in &view.known_brokers {
+        match view.broker(*id) {
+            Ok((node, Role::ZookeeperBroker)) => return measured(true, api_versions_evidence(node, "ApiKeys")),
+            Ok(_) => {}
+            Err(mut failure) => {
+                failure.error.message =
+                    format!("the mode of broker {id} is unknown ({})", failure.error.message).into();
+                missing.get_or_insert(failure);
+            }
+        }
+    }
+    match missing {
+        Some(failure) => Err(failure),
+        None if !view.expected_brokers.is_empty() => measured(false, None),
+        None => unknown(ErrorKind::NoExpectation, "no brokers are known, so set -b", None),
+    }
+}
+
+/// An address in `-b` without a known id could be an additional broker that no other broker lists.
+/// An address that no broker lists could be an additional broker. It is one if its mode is behind all known brokers.
+pub const BOOTSTRAP_BROKERS_IDENTIFIED: Signal<bool> = signal("node id of every -b address", |view, _| {
+    let min_mode = view.known_brokers.iter().filter_map(|id| mode(view, *id).ok()).map(|mode| mode.value).min();
+    let is_behind = |node: &&Node| min_mode.is_some_and(|min| max_possible_mode(node).is_some_and(|mode| mode < min));
+    if let Some(node) = view.unidentified_brokers().find(is_behind) {
+        let example = node.endpoint.to_string();
+        return Ok(Measurement::new(false, api_versions_evidence(node, "ApiKeys")).with_examples([example]));
+    }
+    let Some((node, error)) = view.unidentified_silent_brokers().next() else { return measured(true, None) };
+    let (kind, reason) =
+        error.map_or((ErrorKind::NotLoaded, "its broker list is empty"), |error| (error.kind, &error.message));
+    let message = format!("no broker lists {}, and its node id is unknown ({reason})", node.endpoint);
+    unknown(kind, message, api_versions_evidence(node, "ApiKeys"))
+});
+
+pub(crate) fn lists_brokers(node: &Node) -> SignalResult<bool> {
+    measured(true, read_response(node, &node.metadata, "Metadata", "Brokers")?.1)
+}
+
+pub(crate) fn listed(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
+    let has_id = |list: &BrokerList| list.iter().any(|(listed, _)| *listed == id);
+    let lists = &view.broker_lists;
+    let is_listed = view.once.listed_by_all.get_or_init(|| listed_by_all(view)).contains(&id);
+    let Some(list) = lists.iter().find(|list| is_listed || !has_id(list)) else {
+        return unknown(ErrorKind::NoAddress, "no broker returned a broker list", None);
+    };
+    let has_list =
+        |node: &&Node| node.metadata.result.as_ref().is_ok_and(|metadata| Arc::ptr_eq(&metadata.brokers, list));
+    let mut nodes = view.probe.nodes.iter().filter(has_list).peekable();
+    let evidence = nodes.peek().map(|node| response_evidence(node, &node.metadata, "Metadata", "Brokers"));
+    if is_listed {
+        return measured(true, evidence);
+    }
+    Ok(Measurement::new(false, evidence).with_examples(nodes.map(|node| format!("not {}", node.endpoint))))
+}
+
+/// An expected broker with an empty list of brokers has no metadata. The other brokers are not at fault.
+fn listed_by_all(view: &ClusterView<'_>) -> BTreeSet<NodeId> {
+    let without_metadata = view.brokers().filter(|node| node.lists_no_broker());
+    let culprits: Option<BTreeSet<NodeId>> =
+        without_metadata.map(|node| node.own_id().filter(|id| view.expected_brokers.contains(id))).collect();
+    let Some(culprits) = culprits else { return BTreeSet::new() };
+    let lists = view.broker_lists.iter().filter(|list| !list.is_empty());
+    let ids = lists.map(|list| list.iter().map(|(id, _)| *id).collect::<BTreeSet<NodeId>>());
+    &ids.reduce(|all, ids| &all & &ids).unwrap_or_default() - &culprits
+}
+
+/// The address at which the other brokers and the controllers connect to this broker.
+pub(crate) fn inner_address(view: &ClusterView<'_>, id: NodeId) -> Option<Endpoint> {
+    let (node, _) = view.broker(id).ok()?;
+    let configs = node.configs.result.as_ref().ok()?;
+    address(node, configs, inter_broker_listener(configs))
+}
+
+/// A loopback address only works if all brokers share a host. Several addresses can belong to one host, so the cluster
+/// must also show the effect.
+pub const ADVERTISES_LOOPBACK: Signal<bool> = signal("loopback address for other hosts", |view, subject| {
+    let id = broker_id(subject)?;
+    let (node, _) = view.broker(id)?;
+    let Some(address) =
+        inner_address(view, id).filter(|address| is_local(&address.host) && !is_local(&node.endpoint.host))
+    else {
+        return measured(false, None);
+    };
+    let mut hosts = view.index.brokers.values().flatten().filter_map(|other| other.peer_ip());
+    let has_other_hosts = hosts.any(|host| Some(host) != node.peer_ip());
+    let mut degraded = view.brokers().flat_map(|node| &node.topics.result).flat_map(|topics| &topics.degraded);
+    let lacks_follower =
+        degraded.any(|it| it.leader == id && it.isr == [id] && it.offline.len() + 1 < it.replicas.len());
+    let is_wrong = has_other_hosts && (node.lists_no_broker() || lacks_follower);
+    let evidence = response_evidence(node, &node.configs, "DescribeConfigs", "advertised.listeners");
+    Ok(Measurement::new(is_wrong, evidence).with_examples(is_wrong.then(|| address.to_string())))
+});
+
+pub(crate) fn named_controller(node: &Node) -> SignalResult<ReportedController> {
+    let (metadata, evidence) = read_response(node, &node.metadata, "Metadata", "ControllerId")?;
+    let ids = &metadata.controller_ids;
+    if metadata.brokers.is_empty() || ids.contains(&-1) {
+        return measured(ReportedController::Nobody, evidence);
+    }
+    if ids.iter().any(|id| Some(id) != ids.first()) {
+        return measured(ReportedController::AnyBroker, evidence);
+    }
+    if metadata.brokers.len() < 2 {
+        let message = "a cluster with one live broker always reports the same controller";
+        return unknown(ErrorKind::NotAsked, message, evidence);
+    }
+    if ids.len() < SAME_CONTROLLER_CALLS {
+        return unknown(ErrorKind::Closed, "the broker stopped responding", evidence);
+    }
+    measured(ReportedController::OneBroker, evidence)
+}
+
+pub const BROKER_MODE: Signal<BrokerMode> =
+    signal("broker mode", |view, subject| brokers::mode(view, broker_id(subject)?));
+
+pub const ANSWERS_AS_BROKER: Signal<bool> = signal("response as a broker", |view, subject| {
+    measured(true, api_versions_evidence(view.node(subject)?, "ApiKeys"))
+});
+
+pub const BROKER_LIST_READ: Signal<bool> =
+    signal("broker list", |view, subject| brokers::lists_brokers(view.node(subject)?));
+
+pub const REPORTED_CONTROLLER: Signal<ReportedController> =
+    signal("reported controller", |view, subject| brokers::named_controller(view.node(subject)?));
+
+/// The node's own `zookeeper.metadata.migration.enable`, from `ApiVersions` (tagged field 3, Kafka 3.5 to 3.9). Kafka 4
+/// never sets it.
+pub const ZK_MIGRATION_READY: Signal<bool> =
+    signal("zkMigrationReady", |view, subject| brokers::flag(view.node(subject)?));
+
+pub const BROKER_ON_ZOOKEEPER: Signal<bool> = signal("broker on ZooKeeper", |view, _| brokers::any_on_zookeeper(view));
+
+/// KRaft brokers list only unfenced brokers.
+pub const LISTED_BY_ALL_BROKERS: Signal<bool> =
+    signal("entry in the broker list of every responding broker", |view, subject| {
+        brokers::listed(view, broker_id(subject)?)
+    });
+
+/// The broker that is the active controller. `None` once the KRaft controllers have taken over, because the brokers then
+/// report a random one. A broker without the migration flag never does that, so it is asked only once.
+pub(crate) fn zookeeper_controller(view: &ClusterView<'_>) -> Option<NodeId> {
+    view.known_brokers.iter().find_map(|id| {
+        let (node, _) = view.broker(*id).ok()?;
+        let is_constant = || named_controller(node).is_ok_and(|it| it.value == ReportedController::OneBroker);
+        let reported = node.metadata.result.as_ref().ok()?.controller_ids.first().copied();
+        reported.filter(|controller| *controller >= 0 && (uses_plain_zookeeper(view, *id) || is_constant()))
+    })
+}

@@ -1,0 +1,63 @@
+//! The step that a gate proposes. Signals read it to tell what would happen, not what is.
+
+use std::collections::BTreeSet;
+
+use crate::facts::subject::{Member, Subject};
+use crate::kafka::TargetRelease;
+use crate::kafka::server_properties::settings::Mode;
+use crate::probe::snapshot::{Endpoint, NodeId};
+
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Proposal {
+    pub(crate) stop: Stop,
+    pub(crate) upgrade_to: Option<TargetRelease>,
+    /// The node whose next file the gate tries.
+    pub(crate) file_of: Option<Subject>,
+    /// The mode in which the step starts its nodes. `None` if they keep their mode.
+    pub(crate) mode: Option<Mode>,
+}
+
+/// The nodes that stop, and how.
+#[derive(Debug, Clone, Default)]
+pub(crate) enum Stop {
+    #[default]
+    Nobody,
+    /// One node restarts, or several at the same time.
+    Together(BTreeSet<NodeId>),
+    /// A rolling restart, with all nodes that are due.
+    InTurn(BTreeSet<NodeId>),
+    /// The node joins, leaves or is replaced.
+    Leaving(Member),
+}
+
+impl Stop {
+    pub(crate) fn ids(&self) -> BTreeSet<NodeId> {
+        match self {
+            Self::Nobody => BTreeSet::new(),
+            Self::Together(ids) | Self::InTurn(ids) => ids.clone(),
+            Self::Leaving(member) => BTreeSet::from([member.id]),
+        }
+    }
+
+    pub(crate) fn includes(&self, id: NodeId) -> bool {
+        self.restarts(id) || self.removes(id)
+    }
+
+    pub(crate) fn restarts(&self, id: NodeId) -> bool {
+        matches!(self, Self::Together(ids) | Self::InTurn(ids) if ids.contains(&id))
+    }
+
+    pub(crate) fn removes(&self, id: NodeId) -> bool {
+        matches!(self, Self::Leaving(member) if member.id == id)
+    }
+
+    pub(crate) fn is_in_turn(&self) -> bool {
+        matches!(self, Self::InTurn(_))
+    }
+
+    /// Of a controller that joins or moves.
+    pub(crate) fn new_address(&self) -> Option<&Endpoint> {
+        let Self::Leaving(member) = self else { return None };
+        member.endpoint.as_ref()
+    }
+}

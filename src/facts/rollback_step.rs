@@ -1,0 +1,122 @@
+//! How far the cluster is in the rollback.
+
+use std::collections::BTreeSet;
+
+use crate::facts::brokers::{self, BROKER_MODE, any_in_mode};
+use crate::facts::control::{all_running_without_flag, is_controlled_by};
+use crate::facts::migration_state::{MIGRATION_STATE, is_migrated};
+use crate::facts::subject::Subject;
+use crate::facts::values::{BrokerMode, Control, ZkMigrationState};
+use crate::facts::view::ClusterView;
+use crate::facts::zookeeper::{ZOOKEEPER_REFUSES, znodes};
+use crate::facts::{Known, Measurement, SignalResult, measured, unknown};
+use crate::probe::snapshot::{Configs, ErrorKind, Node, NodeKind, Waiver, Znodes};
+
+/// The next step in a rollback.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum RollbackStep {
+    /// Restart the KRaft brokers in migration mode.
+    LeaveKraft,
+    StopControllers,
+    /// Delete `/controller` and `/migration`, so that a broker becomes the controller.
+    DeleteZnodes,
+    /// Restart the brokers without the migration flag.
+    LeaveMigration,
+    /// Every broker uses ZooKeeper without the migration flag, and one of them is the controller.
+    Done,
+}
+
+/// Brokers that are running decide. One that is down must start first only while the controllers can take it back.
+pub fn rollback_step(view: &ClusterView<'_>) -> Known<RollbackStep> {
+    let running = view.known_brokers.iter().filter(|id| BROKER_MODE.read(view, Subject::Broker(**id)).is_ok()).count();
+    let has_controller = responding_controllers(view).next().is_some();
+    let awaits_broker = running < view.known_brokers.len() && !view.declared.accepts(Waiver::BrokerAnswers);
+    if any_in_mode(view, BrokerMode::Kraft) || awaits_broker && has_controller && needs_migration_mode(view) {
+        return Ok(RollbackStep::LeaveKraft);
+    }
+    if running == 0 && !has_controller {
+        return unknown(ErrorKind::NotLoaded, "no broker has responded", None);
+    }
+    let has_migrated = is_migrated(view) || znodes(view, "/migration").is_ok_and(|(it, _)| belongs_to_controllers(it));
+    let is_back = all_running_without_flag(view) && is_controlled_by(view, Control::Broker);
+    if is_back && !(has_controller && has_migrated) {
+        return Ok(if awaits_broker { RollbackStep::LeaveMigration } else { RollbackStep::Done });
+    }
+    if all_running_without_flag(view) && is_controlled_by(view, Control::Nobody) && !has_migrated {
+        return unknown(ErrorKind::NotLoaded, "the brokers haven't elected a controller yet", None);
+    }
+    if has_controller { Ok(RollbackStep::StopControllers) } else { step_without_controllers(view) }
+}
+
+fn step_without_controllers(view: &ClusterView<'_>) -> Known<RollbackStep> {
+    let may_be_running = match znodes(view, "/controller") {
+        Ok((znodes, _)) if belongs_to_controllers(znodes) => return Ok(RollbackStep::DeleteZnodes),
+        Ok((znodes, _)) => znodes.migration.is_some(),
+        // No step works without ZooKeeper, unless only this host can't read it.
+        Err(failure) if !ZOOKEEPER_REFUSES.read(view, Subject::Cluster).is_ok_and(|it| !it.value) => {
+            return Err(failure);
+        }
+        Err(_) if is_controlled_by(view, Control::Broker) => true,
+        Err(_) => return Ok(RollbackStep::DeleteZnodes),
+    };
+    // Controllers that are still running could migrate the metadata while a broker restarts.
+    let is_unproved = may_be_running && controllers_stopped(view).is_err();
+    let is_stopped = !is_unproved || view.declared.accepts(Waiver::ControllersStopped);
+    Ok(if is_stopped { RollbackStep::LeaveMigration } else { RollbackStep::StopControllers })
+}
+
+/// The mode in which a broker starts in a rollback. Before the metadata migration, its registration would trigger it.
+pub(crate) fn needs_migration_mode(view: &ClusterView<'_>) -> bool {
+    let is_waiting =
+        MIGRATION_STATE.read(view, Subject::Quorum).is_ok_and(|it| it.upper_bound() < ZkMigrationState::Migration);
+    !is_controlled_by(view, Control::Broker) && !is_waiting && !all_running_without_flag(view)
+}
+
+/// Whether `/controller` and `/migration` have been deleted in a rollback, so the controllers must stay stopped.
+pub fn has_left_controllers(view: &ClusterView<'_>) -> bool {
+    let are_deleted = znodes(view, "/migration").is_ok_and(|(znodes, _)| znodes.migration.is_none());
+    are_deleted && matches!(rollback_step(view), Ok(RollbackStep::LeaveMigration))
+}
+
+/// Whether the brokers are back on ZooKeeper, but `/migration` is left behind. With it, controllers that don't exist any
+/// more look like controllers that are down.
+pub(crate) fn has_unused_migration_znode(view: &ClusterView<'_>) -> bool {
+    let exists = znodes(view, "/migration").is_ok_and(|(znodes, _)| znodes.migration.is_some());
+    exists && brokers::all_without_flag(view) && !is_controlled_by(view, Control::Controllers)
+}
+
+/// Whether brokers can't elect a controller among themselves yet, or a new attempt would not migrate the metadata.
+pub(crate) fn belongs_to_controllers(znodes: &Znodes) -> bool {
+    let has_kraft_controller = znodes.controller.is_some_and(|controller| controller.kraft_epoch >= 0);
+    has_kraft_controller || znodes.migration.is_some_and(|znode| znode.offset.is_none_or(|offset| offset > -1))
+}
+
+pub(crate) fn responding_controllers<'a>(view: &ClusterView<'a>) -> impl Iterator<Item = &'a Node> {
+    view.probe.nodes_of(NodeKind::Controller).filter(|node| node.versions().is_some())
+}
+
+pub(crate) fn controllers_stopped(view: &ClusterView<'_>) -> SignalResult<bool> {
+    if let Some(node) = responding_controllers(view).next() {
+        return Ok(Measurement::new(false, None).with_examples([node.endpoint.to_string()]));
+    }
+    let mut configured: BTreeSet<_> =
+        view.brokers().flat_map(|node| &node.configs.result).flat_map(Configs::controllers).collect();
+    if configured.is_empty() {
+        // Brokers without the migration flag don't name the controllers.
+        configured.extend(view.probe.nodes_of(NodeKind::Controller).map(|it| (it.configured_id, it.endpoint.clone())));
+    }
+    if configured.is_empty() {
+        return unknown(ErrorKind::NotAsked, "no broker has reported controller.quorum.voters", None);
+    }
+    for (id, endpoint) in configured {
+        let mut controllers = view.probe.nodes_of(NodeKind::Controller);
+        let node = controllers.find(|node| id.is_some() && node.configured_id == id || node.endpoint == endpoint);
+        let error = node.and_then(|node| node.api_versions.result.as_ref().err());
+        let kind = error.map_or(ErrorKind::NotAsked, |error| error.kind);
+        if kind != ErrorKind::Refused && kind != ErrorKind::UnknownHost {
+            let reason = error.map_or("it wasn't asked", |error| &*error.message);
+            return unknown(kind, format!("{endpoint} could still be running ({reason})"), None);
+        }
+    }
+    measured(true, None)
+}
