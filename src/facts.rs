@@ -19,7 +19,7 @@ pub mod releases;
 pub(crate) mod roles;
 pub mod rollback_step;
 pub mod subject;
-pub(crate) mod truth;
+pub mod truth;
 pub(crate) mod unlisted;
 pub mod values;
 pub mod view;
@@ -30,6 +30,7 @@ use std::fmt;
 
 use crate::facts::evidence::{Evidence, Source};
 use crate::facts::subject::Subject;
+use crate::facts::truth::Truth;
 use crate::facts::view::ClusterView;
 use crate::probe::snapshot::{ApiVersions, Error, ErrorKind, Generation, Node, NodeId, Response};
 
@@ -141,6 +142,21 @@ impl<T> Copy for Signal<T> {}
 impl<T> Signal<T> {
     pub fn read(&self, view: &ClusterView<'_>, subject: Subject) -> SignalResult<T> {
         (self.read)(view, subject)
+    }
+
+    pub(crate) fn satisfies(
+        &self,
+        view: &ClusterView<'_>,
+        subject: Subject,
+        test: impl FnOnce(Measurement<T>) -> bool,
+    ) -> Truth {
+        Truth::of(self.read(view, subject), test)
+    }
+}
+
+impl Signal<bool> {
+    pub(crate) fn truth(&self, view: &ClusterView<'_>, subject: Subject) -> Truth {
+        self.satisfies(view, subject, |fact| fact.value)
     }
 }
 

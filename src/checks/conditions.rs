@@ -89,7 +89,7 @@ pub(crate) static CONFIGURATION_REPORTED: Condition = Condition {
     allows_no_subjects: true,
     ..applies("to controllers that report their configuration, if the quorum has a leader", |view, subject| {
         // `quorum-has-leader` reports a leader that is missing or unknown.
-        let has_leader = LIVE_LEADER.read(view, subject).is_ok_and(|has_leader| has_leader.value);
+        let has_leader = LIVE_LEADER.truth(view, subject).is_proven();
         match reports_configuration(view, subject) {
             // A stage doesn't need DescribeConfigs, and the other questions report the missing permission.
             Err(failure) if failure.error.kind.is_access_denied() => measured(false, None),
@@ -138,7 +138,7 @@ pub(crate) static DUAL_WRITE_CHECKED: Condition = applies(
 pub(crate) static BROKER_NEEDS_ZOOKEEPER: Condition = applies("while a broker uses ZooKeeper", |view, subject| {
     // A broker that is down keeps its registration.
     let used_it = |id: &NodeId| {
-        view.broker(*id).is_err() && view.log().is_ok_and(|log| log.broker(*id).is_some_and(|it| it.migrating))
+        view.broker(*id).is_err() && view.log_shows(|log| log.broker(*id).is_some_and(|it| it.migrating)).is_proven()
     };
     let uses_it = BROKER_ON_ZOOKEEPER.read(view, subject);
     if uses_it.is_err() && view.known_brokers.iter().any(used_it) { measured(true, None) } else { uses_it }

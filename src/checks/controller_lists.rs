@@ -99,7 +99,7 @@ pub(crate) const CONTROLLER_LIST_OUTDATED: Notice = Notice {
         brokers.retain(|broker| {
             let is_voter = broker.id().is_some_and(|id| view.voters.contains(&id));
             let key = [VOTERS, BOOTSTRAP_SERVERS].map(|name| own_value(view, *broker, name));
-            let is_outdated = || LISTS_ONLY_GONE.read(view, *broker).is_ok_and(|it| it.value);
+            let is_outdated = || LISTS_ONLY_GONE.truth(view, *broker).is_proven();
             !is_voter && *outdated.entry(key).or_insert_with(is_outdated)
         });
         let Some((brokers, names)) = with_best(view, brokers, &[Contact::Gone]) else { return Vec::new() };

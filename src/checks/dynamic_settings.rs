@@ -117,7 +117,7 @@ fn reports_as(expected: Role, view: &ClusterView<'_>, node: Subject) -> SignalRe
 }
 
 fn are_causes_known(view: &ClusterView<'_>) -> bool {
-    let has_dropped = |node: &Subject| DROPPED_SETTINGS.read(view, *node).is_ok_and(|dropped| dropped.value > 0);
+    let has_dropped = |node: &Subject| DROPPED_SETTINGS.satisfies(view, *node, |dropped| dropped.value > 0).is_proven();
     let has_cause = |node| role(view, node) == Some(Role::KraftBroker) && !missing_lines(view, node).is_empty();
     ExpectedBrokers.resolve(view).into_iter().filter(has_dropped).all(has_cause)
 }

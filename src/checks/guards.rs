@@ -130,7 +130,7 @@ pub(crate) const CONTROLLER_HAS_BROKER_ID: Check = guard(Danger {
     remedy: CHANGE_CONTROLLER_ID,
 })
 .or_cheaper(
-    |view| any_in_mode(view, BrokerMode::Migration),
+    |view| any_in_mode(view, BrokerMode::Migration).is_proven(),
     Remedy::new(
         ROLL_BACK.id,
         "Roll back to ZooKeeper with {question}. Then set up controllers with other ids, such as 3001.",
@@ -150,7 +150,7 @@ const JOIN_FINALIZED_CONTROLLERS: Remedy = Remedy::new(
 .when(When::Approved);
 
 fn follow_finalized_controllers(view: &ClusterView<'_>) -> bool {
-    is_controlled_by(view, Control::Controllers) && !any_in_mode(view, BrokerMode::Zookeeper)
+    is_controlled_by(view, Control::Controllers).is_proven() && !any_in_mode(view, BrokerMode::Zookeeper).is_proven()
 }
 
 /// Outweighs every other finding, because these mix the facts of two clusters.
@@ -212,7 +212,7 @@ pub(crate) const BROKER_LOST_MIGRATION_FLAG: Check = guard(Danger {
     remedy: FLAG_OR_FORMAT,
 })
 .causes(BROKER_LOST_FLAG)
-.or_cheaper(any_broker_uses_quorum, RESTART_IN_MIGRATION_MODE)
+.or_cheaper(|view| any_broker_uses_quorum(view).is_proven(), RESTART_IN_MIGRATION_MODE)
 .never(
     "Don't set the migration flag before you know the cause. With controllers of an earlier attempt, every check \
      would pass on outdated metadata. Don't delete data of controllers that a KRaft broker uses.",
@@ -256,5 +256,5 @@ pub(crate) const QUORUM_WITHOUT_MIGRATION: Check = guard(Danger {
     manual_steps: &[STATE, STATE_RECORDS],
     remedy: FORMAT_CONTROLLERS,
 })
-.or_cheaper(is_migration_skipped, RECOVER_STRAYS)
+.or_cheaper(|view| is_migration_skipped(view).is_proven(), RECOVER_STRAYS)
 .never(KEEP_CONTROLLER_DATA);

@@ -47,7 +47,7 @@ const IS_REGISTERED: Signal<bool> = signal("registration as a ZooKeeper broker",
 static AWAITS_METADATA: Condition = applies(
     "to brokers in migration mode, before the metadata migration, if the metadata log was read",
     |view, node| {
-        let is_in_migration = BROKER_MODE.read(view, node).is_ok_and(|mode| mode.value == BrokerMode::Migration);
+        let is_in_migration = BROKER_MODE.satisfies(view, node, |mode| mode.value == BrokerMode::Migration).is_proven();
         let state = MIGRATION_STATE.read(view, Subject::Quorum);
         let is_before = state.is_ok_and(|state| state.upper_bound() == ZkMigrationState::PreMigration);
         measured(is_in_migration && is_before && view.log().is_ok(), None)

@@ -259,7 +259,7 @@ pub(crate) const QUORUM_HAS_LEADER: Check = check(Definition {
 
 /// If a broker is still the active controller, the controllers are left over from an earlier attempt.
 pub(crate) fn are_in_charge(view: &ClusterView<'_>) -> bool {
-    any_broker_uses_quorum(view) || !is_controlled_by(view, Control::Broker)
+    any_broker_uses_quorum(view).is_proven() || !is_controlled_by(view, Control::Broker).is_proven()
 }
 
 pub(crate) const DUAL_WRITE_WORKS: Check = check(Definition {

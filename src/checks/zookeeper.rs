@@ -26,7 +26,7 @@ use crate::probe::snapshot::{Error, ErrorKind};
 /// For a gate before the metadata migration.
 pub(crate) const MIGRATION_ZNODE_NOT_CHECKED: Notice =
     not_checked(|view, _| match CONTROLLERS_USE_ZOOKEEPER.read(view, Subject::Quorum) {
-        Err(it) if !is_migrated(view) && it.error.kind != ErrorKind::NotAsked => {
+        Err(it) if !is_migrated(view).is_proven() && it.error.kind != ErrorKind::NotAsked => {
             unread("can't check /migration and the values of settings in ZooKeeper", &it.error, view)
         }
         _ => Vec::new(),
@@ -36,8 +36,8 @@ pub(crate) const MIGRATION_ZNODE_NOT_CHECKED: Notice =
 pub(crate) const ZOOKEEPER_NOT_REACHED: Notice = Notice {
     id: "zookeeper-not-reached",
     find: |view, _| {
-        let is_needed = BROKER_ON_ZOOKEEPER.read(view, Subject::Quorum).is_ok_and(|it| it.value);
-        let seems_fine = ZOOKEEPER_REFUSES.read(view, Subject::Cluster).is_ok_and(|refuses| !refuses.value);
+        let is_needed = BROKER_ON_ZOOKEEPER.truth(view, Subject::Quorum).is_proven();
+        let seems_fine = ZOOKEEPER_REFUSES.truth(view, Subject::Cluster).is_ruled_out();
         match &view.probe.zookeeper.result {
             // A server that requires a login has a majority.
             Err(error)
@@ -92,7 +92,7 @@ pub(crate) const DUAL_WRITE_STOPPED: Notice = Notice {
     id: "dual-write-stopped",
     find: |view, occasion| {
         let has_stopped = matches!(optional_dual_write(view), Some(Ok(active)) if !active.value);
-        let is_needed = || BROKER_ON_ZOOKEEPER.read(view, Subject::Quorum).is_ok_and(|it| it.value);
+        let is_needed = || BROKER_ON_ZOOKEEPER.truth(view, Subject::Quorum).is_proven();
         if !has_stopped || is_needed() || occasion.problems.contains(&ZOOKEEPER_GETS_CHANGES.id) {
             return Vec::new();
         }
@@ -107,8 +107,9 @@ pub(crate) const DUAL_WRITE_STOPPED: Notice = Notice {
 
 /// `None` outside of dual write, and if ZooKeeper must respond, because checks report it then.
 fn optional_dual_write(view: &ClusterView<'_>) -> Option<SignalResult<bool>> {
-    let is_dual_write =
-        MIGRATION_STATE.read(view, Subject::Quorum).is_ok_and(|state| state.value == ZkMigrationState::Migration);
+    let is_dual_write = MIGRATION_STATE
+        .satisfies(view, Subject::Quorum, |state| state.value == ZkMigrationState::Migration)
+        .is_proven();
     (is_dual_write && !must_respond(view)).then(|| DUAL_WRITE_ACTIVE.read(view, Subject::Quorum))
 }
 

@@ -97,7 +97,7 @@ fn are_controllers_absent(view: &ClusterView<'_>) -> bool {
         RollbackStep::DeleteZnodes => view.declared.controllers_stopped,
         RollbackStep::LeaveMigration | RollbackStep::Done => true,
     };
-    let is_incomplete = sets_up_controller(view) && is_controlled_by(view, Control::Broker);
+    let is_incomplete = sets_up_controller(view) && is_controlled_by(view, Control::Broker).is_proven();
     is_incomplete
         || !controllers.any(|node| node.api_versions.result.is_ok()) && rollback_step(view).is_ok_and(needs_none)
 }

@@ -129,7 +129,7 @@ fn notices_failures(view: &ClusterView<'_>) -> bool {
     let lacks_zookeeper = ZOOKEEPER_REFUSES
         .read(view, Subject::Cluster)
         .map_or_else(|it| it.error.kind == ErrorKind::ZookeeperFailed, |it| it.value);
-    view.live_leader().is_ok() || is_controlled_by(view, Control::Broker) && !lacks_zookeeper
+    view.live_leader().is_ok() || is_controlled_by(view, Control::Broker).is_proven() && !lacks_zookeeper
 }
 
 /// Whether the failed nodes explain why the check has failed. Replicas of another broker need a reason of their own.

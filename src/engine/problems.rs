@@ -233,8 +233,9 @@ fn state(outage: &Outage) -> (&'static str, &'static str) {
 fn has_lost_quorum(outages: &[Outage], view: &ClusterView<'_>) -> bool {
     let is_controller = |outage: &&Outage| matches!(outage.node, Some(Subject::Controller(_))) && outage.is_down();
     let down = outages.iter().filter(is_controller).count();
-    let uses_quorum =
-        |id: &NodeId| BROKER_MODE.read(view, Subject::Broker(*id)).is_ok_and(|mode| mode.value > BrokerMode::Zookeeper);
+    let uses_quorum = |id: &NodeId| {
+        BROKER_MODE.satisfies(view, Subject::Broker(*id), |mode| mode.value > BrokerMode::Zookeeper).is_proven()
+    };
     view.live_leader().is_err()
         && view.phase() != Phase::GoingBack
         && down * 2 >= view.expected_controllers.len().max(1)

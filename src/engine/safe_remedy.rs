@@ -26,7 +26,7 @@ pub(crate) fn safe_remedy(result: &CheckResult, view: &ClusterView<'_>) -> Chose
     let remedy = cheaper.map_or(&check.remedy, |cheaper| &cheaper.remedy);
     let alternative = remedy.unless.iter().find(|it| (it.only_where)(view));
     let remedy = alternative.map_or(remedy, |it| &it.remedy);
-    if !remedy.deletes_data || !has_kraft_broker(view) && is_one_cluster(view) {
+    if !remedy.deletes_data || !has_kraft_broker(view) && is_one_cluster(view).is_proven() {
         ChosenRemedy { remedy, explain: finding.id, subject: finding.subject }
     } else {
         ChosenRemedy { remedy: &SAME_CLUSTER.remedy, explain: SAME_CLUSTER.id, subject: Subject::Quorum }
@@ -42,7 +42,8 @@ pub(crate) fn fix(result: &CheckResult, view: &ClusterView<'_>) -> Action {
 /// Such a broker loses its replicas with the controllers' data, also if it is down now.
 fn has_kraft_broker(view: &ClusterView<'_>) -> bool {
     let is_stopped = |id: &NodeId| {
-        view.broker(*id).is_err() && view.log().is_ok_and(|log| log.broker(*id).is_some_and(|broker| !broker.migrating))
+        view.broker(*id).is_err()
+            && view.log_shows(|log| log.broker(*id).is_some_and(|broker| !broker.migrating)).is_proven()
     };
-    any_in_mode(view, BrokerMode::Kraft) || view.known_brokers.iter().any(is_stopped)
+    any_in_mode(view, BrokerMode::Kraft).is_proven() || view.known_brokers.iter().any(is_stopped)
 }

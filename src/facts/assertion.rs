@@ -3,6 +3,7 @@
 use std::fmt;
 
 use crate::facts::subject::Subject;
+use crate::facts::truth::Truth;
 use crate::facts::values::{BrokerMode, ClusterMatch, Millis, QuorumRole, ReportedController, ZkMigrationState};
 use crate::facts::view::ClusterView;
 use crate::facts::{Signal, SignalResult, Test, truth};
@@ -67,6 +68,10 @@ assertions! {
 }
 
 impl Assertion {
+    pub(crate) fn truth(self, view: &ClusterView<'_>, subject: Subject) -> Truth {
+        Truth::of(self.holds(view, subject), |holds| holds.value)
+    }
+
     /// The parts of the assertion, or the assertion itself.
     pub fn conditions(&self) -> &[Self] {
         if let Self::NotAll(conditions) = self { conditions } else { std::slice::from_ref(self) }

@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use crate::facts::subject::Subject;
+use crate::facts::truth::Truth;
 use crate::facts::values::{BrokerMode, ReportedController};
 use crate::facts::view::ClusterView;
 use crate::facts::{
@@ -48,7 +50,7 @@ pub const LAST_KNOWN_BROKER_MODE: Signal<BrokerMode> = signal("last known broker
 
 /// With the `metadata.version` of Kafka 4, every registered broker runs Kafka 4, also if it is down.
 pub(crate) fn runs_kafka_4(view: &ClusterView<'_>, id: NodeId) -> bool {
-    view.log().is_ok_and(|log| log.broker(id).is_some() && log.metadata_version() >= level("4.0-IV0"))
+    view.log_shows(|log| log.broker(id).is_some() && log.metadata_version() >= level("4.0-IV0")).is_proven()
 }
 
 /// Upper bound of the broker's mode.
@@ -110,32 +112,31 @@ pub(crate) fn metadata_lags(view: &ClusterView<'_>) -> Vec<(NodeId, u64)> {
     view.known_brokers.iter().copied().filter_map(lag).collect()
 }
 
-pub(crate) fn has_mode(view: &ClusterView<'_>, id: NodeId, wanted: BrokerMode) -> bool {
-    mode(view, id).is_ok_and(|mode| mode.value == wanted)
+pub(crate) fn has_mode(view: &ClusterView<'_>, id: NodeId, wanted: BrokerMode) -> Truth {
+    Truth::of(mode(view, id), |mode| mode.value == wanted)
 }
 
-pub(crate) fn any_in_mode(view: &ClusterView<'_>, wanted: BrokerMode) -> bool {
-    view.known_brokers.iter().any(|id| has_mode(view, *id, wanted))
+pub(crate) fn any_in_mode(view: &ClusterView<'_>, wanted: BrokerMode) -> Truth {
+    any_broker(view, |id| has_mode(view, id, wanted))
 }
 
-/// False if no broker is known.
-pub(crate) fn all_in_mode(view: &ClusterView<'_>, wanted: BrokerMode) -> bool {
-    !view.known_brokers.is_empty() && view.known_brokers.iter().all(|id| has_mode(view, *id, wanted))
+pub(crate) fn all_in_mode(view: &ClusterView<'_>, wanted: BrokerMode) -> Truth {
+    every_broker(view, |id| has_mode(view, id, wanted))
 }
 
 /// Whether the broker responds and uses ZooKeeper, with or without the migration flag.
-pub(crate) fn is_on_zookeeper(view: &ClusterView<'_>, id: NodeId) -> bool {
-    view.broker(id).is_ok_and(|(_, role)| role == Role::ZookeeperBroker)
+pub(crate) fn is_on_zookeeper(view: &ClusterView<'_>, id: NodeId) -> Truth {
+    Truth::of(view.broker(id), |(_, role)| role == Role::ZookeeperBroker)
 }
 
 /// Whether the broker certainly doesn't have the migration flag. Kafka 3.4 doesn't report it.
-pub(crate) fn uses_plain_zookeeper(view: &ClusterView<'_>, id: NodeId) -> bool {
-    mode(view, id).is_ok_and(|mode| mode.upper_bound() == BrokerMode::Zookeeper)
+pub(crate) fn uses_plain_zookeeper(view: &ClusterView<'_>, id: NodeId) -> Truth {
+    BROKER_MODE.is(BrokerMode::Zookeeper).truth(view, Subject::Broker(id))
 }
 
 /// Whether every known broker uses ZooKeeper without the migration flag.
-pub(crate) fn all_without_flag(view: &ClusterView<'_>) -> bool {
-    !view.known_brokers.is_empty() && view.known_brokers.iter().all(|id| uses_plain_zookeeper(view, *id))
+pub(crate) fn all_without_flag(view: &ClusterView<'_>) -> Truth {
+    every_broker(view, |id| uses_plain_zookeeper(view, id))
 }
 
 pub(crate) fn any_on_zookeeper(view: &ClusterView<'_>) -> SignalResult<bool> {
@@ -294,6 +295,20 @@ pub(crate) fn zookeeper_controller(view: &ClusterView<'_>) -> Option<NodeId> {
         let (node, _) = view.broker(*id).ok()?;
         let is_constant = || named_controller(node).is_ok_and(|it| it.value == ReportedController::OneBroker);
         let reported = node.metadata.result.as_ref().ok()?.controller_ids.first().copied();
-        reported.filter(|controller| *controller >= 0 && (uses_plain_zookeeper(view, *id) || is_constant()))
+        reported.filter(|controller| *controller >= 0 && (uses_plain_zookeeper(view, *id).is_proven() || is_constant()))
     })
+}
+
+/// Unknown if no broker is known.
+pub(crate) fn any_broker(view: &ClusterView<'_>, fact: impl Fn(NodeId) -> Truth) -> Truth {
+    if view.known_brokers.is_empty() {
+        Truth::Unknown
+    } else {
+        Truth::any(view.known_brokers.iter().copied().map(fact))
+    }
+}
+
+/// Unknown if no broker is known.
+pub(crate) fn every_broker(view: &ClusterView<'_>, fact: impl Fn(NodeId) -> Truth) -> Truth {
+    !any_broker(view, |id| !fact(id))
 }

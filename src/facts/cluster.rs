@@ -7,6 +7,7 @@ use crate::facts::leader::Leader;
 use crate::facts::log::LeaderLog;
 use crate::facts::roles::roles;
 use crate::facts::subject::Subject;
+use crate::facts::truth::Truth;
 use crate::facts::values::{ClusterIds, ClusterMatch};
 use crate::facts::view::ClusterView;
 use crate::facts::{
@@ -72,8 +73,8 @@ pub(crate) fn is_declared(view: &ClusterView<'_>, node: &Node) -> SignalResult<b
 }
 
 /// Whether brokers and controllers are proved to belong to the same cluster.
-pub(crate) fn is_one_cluster(view: &ClusterView<'_>) -> bool {
-    cluster_match(view).is_ok_and(|cluster| cluster.value == ClusterMatch::Same)
+pub(crate) fn is_one_cluster(view: &ClusterView<'_>) -> Truth {
+    Truth::of(cluster_match(view), |cluster| cluster.value == ClusterMatch::Same)
 }
 
 pub(crate) fn cluster_match(view: &ClusterView<'_>) -> SignalResult<ClusterMatch> {
@@ -242,9 +243,11 @@ pub fn nodes_in_other_cluster<'a>(view: &ClusterView<'a>) -> impl Iterator<Item 
 
 /// Whether a KRaft broker without the controller role is registered with the live leader. The broker forwards
 /// `DescribeQuorum` to its own leader, so a matching response proves the registration.
-pub(crate) fn has_registered_broker(view: &ClusterView<'_>) -> bool {
-    let (Ok(leader), Some((id, quorum_info))) = (view.live_leader(), broker_quorum(view)) else { return false };
-    is_one(quorum_info, leader.quorum_info) && !roles(view, id).is_combined()
+pub(crate) fn has_registered_broker(view: &ClusterView<'_>) -> Truth {
+    let (Ok(leader), Some((id, quorum_info))) = (view.live_leader(), broker_quorum(view)) else {
+        return Truth::Unknown;
+    };
+    Truth::proven_if(is_one(quorum_info, leader.quorum_info) && !roles(view, id).is_combined())
 }
 
 /// Whether the log registers a responding broker at the probed address. An unfenced broker sends heartbeats to this

@@ -1,16 +1,17 @@
 //! Who controls the cluster while it can still use ZooKeeper.
 
 use crate::facts::brokers::{
-    REPORTED_CONTROLLER, any_in_mode, is_on_zookeeper, uses_plain_zookeeper, zookeeper_controller,
+    REPORTED_CONTROLLER, any_broker, any_in_mode, is_on_zookeeper, uses_plain_zookeeper, zookeeper_controller,
 };
 use crate::facts::migration_state::migration_state;
 use crate::facts::subject::Subject;
+use crate::facts::truth::Truth;
 use crate::facts::values::{BrokerMode, Control, ReportedController, ZkMigrationState};
 use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::{DUAL_WRITE_ACTIVE, znodes};
 use crate::facts::{Known, Measurement, Signal, measured, signal, unknown};
 use crate::kafka::error::is_connection_error;
-use crate::probe::snapshot::{ErrorKind, NodeId, NodeKind};
+use crate::probe::snapshot::{ErrorKind, NodeKind};
 
 /// `/controller` decides. If ZooKeeper can't be read, the controller id that the brokers report decides.
 pub(crate) fn control(view: &ClusterView<'_>) -> Known<Control> {
@@ -22,7 +23,7 @@ fn determine(view: &ClusterView<'_>) -> Known<Control> {
         Ok(Some(znode)) if znode.kraft_epoch < 0 => Ok(Control::Broker),
         Ok(Some(_)) => Ok(Control::Controllers),
         Ok(None) => Ok(Control::Nobody),
-        Err(_) if any_broker_uses_quorum(view) => Ok(Control::Controllers),
+        Err(_) if any_broker_uses_quorum(view).is_proven() => Ok(Control::Controllers),
         Err(_) if zookeeper_controller(view).is_some() => Ok(Control::Broker),
         Err(mut failure) => {
             let reason = &failure.error.message;
@@ -32,8 +33,8 @@ fn determine(view: &ClusterView<'_>) -> Known<Control> {
     }
 }
 
-pub(crate) fn is_controlled_by(view: &ClusterView<'_>, expected: Control) -> bool {
-    control(view).is_ok_and(|control| control == expected)
+pub(crate) fn is_controlled_by(view: &ClusterView<'_>, expected: Control) -> Truth {
+    Truth::of(control(view), |control| control == expected)
 }
 
 pub const BROKER_IS_CONTROLLER: Signal<bool> = signal("broker as the active controller", |view, _| {
@@ -46,22 +47,17 @@ pub const BROKER_IS_CONTROLLER: Signal<bool> = signal("broker as the active cont
 
 /// Whether any broker runs KRaft, or follows the KRaft controllers in ZooKeeper mode.
 /// Then the controllers aren't left over from an earlier attempt.
-pub(crate) fn any_broker_uses_quorum(view: &ClusterView<'_>) -> bool {
-    let follows = |id: &NodeId| {
-        let reported = REPORTED_CONTROLLER.read(view, Subject::Broker(*id));
-        reported.is_ok_and(|reported| reported.value == ReportedController::AnyBroker)
-    };
-    any_in_mode(view, BrokerMode::Kraft) || view.known_brokers.iter().any(follows)
+pub(crate) fn any_broker_uses_quorum(view: &ClusterView<'_>) -> Truth {
+    let follows = |id| REPORTED_CONTROLLER.is(ReportedController::AnyBroker).truth(view, Subject::Broker(id));
+    any_in_mode(view, BrokerMode::Kraft).or(|| any_broker(view, follows))
 }
 
 /// Whether the running brokers have accepted no command from a broker since those of the KRaft controllers. A broker can
 /// hold `/controller` all the same, if ZooKeeper was restored and has an old epoch.
-pub(crate) fn all_follow_quorum(view: &ClusterView<'_>) -> bool {
-    let may_follow_broker = |id: &NodeId| {
-        let reported = REPORTED_CONTROLLER.read(view, Subject::Broker(*id));
-        is_on_zookeeper(view, *id) && reported.map_or(true, |it| it.value == ReportedController::OneBroker)
-    };
-    any_broker_uses_quorum(view) && !view.known_brokers.iter().any(may_follow_broker)
+pub(crate) fn all_follow_quorum(view: &ClusterView<'_>) -> Truth {
+    let follows_broker = |id| REPORTED_CONTROLLER.is(ReportedController::OneBroker).truth(view, Subject::Broker(id));
+    let on_zookeeper = view.known_brokers.iter().copied().filter(|id| is_on_zookeeper(view, *id).is_proven());
+    any_broker_uses_quorum(view).and(|| !Truth::any(on_zookeeper.map(follows_broker)))
 }
 
 /// Whether a broker has become the controller after the metadata migration. From then on, the KRaft controllers miss
@@ -73,14 +69,14 @@ pub const BROKER_TOOK_OVER: Signal<bool> =
         let has_offset = znodes.written_offset().is_some();
         let is_migrated = match migration_state(view) {
             Ok(state) => state.value == ZkMigrationState::Migration,
-            Err(_) => has_offset || any_in_mode(view, BrokerMode::Kraft),
+            Err(_) => has_offset || any_in_mode(view, BrokerMode::Kraft).is_proven(),
         };
-        let took_over = is_migrated && (has_offset || !all_follow_quorum(view));
+        let took_over = is_migrated && (has_offset || !all_follow_quorum(view).is_proven());
         Ok(Measurement::new(took_over, evidence).with_examples(took_over.then(|| Subject::Broker(broker).to_string())))
     });
 
-pub(crate) fn has_broker_taken_over(view: &ClusterView<'_>) -> bool {
-    BROKER_TOOK_OVER.read(view, Subject::Cluster).is_ok_and(|took_over| took_over.value)
+pub(crate) fn has_broker_taken_over(view: &ClusterView<'_>) -> Truth {
+    znodes(view, "/controller").map_or(Truth::Unknown, |_| BROKER_TOOK_OVER.truth(view, Subject::Cluster))
 }
 
 /// Whether the controllers have migrated the metadata, but ZooKeeper has no trace of it. Each new active controller then
@@ -92,40 +88,47 @@ pub const MIGRATION_FORGOTTEN: Signal<bool> =
         // An address in `--zookeeper` can be wrong, and another ZooKeeper has none of these znodes either.
         let is_own = znodes.cluster_id.is_some() || znodes.migration.is_some() || znodes.given_address.is_none();
         let lacks_offset = is_dual_write && is_own && znodes.written_offset().is_none();
-        measured(lacks_offset && DUAL_WRITE_ACTIVE.read(view, subject).is_ok_and(|it| !it.value), evidence)
+        measured(lacks_offset && DUAL_WRITE_ACTIVE.truth(view, subject).is_ruled_out(), evidence)
     });
 
-pub(crate) fn is_migration_forgotten(view: &ClusterView<'_>) -> bool {
-    MIGRATION_FORGOTTEN.read(view, Subject::Quorum).is_ok_and(|is_forgotten| is_forgotten.value)
+pub(crate) fn is_migration_forgotten(view: &ClusterView<'_>) -> Truth {
+    znodes(view, "/migration").map_or(Truth::Unknown, |_| MIGRATION_FORGOTTEN.truth(view, Subject::Quorum))
 }
 
 /// Whether the controllers may write their metadata to a ZooKeeper that has forgotten them. It is the current metadata
 /// as long as every broker still follows them.
 pub(crate) fn can_refill_zookeeper(view: &ClusterView<'_>) -> bool {
-    is_migration_forgotten(view) && all_follow_quorum(view)
+    is_migration_forgotten(view).is_proven() && all_follow_quorum(view).is_proven()
 }
 
 /// Whether a restart of the active controller would do harm, or would never help.
 pub(crate) fn must_give_up_controllers(view: &ClusterView<'_>) -> bool {
-    has_broker_taken_over(view) || is_migration_forgotten(view) && !all_follow_quorum(view)
+    has_broker_taken_over(view).is_proven()
+        || is_migration_forgotten(view).is_proven() && !all_follow_quorum(view).is_proven()
 }
 
 /// Whether a running broker has the migration flag, or runs KRaft.
 pub const BROKER_NEEDS_QUORUM: Signal<bool> = signal("broker in migration mode or KRaft mode", |view, _| {
-    measured(any_in_mode(view, BrokerMode::Migration) || any_in_mode(view, BrokerMode::Kraft), None)
+    measured(
+        any_in_mode(view, BrokerMode::Migration).is_proven() || any_in_mode(view, BrokerMode::Kraft).is_proven(),
+        None,
+    )
 });
 
 /// Whether brokers respond, and none of them would accept the KRaft controllers.
-pub(crate) fn all_running_without_flag(view: &ClusterView<'_>) -> bool {
+pub(crate) fn all_running_without_flag(view: &ClusterView<'_>) -> Truth {
     let mut running = view.known_brokers.iter().filter(|id| view.broker(**id).is_ok()).peekable();
-    running.peek().is_some() && running.all(|id| uses_plain_zookeeper(view, *id))
+    if running.peek().is_none() {
+        return Truth::Unknown;
+    }
+    Truth::all(running.map(|id| uses_plain_zookeeper(view, *id)))
 }
 
 /// Whether the question tries the file of a controller that isn't running yet, and that no broker would use. The first
 /// controllers can already be running.
 pub(crate) fn sets_up_controller(view: &ClusterView<'_>) -> bool {
     let is_new = |node: Subject| matches!(node, Subject::Controller(_)) && view.node(node).is_err();
-    view.proposal.file_of.is_some_and(is_new) && all_running_without_flag(view)
+    view.proposal.file_of.is_some_and(is_new) && all_running_without_flag(view).is_proven()
 }
 
 /// Whether the controllers may have been stopped in the rollback: all are down, and no broker is known to
@@ -136,5 +139,5 @@ pub(crate) fn may_go_back(view: &ClusterView<'_>) -> bool {
         && controllers
             .iter()
             .all(|node| node.api_versions.result.as_ref().is_err_and(|error| is_connection_error(error.kind)))
-        && !any_in_mode(view, BrokerMode::Kraft)
+        && !any_in_mode(view, BrokerMode::Kraft).is_proven()
 }

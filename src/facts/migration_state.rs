@@ -3,6 +3,8 @@
 
 use crate::facts::leader::Leader;
 use crate::facts::roles::roles;
+use crate::facts::subject::Subject;
+use crate::facts::truth::Truth;
 use crate::facts::unlisted::rule_out_unlisted_brokers;
 use crate::facts::values::ZkMigrationState;
 use crate::facts::view::ClusterView;
@@ -64,8 +66,8 @@ pub(crate) fn may_be_migrating(view: &ClusterView<'_>) -> bool {
 }
 
 /// Whether the controllers are known to have the metadata.
-pub(crate) fn is_migrated(view: &ClusterView<'_>) -> bool {
-    migration_state(view).is_ok_and(|state| state.value >= ZkMigrationState::Migration)
+pub(crate) fn is_migrated(view: &ClusterView<'_>) -> Truth {
+    MIGRATION_STATE.at_least(ZkMigrationState::Migration).truth(view, Subject::Quorum)
 }
 
 pub fn state_is_exact(view: &ClusterView<'_>) -> bool {
@@ -156,7 +158,7 @@ fn kafka_4(view: &ClusterView<'_>, leader: &Node) -> SignalResult<ZkMigrationSta
 /// - NONE is harmless if all brokers run KRaft.
 fn infer_state(view: &ClusterView<'_>, leader: &Node, error: &Error) -> Option<Measurement<ZkMigrationState>> {
     let flag = brokers::flag(leader).ok().map(|flag| flag.value);
-    let is_registered = flag.is_some() && cluster::has_registered_broker(view);
+    let is_registered = flag.is_some() && cluster::has_registered_broker(view).is_proven();
     let (upper, facts) = match (flag, is_registered) {
         (Some(true), true) => {
             (ZkMigrationState::PostMigration, "a registered KRaft broker and the leader's migration flag")
@@ -176,7 +178,7 @@ fn infer_state(view: &ClusterView<'_>, leader: &Node, error: &Error) -> Option<M
 /// False if any known broker or unidentified address could use ZooKeeper.
 fn all_on_kraft(view: &ClusterView<'_>) -> bool {
     // A combined node can't use ZooKeeper, so its registration tells its mode while it is down.
-    let is_registered = |id: NodeId| view.log().is_ok_and(|log| log.broker(id).is_some_and(|it| !it.migrating));
+    let is_registered = |id: NodeId| view.log_shows(|log| log.broker(id).is_some_and(|it| !it.migrating)).is_proven();
     let is_combined = |id: NodeId| roles(view, id).is_combined() && is_registered(id);
     let is_on_kraft = |id: &NodeId| {
         view.broker(*id).map_or_else(|_| is_combined(*id), |(_, role)| role == Role::KraftBroker)
@@ -322,7 +324,7 @@ fn named(view: &ClusterView<'_>, state: Measurement<i8>) -> SignalResult<ZkMigra
 /// A quorum that never had the migration flag accepts only KRaft brokers, so brokers that are down probably run KRaft, too.
 /// It proves nothing, because a broker keeps its registration if it goes back to ZooKeeper.
 fn is_registered_in_kraft(view: &ClusterView<'_>) -> bool {
-    let is_registered = |id: &NodeId| view.log().is_ok_and(|log| log.broker(*id).is_some_and(|it| !it.migrating));
+    let is_registered = |id: &NodeId| view.log_shows(|log| log.broker(*id).is_some_and(|it| !it.migrating)).is_proven();
     logged_state(view).is_ok_and(|state| state.value == NONE)
         && !view.known_brokers.is_empty()
         && view.known_brokers.iter().all(is_registered)

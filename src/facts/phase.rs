@@ -26,7 +26,7 @@ fn determine(view: &ClusterView<'_>) -> Phase {
     let has_migrated = match migration_state(view) {
         Ok(state) if state.value >= ZkMigrationState::PostMigration => state.value == ZkMigrationState::PostMigration,
         Ok(state) if state.upper_bound() < ZkMigrationState::PostMigration => return Phase::Migrating,
-        _ if !may_be_migrating(view) && any_in_mode(view, BrokerMode::Kraft) => false,
+        _ if !may_be_migrating(view) && any_in_mode(view, BrokerMode::Kraft).is_proven() => false,
         _ => return Phase::Unknown,
     };
     match NEWEST_LEVEL_FINALIZED.read(view, Subject::Quorum) {
@@ -52,7 +52,7 @@ pub(crate) fn has_not_started(view: &ClusterView<'_>) -> bool {
     // An offset means that an earlier attempt has migrated the metadata.
     let have_started = has_controllers && matches!(migration_znode, Ok(Some(znode)) if znode.offset == Some(-1));
     !responding.is_empty()
-        && responding.into_iter().all(|id| uses_plain_zookeeper(view, *id))
+        && responding.into_iter().all(|id| uses_plain_zookeeper(view, *id).is_proven())
         && (others.is_empty() || is_excluded)
         && !have_started
 }

@@ -90,9 +90,9 @@ pub(crate) fn is_useless(view: &ClusterView<'_>, id: NodeId) -> bool {
 
 /// Only controllers that have the metadata decide about in-sync replicas.
 pub(crate) fn is_fenced(view: &ClusterView<'_>, id: NodeId) -> bool {
-    view.log().is_ok_and(|log| log.broker(id).is_some_and(|registration| registration.fenced))
-        && !uses_plain_zookeeper(view, id)
-        && MIGRATION_STATE.at_least(ZkMigrationState::Migration).holds(view, Subject::Quorum).is_ok_and(|it| it.value)
+    view.log_shows(|log| log.broker(id).is_some_and(|registration| registration.fenced)).is_proven()
+        && !uses_plain_zookeeper(view, id).is_proven()
+        && MIGRATION_STATE.at_least(ZkMigrationState::Migration).truth(view, Subject::Quorum).is_proven()
 }
 
 /// An address in `-b` at which this broker responds, although it advertises another one.
@@ -117,7 +117,7 @@ fn is_proven_to_run(view: &ClusterView<'_>, node: Subject) -> bool {
 pub(crate) fn lacks_witness(view: &ClusterView<'_>, node: Subject) -> bool {
     match node {
         Subject::Broker(id) => is_listed(view, id) && !view.live_leader().is_ok_and(|it| it.is_followed_by(id)),
-        _ => view.live_leader().is_err() && view.has_broker_list() && !any_in_mode(view, BrokerMode::Kraft),
+        _ => view.live_leader().is_err() && view.has_broker_list() && !any_in_mode(view, BrokerMode::Kraft).is_proven(),
     }
 }
 
@@ -133,7 +133,7 @@ fn advertises_like_an_alias(view: &ClusterView<'_>, id: NodeId) -> bool {
 fn fetches_unreached(view: &ClusterView<'_>, node: Subject) -> bool {
     let (Some(id), Some(earlier)) = (node.id(), view.earlier.as_deref()) else { return false };
     let (Ok(before), Ok(now)) = (earlier.live_leader(), view.live_leader()) else { return false };
-    let is_stopping = view.log().is_ok_and(|log| log.broker(id).is_some_and(|it| it.in_controlled_shutdown));
+    let is_stopping = view.log_shows(|log| log.broker(id).is_some_and(|it| it.in_controlled_shutdown)).is_proven();
     earlier.node(node).is_err() && !is_stopping && now.has_heard_since(before, id)
 }
 

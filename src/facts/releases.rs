@@ -1,6 +1,7 @@
 //! The releases that the nodes run, and their `metadata.version`.
 
 use crate::facts::subject::Subject;
+use crate::facts::truth::Truth;
 use crate::facts::view::ClusterView;
 use crate::facts::{Measurement, Signal, api_versions_evidence, measured, signal, unknown};
 use crate::kafka::TargetRelease;
@@ -20,8 +21,8 @@ pub(crate) fn metadata_version(view: &ClusterView<'_>) -> Option<i16> {
 }
 
 /// Confluent Server finalizes its own feature instead of `metadata.version`. No table of its levels is public.
-pub(crate) fn has_confluent_level(view: &ClusterView<'_>) -> bool {
-    view.log().is_ok_and(|log| {
+pub(crate) fn has_confluent_level(view: &ClusterView<'_>) -> Truth {
+    view.log_shows(|log| {
         log.metadata_version().is_none()
             && log.records.features.iter().any(|(name, _)| name == "confluent.metadata.version")
     })

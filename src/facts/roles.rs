@@ -23,7 +23,7 @@ impl Roles {
 /// `process.roles`, so the setting of a running node decides.
 pub(crate) fn roles(view: &ClusterView<'_>, id: NodeId) -> Roles {
     // A controller with the id of a ZooKeeper broker is another process.
-    if is_on_zookeeper(view, id) {
+    if is_on_zookeeper(view, id).is_proven() {
         return Roles { is_broker: true, is_controller: false };
     }
     let nodes = [Subject::Broker(id), Subject::Controller(id)];

@@ -31,18 +31,23 @@ pub fn rollback_step(view: &ClusterView<'_>) -> Known<RollbackStep> {
     let running = view.known_brokers.iter().filter(|id| BROKER_MODE.read(view, Subject::Broker(**id)).is_ok()).count();
     let has_controller = responding_controllers(view).next().is_some();
     let awaits_broker = running < view.known_brokers.len() && !view.declared.accepts(Waiver::BrokerAnswers);
-    if any_in_mode(view, BrokerMode::Kraft) || awaits_broker && has_controller && needs_migration_mode(view) {
+    if any_in_mode(view, BrokerMode::Kraft).is_proven() || awaits_broker && has_controller && needs_migration_mode(view)
+    {
         return Ok(RollbackStep::LeaveKraft);
     }
     if running == 0 && !has_controller {
         return unknown(ErrorKind::NotLoaded, "no broker has responded", None);
     }
-    let has_migrated = is_migrated(view) || znodes(view, "/migration").is_ok_and(|(it, _)| belongs_to_controllers(it));
-    let is_back = all_running_without_flag(view) && is_controlled_by(view, Control::Broker);
+    let has_migrated =
+        is_migrated(view).is_proven() || znodes(view, "/migration").is_ok_and(|(it, _)| belongs_to_controllers(it));
+    let is_back = all_running_without_flag(view).is_proven() && is_controlled_by(view, Control::Broker).is_proven();
     if is_back && !(has_controller && has_migrated) {
         return Ok(if awaits_broker { RollbackStep::LeaveMigration } else { RollbackStep::Done });
     }
-    if all_running_without_flag(view) && is_controlled_by(view, Control::Nobody) && !has_migrated {
+    if all_running_without_flag(view).is_proven()
+        && is_controlled_by(view, Control::Nobody).is_proven()
+        && !has_migrated
+    {
         return unknown(ErrorKind::NotLoaded, "the brokers haven't elected a controller yet", None);
     }
     if has_controller { Ok(RollbackStep::StopControllers) } else { step_without_controllers(view) }
@@ -53,10 +58,10 @@ fn step_without_controllers(view: &ClusterView<'_>) -> Known<RollbackStep> {
         Ok((znodes, _)) if belongs_to_controllers(znodes) => return Ok(RollbackStep::DeleteZnodes),
         Ok((znodes, _)) => znodes.migration.is_some(),
         // No step works without ZooKeeper, unless only this host can't read it.
-        Err(failure) if !ZOOKEEPER_REFUSES.read(view, Subject::Cluster).is_ok_and(|it| !it.value) => {
+        Err(failure) if ZOOKEEPER_REFUSES.truth(view, Subject::Cluster).may_be() => {
             return Err(failure);
         }
-        Err(_) if is_controlled_by(view, Control::Broker) => true,
+        Err(_) if is_controlled_by(view, Control::Broker).is_proven() => true,
         Err(_) => return Ok(RollbackStep::DeleteZnodes),
     };
     // Controllers that are still running could migrate the metadata while a broker restarts.
@@ -67,9 +72,10 @@ fn step_without_controllers(view: &ClusterView<'_>) -> Known<RollbackStep> {
 
 /// The mode in which a broker starts in a rollback. Before the metadata migration, its registration would trigger it.
 pub(crate) fn needs_migration_mode(view: &ClusterView<'_>) -> bool {
-    let is_waiting =
-        MIGRATION_STATE.read(view, Subject::Quorum).is_ok_and(|it| it.upper_bound() < ZkMigrationState::Migration);
-    !is_controlled_by(view, Control::Broker) && !is_waiting && !all_running_without_flag(view)
+    let is_waiting = MIGRATION_STATE
+        .satisfies(view, Subject::Quorum, |it| it.upper_bound() < ZkMigrationState::Migration)
+        .is_proven();
+    !is_controlled_by(view, Control::Broker).is_proven() && !is_waiting && !all_running_without_flag(view).is_proven()
 }
 
 /// Whether `/controller` and `/migration` have been deleted in a rollback, so the controllers must stay stopped.
@@ -82,7 +88,7 @@ pub fn has_left_controllers(view: &ClusterView<'_>) -> bool {
 /// more look like controllers that are down.
 pub(crate) fn has_unused_migration_znode(view: &ClusterView<'_>) -> bool {
     let exists = znodes(view, "/migration").is_ok_and(|(znodes, _)| znodes.migration.is_some());
-    exists && brokers::all_without_flag(view) && !is_controlled_by(view, Control::Controllers)
+    exists && brokers::all_without_flag(view).is_proven() && !is_controlled_by(view, Control::Controllers).is_proven()
 }
 
 /// Whether brokers can't elect a controller among themselves yet, or a new attempt would not migrate the metadata.

@@ -1,7 +1,94 @@
 //! Three-valued logic. An unknown fact leaves the result unknown, unless the other facts decide.
 
-use crate::facts::{Measurement, SignalResult, Test, Unavailable, measured, unknown};
+use std::ops::Not;
+
+use crate::facts::{Known, Measurement, SignalResult, Test, Unavailable, measured, unknown};
 use crate::probe::snapshot::ErrorKind;
+
+/// A fact that can be unknown. It has no conversion to `bool`, so each caller says what unknown means for its rule.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[must_use]
+pub enum Truth {
+    False,
+    Unknown,
+    True,
+}
+
+impl Truth {
+    pub fn is_proven(self) -> bool {
+        self == Self::True
+    }
+
+    pub fn may_be(self) -> bool {
+        self != Self::False
+    }
+
+    pub fn is_ruled_out(self) -> bool {
+        self == Self::False
+    }
+
+    /// Unknown if the value is unknown.
+    pub(crate) fn of<T>(value: Known<T>, test: impl FnOnce(T) -> bool) -> Self {
+        value.ok().map(test).into()
+    }
+
+    /// For evidence whose absence proves nothing.
+    pub(crate) fn proven_if(has_evidence: bool) -> Self {
+        if has_evidence { Self::True } else { Self::Unknown }
+    }
+
+    pub(crate) fn or(self, other: impl FnOnce() -> Self) -> Self {
+        match self {
+            Self::True => self,
+            Self::Unknown => Self::proven_if(other().is_proven()),
+            Self::False => other(),
+        }
+    }
+
+    pub(crate) fn and(self, other: impl FnOnce() -> Self) -> Self {
+        !(!self).or(|| !other())
+    }
+
+    pub(crate) fn any(facts: impl IntoIterator<Item = Self>) -> Self {
+        let mut result = Self::False;
+        for fact in facts {
+            match fact {
+                Self::True => return fact,
+                Self::Unknown => result = fact,
+                Self::False => {}
+            }
+        }
+        result
+    }
+
+    pub(crate) fn all(facts: impl IntoIterator<Item = Self>) -> Self {
+        !Self::any(facts.into_iter().map(Not::not))
+    }
+}
+
+impl Not for Truth {
+    type Output = Self;
+
+    fn not(self) -> Self {
+        match self {
+            Self::False => Self::True,
+            Self::Unknown => self,
+            Self::True => Self::False,
+        }
+    }
+}
+
+impl From<bool> for Truth {
+    fn from(fact: bool) -> Self {
+        if fact { Self::True } else { Self::False }
+    }
+}
+
+impl From<Option<bool>> for Truth {
+    fn from(fact: Option<bool>) -> Self {
+        fact.map_or(Self::Unknown, Self::from)
+    }
+}
 
 /// One true fact decides. Returns it with its evidence and examples.
 pub(crate) fn any(facts: impl IntoIterator<Item = SignalResult<bool>>) -> SignalResult<bool> {
@@ -77,6 +164,18 @@ mod tests {
         let denied = || unknown(ErrorKind::Denied, "this user lacks Describe", None);
         for facts in [[fact(None), denied()], [denied(), fact(None)]] {
             assert_eq!(any(facts).expect_err("unknown").error.kind, ErrorKind::Denied);
+        }
+    }
+
+    #[test]
+    fn unknown_only_vanishes_if_the_other_fact_decides() {
+        let ordered = [Truth::False, Truth::Unknown, Truth::True];
+        for (i, one) in ordered.into_iter().enumerate() {
+            assert_eq!(!one, ordered[2 - i]);
+            for (j, other) in ordered.into_iter().enumerate() {
+                assert_eq!([one.and(|| other), Truth::all([one, other])], [ordered[i.min(j)]; 2]);
+                assert_eq!([one.or(|| other), Truth::any([one, other])], [ordered[i.max(j)]; 2]);
+            }
         }
     }
 }

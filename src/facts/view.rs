@@ -10,6 +10,7 @@ use crate::facts::leader::{Leader, LeaderResult, LeaderSearch};
 use crate::facts::log::LeaderLog;
 use crate::facts::proposal::Proposal;
 use crate::facts::subject::Subject;
+use crate::facts::truth::Truth;
 use crate::facts::values::{BrokerSetting, ClusterIds, ClusterMatch, Control, MinIsrs, Phase, ZkMigrationState};
 use crate::facts::{Known, SignalResult, api_versions_evidence, not_applicable, unavailable, unknown};
 use crate::kafka::releases::Minor;
@@ -200,6 +201,11 @@ impl<'a> ClusterView<'a> {
             return unknown(ErrorKind::Unreachable, message, None);
         }
         LeaderLog::new(leader)
+    }
+
+    /// Unknown if the metadata log can't be read.
+    pub(crate) fn log_shows(&self, test: impl FnOnce(LeaderLog<'a>) -> bool) -> Truth {
+        Truth::of(self.log(), test)
     }
 
     /// Some gauges are stale on controllers that don't lead.

@@ -51,7 +51,9 @@ const GROWTH_MIN: i64 = 5;
 pub const DUAL_WRITE_ACTIVE: Signal<bool> = signal("changes that reach ZooKeeper", |view, _| {
     let (current, evidence) = znodes(view, "/migration")?;
     let leader = view.live_leader()?;
-    if MIGRATION_STATE.read(view, Subject::Quorum).is_ok_and(|state| state.upper_bound() < ZkMigrationState::Migration)
+    if MIGRATION_STATE
+        .satisfies(view, Subject::Quorum, |state| state.upper_bound() < ZkMigrationState::Migration)
+        .is_proven()
     {
         return unknown(ErrorKind::NotAsked, "the metadata has not been migrated", evidence);
     }

@@ -106,8 +106,8 @@ static LEADERS_MOVE_THROUGH_ZOOKEEPER: Condition = applies(
 /// `may-restart` reports a ZooKeeper that the restarting broker needs itself.
 static KRAFT_BROKER_HANDS_OVER: Condition =
     applies("to the restart of a running KRaft broker, while another broker uses ZooKeeper", |view, _| {
-        let is_kraft = stopping_brokers(view).any(|id| !is_on_zookeeper(view, id));
-        measured(is_kraft && any_in_mode(view, BrokerMode::Migration), None)
+        let is_kraft = stopping_brokers(view).any(|id| !is_on_zookeeper(view, id).is_proven());
+        measured(is_kraft && any_in_mode(view, BrokerMode::Migration).is_proven(), None)
     });
 
 /// Those that can lead partitions, which includes a listed broker that this host can't query.

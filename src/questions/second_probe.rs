@@ -74,7 +74,7 @@ fn awaits_dual_write(view: &ClusterView<'_>) -> bool {
 }
 
 fn is_finalized(view: &ClusterView<'_>) -> bool {
-    MIGRATION_STATE.read(view, Subject::Quorum).is_ok_and(|state| state.value == ZkMigrationState::PostMigration)
+    MIGRATION_STATE.satisfies(view, Subject::Quorum, |state| state.value == ZkMigrationState::PostMigration).is_proven()
 }
 
 fn is_unconfirmed(signal: Signal<bool>, view: &ClusterView<'_>) -> bool {

@@ -149,7 +149,7 @@ pub fn other_cluster(recorded: &Snapshot, current: &Snapshot) -> Option<String> 
 /// way back to ZooKeeper, they do.
 fn has_lost_metadata(recorded: &ClusterView<'_>, current: &ClusterView<'_>) -> bool {
     let quorum = |view: &ClusterView<'_>| {
-        let leader = view.live_leader().ok().filter(|_| any_in_mode(view, BrokerMode::Kraft))?;
+        let leader = view.live_leader().ok().filter(|_| any_in_mode(view, BrokerMode::Kraft).is_proven())?;
         Some((leader.quorum_info.epoch, leader.quorum_info.high_watermark))
     };
     let quorums = quorum(recorded).zip(quorum(current)).filter(|_| cluster_id(recorded) == cluster_id(current));
@@ -177,7 +177,7 @@ fn processes<'a>(view: &ClusterView<'a>) -> Result<BTreeMap<Subject, Process<'a>
         let directories = leader.quorum_info.directories.get(id).map(String::as_str).into_iter().collect();
         (Subject::Controller(*id), Process { incarnation, directories })
     });
-    let unregistered = view.known_brokers.iter().filter(|id| uses_plain_zookeeper(view, **id));
+    let unregistered = view.known_brokers.iter().filter(|id| uses_plain_zookeeper(view, **id).is_proven());
     let unregistered = unregistered.map(|id| (Subject::Broker(*id), Process::default()));
     Ok(unregistered.chain(brokers).chain(controllers).collect())
 }

@@ -47,9 +47,9 @@ fn inner_listeners<'a>(view: &ClusterView<'a>) -> impl Iterator<Item = Listener<
 pub(crate) fn needed_listeners<'a>(view: &ClusterView<'a>) -> Vec<Listener<'a>> {
     let any_stopping = |is_match: &dyn Fn(NodeId) -> bool| view.proposal.stop.ids().into_iter().any(is_match);
     // During the migration, the controllers connect to the brokers.
-    let is_migrating = BROKER_ON_ZOOKEEPER.read(view, Subject::Quorum).is_ok_and(|it| it.value);
+    let is_migrating = BROKER_ON_ZOOKEEPER.truth(view, Subject::Quorum).is_proven();
     let needs_brokers = is_migrating || any_stopping(&|id| view.knows_broker(id));
-    let needs_controllers = any_stopping(&|id| !uses_plain_zookeeper(view, id));
+    let needs_controllers = any_stopping(&|id| !uses_plain_zookeeper(view, id).is_proven());
     let is_needed = |node: Subject| {
         let leaves = node.id().is_some_and(|id| view.proposal.stop.removes(id));
         !leaves && if matches!(node, Subject::Broker(_)) { needs_brokers } else { needs_controllers }

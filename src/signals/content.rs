@@ -9,6 +9,7 @@ use serde::Serialize;
 use crate::facts::brokers::uses_plain_zookeeper;
 use crate::facts::evidence::Evidence;
 use crate::facts::subject::Subject;
+use crate::facts::truth::Truth;
 use crate::facts::view::{ClusterView, earlier};
 use crate::facts::zookeeper::{DUAL_WRITE_ACTIVE, znodes};
 use crate::facts::{Known, Measurement, Signal, signal, unavailable, unknown};
@@ -110,7 +111,7 @@ pub(crate) fn missing_znodes<'a>(view: &ClusterView<'a>) -> Vec<MissingZnodes<'a
     /// More than Kafka allows, so that a damaged snapshot can't take all memory.
     const PARTITIONS_MAX: u32 = 1_000_000;
     let Ok(sides) = Sides::of(view) else { return Vec::new() };
-    let (zookeeper, has_stopped) = (sides.zookeeper, have_writes_stopped(view));
+    let (zookeeper, has_stopped) = (sides.zookeeper, have_writes_stopped(view).is_proven());
     let missing = |(item, value): &'a (Item, Value)| {
         let (Item::Topic(topic), Value::Topic { id, partitions, .. }) = (item, value) else { return None };
         let Value::Topic { id: stored_id, partitions: assigned, .. } = zookeeper.items.get(item)? else { return None };
@@ -123,13 +124,13 @@ pub(crate) fn missing_znodes<'a>(view: &ClusterView<'a>) -> Vec<MissingZnodes<'a
     sides.kraft.items.0.iter().filter_map(missing).collect()
 }
 
-pub(crate) fn have_writes_stopped(view: &ClusterView<'_>) -> bool {
-    DUAL_WRITE_ACTIVE.read(view, Subject::Quorum).is_ok_and(|active| !active.value)
+pub(crate) fn have_writes_stopped(view: &ClusterView<'_>) -> Truth {
+    !DUAL_WRITE_ACTIVE.truth(view, Subject::Quorum)
 }
 
 /// KRaft is the reference. A difference counts if both probes show it, and if no write to ZooKeeper is pending for it.
 pub(crate) fn with_zookeeper<'a>(view: &ClusterView<'a>) -> Known<Comparison<'a>> {
-    let (sides, has_stopped) = (Sides::of(view)?, have_writes_stopped(view));
+    let (sides, has_stopped) = (Sides::of(view)?, have_writes_stopped(view).is_proven());
     let previous = earlier(view).and_then(Sides::of).map(|sides| sides.differences(has_stopped)).unwrap_or_default();
     let (differences, unconfirmed) =
         sides.differences(has_stopped).into_iter().partition(|it| previous.binary_search(it).is_ok());
@@ -147,7 +148,8 @@ pub(crate) struct ServedTopics<'a> {
 pub(crate) fn served_topics<'a>(view: &ClusterView<'a>) -> Known<ServedTopics<'a>> {
     let has_log = stable_log(view).is_ok() && with_zookeeper(view).is_ok();
     let unknown_to_zookeeper = |view: &ClusterView<'a>| -> Known<(usize, BTreeSet<&'a Arc<str>>)> {
-        let is_asked = |node: &Node| !has_log || node.own_id().is_some_and(|id| uses_plain_zookeeper(view, id));
+        let is_asked =
+            |node: &Node| !has_log || node.own_id().is_some_and(|id| uses_plain_zookeeper(view, id).is_proven());
         let responses = reported_topics(view).0.into_iter().filter(|(node, _)| is_asked(node));
         let mut names: BTreeSet<_> =
             responses.flat_map(|(_, topics)| topics.replica_sets()).map(|it| it.topic).collect();

@@ -31,9 +31,8 @@ pub const METADATA_EXISTS: Signal<bool> = signal("registered brokers", |view, _|
     let mut brokers = view.probe.nodes_of(NodeKind::Broker).peekable();
     let are_down = brokers.peek().is_some() && brokers.all(|node| node.versions().is_none());
     // Before the first migration, ZooKeeper has the metadata.
-    let is_in_zookeeper = || {
-        log.records.awaits_migration() && MIGRATION_ZNODE_LEFT.read(view, Subject::Quorum).is_ok_and(|left| !left.value)
-    };
+    let is_in_zookeeper =
+        || log.records.awaits_migration() && MIGRATION_ZNODE_LEFT.truth(view, Subject::Quorum).is_ruled_out();
     measured(!(log.is_new() && are_down) || is_in_zookeeper(), log.evidence("RegisterBrokerRecord"))
 });
 

@@ -1,11 +1,12 @@
 //! The protocol between ZooKeeper brokers, which `inter.broker.protocol.version` sets for each of them.
 
+use crate::facts::brokers::{any_broker, is_on_zookeeper};
 use crate::facts::subject::{Subject, list};
-use crate::facts::truth::all;
+use crate::facts::truth::{Truth, all};
 use crate::facts::view::ClusterView;
 use crate::facts::{Known, Measurement, Signal, SignalResult, measured, read_response, signal, unknown};
 use crate::kafka::releases::{self, Minor};
-use crate::probe::snapshot::{ApiVersions, ErrorKind, NodeId, Release, Role};
+use crate::probe::snapshot::{ApiVersions, ErrorKind, NodeId, Release};
 use crate::signals::configuration::configs;
 
 pub(crate) const PROTOCOL_VERSION: &str = "inter.broker.protocol.version";
@@ -16,7 +17,7 @@ const LAST: Minor = (3, 9);
 /// A broker closes the connection if it doesn't understand the requests. So replicas on brokers with an older release leave
 /// the set of in-sync replicas, and never return.
 pub const PROTOCOL_UNDERSTOOD: Signal<bool> = signal("protocol that all brokers understand", |view, subject| {
-    if !uses_zookeeper(view, subject) {
+    if !uses_zookeeper(view, subject).is_proven() {
         return measured(true, None);
     }
     let own = protocol(view, subject)?;
@@ -50,7 +51,8 @@ pub const HAS_HIGHEST_PROTOCOL: Signal<bool> = signal("highest protocol among th
 /// Among the ZooKeeper brokers. `None` unless every broker is known to understand it.
 pub(crate) fn highest_protocol(view: &ClusterView<'_>) -> Option<Minor> {
     *view.once.highest_protocol.get_or_init(|| {
-        let brokers = view.known_brokers.iter().map(|id| Subject::Broker(*id)).filter(|it| uses_zookeeper(view, *it));
+        let brokers =
+            view.known_brokers.iter().map(|id| Subject::Broker(*id)).filter(|it| uses_zookeeper(view, *it).is_proven());
         let highest = brokers.filter_map(|broker| protocol(view, broker).ok()).max()?;
         (highest <= oldest_release(view)?).then_some(highest)
     })
@@ -63,19 +65,17 @@ fn oldest_release(view: &ClusterView<'_>) -> Option<Minor> {
 }
 
 /// Whether a broker runs a release that doesn't have this protocol.
-pub(crate) fn is_above_a_release(view: &ClusterView<'_>, protocol: Minor) -> bool {
-    oldest_release(view).is_some_and(|oldest| oldest < protocol)
+pub(crate) fn is_above_a_release(view: &ClusterView<'_>, protocol: Minor) -> Truth {
+    oldest_release(view).map(|oldest| oldest < protocol).into()
 }
 
-/// Also false if that is unknown.
-pub(crate) fn has_misunderstood_protocol(view: &ClusterView<'_>) -> bool {
-    let is_understood = |id: &NodeId| PROTOCOL_UNDERSTOOD.read(view, Subject::Broker(*id));
-    view.known_brokers.iter().any(|id| is_understood(id).is_ok_and(|understood| !understood.value))
+pub(crate) fn has_misunderstood_protocol(view: &ClusterView<'_>) -> Truth {
+    any_broker(view, |id| !PROTOCOL_UNDERSTOOD.truth(view, Subject::Broker(id)))
 }
 
 /// Whether a ZooKeeper broker uses the protocol of 3.9. KRaft brokers have none.
 pub const SPEAKS_3_9: Signal<bool> = signal("protocol of Kafka 3.9", |view, subject| {
-    if !uses_zookeeper(view, subject) {
+    if !uses_zookeeper(view, subject).is_proven() {
         return measured(true, None);
     }
     measured(protocol(view, subject)? >= LAST, None)
@@ -97,8 +97,11 @@ pub(crate) fn release_to_replace(view: &ClusterView<'_>) -> Option<Release> {
     view.brokers().filter_map(|node| node.versions()?.release_before_migration()).min()
 }
 
-pub(crate) fn uses_zookeeper(view: &ClusterView<'_>, subject: Subject) -> bool {
-    view.node(subject).is_ok_and(|node| node.role() == Some(Role::ZookeeperBroker))
+pub(crate) fn uses_zookeeper(view: &ClusterView<'_>, subject: Subject) -> Truth {
+    match subject {
+        Subject::Broker(id) => is_on_zookeeper(view, id),
+        _ => Truth::False,
+    }
 }
 
 fn release(view: &ClusterView<'_>, broker: Subject) -> Known<Release> {

@@ -47,7 +47,7 @@ pub(crate) fn property(kind: NodeKind) -> &'static str {
 pub const BROKERS_ENABLE_MECHANISM: Signal<bool> =
     signal("SASL mechanism that the brokers enable", |view, controller| {
         let accepted = Accepted::by(view, NodeKind::Broker)?;
-        let has_flag = ZK_MIGRATION_READY.read(view, controller).is_ok_and(|flag| flag.value);
+        let has_flag = ZK_MIGRATION_READY.truth(view, controller).is_proven();
         if !has_flag || view.phase() == Phase::GoingBack {
             return unknown(ErrorKind::NotAsked, "only a running controller of a migration connects to brokers", None);
         }

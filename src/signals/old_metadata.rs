@@ -65,7 +65,8 @@ fn unlisted_topics(view: &ClusterView<'_>, id: NodeId) -> SignalResult<u64> {
         return measured(0, evidence);
     }
     let hides_nothing = node.has_no_authorizer() || listed.hidden.as_ref().is_some_and(Vec::is_empty);
-    let is_log_current = is_migrated(view) && is_one_cluster(view) && view.phase() != Phase::GoingBack;
+    let is_log_current =
+        is_migrated(view).is_proven() && is_one_cluster(view).is_proven() && view.phase() != Phase::GoingBack;
     if !hides_nothing || !is_log_current {
         return unknown(
             ErrorKind::NotShown,

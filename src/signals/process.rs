@@ -15,7 +15,7 @@ pub(crate) fn is_shutting_down(view: &ClusterView<'_>, id: NodeId) -> bool {
     let Some(registration) = view.log().ok().and_then(|log| log.broker(id)) else { return false };
     let responds = |view: &ClusterView<'_>| view.broker(id).is_ok();
     registration.in_controlled_shutdown
-        && !uses_plain_zookeeper(view, id)
+        && !uses_plain_zookeeper(view, id).is_proven()
         && (!registration.fenced || responds(view) || view.earlier.as_deref().is_some_and(responds))
 }
 
@@ -24,7 +24,7 @@ pub(crate) fn incarnation(view: &ClusterView<'_>, id: NodeId) -> Known<Incarnati
     let znodes = view.probe.zookeeper.result.as_ref();
     let in_zookeeper = znodes.ok().and_then(|znodes| znodes.brokers.as_ref()?.get(&id).cloned());
     // A broker without the migration flag doesn't renew the registration that it may still have.
-    let log = view.log().ok().filter(|_| !uses_plain_zookeeper(view, id));
+    let log = view.log().ok().filter(|_| !uses_plain_zookeeper(view, id).is_proven());
     let of_broker =
         log.as_ref().filter(|_| view.knows_broker(id)).and_then(|log| Some(log.broker(id)?.incarnation.clone()));
     let in_log = of_broker.or_else(|| log?.controller(id)?.incarnation.clone());
@@ -32,7 +32,7 @@ pub(crate) fn incarnation(view: &ClusterView<'_>, id: NodeId) -> Known<Incarnati
     if in_zookeeper.is_some() || in_log.is_some() || !is_running {
         return Ok(Incarnation { in_zookeeper, in_log });
     }
-    if is_on_zookeeper(view, id) {
+    if is_on_zookeeper(view, id).is_proven() {
         znodes.map_err(as_zookeeper_error).or_else(|error| unavailable(error, None))?;
         return unknown(ErrorKind::NotShown, "its registration in ZooKeeper wasn't read", None);
     }

@@ -3,6 +3,7 @@
 use crate::facts::brokers::ZK_MIGRATION_READY;
 use crate::facts::leader::{FETCH_MAX, newest_claims, quorum_evidence};
 use crate::facts::subject::Subject;
+use crate::facts::truth::Truth;
 use crate::facts::values::{Millis, QuorumRole};
 use crate::facts::view::ClusterView;
 use crate::facts::{
@@ -199,8 +200,8 @@ pub const QUORUM_ROLE: Signal<QuorumRole> = signal("quorum role", |view, subject
 pub const VOTER_LAG: Signal<Millis> =
     signal("lag behind the leader", |view, subject| view.live_leader()?.lag(controller_id(subject)?));
 
-pub(crate) fn is_caught_up(view: &ClusterView<'_>, voter: NodeId) -> bool {
-    VOTER_LAG.read(view, Subject::Controller(voter)).is_ok_and(|lag| lag.value <= FETCH_MAX)
+pub(crate) fn is_caught_up(view: &ClusterView<'_>, voter: NodeId) -> Truth {
+    VOTER_LAG.at_most(FETCH_MAX).truth(view, Subject::Controller(voter))
 }
 
 pub(crate) const VOTERS: &str = "controller.quorum.voters";
@@ -213,8 +214,8 @@ pub const QUORUM_IS_DYNAMIC: Signal<bool> = signal("directory ids of all voters"
     measured(leader.quorum_info.is_dynamic(), leader.evidence("CurrentVoters"))
 });
 
-pub(crate) fn is_dynamic(view: &ClusterView<'_>) -> bool {
-    QUORUM_IS_DYNAMIC.read(view, Subject::Quorum).is_ok_and(|is_dynamic| is_dynamic.value)
+pub(crate) fn is_dynamic(view: &ClusterView<'_>) -> Truth {
+    QUORUM_IS_DYNAMIC.truth(view, Subject::Quorum)
 }
 
 /// Kafka 4.1 and newer can turn a static quorum into a dynamic one.
@@ -223,7 +224,7 @@ pub(crate) fn can_become_dynamic(view: &ClusterView<'_>) -> bool {
         let releases = node.api_versions.result.as_ref().ok().and_then(ApiVersions::releases);
         releases.is_some_and(|(oldest, _)| oldest.minor() >= (4, 1))
     };
-    let all_known = EVERY_BROKER_FOUND.read(view, Subject::Quorum).is_ok_and(|found| found.value);
+    let all_known = EVERY_BROKER_FOUND.truth(view, Subject::Quorum).is_proven();
     view.live_leader().is_ok() && all_known && view.nodes().all(|(_, node)| is_new_enough(node))
 }
 

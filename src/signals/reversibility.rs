@@ -22,7 +22,7 @@ pub enum Rollback {
 
 /// `None` if unknown, or if the migration hasn't begun.
 pub fn rollback(view: &ClusterView<'_>) -> Option<Rollback> {
-    if POST_MIGRATION_OBSERVED.read(view, Subject::Quorum).is_ok_and(|observed| observed.value) {
+    if POST_MIGRATION_OBSERVED.truth(view, Subject::Quorum).is_proven() {
         return Some(Rollback::Impossible);
     }
     let Ok(state) = MIGRATION_STATE.read(view, Subject::Quorum) else {
@@ -34,7 +34,8 @@ pub fn rollback(view: &ClusterView<'_>) -> Option<Rollback> {
         (ZkMigrationState::PreMigration, ZkMigrationState::PreMigration) => Some(Rollback::Possible),
         (ZkMigrationState::Migration, ZkMigrationState::Migration) => {
             let is_active = DUAL_WRITE_ACTIVE.read(view, Subject::Quorum).ok()?.value;
-            let lacks_content = LACKING_IN_ZOOKEEPER.read(view, Subject::Quorum).is_ok_and(|count| count.value > 0);
+            let lacks_content =
+                LACKING_IN_ZOOKEEPER.satisfies(view, Subject::Quorum, |count| count.value > 0).is_proven();
             let cannot_store = unstorable(view).is_some_and(|items| !items.is_empty());
             Some(if is_active && !lacks_content && !cannot_store { Rollback::Possible } else { Rollback::Lossy })
         }

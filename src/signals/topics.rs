@@ -97,7 +97,7 @@ pub const FAILED_LOG_DIRS: Signal<u64> = signal("failed log directories", |view,
 
 /// Read from the metadata log, or else from the live leader's gauge (Kafka 3.3 and later).
 pub const FENCED_BROKERS: Signal<u64> = signal("FencedBrokerCount", |view, _| match view.log() {
-    Ok(log) => Ok(log.fenced_brokers(|id| uses_plain_zookeeper(view, id))),
+    Ok(log) => Ok(log.fenced_brokers(|id| uses_plain_zookeeper(view, id).is_proven())),
     Err(_) => view.leader_gauge(Gauge::FencedBrokerCount),
 });
 
@@ -268,7 +268,7 @@ fn reassignments(view: &ClusterView<'_>) -> SignalResult<u64> {
     match migration_state(view) {
         Ok(state) if state.value >= ZkMigrationState::Migration => read_either(),
         Ok(state) if state.upper_bound() < ZkMigrationState::Migration => read_brokers(),
-        Err(_) if !view.has_controllers() || all_without_flag(view) => read_brokers(),
+        Err(_) if !view.has_controllers() || all_without_flag(view).is_proven() => read_brokers(),
         _ if has_no_zookeeper_broker() => read_either(),
         _ => Ok(worse(read_leader()?, read_brokers()?)),
     }

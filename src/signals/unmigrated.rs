@@ -4,6 +4,7 @@ use crate::facts::brokers::is_on_zookeeper;
 use crate::facts::cluster::cluster_ids;
 use crate::facts::evidence::{Evidence, Source};
 use crate::facts::subject::Subject;
+use crate::facts::truth::Truth;
 use crate::facts::view::ClusterView;
 use crate::facts::{Measurement, Signal, measured, signal, unavailable};
 use crate::probe::snapshot::NodeId;
@@ -29,12 +30,12 @@ pub(crate) const UNMIGRATED_TOPICS: Signal<u64> =
         Ok(Measurement::count(if is_skipped { &former.own_topics } else { &[][..] }, evidence))
     });
 
-pub(crate) fn is_migration_skipped(view: &ClusterView<'_>) -> bool {
-    UNMIGRATED_TOPICS.read(view, Subject::Cluster).is_ok_and(|count| count.value > 0)
+pub(crate) fn is_migration_skipped(view: &ClusterView<'_>) -> Truth {
+    UNMIGRATED_TOPICS.at_least(1).truth(view, Subject::Cluster)
 }
 
 /// The brokers that have registered in KRaft mode, unless they are back on ZooKeeper.
 pub(crate) fn moved_brokers(view: &ClusterView<'_>) -> Vec<NodeId> {
     let registered = view.log().into_iter().flat_map(|log| &log.records.brokers);
-    registered.filter(|it| !it.migrating && !is_on_zookeeper(view, it.id)).map(|it| it.id).collect()
+    registered.filter(|it| !it.migrating && !is_on_zookeeper(view, it.id).is_proven()).map(|it| it.id).collect()
 }

@@ -173,7 +173,7 @@ pub(super) static PARTITIONS: &[Check] = &[
         manual_steps: &[TOPICS],
         remedy: WAIT_FOR_REPLICAS,
     }).symptom_of(BROKERS_NOT_COMMANDED)
-    .or_cheaper(has_misunderstood_protocol, CORRECT_PROTOCOL)
+    .or_cheaper(|view| has_misunderstood_protocol(view).is_proven(), CORRECT_PROTOCOL)
     .never("Don't restart another broker before all replicas are in sync."),
     check(Definition {
         id: "no-under-min-isr",

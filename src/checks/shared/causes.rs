@@ -28,7 +28,7 @@ pub(crate) static BROKER_NOT_FOLLOWING: &[Cause] = &[
         identified_by: "every broker reports the same controller each time",
         assess: |view, subject| match controller_of(view, subject) {
             Some(ReportedController::Nobody) => CauseStatus::RuledOut("the broker reports no active controller"),
-            _ if any_broker_uses_quorum(view) => CauseStatus::RuledOut(OTHERS_FOLLOW_QUORUM),
+            _ if any_broker_uses_quorum(view).is_proven() => CauseStatus::RuledOut(OTHERS_FOLLOW_QUORUM),
             _ => CauseStatus::Possible,
         },
         driver_condition: None,
@@ -44,7 +44,7 @@ pub(crate) static BROKER_LOST_FLAG: &[Cause] = &[
         identified_by: "other ZooKeeper brokers report a random controller each time, because a KRaft controller is \
             active",
         assess: |view, subject| {
-            if any_broker_uses_quorum(view) {
+            if any_broker_uses_quorum(view).is_proven() {
                 confirmed_for(subject, "was restarted without the migration flag")
             } else {
                 CauseStatus::Possible
@@ -56,7 +56,7 @@ pub(crate) static BROKER_LOST_FLAG: &[Cause] = &[
         text: "the controllers are left over from an earlier attempt, and their metadata is outdated",
         identified_by: "no broker has the migration flag, and somebody has rolled an earlier migration back",
         assess: |view, _| {
-            if any_broker_uses_quorum(view) {
+            if any_broker_uses_quorum(view).is_proven() {
                 CauseStatus::RuledOut(OTHERS_FOLLOW_QUORUM)
             } else {
                 CauseStatus::Possible

@@ -248,7 +248,7 @@ const CLUSTER_NOT_PROVED: Notice = Notice {
     find: |view, _| {
         // Without brokers there is nothing to compare. Without a leader, the findings explain the problem.
         let is_comparable = view.brokers().any(|node| node.versions().is_some())
-            && LIVE_LEADER.read(view, Subject::Quorum).is_ok_and(|leader| leader.value);
+            && LIVE_LEADER.truth(view, Subject::Quorum).is_proven();
         match CLUSTER_MATCH.read(view, Subject::Quorum) {
             Err(it) if is_comparable && different_clusters(view).is_empty() => warn(format!(
                 "can't verify that brokers and controllers belong to the same cluster: {}",

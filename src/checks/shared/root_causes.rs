@@ -103,7 +103,11 @@ pub(crate) const BROKER_LISTS_TOPICS: Check = check(Definition {
         "Restore the connection between the active controller and {nodes}. The log of that controller has the error.",
     )
     .cautions(|view, nodes| {
-        if any_in_mode(view, BrokerMode::Migration) { needs_of_controllers(view, nodes) } else { Vec::new() }
+        if any_in_mode(view, BrokerMode::Migration).is_proven() {
+            needs_of_controllers(view, nodes)
+        } else {
+            Vec::new()
+        }
     }),
 })
 .optional()
@@ -179,8 +183,9 @@ pub(crate) const CLUSTER_HAS_CONTROLLER: Check = check(Definition {
 })
 .when(&WITHOUT_FLAG);
 
-static WITHOUT_FLAG: Condition =
-    applies("if no running broker has the migration flag", |view, _| measured(all_running_without_flag(view), None));
+static WITHOUT_FLAG: Condition = applies("if no running broker has the migration flag", |view, _| {
+    measured(all_running_without_flag(view).is_proven(), None)
+});
 
 pub(crate) const BROKER_FOLLOWS_QUORUM: Check = check(Definition {
     id: "broker-follows-quorum",
@@ -202,7 +207,7 @@ pub(crate) const BROKER_FOLLOWS_QUORUM: Check = check(Definition {
 .when(&MIGRATED_AND_ON_ZOOKEEPER)
 .symptom_of(&[LEADER_STAYS, CONTROLLER_HAS_MECHANISM])
 .causes(BROKER_NOT_FOLLOWING)
-.or_cheaper(any_broker_uses_quorum, CHECK_BROKER.cautions(needs_of_controllers))
+.or_cheaper(|view| any_broker_uses_quorum(view).is_proven(), CHECK_BROKER.cautions(needs_of_controllers))
 .never(
     "Don't restart the broker in KRaft mode, because topics that the KRaft controllers don't know would be \
      lost.",

@@ -57,7 +57,11 @@ pub(crate) const RENEW_TOGETHER: Remedy = Remedy::new(
 /// A broker that is the controller drops a broker without a session from all lists, which other checks report.
 static UNDER_CONTROLLERS: Condition =
     applies("to running brokers that use ZooKeeper, while the KRaft controllers are in charge", |view, subject| {
-        measured(is_on_zookeeper(view, broker_id(subject)?) && is_controlled_by(view, Control::Controllers), None)
+        measured(
+            is_on_zookeeper(view, broker_id(subject)?).is_proven()
+                && is_controlled_by(view, Control::Controllers).is_proven(),
+            None,
+        )
     });
 
 const IS_REGISTERED: Signal<bool> = signal("entry in /brokers/ids", |view, subject| {

@@ -59,7 +59,7 @@ pub(crate) fn merge_remedies<'a>(
 }
 
 fn targets(subject: Subject, remedy: &Remedy, view: &ClusterView<'_>) -> Vec<Subject> {
-    let has_flag = |node: &Subject| ZK_MIGRATION_READY.read(view, *node).is_ok_and(|flag| flag.value);
+    let has_flag = |node: &Subject| ZK_MIGRATION_READY.truth(view, *node).is_proven();
     match remedy.on {
         Targets::Failing => subject.as_nodes(),
         Targets::Leader => Vec::from_iter(leader(view)),

@@ -27,7 +27,8 @@ use crate::signals::quorum::REGISTERED_MIGRATION_FLAG;
 use crate::signals::topics::HAS_REPLICAS;
 
 pub(crate) fn start_nodes(outages: &[Outage], view: &ClusterView<'_>) -> Vec<Action> {
-    let may_go_back = (may_go_back(view) || has_broker_taken_over(view)) && view.phase() != Phase::OnZookeeper;
+    let may_go_back =
+        (may_go_back(view) || has_broker_taken_over(view).is_proven()) && view.phase() != Phase::OnZookeeper;
     let must_start = |outage: &&Outage| outage.is_down() && may_start(outage, may_go_back, view);
     let (unnamed, named): (Vec<_>, Vec<_>) = outages.iter().filter(must_start).partition(|it| it.is_unnamed_controller);
     let mut actions = Vec::new();
@@ -44,7 +45,7 @@ fn may_start(outage: &Outage, may_go_back: bool, view: &ClusterView<'_>) -> bool
         return !may_go_back;
     }
     // Brokers that register with formatted controllers drop their replicas.
-    let lacks_metadata = METADATA_EXISTS.read(view, Subject::Quorum).is_ok_and(|exists| !exists.value);
+    let lacks_metadata = METADATA_EXISTS.truth(view, Subject::Quorum).is_ruled_out();
     outage.kind != NodeKind::Broker || !lacks_metadata
 }
 
@@ -86,7 +87,7 @@ fn start_remedy(roles: &[Subject], have_hung: bool, view: &ClusterView<'_>) -> &
 }
 
 fn is_empty(broker: Subject, view: &ClusterView<'_>) -> bool {
-    HAS_REPLICAS.read(view, broker).is_ok_and(|has_replicas| !has_replicas.value)
+    HAS_REPLICAS.truth(view, broker).is_ruled_out()
 }
 
 /// Whether only migration mode is right for these nodes.
@@ -94,7 +95,7 @@ fn needs_migration_mode(nodes: &[Subject], view: &ClusterView<'_>) -> bool {
     let state = MIGRATION_STATE.read(view, Subject::Quorum);
     let is_waiting = state.is_ok_and(|state| state.value == ZkMigrationState::PreMigration && state.upper.is_none());
     let are_brokers = nodes.iter().all(|node| matches!(node, Subject::Broker(_)));
-    is_waiting && are_brokers && any_in_mode(view, BrokerMode::Migration)
+    is_waiting && are_brokers && any_in_mode(view, BrokerMode::Migration).is_proven()
 }
 
 fn check_firewall() -> Caution {
@@ -149,8 +150,7 @@ pub(crate) fn after_zookeeper(
 /// Once all brokers run KRaft, only such a controller needs ZooKeeper, and no health check does.
 fn outage_of_migrating_controller(actions: &[Action], view: &ClusterView<'_>) -> Option<&'static str> {
     let has_flag = |node: &Subject| {
-        matches!(node, Subject::Controller(_))
-            && REGISTERED_MIGRATION_FLAG.read(view, *node).is_ok_and(|flag| flag.value)
+        matches!(node, Subject::Controller(_)) && REGISTERED_MIGRATION_FLAG.truth(view, *node).is_proven()
     };
     let start = actions.iter().find(|action| action.id == START.id && action.nodes.iter().any(has_flag))?;
     start.solves.first().copied()
@@ -159,10 +159,10 @@ fn outage_of_migrating_controller(actions: &[Action], view: &ClusterView<'_>) ->
 /// The operator only has a choice if the controllers are still in charge, or have never migrated the metadata.
 fn choose_direction(outages: &[Outage], view: &ClusterView<'_>) -> Action {
     let remedy = match znodes(view, "/migration").map(|(znodes, _)| znodes.migration.and_then(|znode| znode.offset)) {
-        _ if is_controlled_by(view, Control::Controllers) => &CHOOSE_DIRECTION,
+        _ if is_controlled_by(view, Control::Controllers).is_proven() => &CHOOSE_DIRECTION,
         Err(_) => &DIRECTION_WITHOUT_ZNODES,
         Ok(Some(-1)) if has_unused_migration_znode(view) => &DIRECTION_AFTER_ROLLBACK,
-        Ok(Some(-1)) if !has_broker_taken_over(view) => &CHOOSE_DIRECTION,
+        Ok(Some(-1)) if !has_broker_taken_over(view).is_proven() => &CHOOSE_DIRECTION,
         Ok(_) => &GIVE_UP_CONTROLLERS,
     };
     let controllers: Vec<&Outage> = outages.iter().filter(|outage| is_controller(outage)).collect();

@@ -114,7 +114,7 @@ fn new_disk(id: NodeId, view: &ClusterView<'_>) -> Option<Caution> {
         let follow = Caution::new("replace-controller", "If its disk was replaced, follow {question}.");
         return view.live_leader().is_ok().then(|| follow.when(When::DiskLost).refers_to(question));
     }
-    let is_registered = view.log().is_ok_and(|log| log.broker(id).is_some_and(|broker| !broker.migrating));
+    let is_registered = view.log_shows(|log| log.broker(id).is_some_and(|broker| !broker.migrating)).is_proven();
     if !is_registered && !view.phase().is_without_zookeeper() {
         return None;
     }
@@ -127,7 +127,7 @@ fn new_disk(id: NodeId, view: &ClusterView<'_>) -> Option<Caution> {
 /// During an upgrade, the former release still works.
 fn older_release(view: &ClusterView<'_>) -> Option<Caution> {
     let may_have_upgraded = matches!(view.phase(), Phase::Finalized | Phase::OnKraft | Phase::Unknown)
-        && NEWEST_LEVEL_FINALIZED.read(view, Subject::Quorum).is_ok_and(|is_finalized| is_finalized.value);
+        && NEWEST_LEVEL_FINALIZED.truth(view, Subject::Quorum).is_proven();
     let level = metadata_version(view).filter(|_| may_have_upgraded)?;
     let template = "If it was installed again, it needs Kafka {release} or later for metadata.version {level}.";
     let caution = Caution::new("install-release", template).when(When::Reinstalled);

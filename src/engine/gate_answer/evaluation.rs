@@ -213,7 +213,7 @@ fn first_obstacle(step: &'static Step, view: &ClusterView<'_>) -> Option<CheckRe
 fn find_done(query: &GateQuery<'_>) -> Option<String> {
     let last = if let Steps::Sequence { all, .. } = query.gate.steps { all.last()? } else { query.step };
     if let Some(node) = query.node() {
-        let is_done = last.turn.as_ref()?.done.read(query.view(), node).is_ok_and(|done| done.value);
+        let is_done = last.turn.as_ref()?.done.truth(query.view(), node).is_proven();
         let check = last.done.first().filter(|_| is_done)?;
         return Some(clause(&evaluate_subject(check, query.view(), node).finding.message));
     }

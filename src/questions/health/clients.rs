@@ -53,7 +53,7 @@ fn internal_topic(topic: &InternalTopic, brokers: usize, view: &ClusterView<'_>)
 
 /// The controllers' value applies to `CreateTopics`, and a broker's value to topics that are created automatically.
 fn new_topics(brokers: usize, view: &ClusterView<'_>) -> Option<String> {
-    let controllers_decide = is_migrated(view) || view.phase().is_without_zookeeper();
+    let controllers_decide = is_migrated(view).is_proven() || view.phase().is_without_zookeeper();
     let controllers = view.known_controllers.iter().filter(|_| controllers_decide).copied().map(Subject::Controller);
     let nodes = controllers.chain(view.known_brokers.iter().copied().map(Subject::Broker));
     let factors = nodes.filter_map(|node| Some((node, replicas(configs(view, node).ok()?.0, REPLICATION_FACTOR)?)));

@@ -12,8 +12,8 @@ use crate::signals::quorum::{QUORUM_IS_DYNAMIC, VOTERS, is_dynamic};
 pub(crate) const STATIC_LIST_LEFT: Notice = Notice {
     id: "static-list-left",
     find: |view, _| {
-        let mut nodes = if is_dynamic(view) { Nodes.resolve(view) } else { Vec::new() };
-        nodes.retain(|node| HAS_STATIC_LIST.read(view, *node).is_ok_and(|has_list| has_list.value));
+        let mut nodes = if is_dynamic(view).is_proven() { Nodes.resolve(view) } else { Vec::new() };
+        nodes.retain(|node| HAS_STATIC_LIST.truth(view, *node).is_proven());
         dedup_nodes(&mut nodes);
         let nodes = match nodes.as_slice() {
             [] => return Vec::new(),
@@ -33,7 +33,7 @@ pub(crate) const EVEN_VOTERS: Notice = Notice {
     id: "even-voters",
     find: |view, _| {
         let count = view.voters.len();
-        if count == 0 || !count.is_multiple_of(2) || !is_dynamic(view) {
+        if count == 0 || !count.is_multiple_of(2) || !is_dynamic(view).is_proven() {
             return Vec::new();
         }
         // A quorum with two voters can't lose one.
@@ -55,7 +55,7 @@ pub(crate) const QUORUM_STILL_STATIC: Notice = Notice {
     find: |view, _| {
         let mut features = view.log().into_iter().flat_map(|log| &log.records.features);
         let is_raised = features.any(|(name, level)| name == "kraft.version" && *level > 0);
-        if !is_raised || !QUORUM_IS_DYNAMIC.read(view, Subject::Quorum).is_ok_and(|is_dynamic| !is_dynamic.value) {
+        if !is_raised || QUORUM_IS_DYNAMIC.truth(view, Subject::Quorum).may_be() {
             return Vec::new();
         }
         warn("kraft.version is 1, but the quorum is still static, because Kafka 3.9 can't change it")

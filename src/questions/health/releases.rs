@@ -77,7 +77,7 @@ pub(crate) const UPGRADE_UNFINISHED: Notice = Notice {
             return Vec::new();
         };
         let mut nodes = [Scope::KnownBrokers, Scope::Controllers].into_iter().flat_map(|it| it.resolve(view));
-        if !nodes.all(|node| SUPPORTS_NEWEST_LEVEL.read(view, node).is_ok_and(|newest| newest.value)) {
+        if !nodes.all(|node| SUPPORTS_NEWEST_LEVEL.truth(view, node).is_proven()) {
             return Vec::new();
         }
         warn(format!(

@@ -55,7 +55,7 @@ pub(crate) const TOPICS_WITH_ONE_REPLICA: Notice = Notice {
             let differences = differences(view, controller).unwrap_or_default();
             differences.iter().any(|it| it.is_missing && it.broker.setting.name == REPLICATION_FACTOR)
         };
-        if !is_migrated(view) || !Controllers.resolve(view).into_iter().any(lacks_factor) {
+        if !is_migrated(view).is_proven() || !Controllers.resolve(view).into_iter().any(lacks_factor) {
             return Vec::new();
         }
         let sets = view.topics().into_iter().flat_map(|(_, topics)| topics.replica_sets());

@@ -98,7 +98,7 @@ fn quorum_target(view: &ClusterView<'_>, changing: NodeId) -> Target {
 
 /// What distinguishes a new controller from the others, whose files can still have the static list.
 pub(crate) fn new_member(view: &ClusterView<'_>, controller: Subject) -> ConfigChange {
-    let has_static_list = |node: &Subject| HAS_STATIC_LIST.read(view, *node).is_ok_and(|has_list| has_list.value);
+    let has_static_list = |node: &Subject| HAS_STATIC_LIST.truth(view, *node).is_proven();
     let template = Scope::Controllers.resolve(view).into_iter().find(has_static_list);
     let mut change = template.map(|template| replace_static_list(view, template)).unwrap_or_default();
     if Scope::Controllers.resolve(view).into_iter().any(|template| lacks_other_controller(view, template)) {
@@ -130,7 +130,7 @@ pub(crate) fn new_member(view: &ClusterView<'_>, controller: Subject) -> ConfigC
 
 /// With an empty directory, a controller finds the quorum only through the list in its file.
 pub(crate) fn lacks_other_controller(view: &ClusterView<'_>, controller: Subject) -> bool {
-    is_dynamic(view)
+    is_dynamic(view).is_proven()
         && controller_list(view, controller).is_ok_and(|list| list.is_some_and(|it| it.best <= Contact::Stopping))
 }
 
@@ -140,7 +140,7 @@ pub(crate) fn format_observer(view: &ClusterView<'_>, _: Subject) -> Vec<ToolCom
 
 /// A static quorum has no observers among its controllers.
 pub(crate) fn format_again(view: &ClusterView<'_>, controller: Subject) -> Vec<ToolCommand> {
-    if is_dynamic(view) {
+    if is_dynamic(view).is_proven() {
         return format_observer(view, controller);
     }
     vec![format_storage(view, "FILE")]

@@ -68,7 +68,7 @@ fn replacement_steps(query: &GateQuery<'_>) -> Vec<Action> {
     let is_new = is_true(OBSERVES, query);
     let votes = is_true(VOTES, query);
     let stop = is_running.then_some(if votes { &STOP_UNLESS_REPLACED } else { &STOP_CONTROLLER });
-    let mut actions = if is_dynamic(view) {
+    let mut actions = if is_dynamic(view).is_proven() {
         let start = if view.proposal.stop.new_address().is_some() { &START_OBSERVER } else { &FORMAT_AGAIN };
         apply(
             [stop.filter(|_| !is_new), votes.then_some(&REMOVE_VOTER), (!is_new).then_some(start), Some(&ADD_VOTER)],
@@ -80,7 +80,7 @@ fn replacement_steps(query: &GateQuery<'_>) -> Vec<Action> {
     for action in &mut actions {
         action.only_if =
             precondition(action, &Member { id, endpoint: view.proposal.stop.new_address().cloned() }, view);
-        if action.id == FORMAT_AGAIN.id && is_dynamic(view) {
+        if action.id == FORMAT_AGAIN.id && is_dynamic(view).is_proven() {
             add_other_controllers(action, node, view);
         }
     }
@@ -98,7 +98,7 @@ fn add_other_controllers(action: &mut Action, node: Subject, view: &ClusterView<
 }
 
 fn is_true(signal: Signal<bool>, query: &GateQuery<'_>) -> bool {
-    query.node().is_some_and(|node| signal.read(query.view(), node).is_ok_and(|it| it.value))
+    query.node().is_some_and(|node| signal.truth(query.view(), node).is_proven())
 }
 
 /// Applies the remedies that are needed to the controller in the question.

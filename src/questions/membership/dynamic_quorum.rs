@@ -100,7 +100,7 @@ const MAKE_DYNAMIC: Remedy =
 
 static BECOMES_DYNAMIC: Condition = applies("while the quorum is static and can become dynamic", |view, _| {
     let is_accepted = view.declared.accepted.contains(&Waiver::AddressAdvertised);
-    measured(!is_accepted && !is_dynamic(view) && can_become_dynamic(view), None)
+    measured(!is_accepted && !is_dynamic(view).is_proven() && can_become_dynamic(view), None)
 });
 
 /// Before that, `controller-knows-voters` requires the list.

@@ -96,13 +96,13 @@ static IS_DOWN: Condition =
 
 /// The controllers must accept the commands.
 static NEEDS_QUORUM: Condition = applies("once a broker uses the controllers, if this host reaches them", |view, _| {
-    measured(any_broker_uses_quorum(view) && !view.is_leader_hidden(), None)
+    measured(any_broker_uses_quorum(view).is_proven() && !view.is_leader_hidden(), None)
 });
 
 /// Operators often pass the id of a controller by mistake.
 const IS_NO_CONTROLLER: Signal<bool> = signal("id that no controller has", |view, subject| {
     let id = broker_id(subject)?;
-    let is_registered = view.log().is_ok_and(|log| log.broker(id).is_some());
+    let is_registered = view.log_shows(|log| log.broker(id).is_some()).is_proven();
     measured(!view.known_controllers.contains(&id) || view.knows_broker(id) || is_registered, None)
 });
 
@@ -241,7 +241,7 @@ fn is_registered_in_kraft(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bo
     match view.log() {
         _ if view.phase() == Phase::OnZookeeper => measured(false, None),
         Ok(log) => measured(log.broker(id).is_some(), log.evidence("RegisterBrokerRecord")),
-        Err(_) if uses_plain_zookeeper(view, id) => measured(false, None),
+        Err(_) if uses_plain_zookeeper(view, id).is_proven() => measured(false, None),
         Err(_) if view.broker(id).is_ok() => measured(true, None),
         Err(failure) => Err(failure),
     }
@@ -338,7 +338,7 @@ fn with_plan(mut actions: Vec<Action>, query: &GateQuery<'_>) -> Vec<Action> {
         actions.retain(|action| action.id != MOVE_REPLICAS.id);
     }
     for action in actions.iter_mut().filter(|action| action.id == MOVE_REPLICAS.id) {
-        if is_reassigning(view) {
+        if is_reassigning(view).is_proven() {
             *action = Action::new(&WAIT_FOR_REASSIGNMENT, &[node], view).solving(EMPTY.id).solving(NO_REASSIGNMENT.id);
             continue;
         }

@@ -19,7 +19,7 @@ pub const IS_NO_BROKER: Signal<bool> = signal("id that no broker has", |view, su
 /// A removed controller stays registered. The examples are the known controllers.
 pub const IS_KNOWN: Signal<bool> = signal("known controller", |view, subject| {
     let id = controller_id(subject)?;
-    let is_registered = || view.log().is_ok_and(|log| log.controller(id).is_some());
+    let is_registered = || view.log_shows(|log| log.controller(id).is_some()).is_proven();
     let is_known = view.known_controllers.contains(&id) || is_registered();
     let known: Vec<Subject> = view.known_controllers.iter().map(|id| Subject::Controller(*id)).collect();
     let leader = view.live_leader()?;

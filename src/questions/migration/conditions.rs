@@ -37,7 +37,7 @@ pub(crate) static CONTROLLERS_CONFIGURED: Condition = Condition {
 pub(crate) static PROTOCOL_COMPARABLE: Condition =
     applies("to brokers that use ZooKeeper, except with Confluent Server", |view, subject| {
         all([
-            measured(!has_confluent_level(view), None),
+            measured(!has_confluent_level(view).is_proven(), None),
             BROKER_MODE.at_most(BrokerMode::Migration).holds(view, subject),
         ])
     });
@@ -45,10 +45,9 @@ pub(crate) static PROTOCOL_COMPARABLE: Condition =
 /// Later, a closed gate would leave the rolling restart half done.
 pub(crate) static BEFORE_FIRST_BROKER: Condition =
     applies("to brokers that respond, before the first one is in migration mode", |view, broker| {
-        let has_begun = view
-            .once
-            .any_broker_has_joined
-            .get_or_init(|| any_in_mode(view, BrokerMode::Migration) || any_in_mode(view, BrokerMode::Kraft));
+        let has_begun = view.once.any_broker_has_joined.get_or_init(|| {
+            any_in_mode(view, BrokerMode::Migration).is_proven() || any_in_mode(view, BrokerMode::Kraft).is_proven()
+        });
         measured(!has_begun && view.node(broker).is_ok(), None)
     });
 

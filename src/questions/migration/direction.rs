@@ -26,7 +26,7 @@ pub fn rollback_may_have_begun(view: &ClusterView<'_>) -> bool {
     let registered = |id: NodeId| log.as_ref().and_then(|log| log.broker(id)).map(|registration| registration.epoch);
     let in_mode = |wanted: BrokerMode| {
         let brokers = view.known_brokers.iter().copied();
-        brokers.filter(move |id| brokers::has_mode(view, *id, wanted))
+        brokers.filter(move |id| brokers::has_mode(view, *id, wanted).is_proven())
     };
     let on_kraft: Vec<NodeId> = in_mode(BrokerMode::Kraft).collect();
     let is_back = |id: NodeId| on_kraft.iter().any(|other| *other > id && registered(id) >= registered(*other));
@@ -43,7 +43,7 @@ pub fn rollback_may_have_begun(view: &ClusterView<'_>) -> bool {
 pub fn direction_is_hidden(view: &ClusterView<'_>) -> bool {
     let is_hidden =
         |log: LeaderLog<'_>| log.records.states.last().is_some_and(|it| it.state == MIGRATION && it.offset.is_none());
-    brokers::all_in_mode(view, BrokerMode::Migration) && view.log().is_ok_and(is_hidden)
+    brokers::all_in_mode(view, BrokerMode::Migration).is_proven() && view.log_shows(is_hidden).is_proven()
 }
 
 /// Only a person knows the direction.
@@ -87,6 +87,7 @@ pub(crate) fn way_out(actions: &[Action], problems: &[Problem], view: &ClusterVi
     let is_named = actions.iter().flat_map(|it| &it.refers_to).any(|it| it.topic == Topic::Gate("rollback"));
     let is_of_controllers = |problem: &Problem| [LEADER_STAYS.id, BROKER_FOLLOWS_QUORUM.id].contains(&problem.id);
     let has_failed = problems.iter().any(is_of_controllers) || !problems.is_empty() && has_no_leader(view);
-    let has_begun = any_in_mode(view, BrokerMode::Migration) || any_in_mode(view, BrokerMode::Kraft);
+    let has_begun =
+        any_in_mode(view, BrokerMode::Migration).is_proven() || any_in_mode(view, BrokerMode::Kraft).is_proven();
     (is_unfinished && has_begun && has_failed && !is_named && !actions.is_empty()).then(|| Action::plain(&ROLL_BACK))
 }

@@ -62,7 +62,7 @@ pub(crate) const SECRET_NOT_COMPARED: Notice = Notice {
 pub(crate) const PROTOCOL_NOT_COMPARED: Notice = Notice {
     id: "protocol-not-compared",
     find: |view, _| {
-        if !has_confluent_level(view) {
+        if !has_confluent_level(view).is_proven() {
             return Vec::new();
         }
         warn(

@@ -41,7 +41,8 @@ pub fn plan(snapshot: &Snapshot, times: Times) -> Report {
     let mut planner = Planner::new(snapshot);
     let steps = planner.steps();
     let is_over = steps.is_empty() && view.phase().is_without_zookeeper();
-    let connections = if steps.is_empty() || is_migrated(view) { Vec::new() } else { planner.connections() };
+    let connections =
+        if steps.is_empty() || is_migrated(view).is_proven() { Vec::new() } else { planner.connections() };
     let roadmap = Roadmap { steps, connections, soak: times.soak, restart_time: times.restart };
 
     let stages = STAGES.iter().filter(|stage| roadmap.steps.iter().any(|step| step.id == stage.id));

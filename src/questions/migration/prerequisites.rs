@@ -119,7 +119,7 @@ fn raise_protocol(view: &ClusterView<'_>, _: Subject) -> ConfigChange {
 /// Otherwise, `protocol-understood` fails, and the other brokers must lower their version.
 static HIGHEST_IS_UNDERSTOOD: Condition =
     applies("to ZooKeeper brokers, if all brokers understand the highest version", |view, node| {
-        measured(uses_zookeeper(view, node) && highest_protocol(view).is_some(), None)
+        measured(uses_zookeeper(view, node).is_proven() && highest_protocol(view).is_some(), None)
     });
 
 /// Otherwise, the upgrade comes first, and changes the rest.

@@ -165,7 +165,7 @@ fn controller_progress(view: &ClusterView<'_>, id: NodeId) -> Known<Progress> {
     let subject = Subject::Controller(id);
     view.live_leader()?;
     Ok(match ZK_MIGRATION_READY.read(view, subject) {
-        Ok(flag) if is_caught_up(view, id) => {
+        Ok(flag) if is_caught_up(view, id).is_proven() => {
             if flag.value {
                 Progress::NotTaken
             } else {

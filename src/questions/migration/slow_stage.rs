@@ -21,7 +21,7 @@ pub(crate) const RESUME_STAGE: Remedy =
 /// Each restart registers a broker, so the newest registration shows when the stage last made progress.
 pub(crate) fn slow_stage(stage: StageStatus, slow_after: Duration, view: &ClusterView<'_>) -> Option<Problem> {
     let uses_zookeeper = |id: &NodeId| {
-        BROKER_MODE.read(view, Subject::Broker(*id)).is_ok_and(|mode| mode.upper_bound() < BrokerMode::Kraft)
+        BROKER_MODE.satisfies(view, Subject::Broker(*id), |mode| mode.upper_bound() < BrokerMode::Kraft).is_proven()
     };
     // Once all brokers run KRaft, a pause of some days is intended.
     if stage.verdict != Verdict::NotYet || !view.known_brokers.iter().any(uses_zookeeper) {

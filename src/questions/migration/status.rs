@@ -217,7 +217,7 @@ impl Status<'_> {
         let clause = stage_clause(self.current.checks, stage.verdict, results).unwrap_or_default();
         let leader = view.live_leader().map(|leader| Subject::Controller(leader.id()));
         let position = format!("Stage {} of {}, {}", stage.number, STAGES.len(), stage.id);
-        if leader.is_ok_and(|leader| RUNS_KAFKA_4.read(view, leader).is_ok_and(|it| it.value)) {
+        if leader.is_ok_and(|leader| RUNS_KAFKA_4.truth(view, leader).is_proven()) {
             at_position("This cluster runs Kafka 4", clause)
         } else if stage.verdict == Verdict::Complete {
             at_position(position + ", is complete", clause)
@@ -251,7 +251,8 @@ impl Inquiry for Status<'_> {
         match (self.place, known_stage) {
             _ if verdict == Verdict::Blocked => summarize_health(verdict, first_problem),
             (MigrationPlace::NotStarted, _)
-                if is_controlled_by(view, Control::Broker) || !all_running_without_flag(view) =>
+                if is_controlled_by(view, Control::Broker).is_proven()
+                    || !all_running_without_flag(view).is_proven() =>
             {
                 at_position("Not started", Clause::new(describe_before_start(view)))
             }
@@ -330,7 +331,7 @@ fn may_be_finalized(view: &ClusterView<'_>) -> bool {
     let is_unknown = MIGRATION_STATE.read(view, Subject::Quorum).map_or(true, |state| {
         state.value < ZkMigrationState::PostMigration && state.upper_bound() >= ZkMigrationState::PostMigration
     });
-    is_unknown && all_in_mode(view, BrokerMode::Kraft)
+    is_unknown && all_in_mode(view, BrokerMode::Kraft).is_proven()
 }
 
 fn has_known_broker(view: &ClusterView<'_>) -> bool {

@@ -73,7 +73,7 @@ static WAY_BACK_CHECKED: Condition = Condition {
 static WAY_BACK_OPEN: Condition = Condition {
     allows_no_subjects: true,
     ..applies("once all brokers run KRaft, until the migration is finalized", |view, subject| {
-        let is_danger = BROKER_ON_ZOOKEEPER.read(view, subject).is_ok_and(|on_zookeeper| on_zookeeper.value);
+        let is_danger = BROKER_ON_ZOOKEEPER.truth(view, subject).is_proven();
         all([MIGRATION_STATE.is(ZkMigrationState::Migration).holds(view, subject), measured(!is_danger, None)])
     })
 };

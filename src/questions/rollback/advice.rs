@@ -180,7 +180,7 @@ pub(crate) const ZOOKEEPER_LOGIN: &str = "Check /controller and /migration by ha
 /// brokers must stop first, because they would go on leading their partitions.
 fn with_commands(action: Action, view: &ClusterView<'_>) -> Action {
     let template = match action.id {
-        STOP_CONTROLLERS_ID if !any_in_mode(view, BrokerMode::Kraft) => STOP_AND_DELETE,
+        STOP_CONTROLLERS_ID if !any_in_mode(view, BrokerMode::Kraft).is_proven() => STOP_AND_DELETE,
         DELETE_ZNODES_ID => DELETE_AT_ONCE,
         _ => return action,
     };

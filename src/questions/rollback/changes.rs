@@ -60,7 +60,9 @@ pub fn commands_to_leave_controllers(view: &ClusterView<'_>) -> Vec<ToolCommand>
     let delete = |path| zookeeper_shell(view, &["delete", path]);
     let znodes = match znodes(view, "/controller") {
         Ok((znodes, _)) if belongs_to_controllers(znodes) => znodes,
-        Err(_) if !is_controlled_by(view, Control::Broker) => return vec![delete("/controller"), delete("/migration")],
+        Err(_) if !is_controlled_by(view, Control::Broker).is_proven() => {
+            return vec![delete("/controller"), delete("/migration")];
+        }
         _ => return Vec::new(),
     };
     let epoch = higher_epoch(znodes, view).map(|epoch| epoch.to_string());

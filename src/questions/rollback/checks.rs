@@ -191,12 +191,16 @@ pub(super) const BROKER_CAN_TAKE_OVER: Check =
     BROKER_HAS_SESSION.when(&NEEDS_SESSION).or_cheaper(lacks_working_controller, RENEW_TOGETHER);
 
 fn lacks_working_controller(view: &ClusterView<'_>) -> bool {
-    !ROLLING_RESTART_POSSIBLE.read(view, Subject::Quorum).is_ok_and(|is_possible| is_possible.value)
+    !ROLLING_RESTART_POSSIBLE.truth(view, Subject::Quorum).is_proven()
 }
 
 static NEEDS_SESSION: Condition =
     applies("to running brokers that use ZooKeeper, until one of them is the controller", |view, subject| {
-        measured(is_on_zookeeper(view, broker_id(subject)?) && !is_controlled_by(view, Control::Broker), None)
+        measured(
+            is_on_zookeeper(view, broker_id(subject)?).is_proven()
+                && !is_controlled_by(view, Control::Broker).is_proven(),
+            None,
+        )
     });
 
 pub(super) const STOPPED_ON_PURPOSE: Check = check(Definition {
@@ -318,7 +322,7 @@ pub(super) const CANDIDATE_KEEPS_FLAG: Check =
 /// Without the metadata log, `zookeeper-compared` closes the gate, which a person can accept.
 static MAY_BE_ELECTED: Condition =
     applies("to controllers that respond or have registered, until the migration is finalized", |view, subject| {
-        let is_finalized = POST_MIGRATION_OBSERVED.read(view, subject).is_ok_and(|observed| observed.value);
+        let is_finalized = POST_MIGRATION_OBSERVED.truth(view, subject).is_proven();
         let is_readable = view.node(subject).is_ok() || REGISTERED_MIGRATION_FLAG.read(view, subject).is_ok();
         measured(is_readable && !is_finalized, None)
     });
@@ -327,7 +331,7 @@ pub(super) static JOINS_CONTROLLERS: Condition =
     applies("if the broker starts in migration mode", |view, _| measured(needs_migration_mode(view), None));
 
 static KRAFT_BROKER_RUNS: Condition =
-    applies("while a broker runs KRaft", |view, _| measured(any_in_mode(view, BrokerMode::Kraft), None));
+    applies("while a broker runs KRaft", |view, _| measured(any_in_mode(view, BrokerMode::Kraft).is_proven(), None));
 
 /// A broker that has been given up closes no gate, but each answer warns about it.
 static ABSENCE_IS_REPORTED: Condition =
@@ -354,6 +358,6 @@ static NO_CONTROLLER_RESPONDS: Condition =
 
 static CONTROLLERS_WERE_IN_CHARGE: Condition =
     applies("unless a broker is the controller, or a controller still writes to ZooKeeper", |view, subject| {
-        let is_writing = MIGRATION_ZNODE_UNCHANGED.read(view, subject).is_ok_and(|is_unchanged| !is_unchanged.value);
+        let is_writing = MIGRATION_ZNODE_UNCHANGED.truth(view, subject).is_ruled_out();
         measured(control(view)? != Control::Broker && !is_writing, None)
     });

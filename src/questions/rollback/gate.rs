@@ -64,7 +64,7 @@ pub static GATE: Gate = Gate {
 
 fn due_step(view: &ClusterView<'_>, node: Option<Subject>) -> &'static Step {
     match rollback_step(view) {
-        _ if is_migration_skipped(view) => &UNDO_MOVE,
+        _ if is_migration_skipped(view).is_proven() => &UNDO_MOVE,
         Err(_) => &UNKNOWN_STEP,
         Ok(_) if asks_about_start(view, node) => &START_BROKER,
         Ok(RollbackStep::LeaveKraft) if node.is_none() && must_return_together(view) => &LEAVE_KRAFT_TOGETHER,

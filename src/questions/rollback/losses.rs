@@ -67,7 +67,7 @@ pub(super) const NOT_RESTORED: Check = ZOOKEEPER_NOT_RESTORED.when(&BROKERS_FOLL
 
 static BROKERS_FOLLOW_QUORUM: Condition =
     applies("while all running brokers follow the KRaft controllers", |view, _| {
-        measured(all_follow_quorum(view), None)
+        measured(all_follow_quorum(view).is_proven(), None)
     });
 
 pub(super) const CAN_STORE: Check = Check { failure: BLOCKS, ..ZOOKEEPER_CAN_STORE }
@@ -180,7 +180,7 @@ static COMPARED: Condition =
     applies("if the metadata log and ZooKeeper can be compared", |view, _| measured(is_compared(view), None));
 
 static WRITES_CONTINUE: Condition = applies("while the controllers write to ZooKeeper", |view, _| {
-    measured(is_compared(view) && !have_writes_stopped(view), None)
+    measured(is_compared(view) && !have_writes_stopped(view).is_proven(), None)
 });
 
 static CONTENT_COMPARED: Condition =
@@ -199,7 +199,7 @@ static TOPICS_COMPARED: Condition =
 
 static ZOOKEEPER_MAY_BE_BEHIND: Condition =
     applies("if KRaft brokers can have newer in-sync replicas than ZooKeeper", |view, _| {
-        measured(any_in_mode(view, BrokerMode::Kraft) && !is_zookeeper_current(view), None)
+        measured(any_in_mode(view, BrokerMode::Kraft).is_proven() && !is_zookeeper_current(view).is_proven(), None)
     });
 
 fn is_compared(view: &ClusterView<'_>) -> bool {

@@ -55,9 +55,9 @@ static STATES_COMPARED: Condition =
     applies("while the KRaft controllers are in charge, and no write to ZooKeeper is pending", |view, subject| {
         let is_read = with_zookeeper(view).is_ok() && outdated(view).is_some();
         // `zookeeper-has-changes` closes the gate meanwhile.
-        let is_pending =
-            !have_writes_stopped(view) && MISSING_IN_ZOOKEEPER.read(view, subject).is_ok_and(|it| it.value > 0);
-        measured(is_read && !is_pending && is_controlled_by(view, Control::Controllers), None)
+        let is_pending = !have_writes_stopped(view).is_proven()
+            && MISSING_IN_ZOOKEEPER.satisfies(view, subject, |it| it.value > 0).is_proven();
+        measured(is_read && !is_pending && is_controlled_by(view, Control::Controllers).is_proven(), None)
     });
 
 const OUTDATED_STATES: Signal<u64> = signal("number of partitions with old epochs in ZooKeeper", |view, _| {

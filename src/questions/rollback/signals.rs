@@ -12,6 +12,7 @@ use crate::facts::rollback_step::{
     RollbackStep, belongs_to_controllers, controllers_stopped, responding_controllers, rollback_step,
 };
 use crate::facts::subject::Subject;
+use crate::facts::truth::Truth;
 use crate::facts::values::{BrokerMode, Control, ReportedController, ZkMigrationState};
 use crate::facts::view::{ClusterView, earlier};
 use crate::facts::zookeeper::{DUAL_WRITE_ACTIVE, LAG_MAX, MIGRATION_ZNODE_LEFT, znodes};
@@ -44,7 +45,7 @@ pub const WITHOUT_KRAFT_CONTROLLER: Signal<bool> =
 /// nothing to ZooKeeper. So it isn't finalized if ZooKeeper is as far as the KRaft brokers.
 pub const STATE_FOR_ROLLBACK: Signal<ZkMigrationState> = signal("ZkMigrationState", |view, subject| {
     let state = MIGRATION_STATE.read(view, subject);
-    let was_migrated = MIGRATION_ZNODE_LEFT.read(view, subject).is_ok_and(|left| left.value);
+    let was_migrated = MIGRATION_ZNODE_LEFT.truth(view, subject).is_proven();
     let is_lost = was_migrated && state.as_ref().is_ok_and(|it| it.upper_bound() == ZkMigrationState::PreMigration);
     if !is_lost && state.as_ref().is_ok_and(|state| state.upper.is_none()) {
         return state;
@@ -52,7 +53,8 @@ pub const STATE_FOR_ROLLBACK: Signal<ZkMigrationState> = signal("ZkMigrationStat
     if view.brokers().any(|node| generation(node) == Some(Generation::KraftOnly)) {
         return measured(ZkMigrationState::Kafka4, None);
     }
-    let is_in_migration_mode = any_in_mode(view, BrokerMode::Migration) && !any_in_mode(view, BrokerMode::Kraft);
+    let is_in_migration_mode =
+        any_in_mode(view, BrokerMode::Migration).is_proven() && !any_in_mode(view, BrokerMode::Kraft).is_proven();
     match lag_behind_brokers(view) {
         _ if is_in_migration_mode => measured(ZkMigrationState::Migration, None),
         Some(lag) if lag <= LAG_MAX => measured(ZkMigrationState::Migration, znodes(view, "/migration")?.1),
@@ -74,9 +76,8 @@ fn lag_behind_brokers(view: &ClusterView<'_>) -> Option<u64> {
 }
 
 /// Whether ZooKeeper has every change that the KRaft brokers have applied. Only an election can be missing then.
-pub(super) fn is_zookeeper_current(view: &ClusterView<'_>) -> bool {
-    let is_active = DUAL_WRITE_ACTIVE.read(view, Subject::Quorum).is_ok_and(|is_active| is_active.value);
-    is_active || lag_behind_brokers(view) == Some(0)
+pub(super) fn is_zookeeper_current(view: &ClusterView<'_>) -> Truth {
+    DUAL_WRITE_ACTIVE.truth(view, Subject::Quorum).or(|| lag_behind_brokers(view).map(|lag| lag == 0).into())
 }
 
 /// Whether the brokers may have got changes from the controllers that ZooKeeper doesn't have.
@@ -85,9 +86,10 @@ pub(super) fn are_changes_at_stake(view: &ClusterView<'_>) -> bool {
     if view.declared.controllers_stopped && !is_running {
         return false;
     }
-    let is_waiting = view.log().is_ok_and(|log| log.records.awaits_migration())
-        && !MIGRATION_ZNODE_LEFT.read(view, Subject::Quorum).is_ok_and(|left| left.value);
-    any_in_mode(view, BrokerMode::Kraft) || !is_waiting && !is_controlled_by(view, Control::Broker)
+    let is_waiting = view.log_shows(|log| log.records.awaits_migration()).is_proven()
+        && !MIGRATION_ZNODE_LEFT.truth(view, Subject::Quorum).is_proven();
+    any_in_mode(view, BrokerMode::Kraft).is_proven()
+        || !is_waiting && !is_controlled_by(view, Control::Broker).is_proven()
 }
 
 /// Never false.
@@ -115,15 +117,15 @@ pub const ROLLING_RESTART_POSSIBLE: Signal<bool> =
 
 fn obstacle_to_rolling_restart(view: &ClusterView<'_>) -> Option<String> {
     let running = || view.known_brokers.iter().copied().filter(|id| view.broker(*id).is_ok());
-    let reason = if is_controlled_by(view, Control::Broker) {
+    let reason = if is_controlled_by(view, Control::Broker).is_proven() {
         "a broker is already the controller"
-    } else if REPEATED_ELECTIONS.read(view, Subject::Quorum).is_ok_and(|it| it.value) {
+    } else if REPEATED_ELECTIONS.truth(view, Subject::Quorum).is_proven() {
         "they elect a new leader every few seconds"
     } else if has_no_leader(view) {
         "they have no leader"
-    } else if view.log().is_ok_and(|log| log.records.awaits_migration()) {
+    } else if view.log_shows(|log| log.records.awaits_migration()).is_proven() {
         "they have lost their metadata log"
-    } else if have_writes_stopped(view) {
+    } else if have_writes_stopped(view).is_proven() {
         "they no longer write to ZooKeeper"
     } else if running().all(|id| is_fenced(view, id)) {
         "every broker is fenced"
@@ -139,16 +141,16 @@ fn obstacle_to_rolling_restart(view: &ClusterView<'_>) -> Option<String> {
 /// A broker that has just started is still fenced.
 fn is_without_commands(view: &ClusterView<'_>, id: NodeId) -> bool {
     let reported = REPORTED_CONTROLLER.read(view, Subject::Broker(id));
-    has_mode(view, id, BrokerMode::Migration)
+    has_mode(view, id, BrokerMode::Migration).is_proven()
         && !is_fenced(view, id)
         && reported.is_ok_and(|reported| reported.value == ReportedController::Nobody)
 }
 
 /// The broker would never learn that it leads the partitions of the next broker that stops.
 fn misses_commands(view: &ClusterView<'_>, id: NodeId) -> bool {
-    has_mode(view, id, BrokerMode::Migration)
+    has_mode(view, id, BrokerMode::Migration).is_proven()
         && !is_fenced(view, id)
-        && MISSES_UPDATES.read(view, Subject::Broker(id)).is_ok_and(|misses| misses.value)
+        && MISSES_UPDATES.truth(view, Subject::Broker(id)).is_proven()
 }
 
 /// Whether a person has accepted that the KRaft brokers restart at the same time, and that is necessary.
@@ -158,8 +160,8 @@ pub(super) fn must_return_together(view: &ClusterView<'_>) -> bool {
 
 /// Whether brokers run KRaft, but can't return one at a time.
 pub(super) fn are_kraft_brokers_stuck(view: &ClusterView<'_>) -> bool {
-    any_in_mode(view, BrokerMode::Kraft)
-        && !ROLLING_RESTART_POSSIBLE.read(view, Subject::Quorum).is_ok_and(|is_possible| is_possible.value)
+    any_in_mode(view, BrokerMode::Kraft).is_proven()
+        && !ROLLING_RESTART_POSSIBLE.truth(view, Subject::Quorum).is_proven()
 }
 
 /// A question about a broker that is down is about its start, whichever step the rollback has reached.
@@ -170,8 +172,9 @@ pub(super) fn asks_about_start(view: &ClusterView<'_>, node: Option<Subject>) ->
 /// Whether the broker has failed, and no client uses it any more. Without a working controller, the brokers keep listing
 /// a broker that has stopped.
 pub(super) fn is_down(view: &ClusterView<'_>, id: NodeId) -> bool {
-    let are_lists_current =
-        || view.has_broker_list() && (is_controlled_by(view, Control::Broker) || view.live_leader().is_ok());
+    let are_lists_current = || {
+        view.has_broker_list() && (is_controlled_by(view, Control::Broker).is_proven() || view.live_leader().is_ok())
+    };
     let has_left = || is_member(view, Subject::Broker(id)) == Some(false);
     view.known_brokers.contains(&id)
         && match presence(view, Subject::Broker(id)) {
@@ -230,7 +233,10 @@ const STANDSTILL: Duration = Duration::from_millis(4_900);
 /// Registrations don't matter, so a broker in migration mode isn't done. Neither is one without a controller.
 pub const ON_PLAIN_ZOOKEEPER: Signal<bool> = signal("ZooKeeper mode without the migration flag", |view, subject| {
     let mode = BROKER_MODE.read(view, subject)?;
-    measured(mode.upper_bound() == BrokerMode::Zookeeper && is_controlled_by(view, Control::Broker), mode.evidence)
+    measured(
+        mode.upper_bound() == BrokerMode::Zookeeper && is_controlled_by(view, Control::Broker).is_proven(),
+        mode.evidence,
+    )
 });
 
 /// In the rollback, in the rolling restart that is due.

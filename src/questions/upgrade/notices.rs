@@ -65,7 +65,7 @@ pub(crate) const OLD_ZOOKEEPER: Notice = Notice {
     id: "old-zookeeper",
     find: |view, _| {
         let has_config = upgrade_responses(view).ok().and_then(|(_, it)| it.zookeeper_has_config.result.as_ref().ok());
-        let came_with_3_4 = |node: &Subject| uses_zookeeper(view, *node) && running(view, *node) < (2, 4);
+        let came_with_3_4 = |node: &Subject| uses_zookeeper(view, *node).is_proven() && running(view, *node) < (2, 4);
         match has_config {
             Some(false) => {
                 warn("ZooKeeper is older than 3.5, which Kafka 3.9 doesn't support. Upgrade ZooKeeper first")

@@ -236,7 +236,7 @@ fn upgrade_progress(view: &ClusterView<'_>, node: Subject) -> Known<Progress> {
         return Ok(Progress::NotTaken);
     }
     let is_ready = match node {
-        Subject::Controller(id) if view.voters.contains(&id) => is_caught_up(view, id),
+        Subject::Controller(id) if view.voters.contains(&id) => is_caught_up(view, id).is_proven(),
         Subject::Broker(id) => {
             let registration = |log: LeaderLog<'_>| log.broker(id).map(|it| it.fenced || it.in_controlled_shutdown);
             view.log().ok().and_then(registration) != Some(true)

@@ -121,7 +121,7 @@ fn set_protocol(version: String) -> ConfigChange {
 fn prepare(view: &ClusterView<'_>, node: Subject) -> ConfigChange {
     let mut change = correct_settings(view, node);
     let has_protocol = configs(view, node).is_ok_and(|(configs, _)| is_set(configs, PROTOCOL_VERSION));
-    if uses_zookeeper(view, node) && !has_protocol {
+    if uses_zookeeper(view, node).is_proven() && !has_protocol {
         change.set.insert(PROTOCOL_VERSION, common_protocol(view));
     }
     change

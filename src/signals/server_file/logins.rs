@@ -72,7 +72,7 @@ fn is_provisioning(file: NextFile<'_, '_>) -> bool {
 }
 
 fn awaits_migration(file: NextFile<'_, '_>) -> bool {
-    file.view.live_leader().is_ok() && !is_migrated(file.view)
+    file.view.live_leader().is_ok() && !is_migrated(file.view).is_proven()
 }
 
 /// The file with which the node has started. Kafka reports the name of a line with a password, but not its value.

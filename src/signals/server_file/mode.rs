@@ -60,7 +60,7 @@ fn working_modes(file: NextFile<'_, '_>) -> Vec<Mode> {
         phase if phase.is_without_zookeeper() => vec![Mode::Controller, Mode::MigratingController, Mode::Combined],
         _ if !is_broker => vec![Mode::MigratingController],
         Phase::OnZookeeper => vec![Mode::Zookeeper],
-        Phase::Migrating if is_migrated(file.view) => vec![Mode::Migration, Mode::KraftBroker],
+        Phase::Migrating if is_migrated(file.view).is_proven() => vec![Mode::Migration, Mode::KraftBroker],
         _ => vec![Mode::Zookeeper, Mode::Migration],
     }
 }

@@ -35,7 +35,7 @@ pub(crate) struct ControllerList {
 /// `None` if the node has no list, or while the quorum has no leader, which other checks report.
 pub(crate) fn controller_list(view: &ClusterView<'_>, node: Subject) -> Known<Option<ControllerList>> {
     let Ok(leader) = view.live_leader() else { return Ok(None) };
-    if view.node(node).is_err() || node.id().is_some_and(|id| uses_plain_zookeeper(view, id)) {
+    if view.node(node).is_err() || node.id().is_some_and(|id| uses_plain_zookeeper(view, id).is_proven()) {
         return Ok(None);
     }
     let configs = match configs(view, node) {

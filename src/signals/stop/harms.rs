@@ -84,7 +84,7 @@ fn other_broker_is_down(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool
         // A person has given it up.
         Err(_) if view.declared.accepts(Waiver::BrokerAnswers) => measured(false, None),
         // It has been emptied to be removed.
-        Err(_) if HAS_REPLICAS.read(view, Subject::Broker(other)).is_ok_and(|it| !it.value) => measured(false, None),
+        Err(_) if HAS_REPLICAS.truth(view, Subject::Broker(other)).is_ruled_out() => measured(false, None),
         Err(_) if hangs(other) => harmful(format!("broker {other} isn't responding")),
         Err(_) => require_reached(view, other).and_then(|()| harmful(format!("broker {other} is down"))),
     }))
@@ -133,9 +133,10 @@ fn controller_needs_zookeeper(view: &ClusterView<'_>, id: NodeId) -> SignalResul
 /// A broker registers with the leader, which it finds through its list of voters. Only a dynamic quorum needs no list.
 fn broker_cant_register(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
     let broker = Subject::Broker(id);
-    let uses_quorum = BROKER_MODE.read(view, broker).is_ok_and(|mode| mode.upper_bound() >= BrokerMode::Migration);
+    let uses_quorum =
+        BROKER_MODE.satisfies(view, broker, |mode| mode.upper_bound() >= BrokerMode::Migration).is_proven();
     let (Ok(leader), true) = (view.live_leader(), uses_quorum) else { return measured(false, None) };
-    if CLUSTER_MATCH.is(ClusterMatch::Other).holds(view, Subject::Quorum).is_ok_and(|is_other| is_other.value) {
+    if CLUSTER_MATCH.is(ClusterMatch::Other).truth(view, Subject::Quorum).is_proven() {
         return harmful("it couldn't register again, because the controllers have another cluster id");
     }
     if leader.quorum_info.is_dynamic() {
@@ -153,11 +154,11 @@ fn broker_cant_register(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool
 
 /// A broker that starts drops the replicas of all topics that the controllers don't have.
 fn metadata_is_lost(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
-    if is_on_zookeeper(view, id) || !view.live_leader().is_ok_and(|leader| !leader.is_followed_by(id)) {
+    if is_on_zookeeper(view, id).is_proven() || !view.live_leader().is_ok_and(|leader| !leader.is_followed_by(id)) {
         return measured(false, None);
     }
     let reason = format!("the controllers have lost metadata, so it would {}", fate_of_stray_replicas(view, id));
-    if LOST_RECORDS.read(view, Subject::Broker(id)).is_ok_and(|lost| lost.value > 0) {
+    if LOST_RECORDS.satisfies(view, Subject::Broker(id), |lost| lost.value > 0).is_proven() {
         return harmful(reason);
     }
     let has_other_topics = TOPICS_ONLY_ON_BROKERS.at_least(1).holds(view, Subject::Quorum);
@@ -179,7 +180,7 @@ fn start_undoes_rollback(view: &ClusterView<'_>, id: NodeId) -> SignalResult<boo
     let (Err(without_quorum), Err(_)) = (&view.leader, view.controller(id)) else { return measured(false, None) };
     // Until the next step of the rollback, `/controller` still names the stopped controllers.
     let are_all_stopped = may_go_back(view) && presence(view, Subject::Controller(id)) != Presence::Hangs;
-    if are_all_stopped || !is_controlled_by(view, Control::Controllers) {
+    if are_all_stopped || !is_controlled_by(view, Control::Controllers).is_proven() {
         return unavailable(without_quorum.clone(), None);
     }
     measured(false, None)
@@ -194,7 +195,7 @@ fn voters_are_missing(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> 
     let stands_in = |other: NodeId| {
         let other = Subject::Controller(other);
         presence(view, other) == Presence::Hangs
-            && VOTER_FETCHES.read(view, other).is_ok_and(|fetches| fetches.value)
+            && VOTER_FETCHES.truth(view, other).is_proven()
             && !presence(view, Subject::Controller(id)).has_failed()
     };
     let counts = |other: &NodeId| *other != id && (view.controller(*other).is_ok() || stands_in(*other));
@@ -216,7 +217,7 @@ const WITHOUT_LEADER: &str = "the controllers have no leader";
 /// stable leader themselves.
 fn nobody_elects_leaders(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
     let (is_leaderless, reason) = match view.live_leader() {
-        Ok(_) if LEADER_UNCHANGED.read(view, Subject::Quorum).is_ok_and(|is_unchanged| !is_unchanged.value) => {
+        Ok(_) if LEADER_UNCHANGED.truth(view, Subject::Quorum).is_ruled_out() => {
             (measured(true, None), "the controllers have just elected another leader")
         }
         Ok(_) => return measured(false, None),
@@ -233,7 +234,7 @@ fn waits_for_quorum(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
         // The restart of a combined node can be what brings the leader back.
         Ok(mode) if mode.value == BrokerMode::Kraft => measured(!roles(view, id).is_combined(), None),
         // In migration mode, a broker is the active controller until Kafka migrates the metadata.
-        _ if is_controlled_by(view, Control::Broker) => measured(false, None),
+        _ if is_controlled_by(view, Control::Broker).is_proven() => measured(false, None),
         Ok(_) => measured(true, None),
         Err(unknown_mode) => Err(unknown_mode),
     }
@@ -328,10 +329,10 @@ fn may_be_in_dual_write(view: &ClusterView<'_>) -> bool {
 /// Controllers that lack the migration flag, although others have it or a broker uses ZooKeeper. Until the migration is
 /// finalized, their election would do that.
 pub(crate) fn controllers_without_flag(view: &ClusterView<'_>) -> Vec<NodeId> {
-    let is_finalized = POST_MIGRATION_OBSERVED.read(view, Subject::Quorum).is_ok_and(|observed| observed.value);
+    let is_finalized = POST_MIGRATION_OBSERVED.truth(view, Subject::Quorum).is_proven();
     let flag = |id: &NodeId| ZK_MIGRATION_READY.read(view, Subject::Controller(*id)).ok().map(|flag| flag.value);
     let needs_flag = !is_finalized
-        && (BROKER_ON_ZOOKEEPER.read(view, Subject::Quorum).is_ok_and(|on_zookeeper| on_zookeeper.value)
+        && (BROKER_ON_ZOOKEEPER.truth(view, Subject::Quorum).is_proven()
             || view.known_controllers.iter().any(|id| flag(id) == Some(true)));
     view.known_controllers.iter().copied().filter(|id| needs_flag && flag(id) == Some(false)).collect()
 }

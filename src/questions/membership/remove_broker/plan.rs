@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::facts::subject::{Subject, list};
+use crate::facts::truth::Truth;
 use crate::facts::view::ClusterView;
 use crate::facts::{Known, read_response, unknown};
 use crate::probe::node::CORDONED_LOG_DIRS;
@@ -127,15 +128,15 @@ pub(super) fn plan<'a>(view: &ClusterView<'a>, id: NodeId) -> Known<Outcome<'a>>
 }
 
 /// While a reassignment ends, a broker can still list both the old and the new replicas. So both probes count.
-pub(super) fn is_reassigning(view: &ClusterView<'_>) -> bool {
-    let mut views = [view].into_iter().chain(view.earlier.as_deref());
-    views.any(|view| REASSIGNMENTS.read(view, Subject::Cluster).is_ok_and(|count| count.value > 0))
+pub(super) fn is_reassigning(view: &ClusterView<'_>) -> Truth {
+    let views = [view].into_iter().chain(view.earlier.as_deref());
+    Truth::any(views.map(|view| REASSIGNMENTS.at_least(1).truth(view, Subject::Cluster)))
 }
 
 fn leaving_broker<'a>(view: &ClusterView<'a>, id: NodeId) -> Known<&'a LeavingBroker> {
     // Kafka's tool sends the same request first.
     REASSIGNMENTS.read(view, Subject::Cluster)?;
-    if is_reassigning(view) {
+    if is_reassigning(view).is_proven() {
         return unknown(ErrorKind::NotAsked, "partitions are being reassigned", None);
     }
     let node = view.brokers().find(|node| !node.leaving.was_skipped());

@@ -71,7 +71,7 @@ pub(crate) fn controllers_ready(view: &ClusterView<'_>, _: Subject) -> CauseStat
             }
             _ => {}
         }
-        if matches!(minor, Some(5 | 6)) && !is_caught_up(view, *id) {
+        if matches!(minor, Some(5 | 6)) && !is_caught_up(view, *id).is_proven() {
             return confirm(*id, "doesn't fetch from the leader");
         }
     }
@@ -113,7 +113,7 @@ pub(crate) fn a_broker_registered(view: &ClusterView<'_>, _: Subject) -> CauseSt
 }
 
 fn brokers_behind(view: &ClusterView<'_>) -> Vec<NodeId> {
-    view.known_brokers.iter().copied().filter(|id| uses_plain_zookeeper(view, *id)).collect()
+    view.known_brokers.iter().copied().filter(|id| uses_plain_zookeeper(view, *id).is_proven()).collect()
 }
 
 pub(crate) fn brokers_flagged(view: &ClusterView<'_>, _: Subject) -> CauseStatus {
@@ -131,7 +131,7 @@ pub(crate) fn brokers_flagged(view: &ClusterView<'_>, _: Subject) -> CauseStatus
 }
 
 fn is_registered(view: &ClusterView<'_>, id: NodeId) -> bool {
-    view.log().is_ok_and(|log| log.broker(id).is_some_and(|broker| broker.migrating))
+    view.log_shows(|log| log.broker(id).is_some_and(|broker| broker.migrating)).is_proven()
 }
 
 fn in_migration(view: &ClusterView<'_>) -> Vec<NodeId> {

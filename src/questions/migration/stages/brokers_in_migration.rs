@@ -238,16 +238,14 @@ pub static ENTER_MIGRATION: Step = Step {
 
 /// Whether it is easier to format the controllers again than to restart most brokers.
 fn differ_from_most_brokers(view: &ClusterView<'_>) -> bool {
-    let differs = |id: &&NodeId| {
-        PROTOCOL_MATCHES_CONTROLLERS.read(view, Subject::Broker(**id)).is_ok_and(|matches| !matches.value)
-    };
+    let differs = |id: &&NodeId| PROTOCOL_MATCHES_CONTROLLERS.truth(view, Subject::Broker(**id)).is_ruled_out();
     let differing = view.known_brokers.iter().filter(differs).count();
     differing * 2 > view.known_brokers.len()
-        && is_one_cluster(view)
+        && is_one_cluster(view).is_proven()
         && (NO_BROKER_IN_MIGRATION.holds)(view, Subject::Quorum).is_ok_and(|holds| holds.value)
 }
 
 /// A broker exits if its protocol version is above its release.
 fn is_level_too_new(view: &ClusterView<'_>) -> bool {
-    metadata_version(view).is_some_and(|level| is_above_a_release(view, Release::of_level(level).minor()))
+    metadata_version(view).is_some_and(|level| is_above_a_release(view, Release::of_level(level).minor()).is_proven())
 }

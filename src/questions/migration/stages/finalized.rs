@@ -75,7 +75,7 @@ const FINALIZE_AFTER_SOAK: Remedy = Remedy {
 .unless(&[Alternative { only_where: any_controller_lacks_flag, remedy: FINISH_FINALIZING }]);
 
 fn any_controller_lacks_flag(view: &ClusterView<'_>) -> bool {
-    Controllers.resolve(view).into_iter().any(|node| ZK_MIGRATION_READY.read(view, node).is_ok_and(|flag| !flag.value))
+    Controllers.resolve(view).into_iter().any(|node| ZK_MIGRATION_READY.truth(view, node).is_ruled_out())
 }
 
 pub(crate) const CONTROLLER_FLAG_OFF: Check = check(Definition {
