@@ -25,10 +25,11 @@ use crate::kafka::server_properties::edit::Edit;
 use crate::kafka::server_properties::settings::Settings;
 use crate::probe::snapshot::Waiver;
 
-/// What to do about a failed check or a danger. One id has one meaning, whatever needs the remedy.
+/// What to do about a failed check or a danger. Scripts read the id, and the planner reads the kind.
 #[derive(Debug, Clone, Copy)]
 pub struct Remedy {
     pub id: &'static str,
+    pub kind: RemedyKind,
     /// A template. `render/advice.rs` lists the placeholders.
     pub advice: &'static str,
     pub soak: Option<Soak>,
@@ -47,6 +48,8 @@ pub struct Remedy {
     /// In the order in which they must run.
     pub commands: Option<fn(&ClusterView<'_>, Subject) -> Vec<ToolCommand>>,
     pub cautions: Option<FindCautions>,
+    /// For commands and cautions that result from one costly calculation.
+    pub procedure: Option<FindProcedure>,
     /// The question whose answer continues the advice. It gets the node if there is exactly one.
     pub refers_to: Option<fn(Option<Subject>) -> Question>,
     /// The first of these that applies replaces this remedy, which wouldn't help before.
@@ -55,10 +58,37 @@ pub struct Remedy {
 
 type FindCautions = fn(&ClusterView<'_>, &[Subject]) -> Vec<Caution>;
 
+type FindProcedure = fn(&ClusterView<'_>, Subject) -> (Vec<ToolCommand>, Vec<Caution>);
+
+/// What a remedy does, as far as its place in the advice depends on it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum RemedyKind {
+    /// Makes all other repairs premature.
+    Exclusive,
+    /// Comes before every repair that needs ZooKeeper.
+    StartZookeeper,
+    /// A restart that doesn't wait for nodes that are down.
+    UrgentRestart,
+    /// Brings back a node that has failed.
+    Start,
+    /// Like `Start`, for the last copy of a partition. If its disk is lost, a rescue replaces the start.
+    StartWithDisk,
+    /// A restart that a rollback would have to undo.
+    RestartInKraft,
+    /// A restart with another release.
+    Install,
+    /// Puts off a restart until other repairs have made it harmless.
+    Wait,
+    /// Only points to the question that comes first.
+    Referral,
+    Other,
+}
+
 impl Remedy {
     pub(crate) const fn new(id: &'static str, advice: &'static str) -> Self {
         Self {
             id,
+            kind: RemedyKind::Other,
             advice,
             soak: None,
             on: Targets::Failing,
@@ -71,6 +101,7 @@ impl Remedy {
             config: None,
             commands: None,
             cautions: None,
+            procedure: None,
             refers_to: None,
             unless: &[],
         }
@@ -79,6 +110,20 @@ impl Remedy {
     /// For the fix of a problem that needs no separate action.
     pub(crate) const fn fix(advice: &'static str) -> Self {
         Self::new("solve-problem", advice)
+    }
+
+    pub(crate) const fn kind(self, kind: RemedyKind) -> Self {
+        Self { kind, ..self }
+    }
+
+    /// The same remedy with the text for another situation.
+    pub(crate) const fn worded(self, advice: &'static str) -> Self {
+        Self { advice, ..self }
+    }
+
+    /// This remedy, or the first alternative that applies.
+    pub(crate) fn for_cluster(&self, view: &ClusterView<'_>) -> &Self {
+        self.unless.iter().find(|it| (it.only_where)(view)).map_or(self, |it| &it.remedy)
     }
 
     pub(crate) const fn on(self, on: Targets) -> Self {

@@ -14,11 +14,11 @@ use crate::checks::manual_steps::{
     REPLICATION, STATE, STATUS, TOPICS, ZOOKEEPER_BROKERS,
 };
 use crate::checks::question::Question;
-use crate::checks::remedies::Remedy;
 use crate::checks::remedies::shared::{
     CHECK_ADDRESSES, CHECK_BROKER, CHECK_QUORUM, CHECK_VOTER, CONNECT_CONTROLLERS, GIVE_UP_CONTROLLERS, RESTART_LEADER,
     START_NODE, START_ZOOKEEPER, finish_removal,
 };
+use crate::checks::remedies::{Remedy, RemedyKind};
 use crate::checks::scope::Scope::{Cluster, ExpectedBrokers, ExpectedControllers, KnownBrokers, Quorum, Voters};
 use crate::checks::shared::causes::{NO_VOTE, REGISTRATION_REMAINS};
 use crate::checks::shared::root_causes::{
@@ -358,6 +358,7 @@ pub(crate) const MAY_RESTART: Check = check(Definition {
     source: "Metadata: IsrNodes; min.insync.replicas; DescribeQuorum",
     manual_steps: &[TOPICS, REPLICATION],
     remedy: Remedy::new("wait-to-restart", "Don't restart {nodes} yet. {question} shows what must be done first.")
+        .kind(RemedyKind::Wait)
         .refers_to(|_| Question::status()),
 })
 .symptom_of(&[BROKER_FOLLOWS_QUORUM, BROKER_GETS_METADATA, LEADER_OBEYS]);

@@ -73,6 +73,8 @@ pub struct Step {
     pub way_out: Option<WayOut>,
     /// How the step starts a node. `None` if the node keeps its mode.
     pub mode: fn(&ClusterView<'_>) -> Option<Mode>,
+    /// How a stopped node starts during the step. `None` if the step doesn't change its file.
+    pub start: Option<&'static Remedy>,
 }
 
 /// Only a harm of the step itself closes its gate. A node that is down only counts if a check needs it, and no
@@ -113,6 +115,7 @@ impl Step {
             turn: None,
             way_out: None,
             mode: |_| None,
+            start: None,
         }
     }
 

@@ -7,8 +7,9 @@ use crate::checks::scope::Scope;
 use crate::checks::step::{Stage, Step};
 use crate::checks::{Check, documentation};
 use crate::engine::addendum::Addendum;
-use crate::engine::check_result::evaluate_subject;
+use crate::engine::check_result::{CheckResult, evaluate_subject};
 use crate::engine::evaluator::Evaluator;
+use crate::engine::outages::Outage;
 use crate::facts::proposal::{Proposal, Stop};
 use crate::facts::roles::roles;
 use crate::facts::subject::{Member, Subject, dedup_nodes};
@@ -28,8 +29,8 @@ pub struct Gate {
     pub steps: Steps,
     /// What the operator must do. Only called if the gate is open.
     pub(crate) actions: fn(&GateQuery<'_>) -> Vec<Action>,
-    /// What the operator must do if the gate is closed or done. Gets the remedies of the failed checks.
-    pub(crate) other_actions: fn(&GateQuery<'_>, Verdict, Vec<Action>) -> Vec<Action>,
+    /// What the operator must do if the gate is closed or done. Without it, the failed checks decide.
+    pub(crate) other_actions: Option<fn(&GateQuery<'_>, Refusal<'_>) -> Vec<Action>>,
     pub parameter: Parameter,
     pub depth: Depth,
     /// The chapter of Kafka's documentation about the step.
@@ -102,6 +103,16 @@ pub struct GateQuery<'a> {
     pub(crate) evaluator: Evaluator<'a>,
 }
 
+/// Why a gate isn't open.
+#[derive(Clone, Copy)]
+pub(crate) struct Refusal<'a> {
+    pub(crate) verdict: Verdict,
+    pub(crate) results: &'a [CheckResult],
+    pub(crate) outages: &'a [Outage],
+    /// False while it is the turn of another node.
+    pub(crate) is_next: bool,
+}
+
 impl Gate {
     /// A gate for the whole cluster.
     pub const fn new(id: &'static str, steps: Steps, actions: fn(&GateQuery<'_>) -> Vec<Action>) -> Self {
@@ -109,7 +120,7 @@ impl Gate {
             id,
             steps,
             actions,
-            other_actions: |_, _, remedies| remedies,
+            other_actions: None,
             parameter: Parameter::None,
             depth: Depth::Health,
             documentation: documentation::OPERATIONS,

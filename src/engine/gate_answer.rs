@@ -16,7 +16,7 @@ use crate::engine::advice::rounds::{Rounds, restarting};
 use crate::engine::check_result::evaluate_subject;
 use crate::engine::conclusion::{Case, Inquiry, Judgement, Permit, conclude};
 use crate::engine::coverage::Coverage;
-use crate::engine::gate::{Arguments, GateQuery};
+use crate::engine::gate::{Arguments, GateQuery, Refusal};
 use crate::engine::gate_answer::evaluation::GateEvaluation;
 use crate::engine::gate_answer::server_file::{
     add_unknown_logins, not_tried_with_file, not_tried_without_file, tried_file,
@@ -204,12 +204,15 @@ impl Inquiry for GateInquiry<'_> {
     }
 
     fn advise(&self, case: &Case<'_>, _: &Judgement) -> Vec<Action> {
-        let repairs = match self.verdict {
-            Verdict::Complete => return self.steps(),
-            _ if self.verdict == Verdict::Done || !self.is_next => Vec::new(),
-            verdict => actions_while_closed(self.query, verdict, &case.results, &case.outages),
+        if self.verdict == Verdict::Complete {
+            return self.steps();
+        }
+        let refusal =
+            Refusal { verdict: self.verdict, results: &case.results, outages: &case.outages, is_next: self.is_next };
+        let mut actions = match self.query.gate.other_actions {
+            Some(plan) => plan(self.query, refusal),
+            None => actions_while_closed(self.query, refusal, |_| true),
         };
-        let mut actions = (self.query.gate.other_actions)(self.query, self.verdict, repairs);
         actions.extend(add_unknown_logins(case.view(), &case.results));
         if self.verdict != Verdict::Done && case.view().any_response() {
             actions.extend(accept_risks(case.question.clone(), &case.results, case.view()));

@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 use crate::checks::Severity;
 use crate::checks::certificates::CERTIFICATES_VALID;
 use crate::checks::guards::{OTHER_CLUSTER, SEPARATE_QUORUMS};
+use crate::checks::remedies::RemedyKind;
 use crate::checks::remedies::outages::{
     CHECK_METRICS_ENDPOINT, CORRECT_ID_OF_ADDRESS, NAME_BROKER_ADDRESSES, REACH_CONTROLLER_PORT, SEPARATE_ADDRESSES,
     START,
 };
-use crate::checks::remedies::shared::START_ZOOKEEPER;
 use crate::engine::check_result::CheckResult;
 use crate::engine::outages::{Outage, outages_explain};
 use crate::engine::safe_remedy::fix;
@@ -52,7 +52,8 @@ pub(crate) fn find_problems(
     }
     // A silent ZooKeeper prevents the repair of the other problems.
     if !problems.is_empty() {
-        let of_zookeeper = results.iter().filter(|it| it.check.remedy.id == START_ZOOKEEPER.id && it.closes_gate());
+        let of_zookeeper =
+            results.iter().filter(|it| it.check.remedy.kind == RemedyKind::StartZookeeper && it.closes_gate());
         let silent = of_zookeeper.filter(|it| it.error_kind() == Some(ErrorKind::ZookeeperFailed));
         for problem in silent.filter_map(|result| unknown_problem(result, &[], view)) {
             add(&mut problems, problem);

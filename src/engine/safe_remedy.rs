@@ -23,9 +23,7 @@ pub(crate) struct ChosenRemedy {
 pub(crate) fn safe_remedy(result: &CheckResult, view: &ClusterView<'_>) -> ChosenRemedy {
     let CheckResult { finding, check, .. } = result;
     let cheaper = check.cheaper.as_ref().filter(|cheaper| (cheaper.only_where)(view));
-    let remedy = cheaper.map_or(&check.remedy, |cheaper| &cheaper.remedy);
-    let alternative = remedy.unless.iter().find(|it| (it.only_where)(view));
-    let remedy = alternative.map_or(remedy, |it| &it.remedy);
+    let remedy = cheaper.map_or(&check.remedy, |cheaper| &cheaper.remedy).for_cluster(view);
     if !remedy.deletes_data || !has_kraft_broker(view) && is_one_cluster(view).is_proven() {
         ChosenRemedy { remedy, explain: finding.id, subject: finding.subject }
     } else {
@@ -36,7 +34,7 @@ pub(crate) fn safe_remedy(result: &CheckResult, view: &ClusterView<'_>) -> Chose
 /// The fix of a problem. Only the actions of a report have a configuration and commands.
 pub(crate) fn fix(result: &CheckResult, view: &ClusterView<'_>) -> Action {
     let ChosenRemedy { remedy, subject, .. } = safe_remedy(result, view);
-    Action::new(&Remedy { config: None, commands: None, ..*remedy }, &subject.as_nodes(), view)
+    Action::new(&Remedy { config: None, commands: None, procedure: None, ..*remedy }, &subject.as_nodes(), view)
 }
 
 /// Such a broker loses its replicas with the controllers' data, also if it is down now.

@@ -3,7 +3,7 @@
 use crate::checks::question::Question;
 use crate::checks::remedies::caution::{Caution, Phrase, When};
 use crate::checks::remedies::tool_command::ToolCommand;
-use crate::checks::remedies::{ConfigChange, Pace, Remedy, Soak};
+use crate::checks::remedies::{ConfigChange, Pace, Remedy, RemedyKind, Soak};
 use crate::checks::scope::Scope;
 use crate::facts::subject::{Subject, count_nodes, dedup_nodes};
 use crate::facts::view::ClusterView;
@@ -13,6 +13,7 @@ use crate::probe::snapshot::{Endpoint, ErrorKind, Waiver};
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Action {
     pub id: &'static str,
+    pub kind: RemedyKind,
     /// In the order in which the nodes must be restarted. A combined node occurs once.
     pub nodes: Vec<Subject>,
     /// For nodes whose ids are unknown.
@@ -68,6 +69,7 @@ impl Action {
     pub(crate) fn plain(remedy: &Remedy) -> Self {
         Self {
             id: remedy.id,
+            kind: remedy.kind,
             nodes: Vec::new(),
             addresses: Vec::new(),
             explain: remedy.id,
@@ -98,11 +100,14 @@ impl Action {
         let subject = first.unwrap_or(Subject::Cluster);
         let mut nodes = roles.to_vec();
         dedup_nodes(&mut nodes);
+        let (mut commands, mut cautions) = remedy.procedure.map(|find| find(view, subject)).unwrap_or_default();
+        commands.extend(remedy.commands.into_iter().flat_map(|find| find(view, subject)));
+        cautions.extend(remedy.cautions.into_iter().flat_map(|find| find(view, roles)));
         Self {
             nodes,
             config: remedy.config.zip(first).map(|(config, node)| config(view, node)),
-            commands: remedy.commands.map(|commands| commands(view, subject)).unwrap_or_default(),
-            cautions: remedy.cautions.map(|cautions| cautions(view, roles)).unwrap_or_default(),
+            commands,
+            cautions,
             refers_to: remedy.refers_to.map(|question| question(only)),
             names: Names {
                 roles: roles.to_vec(),

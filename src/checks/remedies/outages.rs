@@ -6,36 +6,34 @@ use crate::checks::remedies::shared::{START_NODE, START_ZOOKEEPER};
 use crate::checks::remedies::zookeeper::zookeeper_shell;
 use crate::checks::remedies::{Pace, Remedy};
 
-pub(crate) const START: Remedy = Remedy::new(START_NODE.id, "Start {nodes} before you restart another node.");
+pub(crate) const START: Remedy = START_NODE.worded("Start {nodes} before you restart another node.");
 
 /// A broker that starts in KRaft mode before the metadata migration drops its replicas.
-pub(crate) const START_IN_MIGRATION_MODE: Remedy = Remedy::new(
-    START_NODE.id,
+pub(crate) const START_IN_MIGRATION_MODE: Remedy = START_NODE.worded(
     "Start {nodes} in migration mode, not in KRaft mode, because Kafka has not migrated the metadata. Don't delete \
      directories that end in -stray or -delete. Wait until all replicas are in sync before you restart another node.",
 );
 
-pub(crate) const START_OR_REMOVE: Remedy =
-    Remedy::new(START_NODE.id, "Start {nodes}, or finish its removal with {question}. It has no replicas.")
-        .refers_to(|node| Question::gate("remove-broker").about_id(node));
+pub(crate) const START_OR_REMOVE: Remedy = START_NODE
+    .worded("Start {nodes}, or finish its removal with {question}. It has no replicas.")
+    .refers_to(|node| Question::gate("remove-broker").about_id(node));
 
-pub(crate) const RESTART_HANGING_NODE: Remedy =
-    Remedy::new(START_NODE.id, "Check or restart {nodes} before you restart another node.")
-        .when(When::Hanging)
-        .stops(Pace::InTurn);
+pub(crate) const RESTART_HANGING_NODE: Remedy = START_NODE
+    .worded("Check or restart {nodes} before you restart another node.")
+    .when(When::Hanging)
+    .stops(Pace::InTurn);
 
 pub(crate) const RESTART_HANGING_NODES: Remedy =
     Remedy { advice: "Check {nodes}. If a restart is necessary, {restart}.", ..RESTART_HANGING_NODE };
 
 /// For controllers whose ids are unknown.
 pub(crate) const START_ADDRESS: Remedy =
-    Remedy::new(START_NODE.id, "Start the controller at {addresses} before any other node.");
+    START_NODE.worded("Start the controller at {addresses} before any other node.");
 
 pub(crate) const START_ADDRESSES: Remedy =
-    Remedy::new(START_NODE.id, "Start the controllers at {addresses} before any other node.");
+    START_NODE.worded("Start the controllers at {addresses} before any other node.");
 
-pub(crate) const CHECK_SILENT_ZOOKEEPER: Remedy = Remedy::new(
-    START_ZOOKEEPER.id,
+pub(crate) const CHECK_SILENT_ZOOKEEPER: Remedy = START_ZOOKEEPER.worded(
     "Check ZooKeeper first. Start its servers that are down, and restart those that hang, until they have a majority.",
 )
 .when(When::Hanging);

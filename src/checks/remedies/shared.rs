@@ -5,7 +5,7 @@ use crate::checks::remedies::caution::{Caution, When};
 use crate::checks::remedies::commands::{format_storage, keep_min_isr};
 use crate::checks::remedies::config_changes::{enter_migration_mode, restore_migration_flag};
 use crate::checks::remedies::zookeeper::{WITH_MISSING_ZNODES, WITH_RESTORED_ZOOKEEPER, WITH_UNSTORABLE};
-use crate::checks::remedies::{Alternative, Pace, Remedy, Targets};
+use crate::checks::remedies::{Alternative, Pace, Remedy, RemedyKind, Targets};
 use crate::facts::control::must_give_up_controllers;
 
 pub(crate) const CHECK_ADDRESSES: Remedy =
@@ -14,12 +14,15 @@ pub(crate) const CHECK_ADDRESSES: Remedy =
 pub(crate) const START_ZOOKEEPER: Remedy = Remedy::new(
     "start-zookeeper",
     "Start ZooKeeper before you restart a node. If ZooKeeper is running, set its address with --zookeeper.",
-);
+)
+.kind(RemedyKind::StartZookeeper);
 
-pub(crate) const START_NODE: Remedy = Remedy::new("start-node", "Bring {nodes} back before you restart another node.");
+pub(crate) const START_NODE: Remedy =
+    Remedy::new("start-node", "Bring {nodes} back before you restart another node.").kind(RemedyKind::Start);
 
 pub(crate) const KEEP_DISK: Remedy =
     Remedy::new("keep-disk", "Start {nodes} with its disk, and wait until the other replicas are in sync.")
+        .kind(RemedyKind::StartWithDisk)
         .when(When::DiskIntact)
         .cautions(|_, _| vec![Caution::new("read-lost-disk", ELECT_OTHERS_FIRST).when(When::DiskLost)]);
 
@@ -86,6 +89,7 @@ pub(crate) const RESTART_WITH_FLAG: Remedy = Remedy::new(
     "Restart {nodes} with the migration flag and {config}{in_turn}. Do this now, because an election can end the \
      migration.",
 )
+.kind(RemedyKind::UrgentRestart)
 .stops(Pace::LeaderLast)
 .config(restore_migration_flag);
 

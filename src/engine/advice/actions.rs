@@ -1,7 +1,7 @@
 //! Turns the remedies of failed checks into actions, and names the gates to ask first.
 
 use crate::checks::question::Question;
-use crate::checks::remedies::{ConfigChange, Remedy, Targets};
+use crate::checks::remedies::{ConfigChange, Remedy, RemedyKind, Targets};
 use crate::checks::scope::Scope;
 use crate::engine::check_result::CheckResult;
 use crate::engine::problems::add_new;
@@ -37,9 +37,22 @@ pub(crate) fn merge_remedies<'a>(
     results: impl Iterator<Item = &'a CheckResult>,
     view: &ClusterView<'_>,
 ) -> Vec<Action> {
+    merge_chosen(results, &|usual| usual, view)
+}
+
+/// Gets the usual remedy of a check, and returns the one for this question.
+pub(crate) type ChooseRemedy<'a> = &'a dyn Fn(&'static Remedy) -> &'static Remedy;
+
+pub(crate) fn merge_chosen<'a>(
+    results: impl Iterator<Item = &'a CheckResult>,
+    choose: ChooseRemedy<'_>,
+    view: &ClusterView<'_>,
+) -> Vec<Action> {
+    let (exclusive, others): (Vec<_>, Vec<_>) = results.partition(|it| it.check.remedy.kind == RemedyKind::Exclusive);
     let mut groups: Vec<Group> = Vec::new();
-    for result in results {
-        let chosen = safe_remedy(result, view);
+    for result in if exclusive.is_empty() { others } else { exclusive } {
+        let usual = safe_remedy(result, view);
+        let chosen = ChosenRemedy { remedy: choose(usual.remedy), ..usual };
         let remedy = chosen.remedy;
         let nodes = targets(chosen.subject, remedy, view);
         let config = remedy.config.zip(nodes.first()).map(|(config, node)| config(view, *node));

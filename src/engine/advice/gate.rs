@@ -1,15 +1,15 @@
 //! The advice of a gate: the steps that remain, and what opens it.
 
-use crate::checks::remedies::Remedy;
+use crate::checks::remedies::{Remedy, RemedyKind};
 use crate::checks::shared::{MAY_RESTART, ZOOKEEPER_RUNS};
 use crate::checks::step::Stage;
 use crate::checks::{Check, Failure};
-use crate::engine::advice::actions::merge_remedies;
+use crate::engine::advice::actions::{ChooseRemedy, merge_chosen, merge_remedies};
 use crate::engine::advice::plan::{before_restart, failures, next_actions};
 use crate::engine::advice::recovery::{after_zookeeper, start_nodes};
 use crate::engine::advice::stage_order::advise_in_order;
 use crate::engine::check_result::{CheckResult, evaluate_subject};
-use crate::engine::gate::{GateQuery, Parameter};
+use crate::engine::gate::{GateQuery, Parameter, Refusal};
 use crate::engine::outages::{Outage, outages};
 use crate::engine::problems::dangers;
 use crate::facts::control::may_go_back;
@@ -20,6 +20,10 @@ use crate::report::action::Action;
 
 /// The remedies of the checks in `done` that still fail, for all nodes or only for the one in the question.
 pub(crate) fn remaining_actions(query: &GateQuery<'_>) -> Vec<Action> {
+    remaining_actions_as(query, &|usual| usual)
+}
+
+pub(crate) fn remaining_actions_as(query: &GateQuery<'_>, choose: ChooseRemedy<'_>) -> Vec<Action> {
     let results = match query.node() {
         Some(node) => {
             let checks = query.step.done.iter().filter(|check| check.scope.includes(node));
@@ -27,18 +31,22 @@ pub(crate) fn remaining_actions(query: &GateQuery<'_>) -> Vec<Action> {
         }
         None => query.evaluator.results(query.step.done),
     };
-    merge_remedies(failures(&results), query.view())
+    merge_chosen(failures(&results), choose, query.view())
 }
 
+/// Plans the remedies of the checks that `is_due` selects.
 pub(crate) fn actions_while_closed(
     query: &GateQuery<'_>,
-    verdict: Verdict,
-    results: &[CheckResult],
-    outages: &[Outage],
+    refusal: Refusal<'_>,
+    is_due: impl Fn(&Check) -> bool,
 ) -> Vec<Action> {
+    let Refusal { verdict, results, outages, is_next } = refusal;
+    if verdict == Verdict::Done || !is_next {
+        return Vec::new();
+    }
     let view = query.view();
     let after = query.step.after;
-    let in_order = results.iter().filter(|it| !is_step_out_of_order(it.check, after));
+    let in_order = results.iter().filter(|it| is_due(it.check) && !is_step_out_of_order(it.check, after));
     let results: Vec<CheckResult> = in_order.cloned().collect();
     match query.gate.parameter {
         // The question is only about these nodes, so the advice doesn't repair the rest of the cluster.
@@ -46,7 +54,7 @@ pub(crate) fn actions_while_closed(
         Parameter::Nodes if outages.iter().any(Outage::has_stopped) && may_go_back(view) => {
             next_actions(&results, outages, view)
         }
-        Parameter::Nodes => after_starts(before_restart(&results, view), view),
+        Parameter::Nodes => towards_restart(&results, view),
         _ if after.is_some() => advise_in_order(after, true, &results, outages, &query.evaluator),
         _ if query.step.way_out.is_some() && view.any_response() => next_actions(&results, &[], view),
         _ => next_actions(&results, outages, view),
@@ -54,24 +62,25 @@ pub(crate) fn actions_while_closed(
 }
 
 /// Replaces the referral to `status` once the earlier actions name the reason.
-const ASK_AGAIN: Remedy = Remedy::new(MAY_RESTART.remedy.id, "Ask again before you restart {nodes}.");
+const ASK_AGAIN: Remedy =
+    Remedy { refers_to: None, ..MAY_RESTART.remedy.worded("Ask again before you restart {nodes}.") };
 
 /// Other nodes that have stopped are the usual reason to wait with a restart.
-fn after_starts(mut actions: Vec<Action>, view: &ClusterView<'_>) -> Vec<Action> {
+fn towards_restart(results: &[CheckResult], view: &ClusterView<'_>) -> Vec<Action> {
     let is_other =
         |outage: &Outage| outage.node.and_then(Subject::id).is_none_or(|id| !view.proposal.stop.includes(id));
     let stopped: Vec<Outage> = outages(view).into_iter().filter(|it| it.has_stopped() && is_other(it)).collect();
-    let must_wait = actions.iter().any(|action| action.id == ASK_AGAIN.id);
+    let must_wait = failures(results).any(|it| it.check.remedy.kind == RemedyKind::Wait);
     // Without the ids of the controllers, the answer is unknown, and no check has advice.
-    let lacks_controllers = actions.is_empty() && stopped.iter().any(|outage| outage.is_unnamed_controller);
+    let lacks_controllers =
+        failures(results).next().is_none() && stopped.iter().any(|outage| outage.is_unnamed_controller);
     let is_reason = !stopped.is_empty() && (must_wait || lacks_controllers);
     let starts = if is_reason { start_nodes(&stopped, view) } else { Vec::new() };
     if starts.is_empty() {
-        return actions;
+        return before_restart(results, &|usual| usual, view);
     }
-    for wait in actions.iter_mut().filter(|action| action.id == ASK_AGAIN.id) {
-        *wait = Action::new(&ASK_AGAIN, &wait.nodes, view).solving(MAY_RESTART.id);
-    }
+    let actions =
+        before_restart(results, &|usual| if usual.kind == RemedyKind::Wait { &ASK_AGAIN } else { usual }, view);
     let zookeeper = evaluate_subject(&ZOOKEEPER_RUNS, view, Subject::Cluster);
     [after_zookeeper(starts, &[zookeeper], view), actions].concat()
 }

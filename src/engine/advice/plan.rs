@@ -5,10 +5,9 @@ use crate::checks::cause::DriverCondition;
 use crate::checks::health::partitions::NO_OFFLINE_PARTITION;
 use crate::checks::question::Question;
 use crate::checks::remedies::caution::Caution;
-use crate::checks::remedies::shared::{KEEP_DISK, RESTART_WITH_FLAG};
-use crate::checks::remedies::{Pace, rescue};
-use crate::checks::shared::MAY_RESTART;
-use crate::engine::advice::actions::{gate_restart, merge_remedies};
+use crate::checks::remedies::shared::RESTART_WITH_FLAG;
+use crate::checks::remedies::{Pace, RemedyKind, rescue};
+use crate::engine::advice::actions::{ChooseRemedy, gate_restart, merge_chosen, merge_remedies};
 use crate::engine::advice::recovery::{after_zookeeper, start_nodes};
 use crate::engine::check_result::CheckResult;
 use crate::engine::outages::{Outage, outages_explain};
@@ -66,7 +65,7 @@ pub(crate) fn urgent_actions(
 
 fn rescues(results: &[CheckResult], view: &ClusterView<'_>) -> Vec<Action> {
     // While a danger has other remedies, the metadata that the brokers report might be wrong.
-    if dangers(results).any(|danger| danger.check.remedy.id != KEEP_DISK.id) {
+    if dangers(results).any(|danger| danger.check.remedy.kind != RemedyKind::StartWithDisk) {
         return Vec::new();
     }
     let solves = vec![NO_OFFLINE_PARTITION];
@@ -91,7 +90,7 @@ fn restore_health(results: &[CheckResult], outages: &[Outage], view: &ClusterVie
 fn is_pressing(failure: &CheckResult, outages: &[Outage], view: &ClusterView<'_>) -> bool {
     let is_critical = failure.check.severity() == Some(Severity::Critical);
     let is_unexplained = is_critical && !outages_explain(outages, failure.check, view);
-    is_unexplained || failure.check.remedy.id == RESTART_WITH_FLAG.id
+    is_unexplained || failure.check.remedy.kind == RemedyKind::UrgentRestart
 }
 
 /// Without a leader, the next election decides whether the migration ends.
@@ -118,10 +117,10 @@ pub(crate) fn due_steps(results: &[CheckResult], view: &ClusterView<'_>) -> Vec<
 }
 
 /// For a question about the restart of some nodes. The restart that cures a cause needs its own permission.
-pub(crate) fn before_restart(results: &[CheckResult], view: &ClusterView<'_>) -> Vec<Action> {
+pub(crate) fn before_restart(results: &[CheckResult], choose: ChooseRemedy<'_>, view: &ClusterView<'_>) -> Vec<Action> {
     let (causes, others): (Vec<_>, Vec<_>) = failures(results).partition(|it| is_cause(it.check, results));
     let cures = restarts_first(merge_remedies(causes.into_iter(), view), view);
-    [cures, merge_remedies(others.into_iter(), view)].concat()
+    [cures, merge_chosen(others.into_iter(), choose, view)].concat()
 }
 
 fn has_driver_condition(result: &CheckResult) -> bool {
@@ -132,7 +131,7 @@ fn has_driver_condition(result: &CheckResult) -> bool {
 pub(crate) fn failures(results: &[CheckResult]) -> impl Iterator<Item = &CheckResult> {
     let failed = results.iter().filter(|it| it.has_failed());
     failed.filter(|it| {
-        !is_symptom(it.check, results) || it.check.id == MAY_RESTART.id && !must_restart_anyway(it, results)
+        !is_symptom(it.check, results) || it.check.remedy.kind == RemedyKind::Wait && !must_restart_anyway(it, results)
     })
 }
 

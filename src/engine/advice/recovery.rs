@@ -6,8 +6,8 @@ use crate::checks::remedies::outages::{
     RESTART_HANGING_NODES, START, START_ADDRESS, START_ADDRESSES, START_IN_MIGRATION_MODE, START_OR_REMOVE,
 };
 use crate::checks::remedies::shared::{GIVE_UP_CONTROLLERS, START_ZOOKEEPER};
-use crate::checks::remedies::{Pace, Remedy};
-use crate::engine::advice::start_obstacles::{needs_its_disk, obstacles, without_controllers};
+use crate::checks::remedies::{Pace, Remedy, RemedyKind};
+use crate::engine::advice::start_obstacles::{need_their_disks, obstacles, without_controllers};
 use crate::engine::check_result::CheckResult;
 use crate::engine::outages::Outage;
 use crate::engine::problems::add_new;
@@ -39,6 +39,19 @@ pub(crate) fn start_nodes(outages: &[Outage], view: &ClusterView<'_>) -> Vec<Act
     actions
 }
 
+/// Says nothing about the controllers. The brokers keep their files.
+pub(crate) fn start_brokers(outages: &[Outage], view: &ClusterView<'_>) -> Option<Action> {
+    let must_start = |outage: &&Outage| outage.is_down() && may_start(outage, true, view);
+    start_by_id(&outages.iter().filter(must_start).collect::<Vec<_>>(), view)
+}
+
+/// The start that a step prescribes, with the usual cautions.
+pub(crate) fn start_as(remedy: &Remedy, node: Subject, view: &ClusterView<'_>) -> Action {
+    let action = Action::new(remedy.for_cluster(view), &[node], view);
+    let when = need_their_disks(&[node], view).then_some(When::DiskIntact);
+    Action { when, ..action.with_cautions(obstacles(&[node], view.proposal.mode, view)) }
+}
+
 fn may_start(outage: &Outage, may_go_back: bool, view: &ClusterView<'_>) -> bool {
     if is_controller(outage) {
         // In a rollback, a broker that is restarting is down too, and the controllers must stay stopped.
@@ -66,10 +79,10 @@ fn start_by_id(down: &[&Outage], view: &ClusterView<'_>) -> Option<Action> {
     }
     if !have_hung {
         action.cautions.extend(down.iter().any(|outage| outage.may_hang).then(restart_if_hanging));
-        action.cautions.extend(obstacles(&roles, view));
+        action.cautions.extend(obstacles(&roles, None, view));
         action.cautions.extend(roles.iter().any(|node| lacks_witness(view, *node)).then(check_firewall));
     }
-    if action.nodes.iter().all(|node| needs_its_disk(*node, &action.cautions)) {
+    if !have_hung && need_their_disks(&action.nodes, view) {
         action.when = Some(When::DiskIntact);
     }
     Some(for_outages(action, down))
@@ -131,7 +144,7 @@ pub(crate) fn after_zookeeper(
     results: &[CheckResult],
     view: &ClusterView<'_>,
 ) -> Vec<Action> {
-    let check = results.iter().find(|it| it.check.remedy.id == START_ZOOKEEPER.id && it.closes_gate());
+    let check = results.iter().find(|it| it.check.remedy.kind == RemedyKind::StartZookeeper && it.closes_gate());
     let Some(problem) = check.map(|it| it.check.id).or_else(|| outage_of_migrating_controller(&actions, view)) else {
         return actions;
     };
@@ -142,7 +155,7 @@ pub(crate) fn after_zookeeper(
         }
         _ => return actions,
     };
-    actions.retain(|action| action.id != START_ZOOKEEPER.id);
+    actions.retain(|action| action.kind != RemedyKind::StartZookeeper);
     actions.insert(0, start.solving(problem));
     actions
 }
@@ -152,7 +165,7 @@ fn outage_of_migrating_controller(actions: &[Action], view: &ClusterView<'_>) ->
     let has_flag = |node: &Subject| {
         matches!(node, Subject::Controller(_)) && REGISTERED_MIGRATION_FLAG.truth(view, *node).is_proven()
     };
-    let start = actions.iter().find(|action| action.id == START.id && action.nodes.iter().any(has_flag))?;
+    let start = actions.iter().find(|action| action.kind == RemedyKind::Start && action.nodes.iter().any(has_flag))?;
     start.solves.first().copied()
 }
 

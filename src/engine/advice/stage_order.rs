@@ -4,9 +4,9 @@
 
 use crate::checks::health::{HEALTH, Health, health_checks, health_checks_except};
 use crate::checks::question::Question;
-use crate::checks::remedies::Remedy;
 use crate::checks::remedies::caution::Caution;
 use crate::checks::remedies::shared::{PROVISION_CONTROLLERS, UPGRADE_BROKERS};
+use crate::checks::remedies::{Remedy, RemedyKind};
 use crate::checks::step::Stage;
 use crate::engine::advice::actions::{gate_for, gate_restart};
 use crate::engine::advice::plan::{due_steps, urgent_actions};
@@ -59,10 +59,13 @@ pub const EARLIER_STAGE_FIRST: &str = "earlier-stage-first";
 
 const CHECK_HEALTH_FIRST: Remedy =
     Remedy::new(EARLIER_STAGE_FIRST, "Find out first whether the cluster is healthy ({question}).")
+        .kind(RemedyKind::Referral)
         .refers_to(|_| Question::health());
 const CHECK_STAGE_FIRST: Remedy =
-    Remedy::new(EARLIER_STAGE_FIRST, "Find out first whether {stage} is complete ({question}).");
-const COMPLETE_STAGE_FIRST: Remedy = Remedy::new(EARLIER_STAGE_FIRST, "Complete {stage} first.");
+    Remedy::new(EARLIER_STAGE_FIRST, "Find out first whether {stage} is complete ({question}).")
+        .kind(RemedyKind::Referral);
+const COMPLETE_STAGE_FIRST: Remedy =
+    Remedy::new(EARLIER_STAGE_FIRST, "Complete {stage} first.").kind(RemedyKind::Referral);
 
 /// The action for the earliest stage before this one that isn't complete.
 fn first_incomplete_before(stage: &Stage, evaluator: &Evaluator<'_>) -> Option<Action> {
@@ -100,7 +103,7 @@ fn with_precondition(action: Action, stage: Option<&Stage>, view: &ClusterView<'
     }
     let only_if = match stage {
         Some(Stage { id, milestone: Some(milestone), .. })
-            if milestone.step.done.iter().any(|check| check.remedy.id == action.id) =>
+            if milestone.step.done.iter().any(|check| action.solves.contains(&check.id)) =>
         {
             // Without --expect-brokers, kraft-check misses a ZooKeeper broker that is down.
             let knows_brokers = view.declared.brokers.is_some() || milestone.brokers == BrokerMode::Kraft;

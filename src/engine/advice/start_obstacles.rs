@@ -11,18 +11,22 @@ use crate::facts::subject::{Subject, count_nodes, join};
 use crate::facts::values::Phase;
 use crate::facts::view::ClusterView;
 use crate::kafka::releases::metadata_version::{level_name, release};
+use crate::kafka::server_properties::settings::Mode;
 use crate::probe::snapshot::{Generation, NodeId};
 use crate::signals::stop::last_copy::{LastCopy, Rescue, held_by, last_copies, rule_out_unseen_copies};
 
-const KEEP_DISK: &str = "keep-disk";
 const READ_LOST_DISK: &str = "read-lost-disk";
 
-/// What to beware of when these nodes start.
-pub(crate) fn obstacles(nodes: &[Subject], view: &ClusterView<'_>) -> Vec<Caution> {
+/// What to beware of when these nodes start. `mode` is `None` if they keep their mode.
+pub(crate) fn obstacles(nodes: &[Subject], mode: Option<Mode>, view: &ClusterView<'_>) -> Vec<Caution> {
     // Several nodes at once have another cause, such as a power failure.
     let single = nodes.first().and_then(|node| node.id()).filter(|_| count_nodes(nodes) == 1);
     let mut cautions = disk_obstacles(nodes, single, view);
     let may_be_full = !cautions.is_empty() && single.is_some_and(|id| view.knows_broker(id));
+    if mode.is_some_and(|mode| !mode.is_kraft()) {
+        // Such a broker starts with an empty directory, and one formatted for KRaft would break the end of a rollback.
+        cautions.retain(|caution| caution.commands.is_empty());
+    }
     cautions.extend(single.and_then(|_| older_release(view)));
     // A broker that is down doesn't report its free space.
     let full_disk = Caution::new("check-free-space", "If it exits again, check whether its disk is full.");
@@ -30,10 +34,10 @@ pub(crate) fn obstacles(nodes: &[Subject], view: &ClusterView<'_>) -> Vec<Cautio
     cautions
 }
 
-/// Whether the node must not start with an empty disk.
-pub(crate) fn needs_its_disk(node: Subject, cautions: &[Caution]) -> bool {
-    let mut holders = cautions.iter().filter(|caution| caution.id == KEEP_DISK).flat_map(|caution| &caution.nodes);
-    holders.any(|holder| holder.id() == node.id())
+/// Whether none of these nodes may start with an empty disk.
+pub(crate) fn need_their_disks(nodes: &[Subject], view: &ClusterView<'_>) -> bool {
+    let holders: BTreeSet<NodeId> = last_copies(view).into_iter().flat_map(|copy| copy.holders).collect();
+    nodes.iter().filter_map(|node| node.id()).all(|id| holders.contains(&id))
 }
 
 fn disk_obstacles(nodes: &[Subject], single: Option<NodeId>, view: &ClusterView<'_>) -> Vec<Caution> {
@@ -78,7 +82,7 @@ fn last_replicas(nodes: &[Subject], copies: &[LastCopy<'_>]) -> Vec<Caution> {
     let partitions: Vec<String> = copies.iter().map(|copy| copy.partition.to_string()).collect();
     let template =
         "Don't start {nodes} with an empty disk, because the other brokers would delete their copies of {partitions}.";
-    let keep_disk = Caution::new(KEEP_DISK, template).with("partitions", join(&partitions));
+    let keep_disk = Caution::new("keep-disk", template).with("partitions", join(&partitions));
     let keep_disk = keep_disk.about(holders.into_iter().map(Subject::Broker).collect());
     [Some(keep_disk), after_loss(&copies)].into_iter().flatten().collect()
 }

@@ -68,33 +68,34 @@ fn replacement_steps(query: &GateQuery<'_>) -> Vec<Action> {
     let is_new = is_true(OBSERVES, query);
     let votes = is_true(VOTES, query);
     let stop = is_running.then_some(if votes { &STOP_UNLESS_REPLACED } else { &STOP_CONTROLLER });
-    let mut actions = if is_dynamic(view).is_proven() {
-        let start = if view.proposal.stop.new_address().is_some() { &START_OBSERVER } else { &FORMAT_AGAIN };
-        apply(
-            [stop.filter(|_| !is_new), votes.then_some(&REMOVE_VOTER), (!is_new).then_some(start), Some(&ADD_VOTER)],
-            query,
-        )
-    } else {
-        apply([stop, Some(&FORMAT_AGAIN)], query)
-    };
-    for action in &mut actions {
-        action.only_if =
-            precondition(action, &Member { id, endpoint: view.proposal.stop.new_address().cloned() }, view);
-        if action.id == FORMAT_AGAIN.id && is_dynamic(view).is_proven() {
-            add_other_controllers(action, node, view);
-        }
+    let member = Member { id, endpoint: view.proposal.stop.new_address().cloned() };
+    let behind = |only_if, remedy| Action { only_if, ..Action::new(remedy, &[node], view).explained_by(GUIDE) };
+    // A combined node stays a broker, and can become the last in-sync replica while it stops.
+    let ask_again = roles(view, id).is_combined().then(|| Question::gate(REPLACE.name()).about_member(member.clone()));
+    let stop = stop.map(|remedy| behind(Some(gate_restart(&[node])), remedy));
+    if !is_dynamic(view).is_proven() {
+        return number(stop.into_iter().chain([behind(ask_again, &FORMAT_AGAIN)]).collect());
     }
-    number(actions)
+    let may_leave = ask_again.clone().unwrap_or_else(|| Question::gate(REMOVE.name()).about_id(Some(node)));
+    let remove = votes.then(|| behind(Some(may_leave), &REMOVE_VOTER));
+    let start = match member.endpoint {
+        _ if is_new => None,
+        Some(_) => Some(behind(ask_again, &START_OBSERVER)),
+        None => Some(with_other_controllers(behind(ask_again, &FORMAT_AGAIN), node, view)),
+    };
+    let add = behind(Some(Question::gate(ADD.name()).about_member(member)), &ADD_VOTER);
+    number([stop.filter(|_| !is_new), remove, start, Some(add)].into_iter().flatten().collect())
 }
 
 /// The first controller of a quorum often lists only itself. The file of a controller that is down is unknown.
-fn add_other_controllers(action: &mut Action, node: Subject, view: &ClusterView<'_>) {
+fn with_other_controllers(mut action: Action, node: Subject, view: &ClusterView<'_>) -> Action {
     if view.node(node).is_err() || lacks_other_controller(view, node) {
         action.config = Some(list_all_voters(view, node));
         action
             .cautions
             .push(Caution::new("list-controllers", "Its file must list the other controllers, as in {config}."));
     }
+    action
 }
 
 fn is_true(signal: Signal<bool>, query: &GateQuery<'_>) -> bool {
@@ -114,23 +115,6 @@ fn number(mut actions: Vec<Action>) -> Vec<Action> {
         action.step = Some((index + 1, count));
     }
     actions
-}
-
-fn precondition(action: &Action, member: &Member, view: &ClusterView<'_>) -> Option<Question> {
-    match action.id {
-        // A combined node stays a broker, and can become the last in-sync replica while it stops.
-        it if roles(view, member.id).is_combined()
-            && [REMOVE_VOTER.id, FORMAT_AGAIN.id, START_OBSERVER.id].contains(&it) =>
-        {
-            Some(Question::gate(REPLACE.name()).about_member(member.clone()))
-        }
-        it if it == STOP_CONTROLLER.id => Some(gate_restart(&[Subject::Controller(member.id)])),
-        it if it == REMOVE_VOTER.id => {
-            Some(Question::gate(REMOVE.name()).about_id(Some(Subject::Controller(member.id))))
-        }
-        it if it == ADD_VOTER.id => Some(Question::gate(ADD.name()).about_member(member.clone())),
-        _ => None,
-    }
 }
 
 pub(crate) const STOP_CONTROLLER: Remedy = Remedy::new("stop-controller", "Stop {nodes}.").stops(Pace::InTurn);

@@ -6,17 +6,18 @@ mod plan;
 
 use crate::checks::catching_up::{FREE_SPACE, REMOVE_THROTTLE};
 use crate::checks::conditions::{Condition, applies};
-use crate::checks::health::partitions::NO_REASSIGNMENT;
 use crate::checks::manual_steps::{BROKER_APIS, REPLICATION, STATUS, TOPICS};
 use crate::checks::question::Question;
-use crate::checks::remedies::Remedy;
 use crate::checks::remedies::caution::Caution;
 use crate::checks::remedies::shared::{START_NODE, WAIT_FOR_REASSIGNMENT};
+use crate::checks::remedies::tool_command::ToolCommand;
+use crate::checks::remedies::{Alternative, Remedy};
 use crate::checks::scope::Scope;
 use crate::checks::shared::{MAY_RESTART, QUORUM_HAS_LEADER, ZOOKEEPER_RUNS};
 use crate::checks::step::Step;
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
-use crate::engine::gate::{Gate, GateQuery, Parameter, Steps};
+use crate::engine::advice::gate::actions_while_closed;
+use crate::engine::gate::{Gate, GateQuery, Parameter, Refusal, Steps};
 use crate::facts::brokers::uses_plain_zookeeper;
 use crate::facts::control::any_broker_uses_quorum;
 use crate::facts::roles::roles;
@@ -40,7 +41,7 @@ use crate::signals::topics::{HAS_REPLICAS, IS_REGISTERED, REASSIGNMENTS, reporte
 
 pub static GATE: Gate = Gate {
     parameter: Parameter::Broker,
-    other_actions: |query, _, remedies| with_plan(remedies, query),
+    other_actions: Some(preparations),
     warns_while: Some(&EMPTY),
     documentation: documentation::BROKER_REMOVAL,
     ..Gate::new(
@@ -292,8 +293,11 @@ const EXISTS: Check = check(Definition {
     remedy: START_NODE,
 });
 
-/// [`with_plan`] adds the commands.
-const MOVE_REPLICAS: Remedy = Remedy::new("move-replicas", "Move the replicas of {nodes} to other brokers.");
+const MOVE_REPLICAS: Remedy = Remedy {
+    procedure: Some(reassignment),
+    unless: &[Alternative { only_where: |view| is_reassigning(view).is_proven(), remedy: WAIT_FOR_REASSIGNMENT }],
+    ..Remedy::new("move-replicas", "Move the replicas of {nodes} to other brokers.")
+};
 pub(crate) const STOP: Remedy = Remedy::new("stop-broker", "Stop {nodes}, and leave it stopped.");
 const UNREGISTER: Remedy =
     Remedy::new("unregister-broker", "Once {nodes} is stopped, remove its registration with {commands}.")
@@ -329,27 +333,22 @@ fn steps(query: &GateQuery<'_>) -> Vec<Action> {
     actions
 }
 
-/// Adds the commands that move the replicas, unless something else must come first.
-fn with_plan(mut actions: Vec<Action>, query: &GateQuery<'_>) -> Vec<Action> {
-    let view = query.view();
-    let Some(node @ Subject::Broker(id)) = query.node() else { return actions };
-    let obstacles = [REPLACEABLE, ZOOKEEPER_RUNS, QUORUM_HAS_LEADER].map(|check| check.remedy.id);
-    if actions.iter().any(|action| obstacles.contains(&action.id)) {
-        actions.retain(|action| action.id != MOVE_REPLICAS.id);
-    }
-    for action in actions.iter_mut().filter(|action| action.id == MOVE_REPLICAS.id) {
-        if is_reassigning(view).is_proven() {
-            *action = Action::new(&WAIT_FOR_REASSIGNMENT, &[node], view).solving(EMPTY.id).solving(NO_REASSIGNMENT.id);
-            continue;
-        }
-        match plan(view, id) {
-            Ok(Outcome::Fits(plan)) => (action.commands, action.cautions) = move_replicas(view, id, &plan),
-            Ok(Outcome::TooLarge(_)) => {}
-            Err(failure) => {
-                let caution = Caution::new("no-plan", "kraft-check has no plan: {reason}.");
-                action.cautions.push(caution.with("reason", failure.error.message));
-            }
+/// Replicas only move if they have a place, and if a controller works.
+fn preparations(query: &GateQuery<'_>, refusal: Refusal<'_>) -> Vec<Action> {
+    let needed = [REPLACEABLE.id, ZOOKEEPER_RUNS.id, QUORUM_HAS_LEADER.id];
+    let mut results = refusal.results.iter().filter(|it| needed.contains(&it.check.id));
+    let is_stuck = results.any(|it| it.has_failed() || it.error_kind() == Some(ErrorKind::ZookeeperFailed));
+    actions_while_closed(query, refusal, |check| !is_stuck || check.id != EMPTY.id)
+}
+
+fn reassignment(view: &ClusterView<'_>, node: Subject) -> (Vec<ToolCommand>, Vec<Caution>) {
+    let Subject::Broker(id) = node else { return Default::default() };
+    match plan(view, id) {
+        Ok(Outcome::Fits(plan)) => move_replicas(view, id, &plan),
+        Ok(Outcome::TooLarge(_)) => Default::default(),
+        Err(failure) => {
+            let caution = Caution::new("no-plan", "kraft-check has no plan: {reason}.");
+            (Vec::new(), vec![caution.with("reason", failure.error.message)])
         }
     }
-    actions
 }

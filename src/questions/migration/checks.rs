@@ -6,7 +6,7 @@ use crate::checks::manual_steps::{
     STATE, ZOOKEEPER_BROKERS,
 };
 use crate::checks::remedies::kraft_mode::{leave_zookeeper, move_to_kraft};
-use crate::checks::remedies::{Pace, Remedy};
+use crate::checks::remedies::{Pace, Remedy, RemedyKind};
 use crate::checks::scope::Scope::{ExpectedBrokers, Quorum};
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::facts::brokers::{BROKER_MODE, ZK_MIGRATION_READY};
@@ -52,10 +52,9 @@ pub(crate) const BROKER_RUNS_KRAFT: Check = check(Definition {
     because: "A broker that still uses ZooKeeper gets no more metadata after the migration has been finalized.",
     source: "listeners of LeaderAndIsrRequest.json, StopReplicaRequest.json, UpdateMetadataRequest.json, 2.8 to 3.9",
     manual_steps: &[BROKER_APIS, NEW_CONFIGURATION, DYNAMIC_PASSWORDS],
-    remedy: Remedy::new(
-        "restart-in-kraft-mode",
+    remedy: Remedy::new("restart-in-kraft-mode",
         "Restart {nodes} in KRaft mode with {config}. {pace_in_sync}.",
-    )
+    ).kind(RemedyKind::RestartInKraft)
     .config(move_to_kraft)
     .stops(Pace::InTurn),
 })

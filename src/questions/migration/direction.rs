@@ -1,9 +1,9 @@
 //! When an answer about the migration points to the rollback.
 
 use crate::checks::question::{Question, Topic};
-use crate::checks::remedies::Remedy;
 use crate::checks::remedies::caution::{Caution, When};
 use crate::checks::remedies::shared::ROLL_BACK;
+use crate::checks::remedies::{Remedy, RemedyKind};
 use crate::checks::shared::root_causes::{BROKER_FOLLOWS_QUORUM, LEADER_STAYS};
 use crate::facts::brokers;
 use crate::facts::brokers::any_in_mode;
@@ -13,7 +13,6 @@ use crate::facts::values::{BrokerMode, Phase};
 use crate::facts::view::ClusterView;
 use crate::probe::snapshot::NodeId;
 use crate::probe::snapshot::log::MIGRATION;
-use crate::questions::migration::checks::BROKER_RUNS_KRAFT;
 use crate::report::Problem;
 use crate::report::action::Action;
 use crate::signals::stop::harms::has_no_leader;
@@ -58,7 +57,7 @@ pub(crate) fn forward_or_back(actions: Vec<Action>, view: &ClusterView<'_>) -> V
 }
 
 fn is_towards_kraft(action: &Action) -> bool {
-    action.id == BROKER_RUNS_KRAFT.remedy.id
+    action.kind == RemedyKind::RestartInKraft
 }
 
 pub(crate) fn mention_rollback(action: Action) -> Action {

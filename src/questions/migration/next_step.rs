@@ -1,10 +1,10 @@
 //! The steps towards a stage.
 
-use crate::checks::remedies::Remedy;
 use crate::checks::remedies::caution::Caution;
 use crate::checks::remedies::shared::PROVISION_CONTROLLERS;
+use crate::checks::remedies::{Remedy, RemedyKind};
 use crate::checks::step::Stage;
-use crate::engine::advice::stage_order::{EARLIER_STAGE_FIRST, advise_in_order};
+use crate::engine::advice::stage_order::advise_in_order;
 use crate::engine::coverage::Coverage;
 use crate::engine::evaluator::Evaluator;
 use crate::engine::outages::Outage;
@@ -25,7 +25,7 @@ pub(crate) fn steps_towards(
 ) -> Vec<Action> {
     let results = evaluator.evaluate(with_stages(stage, besides).checks);
     let actions = advise_in_order(Some(stage), besides.has_health, &results, outages, evaluator);
-    let ([Action { id: EARLIER_STAGE_FIRST, .. }], Some(previous)) = (actions.as_slice(), stage.previous()) else {
+    let ([Action { kind: RemedyKind::Referral, .. }], Some(previous)) = (actions.as_slice(), stage.previous()) else {
         return actions;
     };
     let earlier_actions = steps_towards(previous, besides, outages, evaluator);

@@ -2,31 +2,29 @@
 
 use std::collections::BTreeSet;
 
+use crate::checks::Check;
 use crate::checks::health::brokers::BROKER_RESPONDS;
 use crate::checks::question::Question;
-use crate::checks::remedies::caution::{Caution, Phrase, When};
+use crate::checks::remedies::caution::{Caution, When};
 use crate::checks::remedies::shared::START_NODE;
 use crate::checks::remedies::zookeeper::{zookeeper_login, zookeeper_shell};
-use crate::checks::remedies::{Pace, Remedy};
+use crate::checks::remedies::{Alternative, Pace, Remedy, RemedyKind};
 use crate::checks::shared::MAY_RESTART;
 use crate::engine::advice::actions::gate_for;
-use crate::engine::advice::gate::remaining_actions;
-use crate::engine::advice::recovery::start_nodes;
-use crate::engine::advice::start_obstacles::{needs_its_disk, obstacles};
-use crate::engine::gate::GateQuery;
+use crate::engine::advice::gate::{actions_while_closed, remaining_actions, remaining_actions_as};
+use crate::engine::advice::recovery::{start_as, start_brokers};
+use crate::engine::gate::{GateQuery, Refusal};
 use crate::engine::outages::{Outage, outages};
-use crate::facts::brokers::any_in_mode;
 use crate::facts::rollback_step::{RollbackStep, has_unused_migration_znode, needs_migration_mode, rollback_step};
 use crate::facts::subject::Subject;
-use crate::facts::values::BrokerMode;
 use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::{needs_broker_settings, znodes};
 use crate::probe::snapshot::{ErrorKind, NodeId, Partition, Waiver};
 use crate::questions::rollback::changes::{commands_to_leave_controllers, start_in_rollback};
-use crate::questions::rollback::checks::{DELETE_ZNODES_ID, STOP_CONTROLLERS_ID};
+use crate::questions::rollback::checks::{ALL_CONTROLLERS_STOPPED, ZNODES_DELETED};
 use crate::questions::rollback::signals::{asks_about_start, is_down, is_given_up, queue_to_go_back};
 use crate::report::Verdict;
-use crate::report::action::{Action, Instruction};
+use crate::report::action::Action;
 use crate::signals::turn::Progress;
 
 const NAME: &str = "rollback";
@@ -34,10 +32,11 @@ const NAME: &str = "rollback";
 /// For an open gate.
 pub(super) fn actions(query: &GateQuery<'_>) -> Vec<Action> {
     let view = query.view();
-    if let Some(Subject::Broker(id)) = query.node().filter(|node| view.node(*node).is_err()) {
-        return vec![start_broker(id, view)];
+    if let Some(broker) = query.node().filter(|node| view.node(*node).is_err()) {
+        return Vec::from_iter(start_broker(broker, query));
     }
-    let mut actions = remaining_actions(query);
+    let with_commands = remedy_with_commands(view);
+    let mut actions = remaining_actions_as(query, &|usual| with_commands.unwrap_or(usual));
     let queue = queue_to_go_back(view).unwrap_or_default();
     // With `--only`, this gate is the precondition, so it isn't added again.
     for restart in actions.iter_mut().filter(|action| action.stops_nodes && query.nodes.is_empty()) {
@@ -47,7 +46,7 @@ pub(super) fn actions(query: &GateQuery<'_>) -> Vec<Action> {
     for restart in actions.iter_mut().filter(|action| action.stops_nodes) {
         restart.cautions.extend(view.declared.accepts(Waiver::BrokerAnswers).then(await_restart));
     }
-    actions.into_iter().map(|action| with_commands(action, view)).collect()
+    actions
 }
 
 fn await_restart() -> Caution {
@@ -57,27 +56,28 @@ fn await_restart() -> Caution {
 }
 
 /// For a gate that is closed or done.
-pub(super) fn other_actions(query: &GateQuery<'_>, verdict: Verdict, mut repairs: Vec<Action>) -> Vec<Action> {
-    let view = query.view();
+pub(super) fn other_actions(query: &GateQuery<'_>, refusal: Refusal<'_>) -> Vec<Action> {
+    let (view, verdict) = (query.view(), refusal.verdict);
     if verdict == Verdict::Done {
         let actions = [remove_controllers(view), restart_leaders(view)];
         // These brokers have missed the rollback, so their files can still be those of KRaft mode.
         let given_up = view.known_brokers.iter().copied().filter(|id| is_given_up(view, *id));
-        let starts = given_up.map(|id| start_behind_gate(id, view));
+        let starts = given_up.filter_map(|id| start_behind_gate(id, query));
         return actions.into_iter().flatten().chain(starts).filter(|_| query.nodes.is_empty()).collect();
     }
-    let starts = start_brokers(query);
+    let starts = prescribed_starts(query);
     if !starts.is_empty() && verdict != Verdict::Blocked {
-        repairs.retain(|action| ![START_NODE.id, MAY_RESTART.remedy.id].contains(&action.id));
-        return [starts, repairs].concat();
+        let remains = |check: &Check| {
+            check.severity().is_some() && !matches!(check.remedy.kind, RemedyKind::Start | RemedyKind::Wait)
+        };
+        return [starts, actions_while_closed(query, refusal, remains)].concat();
     }
-    if let [wait] = repairs.as_slice()
-        && wait.id == MAY_RESTART.remedy.id
-    {
-        let mut starts = start_nodes(&just_failed(view), view);
-        // The rest is about the controllers, which stay stopped in a rollback.
-        starts.retain(|action| action.id == START_NODE.id);
-        return if starts.is_empty() { around_needed_brokers(query, wait.clone()) } else { [starts, repairs].concat() };
+    let mut repairs = actions_while_closed(query, refusal, |_| true);
+    if let [wait @ Action { kind: RemedyKind::Wait, .. }] = repairs.as_slice() {
+        return match start_brokers(&just_failed(view), view) {
+            Some(start) => vec![start, wait.clone()],
+            None => around_needed_brokers(query, wait.clone()),
+        };
     }
     let by_hand = read_zookeeper_by_hand(view).filter(|_| verdict == Verdict::Unknown);
     repairs.splice(0..0, by_hand.or_else(|| name_zookeeper(view).filter(|_| verdict != Verdict::Blocked)));
@@ -90,38 +90,36 @@ fn just_failed(view: &ClusterView<'_>) -> Vec<Outage> {
     outages(view).into_iter().filter(|outage| outage.presence.has_failed() && is_needed(outage)).collect()
 }
 
-/// Step 3 doesn't wait for them, because the cluster has no controller until then. If the closed gate is itself about such
-/// a start, the advice must repair what closes the gate.
-fn start_brokers(query: &GateQuery<'_>) -> Vec<Action> {
+/// If the closed gate is itself about such a start, the advice must repair what closes the gate.
+fn prescribed_starts(query: &GateQuery<'_>) -> Vec<Action> {
     let view = query.view();
-    let needs_brokers = matches!(rollback_step(view), Ok(RollbackStep::LeaveKraft | RollbackStep::LeaveMigration));
-    if !needs_brokers || asks_about_start(view, query.node()) {
+    if asks_about_start(view, query.node()) {
         return Vec::new();
     }
     let down = view.known_brokers.iter().copied().filter(|id| is_down(view, *id) && !is_given_up(view, *id));
-    down.map(|id| start_behind_gate(id, view)).collect()
+    down.filter_map(|id| start_behind_gate(id, query)).collect()
 }
 
-fn start_behind_gate(id: NodeId, view: &ClusterView<'_>) -> Action {
-    Action { only_if: Some(Question::gate(NAME).about(&[Subject::Broker(id)])), ..start_broker(id, view) }
-}
-
-/// The usual start with its cautions, but in the mode that the rollback needs.
-fn start_broker(id: NodeId, view: &ClusterView<'_>) -> Action {
+fn start_behind_gate(id: NodeId, query: &GateQuery<'_>) -> Option<Action> {
     let broker = Subject::Broker(id);
-    let template = if needs_migration_mode(view) { START_IN_MIGRATION_MODE } else { START_ON_ZOOKEEPER };
-    let mut action = Action::new(&Remedy::new(START_NODE.id, template).stops(Pace::InTurn), &[broker], view);
-    action.cautions = obstacles(&[broker], view);
-    // A broker that uses ZooKeeper starts with an empty directory, and one formatted for KRaft would break step 4.
-    action.cautions.retain(|caution| caution.commands.is_empty());
-    action.when = needs_its_disk(broker, &action.cautions).then_some(When::DiskIntact);
-    Action { config: Some(start_in_rollback(view, id)), ..action }.solving(BROKER_RESPONDS.id)
+    Some(Action { only_if: Some(Question::gate(NAME).about(&[broker])), ..start_broker(broker, query)? })
 }
 
-const START_IN_MIGRATION_MODE: &str =
-    "Start {nodes} in migration mode with {config}. If its process exists, end it first.";
-const START_ON_ZOOKEEPER: &str = "Start {nodes} without the migration flag, with {config}. If its process exists, end \
-    it first. Don't delete directories that end in -stray or -delete.";
+fn start_broker(broker: Subject, query: &GateQuery<'_>) -> Option<Action> {
+    Some(start_as(query.step.start?, broker, query.view()).solving(BROKER_RESPONDS.id))
+}
+
+const START_WITH_FLAG: Remedy = START_NODE
+    .worded("Start {nodes} in migration mode with {config}. If its process exists, end it first.")
+    .config(|view, node| node.id().map(|id| start_in_rollback(view, id)).unwrap_or_default())
+    .stops(Pace::InTurn);
+
+pub(super) const START_IN_ROLLBACK: Remedy = START_WITH_FLAG
+    .worded(
+        "Start {nodes} without the migration flag, with {config}. If its process exists, end it first. Don't delete \
+         directories that end in -stray or -delete.",
+    )
+    .unless(&[Alternative { only_where: needs_migration_mode, remedy: START_WITH_FLAG }]);
 
 /// `wait` is about the brokers that must not stop. Another one may be next, or a person may accept the interruption.
 fn around_needed_brokers(query: &GateQuery<'_>, wait: Action) -> Vec<Action> {
@@ -176,27 +174,39 @@ pub(crate) const ZOOKEEPER_TLS: &str = "Copy the zookeeper.ssl.* properties of a
 pub(crate) const ZOOKEEPER_LOGIN: &str = "Check /controller and /migration by hand, with the login of a broker: export \
     KAFKA_OPTS=-Djava.security.auth.login.config=FILE.";
 
-/// The cluster has no controller until these commands have run, so they are printed before the controllers stop. KRaft
-/// brokers must stop first, because they would go on leading their partitions.
-fn with_commands(action: Action, view: &ClusterView<'_>) -> Action {
-    let template = match action.id {
-        STOP_CONTROLLERS_ID if !any_in_mode(view, BrokerMode::Kraft).is_proven() => STOP_AND_DELETE,
-        DELETE_ZNODES_ID => DELETE_AT_ONCE,
-        _ => return action,
+/// The cluster has no controller until the commands have run, so they are printed before the controllers stop. Only an
+/// open gate prints them.
+fn remedy_with_commands(view: &ClusterView<'_>) -> Option<&'static Remedy> {
+    let remedy = match rollback_step(view).ok()? {
+        RollbackStep::StopControllers => &STOP_AND_DELETE,
+        RollbackStep::DeleteZnodes => &DELETE_AT_ONCE,
+        _ => return None,
     };
-    let commands = commands_to_leave_controllers(view);
-    if commands.is_empty() {
-        return action;
-    }
-    let instruction = Instruction::Phrase(Phrase::new(template));
-    let raise_epoch = znodes(view, "/controller").is_err().then(|| Caution::new("raise-epoch", RAISE_EPOCH));
-    let action = Action { instruction, commands, irreversible: true, refers_to: None, ..action };
-    action.with_cautions(raise_epoch).with_cautions(zookeeper_login(view))
+    (!commands_to_leave_controllers(view).is_empty()).then_some(remedy)
 }
 
-const STOP_AND_DELETE: &str = "Stop all automation of the migration. Then stop {controllers}, and leave {them} \
-    stopped. After that, run these commands at once, in this order. Until then, the cluster has no controller.";
-const DELETE_AT_ONCE: &str = "Run these commands at once, in this order. Until then, the cluster has no controller.";
+const fn with_commands(remedy: &Remedy, advice: &'static str) -> Remedy {
+    Remedy { advice, refers_to: None, ..remedy.irreversible() }
+        .commands(|view, _| commands_to_leave_controllers(view))
+        .cautions(cautions_of_commands)
+}
+
+fn cautions_of_commands(view: &ClusterView<'_>, _: &[Subject]) -> Vec<Caution> {
+    let raise_epoch = znodes(view, "/controller").is_err().then(|| Caution::new("raise-epoch", RAISE_EPOCH));
+    raise_epoch.into_iter().chain(zookeeper_login(view)).collect()
+}
+
+static STOP_AND_DELETE: Remedy = with_commands(
+    &ALL_CONTROLLERS_STOPPED.remedy,
+    "Stop all automation of the migration. Then stop {controllers}, and leave {them} stopped. After that, run these \
+     commands at once, in this order. Until then, the cluster has no controller.",
+);
+
+static DELETE_AT_ONCE: Remedy = with_commands(
+    &ZNODES_DELETED.remedy,
+    "Run these commands at once, in this order. Until then, the cluster has no controller.",
+);
+
 const RAISE_EPOCH: &str = "If /controller_epoch is lower than kraft_controller_epoch in /migration, first set it to a \
     higher number.";
 

@@ -172,7 +172,7 @@ pub(super) const ALL_CONTROLLERS_STOPPED: Check = check(Definition {
     source: "observed on 3.9.1: two controllers at the same time",
     manual_steps: &[STATUS],
     remedy: Remedy::new(
-        STOP_CONTROLLERS_ID,
+        "stop-controllers",
         "Stop all automation of the migration. Then stop {controllers}, and leave {them} stopped.",
     )
     .on(Targets::Controllers),
@@ -267,7 +267,7 @@ pub(super) const ZNODES_DELETED: Check = check(Definition {
     source: "KafkaController.scala; observed on 3.9.1: a broker is the controller 7 s later",
     manual_steps: &[CONTROLLER_ZNODE, MIGRATION_ZNODE],
     remedy: Remedy::new(
-        DELETE_ZNODES_ID,
+        "delete-znodes",
         "Delete /controller and /migration in ZooKeeper with the commands of {question}.",
     )
     .irreversible()
@@ -311,9 +311,6 @@ pub(super) const FORMATTED_DIRECTORIES: Notice = Notice {
         meta.properties (kraft-check explain rollback).",
     documentation: documentation::MIGRATION,
 };
-
-pub(super) const STOP_CONTROLLERS_ID: &str = "stop-controllers";
-pub(super) const DELETE_ZNODES_ID: &str = "delete-znodes";
 
 /// A controller that doesn't respond can come back and be elected. It has registered its flag in the metadata log.
 pub(super) const CANDIDATE_KEEPS_FLAG: Check =

@@ -17,7 +17,7 @@ use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::kafka::server_properties::settings::Mode;
 use crate::probe::ContentPlan;
-use crate::questions::rollback::advice::{actions, other_actions};
+use crate::questions::rollback::advice::{START_IN_ROLLBACK, actions, other_actions};
 use crate::questions::rollback::checks::{
     ALL_CONTROLLERS_STOPPED, BROKER_CAN_TAKE_OVER, BROKER_IS_BACK, BROKER_IS_NEXT, BROKER_LEFT_KRAFT,
     BROKER_LEFT_MIGRATION, BROKERS_LEFT_KRAFT_TOGETHER, CANDIDATE_KEEPS_FLAG, CONTROLLERS_WORK, DUE_BROKER_MAY_STOP,
@@ -39,7 +39,7 @@ pub static GATE: Gate = Gate {
     parameter: Parameter::Turn(ExpectedBrokers),
     content: ContentPlan::Rollback,
     addendum: comparison,
-    other_actions,
+    other_actions: Some(other_actions),
     documentation: documentation::MIGRATION,
     ..Gate::new(
         "gate:rollback",
@@ -126,6 +126,7 @@ static LEAVE_KRAFT: Step = Step {
     notices: &[DELETED_COMES_BACK, FORMATTED_DIRECTORIES],
     // A broker without the migration flag serves no partition during this rolling restart.
     way_out: Some(WayOut { cures: &[CONTROLLER_HAS_BROKER_ID, CONTROLLERS_OUTDATED] }),
+    start: Some(&START_IN_ROLLBACK),
     ..step("take step 1 of 4 of the rollback: restart the KRaft brokers in migration mode")
 };
 
@@ -152,14 +153,19 @@ static LEAVE_KRAFT_TOGETHER: Step = Step {
     ],
     notices: &[DELETED_COMES_BACK, FORMATTED_DIRECTORIES],
     turn: None,
+    start: Some(&START_IN_ROLLBACK),
     ..step(
         "take step 1 of 4 of the rollback without the controllers, but all topics are unavailable until step 3 is done",
     )
 };
 
 /// A broker that is down can't make anything worse.
-static START_BROKER: Step =
-    Step { checks: &[ROLLBACK_ALLOWED.when(&JOINS_CONTROLLERS), ZOOKEEPER_NEEDED], turn: None, ..step("start {node}") };
+static START_BROKER: Step = Step {
+    checks: &[ROLLBACK_ALLOWED.when(&JOINS_CONTROLLERS), ZOOKEEPER_NEEDED],
+    turn: None,
+    start: Some(&START_IN_ROLLBACK),
+    ..step("start {node}")
+};
 
 static STOP_CONTROLLERS: Step = Step {
     done: &[ALL_CONTROLLERS_STOPPED],
@@ -184,6 +190,7 @@ static STOP_CONTROLLERS: Step = Step {
     ..step("take step 2 of 4 of the rollback: stop all controllers")
 };
 
+/// Brokers start after this step, because the cluster has no controller until then.
 static DELETE_ZNODES: Step = Step {
     done: &[ZNODES_DELETED],
     checks: &[
@@ -211,6 +218,7 @@ static LEAVE_MIGRATION: Step = Step {
         BROKER_IS_BACK,
         DUE_BROKER_MAY_STOP,
     ],
+    start: Some(&START_IN_ROLLBACK),
     ..step("take the last step of the rollback: restart the brokers without the migration flag")
 };
 

@@ -2,23 +2,21 @@
 
 use crate::checks::documentation;
 use crate::checks::question::Question;
+use crate::checks::remedies::RemedyKind;
 use crate::checks::remedies::caution::Caution;
 use crate::engine::advice::gate::remaining_actions;
 use crate::engine::gate::{Gate, GateQuery, Parameter, Steps};
 use crate::kafka::releases::changed_settings::defect;
 use crate::probe::snapshot::Depth;
 use crate::questions::upgrade::old_clients::old_clients;
-use crate::questions::upgrade::to_kafka_3_9::{INSTALL_3_9, UPGRADE_TO_3_9};
-use crate::questions::upgrade::to_kafka_4::{
-    FINISH_MIGRATION, INSTALL_RELEASE, RAISE_FEATURES, UPGRADE_NODE, UPGRADE_TO_4,
-};
+use crate::questions::upgrade::to_kafka_3_9::UPGRADE_TO_3_9;
+use crate::questions::upgrade::to_kafka_4::{RAISE_FEATURES, UPGRADE_TO_4};
 use crate::report::action::Action;
 
 pub static UPGRADE: Gate = Gate {
     parameter: Parameter::Release,
     depth: Depth::Upgrade,
     addendum: old_clients,
-    other_actions: |_, _, repairs| migration_first(repairs),
     documentation: documentation::UPGRADE,
     ..Gate::new(
         "gate:upgrade",
@@ -43,18 +41,11 @@ pub static FINALIZE_UPGRADE: Gate = Gate {
     ..Gate::new("gate:finalize-upgrade", Steps::One(&RAISE_FEATURES), remaining_actions)
 };
 
-/// The other repairs are for KRaft nodes, and can stop a ZooKeeper broker. The migration makes some of them itself.
-fn migration_first(mut repairs: Vec<Action>) -> Vec<Action> {
-    if repairs.iter().any(|action| action.id == FINISH_MIGRATION) {
-        repairs.retain(|action| action.id == FINISH_MIGRATION);
-    }
-    repairs
-}
-
 /// Adds the patch release and the precondition to an action that installs the new release.
 fn complete_installation(mut action: Action, query: &GateQuery<'_>) -> Action {
-    let is_installation = [UPGRADE_NODE, INSTALL_RELEASE, INSTALL_3_9].contains(&action.id);
-    let Some(to) = query.view().proposal.upgrade_to.filter(|_| is_installation) else { return action };
+    let Some(to) = query.view().proposal.upgrade_to.filter(|_| action.kind == RemedyKind::Install) else {
+        return action;
+    };
     if let Some(defect) = defect(to).filter(|_| to.patch.is_none()) {
         let caution = Caution::new("install-patch-release", "Install {fixed} or later. Before, {effect}.");
         action.cautions.push(caution.with("fixed", defect.fixed.to_string()).with("effect", defect.effect));

@@ -8,7 +8,7 @@ use crate::checks::dynamic_settings::{DYNAMIC_SETTINGS_KEPT, DYNAMIC_SETTINGS_UN
 use crate::checks::health::Health;
 use crate::checks::manual_steps::{BROKER_CONFIGURATION, KAFKA_VERSION};
 use crate::checks::remedies::caution::When;
-use crate::checks::remedies::{ConfigChange, Pace, Remedy};
+use crate::checks::remedies::{ConfigChange, Pace, Remedy, RemedyKind};
 use crate::checks::scope::Scope::{KnownBrokers, Nodes};
 use crate::checks::shared::{MAY_RESTART, NO_BROKER_FORGOTTEN};
 use crate::checks::step::{Omission, Step, Turn};
@@ -27,9 +27,6 @@ use crate::signals::configuration::configs;
 use crate::signals::inter_broker_protocol::{
     PROTOCOL_UNDERSTOOD, PROTOCOL_VERSION, SPEAKS_3_9, all_run_3_9, common_protocol, uses_zookeeper,
 };
-
-/// The action that installs the new release.
-pub(crate) const INSTALL_3_9: &str = "install-3-9";
 
 pub static UPGRADE_TO_3_9: Step = Step {
     done: &[RUNS_3_9, PROTOCOL_RAISED, NO_BROKER_FORGOTTEN],
@@ -58,10 +55,11 @@ const RUNS_3_9: Check = check(Definition {
     source: "ApiVersions",
     manual_steps: &[KAFKA_VERSION],
     remedy: Remedy::new(
-        INSTALL_3_9,
+        "install-3-9",
         "Stop {nodes}, apply the changes to the properties file that are printed here, if any, and start Kafka 3.9. \
          {pace_in_sync}.",
     )
+    .kind(RemedyKind::Install)
     .config(prepare)
     .stops(Pace::InTurn),
 })

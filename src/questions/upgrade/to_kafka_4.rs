@@ -8,7 +8,7 @@ use crate::checks::manual_steps::{
 use crate::checks::question::Question;
 use crate::checks::remedies::caution::When;
 use crate::checks::remedies::shared::KEEP_MIN_ISR;
-use crate::checks::remedies::{Pace, Remedy};
+use crate::checks::remedies::{Pace, Remedy, RemedyKind};
 use crate::checks::scope::Scope::{Cluster, Nodes, Quorum};
 use crate::checks::shared::{MAY_RESTART, NO_BROKER_FORGOTTEN};
 use crate::checks::step::{Step, Turn, turn};
@@ -30,11 +30,6 @@ use crate::questions::upgrade::signals::{
 };
 use crate::questions::upgrade::topic_settings::TOPIC_SETTINGS_KNOWN;
 
-/// The action that installs the new release.
-pub(crate) const UPGRADE_NODE: &str = "upgrade-node";
-
-pub(crate) const FINISH_MIGRATION: &str = "finish-migration";
-
 const CURE_FIRST: &str =
     "Don't start a node with the new release before that, because its repair can need the old one.";
 
@@ -53,7 +48,9 @@ pub static UPGRADE_TO_4: Step = Step {
             because: "Kafka 4 can't use ZooKeeper.",
             source: "KIP-833",
             manual_steps: &[STATE],
-            remedy: Remedy::new(FINISH_MIGRATION, "Finish the migration first. {question} shows the next step.")
+            // The other repairs are for KRaft nodes, and can stop a ZooKeeper broker.
+            remedy: Remedy::new("finish-migration", "Finish the migration first. {question} shows the next step.")
+                .kind(RemedyKind::Exclusive)
                 .refers_to(|_| Question::status()),
         }),
         check(Definition {
@@ -218,21 +215,22 @@ const NODE_UPGRADED: Check = check(Definition {
     source: "SupportedFeatures in ApiVersions",
     manual_steps: &[KAFKA_VERSION],
     remedy: Remedy::new(
-        UPGRADE_NODE,
+        "upgrade-node",
         "Install Java 17 or later on every host. Then restart {nodes} with the new release.{pace} Wait until all \
          replicas are in sync before the next restart.",
     )
+    .kind(RemedyKind::Install)
     .stops(Pace::ControllersFirst),
 })
 .or_cheaper(runs_only_kafka_4, INSTALL);
 
 /// The action for nodes that already run Kafka 4, and so have Java 17.
-pub(crate) const INSTALL_RELEASE: &str = "install-release";
 const INSTALL: Remedy = Remedy::new(
-    INSTALL_RELEASE,
+    "install-release",
     "Restart {nodes} with the new release{in_turn}. Wait until all replicas are in sync \
      before the next restart.",
 )
+.kind(RemedyKind::Install)
 .stops(Pace::ControllersFirst);
 
 const METADATA_VERSION_NEWEST: Check = check(Definition {
