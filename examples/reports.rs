@@ -138,7 +138,7 @@ fn printed(mut report: Report) -> String {
     // The times of simulated responses differ in each run.
     for finding in &mut report.findings {
         let source = finding.evidence.take().map(|it| format!("{:?} {:?}", it.source, it.endpoint));
-        (finding.id, finding.status, finding.subject, finding.observed, &finding.message, source).hash(&mut hash);
+        (finding.id, finding.status, finding.subject, finding.observed, finding.message(), source).hash(&mut hash);
     }
     let [json, nagios, human] =
         [Format::Json, Format::Nagios, Format::Human].map(|format| render(&report, format, Style::default(), &[]));

@@ -103,16 +103,21 @@ pub struct Finding {
     pub observed: Option<Value>,
     /// Boxed to save memory: large clusters have thousands of findings, mostly of guards without evidence.
     pub evidence: Option<Box<Evidence>>,
-    pub message: String,
-    /// Whether the message itself says that something is unknown.
+    /// As it reads after a colon. [`Finding::message`] is the sentence.
+    pub text: String,
+    /// Whether the text itself says that something is unknown.
     pub names_doubt: bool,
     /// Only the confirmed causes if there are any, otherwise every cause with its status.
     pub causes: Vec<FindingCause>,
 }
 
 impl Finding {
+    pub fn message(&self) -> String {
+        text::sentence(self.text.as_str())
+    }
+
     pub(crate) fn clause(&self) -> Clause {
-        Clause { text: text::clause(&self.message), about: Some(self.id), names_doubt: self.names_doubt }
+        Clause { text: self.text.clone(), about: Some(self.id), names_doubt: self.names_doubt }
     }
     /// The first condition of Kafka's migration driver that is known to be unmet, with the nodes that don't meet it.
     pub(crate) fn unmet_driver_condition(&self) -> Option<(&'static DriverCondition, &[Subject])> {
@@ -164,7 +169,7 @@ impl Problem {
             severity,
             nodes: finding.subject.as_nodes(),
             clause: finding.clause(),
-            message: finding.message.clone(),
+            message: finding.message(),
             fix: fix.into(),
         }
     }

@@ -12,7 +12,6 @@ use crate::facts::is_hidden;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::probe::snapshot::{Error, ErrorKind};
-use crate::report::text::sentence;
 use crate::report::{Finding, FindingCause, FindingStatus, Verdict};
 
 #[derive(Clone)]
@@ -244,7 +243,7 @@ pub(crate) fn finding(id: &'static str, status: FindingStatus, subject: Subject,
         expected: None,
         observed: None,
         evidence: None,
-        message: sentence(clause),
+        text: clause.into(),
         names_doubt: false,
         causes: Vec::new(),
     }

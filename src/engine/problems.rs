@@ -132,7 +132,7 @@ fn outage_problems(results: &[CheckResult], outages: &[Outage], view: &ClusterVi
         problems.first_mut().filter(|_| !consequences.is_empty() || has_lost_all_brokers(outages, view))
     {
         first.severity = Severity::Critical;
-        first.message.extend(consequences.into_iter().flat_map(|consequence| [" ", consequence]));
+        first.message.extend(consequences.iter().flat_map(|consequence| [" ", consequence]));
     }
     problems
 }
@@ -146,7 +146,7 @@ fn is_alike(one: &Outage, other: &Outage) -> bool {
 }
 
 /// The sentences about critical failures that the nodes which are down explain, such as offline partitions.
-fn critical_consequences<'a>(results: &'a [CheckResult], outages: &[Outage], view: &ClusterView<'_>) -> Vec<&'a str> {
+fn critical_consequences(results: &[CheckResult], outages: &[Outage], view: &ClusterView<'_>) -> Vec<String> {
     if !outages.iter().any(Outage::is_down) {
         return Vec::new();
     }
@@ -155,9 +155,9 @@ fn critical_consequences<'a>(results: &'a [CheckResult], outages: &[Outage], vie
             && it.check.severity() == Some(Severity::Critical)
             && outages_explain(outages, it.check, view)
     });
-    let messages: Vec<&str> = critical.map(|it| it.finding.message.as_str()).collect();
+    let messages: Vec<String> = critical.map(|it| it.finding.message()).collect();
     if messages.is_empty() && has_lost_quorum(outages, view) {
-        vec!["The controller quorum has no majority."]
+        vec!["The controller quorum has no majority.".to_owned()]
     } else {
         messages
     }

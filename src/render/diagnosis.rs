@@ -8,11 +8,12 @@ use crate::questions::doctor::{MEMBERSHIP, METRICS, PLANNED};
 use crate::render::human::Text;
 use crate::render::human::nodes::NODES_MAX;
 use crate::render::json::{line, notes, object, times};
+use crate::render::layout::lowercase_first;
 use crate::render::markdown::Page;
 use crate::render::{Document, Style, explain, sanitize};
 use crate::report::diagnosis::{Diagnosis, Hop, HopStatus, NodeDiagnosis};
 use crate::report::exit::{self, Exit};
-use crate::report::text::{lowercase_first, sentence};
+use crate::report::text::sentence;
 
 impl Document for Diagnosis {
     fn exit(&self) -> &'static Exit {

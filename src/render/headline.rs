@@ -3,8 +3,9 @@
 use crate::checks::guards::GUARDS;
 use crate::facts::subject::Subject;
 use crate::probe::snapshot::ErrorKind;
+use crate::render::layout::lowercase_first;
 use crate::report::summary::{Label, Summary};
-use crate::report::text::{capitalize, lowercase_first, sentence};
+use crate::report::text::{capitalize, sentence};
 use crate::report::{Problem, Report, Verdict};
 
 pub(crate) struct Headline<'a> {

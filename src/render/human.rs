@@ -306,13 +306,12 @@ fn upgrades(text: &mut Text, report: &Report) {
 fn details(text: &mut Text, report: &Report, style: Style) {
     if style.findings {
         text.text += "\nChecks:\n";
-        let say_the_same =
-            |a: &Finding, b: &Finding| (a.status, &a.message) == (b.status, &b.message) && b.causes.is_empty();
+        let say_the_same = |a: &Finding, b: &Finding| (a.status, &a.text) == (b.status, &b.text) && b.causes.is_empty();
         for alike in report.findings.chunk_by(say_the_same) {
-            let Some(Finding { status, message, causes, .. }) = alike.first() else { continue };
+            let Some(first @ Finding { status, causes, .. }) = alike.first() else { continue };
             let word = if *status == FindingStatus::Pass { "ok" } else { status.word() }.replace('_', " ");
             let ids = alike.iter().map(|finding| finding.id).collect::<Vec<_>>().join(", ");
-            text.line(&format!("  {word:<8} "), &format!("{message} [{ids}]"));
+            text.line(&format!("  {word:<8} "), &format!("{} [{ids}]", first.message()));
             for cause in causes {
                 let proof = cause.status.proof().map_or_else(String::new, |proof| format!(" ({proof})"));
                 text.line("           ", &format!("{}: {}{proof}", cause.status.word(), cause.cause.text));

@@ -173,7 +173,7 @@ fn finding(finding: &Finding) -> impl Serialize {
         status: finding.status.word(),
         subject: finding.subject,
         endpoint: endpoint.map(|endpoint| sanitize(&endpoint.to_string())),
-        message: sanitize(&finding.message),
+        message: sanitize(&finding.message()),
         expected: finding.expected,
         observed: finding.observed,
         source: evidence.map(|evidence| source(&evidence.source)),

@@ -37,3 +37,17 @@ pub(crate) fn list(names: &[String], limit: usize, total: usize) -> String {
         rest => format!("{listed} and {rest} more"),
     }
 }
+
+/// Names that keep their first letter within a sentence.
+const PROPER: [&str; 6] = ["Kafka", "KRaft", "ZooKeeper", "Metadata", "DescribeQuorum", "ApiVersions"];
+
+/// Names such as `Kafka` keep their first letter.
+pub(crate) fn lowercase_first(text: &str) -> String {
+    let word = text.split([' ', ':', ',']).next().unwrap_or_default();
+    let is_name = PROPER.contains(&word) || word.chars().skip(1).any(char::is_uppercase);
+    let mut chars = text.chars();
+    match chars.next() {
+        Some(first) if !is_name => first.to_lowercase().chain(chars).collect(),
+        _ => text.to_owned(),
+    }
+}

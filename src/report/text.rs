@@ -1,12 +1,9 @@
-//! Turns clauses into sentences and back, and formats times.
+//! Turns clauses into sentences, and formats times.
 
 use std::time::Duration;
 use std::time::UNIX_EPOCH;
 
 use crate::probe::snapshot::Timestamp;
-
-/// Names that keep their first letter within a sentence.
-const PROPER: [&str; 6] = ["Kafka", "KRaft", "ZooKeeper", "Metadata", "DescribeQuorum", "ApiVersions"];
 
 /// Capitalizes the first letter, and adds a period.
 pub(crate) fn sentence(clause: impl Into<String>) -> String {
@@ -26,22 +23,6 @@ pub(crate) fn capitalize(clause: impl Into<String>) -> String {
         first.make_ascii_uppercase();
     }
     text
-}
-
-/// The sentence as it reads after a colon, without its period.
-pub(crate) fn clause(sentence: &str) -> String {
-    lowercase_first(sentence.strip_suffix('.').unwrap_or(sentence))
-}
-
-/// Names such as `Kafka` keep their first letter.
-pub(crate) fn lowercase_first(text: &str) -> String {
-    let word = text.split([' ', ':', ',']).next().unwrap_or_default();
-    let is_name = PROPER.contains(&word) || word.chars().skip(1).any(char::is_uppercase);
-    let mut chars = text.chars();
-    match chars.next() {
-        Some(first) if !is_name => first.to_lowercase().chain(chars).collect(),
-        _ => text.to_owned(),
-    }
 }
 
 /// Rounds down to a unit of which there are at least two, such as `36 hours`.

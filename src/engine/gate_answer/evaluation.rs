@@ -21,7 +21,6 @@ use crate::facts::subject::Subject;
 use crate::facts::values::Phase;
 use crate::facts::view::ClusterView;
 use crate::probe::snapshot::NodeKind;
-use crate::report::text::clause;
 use crate::report::{FindingStatus, Verdict, Warning};
 use crate::signals::stop::controller_lists::{dependent_brokers, stops_controller};
 use crate::signals::stop::stopping;
@@ -142,7 +141,7 @@ fn evaluate_member(query: &GateQuery<'_>, node: Subject) -> GateEvaluation {
         is_needed && !outage.node.is_some_and(|down| names.contains(&down))
     });
     let proofs: Vec<CheckResult> = step.done.iter().map(|check| evaluate_subject(check, view, node)).collect();
-    let done = proofs.first().filter(|_| verdict(&proofs) == Verdict::Complete).map(|it| clause(&it.finding.message));
+    let done = proofs.first().filter(|_| verdict(&proofs) == Verdict::Complete).map(|it| it.finding.text.clone());
     GateEvaluation { results, outages, done, is_next: true, stopping: None, accepted }
 }
 
@@ -215,7 +214,7 @@ fn find_done(query: &GateQuery<'_>) -> Option<String> {
     if let Some(node) = query.node() {
         let is_done = last.turn.as_ref()?.done.truth(query.view(), node).is_proven();
         let check = last.done.first().filter(|_| is_done)?;
-        return Some(clause(&evaluate_subject(check, query.view(), node).finding.message));
+        return Some(evaluate_subject(check, query.view(), node).finding.text.clone());
     }
     if !std::ptr::eq(query.step, last) {
         return None;
@@ -223,10 +222,7 @@ fn find_done(query: &GateQuery<'_>) -> Option<String> {
     let mut proofs = query.evaluator.results(last.done);
     worst_first(&mut proofs);
     let first = proofs.first().filter(|_| verdict(&proofs) == Verdict::Complete)?;
-    Some(
-        stage_clause(last.done, Verdict::Complete, &proofs)
-            .map_or_else(|| clause(&first.finding.message), |it| it.text),
-    )
+    Some(stage_clause(last.done, Verdict::Complete, &proofs).map_or_else(|| first.finding.text.clone(), |it| it.text))
 }
 
 /// Whether a danger, even a possible one, forbids the answer that the step is done. For a possible danger, only the

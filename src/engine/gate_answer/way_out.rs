@@ -6,7 +6,7 @@ use crate::engine::outages::Outage;
 use crate::facts::view::ClusterView;
 use crate::probe::snapshot::NodeKind;
 use crate::report::Warning;
-use crate::report::text::{clause, sentence};
+use crate::report::text::sentence;
 use crate::signals::elections::stable_log;
 
 /// The id of the warning that repeats an accepted finding.
@@ -35,7 +35,7 @@ pub(super) fn waive_accepted(results: &mut [CheckResult], view: &ClusterView<'_>
     let waive = |result: &mut CheckResult| {
         result.skip();
         let finding = &result.finding;
-        let message = sentence(format!("{} (accepted)", clause(&finding.message)));
+        let message = sentence(format!("{} (accepted)", finding.text));
         Warning { id: RISK_ACCEPTED, subject: finding.subject.id().map(|_| finding.subject), message }
     };
     results.iter_mut().filter(is_accepted).map(waive).collect()

@@ -8,8 +8,8 @@ use crate::questions::restart;
 use crate::render::Style;
 use crate::render::advice::{Medium, Paragraph, Wording};
 use crate::render::human::{LINES_MAX, Text, describe};
+use crate::render::layout::lowercase_first;
 use crate::report::action::{Action, Names};
-use crate::report::text::lowercase_first;
 use crate::report::{Problem, Report};
 use crate::text::shell;
 

@@ -49,9 +49,9 @@ fn row(finding: &Finding, nodes: &[Subject]) -> [String; 4] {
     let names: Vec<String> =
         [brokers, controllers].iter().filter(|it| !it.is_empty()).map(|it| name_nodes(it)).collect();
     let (result, details) = match finding.status {
-        FindingStatus::Pass => ("ok", finding.message.as_str()),
-        FindingStatus::Skipped => ("skipped", "Doesn't affect this answer."),
-        status => (status.word(), finding.message.as_str()),
+        FindingStatus::Pass => ("ok", finding.message()),
+        FindingStatus::Skipped => ("skipped", "Doesn't affect this answer.".to_owned()),
+        status => (status.word(), finding.message()),
     };
-    [finding.id.to_owned(), result.replace('_', " "), names.join(", "), details.to_owned()]
+    [finding.id.to_owned(), result.replace('_', " "), names.join(", "), details]
 }

@@ -64,7 +64,7 @@ fn finding_status(report: &Report, id: &str) -> FindingStatus {
 }
 
 fn message(report: &Report, id: &str) -> String {
-    report.findings.iter().find(|finding| finding.id == id).expect("a finding").message.clone()
+    report.findings.iter().find(|finding| finding.id == id).expect("a finding").message()
 }
 
 #[test]

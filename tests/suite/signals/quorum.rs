@@ -143,7 +143,7 @@ fn access_is_denied_only_once_controllers_have_acls() {
     let before = report(2.0);
     let finding = before.findings.iter().find(leader).expect("a finding");
     assert_eq!(finding.status, FindingStatus::Unknown);
-    assert!(finding.message.contains("super.users of the controllers"), "{}", finding.message);
+    assert!(finding.message().contains("super.users of the controllers"), "{}", finding.message());
     assert!(report(1.0).access_denied);
     let without_pages = |mode| {
         let nodes = [denied(3001), denied(3002), denied(3003), broker(1, mode, mode == ON_ZOOKEEPER)];

@@ -237,7 +237,7 @@ fn denied_metrics_exit_77_only_if_the_verdict_needs_them() {
         let decides = report
             .findings
             .iter()
-            .any(|finding| finding.message.contains("Can't tell whether Kafka has migrated the metadata"));
+            .any(|finding| finding.message().contains("Can't tell whether Kafka has migrated the metadata"));
         assert_eq!((exit::for_report(&report).code, decides), (77, true), "{url}: {:?}", report.findings);
         // The stage doesn't need metrics here, so the silent node determines the exit code.
         let nodes = vec![leader(LEADER, &[(3002, Some(400))])];

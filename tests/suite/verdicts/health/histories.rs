@@ -181,7 +181,7 @@ impl History {
         if well && watched.quorum && held.denied.is_empty() && !excused {
             let fails = |finding_status| matches!(finding_status, FindingStatus::NotYet | FindingStatus::Unknown);
             let failing: Vec<&str> =
-                report.findings.iter().filter(|it| fails(it.status)).map(|it| it.message.as_str()).collect();
+                report.findings.iter().filter(|it| fails(it.status)).map(|it| it.message().as_str()).collect();
             assert_eq!(
                 report.verdict,
                 Verdict::Complete,

@@ -351,7 +351,7 @@ fn unlisted_address_might_be_another_broker() {
                 undeclared.findings.iter().find(|finding| finding.id == "broker-addresses-known").expect("a finding");
             // The other brokers are further along, so a broker on ZooKeeper without the migration flag was left behind.
             let expected = if answers { FindingStatus::NotYet } else { FindingStatus::Unknown };
-            assert_eq!(known.status, expected, "{}", known.message);
+            assert_eq!(known.status, expected, "{}", known.message());
             assert_ne!(undeclared.verdict, Verdict::Complete, "{}", STAGES[stage].id);
             let expected = if answers { FindingStatus::NotYet } else { FindingStatus::Skipped };
             assert!(declared.findings.iter().all(|it| it.id != "broker-addresses-known" || it.status == expected));

@@ -26,7 +26,7 @@ fn comparable_findings(
     counts: impl Fn(&Finding) -> bool,
 ) -> Vec<(&'static str, Subject, FindingStatus)> {
     // Findings about a missing response are only reported if everything else is complete.
-    let is_doubt = |finding: &&Finding| finding.message.starts_with("Can't complete the safety check");
+    let is_doubt = |finding: &&Finding| finding.message().starts_with("Can't complete the safety check");
     let findings = findings.iter().filter(|finding| counts(finding) && !is_doubt(finding));
     findings.map(|it| (it.id, it.subject, it.status)).collect()
 }

@@ -75,7 +75,7 @@ fn zookeeper_broker_on_3_4_may_be_in_migration_mode() {
     assert_eq!((mode.value, mode.upper_bound()), (BrokerMode::Zookeeper, BrokerMode::Migration));
     let report = judge(probe.clone(), 1);
     assert_eq!(report.verdict, Verdict::Unknown);
-    let words = &finding(&report, "broker-in-migration").message;
+    let words = &finding(&report, "broker-in-migration").message();
     assert!(words.contains("Kafka before 3.5") && words.contains("server.properties"), "{words}");
     // The broker certainly doesn't run KRaft.
     assert_eq!(finding(&judge(probe, 2), "broker-runs-kraft").status, FindingStatus::NotYet);
