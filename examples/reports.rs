@@ -136,6 +136,7 @@ fn lines(situations: &[(String, Situation)]) -> String {
 fn printed(mut report: Report) -> String {
     let mut hash = DefaultHasher::new();
     // The times of simulated responses differ in each run.
+    report.ended = report.began;
     for finding in &mut report.findings {
         let source = finding.evidence.take().map(|it| format!("{:?} {:?}", it.source, it.endpoint));
         (finding.id, finding.status, finding.subject, finding.observed, finding.message(), source).hash(&mut hash);
