@@ -1,8 +1,9 @@
 //! Conditions under which a check applies.
 
-use crate::facts::brokers::{ANSWERS_AS_BROKER, BROKER_MODE, BROKER_ON_ZOOKEEPER};
+use crate::facts::brokers::{ANSWERS_AS_BROKER, BROKER_ON_ZOOKEEPER};
 use crate::facts::cluster::CLUSTER_MATCH;
 use crate::facts::migration_state::MIGRATION_STATE;
+use crate::facts::mode::BROKER_MODE;
 use crate::facts::subject::Subject;
 use crate::facts::truth::{all, not};
 use crate::facts::values::{BrokerMode, ClusterMatch, Phase, ZkMigrationState};
@@ -137,9 +138,7 @@ pub(crate) static DUAL_WRITE_CHECKED: Condition = applies(
 /// A broker can't start without ZooKeeper, and gets no new partition leaders from the controllers.
 pub(crate) static BROKER_NEEDS_ZOOKEEPER: Condition = applies("while a broker uses ZooKeeper", |view, subject| {
     // A broker that is down keeps its registration.
-    let used_it = |id: &NodeId| {
-        view.broker(*id).is_err() && view.log_shows(|log| log.broker(*id).is_some_and(|it| it.migrating)).is_proven()
-    };
+    let used_it = |id: &NodeId| view.mode(*id).last() == Some(BrokerMode::Migration);
     let uses_it = BROKER_ON_ZOOKEEPER.read(view, subject);
     if uses_it.is_err() && view.known_brokers.iter().any(used_it) { measured(true, None) } else { uses_it }
 });

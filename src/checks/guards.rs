@@ -17,10 +17,11 @@ use crate::checks::scope::Scope::{Cluster, Controllers, KnownBrokers, PossibleVo
 use crate::checks::shared::KEEP_CONTROLLER_DATA;
 use crate::checks::shared::causes::BROKER_LOST_FLAG;
 use crate::checks::{Check, Danger, guard};
-use crate::facts::brokers::{BROKER_ON_ZOOKEEPER, LAST_KNOWN_BROKER_MODE, any_in_mode};
+use crate::facts::brokers::BROKER_ON_ZOOKEEPER;
 use crate::facts::cluster::CLUSTER_MATCH;
 use crate::facts::control::{BROKER_NEEDS_QUORUM, BROKER_TOOK_OVER, any_broker_uses_quorum, is_controlled_by};
 use crate::facts::migration_state::{MIGRATION_STATE, POST_MIGRATION_OBSERVED, UNFINISHED_MIGRATION_OBSERVED};
+use crate::facts::mode::{LAST_KNOWN_BROKER_MODE, any_in_mode};
 use crate::facts::roles::ID_OF_ZOOKEEPER_BROKER;
 use crate::facts::values::{BrokerMode, ClusterMatch, Control, ZkMigrationState};
 use crate::facts::view::ClusterView;

@@ -6,8 +6,8 @@ use crate::checks::question::Question;
 use crate::checks::remedies::Remedy;
 use crate::checks::scope::Scope::ExpectedBrokers;
 use crate::checks::{Check, Definition, Failure, Severity, check};
-use crate::facts::brokers::BROKER_MODE;
 use crate::facts::migration_state::MIGRATION_STATE;
+use crate::facts::mode::{BROKER_MODE, is_registered_in};
 use crate::facts::subject::Subject;
 use crate::facts::values::{BrokerMode, QuorumRole, ZkMigrationState};
 use crate::facts::{Measurement, Signal, broker_id, measured, signal};
@@ -38,7 +38,7 @@ pub(crate) const BROKER_REGISTERED: Check = check(Definition {
 const IS_REGISTERED: Signal<bool> = signal("registration as a ZooKeeper broker", |view, subject| {
     let (log, id) = (view.log()?, broker_id(subject)?);
     let is_absent = role(view, id).is_ok_and(|role| role.upper_bound() == QuorumRole::Absent);
-    let is_registered = log.broker(id).is_some_and(|broker| broker.migrating);
+    let is_registered = is_registered_in(view, id, BrokerMode::Migration).is_proven();
     Ok(Measurement::new(is_registered, log.evidence("RegisterBrokerRecord"))
         .with_examples(is_absent.then(|| "it isn't connected to them".to_owned())))
 });

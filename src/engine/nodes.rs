@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::facts::brokers::BROKER_MODE;
 use crate::facts::cluster::kafka_versions;
+use crate::facts::mode::BROKER_MODE;
 use crate::facts::presence::{Presence, presence};
 use crate::facts::roles::roles;
 use crate::facts::subject::Subject;

@@ -13,8 +13,8 @@ use crate::checks::remedies::outages::{
 use crate::engine::check_result::CheckResult;
 use crate::engine::outages::{Outage, outages_explain};
 use crate::engine::safe_remedy::fix;
-use crate::facts::brokers::BROKER_MODE;
 use crate::facts::evidence::Source;
+use crate::facts::mode::BROKER_MODE;
 use crate::facts::presence::Presence;
 use crate::facts::subject::{Subject, count_nodes, join, list, list_processes};
 use crate::facts::values::{BrokerMode, Phase};

@@ -3,12 +3,10 @@
 use crate::checks::remedies::Remedy;
 use crate::checks::shared::SAME_CLUSTER;
 use crate::engine::check_result::CheckResult;
-use crate::facts::brokers::any_in_mode;
 use crate::facts::cluster::is_one_cluster;
 use crate::facts::subject::Subject;
 use crate::facts::values::BrokerMode;
 use crate::facts::view::ClusterView;
-use crate::probe::snapshot::NodeId;
 use crate::report::action::Action;
 
 pub(crate) struct ChosenRemedy {
@@ -39,9 +37,5 @@ pub(crate) fn fix(result: &CheckResult, view: &ClusterView<'_>) -> Action {
 
 /// Such a broker loses its replicas with the controllers' data, also if it is down now.
 fn has_kraft_broker(view: &ClusterView<'_>) -> bool {
-    let is_stopped = |id: &NodeId| {
-        view.broker(*id).is_err()
-            && view.log_shows(|log| log.broker(*id).is_some_and(|broker| !broker.migrating)).is_proven()
-    };
-    any_in_mode(view, BrokerMode::Kraft).is_proven() || view.known_brokers.iter().any(is_stopped)
+    view.known_brokers.iter().any(|id| view.mode(*id).last() == Some(BrokerMode::Kraft))
 }

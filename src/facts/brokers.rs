@@ -1,92 +1,23 @@
-//! Broker signals: mode, reported controller, and completeness of the broker list.
+//! Broker signals: applied metadata, reported controller, and completeness of the broker list.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use crate::facts::mode::{BROKER_MODE, reported_mode, uses_plain_zookeeper};
+use crate::facts::node::KnownMode;
 use crate::facts::subject::Subject;
-use crate::facts::truth::Truth;
 use crate::facts::values::{BrokerMode, ReportedController};
 use crate::facts::view::ClusterView;
 use crate::facts::{
-    Measurement, Signal, SignalResult, Unavailable, api_versions_evidence, broker_id, brokers, generation, measured,
-    read_response, response_evidence, signal, unavailable, unknown,
+    Measurement, Signal, SignalResult, Unavailable, api_versions_evidence, broker_id, brokers, measured, read_response,
+    response_evidence, signal, unknown,
 };
 use crate::kafka::endpoint::is_local;
-use crate::kafka::releases::metadata_version::level;
 use crate::probe::certificates::{address, inter_broker_listener};
-use crate::probe::snapshot::{BrokerList, Endpoint, Error, ErrorKind, Generation, Node, NodeId, Role};
+use crate::probe::snapshot::{BrokerList, Endpoint, ErrorKind, Node, NodeId, Role};
 
 /// Fewer identical responses could be a coincidence, see [`ReportedController::AnyBroker`].
 const SAME_CONTROLLER_CALLS: usize = 12;
-
-const FLAG_NOT_REPORTED: &str = "Kafka before 3.5 doesn't report its migration flag, so check server.properties";
-
-pub(crate) fn mode(view: &ClusterView<'_>, id: NodeId) -> SignalResult<BrokerMode> {
-    let (node, role) = view.broker(id)?;
-    let evidence = api_versions_evidence(node, "ApiKeys");
-    if role != Role::ZookeeperBroker {
-        return measured(BrokerMode::Kraft, evidence);
-    }
-    if generation(node) == Some(Generation::BeforeMigrationFlag) && flag(node).is_err() {
-        // The API list proves that the broker is on ZooKeeper, but nothing reports its migration flag.
-        let upper = Some((BrokerMode::Migration, Error::new(ErrorKind::NotListed, FLAG_NOT_REPORTED)));
-        return Ok(Measurement { upper, ..Measurement::new(BrokerMode::Zookeeper, evidence) });
-    }
-    let flag = flag(node)?;
-    measured(if flag.value { BrokerMode::Migration } else { BrokerMode::Zookeeper }, flag.evidence)
-}
-
-/// Falls back to the broker's registration in the metadata log. A broker that has gone back to ZooKeeper keeps its former
-/// registration, which is fenced.
-pub const LAST_KNOWN_BROKER_MODE: Signal<BrokerMode> = signal("last known broker mode", |view, subject| {
-    let id = broker_id(subject)?;
-    mode(view, id).or_else(|failure| match view.log() {
-        Ok(log) if runs_kafka_4(view, id) || log.broker(id).is_some_and(|it| !it.migrating && !it.fenced) => {
-            measured(BrokerMode::Kraft, log.evidence("RegisterBrokerRecord"))
-        }
-        _ => Err(failure),
-    })
-});
-
-/// With the `metadata.version` of Kafka 4, every registered broker runs Kafka 4, also if it is down.
-pub(crate) fn runs_kafka_4(view: &ClusterView<'_>, id: NodeId) -> bool {
-    view.log_shows(|log| log.broker(id).is_some() && log.metadata_version() >= level("4.0-IV0")).is_proven()
-}
-
-/// Upper bound of the broker's mode.
-fn max_possible_mode(node: &Node) -> Option<BrokerMode> {
-    let api_versions = node.versions()?;
-    match (api_versions.role()?, api_versions.generation(), api_versions.zk_migration_ready) {
-        (Role::Controller, ..) => None,
-        (Role::KraftBroker, ..) => Some(BrokerMode::Kraft),
-        _ if api_versions.release_before_migration().is_some() => Some(BrokerMode::Zookeeper),
-        (_, Generation::BeforeMigrationFlag, _) | (_, _, None | Some(true)) => Some(BrokerMode::Migration),
-        _ => Some(BrokerMode::Zookeeper),
-    }
-}
-
-/// Always false on Kafka 4, which has no migration flag.
-pub(crate) fn flag(node: &Node) -> SignalResult<bool> {
-    let evidence = api_versions_evidence(node, "ZkMigrationReady");
-    let message = match &node.api_versions.result {
-        Err(error) => return unavailable(error.clone(), evidence),
-        // This release has no such flag.
-        Ok(api_versions) if api_versions.release_before_migration().is_some() => return measured(false, evidence),
-        Ok(api_versions) if api_versions.generation() == Generation::BeforeMigrationFlag => {
-            let configs = node.configs.result.as_ref().ok();
-            // An old recording can lack the property.
-            match configs.and_then(|configs| configs.value("zookeeper.metadata.migration.enable")) {
-                Some(flag) => return measured(flag == "true", evidence),
-                None => FLAG_NOT_REPORTED,
-            }
-        }
-        Ok(api_versions) => match api_versions.zk_migration_ready {
-            Some(flag) => return measured(flag, evidence),
-            None => "ApiVersions doesn't contain the migration flag before version 3",
-        },
-    };
-    unknown(ErrorKind::NotListed, message, evidence)
-}
 
 /// `FinalizedFeaturesEpoch` is the last offset of the metadata log that a KRaft broker has applied.
 pub(crate) fn applied(view: &ClusterView<'_>, id: NodeId) -> SignalResult<i64> {
@@ -110,33 +41,6 @@ pub(crate) fn metadata_lags(view: &ClusterView<'_>) -> Vec<(NodeId, u64)> {
     let Ok(leader) = view.live_leader() else { return Vec::new() };
     let lag = |id: NodeId| Some((id, behind(leader.quorum_info.high_watermark, applied(view, id).ok()?.value)));
     view.known_brokers.iter().copied().filter_map(lag).collect()
-}
-
-pub(crate) fn has_mode(view: &ClusterView<'_>, id: NodeId, wanted: BrokerMode) -> Truth {
-    Truth::of(mode(view, id), |mode| mode.value == wanted)
-}
-
-pub(crate) fn any_in_mode(view: &ClusterView<'_>, wanted: BrokerMode) -> Truth {
-    any_broker(view, |id| has_mode(view, id, wanted))
-}
-
-pub(crate) fn all_in_mode(view: &ClusterView<'_>, wanted: BrokerMode) -> Truth {
-    every_broker(view, |id| has_mode(view, id, wanted))
-}
-
-/// Whether the broker responds and uses ZooKeeper, with or without the migration flag.
-pub(crate) fn is_on_zookeeper(view: &ClusterView<'_>, id: NodeId) -> Truth {
-    Truth::of(view.broker(id), |(_, role)| role == Role::ZookeeperBroker)
-}
-
-/// Whether the broker certainly doesn't have the migration flag. Kafka 3.4 doesn't report it.
-pub(crate) fn uses_plain_zookeeper(view: &ClusterView<'_>, id: NodeId) -> Truth {
-    BROKER_MODE.is(BrokerMode::Zookeeper).truth(view, Subject::Broker(id))
-}
-
-/// Whether every known broker uses ZooKeeper without the migration flag.
-pub(crate) fn all_without_flag(view: &ClusterView<'_>) -> Truth {
-    every_broker(view, |id| uses_plain_zookeeper(view, id))
 }
 
 pub(crate) fn any_on_zookeeper(view: &ClusterView<'_>) -> SignalResult<bool> {
@@ -171,8 +75,17 @@ fn find_broker_on_zookeeper(view: &ClusterView<'_>) -> SignalResult<bool> {
 /// An address in `-b` without a known id could be an additional broker that no other broker lists.
 /// An address that no broker lists could be an additional broker. It is one if its mode is behind all known brokers.
 pub const BOOTSTRAP_BROKERS_IDENTIFIED: Signal<bool> = signal("node id of every -b address", |view, _| {
-    let min_mode = view.known_brokers.iter().filter_map(|id| mode(view, *id).ok()).map(|mode| mode.value).min();
-    let is_behind = |node: &&Node| min_mode.is_some_and(|min| max_possible_mode(node).is_some_and(|mode| mode < min));
+    let min_mode = view
+        .known_brokers
+        .iter()
+        .filter_map(|id| BROKER_MODE.read(view, Subject::Broker(*id)).ok())
+        .map(|mode| mode.value)
+        .min();
+    let is_behind = |node: &&Node| match reported_mode(node) {
+        KnownMode::Reported(mode) => Some(mode) < min_mode,
+        KnownMode::WithUnknownFlag => min_mode == Some(BrokerMode::Kraft),
+        _ => false,
+    };
     if let Some(node) = view.unidentified_brokers().find(is_behind) {
         let example = node.endpoint.to_string();
         return Ok(Measurement::new(false, api_versions_evidence(node, "ApiKeys")).with_examples([example]));
@@ -262,9 +175,6 @@ pub(crate) fn named_controller(node: &Node) -> SignalResult<ReportedController> 
     measured(ReportedController::OneBroker, evidence)
 }
 
-pub const BROKER_MODE: Signal<BrokerMode> =
-    signal("broker mode", |view, subject| brokers::mode(view, broker_id(subject)?));
-
 pub const ANSWERS_AS_BROKER: Signal<bool> = signal("response as a broker", |view, subject| {
     measured(true, api_versions_evidence(view.node(subject)?, "ApiKeys"))
 });
@@ -274,11 +184,6 @@ pub const BROKER_LIST_READ: Signal<bool> =
 
 pub const REPORTED_CONTROLLER: Signal<ReportedController> =
     signal("reported controller", |view, subject| brokers::named_controller(view.node(subject)?));
-
-/// The node's own `zookeeper.metadata.migration.enable`, from `ApiVersions` (tagged field 3, Kafka 3.5 to 3.9). Kafka 4
-/// never sets it.
-pub const ZK_MIGRATION_READY: Signal<bool> =
-    signal("zkMigrationReady", |view, subject| brokers::flag(view.node(subject)?));
 
 pub const BROKER_ON_ZOOKEEPER: Signal<bool> = signal("broker on ZooKeeper", |view, _| brokers::any_on_zookeeper(view));
 
@@ -297,18 +202,4 @@ pub(crate) fn zookeeper_controller(view: &ClusterView<'_>) -> Option<NodeId> {
         let reported = node.metadata.result.as_ref().ok()?.controller_ids.first().copied();
         reported.filter(|controller| *controller >= 0 && (uses_plain_zookeeper(view, *id).is_proven() || is_constant()))
     })
-}
-
-/// Unknown if no broker is known.
-pub(crate) fn any_broker(view: &ClusterView<'_>, fact: impl Fn(NodeId) -> Truth) -> Truth {
-    if view.known_brokers.is_empty() {
-        Truth::Unknown
-    } else {
-        Truth::any(view.known_brokers.iter().copied().map(fact))
-    }
-}
-
-/// Unknown if no broker is known.
-pub(crate) fn every_broker(view: &ClusterView<'_>, fact: impl Fn(NodeId) -> Truth) -> Truth {
-    !any_broker(view, |id| !fact(id))
 }

@@ -1,9 +1,8 @@
 //! Who controls the cluster while it can still use ZooKeeper.
 
-use crate::facts::brokers::{
-    REPORTED_CONTROLLER, any_broker, any_in_mode, is_on_zookeeper, uses_plain_zookeeper, zookeeper_controller,
-};
+use crate::facts::brokers::{REPORTED_CONTROLLER, zookeeper_controller};
 use crate::facts::migration_state::migration_state;
+use crate::facts::mode::{any_broker, any_in_mode, is_on_zookeeper, uses_plain_zookeeper};
 use crate::facts::subject::Subject;
 use crate::facts::truth::Truth;
 use crate::facts::values::{BrokerMode, Control, ReportedController, ZkMigrationState};

@@ -2,18 +2,19 @@
 //! Gauges are read before the log, so a gauge can be behind the log. A gauge ahead of the log is a contradiction.
 
 use crate::facts::leader::Leader;
-use crate::facts::roles::roles;
+use crate::facts::mode::{flag, is_registered_in};
+use crate::facts::node::KnownMode;
 use crate::facts::subject::Subject;
 use crate::facts::truth::Truth;
 use crate::facts::unlisted::rule_out_unlisted_brokers;
-use crate::facts::values::ZkMigrationState;
+use crate::facts::values::{BrokerMode, ZkMigrationState};
 use crate::facts::view::ClusterView;
 use crate::facts::{
     Measurement, Signal, SignalResult, Unavailable, api_versions_evidence, brokers, cluster, derived_evidence,
     generation, measured, migration_state, signal, unavailable, unknown,
 };
 use crate::probe::snapshot::log::{MIGRATION, NONE, POST_MIGRATION, PRE_MIGRATION};
-use crate::probe::snapshot::{ApiVersions, Error, ErrorKind, Gauge, Generation, Node, NodeId, Role};
+use crate::probe::snapshot::{ApiVersions, Error, ErrorKind, Gauge, Generation, Node, NodeId};
 
 /// The quoted message is from `KRaftMigrationDriver.java`.
 const ONLY_IN_LOG_FILE: &str = "Kafka before 3.5 reports this only in the leader's log file (Completed migration of \
@@ -157,7 +158,7 @@ fn kafka_4(view: &ClusterView<'_>, leader: &Node) -> SignalResult<ZkMigrationSta
 /// - A registered KRaft broker rules out PRE_MIGRATION, which rejects KRaft brokers.
 /// - NONE is harmless if all brokers run KRaft.
 fn infer_state(view: &ClusterView<'_>, leader: &Node, error: &Error) -> Option<Measurement<ZkMigrationState>> {
-    let flag = brokers::flag(leader).ok().map(|flag| flag.value);
+    let flag = flag(leader).ok().map(|flag| flag.value);
     let is_registered = flag.is_some() && cluster::has_registered_broker(view).is_proven();
     let (upper, facts) = match (flag, is_registered) {
         (Some(true), true) => {
@@ -177,13 +178,8 @@ fn infer_state(view: &ClusterView<'_>, leader: &Node, error: &Error) -> Option<M
 
 /// False if any known broker or unidentified address could use ZooKeeper.
 fn all_on_kraft(view: &ClusterView<'_>) -> bool {
-    // A combined node can't use ZooKeeper, so its registration tells its mode while it is down.
-    let is_registered = |id: NodeId| view.log_shows(|log| log.broker(id).is_some_and(|it| !it.migrating)).is_proven();
-    let is_combined = |id: NodeId| roles(view, id).is_combined() && is_registered(id);
-    let is_on_kraft = |id: &NodeId| {
-        view.broker(*id).map_or_else(|_| is_combined(*id), |(_, role)| role == Role::KraftBroker)
-            || brokers::runs_kafka_4(view, *id)
-    };
+    let is_on_kraft =
+        |id: &NodeId| matches!(view.mode(*id), KnownMode::Reported(BrokerMode::Kraft) | KnownMode::OnlyKraft);
     !view.expected_brokers.is_empty()
         && view.known_brokers.iter().all(is_on_kraft)
         && view.unidentified_silent_brokers().next().is_none()
@@ -324,7 +320,7 @@ fn named(view: &ClusterView<'_>, state: Measurement<i8>) -> SignalResult<ZkMigra
 /// A quorum that never had the migration flag accepts only KRaft brokers, so brokers that are down probably run KRaft, too.
 /// It proves nothing, because a broker keeps its registration if it goes back to ZooKeeper.
 fn is_registered_in_kraft(view: &ClusterView<'_>) -> bool {
-    let is_registered = |id: &NodeId| view.log_shows(|log| log.broker(*id).is_some_and(|it| !it.migrating)).is_proven();
+    let is_registered = |id: &NodeId| is_registered_in(view, *id, BrokerMode::Kraft).is_proven();
     logged_state(view).is_ok_and(|state| state.value == NONE)
         && !view.known_brokers.is_empty()
         && view.known_brokers.iter().all(is_registered)

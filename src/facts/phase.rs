@@ -1,7 +1,7 @@
 //! Where the cluster is between ZooKeeper and KRaft.
 
-use crate::facts::brokers::{BROKER_MODE, any_in_mode, uses_plain_zookeeper};
 use crate::facts::migration_state::{may_be_migrating, migration_state};
+use crate::facts::mode::{BROKER_MODE, any_in_mode, uses_plain_zookeeper};
 use crate::facts::releases::NEWEST_LEVEL_FINALIZED;
 use crate::facts::rollback_step::has_left_controllers;
 use crate::facts::subject::Subject;

@@ -2,8 +2,8 @@
 
 use strum::IntoStaticStr;
 
-use crate::facts::brokers::{any_in_mode, uses_plain_zookeeper};
 use crate::facts::migration_state::MIGRATION_STATE;
+use crate::facts::mode::{any_in_mode, uses_plain_zookeeper};
 use crate::facts::subject::Subject;
 use crate::facts::values::{BrokerMode, ZkMigrationState};
 use crate::facts::view::ClusterView;

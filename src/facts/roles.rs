@@ -1,6 +1,5 @@
 //! A node is a process with one or two roles.
 
-use crate::facts::brokers::is_on_zookeeper;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::facts::{Signal, api_versions_evidence, controller_id, measured, signal};
@@ -23,7 +22,7 @@ impl Roles {
 /// `process.roles`, so the setting of a running node decides.
 pub(crate) fn roles(view: &ClusterView<'_>, id: NodeId) -> Roles {
     // A controller with the id of a ZooKeeper broker is another process.
-    if is_on_zookeeper(view, id).is_proven() {
+    if matches!(view.broker(id), Ok((_, Role::ZookeeperBroker))) {
         return Roles { is_broker: true, is_controller: false };
     }
     let nodes = [Subject::Broker(id), Subject::Controller(id)];

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use crate::facts::brokers::{self, BROKER_MODE, any_in_mode};
 use crate::facts::control::{all_running_without_flag, is_controlled_by};
 use crate::facts::migration_state::{MIGRATION_STATE, is_migrated};
+use crate::facts::mode::{BROKER_MODE, all_without_flag, any_in_mode};
 use crate::facts::subject::Subject;
 use crate::facts::values::{BrokerMode, Control, ZkMigrationState};
 use crate::facts::view::ClusterView;
@@ -88,7 +88,7 @@ pub fn has_left_controllers(view: &ClusterView<'_>) -> bool {
 /// more look like controllers that are down.
 pub(crate) fn has_unused_migration_znode(view: &ClusterView<'_>) -> bool {
     let exists = znodes(view, "/migration").is_ok_and(|(znodes, _)| znodes.migration.is_some());
-    exists && brokers::all_without_flag(view).is_proven() && !is_controlled_by(view, Control::Controllers).is_proven()
+    exists && all_without_flag(view).is_proven() && !is_controlled_by(view, Control::Controllers).is_proven()
 }
 
 /// Whether brokers can't elect a controller among themselves yet, or a new attempt would not migrate the metadata.

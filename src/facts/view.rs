@@ -8,6 +8,8 @@ use crate::facts::gauge::Gauges;
 use crate::facts::identity::NodeIndex;
 use crate::facts::leader::{Leader, LeaderResult, LeaderSearch};
 use crate::facts::log::LeaderLog;
+use crate::facts::memo::PerNode;
+use crate::facts::node::KnownMode;
 use crate::facts::proposal::Proposal;
 use crate::facts::subject::Subject;
 use crate::facts::truth::Truth;
@@ -47,7 +49,8 @@ pub struct ClusterView<'a> {
 /// Values about the whole cluster that checks need for each of thousands of nodes, so they are determined once.
 #[derive(Default)]
 pub(crate) struct Once<'a> {
-    pub(crate) phase: OnceCell<Phase>,
+    pub(super) modes: PerNode<KnownMode>,
+    pub(super) phase: OnceCell<Phase>,
     pub(crate) control: OnceCell<Known<Control>>,
     pub(crate) migration_state: OnceCell<SignalResult<ZkMigrationState>>,
     pub(crate) broker_on_zookeeper: OnceCell<SignalResult<bool>>,

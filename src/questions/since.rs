@@ -12,7 +12,7 @@ use crate::engine::addendum::{Addendum, Objection, Weight};
 use crate::engine::check_result::evaluate_subject;
 use crate::engine::coverage::find_warnings;
 use crate::engine::failed_requests::cluster_id;
-use crate::facts::brokers::{any_in_mode, uses_plain_zookeeper};
+use crate::facts::mode::{any_in_mode, uses_plain_zookeeper};
 use crate::facts::subject::{Subject, list};
 use crate::facts::values::{BrokerMode, Phase};
 use crate::facts::view::{ClusterView, earlier};

@@ -2,7 +2,8 @@
 
 use std::time::{Duration, UNIX_EPOCH};
 
-use crate::facts::brokers::{BROKER_ON_ZOOKEEPER, uses_plain_zookeeper};
+use crate::facts::brokers::BROKER_ON_ZOOKEEPER;
+use crate::facts::mode::uses_plain_zookeeper;
 use crate::facts::subject::{Subject, dedup_nodes, list};
 use crate::facts::view::ClusterView;
 use crate::facts::{Measurement, Signal, measured, signal, unknown};

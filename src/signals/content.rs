@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use serde::Serialize;
 
-use crate::facts::brokers::uses_plain_zookeeper;
 use crate::facts::evidence::Evidence;
+use crate::facts::mode::uses_plain_zookeeper;
 use crate::facts::subject::Subject;
 use crate::facts::truth::Truth;
 use crate::facts::view::{ClusterView, earlier};

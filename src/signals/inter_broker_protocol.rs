@@ -1,6 +1,6 @@
 //! The protocol between ZooKeeper brokers, which `inter.broker.protocol.version` sets for each of them.
 
-use crate::facts::brokers::{any_broker, is_on_zookeeper};
+use crate::facts::mode::{any_broker, is_on_zookeeper};
 use crate::facts::subject::{Subject, list};
 use crate::facts::truth::{Truth, all};
 use crate::facts::view::ClusterView;

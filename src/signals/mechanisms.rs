@@ -1,6 +1,6 @@
 //! The SASL mechanisms with which brokers and controllers can log in at each other.
 
-use crate::facts::brokers::ZK_MIGRATION_READY;
+use crate::facts::mode::ZK_MIGRATION_READY;
 use crate::facts::values::Phase;
 use crate::facts::view::ClusterView;
 use crate::facts::{Known, Measurement, Signal, read_response, signal, unknown};

@@ -1,6 +1,6 @@
 //! The process of a node: whether it has restarted or is shutting down, and its rack.
 
-use crate::facts::brokers::{is_on_zookeeper, uses_plain_zookeeper};
+use crate::facts::mode::{is_on_zookeeper, uses_plain_zookeeper};
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::facts::{Known, Measurement, Signal, signal, unavailable, unknown};

@@ -1,7 +1,7 @@
 //! Signals of the controllers and their quorum.
 
-use crate::facts::brokers::ZK_MIGRATION_READY;
 use crate::facts::leader::{FETCH_MAX, newest_claims, quorum_evidence};
+use crate::facts::mode::ZK_MIGRATION_READY;
 use crate::facts::subject::Subject;
 use crate::facts::truth::Truth;
 use crate::facts::values::{Millis, QuorumRole};

@@ -5,9 +5,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use crate::facts::brokers::{all_without_flag, any_on_zookeeper, uses_plain_zookeeper};
+use crate::facts::brokers::any_on_zookeeper;
 use crate::facts::evidence::Evidence;
 use crate::facts::migration_state::migration_state;
+use crate::facts::mode::{all_without_flag, uses_plain_zookeeper};
 use crate::facts::subject::{Subject, list};
 use crate::facts::truth::{all, not};
 use crate::facts::unlisted::rule_out_unlisted_brokers;

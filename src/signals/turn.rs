@@ -6,8 +6,8 @@ pub mod rounds;
 
 use std::collections::BTreeSet;
 
-use crate::facts::brokers::BROKER_MODE;
 use crate::facts::leader::Leader;
+use crate::facts::mode::BROKER_MODE;
 use crate::facts::presence::require_reached;
 use crate::facts::subject::{Subject, ranges};
 use crate::facts::values::{BrokerMode, Phase};

@@ -1,13 +1,12 @@
 //! Brokers that were moved to KRaft controllers without a migration.
 
-use crate::facts::brokers::is_on_zookeeper;
 use crate::facts::cluster::cluster_ids;
 use crate::facts::evidence::{Evidence, Source};
+use crate::facts::mode::moved_brokers;
 use crate::facts::subject::Subject;
 use crate::facts::truth::Truth;
 use crate::facts::view::ClusterView;
 use crate::facts::{Measurement, Signal, measured, signal, unavailable};
-use crate::probe::snapshot::NodeId;
 use crate::probe::zookeeper::as_zookeeper_error;
 
 /// One shared topic proves a migration. The other topics have been deleted since.
@@ -32,10 +31,4 @@ pub(crate) const UNMIGRATED_TOPICS: Signal<u64> =
 
 pub(crate) fn is_migration_skipped(view: &ClusterView<'_>) -> Truth {
     UNMIGRATED_TOPICS.at_least(1).truth(view, Subject::Cluster)
-}
-
-/// The brokers that have registered in KRaft mode, unless they are back on ZooKeeper.
-pub(crate) fn moved_brokers(view: &ClusterView<'_>) -> Vec<NodeId> {
-    let registered = view.log().into_iter().flat_map(|log| &log.records.brokers);
-    registered.filter(|it| !it.migrating && !is_on_zookeeper(view, it.id).is_proven()).map(|it| it.id).collect()
 }

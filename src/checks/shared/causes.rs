@@ -4,8 +4,9 @@
 
 use crate::checks::cause::{Cause, CauseStatus, Proof};
 use crate::checks::scope::Scope;
-use crate::facts::brokers::{BROKER_MODE, REPORTED_CONTROLLER};
+use crate::facts::brokers::REPORTED_CONTROLLER;
 use crate::facts::control::any_broker_uses_quorum;
+use crate::facts::mode::BROKER_MODE;
 use crate::facts::subject::{Subject, list};
 use crate::facts::values::{BrokerMode, QuorumRole, ReportedController};
 use crate::facts::view::ClusterView;

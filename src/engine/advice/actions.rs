@@ -6,12 +6,11 @@ use crate::checks::scope::Scope;
 use crate::engine::check_result::CheckResult;
 use crate::engine::problems::add_new;
 use crate::engine::safe_remedy::{ChosenRemedy, safe_remedy};
-use crate::facts::brokers::ZK_MIGRATION_READY;
+use crate::facts::mode::{ZK_MIGRATION_READY, moved_brokers};
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::probe::snapshot::Waiver;
 use crate::report::action::Action;
-use crate::signals::unmigrated::moved_brokers;
 
 /// For the first node only, because a list would ask whether they may be down together.
 pub(crate) fn gate_restart(nodes: &[Subject]) -> Question {

@@ -11,9 +11,9 @@ use crate::engine::advice::start_obstacles::{need_their_disks, obstacles, withou
 use crate::engine::check_result::CheckResult;
 use crate::engine::outages::Outage;
 use crate::engine::problems::add_new;
-use crate::facts::brokers::any_in_mode;
 use crate::facts::control::{has_broker_taken_over, is_controlled_by, may_go_back};
 use crate::facts::migration_state::MIGRATION_STATE;
+use crate::facts::mode::any_in_mode;
 use crate::facts::presence::lacks_witness;
 use crate::facts::rollback_step::has_unused_migration_znode;
 use crate::facts::subject::{Subject, count_nodes};

@@ -6,9 +6,10 @@ use crate::checks::question::Question;
 use crate::checks::remedies::caution::{Caution, When};
 use crate::checks::remedies::commands::format_storage;
 use crate::facts::generation;
+use crate::facts::mode::is_registered_in;
 use crate::facts::releases::{NEWEST_LEVEL_FINALIZED, metadata_version};
 use crate::facts::subject::{Subject, count_nodes, join};
-use crate::facts::values::Phase;
+use crate::facts::values::{BrokerMode, Phase};
 use crate::facts::view::ClusterView;
 use crate::kafka::releases::metadata_version::{level_name, release};
 use crate::kafka::server_properties::settings::Mode;
@@ -118,7 +119,7 @@ fn new_disk(id: NodeId, view: &ClusterView<'_>) -> Option<Caution> {
         let follow = Caution::new("replace-controller", "If its disk was replaced, follow {question}.");
         return view.live_leader().is_ok().then(|| follow.when(When::DiskLost).refers_to(question));
     }
-    let is_registered = view.log_shows(|log| log.broker(id).is_some_and(|broker| !broker.migrating)).is_proven();
+    let is_registered = is_registered_in(view, id, BrokerMode::Kraft).is_proven();
     if !is_registered && !view.phase().is_without_zookeeper() {
         return None;
     }

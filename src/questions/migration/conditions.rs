@@ -1,9 +1,10 @@
 //! Conditions under which the checks of the migration apply.
 
 use crate::checks::conditions::{Condition, applies};
-use crate::facts::brokers::{BROKER_MODE, BROKER_ON_ZOOKEEPER, ZK_MIGRATION_READY, any_in_mode};
+use crate::facts::brokers::BROKER_ON_ZOOKEEPER;
 use crate::facts::measured;
 use crate::facts::migration_state::MIGRATION_STATE;
+use crate::facts::mode::{BROKER_MODE, ZK_MIGRATION_READY, any_in_mode};
 use crate::facts::releases::has_confluent_level;
 use crate::facts::roles::roles;
 use crate::facts::subject::Subject;

@@ -5,10 +5,9 @@ use crate::checks::remedies::caution::{Caution, When};
 use crate::checks::remedies::shared::ROLL_BACK;
 use crate::checks::remedies::{Remedy, RemedyKind};
 use crate::checks::shared::root_causes::{BROKER_FOLLOWS_QUORUM, LEADER_STAYS};
-use crate::facts::brokers;
-use crate::facts::brokers::any_in_mode;
 use crate::facts::log::LeaderLog;
 use crate::facts::migration_state::may_be_migrating;
+use crate::facts::mode::{all_in_mode, any_in_mode};
 use crate::facts::values::{BrokerMode, Phase};
 use crate::facts::view::ClusterView;
 use crate::probe::snapshot::NodeId;
@@ -25,7 +24,7 @@ pub fn rollback_may_have_begun(view: &ClusterView<'_>) -> bool {
     let registered = |id: NodeId| log.as_ref().and_then(|log| log.broker(id)).map(|registration| registration.epoch);
     let in_mode = |wanted: BrokerMode| {
         let brokers = view.known_brokers.iter().copied();
-        brokers.filter(move |id| brokers::has_mode(view, *id, wanted).is_proven())
+        brokers.filter(move |id| view.mode(*id).is(wanted).is_proven())
     };
     let on_kraft: Vec<NodeId> = in_mode(BrokerMode::Kraft).collect();
     let is_back = |id: NodeId| on_kraft.iter().any(|other| *other > id && registered(id) >= registered(*other));
@@ -42,7 +41,7 @@ pub fn rollback_may_have_begun(view: &ClusterView<'_>) -> bool {
 pub fn direction_is_hidden(view: &ClusterView<'_>) -> bool {
     let is_hidden =
         |log: LeaderLog<'_>| log.records.states.last().is_some_and(|it| it.state == MIGRATION && it.offset.is_none());
-    brokers::all_in_mode(view, BrokerMode::Migration).is_proven() && view.log_shows(is_hidden).is_proven()
+    all_in_mode(view, BrokerMode::Migration).is_proven() && view.log_shows(is_hidden).is_proven()
 }
 
 /// Only a person knows the direction.

@@ -1,7 +1,7 @@
 //! Signals for the steps of the migration: settings that Kafka would refuse, and whose turn it is.
 
-use crate::facts::brokers::ZK_MIGRATION_READY;
 use crate::facts::evidence::Evidence;
+use crate::facts::mode::ZK_MIGRATION_READY;
 use crate::facts::releases::metadata_version;
 use crate::facts::subject::Subject;
 use crate::facts::values::BrokerMode;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::checks::Severity;
 use crate::checks::remedies::Remedy;
-use crate::facts::brokers::BROKER_MODE;
+use crate::facts::mode::BROKER_MODE;
 use crate::facts::subject::Subject;
 use crate::facts::values::BrokerMode;
 use crate::facts::view::ClusterView;

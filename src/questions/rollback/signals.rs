@@ -3,9 +3,10 @@
 use std::time::Duration;
 
 use crate::checks::scope::Scope;
-use crate::facts::brokers::{self, ANSWERS_AS_BROKER, BROKER_MODE, REPORTED_CONTROLLER, any_in_mode, has_mode};
+use crate::facts::brokers::{self, ANSWERS_AS_BROKER, REPORTED_CONTROLLER};
 use crate::facts::control::is_controlled_by;
 use crate::facts::migration_state::MIGRATION_STATE;
+use crate::facts::mode::{BROKER_MODE, any_in_mode};
 use crate::facts::presence::{Presence, is_fenced, is_member, presence};
 use crate::facts::proposal::Stop;
 use crate::facts::rollback_step::{
@@ -141,14 +142,14 @@ fn obstacle_to_rolling_restart(view: &ClusterView<'_>) -> Option<String> {
 /// A broker that has just started is still fenced.
 fn is_without_commands(view: &ClusterView<'_>, id: NodeId) -> bool {
     let reported = REPORTED_CONTROLLER.read(view, Subject::Broker(id));
-    has_mode(view, id, BrokerMode::Migration).is_proven()
+    view.mode(id).is(BrokerMode::Migration).is_proven()
         && !is_fenced(view, id)
         && reported.is_ok_and(|reported| reported.value == ReportedController::Nobody)
 }
 
 /// The broker would never learn that it leads the partitions of the next broker that stops.
 fn misses_commands(view: &ClusterView<'_>, id: NodeId) -> bool {
-    has_mode(view, id, BrokerMode::Migration).is_proven()
+    view.mode(id).is(BrokerMode::Migration).is_proven()
         && !is_fenced(view, id)
         && MISSES_UPDATES.truth(view, Subject::Broker(id)).is_proven()
 }

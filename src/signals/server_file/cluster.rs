@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::facts::mode::running_mode;
 use crate::facts::releases::metadata_version;
 use crate::kafka::NodeId;
 use crate::kafka::client_properties::keys::is_secret;
@@ -17,7 +18,6 @@ use crate::probe::snapshot::{Configs, Node, NodeKind};
 use crate::signals::configuration::broker_configs;
 use crate::signals::controller_settings::broker_settings;
 use crate::signals::mechanisms::{Accepted, property};
-use crate::signals::server_file::mode::running_mode;
 use crate::signals::server_file::{FindFlaws, Flaw, NextFile};
 
 const RULES: [FindFlaws; 11] = [
@@ -179,7 +179,8 @@ fn settings_of_brokers(file: NextFile<'_, '_>) -> Vec<Flaw> {
 
 /// A KRaft broker opens its listeners before it loads its dynamic settings.
 fn dynamic_passwords(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let is_due = file.settings.mode().is_kraft() && running_mode(file).is_some_and(|mode| !mode.is_kraft());
+    let is_due =
+        file.settings.mode().is_kraft() && running_mode(file.view, file.node).is_some_and(|mode| !mode.is_kraft());
     let configs = file.view.node(file.node).ok().and_then(|node| node.configs.result.as_ref().ok());
     let Some(configs) = configs.filter(|_| is_due) else { return Vec::new() };
     let is_missing = |name: &&String| {

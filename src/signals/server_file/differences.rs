@@ -1,5 +1,6 @@
 //! How the file differs from the one with which the node has started, apart from the changes of the step.
 
+use crate::facts::mode::running_mode;
 use crate::facts::subject::join_first;
 use crate::kafka::model::ReportedSetting;
 use crate::kafka::server_properties::settings::{
@@ -8,7 +9,6 @@ use crate::kafka::server_properties::settings::{
     STANDARD_AUTHORIZER, VOTERS, ZOOKEEPER, items, of_listener,
 };
 use crate::signals::server_file::NextFile;
-use crate::signals::server_file::mode::running_mode;
 
 /// The checks cover every value of these.
 const CHECKED: [&str; 8] =
@@ -55,7 +55,7 @@ fn is_of_step(file: NextFile<'_, '_>, name: &str) -> bool {
         || name == PROTOCOL_MAP && file.trial.reported(name).is_none_or(|it| !it.is_in_file)
         || name.starts_with("zookeeper.") && !mode.uses_zookeeper()
         || !mode.is_controller() && file.settings.controller_listeners().iter().any(is_to_controllers);
-    CHECKED.contains(&name) || is_of_new_mode && running_mode(file) != Some(mode)
+    CHECKED.contains(&name) || is_of_new_mode && running_mode(file.view, file.node) != Some(mode)
 }
 
 /// Kafka reports a normalized value.

@@ -2,12 +2,12 @@
 
 use crate::facts::brokers::any_on_zookeeper;
 use crate::facts::migration_state::is_migrated;
+use crate::facts::mode::running_mode;
 use crate::facts::subject::join;
 use crate::facts::{Signal, measured, signal, unknown};
 use crate::kafka::model::ReportedSetting;
 use crate::kafka::server_properties::settings::{Line, ListenerLogin, Mode, Settings};
 use crate::probe::snapshot::{ErrorKind, Waiver};
-use crate::signals::server_file::mode::running_mode;
 use crate::signals::server_file::{Flaw, NextFile, count_flaws};
 
 /// Unknown if the node has a JAAS file that kraft-check hasn't read.
@@ -45,7 +45,7 @@ fn in_use(file: NextFile<'_, '_>) -> Vec<ListenerLogin> {
     }
     let running = running_settings(file);
     let settings = running.as_ref().unwrap_or(file.settings);
-    match running_mode(file).unwrap_or_else(|| settings.mode()) {
+    match running_mode(file.view, file.node).unwrap_or_else(|| settings.mode()) {
         // A controller also runs without its login at the brokers.
         Mode::MigratingController if is_provisioning(file) || awaits_migration(file) => {
             settings.logins_without_line(Mode::Controller)

@@ -1,11 +1,10 @@
 //! Whether the file starts this node, in the mode of the step.
 
 use crate::facts::migration_state::is_migrated;
-use crate::facts::roles::roles;
+use crate::facts::mode::running_mode;
 use crate::facts::subject::Subject;
 use crate::facts::values::Phase;
 use crate::kafka::server_properties::settings::{BROKER_ID, MIGRATION_FLAG, Mode, NODE_ID, ROLES};
-use crate::probe::snapshot::Role;
 use crate::signals::server_file::{Flaw, NextFile};
 
 pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
@@ -44,7 +43,7 @@ fn allowed_modes(file: NextFile<'_, '_>) -> Vec<Mode> {
         return vec![mode];
     }
     let working = working_modes(file);
-    match running_mode(file) {
+    match running_mode(file.view, file.node) {
         // After the finalization, the migration flag of a controller is only left over.
         Some(Mode::MigratingController) if working.contains(&Mode::Controller) => working,
         Some(mode) if working.is_empty() || working.contains(&mode) => vec![mode],
@@ -63,16 +62,4 @@ fn working_modes(file: NextFile<'_, '_>) -> Vec<Mode> {
         Phase::Migrating if is_migrated(file.view).is_proven() => vec![Mode::Migration, Mode::KraftBroker],
         _ => vec![Mode::Zookeeper, Mode::Migration],
     }
-}
-
-pub(super) fn running_mode(file: NextFile<'_, '_>) -> Option<Mode> {
-    let versions = file.view.node(file.node).ok()?.versions()?;
-    Some(match versions.role()? {
-        Role::ZookeeperBroker if versions.has_migration_flag() => Mode::Migration,
-        Role::ZookeeperBroker => Mode::Zookeeper,
-        _ if roles(file.view, file.id()).is_combined() => Mode::Combined,
-        Role::KraftBroker => Mode::KraftBroker,
-        Role::Controller if versions.has_migration_flag() => Mode::MigratingController,
-        Role::Controller => Mode::Controller,
-    })
 }

@@ -1,9 +1,9 @@
 //! A broker finds the leader only through the controllers in its own list: at its start, and after each election
 //! (`KafkaRaftClient.maybeSendAnyVoterFetch`). Voters need no list, because a new leader connects to them.
 
-use crate::facts::brokers::uses_plain_zookeeper;
 use crate::facts::identity::is_one_name;
 use crate::facts::leader::Leader;
+use crate::facts::mode::uses_plain_zookeeper;
 use crate::facts::subject::{Subject, join};
 use crate::facts::view::ClusterView;
 use crate::facts::{Known, Measurement, Signal, is_hidden, measured, signal};

@@ -1,12 +1,11 @@
 //! Whether a node may stop now, judged as if it had already stopped. So two failed nodes don't wait for each other.
 
-use crate::facts::brokers::{
-    BROKER_MODE, BROKER_ON_ZOOKEEPER, LAST_KNOWN_BROKER_MODE, ZK_MIGRATION_READY, is_on_zookeeper,
-};
+use crate::facts::brokers::BROKER_ON_ZOOKEEPER;
 use crate::facts::cluster::CLUSTER_MATCH;
 use crate::facts::control::{is_controlled_by, may_go_back};
 use crate::facts::identity::node_error;
 use crate::facts::migration_state::{IN_DUAL_WRITE, MIGRATION_STATE, POST_MIGRATION_OBSERVED};
+use crate::facts::mode::{BROKER_MODE, LAST_KNOWN_BROKER_MODE, ZK_MIGRATION_READY, is_on_zookeeper};
 use crate::facts::presence::{Presence, is_fenced, is_useless, presence, require_reached};
 use crate::facts::roles::roles;
 use crate::facts::subject::Subject;

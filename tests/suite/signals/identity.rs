@@ -1,6 +1,6 @@
 //! A response counts for a node id only if it came from an address of that node.
 
-use kraft_check::facts::brokers::BROKER_MODE;
+use kraft_check::facts::mode::BROKER_MODE;
 use kraft_check::facts::subject::Subject;
 use kraft_check::facts::values::BrokerMode;
 use kraft_check::facts::view::ClusterView;

@@ -3,8 +3,8 @@
 use crate::checks::cause::{CauseStatus, Proof};
 use crate::checks::remedies::zookeeper::requires_login;
 use crate::checks::shared::causes::{all_modes_known, brokers, brokers_that, role};
-use crate::facts::brokers::{BROKER_MODE, ZK_MIGRATION_READY, uses_plain_zookeeper};
 use crate::facts::migration_state::{MIGRATING_BROKERS, MIGRATION_STATE};
+use crate::facts::mode::{BROKER_MODE, ZK_MIGRATION_READY, is_registered_in, uses_plain_zookeeper};
 use crate::facts::releases;
 use crate::facts::subject::Subject;
 use crate::facts::values::{BrokerMode, QuorumRole, ZkMigrationState};
@@ -131,7 +131,7 @@ pub(crate) fn brokers_flagged(view: &ClusterView<'_>, _: Subject) -> CauseStatus
 }
 
 fn is_registered(view: &ClusterView<'_>, id: NodeId) -> bool {
-    view.log_shows(|log| log.broker(id).is_some_and(|broker| broker.migrating)).is_proven()
+    is_registered_in(view, id, BrokerMode::Migration).is_proven()
 }
 
 fn in_migration(view: &ClusterView<'_>) -> Vec<NodeId> {

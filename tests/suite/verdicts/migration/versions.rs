@@ -4,8 +4,8 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use kraft_check::facts::brokers::BROKER_MODE;
 use kraft_check::facts::migration_state::MIGRATION_STATE;
+use kraft_check::facts::mode::BROKER_MODE;
 use kraft_check::facts::subject::Subject;
 use kraft_check::facts::values::{BrokerMode, ZkMigrationState};
 use kraft_check::facts::view::ClusterView;
