@@ -5,6 +5,7 @@
 pub mod certificates;
 pub mod cluster_identity;
 mod collector;
+pub mod contact;
 mod content;
 mod controller_epochs;
 pub mod controller_settings;

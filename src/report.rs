@@ -21,7 +21,7 @@ use crate::checks::Severity;
 use crate::checks::cause::{Cause, CauseStatus, DriverCondition};
 use crate::checks::question::{Question, Topic};
 use crate::facts::evidence::Evidence;
-use crate::facts::presence::Presence;
+use crate::facts::node::{Life, Witness};
 use crate::facts::subject::Subject;
 use crate::facts::values::{BrokerMode, Phase};
 use crate::kafka::model::SIMULATED_ID_PREFIX;
@@ -236,6 +236,37 @@ pub struct Progress {
     pub passed: usize,
     /// The number of nodes, without skipped ones.
     pub of: usize,
+}
+
+/// The word for the state of a node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
+pub enum Presence {
+    Responds,
+    /// A broker that responds, but may lead no partition.
+    Fenced,
+    /// It accepts connections, but doesn't respond.
+    Hangs,
+    /// Its port refuses connections, or both this host and the cluster have lost it.
+    Down,
+    /// This host can't query it, and nothing shows that it has stopped.
+    NotReached,
+}
+
+impl Presence {
+    pub(crate) fn of(life: Life) -> Self {
+        match life {
+            Life::Runs(Witness::Response) => Self::Responds,
+            Life::Hangs => Self::Hangs,
+            Life::Stopped(_) | Life::SeemsStopped => Self::Down,
+            Life::Runs(_) | Life::SeemsToRun | Life::Unknown(_) => Self::NotReached,
+        }
+    }
+
+    /// What monitoring counts as down.
+    pub fn has_failed(self) -> bool {
+        matches!(self, Self::Down | Self::Hangs)
+    }
 }
 
 /// A node as one line of a table.

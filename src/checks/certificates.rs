@@ -59,8 +59,8 @@ pub(crate) const CERTIFICATE_EXPIRES: Notice = Notice {
 pub(crate) static CERTIFICATE_NOT_CHECKED: Notice = Notice {
     id: "certificate-not-checked",
     find: |view, _| {
-        let is_lost = |id| view.live_leader().is_ok_and(|leader| leader.has_lost(id));
-        let is_down = |node: Subject| matches!(node, Subject::Controller(id) if is_lost(id));
+        let is_down =
+            |node: Subject| matches!(node, Subject::Controller(_)) && view.standing(node).is_member.is_ruled_out();
         let listeners = needed_listeners(view);
         let mut unread = listeners.iter().filter(|(node, ..)| !is_down(*node));
         let Some((node, address, error)) =

@@ -77,7 +77,7 @@ pub(crate) static CONTROLLERS_DECLARED_IF_ANY: Condition =
 /// Brokers in `--expect-brokers` are checked individually, but an unidentified address might be another broker.
 pub(crate) static BROKER_LIST_INCOMPLETE: Condition =
     applies("without --expect-brokers, or if an address in -b belongs to an unknown broker", |view, _| {
-        let is_responding_broker = |node: &Node| node.node_kind == NodeKind::Broker && node.api_versions.result.is_ok();
+        let is_responding_broker = |node: &Node| node.node_kind == NodeKind::Broker && node.responds();
         let has_unknown = || view.index.unidentified.iter().any(|(node, _)| is_responding_broker(node));
         measured(view.declared.brokers.is_none() || has_unknown(), None)
     });

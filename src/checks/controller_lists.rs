@@ -14,7 +14,7 @@ use crate::facts::subject::{Subject, list};
 use crate::facts::view::ClusterView;
 use crate::signals::quorum::{BOOTSTRAP_SERVERS, VOTERS};
 use crate::signals::stop::controller_lists::{
-    Contact, LISTS_ONLY_GONE, LISTS_ONLY_STOPPING, complete_list, controller_list, dependent_brokers, stops_controller,
+    Entry, LISTS_ONLY_GONE, LISTS_ONLY_STOPPING, complete_list, controller_list, dependent_brokers, stops_controller,
 };
 
 const SOURCE: &str = "KafkaRaftClient.java: observers fetch from the bootstrap servers; KAFKA-18149";
@@ -69,7 +69,7 @@ pub(crate) fn list_all_voters(view: &ClusterView<'_>, node: Subject) -> ConfigCh
 }
 
 /// The brokers whose best entry is one of these, and the entries of the first.
-fn with_best(view: &ClusterView<'_>, brokers: Vec<Subject>, best: &[Contact]) -> Option<(String, String)> {
+fn with_best(view: &ClusterView<'_>, brokers: Vec<Subject>, best: &[Entry]) -> Option<(String, String)> {
     let lists = brokers.into_iter().filter_map(|broker| Some((broker, controller_list(view, broker).ok()??)));
     let (brokers, names): (Vec<_>, Vec<_>) =
         lists.filter(|(_, list)| best.contains(&list.best)).map(|(broker, list)| (broker, list.names)).unzip();
@@ -79,8 +79,8 @@ fn with_best(view: &ClusterView<'_>, brokers: Vec<Subject>, best: &[Contact]) ->
 pub(crate) static CONTROLLER_LIST_NOT_CHECKED: Notice = Notice {
     id: "controller-list-not-checked",
     find: |view, _| {
-        let unidentified = stops_controller(view).then_some(Contact::Unidentified);
-        let doubtful: Vec<Contact> = unidentified.into_iter().chain([Contact::Unconfirmed]).collect();
+        let unidentified = stops_controller(view).then_some(Entry::Unidentified);
+        let doubtful: Vec<Entry> = unidentified.into_iter().chain([Entry::Unconfirmed]).collect();
         let Some((brokers, names)) = with_best(view, dependent_brokers(view), &doubtful) else { return Vec::new() };
         warn(format!("make sure that {brokers} can reach a controller that keeps running through {names}"))
     },
@@ -102,7 +102,7 @@ pub(crate) const CONTROLLER_LIST_OUTDATED: Notice = Notice {
             let is_outdated = || LISTS_ONLY_GONE.truth(view, *broker).is_proven();
             !is_voter && *outdated.entry(key).or_insert_with(is_outdated)
         });
-        let Some((brokers, names)) = with_best(view, brokers, &[Contact::Gone]) else { return Vec::new() };
+        let Some((brokers, names)) = with_best(view, brokers, &[Entry::Gone]) else { return Vec::new() };
         warn(format!("{brokers} can't find a new leader of the quorum, because no listed controller runs ({names})"))
     },
     meaning: "No controller in the list of this broker is running. The broker is fenced after the next election.",

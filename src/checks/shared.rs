@@ -26,16 +26,14 @@ use crate::checks::shared::root_causes::{
 };
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::facts::brokers::{BOOTSTRAP_BROKERS_IDENTIFIED, BROKER_LIST_READ};
-use crate::facts::cluster::{CLUSTER_ID_MATCHES, CLUSTER_MATCH, DECLARED};
+use crate::facts::cluster::{BOOTSTRAP_CONTROLLERS_IDENTIFIED, CLUSTER_ID_MATCHES, CLUSTER_MATCH, DECLARED};
 use crate::facts::control::{any_broker_uses_quorum, is_controlled_by};
 use crate::facts::leader::FETCH_MAX;
 use crate::facts::migration_state::MIGRATING_BROKERS;
 use crate::facts::values::{ClusterMatch, Control, QuorumRole};
 use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::{DUAL_WRITE_ACTIVE, ZOOKEEPER_REFUSES};
-use crate::signals::quorum::{
-    ANSWERS_AS_CONTROLLER, BOOTSTRAP_CONTROLLERS_IDENTIFIED, HAS_NEW_DISK, LIVE_LEADER, QUORUM_ROLE, VOTER_LAG,
-};
+use crate::signals::quorum::{ANSWERS_AS_CONTROLLER, HAS_NEW_DISK, LIVE_LEADER, QUORUM_ROLE, VOTER_LAG};
 use crate::signals::split_quorum::all_controllers_respond;
 use crate::signals::stop::harms::MAY_STOP;
 use crate::signals::topics::EVERY_BROKER_FOUND;

@@ -9,7 +9,6 @@ use crate::checks::remedies::caution::Caution;
 use crate::checks::scope::Scope;
 use crate::checks::{Check, Definition, Failure, check, unique};
 use crate::facts::assertion::Assertion;
-use crate::facts::presence::presence;
 use crate::facts::subject::Subject;
 use crate::facts::values::{BrokerMode, ZkMigrationState};
 use crate::facts::view::ClusterView;
@@ -148,6 +147,6 @@ pub(crate) const fn turn(id: &'static str, scope: Scope, assertion: Assertion, f
 /// A node that has failed looks like a node that is restarting, but waiting does not bring it back.
 fn if_node_stays_down(view: &ClusterView<'_>) -> Option<Caution> {
     let caution = Caution::new("node-stays-down", "If a node stays down, run {question}.");
-    let has_failed = |node: Subject| presence(view, node).has_failed();
+    let has_failed = |node: Subject| view.life(node).seems_failed();
     all_nodes(view).into_iter().any(has_failed).then(|| caution.refers_to(Question::status()))
 }

@@ -12,13 +12,13 @@ use crate::engine::coverage::Coverage;
 use crate::engine::evaluator::Evaluator;
 use crate::engine::failed_requests::{cluster_id, latencies};
 use crate::engine::nodes::nodes;
-use crate::engine::outages::Outage;
 use crate::engine::problems::{add_new, find_problems, finding_problem};
 use crate::engine::summary::{progress, summarize};
 use crate::engine::symptoms::add_causes;
 use crate::facts::brokers::metadata_lags;
 use crate::facts::cluster::kafka_versions;
 use crate::facts::leader::Leader;
+use crate::facts::outages::Outage;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::probe::snapshot::ErrorKind;
@@ -184,7 +184,7 @@ fn pending_problem(actions: &mut Vec<Action>, case: &Case<'_>) -> Option<Problem
 
 /// A node that has stopped leaves other questions open, but it decides the one about health.
 fn fail_stopped_nodes(results: &mut [CheckResult], outages: &[Outage]) {
-    for outage in outages.iter().filter(|outage| outage.has_stopped()) {
+    for outage in outages.iter().filter(|outage| outage.is_stopped_node()) {
         let subject = outage.node.unwrap_or(Subject::Quorum);
         let is_about_it = |it: &&mut CheckResult| it.check.id == outage.check() && it.finding.subject == subject;
         for result in results.iter_mut().filter(is_about_it).filter(|it| it.finding.status == FindingStatus::Unknown) {

@@ -14,7 +14,7 @@ use crate::facts::rollback_step::{RollbackStep, rollback_step};
 use crate::facts::subject::Subject;
 use crate::facts::values::Control;
 use crate::facts::view::ClusterView;
-use crate::probe::snapshot::{NodeKind, Snapshot, Timestamp};
+use crate::probe::snapshot::{Node, NodeKind, Snapshot, Timestamp};
 use crate::report::{FindingStatus, Verdict};
 
 pub(crate) struct Evaluator<'a> {
@@ -98,8 +98,7 @@ fn are_controllers_absent(view: &ClusterView<'_>) -> bool {
         RollbackStep::LeaveMigration | RollbackStep::Done => true,
     };
     let is_incomplete = sets_up_controller(view) && is_controlled_by(view, Control::Broker).is_proven();
-    is_incomplete
-        || !controllers.any(|node| node.api_versions.result.is_ok()) && rollback_step(view).is_ok_and(needs_none)
+    is_incomplete || !controllers.any(Node::responds) && rollback_step(view).is_ok_and(needs_none)
 }
 
 /// An address with a wrong id hides the node that has this id.

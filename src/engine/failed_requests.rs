@@ -1,8 +1,8 @@
 //! What a report says about the probe itself: failed requests, latencies and the cluster id.
 
-use crate::engine::outages::outages;
 use crate::facts::cluster::cluster_ids;
 use crate::facts::migration_state::state_is_exact;
+use crate::facts::outages::outages;
 use crate::facts::subject::{Subject, join, list};
 use crate::facts::values::Phase;
 use crate::facts::view::ClusterView;
@@ -16,7 +16,7 @@ pub(crate) fn request_warnings(problems: &[Problem], view: &ClusterView<'_>) -> 
     let mut notes = Vec::new();
     // Denied access to the metadata log doesn't matter if the metrics report the exact migration state.
     let needs_log = !state_is_exact(view);
-    for (subject, node) in view.nodes().filter(|(_, node)| node.api_versions.result.is_ok()) {
+    for (subject, node) in view.nodes().filter(|(_, node)| node.responds()) {
         // A broker only forwards this request, so it isn't the one that is silent.
         let awaits_leader = |error: &&Error| {
             node.role() == Some(Role::KraftBroker) && error.kind == ErrorKind::TimedOut && has_no_leader(view)

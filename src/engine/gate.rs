@@ -9,7 +9,7 @@ use crate::checks::{Check, documentation};
 use crate::engine::addendum::Addendum;
 use crate::engine::check_result::{CheckResult, evaluate_subject};
 use crate::engine::evaluator::Evaluator;
-use crate::engine::outages::Outage;
+use crate::facts::outages::Outage;
 use crate::facts::proposal::{Proposal, Stop};
 use crate::facts::roles::roles;
 use crate::facts::subject::{Member, Subject, dedup_nodes};

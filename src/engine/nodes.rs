@@ -4,12 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::facts::cluster::kafka_versions;
 use crate::facts::mode::BROKER_MODE;
-use crate::facts::presence::{Presence, presence};
+use crate::facts::node::Life;
 use crate::facts::roles::roles;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
+use crate::probe::contact::Contact;
 use crate::probe::snapshot::{Node, NodeId, NodeKind};
-use crate::report::{ControllerRole, NodeStatus};
+use crate::report::{ControllerRole, NodeStatus, Presence};
 use crate::signals::process::rack;
 
 /// Brokers come first, then controllers, then addresses without a known id. A combined node is one entry.
@@ -26,7 +27,7 @@ pub(crate) fn nodes(view: &ClusterView<'_>) -> Vec<NodeStatus> {
         NodeStatus {
             node: Some(subject),
             endpoint: node.map(|node| node.endpoint.clone()),
-            reachable: node.is_some_and(is_reachable),
+            reachable: node.is_some_and(Node::responds),
             presence: presence(view, subject),
             mode: BROKER_MODE.read(view, subject).ok().filter(|mode| mode.upper.is_none()).map(|mode| mode.value),
             role: if roles(view, *id).is_combined() { role(view, *id) } else { None },
@@ -39,7 +40,7 @@ pub(crate) fn nodes(view: &ClusterView<'_>) -> Vec<NodeStatus> {
         NodeStatus {
             node: Some(Subject::Controller(id)),
             endpoint: node.map(|node| node.endpoint.clone()),
-            reachable: node.is_some_and(is_reachable),
+            reachable: node.is_some_and(Node::responds),
             presence: presence(view, Subject::Controller(id)),
             mode: None,
             role: role(view, id),
@@ -50,12 +51,8 @@ pub(crate) fn nodes(view: &ClusterView<'_>) -> Vec<NodeStatus> {
     let unidentified = |(node, _): &(&Node, BTreeSet<NodeId>)| NodeStatus {
         node: None,
         endpoint: Some(node.endpoint.clone()),
-        reachable: is_reachable(node),
-        presence: node
-            .api_versions
-            .result
-            .as_ref()
-            .map_or_else(|it| Presence::of_error(it.kind), |_| Presence::Responds),
+        reachable: node.responds(),
+        presence: Presence::of(Life::without_witness(Contact::of(node))),
         mode: None,
         role: None,
         kafka_version: None,
@@ -65,14 +62,10 @@ pub(crate) fn nodes(view: &ClusterView<'_>) -> Vec<NodeStatus> {
     let only_controllers = controllers.into_iter().filter(|id| !view.known_brokers.contains(id));
     // An address that responds belongs to a listed broker, such as one behind a load balancer.
     let is_listed = |(node, _): &&(&Node, BTreeSet<NodeId>)| {
-        node.node_kind == NodeKind::Broker && is_reachable(node) && !view.known_brokers.is_empty()
+        node.node_kind == NodeKind::Broker && node.responds() && !view.known_brokers.is_empty()
     };
     let unidentified = view.index.unidentified.iter().filter(|node| !is_listed(node)).map(unidentified);
     view.known_brokers.iter().map(broker).chain(only_controllers.map(controller)).chain(unidentified).collect()
-}
-
-fn is_reachable(node: &Node) -> bool {
-    node.api_versions.result.is_ok()
 }
 
 fn role(view: &ClusterView<'_>, id: NodeId) -> Option<ControllerRole> {
@@ -84,5 +77,12 @@ fn role(view: &ClusterView<'_>, id: NodeId) -> Option<ControllerRole> {
         Some(ControllerRole::Voter)
     } else {
         is_observer().then_some(ControllerRole::Observer)
+    }
+}
+
+fn presence(view: &ClusterView<'_>, node: Subject) -> Presence {
+    match Presence::of(view.life(node)) {
+        Presence::Responds if view.standing(node).is_fenced.is_proven() => Presence::Fenced,
+        presence => presence,
     }
 }

@@ -11,20 +11,20 @@ use crate::checks::remedies::outages::{
     START,
 };
 use crate::engine::check_result::CheckResult;
-use crate::engine::outages::{Outage, outages_explain};
+use crate::engine::outages::outages_explain;
 use crate::engine::safe_remedy::fix;
 use crate::facts::evidence::Source;
 use crate::facts::mode::BROKER_MODE;
-use crate::facts::presence::Presence;
+use crate::facts::outages::Outage;
 use crate::facts::subject::{Subject, count_nodes, join, list, list_processes};
 use crate::facts::values::{BrokerMode, Phase};
 use crate::facts::view::ClusterView;
-use crate::kafka::error::{is_connection_error, is_network_error};
+use crate::probe::contact::Contact;
 use crate::probe::snapshot::{ErrorKind, NodeId};
 use crate::report::action::Action;
 use crate::report::summary::Clause;
 use crate::report::text::sentence;
-use crate::report::{FindingStatus, Fix, Problem, Verdict};
+use crate::report::{FindingStatus, Fix, Presence, Problem, Verdict};
 use crate::text::shell;
 
 /// Dangers first, then by severity. The reasons for unknown values are only problems if `verdict` is unknown.
@@ -140,14 +140,14 @@ fn outage_problems(results: &[CheckResult], outages: &[Outage], view: &ClusterVi
 fn is_alike(one: &Outage, other: &Outage) -> bool {
     one.id() == other.id()
         && one.is_unnamed_controller == other.is_unnamed_controller
-        && one.presence == other.presence
+        && Presence::of(one.life) == Presence::of(other.life)
         && one.node.is_some() == other.node.is_some()
         && one.responds_as_broker() == other.responds_as_broker()
 }
 
 /// The sentences about critical failures that the nodes which are down explain, such as offline partitions.
 fn critical_consequences(results: &[CheckResult], outages: &[Outage], view: &ClusterView<'_>) -> Vec<String> {
-    if !outages.iter().any(Outage::is_down) {
+    if !outages.iter().any(|outage| outage.life.may_have_failed()) {
         return Vec::new();
     }
     let critical = results.iter().filter(|it| {
@@ -187,8 +187,8 @@ fn group_problem(first: &Outage, group: &[&Outage], view: &ClusterView<'_>) -> P
             format!("{node} ({endpoint}) {state}: {reason}")
         }
         _ if nodes.is_empty() && !first.is_unnamed_controller => format!("{names}: {reason}"),
-        [Outage { endpoint: Some(endpoint), node: Some(_), presence: Presence::NotReached, .. }, ..]
-            if is_network_error(kind) && !is_running =>
+        [Outage { endpoint: Some(endpoint), node: Some(_), life, .. }, ..]
+            if life.is_out_of_reach() && first.contact().is_network_failure() && !is_running =>
         {
             format!("{clause}: {reason} (for example {endpoint})")
         }
@@ -207,7 +207,7 @@ fn group_problem(first: &Outage, group: &[&Outage], view: &ClusterView<'_>) -> P
     };
     Problem {
         id: first.id(),
-        check: first.is_missing().then(|| first.check()),
+        check: (first.contact() == Contact::NoAddress).then(|| first.check()),
         error: Some(first.error.clone()),
         severity: Severity::Error,
         nodes,
@@ -220,19 +220,20 @@ fn group_problem(first: &Outage, group: &[&Outage], view: &ClusterView<'_>) -> P
 /// The predicate for one and for several nodes.
 fn state(outage: &Outage) -> (&'static str, &'static str) {
     match outage.error.kind {
-        _ if outage.presence == Presence::Down => ("is down", "are down"),
+        _ if outage.life.seems_stopped() => ("is down", "are down"),
         ErrorKind::Ambiguous if outage.node.is_some() => ("has the wrong address", "have the wrong addresses"),
         ErrorKind::Ambiguous => ("has the wrong id", "have the wrong ids"),
-        ErrorKind::TimedOut | ErrorKind::Closed => ("isn't responding", "aren't responding"),
+        _ if matches!(outage.contact(), Contact::Silent | Contact::Cut) => ("isn't responding", "aren't responding"),
         ErrorKind::WrongTarget => ("is the wrong address", "are the wrong addresses"),
-        kind if is_network_error(kind) => ("can't be reached", "can't be reached"),
+        _ if outage.contact().is_network_failure() => ("can't be reached", "can't be reached"),
         _ => ("can't be queried", "can't be queried"),
     }
 }
 
 /// Whether too many controllers are down for a majority, in a cluster that depends on them.
 fn has_lost_quorum(outages: &[Outage], view: &ClusterView<'_>) -> bool {
-    let is_controller = |outage: &&Outage| matches!(outage.node, Some(Subject::Controller(_))) && outage.is_down();
+    let is_controller =
+        |outage: &&Outage| matches!(outage.node, Some(Subject::Controller(_))) && outage.life.may_have_failed();
     let down = outages.iter().filter(is_controller).count();
     let uses_quorum = |id: &NodeId| {
         BROKER_MODE.satisfies(view, Subject::Broker(*id), |mode| mode.value > BrokerMode::Zookeeper).is_proven()
@@ -244,7 +245,8 @@ fn has_lost_quorum(outages: &[Outage], view: &ClusterView<'_>) -> bool {
 }
 
 fn has_lost_all_brokers(outages: &[Outage], view: &ClusterView<'_>) -> bool {
-    let is_down = |id: &NodeId| outages.iter().any(|it| it.node == Some(Subject::Broker(*id)) && it.is_down());
+    let is_down =
+        |id: &NodeId| outages.iter().any(|it| it.node == Some(Subject::Broker(*id)) && it.life.may_have_failed());
     !view.known_brokers.is_empty() && view.known_brokers.iter().all(is_down)
 }
 
@@ -279,7 +281,7 @@ fn unknown_problem(result: &CheckResult, outages: &[Outage], view: &ClusterView<
     let Some(kind) = result.error_kind() else { return Some(problem) };
     let fix = match result.finding.evidence.as_ref().map(|evidence| &evidence.source) {
         // The text of the error is about Kafka's listeners.
-        Some(Source::Page { url, .. }) if is_connection_error(kind) => {
+        Some(Source::Page { url, .. }) if Contact::after(kind).is_connection_failure() => {
             Action::plain(&CHECK_METRICS_ENDPOINT).with("url", url).into()
         }
         _ => Fix::Error(kind),
@@ -289,7 +291,7 @@ fn unknown_problem(result: &CheckResult, outages: &[Outage], view: &ClusterView<
 
 /// With a wrong id in an address, the node that has this id is missing too.
 fn is_node_missing(outages: &[Outage]) -> bool {
-    outages.iter().any(|outage| outage.is_down() || outage.error.kind == ErrorKind::Ambiguous)
+    outages.iter().any(|outage| outage.life.may_have_failed() || outage.error.kind == ErrorKind::Ambiguous)
 }
 
 /// Merges problems with the same id. The first message stands for all of them.

@@ -14,7 +14,7 @@ use crate::facts::{
     Measurement, Signal, SignalResult, cluster, measured, not_applicable, response_evidence, signal, unavailable,
     unknown,
 };
-use crate::probe::snapshot::{Configs, Endpoint, Error, ErrorKind, Node, NodeId, QuorumInfo};
+use crate::probe::snapshot::{Configs, DiscoveredVia, Endpoint, Error, ErrorKind, Node, NodeId, NodeKind, QuorumInfo};
 
 /// Upper bound for records committed during one probe. Migrating 20,000 partitions writes 22,000 records.
 const RECORDS_PER_PROBE_MAX: u64 = 100_000;
@@ -129,7 +129,7 @@ fn compare_clusters(view: &ClusterView<'_>) -> SignalResult<ClusterMatch> {
 
 /// Finds a responding node whose cluster is unknown because a response was lost.
 fn unchecked(view: &ClusterView<'_>) -> Option<Error> {
-    let responding = view.nodes().filter(|(_, node)| node.versions().is_some());
+    let responding = view.nodes().filter(|(_, node)| node.responds());
     let errors = responding.flat_map(|(_, node)| {
         let check = node.cluster_check.result.as_ref().err();
         // The node has accepted the cluster id of the request for its log, even if a record is unreadable.
@@ -289,3 +289,28 @@ pub const CLUSTER_ID_MATCHES: Signal<bool> =
 
 pub const CLUSTER_MATCH: Signal<ClusterMatch> =
     signal("cluster of brokers and controllers", |view, _| cluster::cluster_match(view));
+
+pub const BOOTSTRAP_CONTROLLERS_IDENTIFIED: Signal<bool> = signal("node id of every -C address", |view, _| {
+    // Nodes keep the address of a replaced controller until they restart. The leader of a dynamic quorum lists all voters.
+    let is_outdated = |node: &Node| {
+        node.found == Some(DiscoveredVia::Configuration)
+            && !node.responds()
+            && view.live_leader().is_ok_and(|leader| leader.quorum_info.is_dynamic())
+    };
+    let mut unidentified = view.index.unidentified.iter().filter(|(node, ids)| !(ids.is_empty() && is_outdated(node)));
+    let Some((node, ids)) = unidentified.find(|(node, _)| node.node_kind == NodeKind::Controller) else {
+        return measured(true, None);
+    };
+    let endpoint = &node.endpoint;
+    let message = match (ids.is_empty(), &node.api_versions.result) {
+        (true, Ok(_)) => format!("the node id of controller {endpoint} is unknown, so use -C ID@{endpoint}"),
+        (true, Err(error)) => {
+            format!("the node id of controller {endpoint} is unknown ({}), so use -C ID@{endpoint}", error.message)
+        }
+        (false, _) => {
+            let ids = ids.iter().map(ToString::to_string).collect::<Vec<_>>().join(" and ");
+            format!("controllers {ids} have the same address {endpoint}")
+        }
+    };
+    unknown(ErrorKind::NoAddress, message, None)
+});

@@ -9,7 +9,7 @@ use crate::facts::values::{BrokerMode, Control, ReportedController, ZkMigrationS
 use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::{DUAL_WRITE_ACTIVE, znodes};
 use crate::facts::{Known, Measurement, Signal, measured, signal, unknown};
-use crate::kafka::error::is_connection_error;
+use crate::probe::contact::Contact;
 use crate::probe::snapshot::{ErrorKind, NodeKind};
 
 /// `/controller` decides. If ZooKeeper can't be read, the controller id that the brokers report decides.
@@ -135,8 +135,8 @@ pub(crate) fn sets_up_controller(view: &ClusterView<'_>) -> bool {
 pub(crate) fn may_go_back(view: &ClusterView<'_>) -> bool {
     let controllers: Vec<_> = view.probe.nodes_of(NodeKind::Controller).collect();
     !controllers.is_empty()
-        && controllers
-            .iter()
-            .all(|node| node.api_versions.result.as_ref().is_err_and(|error| is_connection_error(error.kind)))
+        && controllers.iter().all(|node| {
+            node.api_versions.result.as_ref().is_err_and(|error| Contact::after(error.kind).is_connection_failure())
+        })
         && !any_in_mode(view, BrokerMode::Kraft).is_proven()
 }

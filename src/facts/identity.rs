@@ -31,9 +31,7 @@ impl<'a> NodeIndex<'a> {
                 (Some(id), 1, NodeKind::Controller) => {
                     let known = index.controllers.entry(*id).or_insert(node);
                     // A configured address has precedence over a discovered one, and a current one over a former one.
-                    if node.found.is_none()
-                        || known.found.is_some() && known.versions().is_none() && node.versions().is_some()
-                    {
+                    if node.found.is_none() || known.found.is_some() && !known.responds() && node.responds() {
                         *known = node;
                     }
                 }

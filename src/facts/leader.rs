@@ -140,7 +140,7 @@ pub(crate) fn former_addresses(probe: &Probe) -> usize {
     let brokers = probe.nodes_of(NodeKind::Broker).flat_map(|node| &node.configs.result);
     let listed: BTreeSet<Endpoint> = brokers.flat_map(Configs::controllers).map(|(_, endpoint)| endpoint).collect();
     let probed = || probe.nodes_of(NodeKind::Controller).filter(|node| listed.contains(&node.endpoint));
-    let is_former = |node: &Node| node.found == Some(DiscoveredVia::Configuration) && node.versions().is_none();
+    let is_former = |node: &Node| node.found == Some(DiscoveredVia::Configuration) && !node.responds();
     if probed().all(is_former) { probed().count() } else { 0 }
 }
 
@@ -201,7 +201,7 @@ impl<'a> Leader<'a> {
         last_fetch.is_some_and(|last_fetch| !is_same(earlier, self) || last_fetch > earlier.now)
     }
 
-    pub(crate) fn has_lost(&self, id: NodeId) -> bool {
+    pub(super) fn has_lost(&self, id: NodeId) -> bool {
         let is_old = |last_fetch| self.ago(last_fetch).is_some_and(|ago| ago > FETCH_MAX);
         id != self.id() && self.quorum_info.voter(id).is_some_and(|voter| voter.last_fetch.is_none_or(is_old))
     }

@@ -2,6 +2,7 @@
 
 use crate::facts::truth::Truth;
 use crate::facts::values::BrokerMode;
+use crate::probe::contact::Contact;
 
 /// The mode of a broker, by its best source.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -38,4 +39,91 @@ impl KnownMode {
             Self::WithUnknownFlag | Self::Unknown => None,
         }
     }
+}
+
+/// Who confirms a fact.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Witness {
+    /// The node itself.
+    Response,
+    /// The broker, at an address that it doesn't advertise.
+    OtherAddress,
+    /// The broker of a combined node.
+    BrokerPort,
+    /// The brokers list each other, and KRaft brokers report the active controller.
+    Brokers,
+    /// The active controller knows who fetches its log, and who sends heartbeats.
+    Controllers,
+    /// The active controller changes `/migration` twice a second.
+    Zookeeper,
+}
+
+/// Whether the process of a node runs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Life {
+    Runs(Witness),
+    /// The cluster counts on the node. That lasts for some seconds after a failure.
+    SeemsToRun,
+    /// The node accepts connections, but doesn't respond to this host.
+    Hangs,
+    /// Only this host or only the cluster reports that the node is gone. An answer that relies on this states it.
+    SeemsStopped,
+    /// The node refuses connections, and the witness has lost it.
+    Stopped(Witness),
+    Unknown(Contact),
+}
+
+impl Life {
+    /// For an address that the cluster says nothing about.
+    pub(crate) fn without_witness(contact: Contact) -> Self {
+        match contact {
+            Contact::Responds => Self::Runs(Witness::Response),
+            Contact::Refused => Self::SeemsStopped,
+            Contact::Silent => Self::Hangs,
+            _ => Self::Unknown(contact),
+        }
+    }
+
+    pub fn is_stopped(self) -> Truth {
+        match self {
+            Self::Runs(_) | Self::Hangs => Truth::False,
+            Self::Stopped(_) => Truth::True,
+            Self::SeemsToRun | Self::SeemsStopped | Self::Unknown(_) => Truth::Unknown,
+        }
+    }
+
+    /// Whether the stop is proven or assumed. Answers call such a node "down".
+    pub(crate) fn seems_stopped(self) -> bool {
+        matches!(self, Self::Stopped(_) | Self::SeemsStopped)
+    }
+
+    /// Also includes a node that hangs.
+    pub(crate) fn seems_failed(self) -> bool {
+        self.seems_stopped() || self == Self::Hangs
+    }
+
+    /// Also includes a host that doesn't respond, unless the cluster counts on its node.
+    pub(crate) fn may_have_failed(self) -> bool {
+        self.seems_failed() || matches!(self, Self::Unknown(contact) if contact.is_connection_failure())
+    }
+
+    /// Whether this host can't query the node, and nothing shows a failure.
+    pub(crate) fn is_out_of_reach(self) -> bool {
+        self != Self::Runs(Witness::Response) && !self.seems_failed()
+    }
+}
+
+/// What the other nodes report about a node. A value is unknown if its witness wasn't read.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Standing {
+    /// Whether a broker is listed and not fenced, or a voter fetches from the leader. That lasts for some seconds after a stop.
+    pub is_member: Truth,
+    /// Whether any broker gives its clients the address of this broker.
+    pub is_listed: Truth,
+    /// Whether the controllers have the metadata, and keep this broker from leading partitions.
+    pub is_fenced: Truth,
+    /// In its controlled shutdown, a broker still responds, and its controller still votes.
+    pub is_shutting_down: Truth,
+    /// Whether the registration that the broker uses is fenced or shutting down, also before the metadata migration.
+    pub is_in_transit: Truth,
 }

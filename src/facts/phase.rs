@@ -40,7 +40,7 @@ fn determine(view: &ClusterView<'_>) -> Phase {
 /// A broker that is down counts only if its mode could be another one.
 pub(crate) fn has_not_started(view: &ClusterView<'_>) -> bool {
     // Decides first, because checks ask for each of thousands of nodes.
-    if view.probe.nodes_of(NodeKind::Controller).any(|node| node.versions().is_some()) {
+    if view.any_responds(NodeKind::Controller) {
         return false;
     }
     let has_controllers = view.probe.nodes_of(NodeKind::Controller).next().is_some();

@@ -10,7 +10,8 @@ use crate::facts::values::{BrokerMode, Control, ZkMigrationState};
 use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::{ZOOKEEPER_REFUSES, znodes};
 use crate::facts::{Known, Measurement, SignalResult, measured, unknown};
-use crate::probe::snapshot::{Configs, ErrorKind, Node, NodeKind, Waiver, Znodes};
+use crate::probe::contact::Contact;
+use crate::probe::snapshot::{Configs, ErrorKind, NodeKind, Waiver, Znodes};
 
 /// The next step in a rollback.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -29,7 +30,7 @@ pub enum RollbackStep {
 /// Brokers that are running decide. One that is down must start first only while the controllers can take it back.
 pub fn rollback_step(view: &ClusterView<'_>) -> Known<RollbackStep> {
     let running = view.known_brokers.iter().filter(|id| BROKER_MODE.read(view, Subject::Broker(**id)).is_ok()).count();
-    let has_controller = responding_controllers(view).next().is_some();
+    let has_controller = view.any_responds(NodeKind::Controller);
     let awaits_broker = running < view.known_brokers.len() && !view.declared.accepts(Waiver::BrokerAnswers);
     if any_in_mode(view, BrokerMode::Kraft).is_proven() || awaits_broker && has_controller && needs_migration_mode(view)
     {
@@ -97,12 +98,8 @@ pub(crate) fn belongs_to_controllers(znodes: &Znodes) -> bool {
     has_kraft_controller || znodes.migration.is_some_and(|znode| znode.offset.is_none_or(|offset| offset > -1))
 }
 
-pub(crate) fn responding_controllers<'a>(view: &ClusterView<'a>) -> impl Iterator<Item = &'a Node> {
-    view.probe.nodes_of(NodeKind::Controller).filter(|node| node.versions().is_some())
-}
-
 pub(crate) fn controllers_stopped(view: &ClusterView<'_>) -> SignalResult<bool> {
-    if let Some(node) = responding_controllers(view).next() {
+    if let Some(node) = view.responding(NodeKind::Controller).next() {
         return Ok(Measurement::new(false, None).with_examples([node.endpoint.to_string()]));
     }
     let mut configured: BTreeSet<_> =
@@ -119,7 +116,7 @@ pub(crate) fn controllers_stopped(view: &ClusterView<'_>) -> SignalResult<bool> 
         let node = controllers.find(|node| id.is_some() && node.configured_id == id || node.endpoint == endpoint);
         let error = node.and_then(|node| node.api_versions.result.as_ref().err());
         let kind = error.map_or(ErrorKind::NotAsked, |error| error.kind);
-        if kind != ErrorKind::Refused && kind != ErrorKind::UnknownHost {
+        if !Contact::after(kind).is_vacant() {
             let reason = error.map_or("it wasn't asked", |error| &*error.message);
             return unknown(kind, format!("{endpoint} could still be running ({reason})"), None);
         }

@@ -9,13 +9,14 @@ use crate::facts::identity::NodeIndex;
 use crate::facts::leader::{Leader, LeaderResult, LeaderSearch};
 use crate::facts::log::LeaderLog;
 use crate::facts::memo::PerNode;
-use crate::facts::node::KnownMode;
+use crate::facts::node::{KnownMode, Life, Standing};
 use crate::facts::proposal::Proposal;
 use crate::facts::subject::Subject;
 use crate::facts::truth::Truth;
 use crate::facts::values::{BrokerSetting, ClusterIds, ClusterMatch, Control, MinIsrs, Phase, ZkMigrationState};
 use crate::facts::{Known, SignalResult, api_versions_evidence, not_applicable, unavailable, unknown};
 use crate::kafka::releases::Minor;
+use crate::probe::contact::Contact;
 use crate::probe::snapshot::{
     ApiVersions, BrokerList, Error, ErrorKind, Expected, Gauge, LeaderEpochs, MetricsPage, Node, NodeId, NodeKind,
     Probe, Role, Snapshot, Topics,
@@ -50,6 +51,9 @@ pub struct ClusterView<'a> {
 #[derive(Default)]
 pub(crate) struct Once<'a> {
     pub(super) modes: PerNode<KnownMode>,
+    pub(super) standings: PerNode<Standing>,
+    pub(super) lives: PerNode<Life>,
+    pub(super) listed_by_any: OnceCell<BTreeSet<NodeId>>,
     pub(super) phase: OnceCell<Phase>,
     pub(crate) control: OnceCell<Known<Control>>,
     pub(crate) migration_state: OnceCell<SignalResult<ZkMigrationState>>,
@@ -87,11 +91,11 @@ impl<'a> ClusterView<'a> {
         // The leader also knows a controller that can't be reached from here and doesn't vote. One that has just been
         // removed and stopped is still an observer, but refuses connections.
         let observes = |id, node: &Node| {
-            let is_refused = node.api_versions.result.as_ref().is_err_and(|error| error.kind == ErrorKind::Refused);
+            let is_refused = Contact::of(node) == Contact::Refused;
             !is_refused && matches!(&leader, Ok(Some(leader)) if leader.is_live_observer(id))
         };
         let voters_and = |is_included: fn(&Node) -> bool| -> BTreeSet<NodeId> {
-            let is_running = |id, node: &Node| node.versions().is_some() || observes(id, node);
+            let is_running = |id, node: &Node| node.responds() || observes(id, node);
             let is_known = |id, node| voters.is_empty() || is_included(node) && is_running(id, node);
             let nodes = index.controllers.iter().filter(|(id, node)| is_known(**id, node));
             nodes.map(|(id, _)| id).chain(&voters).copied().collect()
@@ -169,8 +173,21 @@ impl<'a> ClusterView<'a> {
         self.known_brokers.contains(&id) || assigned.any(|assigned| assigned.contains_key(&id))
     }
 
+    pub(crate) fn contact(&self, node: Subject) -> Contact {
+        self.node(node).map_or_else(|failure| Contact::after(failure.error.kind), |_| Contact::Responds)
+    }
+
+    /// Includes addresses whose node id is unknown.
+    pub(crate) fn responding(&self, kind: NodeKind) -> impl Iterator<Item = &'a Node> {
+        self.probe.nodes_of(kind).filter(|node| node.responds())
+    }
+
+    pub(crate) fn any_responds(&self, kind: NodeKind) -> bool {
+        self.responding(kind).next().is_some()
+    }
+
     pub(crate) fn any_response(&self) -> bool {
-        let node = self.probe.nodes.iter().any(|node| node.versions().is_some());
+        let node = self.probe.nodes.iter().any(Node::responds);
         node || self.probe.pages.iter().any(|page| page.page.result.is_ok())
     }
 
@@ -185,15 +202,6 @@ impl<'a> ClusterView<'a> {
     /// Whether only brokers report the leader.
     pub(crate) fn is_leader_hidden(&self) -> bool {
         self.live_leader().is_ok_and(|leader| leader.node.node_kind == NodeKind::Broker)
-    }
-
-    /// Whether this controller leads, but only the brokers can reach it. For some time, they also report one that hangs.
-    pub(crate) fn leads_out_of_reach(&self, id: NodeId) -> bool {
-        let has_hung =
-            |node: &&Node| matches!(&node.api_versions.result, Err(error) if error.kind == ErrorKind::TimedOut);
-        self.is_leader_hidden()
-            && self.live_leader().is_ok_and(|leader| leader.id() == id)
-            && !self.index.controllers.get(&id).is_some_and(has_hung)
     }
 
     /// The metadata log of the live leader.
@@ -224,7 +232,7 @@ impl<'a> ClusterView<'a> {
     fn find_broker(&self, id: NodeId) -> Known<(&'a Node, Role)> {
         let nodes = self.index.brokers.get(&id).map(Vec::as_slice).unwrap_or_default();
         // After a port change, a broker can be listed at two endpoints. The one that responds is current.
-        let mut responding = nodes.iter().filter(|node| node.versions().is_some());
+        let mut responding = nodes.iter().filter(|node| node.responds());
         let Some(node) = responding.next().or(nodes.first()) else { return unavailable(self.unlisted(), None) };
         if let Some(other) = responding.next() {
             let message = format!("{} and {} both respond as this broker", node.endpoint, other.endpoint);

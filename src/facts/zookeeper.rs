@@ -8,7 +8,7 @@ use crate::facts::subject::Subject;
 use crate::facts::values::ZkMigrationState;
 use crate::facts::view::{ClusterView, earlier};
 use crate::facts::{Known, Measurement, Signal, SignalResult, is_hidden, measured, signal, unavailable, unknown};
-use crate::probe::snapshot::{Error, ErrorKind, Response, Znodes};
+use crate::probe::snapshot::{Error, ErrorKind, NodeId, Response, Znodes};
 use crate::probe::zookeeper::as_zookeeper_error;
 
 /// `/migration` with an offset means that the controllers of an earlier attempt have migrated the metadata.
@@ -139,4 +139,16 @@ pub(crate) fn is_readable(view: &ClusterView<'_>) -> SignalResult<bool> {
 /// The value of `--zookeeper`, if ZooKeeper has responded there.
 pub(crate) fn given_address<'a>(view: &ClusterView<'a>) -> Option<&'a str> {
     znodes(view, "/controller").ok()?.0.given_address.as_deref()
+}
+
+/// The controller that has written to ZooKeeper between two probes, in which no node reported a leader to this host.
+pub(super) fn hidden_writer(view: &ClusterView<'_>) -> Option<NodeId> {
+    let last_write = |view: &ClusterView<'_>| {
+        let (znodes, _) = znodes(view, "/migration").ok().filter(|_| view.live_leader().is_err())?;
+        let id = znodes.controller.filter(|znode| znode.kraft_epoch >= 0)?.id;
+        let is_hidden = view.index.controllers.get(&id).is_none_or(|node| node.quorum.result.is_err());
+        is_hidden.then_some((id, znodes.written_offset()?))
+    };
+    let ((former, before), (id, now)) = (last_write(view.earlier.as_deref()?)?, last_write(view)?);
+    (former == id && now > before).then_some(id)
 }

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use crate::kafka::endpoint::is_local;
-use crate::kafka::error::is_network_error;
 use crate::kafka::security::expiry::WARNING_DAYS;
 use crate::probe::collector::store_updates;
+use crate::probe::contact::Contact;
 use crate::probe::network::Network;
 use crate::probe::node::ADVERTISED_LISTENERS;
 use crate::probe::pool::ProbeContext;
@@ -71,7 +71,7 @@ fn without_handshake(node: &Node, listener: &Endpoint) -> Option<Result<Expiry, 
         return is_other_machine.then(|| Err(Error::new(ErrorKind::Unreachable, "only its own host can connect")));
     }
     match (&node.api_versions.result, node.certificate) {
-        (Err(error), _) if is_network_error(error.kind) => Some(Err(error.clone())),
+        (Err(error), _) if Contact::after(error.kind).is_network_failure() => Some(Err(error.clone())),
         // A connection from an earlier probe can be older than a renewal.
         (_, Some(expiry)) if expiry.within(0, Timestamp::now()).is_none() => Some(Ok(expiry)),
         _ => None,

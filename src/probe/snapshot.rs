@@ -283,6 +283,10 @@ impl Node {
         self.api_versions.result.as_ref().ok()
     }
 
+    pub fn responds(&self) -> bool {
+        self.api_versions.result.is_ok()
+    }
+
     /// `None` if the node did not respond, or with unknown APIs.
     pub fn role(&self) -> Option<Role> {
         self.versions()?.role()

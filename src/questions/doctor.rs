@@ -10,14 +10,14 @@ use std::str::FromStr;
 use crate::checks::certificates::CERTIFICATE_EXPIRES;
 use crate::checks::notice::Occasion;
 use crate::engine::coverage::find_warnings;
-use crate::engine::outages::outages;
 use crate::facts::identity::node_error;
 use crate::facts::migration_state::state_is_exact;
+use crate::facts::outages::outages;
 use crate::facts::subject::Subject;
 use crate::facts::values::Phase;
 use crate::facts::view::ClusterView;
-use crate::kafka::error::is_network_error;
 use crate::kafka::security::{Login, Security};
+use crate::probe::contact::Contact;
 use crate::probe::security::ClientSecurity;
 use crate::probe::snapshot::{Error, ErrorKind, Gauge, Generation, MetricsPage, Node, NodeKind, Snapshot};
 use crate::questions::doctor::permissions::{Attempt, LOG, METADATA, PERMISSIONS, Permission};
@@ -56,7 +56,7 @@ pub fn examine(snapshot: &Snapshot, access: &ClientSecurity) -> Diagnosis {
     let view = ClusterView::new(snapshot, probe);
     diagnosis.warnings = find_warnings([&CERTIFICATE_EXPIRES], Occasion::default(), &view);
     // ACLs apply to the whole cluster, so any broker that responds can be used in the grant commands.
-    let broker = view.nodes().find(|(_, node)| node.node_kind == NodeKind::Broker && node.versions().is_some());
+    let broker = view.nodes().find(|(_, node)| node.node_kind == NodeKind::Broker && node.responds());
     let bootstrap_server = broker.map_or_else(|| "HOST:PORT".to_owned(), |(_, node)| node.endpoint.quoted());
     let missing = Missing { topics: hidden_topics(&view), state: !state_is_exact(&view) };
     for (subject, node) in view.nodes() {
@@ -72,7 +72,7 @@ pub fn examine(snapshot: &Snapshot, access: &ClientSecurity) -> Diagnosis {
         hops.extend(pages.map(|page| metrics(&view, page, must_export_state(node))));
         diagnosis.nodes.push(NodeDiagnosis { subject, place: node.endpoint.to_string(), hops });
     }
-    for outage in outages(&view).iter().filter(|outage| outage.is_missing()) {
+    for outage in outages(&view).iter().filter(|outage| outage.contact() == Contact::NoAddress) {
         let hop = Hop { id: Some(outage.id()), ..failure(MEMBERSHIP.to_owned(), &outage.error) };
         diagnosis.nodes.push(NodeDiagnosis { subject: outage.node, place: "down".to_owned(), hops: vec![hop] });
     }
@@ -93,7 +93,8 @@ pub fn examine(snapshot: &Snapshot, access: &ClientSecurity) -> Diagnosis {
 
 /// The config file can name the controllers before their first start.
 fn is_planned(node: &Node, view: &ClusterView<'_>) -> bool {
-    let is_absent = node.api_versions.result.as_ref().is_err_and(|error| is_network_error(error.kind));
+    let is_absent =
+        node.api_versions.result.as_ref().is_err_and(|error| Contact::after(error.kind).is_network_failure());
     node.node_kind == NodeKind::Controller && is_absent && view.phase() == Phase::OnZookeeper
 }
 

@@ -21,8 +21,8 @@ use crate::engine::gate_answer::answer_in_rounds;
 use crate::facts::brokers::zookeeper_controller;
 use crate::facts::control::BROKER_TOOK_OVER;
 use crate::facts::mode::{any_in_mode, is_on_zookeeper};
-use crate::facts::presence::{Presence, is_fenced, is_useless, presence};
 use crate::facts::roles::roles;
+use crate::facts::standing::{is_fenced, is_useless};
 use crate::facts::subject::{Subject, list};
 use crate::facts::truth::all;
 use crate::facts::values::BrokerMode;
@@ -113,8 +113,9 @@ static KRAFT_BROKER_HANDS_OVER: Condition =
 
 /// Those that can lead partitions, which includes a listed broker that this host can't query.
 fn stopping_brokers(view: &ClusterView<'_>) -> impl Iterator<Item = NodeId> {
-    let ids = view.proposal.stop.ids().into_iter().filter(|id| view.knows_broker(*id) && !is_fenced(view, *id));
-    ids.filter(|id| !is_useless(view, *id) && presence(view, Subject::Broker(*id)) != Presence::Down)
+    let ids =
+        view.proposal.stop.ids().into_iter().filter(|id| view.knows_broker(*id) && !is_fenced(view, *id).is_proven());
+    ids.filter(|id| !is_useless(view, *id).is_proven() && !view.life(Subject::Broker(*id)).seems_stopped())
 }
 
 const ONLY_METADATA_COPY: Notice = Notice {

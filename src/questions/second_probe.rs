@@ -13,7 +13,7 @@ use crate::facts::subject::Subject;
 use crate::facts::values::ZkMigrationState;
 use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::DUAL_WRITE_ACTIVE;
-use crate::probe::snapshot::{Depth, ErrorKind, Snapshot};
+use crate::probe::snapshot::{Depth, ErrorKind, Node, Snapshot};
 use crate::questions::rollback::signals::MIGRATION_ZNODE_UNCHANGED;
 use crate::report::Verdict;
 use crate::signals::elections::has_resigned;
@@ -35,7 +35,7 @@ pub fn second_probe_delay(snapshot: &Snapshot, always_twice: bool) -> Option<Dur
         verdict(&results) == Verdict::Complete && !results.iter().any(|it| it.is_unconfirmed)
     };
     let mut nodes = snapshot.probes.iter().flat_map(|probe| &probe.nodes);
-    let can_decide = snapshot.depth >= Depth::Health && nodes.any(|node| node.api_versions.result.is_ok());
+    let can_decide = snapshot.depth >= Depth::Health && nodes.any(Node::responds);
     let health_delay = || (can_decide && (always_twice || !is_decided())).then_some(CHECK_HEALTH_AFTER);
     confirmation_delay(snapshot).or_else(health_delay)
 }

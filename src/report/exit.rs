@@ -3,7 +3,7 @@
 //! Codes above 63 follow BSD's `sysexits.h` where it has an equivalent.
 
 use crate::checks::Severity;
-use crate::kafka::error::is_connection_error;
+use crate::probe::contact::Contact;
 use crate::probe::snapshot::ErrorKind;
 use crate::report::diagnosis::Diagnosis;
 use crate::report::wait::{WaitEnd, WaitSummary};
@@ -96,7 +96,8 @@ pub fn for_monitoring(report: &Report) -> &'static Exit {
 
 /// The guidelines for monitoring plugins call a service that isn't running critical.
 pub fn for_plugin(report: &Report) -> &'static Exit {
-    let is_down = |problem: &Problem| matches!(problem.fix, Fix::Error(kind) if is_connection_error(kind));
+    let is_down =
+        |problem: &Problem| matches!(problem.fix, Fix::Error(kind) if Contact::after(kind).is_connection_failure());
     let are_all_down = !report.any_response && !report.problems.is_empty() && report.problems.iter().all(is_down);
     if report.is_status() && are_all_down { &BLOCKED } else { for_monitoring(report) }
 }

@@ -3,6 +3,7 @@
 use std::time::{Duration, UNIX_EPOCH};
 
 use crate::facts::brokers::BROKER_ON_ZOOKEEPER;
+use crate::facts::identity::node_error;
 use crate::facts::mode::uses_plain_zookeeper;
 use crate::facts::subject::{Subject, dedup_nodes, list};
 use crate::facts::view::ClusterView;
@@ -32,7 +33,7 @@ fn end(view: &ClusterView<'_>, listener: &InnerListener) -> Option<Timestamp> {
 
 /// If the dates weren't read, a rejected handshake with the same listener decides.
 fn has_expired(view: &ClusterView<'_>, node: &Node, listener: &InnerListener) -> bool {
-    let is_rejected = node.api_versions.result.as_ref().is_err_and(|error| error.kind == ErrorKind::TlsExpired);
+    let is_rejected = node_error(node).is_some_and(|error| error.kind == ErrorKind::TlsExpired);
     end(view, listener).is_some()
         || listener.expiry.result.is_err() && node.endpoint == listener.endpoint && is_rejected
 }

@@ -29,7 +29,7 @@ pub const LOST_RECORDS: Signal<u64> =
 pub const METADATA_EXISTS: Signal<bool> = signal("registered brokers", |view, _| {
     let log = view.log()?;
     let mut brokers = view.probe.nodes_of(NodeKind::Broker).peekable();
-    let are_down = brokers.peek().is_some() && brokers.all(|node| node.versions().is_none());
+    let are_down = brokers.peek().is_some() && brokers.all(|node| !node.responds());
     // Before the first migration, ZooKeeper has the metadata.
     let is_in_zookeeper =
         || log.records.awaits_migration() && MIGRATION_ZNODE_LEFT.truth(view, Subject::Quorum).is_ruled_out();

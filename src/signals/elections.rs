@@ -16,7 +16,9 @@ pub const REPEATED_ELECTIONS: Signal<bool> = signal("repeated elections between 
     let Some(earlier) = view.earlier.as_deref() else { return not_compared() };
     let (Some(first), Some(last)) = (epoch(earlier), epoch(view)) else { return not_compared() };
     let leader = named_leader(view).or_else(|| named_leader(earlier));
-    let Some(leader) = leader.filter(|_| responding(view).count() == responding(earlier).count()) else {
+    let Some(leader) = leader
+        .filter(|_| view.responding(NodeKind::Controller).count() == earlier.responding(NodeKind::Controller).count())
+    else {
         return measured(false, None);
     };
 
@@ -40,18 +42,16 @@ pub(crate) fn stable_log<'a>(view: &ClusterView<'a>) -> Known<LeaderLog<'a>> {
     }
 }
 
-fn responding<'a>(view: &ClusterView<'a>) -> impl Iterator<Item = &'a Node> {
-    view.probe.nodes_of(NodeKind::Controller).filter(|node| node.versions().is_some())
-}
-
 fn epoch(view: &ClusterView<'_>) -> Option<i32> {
-    let of_leader = responding(view).filter_map(|node| Some(node.quorum_info()?.epoch));
-    let of_others = responding(view).filter_map(|node| node.cluster_check.result.as_ref().ok()?.epoch);
+    let of_leader = view.responding(NodeKind::Controller).filter_map(|node| Some(node.quorum_info()?.epoch));
+    let of_others =
+        view.responding(NodeKind::Controller).filter_map(|node| node.cluster_check.result.as_ref().ok()?.epoch);
     of_leader.chain(of_others).max()
 }
 
 fn named_leader(view: &ClusterView<'_>) -> Option<NodeId> {
-    responding(view).find_map(|node| node.quorum_info().map(|quorum| quorum.leader).or_else(|| leader_of(node)))
+    view.responding(NodeKind::Controller)
+        .find_map(|node| node.quorum_info().map(|quorum| quorum.leader).or_else(|| leader_of(node)))
 }
 
 fn leader_of(node: &Node) -> Option<NodeId> {

@@ -1,4 +1,4 @@
-//! The process of a node: whether it has restarted or is shutting down, and its rack.
+//! The process of a node: whether it has restarted, and its rack.
 
 use crate::facts::mode::{is_on_zookeeper, uses_plain_zookeeper};
 use crate::facts::subject::Subject;
@@ -8,16 +8,6 @@ use crate::probe::node::BROKER_RACK;
 use crate::probe::snapshot::{ErrorKind, Incarnation, NodeId};
 use crate::probe::zookeeper::as_zookeeper_error;
 use crate::signals::configuration::configs;
-
-/// Whether a KRaft broker is in its controlled shutdown. It still responds then, and its controller still votes. The
-/// mark stays in the registration of a stopped broker, so it only counts while the broker runs, or ran a moment ago.
-pub(crate) fn is_shutting_down(view: &ClusterView<'_>, id: NodeId) -> bool {
-    let Some(registration) = view.log().ok().and_then(|log| log.broker(id)) else { return false };
-    let responds = |view: &ClusterView<'_>| view.broker(id).is_ok();
-    registration.in_controlled_shutdown
-        && !uses_plain_zookeeper(view, id).is_proven()
-        && (!registration.fenced || responds(view) || view.earlier.as_deref().is_some_and(responds))
-}
 
 /// What identifies the running process of a node. Unknown if neither ZooKeeper nor the metadata log shows it.
 pub(crate) fn incarnation(view: &ClusterView<'_>, id: NodeId) -> Known<Incarnation> {

@@ -11,7 +11,7 @@ use crate::facts::{
     not_applicable, signal, unknown,
 };
 use crate::probe::snapshot::{
-    ApiVersions, ControllerRegistration, DiscoveredVia, ErrorKind, Generation, Node, NodeId, NodeKind, Replica,
+    ApiVersions, ControllerRegistration, ErrorKind, Generation, Node, NodeId, NodeKind, Replica,
 };
 use crate::signals::topics::EVERY_BROKER_FOUND;
 
@@ -21,31 +21,6 @@ pub(crate) fn two_leaders(view: &ClusterView<'_>) -> SignalResult<bool> {
         [(_, node, _), others @ ..] => measured(!others.is_empty(), quorum_evidence(node, "LeaderId")),
     }
 }
-
-pub const BOOTSTRAP_CONTROLLERS_IDENTIFIED: Signal<bool> = signal("node id of every -C address", |view, _| {
-    // Nodes keep the address of a replaced controller until they restart. The leader of a dynamic quorum lists all voters.
-    let is_outdated = |node: &Node| {
-        node.found == Some(DiscoveredVia::Configuration)
-            && node.api_versions.result.is_err()
-            && view.live_leader().is_ok_and(|leader| leader.quorum_info.is_dynamic())
-    };
-    let mut unidentified = view.index.unidentified.iter().filter(|(node, ids)| !(ids.is_empty() && is_outdated(node)));
-    let Some((node, ids)) = unidentified.find(|(node, _)| node.node_kind == NodeKind::Controller) else {
-        return measured(true, None);
-    };
-    let endpoint = &node.endpoint;
-    let message = match (ids.is_empty(), &node.api_versions.result) {
-        (true, Ok(_)) => format!("the node id of controller {endpoint} is unknown, so use -C ID@{endpoint}"),
-        (true, Err(error)) => {
-            format!("the node id of controller {endpoint} is unknown ({}), so use -C ID@{endpoint}", error.message)
-        }
-        (false, _) => {
-            let ids = ids.iter().map(ToString::to_string).collect::<Vec<_>>().join(" and ");
-            format!("controllers {ids} have the same address {endpoint}")
-        }
-    };
-    unknown(ErrorKind::NoAddress, message, None)
-});
 
 pub(crate) fn role(view: &ClusterView<'_>, id: NodeId) -> SignalResult<QuorumRole> {
     let leader = view.live_leader()?;
@@ -74,7 +49,7 @@ pub(crate) fn role(view: &ClusterView<'_>, id: NodeId) -> SignalResult<QuorumRol
 pub(crate) fn answers(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
     match (view.controller(id), view.live_leader()) {
         (Ok(node), _) => measured(true, api_versions_evidence(node, "ApiKeys")),
-        (Err(failure), Ok(leader)) if leader.has_lost(id) => {
+        (Err(failure), Ok(leader)) if view.standing(Subject::Controller(id)).is_member.is_ruled_out() => {
             let evidence = leader.evidence("LastFetchTimestamp");
             Ok(Measurement::new(false, evidence).with_examples([failure.error.message.into_owned()]))
         }
@@ -221,7 +196,7 @@ pub(crate) fn is_dynamic(view: &ClusterView<'_>) -> Truth {
 /// Kafka 4.1 and newer can turn a static quorum into a dynamic one.
 pub(crate) fn can_become_dynamic(view: &ClusterView<'_>) -> bool {
     let is_new_enough = |node: &Node| {
-        let releases = node.api_versions.result.as_ref().ok().and_then(ApiVersions::releases);
+        let releases = node.versions().and_then(ApiVersions::releases);
         releases.is_some_and(|(oldest, _)| oldest.minor() >= (4, 1))
     };
     let all_known = EVERY_BROKER_FOUND.truth(view, Subject::Quorum).is_proven();

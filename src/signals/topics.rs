@@ -169,7 +169,7 @@ fn all_log_dirs_read(view: &ClusterView<'_>) -> SignalResult<bool> {
         let (_, evidence) = read_response(node, &node.log_dirs, "DescribeLogDirs", "Topics")?;
         measured(true, evidence)
     };
-    all(view.brokers().filter(|node| node.versions().is_some()).map(read))
+    all(view.brokers().filter(|node| node.responds()).map(read))
 }
 
 /// In ZooKeeper, the registration of a broker ends when the broker stops.
@@ -449,7 +449,7 @@ pub const EVERY_BROKER_FOUND: Signal<bool> = signal("every registered broker", |
         return measured(true, None);
     }
     // Without controllers, the view knows a broker that is down by its replicas.
-    let has_controllers = view.probe.nodes_of(NodeKind::Controller).any(|node| node.versions().is_some());
+    let has_controllers = view.any_responds(NodeKind::Controller);
     if view.phase() == Phase::OnZookeeper && !has_controllers && assigned(view).is_some() {
         return ALL_TOPICS_SHOWN.read(view, Subject::Cluster);
     }

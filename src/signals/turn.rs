@@ -7,8 +7,8 @@ pub mod rounds;
 use std::collections::BTreeSet;
 
 use crate::facts::leader::Leader;
+use crate::facts::life::require_reached;
 use crate::facts::mode::BROKER_MODE;
-use crate::facts::presence::require_reached;
 use crate::facts::subject::{Subject, ranges};
 use crate::facts::values::{BrokerMode, Phase};
 use crate::facts::view::ClusterView;
@@ -96,7 +96,7 @@ const NOTHING_DUE: &str = "no restart is due";
 pub(crate) fn broker_progress(view: &ClusterView<'_>, id: NodeId, has_taken: HasTaken) -> Known<Progress> {
     let log = view.log()?;
     let Ok(mode) = BROKER_MODE.read(view, Subject::Broker(id)) else {
-        return require_reached(view, id).map(|()| Progress::Restarting);
+        return require_reached(view, Subject::Broker(id)).map(|()| Progress::Restarting);
     };
     // Without the migration flag, a broker doesn't use the registration that it may still have.
     let registration = log.broker(id).filter(|_| mode.upper_bound() > BrokerMode::Zookeeper);

@@ -23,7 +23,7 @@ use crate::facts::subject::{Subject, list};
 use crate::facts::values::Phase;
 use crate::facts::view::ClusterView;
 use crate::kafka::releases;
-use crate::probe::snapshot::{Endpoint, ErrorKind, Gauge, NodeId, NodeKind};
+use crate::probe::snapshot::{Endpoint, ErrorKind, Gauge, Node, NodeId, NodeKind};
 use crate::signals::quorum::LIVE_LEADER;
 
 pub static NOTICES: &[Notice] = &[
@@ -102,7 +102,7 @@ fn unidentified_brokers<'a>(
     let lacks_broker = expected.is_empty() || expected.into_iter().any(is_missing);
     view.index.unidentified.iter().filter_map(move |(node, ids)| {
         let is_problem = unusable(node, ids).is_some_and(|error| occasion.problems.contains(&error.kind.id()));
-        let responds = node.node_kind == NodeKind::Broker && node.api_versions.result.is_ok();
+        let responds = node.node_kind == NodeKind::Broker && node.responds();
         let may_be_unlisted = view.declared.brokers.is_none() && (!ids.is_empty() || node.lists_no_broker());
         let matters = (lacks_broker || may_be_unlisted) && node.reported_id.result.is_err();
         (matters && responds && !is_problem).then_some((&node.endpoint, ids))
@@ -247,8 +247,7 @@ const CLUSTER_NOT_PROVED: Notice = Notice {
     id: "cluster-not-proved",
     find: |view, _| {
         // Without brokers there is nothing to compare. Without a leader, the findings explain the problem.
-        let is_comparable = view.brokers().any(|node| node.versions().is_some())
-            && LIVE_LEADER.truth(view, Subject::Quorum).is_proven();
+        let is_comparable = view.brokers().any(Node::responds) && LIVE_LEADER.truth(view, Subject::Quorum).is_proven();
         match CLUSTER_MATCH.read(view, Subject::Quorum) {
             Err(it) if is_comparable && different_clusters(view).is_empty() => warn(format!(
                 "can't verify that brokers and controllers belong to the same cluster: {}",

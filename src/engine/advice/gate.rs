@@ -10,9 +10,9 @@ use crate::engine::advice::recovery::{after_zookeeper, start_nodes};
 use crate::engine::advice::stage_order::advise_in_order;
 use crate::engine::check_result::{CheckResult, evaluate_subject};
 use crate::engine::gate::{GateQuery, Parameter, Refusal};
-use crate::engine::outages::{Outage, outages};
 use crate::engine::problems::dangers;
 use crate::facts::control::may_go_back;
+use crate::facts::outages::{Outage, outages};
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::report::Verdict;
@@ -51,7 +51,7 @@ pub(crate) fn actions_while_closed(
     match query.gate.parameter {
         // The question is only about these nodes, so the advice doesn't repair the rest of the cluster.
         Parameter::Nodes if verdict == Verdict::Blocked => merge_remedies(dangers(&results), view),
-        Parameter::Nodes if outages.iter().any(Outage::has_stopped) && may_go_back(view) => {
+        Parameter::Nodes if outages.iter().any(Outage::is_stopped_node) && may_go_back(view) => {
             next_actions(&results, outages, view)
         }
         Parameter::Nodes => towards_restart(&results, view),
@@ -69,7 +69,7 @@ const ASK_AGAIN: Remedy =
 fn towards_restart(results: &[CheckResult], view: &ClusterView<'_>) -> Vec<Action> {
     let is_other =
         |outage: &Outage| outage.node.and_then(Subject::id).is_none_or(|id| !view.proposal.stop.includes(id));
-    let stopped: Vec<Outage> = outages(view).into_iter().filter(|it| it.has_stopped() && is_other(it)).collect();
+    let stopped: Vec<Outage> = outages(view).into_iter().filter(|it| it.is_stopped_node() && is_other(it)).collect();
     let must_wait = failures(results).any(|it| it.check.remedy.kind == RemedyKind::Wait);
     // Without the ids of the controllers, the answer is unknown, and no check has advice.
     let lacks_controllers =

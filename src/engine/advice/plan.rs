@@ -10,9 +10,11 @@ use crate::checks::remedies::{Pace, RemedyKind, rescue};
 use crate::engine::advice::actions::{ChooseRemedy, gate_restart, merge_chosen, merge_remedies};
 use crate::engine::advice::recovery::{after_zookeeper, start_nodes};
 use crate::engine::check_result::CheckResult;
-use crate::engine::outages::{Outage, outages_explain};
+use crate::engine::outages::outages_explain;
 use crate::engine::problems::dangers;
 use crate::engine::symptoms::{is_cause, is_symptom};
+use crate::facts::node::Life;
+use crate::facts::outages::Outage;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::probe::snapshot::ErrorKind;
@@ -213,8 +215,8 @@ fn restarts_first(actions: Vec<Action>, view: &ClusterView<'_>) -> Vec<Action> {
 /// Starts the nodes that are down. A node that is running but doesn't respond may still have the last replicas.
 fn recover_nodes(results: &[CheckResult], outages: &[Outage], view: &ClusterView<'_>) -> Vec<Action> {
     let starts = start_nodes(outages, view);
-    let mut down = outages.iter().filter(|outage| outage.is_down());
-    if !down.all(Outage::has_hung) {
+    let mut down = outages.iter().filter(|outage| outage.life.may_have_failed());
+    if !down.all(|outage| outage.life == Life::Hangs) {
         return starts;
     }
     let (restarts, others) = split_restarts(starts);

@@ -9,12 +9,13 @@ use crate::checks::remedies::shared::{GIVE_UP_CONTROLLERS, START_ZOOKEEPER};
 use crate::checks::remedies::{Pace, Remedy, RemedyKind};
 use crate::engine::advice::start_obstacles::{need_their_disks, obstacles, without_controllers};
 use crate::engine::check_result::CheckResult;
-use crate::engine::outages::Outage;
 use crate::engine::problems::add_new;
 use crate::facts::control::{has_broker_taken_over, is_controlled_by, may_go_back};
+use crate::facts::life::lacks_witness;
 use crate::facts::migration_state::MIGRATION_STATE;
 use crate::facts::mode::any_in_mode;
-use crate::facts::presence::lacks_witness;
+use crate::facts::node::Life;
+use crate::facts::outages::Outage;
 use crate::facts::rollback_step::has_unused_migration_znode;
 use crate::facts::subject::{Subject, count_nodes};
 use crate::facts::values::{BrokerMode, Control, Phase, ZkMigrationState};
@@ -29,7 +30,7 @@ use crate::signals::topics::HAS_REPLICAS;
 pub(crate) fn start_nodes(outages: &[Outage], view: &ClusterView<'_>) -> Vec<Action> {
     let may_go_back =
         (may_go_back(view) || has_broker_taken_over(view).is_proven()) && view.phase() != Phase::OnZookeeper;
-    let must_start = |outage: &&Outage| outage.is_down() && may_start(outage, may_go_back, view);
+    let must_start = |outage: &&Outage| outage.life.may_have_failed() && may_start(outage, may_go_back, view);
     let (unnamed, named): (Vec<_>, Vec<_>) = outages.iter().filter(must_start).partition(|it| it.is_unnamed_controller);
     let mut actions = Vec::new();
     // No broker starts without the controllers.
@@ -41,7 +42,7 @@ pub(crate) fn start_nodes(outages: &[Outage], view: &ClusterView<'_>) -> Vec<Act
 
 /// Says nothing about the controllers. The brokers keep their files.
 pub(crate) fn start_brokers(outages: &[Outage], view: &ClusterView<'_>) -> Option<Action> {
-    let must_start = |outage: &&Outage| outage.is_down() && may_start(outage, true, view);
+    let must_start = |outage: &&Outage| outage.life.may_have_failed() && may_start(outage, true, view);
     start_by_id(&outages.iter().filter(must_start).collect::<Vec<_>>(), view)
 }
 
@@ -71,9 +72,9 @@ fn start_by_id(down: &[&Outage], view: &ClusterView<'_>) -> Option<Action> {
     if roles.is_empty() {
         return None;
     }
-    let have_hung = down.iter().all(|outage| outage.has_hung());
+    let have_hung = down.iter().all(|outage| outage.life == Life::Hangs);
     let mut action = Action::new(start_remedy(&roles, have_hung, view), &roles, view);
-    if action.nodes.len() == 1 || down.iter().any(|outage| outage.has_hung()) {
+    if action.nodes.len() == 1 || down.iter().any(|outage| outage.life == Life::Hangs) {
         action.pace = Pace::InTurn;
         action.stops_nodes = true;
     }

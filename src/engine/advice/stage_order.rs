@@ -12,7 +12,7 @@ use crate::engine::advice::actions::{gate_for, gate_restart};
 use crate::engine::advice::plan::{due_steps, urgent_actions};
 use crate::engine::check_result::{CheckResult, verdict};
 use crate::engine::evaluator::Evaluator;
-use crate::engine::outages::Outage;
+use crate::facts::outages::Outage;
 use crate::facts::subject::join;
 use crate::facts::values::{BrokerMode, Phase};
 use crate::facts::view::ClusterView;

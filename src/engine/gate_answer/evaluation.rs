@@ -13,9 +13,8 @@ use crate::engine::check_result::{CheckResult, evaluate_subject, unknown_node, v
 use crate::engine::gate::{GateQuery, Parameter, Steps};
 use crate::engine::gate_answer::server_file::check_file;
 use crate::engine::gate_answer::way_out::{excuse_guards, is_in_the_way, waive_accepted};
-use crate::engine::outages::{Outage, outages};
 use crate::engine::summary::stage_clause;
-use crate::facts::presence::Presence;
+use crate::facts::outages::{Outage, outages};
 use crate::facts::roles::roles;
 use crate::facts::subject::Subject;
 use crate::facts::values::Phase;
@@ -184,7 +183,7 @@ fn evaluate_stop(query: &GateQuery<'_>) -> GateEvaluation {
 /// The nodes that this host can't reach, if the answer is unknown. Nodes that are down have their own checks.
 fn blind_spots(results: &[CheckResult], view: &ClusterView<'_>) -> Vec<Outage> {
     let mut outages = if verdict(results) == Verdict::Unknown { outages(view) } else { Vec::new() };
-    outages.retain(|outage| outage.presence == Presence::NotReached || !view.any_response());
+    outages.retain(|outage| outage.life.is_out_of_reach() || !view.any_response());
     outages
 }
 

@@ -2,7 +2,7 @@
 
 use crate::checks::step::WayOut;
 use crate::engine::check_result::CheckResult;
-use crate::engine::outages::Outage;
+use crate::facts::outages::Outage;
 use crate::facts::view::ClusterView;
 use crate::probe::snapshot::NodeKind;
 use crate::report::Warning;

@@ -14,7 +14,7 @@ use crate::probe::snapshot::{Endpoint, Listener, NodeId};
 use crate::questions::membership::signals::listed_address;
 use crate::signals::configuration::{HAS_STATIC_LIST, configs};
 use crate::signals::quorum::{BOOTSTRAP_SERVERS, VOTERS, is_dynamic};
-use crate::signals::stop::controller_lists::{Contact, complete_list, controller_list};
+use crate::signals::stop::controller_lists::{Entry, complete_list, controller_list};
 
 pub(crate) fn make_dynamic(view: &ClusterView<'_>, _: Subject) -> Vec<ToolCommand> {
     vec![ToolCommand::new(Tool::Features, bootstrap_server(view)).args(["upgrade", "--feature", "kraft.version=1"])]
@@ -90,7 +90,7 @@ fn quorum_target(view: &ClusterView<'_>, changing: NodeId) -> Target {
     let voters = view.live_leader().into_iter().flat_map(|leader| &leader.quorum_info.voters);
     let mut others =
         voters.filter(|voter| voter.id != changing).filter_map(|voter| view.index.controllers.get(&voter.id));
-    match others.find(|node| node.versions().is_some()) {
+    match others.find(|node| node.responds()) {
         Some(node) => Target::Controller(Some(node.endpoint.clone())),
         None => other_bootstrap_server(view, changing),
     }
@@ -131,7 +131,7 @@ pub(crate) fn new_member(view: &ClusterView<'_>, controller: Subject) -> ConfigC
 /// With an empty directory, a controller finds the quorum only through the list in its file.
 pub(crate) fn lacks_other_controller(view: &ClusterView<'_>, controller: Subject) -> bool {
     is_dynamic(view).is_proven()
-        && controller_list(view, controller).is_ok_and(|list| list.is_some_and(|it| it.best <= Contact::Stopping))
+        && controller_list(view, controller).is_ok_and(|list| list.is_some_and(|it| it.best <= Entry::Stopping))
 }
 
 pub(crate) fn format_observer(view: &ClusterView<'_>, _: Subject) -> Vec<ToolCommand> {

@@ -34,7 +34,11 @@ pub const VOTES: Signal<bool> = signal("vote in the quorum", |view, subject| {
 /// Whether the controller fetches from the leader, or its former disk still seems to.
 pub const FETCHES: Signal<bool> = signal("fetches from the leader", |view, subject| {
     let (id, leader) = (controller_id(subject)?, view.live_leader()?);
-    let is_running = if view.voters.contains(&id) { !leader.has_lost(id) } else { leader.is_live_observer(id) };
+    let is_running = if view.voters.contains(&id) {
+        view.standing(subject).is_member.is_proven() && !leader.has_new_disk(id)
+    } else {
+        leader.is_live_observer(id)
+    };
     measured(is_running, leader.evidence("LastFetchTimestamp"))
 });
 

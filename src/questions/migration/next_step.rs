@@ -7,7 +7,7 @@ use crate::checks::step::Stage;
 use crate::engine::advice::stage_order::advise_in_order;
 use crate::engine::coverage::Coverage;
 use crate::engine::evaluator::Evaluator;
-use crate::engine::outages::Outage;
+use crate::facts::outages::Outage;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::probe::snapshot::{Endpoint, NodeId, NodeKind};

@@ -14,7 +14,8 @@ use crate::engine::advice::actions::gate_for;
 use crate::engine::advice::gate::{actions_while_closed, remaining_actions, remaining_actions_as};
 use crate::engine::advice::recovery::{start_as, start_brokers};
 use crate::engine::gate::{GateQuery, Refusal};
-use crate::engine::outages::{Outage, outages};
+use crate::facts::life::seems_out_of_service;
+use crate::facts::outages::{Outage, outages};
 use crate::facts::rollback_step::{RollbackStep, has_unused_migration_znode, needs_migration_mode, rollback_step};
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
@@ -22,7 +23,7 @@ use crate::facts::zookeeper::{needs_broker_settings, znodes};
 use crate::probe::snapshot::{ErrorKind, NodeId, Partition, Waiver};
 use crate::questions::rollback::changes::{commands_to_leave_controllers, start_in_rollback};
 use crate::questions::rollback::checks::{ALL_CONTROLLERS_STOPPED, ZNODES_DELETED};
-use crate::questions::rollback::signals::{asks_about_start, is_down, is_given_up, queue_to_go_back};
+use crate::questions::rollback::signals::{asks_about_start, is_given_up, queue_to_go_back};
 use crate::report::Verdict;
 use crate::report::action::Action;
 use crate::signals::turn::Progress;
@@ -87,7 +88,7 @@ pub(super) fn other_actions(query: &GateQuery<'_>, refusal: Refusal<'_>) -> Vec<
 /// Brokers that refuse connections or hang, although the cluster still lists them. They keep their file.
 fn just_failed(view: &ClusterView<'_>) -> Vec<Outage> {
     let is_needed = |outage: &Outage| matches!(outage.node, Some(Subject::Broker(id)) if !is_given_up(view, id));
-    outages(view).into_iter().filter(|outage| outage.presence.has_failed() && is_needed(outage)).collect()
+    outages(view).into_iter().filter(|outage| outage.life.seems_failed() && is_needed(outage)).collect()
 }
 
 /// If the closed gate is itself about such a start, the advice must repair what closes the gate.
@@ -96,7 +97,8 @@ fn prescribed_starts(query: &GateQuery<'_>) -> Vec<Action> {
     if asks_about_start(view, query.node()) {
         return Vec::new();
     }
-    let down = view.known_brokers.iter().copied().filter(|id| is_down(view, *id) && !is_given_up(view, *id));
+    let down =
+        view.known_brokers.iter().copied().filter(|id| seems_out_of_service(view, *id) && !is_given_up(view, *id));
     down.filter_map(|id| start_behind_gate(id, query)).collect()
 }
 

@@ -18,22 +18,23 @@ use crate::checks::step::turn;
 use crate::checks::zookeeper::sessions::{BROKER_HAS_SESSION, RENEW_TOGETHER};
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
 use crate::facts::control::{control, is_controlled_by, must_give_up_controllers};
+use crate::facts::life::seems_out_of_service;
 use crate::facts::migration_state::POST_MIGRATION_OBSERVED;
 use crate::facts::mode::{BROKER_MODE, any_in_mode, is_on_zookeeper};
 use crate::facts::proposal::Stop;
-use crate::facts::rollback_step::{needs_migration_mode, responding_controllers};
+use crate::facts::rollback_step::needs_migration_mode;
 use crate::facts::subject::Subject;
 use crate::facts::values::{BrokerMode, Control, ZkMigrationState};
 use crate::facts::view::ClusterView;
 use crate::facts::{broker_id, measured};
-use crate::probe::snapshot::Waiver;
+use crate::probe::snapshot::{NodeKind, Waiver};
 use crate::questions::migration::status_checks::CONTROLLER_KEEPS_FLAG;
 use crate::questions::rollback::changes::return_to_zookeeper;
 use crate::questions::rollback::losses::{LATER_CHANGES_LOST, SAVE_CHANGES};
 use crate::questions::rollback::signals::{
     BROKER_RUNS, CONTROLLERS_STOPPED, MIGRATION_ZNODE_UNCHANGED, ROLLBACK_STEP_KNOWN, ROLLING_RESTART_POSSIBLE,
-    STATE_FOR_ROLLBACK, STOP_CONFIRMED, TURN_TO_GO_BACK, WITHOUT_KRAFT_CONTROLLER, are_kraft_brokers_stuck, is_down,
-    is_forced, is_given_up,
+    STATE_FOR_ROLLBACK, STOP_CONFIRMED, TURN_TO_GO_BACK, WITHOUT_KRAFT_CONTROLLER, are_kraft_brokers_stuck, is_forced,
+    is_given_up,
 };
 use crate::signals::quorum::REGISTERED_MIGRATION_FLAG;
 
@@ -337,7 +338,7 @@ static ABSENCE_IS_REPORTED: Condition =
     });
 
 static NOT_DOWN: Condition = applies("to brokers that aren't known to be down", |view, subject| {
-    measured(!is_down(view, broker_id(subject)?), None)
+    measured(!seems_out_of_service(view, broker_id(subject)?), None)
 });
 
 pub(super) static NOT_GIVEN_UP: Condition = applies("to brokers that no person has given up", |view, subject| {
@@ -351,7 +352,7 @@ static RESTART_IS_DUE: Condition = applies("to running brokers that the step res
 });
 
 static NO_CONTROLLER_RESPONDS: Condition =
-    applies("if no controller responds", |view, _| measured(responding_controllers(view).next().is_none(), None));
+    applies("if no controller responds", |view, _| measured(!view.any_responds(NodeKind::Controller), None));
 
 static CONTROLLERS_WERE_IN_CHARGE: Condition =
     applies("unless a broker is the controller, or a controller still writes to ZooKeeper", |view, subject| {

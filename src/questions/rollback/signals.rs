@@ -5,13 +5,12 @@ use std::time::Duration;
 use crate::checks::scope::Scope;
 use crate::facts::brokers::{self, ANSWERS_AS_BROKER, REPORTED_CONTROLLER};
 use crate::facts::control::is_controlled_by;
+use crate::facts::life::seems_out_of_service;
 use crate::facts::migration_state::MIGRATION_STATE;
 use crate::facts::mode::{BROKER_MODE, any_in_mode};
-use crate::facts::presence::{Presence, is_fenced, is_member, presence};
 use crate::facts::proposal::Stop;
-use crate::facts::rollback_step::{
-    RollbackStep, belongs_to_controllers, controllers_stopped, responding_controllers, rollback_step,
-};
+use crate::facts::rollback_step::{RollbackStep, belongs_to_controllers, controllers_stopped, rollback_step};
+use crate::facts::standing::{is_fenced, is_shutting_down};
 use crate::facts::subject::Subject;
 use crate::facts::truth::Truth;
 use crate::facts::values::{BrokerMode, Control, ReportedController, ZkMigrationState};
@@ -19,11 +18,10 @@ use crate::facts::view::{ClusterView, earlier};
 use crate::facts::zookeeper::{DUAL_WRITE_ACTIVE, LAG_MAX, MIGRATION_ZNODE_LEFT, znodes};
 use crate::facts::{Known, Measurement, Signal, broker_id, generation, measured, signal, unknown};
 use crate::kafka::model::Generation;
-use crate::probe::snapshot::{ErrorKind, NodeId, Waiver};
+use crate::probe::snapshot::{ErrorKind, NodeId, NodeKind, Waiver};
 use crate::signals::content::{have_writes_stopped, with_zookeeper};
 use crate::signals::elections::{REPEATED_ELECTIONS, stable_log};
 use crate::signals::old_metadata::MISSES_UPDATES;
-use crate::signals::process::is_shutting_down;
 use crate::signals::quorum::LIVE_LEADER;
 use crate::signals::stop::harms::has_no_leader;
 use crate::signals::turn::rounds::out_of_sync;
@@ -83,7 +81,7 @@ pub(super) fn is_zookeeper_current(view: &ClusterView<'_>) -> Truth {
 
 /// Whether the brokers may have got changes from the controllers that ZooKeeper doesn't have.
 pub(super) fn are_changes_at_stake(view: &ClusterView<'_>) -> bool {
-    let is_running = responding_controllers(view).next().is_some();
+    let is_running = view.any_responds(NodeKind::Controller);
     if view.declared.controllers_stopped && !is_running {
         return false;
     }
@@ -128,7 +126,7 @@ fn obstacle_to_rolling_restart(view: &ClusterView<'_>) -> Option<String> {
         "they have lost their metadata log"
     } else if have_writes_stopped(view).is_proven() {
         "they no longer write to ZooKeeper"
-    } else if running().all(|id| is_fenced(view, id)) {
+    } else if running().all(|id| is_fenced(view, id).is_proven()) {
         "every broker is fenced"
     } else if let Some(broker) = running().find(|id| is_without_commands(view, *id)) {
         return Some(format!("broker {broker} has got no metadata from them"));
@@ -143,14 +141,14 @@ fn obstacle_to_rolling_restart(view: &ClusterView<'_>) -> Option<String> {
 fn is_without_commands(view: &ClusterView<'_>, id: NodeId) -> bool {
     let reported = REPORTED_CONTROLLER.read(view, Subject::Broker(id));
     view.mode(id).is(BrokerMode::Migration).is_proven()
-        && !is_fenced(view, id)
+        && !is_fenced(view, id).is_proven()
         && reported.is_ok_and(|reported| reported.value == ReportedController::Nobody)
 }
 
 /// The broker would never learn that it leads the partitions of the next broker that stops.
 fn misses_commands(view: &ClusterView<'_>, id: NodeId) -> bool {
     view.mode(id).is(BrokerMode::Migration).is_proven()
-        && !is_fenced(view, id)
+        && !is_fenced(view, id).is_proven()
         && MISSES_UPDATES.truth(view, Subject::Broker(id)).is_proven()
 }
 
@@ -167,26 +165,15 @@ pub(super) fn are_kraft_brokers_stuck(view: &ClusterView<'_>) -> bool {
 
 /// A question about a broker that is down is about its start, whichever step the rollback has reached.
 pub(super) fn asks_about_start(view: &ClusterView<'_>, node: Option<Subject>) -> bool {
-    node.and_then(Subject::id).is_some_and(|id| is_down(view, id))
-}
-
-/// Whether the broker has failed, and no client uses it any more. Without a working controller, the brokers keep listing
-/// a broker that has stopped.
-pub(super) fn is_down(view: &ClusterView<'_>, id: NodeId) -> bool {
-    let are_lists_current = || {
-        view.has_broker_list() && (is_controlled_by(view, Control::Broker).is_proven() || view.live_leader().is_ok())
-    };
-    let has_left = || is_member(view, Subject::Broker(id)) == Some(false);
-    view.known_brokers.contains(&id)
-        && match presence(view, Subject::Broker(id)) {
-            Presence::Down => has_left() || !are_lists_current(),
-            Presence::Hangs => is_fenced(view, id) || has_left() && are_lists_current(),
-            Presence::Responds | Presence::Fenced | Presence::NotReached => false,
-        }
+    node.and_then(Subject::id).is_some_and(|id| seems_out_of_service(view, id))
 }
 
 pub const BROKER_RUNS: Signal<bool> = signal("running broker", |view, subject| {
-    if is_down(view, broker_id(subject)?) { measured(false, None) } else { ANSWERS_AS_BROKER.read(view, subject) }
+    if seems_out_of_service(view, broker_id(subject)?) {
+        measured(false, None)
+    } else {
+        ANSWERS_AS_BROKER.read(view, subject)
+    }
 });
 
 pub(super) fn is_given_up(view: &ClusterView<'_>, id: NodeId) -> bool {
@@ -266,7 +253,9 @@ pub(crate) fn queue_to_go_back(view: &ClusterView<'_>) -> Known<Queue> {
     brokers.sort_by_key(|node| !node.id().is_some_and(|id| out_of_sync.contains(&id)));
     queue(brokers, |node| {
         Ok(match BROKER_MODE.read(view, node) {
-            Ok(_) if goal == BrokerMode::Migration && is_shutting_down(view, broker_id(node)?) => Progress::Restarting,
+            Ok(_) if goal == BrokerMode::Migration && is_shutting_down(view, broker_id(node)?).is_proven() => {
+                Progress::Restarting
+            }
             Ok(mode) if mode.upper_bound() <= goal => Progress::Taken,
             Ok(_) => Progress::NotTaken,
             Err(_) => Progress::Restarting,

@@ -205,7 +205,7 @@ pub fn find_old_clients(
         observed.insert(id, time);
     }
     let requests: Vec<OldRequests> = requests.into_values().collect();
-    let has_responded = probe.nodes_of(NodeKind::Broker).any(|node| node.api_versions.result.is_ok());
+    let has_responded = probe.nodes_of(NodeKind::Broker).any(Node::responds);
     let failure = |node: &Node| Some((node.endpoint.clone(), node.api_versions.result.as_ref().err()?.clone()));
     OldClients {
         outage: probe.nodes_of(NodeKind::Broker).find_map(failure).filter(|_| !has_responded),

@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use crate::facts::subject::Subject;
-use crate::probe::snapshot::{ErrorKind, Node, NodeId, Probe, Snapshot};
+use crate::probe::contact::Contact;
+use crate::probe::snapshot::{Node, NodeId, Probe, Snapshot};
 use crate::questions::wait::event::NAMES_MAX;
 
 /// A wait ends after this time if no configured host can be resolved. Containers can start before their DNS records
@@ -24,7 +25,7 @@ impl AddressCheck {
     /// restarting.
     pub fn after(&mut self, snapshot: &Snapshot, only: Option<Subject>) -> Vec<String> {
         let Some(probe) = snapshot.probes.last().filter(|_| !self.has_response) else { return Vec::new() };
-        self.has_response = probe.nodes.iter().any(|node| node.versions().is_some());
+        self.has_response = probe.nodes.iter().any(Node::responds);
         self.has_resolved |= probe.nodes.iter().any(|node| node.found.is_none() && !is_unresolved(node));
         let hosts = probe.nodes.iter().filter(|node| is_unresolved(node));
         let mut problems: Vec<String> = hosts.map(|node| format!("{}: unknown host", node.endpoint)).collect();
@@ -44,7 +45,7 @@ impl AddressCheck {
 }
 
 fn is_unresolved(node: &Node) -> bool {
-    node.api_versions.result.as_ref().is_err_and(|error| error.kind == ErrorKind::UnknownHost)
+    Contact::of(node) == Contact::UnknownHost
 }
 
 /// Expected nodes that neither a broker nor the quorum lists.

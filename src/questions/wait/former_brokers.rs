@@ -44,5 +44,5 @@ impl FormerBrokers {
 }
 
 pub(crate) fn is_cut_off(snapshot: &Snapshot) -> bool {
-    ClusterView::latest(snapshot).brokers().all(|node| node.versions().is_none())
+    ClusterView::latest(snapshot).brokers().all(|node| !node.responds())
 }

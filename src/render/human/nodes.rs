@@ -2,13 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use crate::facts::presence::Presence;
 use crate::facts::subject::{Subject, ranges};
 use crate::facts::values::BrokerMode;
 use crate::kafka::NodeId;
 use crate::render::layout::aligned;
 use crate::render::sanitize;
-use crate::report::{ControllerRole, NodeStatus};
+use crate::report::{ControllerRole, NodeStatus, Presence};
 
 pub(crate) const DOWN: &str = "down";
 

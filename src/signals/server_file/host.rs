@@ -2,12 +2,12 @@
 
 use crate::facts::cluster::cluster_ids;
 use crate::facts::subject::Subject;
-use crate::kafka::error::is_network_error;
 use crate::kafka::server_properties::Meta;
 use crate::kafka::server_properties::logins::Obstacle;
 use crate::kafka::server_properties::settings::{
     BROKER_MECHANISM, CONTROLLER_MECHANISM, Mode, ZOOKEEPER, ZOOKEEPER_ACLS,
 };
+use crate::probe::contact::Contact;
 use crate::probe::snapshot::trial::{Attempt, Directory, DirectoryContent, Host, Outcome, Peer};
 use crate::probe::snapshot::{Error, ErrorKind};
 use crate::signals::server_file::{Flaw, NextFile};
@@ -150,10 +150,10 @@ fn result(file: NextFile<'_, '_>, attempt: &Attempt) -> Result {
     let flaw = Flaw::new(format!("{peer}: {message}"));
     let at_line = Flaw { line: line.map(|line| line.number), ..flaw.clone() };
     match kind {
-        _ if is_network_error(*kind) && !must_respond(file, attempt) => {
+        _ if Contact::after(*kind).is_network_failure() && !must_respond(file, attempt) => {
             Result::NotTried(format!("{peer}, which doesn't respond"))
         }
-        _ if is_network_error(*kind) => Result::Unreached(at_line),
+        _ if Contact::after(*kind).is_network_failure() => Result::Unreached(at_line),
         ErrorKind::KdcUnreachable | ErrorKind::NoToken => Result::Unreached(flaw),
         ErrorKind::WrongTarget => Result::Refused(at_line),
         ErrorKind::SaslMechanism => {
@@ -173,7 +173,8 @@ const ZOOKEEPER_LOGIN: &str = "the login at ZooKeeper, which is in a JAAS file o
 /// A node that is down says nothing about the file. Of a list without ids, one address is enough.
 fn must_respond(file: NextFile<'_, '_>, attempt: &Attempt) -> bool {
     let is_alternative = |it: &Attempt| {
-        it.peer == attempt.peer && !matches!(&it.outcome, Outcome::Failed(error) if is_network_error(error.kind))
+        it.peer == attempt.peer
+            && !matches!(&it.outcome, Outcome::Failed(error) if Contact::after(error.kind).is_network_failure())
     };
     let has_alternative = host(file).flat_map(|host| &host.attempts).any(is_alternative);
     match attempt.peer {

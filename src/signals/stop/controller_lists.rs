@@ -7,13 +7,14 @@ use crate::facts::mode::uses_plain_zookeeper;
 use crate::facts::subject::{Subject, join};
 use crate::facts::view::ClusterView;
 use crate::facts::{Known, Measurement, Signal, is_hidden, measured, signal};
-use crate::probe::snapshot::{Configs, Endpoint, ErrorKind, NodeId, NodeKind};
+use crate::probe::contact::Contact;
+use crate::probe::snapshot::{Configs, Endpoint, NodeId, NodeKind};
 use crate::signals::configuration::configs;
 use crate::signals::quorum::{BOOTSTRAP_SERVERS, VOTERS};
 
 /// What is behind an entry of a list. The best entry decides, which is the last one in this order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Contact {
+pub(crate) enum Entry {
     /// A controller that is down, was removed, or has another address now.
     Gone,
     /// A controller that the question stops.
@@ -27,7 +28,7 @@ pub(crate) enum Contact {
 
 /// The list of a node.
 pub(crate) struct ControllerList {
-    pub(crate) best: Contact,
+    pub(crate) best: Entry,
     /// Such as `controller 3001 and c4:9093`.
     pub(crate) names: String,
 }
@@ -48,10 +49,10 @@ pub(crate) fn controller_list(view: &ClusterView<'_>, node: Subject) -> Known<Op
         let id = id.filter(|_| !leader.quorum_info.is_dynamic()).or_else(|| advertised_by(view, leader, &address));
         let contact = id.map_or_else(|| of_address(view, leader, &address), |id| of_id(view, leader, id));
         let take_turns = view.proposal.stop.is_in_turn()
-            && contact == Contact::Stopping
+            && contact == Entry::Stopping
             && stopping.replace(id).is_some_and(|it| it != id);
-        best = best.max(Some(if take_turns { Contact::Running } else { contact }));
-        if best == Some(Contact::Running) {
+        best = best.max(Some(if take_turns { Entry::Running } else { contact }));
+        if best == Some(Entry::Running) {
             break;
         }
         names.push(id.map_or_else(|| address.to_string(), |id| Subject::Controller(id).to_string()));
@@ -75,27 +76,27 @@ fn advertised_by(view: &ClusterView<'_>, leader: &Leader<'_>, address: &Endpoint
 }
 
 /// A controller that doesn't vote also names the leader.
-fn of_id(view: &ClusterView<'_>, leader: &Leader<'_>, id: NodeId) -> Contact {
-    let is_refused = view.controller(id).is_err_and(|it| it.error.kind == ErrorKind::Refused);
-    let votes = view.voters.contains(&id) && !leader.has_lost(id);
-    let observes = leader.is_live_observer(id) && view.known_controllers.contains(&id) && !is_refused;
+fn of_id(view: &ClusterView<'_>, leader: &Leader<'_>, id: NodeId) -> Entry {
+    let is_down = view.life(Subject::Controller(id)).seems_stopped();
+    let votes = view.standing(Subject::Controller(id)).is_member.is_proven() && !leader.has_new_disk(id);
+    let observes = leader.is_live_observer(id) && view.known_controllers.contains(&id) && !is_down;
     if !votes && !observes {
-        Contact::Gone
+        Entry::Gone
     } else if view.proposal.stop.includes(id) {
-        Contact::Stopping
+        Entry::Stopping
     } else {
-        Contact::Running
+        Entry::Running
     }
 }
 
 /// A refused connection only proves something if this host reaches the leader at the address that the nodes use.
-fn of_address(view: &ClusterView<'_>, leader: &Leader<'_>, address: &Endpoint) -> Contact {
+fn of_address(view: &ClusterView<'_>, leader: &Leader<'_>, address: &Endpoint) -> Entry {
     let is_in_same_network = !view.is_leader_hidden() && advertised_by(view, leader, &leader.node.endpoint).is_some();
     let node = view.probe.nodes_of(NodeKind::Controller).find(|node| node.endpoint == *address);
-    match node.map(|node| node.api_versions.result.as_ref().map_err(|error| error.kind)) {
-        Some(Ok(_)) => Contact::Unidentified,
-        Some(Err(ErrorKind::Refused | ErrorKind::UnknownHost)) if is_in_same_network => Contact::Gone,
-        _ => Contact::Unconfirmed,
+    match node.map(Contact::of) {
+        Some(Contact::Responds) => Entry::Unidentified,
+        Some(contact) if contact.is_vacant() && is_in_same_network => Entry::Gone,
+        _ => Entry::Unconfirmed,
     }
 }
 
@@ -116,17 +117,17 @@ pub(crate) fn stops_controller(view: &ClusterView<'_>) -> bool {
     let Ok(leader) = view.live_leader() else { return false };
     let stopping = view.proposal.stop.ids();
     let is_only_voter = view.voters.len() == 1 && view.voters.is_subset(&stopping);
-    !is_only_voter && stopping.iter().any(|id| of_id(view, leader, *id) == Contact::Stopping)
+    !is_only_voter && stopping.iter().any(|id| of_id(view, leader, *id) == Entry::Stopping)
 }
 
 /// The example names the entries.
 pub const LISTS_ONLY_STOPPING: Signal<bool> =
-    signal("list with only controllers that stop", |view, node| has_best(view, node, Contact::Stopping));
+    signal("list with only controllers that stop", |view, node| has_best(view, node, Entry::Stopping));
 
 pub const LISTS_ONLY_GONE: Signal<bool> =
-    signal("list without a running controller", |view, node| has_best(view, node, Contact::Gone));
+    signal("list without a running controller", |view, node| has_best(view, node, Entry::Gone));
 
-fn has_best(view: &ClusterView<'_>, node: Subject, best: Contact) -> Known<Measurement<bool>> {
+fn has_best(view: &ClusterView<'_>, node: Subject, best: Entry) -> Known<Measurement<bool>> {
     match controller_list(view, node)? {
         Some(list) if list.best == best => Ok(Measurement::new(true, None).with_examples([list.names])),
         _ => measured(false, None),

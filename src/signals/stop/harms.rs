@@ -4,10 +4,12 @@ use crate::facts::brokers::BROKER_ON_ZOOKEEPER;
 use crate::facts::cluster::CLUSTER_MATCH;
 use crate::facts::control::{is_controlled_by, may_go_back};
 use crate::facts::identity::node_error;
+use crate::facts::life::require_reached;
 use crate::facts::migration_state::{IN_DUAL_WRITE, MIGRATION_STATE, POST_MIGRATION_OBSERVED};
 use crate::facts::mode::{BROKER_MODE, LAST_KNOWN_BROKER_MODE, ZK_MIGRATION_READY, is_on_zookeeper};
-use crate::facts::presence::{Presence, is_fenced, is_useless, presence, require_reached};
+use crate::facts::node::Life;
 use crate::facts::roles::roles;
+use crate::facts::standing::{is_fenced, is_shutting_down, is_useless};
 use crate::facts::subject::Subject;
 use crate::facts::truth::{all, any, not};
 use crate::facts::values::{BrokerMode, ClusterMatch, Control, MinIsrs, ZkMigrationState};
@@ -19,7 +21,6 @@ use crate::signals::configuration::{KNOWS_VOTERS, configs};
 use crate::signals::content::unstorable;
 use crate::signals::deltas::{LEADER_UNCHANGED, LOST_RECORDS, METADATA_EXISTS, VOTER_FETCHES};
 use crate::signals::old_metadata::has_old_metadata;
-use crate::signals::process::is_shutting_down;
 use crate::signals::quorum::{REGISTERED_MIGRATION_FLAG, VOTERS};
 use crate::signals::stop::harmful;
 use crate::signals::stop::majority::{has_no_majority_to_lose, is_entry_of, majority_is_lost};
@@ -35,7 +36,7 @@ pub const MAY_STOP: Signal<bool> = signal("no harm by a restart", |view, subject
         Subject::Quorum | Subject::Cluster => return unknown(ErrorKind::NotAsked, "only a node can restart", None),
     };
     // A combined node stops in both roles.
-    let of_broker = BROKER_HARMS.iter().filter(|_| is_broker && !is_useless(view, id));
+    let of_broker = BROKER_HARMS.iter().filter(|_| is_broker && !is_useless(view, id).is_proven());
     let of_controller = CONTROLLER_HARMS.iter().filter(|_| is_controller);
     not(any(of_broker.chain(of_controller).map(|harm| harm(view, id))))
 });
@@ -69,13 +70,13 @@ fn harmful_if(fact: SignalResult<bool>, reason: &str) -> SignalResult<bool> {
 /// Brokers that hang don't wait for each other. The controllers remove a fenced broker from all in-sync replicas, so its
 /// restart can only help.
 fn other_broker_is_down(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
-    if is_fenced(view, id) {
+    if is_fenced(view, id).is_proven() {
         return measured(false, None);
     }
-    let hangs = |id: NodeId| presence(view, Subject::Broker(id)) == Presence::Hangs;
+    let hangs = |id: NodeId| view.life(Subject::Broker(id)) == Life::Hangs;
     let others = view.known_brokers.iter().copied().filter(|other| *other != id && !(hangs(id) && hangs(*other)));
     any(others.map(|other| match view.broker(other) {
-        Ok(_) if is_shutting_down(view, other) && !is_shutting_down(view, id) => {
+        Ok(_) if is_shutting_down(view, other).is_proven() && !is_shutting_down(view, id).is_proven() => {
             harmful(format!("broker {other} is shutting down"))
         }
         Ok(_) => measured(false, None),
@@ -85,16 +86,19 @@ fn other_broker_is_down(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool
         // It has been emptied to be removed.
         Err(_) if HAS_REPLICAS.truth(view, Subject::Broker(other)).is_ruled_out() => measured(false, None),
         Err(_) if hangs(other) => harmful(format!("broker {other} isn't responding")),
-        Err(_) => require_reached(view, other).and_then(|()| harmful(format!("broker {other} is down"))),
+        Err(_) => {
+            require_reached(view, Subject::Broker(other)).and_then(|()| harmful(format!("broker {other} is down")))
+        }
     }))
 }
 
 /// The restart of such a broker can be the cure. A fenced broker takes over nothing.
 fn successor_has_old_metadata(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
-    if is_fenced(view, id) || has_old_metadata(view, id).is_ok_and(|is_old| is_old) {
+    if is_fenced(view, id).is_proven() || has_old_metadata(view, id).is_ok_and(|is_old| is_old) {
         return measured(false, None);
     }
-    let may_take_over = |other: &NodeId| *other != id && presence(view, Subject::Broker(*other)) == Presence::Responds;
+    let may_take_over =
+        |other: &NodeId| *other != id && view.broker(*other).is_ok() && !is_fenced(view, *other).is_proven();
     any(view.known_brokers.iter().copied().filter(may_take_over).map(|other| {
         if has_old_metadata(view, other)? && shares_partition(view, id, other) {
             harmful(format!("broker {other} would take over, but has old metadata"))
@@ -178,7 +182,7 @@ fn fate_of_stray_replicas(view: &ClusterView<'_>, id: NodeId) -> &'static str {
 fn start_undoes_rollback(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
     let (Err(without_quorum), Err(_)) = (&view.leader, view.controller(id)) else { return measured(false, None) };
     // Until the next step of the rollback, `/controller` still names the stopped controllers.
-    let are_all_stopped = may_go_back(view) && presence(view, Subject::Controller(id)) != Presence::Hangs;
+    let are_all_stopped = may_go_back(view) && view.life(Subject::Controller(id)) != Life::Hangs;
     if are_all_stopped || !is_controlled_by(view, Control::Controllers).is_proven() {
         return unavailable(without_quorum.clone(), None);
     }
@@ -193,9 +197,9 @@ fn voters_are_missing(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> 
     // A voter that hangs, but still fetches, has to stand in for one that stops. A closed port doesn't show a fault.
     let stands_in = |other: NodeId| {
         let other = Subject::Controller(other);
-        presence(view, other) == Presence::Hangs
+        view.life(other) == Life::Hangs
             && VOTER_FETCHES.truth(view, other).is_proven()
-            && !presence(view, Subject::Controller(id)).has_failed()
+            && !view.life(Subject::Controller(id)).seems_failed()
     };
     let counts = |other: &NodeId| *other != id && (view.controller(*other).is_ok() || stands_in(*other));
     let others = view.known_controllers.iter().copied().filter(counts);
@@ -300,7 +304,7 @@ fn election_finalizes(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> 
 
 /// A controller that is down, in a quorum without a leader, only takes part in an election after its own start.
 fn may_be_elected(view: &ClusterView<'_>, id: NodeId) -> bool {
-    let is_down = presence(view, Subject::Controller(id)) == Presence::Down;
+    let is_down = view.life(Subject::Controller(id)).seems_stopped();
     !(is_down && view.leader.is_err() && has_no_majority_to_lose(view, id))
 }
 
@@ -338,7 +342,7 @@ pub(crate) fn controllers_without_flag(view: &ClusterView<'_>) -> Vec<NodeId> {
 
 /// Whether a majority of the controllers responds without a leader, or too many are down for a majority.
 pub(crate) fn has_no_leader(view: &ClusterView<'_>) -> bool {
-    let is_down = |id: &&NodeId| presence(view, Subject::Controller(**id)) == Presence::Down;
+    let is_down = |id: &&NodeId| view.life(Subject::Controller(**id)).seems_stopped();
     let down = || view.known_controllers.iter().filter(is_down).count();
     matches!(view.leader, Ok(None)) || view.leader.is_err() && down() * 2 >= view.known_controllers.len().max(1)
 }

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::cell::LazyCell;
 use std::collections::BTreeSet;
 
-use crate::facts::presence::is_useless;
+use crate::facts::standing::is_useless;
 use crate::facts::subject::Subject;
 use crate::facts::values::MinIsrs;
 use crate::facts::view::ClusterView;
@@ -106,7 +106,7 @@ pub const SHARED_TOPICS: Signal<u64> = signal("topics with several replicas on t
     let stopping = stopping(view, subject);
     let brokers: Vec<_> = stopping.iter().filter(|id| view.knows_broker(**id)).collect();
     // Brokers that are all down can start together.
-    if brokers.len() < 2 || brokers.iter().all(|id| is_useless(view, **id)) {
+    if brokers.len() < 2 || brokers.iter().all(|id| is_useless(view, **id).is_proven()) {
         return measured(0, None);
     }
     let (node, topics) = view.topics()?;

@@ -3,14 +3,13 @@
 use std::collections::BTreeSet;
 
 use crate::facts::leader::Leader;
-use crate::facts::presence::{Presence, is_useless, presence};
+use crate::facts::standing::{is_shutting_down, is_useless};
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::facts::{Measurement, Signal, SignalResult, measured, signal, unknown};
 use crate::probe::snapshot::{ErrorKind, NodeId, Replica};
 use crate::signals::configuration::configs;
 use crate::signals::deltas::VOTER_FETCHES;
-use crate::signals::process::is_shutting_down;
 use crate::signals::quorum::VOTERS;
 use crate::signals::stop::{harmful, stopping};
 
@@ -25,7 +24,8 @@ fn is_majority(count: usize, voters: usize) -> bool {
 pub const ENOUGH_VOTERS_REMAIN: Signal<bool> = signal("majority of the other voters", |view, subject| {
     let stopping = stopping(view, subject);
     let (voters, down) = (view.voters.len(), view.voters.intersection(&stopping).count());
-    let is_only_voter_alone = voters == 1 && stopping.difference(&view.voters).all(|id| is_useless(view, *id));
+    let is_only_voter_alone =
+        voters == 1 && stopping.difference(&view.voters).all(|id| is_useless(view, *id).is_proven());
     let is_enough = down == 0 || is_only_voter_alone || is_majority(voters - down, voters);
     Ok(Measurement::new(is_enough, None).with_examples([format!("{down} of {voters} voters would be down")]))
 });
@@ -44,7 +44,7 @@ pub(super) fn majority_is_lost(view: &ClusterView<'_>, id: NodeId) -> SignalResu
 }
 
 fn has_failed(view: &ClusterView<'_>, controller: NodeId) -> bool {
-    presence(view, Subject::Controller(controller)).has_failed()
+    view.life(Subject::Controller(controller)).seems_failed()
 }
 
 /// Behind a firewall, a quorum that works can look as if it had failed. So another node must be the witness.
@@ -108,7 +108,7 @@ fn is_needed(leader: &Leader<'_>, running: &BTreeSet<NodeId>, id: NodeId, stoppi
 
 /// `asked` is the controller that the question is about.
 fn keeps_running(view: &ClusterView<'_>, leader: &Leader<'_>, voter: &Replica, asked: NodeId) -> SignalResult<bool> {
-    if !leader.fetched_recently(voter) || is_shutting_down(view, voter.id) {
+    if !leader.fetched_recently(voter) || is_shutting_down(view, voter.id).is_proven() {
         return measured(false, None);
     }
     if voter.id == asked || voter.id == leader.id() {
@@ -142,7 +142,7 @@ fn without_leader(view: &ClusterView<'_>, id: NodeId, stopping: &BTreeSet<NodeId
 /// Whether its response to `DescribeQuorum` is missing, although nothing shows that the controller has stopped.
 fn may_lead(view: &ClusterView<'_>, id: NodeId) -> bool {
     let Some(node) = view.index.controllers.get(&id) else { return false };
-    node.quorum.result.is_err() && presence(view, Subject::Controller(id)) != Presence::Down
+    node.quorum.result.is_err() && !view.life(Subject::Controller(id)).seems_stopped()
 }
 
 /// Whether the controller responds, and names no leader in its response to `Fetch`.

@@ -1,13 +1,12 @@
 //! What only this host sees isn't the state of the cluster, and a broker with old metadata isn't healthy.
 
-use kraft_check::facts::presence::Presence;
 use kraft_check::facts::subject::Subject::Broker;
 use kraft_check::probe::snapshot::{
     Error, ErrorKind, LeaderEpochs, Node, NodeId, Peer, Quorum, Response, Snapshot, Waiver,
 };
 use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::status::status;
-use kraft_check::report::{Report, Verdict};
+use kraft_check::report::{Presence, Report, Verdict};
 use support::simulated::endpoint;
 
 use crate::harness::gates::{restart, rollback};

@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::facts::standing::is_shutting_down;
 use crate::facts::subject::{Subject, list};
 use crate::facts::truth::Truth;
 use crate::facts::view::ClusterView;
@@ -11,7 +12,7 @@ use crate::probe::node::CORDONED_LOG_DIRS;
 use crate::probe::snapshot::{Disk, ErrorKind, LeavingBroker, NodeId, Partition};
 use crate::signals::configuration::configs;
 use crate::signals::disks::{Size, free_space, reserve};
-use crate::signals::process::{is_shutting_down, rack};
+use crate::signals::process::rack;
 use crate::signals::topics::{REASSIGNMENTS, assigned};
 
 pub(super) enum Outcome<'a> {
@@ -149,7 +150,7 @@ fn leaving_broker<'a>(view: &ClusterView<'a>, id: NodeId) -> Known<&'a LeavingBr
 
 fn targets<'a>(view: &ClusterView<'a>, id: NodeId) -> Known<Targets<'a>> {
     let assigned = assigned(view).unwrap_or_default();
-    let staying = remaining_brokers(view, id).into_iter().filter(|other| !is_shutting_down(view, *other));
+    let staying = remaining_brokers(view, id).into_iter().filter(|other| !is_shutting_down(view, *other).is_proven());
     staying.map(|other| Ok((other, Target::read(view, other, !assigned.contains_key(&other))?))).collect()
 }
 
