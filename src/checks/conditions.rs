@@ -2,6 +2,7 @@
 
 use crate::facts::brokers::{ANSWERS_AS_BROKER, BROKER_ON_ZOOKEEPER};
 use crate::facts::cluster::CLUSTER_MATCH;
+use crate::facts::leadership::LIVE_LEADER;
 use crate::facts::migration_state::MIGRATION_STATE;
 use crate::facts::mode::BROKER_MODE;
 use crate::facts::subject::Subject;
@@ -12,7 +13,6 @@ use crate::facts::zookeeper::is_readable;
 use crate::facts::{SignalResult, measured};
 use crate::probe::snapshot::{ErrorKind, Node, NodeId, NodeKind};
 use crate::signals::configuration::configs;
-use crate::signals::quorum::LIVE_LEADER;
 use crate::signals::topics::TOPIC_COUNT;
 
 #[derive(Debug, Clone, Copy)]

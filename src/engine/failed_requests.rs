@@ -9,7 +9,6 @@ use crate::facts::view::ClusterView;
 use crate::probe::snapshot::{Error, ErrorKind, Gauge, MetricsPage, Node, Role};
 use crate::report::text::sentence;
 use crate::report::{NodeLatency, Problem, Warning};
-use crate::signals::stop::harms::has_no_leader;
 
 /// Requests that failed although the node responds, and metrics endpoints without a response.
 pub(crate) fn request_warnings(problems: &[Problem], view: &ClusterView<'_>) -> Vec<Warning> {
@@ -19,7 +18,7 @@ pub(crate) fn request_warnings(problems: &[Problem], view: &ClusterView<'_>) -> 
     for (subject, node) in view.nodes().filter(|(_, node)| node.responds()) {
         // A broker only forwards this request, so it isn't the one that is silent.
         let awaits_leader = |error: &&Error| {
-            node.role() == Some(Role::KraftBroker) && error.kind == ErrorKind::TimedOut && has_no_leader(view)
+            node.role() == Some(Role::KraftBroker) && error.kind.is_timeout() && view.leadership().seems_lost()
         };
         let common_errors = [
             node.metadata.result.as_ref().err(),
@@ -42,7 +41,7 @@ pub(crate) fn request_warnings(problems: &[Problem], view: &ClusterView<'_>) -> 
         let mut errors: Vec<&Error> = errors.filter(|error| error.kind != ErrorKind::NotAsked).collect();
         // Requests have different time limits, so only the first timeout of a node is reported.
         let mut timeouts = 0..;
-        errors.retain(|error| error.kind != ErrorKind::TimedOut || timeouts.next() == Some(0));
+        errors.retain(|error| !error.kind.is_timeout() || timeouts.next() == Some(0));
         notes.extend(errors.into_iter().map(|error| (subject, node.endpoint.to_string(), error)));
     }
     let outages = outages(view);

@@ -13,14 +13,15 @@ use crate::checks::remedies::outages::{
 use crate::engine::check_result::CheckResult;
 use crate::engine::outages::outages_explain;
 use crate::engine::safe_remedy::fix;
+use crate::facts::control::BROKER_NEEDS_QUORUM;
+use crate::facts::course::Leadership;
 use crate::facts::evidence::Source;
-use crate::facts::mode::BROKER_MODE;
 use crate::facts::outages::Outage;
 use crate::facts::subject::{Subject, count_nodes, join, list, list_processes};
-use crate::facts::values::{BrokerMode, Phase};
+use crate::facts::values::Phase;
 use crate::facts::view::ClusterView;
 use crate::probe::contact::Contact;
-use crate::probe::snapshot::{ErrorKind, NodeId};
+use crate::probe::snapshot::{ErrorKind, NodeId, NodeKind};
 use crate::report::action::Action;
 use crate::report::summary::Clause;
 use crate::report::text::sentence;
@@ -230,18 +231,12 @@ fn state(outage: &Outage) -> (&'static str, &'static str) {
     }
 }
 
-/// Whether too many controllers are down for a majority, in a cluster that depends on them.
+/// Whether the controllers among these nodes have cost the majority, in a cluster that depends on them.
 fn has_lost_quorum(outages: &[Outage], view: &ClusterView<'_>) -> bool {
-    let is_controller =
-        |outage: &&Outage| matches!(outage.node, Some(Subject::Controller(_))) && outage.life.may_have_failed();
-    let down = outages.iter().filter(is_controller).count();
-    let uses_quorum = |id: &NodeId| {
-        BROKER_MODE.satisfies(view, Subject::Broker(*id), |mode| mode.value > BrokerMode::Zookeeper).is_proven()
-    };
-    view.live_leader().is_err()
+    matches!(view.leadership(), Leadership::NoMajority(_))
+        && outages.iter().any(|outage| outage.kind == NodeKind::Controller)
         && view.phase() != Phase::GoingBack
-        && down * 2 >= view.expected_controllers.len().max(1)
-        && view.known_brokers.iter().any(uses_quorum)
+        && BROKER_NEEDS_QUORUM.truth(view, Subject::Cluster).is_proven()
 }
 
 fn has_lost_all_brokers(outages: &[Outage], view: &ClusterView<'_>) -> bool {

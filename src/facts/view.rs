@@ -4,6 +4,7 @@ use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
+use crate::facts::course::Leadership;
 use crate::facts::gauge::Gauges;
 use crate::facts::identity::NodeIndex;
 use crate::facts::leader::{Leader, LeaderResult, LeaderSearch};
@@ -54,6 +55,7 @@ pub(crate) struct Once<'a> {
     pub(super) standings: PerNode<Standing>,
     pub(super) lives: PerNode<Life>,
     pub(super) listed_by_any: OnceCell<BTreeSet<NodeId>>,
+    pub(super) leadership: OnceCell<Leadership>,
     pub(super) phase: OnceCell<Phase>,
     pub(crate) control: OnceCell<Known<Control>>,
     pub(crate) migration_state: OnceCell<SignalResult<ZkMigrationState>>,
@@ -194,7 +196,7 @@ impl<'a> ClusterView<'a> {
     pub(crate) fn live_leader(&self) -> Known<&Leader<'a>> {
         match &self.leader {
             Ok(Some(leader)) => Ok(leader),
-            Ok(None) => unknown(ErrorKind::NotLoaded, "the controller quorum has no leader", None),
+            Ok(None) => unknown(ErrorKind::NotLoaded, "no responding controller is the leader", None),
             Err(error) => unavailable(error.clone(), None),
         }
     }

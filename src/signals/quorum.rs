@@ -154,17 +154,6 @@ pub const QUORUM_IS_WHOLE: Signal<bool> = signal("complete list of voters", |vie
 /// Raft allows only one leader per epoch, so two leaders belong to two quorums.
 pub const TWO_LEADERS: Signal<bool> = signal("two leaders in one epoch", |view, _| two_leaders(view));
 
-/// The live leader has the highest epoch and knows its high watermark. A majority of voters fetched from it within
-/// [`FETCH_MAX`]. False only if a majority of the controllers responds and none of them leads.
-pub const LIVE_LEADER: Signal<bool> = signal("live leader", |view, _| match &view.leader {
-    Ok(None) => measured(false, None),
-    // What the leader knows decides whether a stage is complete.
-    _ if view.is_leader_hidden() => {
-        unknown(ErrorKind::Unreachable, "this host can't reach the active controller", None)
-    }
-    _ => measured(true, view.live_leader()?.evidence("LeaderId")),
-});
-
 /// Brokers that fetch the metadata log are observers.
 pub const QUORUM_ROLE: Signal<QuorumRole> = signal("quorum role", |view, subject| match subject {
     Subject::Broker(id) | Subject::Controller(id) => role(view, id),

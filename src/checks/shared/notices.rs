@@ -16,6 +16,7 @@ use crate::checks::zookeeper::{DUAL_WRITE_NOT_CHECKED, DUAL_WRITE_STOPPED};
 use crate::facts::cluster::{CLUSTER_MATCH, cluster_ids, cluster_ids_differ, nodes_in_other_cluster};
 use crate::facts::evidence::{Evidence, Source};
 use crate::facts::identity::unusable;
+use crate::facts::leadership::LIVE_LEADER;
 use crate::facts::migration_state::{MIGRATING_BROKERS, MIGRATION_STATE, differing_gauges};
 use crate::facts::mode::BROKER_MODE;
 use crate::facts::roles::roles;
@@ -24,7 +25,6 @@ use crate::facts::values::Phase;
 use crate::facts::view::ClusterView;
 use crate::kafka::releases;
 use crate::probe::snapshot::{Endpoint, ErrorKind, Gauge, Node, NodeId, NodeKind};
-use crate::signals::quorum::LIVE_LEADER;
 
 pub static NOTICES: &[Notice] = &[
     ADDRESS_WITHOUT_ID,

@@ -175,7 +175,7 @@ fn evaluate_stop(query: &GateQuery<'_>) -> GateEvaluation {
     }
     let is_about_controller = query.nodes.iter().filter_map(|node| node.id()).any(|id| roles(view, id).is_controller);
     // The state of the quorum is unknown because controllers are down.
-    let lacks_quorum = is_about_controller && verdict(&results) == Verdict::Unknown && view.leader.is_err();
+    let lacks_quorum = is_about_controller && verdict(&results) == Verdict::Unknown && view.live_leader().is_err();
     let outages = if lacks_quorum { outages(view) } else { blind_spots(&results, view) };
     GateEvaluation { results, outages, done: None, is_next: true, stopping: None, accepted: Vec::new() }
 }

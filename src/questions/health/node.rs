@@ -16,18 +16,17 @@ use crate::engine::coverage::Coverage;
 use crate::engine::evaluator::Evaluator;
 use crate::engine::summary::{first_clause, no_response, summarize_health};
 use crate::facts::brokers::LISTED_BY_ALL_BROKERS;
-use crate::facts::leader::FETCH_MAX;
+use crate::facts::leadership::KNOWS_LEADER;
 use crate::facts::outages::outages;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
-use crate::facts::{Signal, controller_id, measured, signal, unknown};
-use crate::probe::snapshot::{ClusterCheck, ErrorKind, Node, NodeKind, Snapshot};
+use crate::facts::{Signal, measured, signal, unknown};
+use crate::probe::snapshot::{ErrorKind, Snapshot};
 use crate::questions::health::clients::TOO_FEW_BROKERS;
 use crate::report::action::Action;
 use crate::report::summary::{Clause, Summary};
 use crate::report::{FindingStatus, Report, Verdict};
 use crate::signals::configuration::configs;
-use crate::signals::quorum::RUNS_KAFKA_4;
 
 pub(crate) static NODE_CHECKS: &[Check] = &[
     check(Definition {
@@ -84,38 +83,6 @@ const HAS_ID: Signal<bool> = signal("node id", |view, subject| {
             unknown(ErrorKind::WrongTarget, "the address belongs to another node", failure.evidence)
         }
         Err(failure) => Err(failure),
-    }
-});
-
-const KNOWS_LEADER: Signal<bool> = signal("leader that the controller knows", |view, subject| {
-    let id = controller_id(subject)?;
-    let node = view.controller(id)?;
-    if let Ok(leader) = view.live_leader() {
-        return measured(leader.fetched_within(id, FETCH_MAX) || leader.is_live_observer(id), None);
-    }
-    let names_leader = |check: &ClusterCheck| check.leader.is_some_and(|leader| leader != id);
-    match &node.cluster_check.result {
-        _ if node.quorum_info().is_some() => return measured(false, None),
-        Ok(check) if !names_leader(check) => return measured(false, None),
-        Ok(_) => {}
-        Err(error) => return unknown(error.kind, error.message.clone(), None),
-    }
-    let others: Vec<&Node> = view.probe.nodes_of(NodeKind::Controller).filter(|it| it.found.is_some()).collect();
-    if others.is_empty() {
-        // Kafka 3 forgets a leader that doesn't respond.
-        let is_outdated = RUNS_KAFKA_4.read(view, subject)?.value;
-        return if is_outdated {
-            unknown(ErrorKind::NoAddress, "the leader's address is unknown", None)
-        } else {
-            measured(true, None)
-        };
-    }
-    let mut errors = others.iter().filter_map(|it| {
-        Some((&it.endpoint, it.api_versions.result.as_ref().err().or(it.quorum.result.as_ref().err())?))
-    });
-    match errors.find(|(_, error)| error.kind != ErrorKind::Refused) {
-        Some((address, error)) => unknown(error.kind, format!("{address}: {}", error.message), None),
-        None => measured(false, None),
     }
 });
 

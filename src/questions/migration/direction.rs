@@ -14,7 +14,6 @@ use crate::probe::snapshot::NodeId;
 use crate::probe::snapshot::log::MIGRATION;
 use crate::report::Problem;
 use crate::report::action::Action;
-use crate::signals::stop::harms::has_no_leader;
 
 /// Whether somebody might be rolling back to ZooKeeper, while both directions are safe. Brokers move to KRaft in the order
 /// of their ids, so it is a sign if a broker entered migration mode after one with a higher id had moved to KRaft, or if
@@ -84,7 +83,7 @@ pub(crate) fn way_out(actions: &[Action], problems: &[Problem], view: &ClusterVi
     let is_unfinished = matches!(view.phase(), Phase::Migrating | Phase::Unknown) && may_be_migrating(view);
     let is_named = actions.iter().flat_map(|it| &it.refers_to).any(|it| it.topic == Topic::Gate("rollback"));
     let is_of_controllers = |problem: &Problem| [LEADER_STAYS.id, BROKER_FOLLOWS_QUORUM.id].contains(&problem.id);
-    let has_failed = problems.iter().any(is_of_controllers) || !problems.is_empty() && has_no_leader(view);
+    let has_failed = problems.iter().any(is_of_controllers) || !problems.is_empty() && view.leadership().seems_lost();
     let has_begun =
         any_in_mode(view, BrokerMode::Migration).is_proven() || any_in_mode(view, BrokerMode::Kraft).is_proven();
     (is_unfinished && has_begun && has_failed && !is_named && !actions.is_empty()).then(|| Action::plain(&ROLL_BACK))

@@ -5,6 +5,7 @@ use std::time::Duration;
 use crate::checks::scope::Scope;
 use crate::facts::brokers::{self, ANSWERS_AS_BROKER, REPORTED_CONTROLLER};
 use crate::facts::control::is_controlled_by;
+use crate::facts::leadership::LIVE_LEADER;
 use crate::facts::life::seems_out_of_service;
 use crate::facts::migration_state::MIGRATION_STATE;
 use crate::facts::mode::{BROKER_MODE, any_in_mode};
@@ -22,8 +23,6 @@ use crate::probe::snapshot::{ErrorKind, NodeId, NodeKind, Waiver};
 use crate::signals::content::{have_writes_stopped, with_zookeeper};
 use crate::signals::elections::{REPEATED_ELECTIONS, stable_log};
 use crate::signals::old_metadata::MISSES_UPDATES;
-use crate::signals::quorum::LIVE_LEADER;
-use crate::signals::stop::harms::has_no_leader;
 use crate::signals::turn::rounds::out_of_sync;
 use crate::signals::turn::{Progress, Queue, declared_brokers, queue, registered_brokers, turn};
 
@@ -120,7 +119,7 @@ fn obstacle_to_rolling_restart(view: &ClusterView<'_>) -> Option<String> {
         "a broker is already the controller"
     } else if REPEATED_ELECTIONS.truth(view, Subject::Quorum).is_proven() {
         "they elect a new leader every few seconds"
-    } else if has_no_leader(view) {
+    } else if view.leadership().seems_lost() {
         "they have no leader"
     } else if view.log_shows(|log| log.records.awaits_migration()).is_proven() {
         "they have lost their metadata log"

@@ -3,6 +3,7 @@
 use crate::facts::brokers::BROKER_ON_ZOOKEEPER;
 use crate::facts::cluster::CLUSTER_MATCH;
 use crate::facts::control::{is_controlled_by, may_go_back};
+use crate::facts::course::Leadership;
 use crate::facts::identity::node_error;
 use crate::facts::life::require_reached;
 use crate::facts::migration_state::{IN_DUAL_WRITE, MIGRATION_STATE, POST_MIGRATION_OBSERVED};
@@ -180,11 +181,14 @@ fn fate_of_stray_replicas(view: &ClusterView<'_>, id: NodeId) -> &'static str {
 /// Controllers that a rollback has stopped would take over the cluster again, with old metadata. Only a person knows
 /// whether a rollback or a failure has stopped them.
 fn start_undoes_rollback(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
-    let (Err(without_quorum), Err(_)) = (&view.leader, view.controller(id)) else { return measured(false, None) };
+    let (Err(without_quorum), Err(_)) = (view.live_leader(), view.controller(id)) else { return measured(false, None) };
+    if matches!(view.leadership(), Leadership::Vacant(_)) {
+        return measured(false, None);
+    }
     // Until the next step of the rollback, `/controller` still names the stopped controllers.
     let are_all_stopped = may_go_back(view) && view.life(Subject::Controller(id)) != Life::Hangs;
     if are_all_stopped || !is_controlled_by(view, Control::Controllers).is_proven() {
-        return unavailable(without_quorum.clone(), None);
+        return Err(without_quorum);
     }
     measured(false, None)
 }
@@ -224,7 +228,7 @@ fn nobody_elects_leaders(view: &ClusterView<'_>, id: NodeId) -> SignalResult<boo
             (measured(true, None), "the controllers have just elected another leader")
         }
         Ok(_) => return measured(false, None),
-        Err(_) if has_no_leader(view) => (measured(true, None), WITHOUT_LEADER),
+        Err(_) if view.leadership().seems_lost() => (measured(true, None), WITHOUT_LEADER),
         Err(failure) => (Err(failure), WITHOUT_LEADER),
     };
     harmful_if(all([waits_for_quorum(view, id), is_leaderless]), reason)
@@ -305,7 +309,7 @@ fn election_finalizes(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> 
 /// A controller that is down, in a quorum without a leader, only takes part in an election after its own start.
 fn may_be_elected(view: &ClusterView<'_>, id: NodeId) -> bool {
     let is_down = view.life(Subject::Controller(id)).seems_stopped();
-    !(is_down && view.leader.is_err() && has_no_majority_to_lose(view, id))
+    !(is_down && has_no_majority_to_lose(view, id))
 }
 
 /// Brokers that use ZooKeeper get no new partition leaders from a controller that can't write to ZooKeeper.
@@ -338,11 +342,4 @@ pub(crate) fn controllers_without_flag(view: &ClusterView<'_>) -> Vec<NodeId> {
         && (BROKER_ON_ZOOKEEPER.truth(view, Subject::Quorum).is_proven()
             || view.known_controllers.iter().any(|id| flag(id) == Some(true)));
     view.known_controllers.iter().copied().filter(|id| needs_flag && flag(id) == Some(false)).collect()
-}
-
-/// Whether a majority of the controllers responds without a leader, or too many are down for a majority.
-pub(crate) fn has_no_leader(view: &ClusterView<'_>) -> bool {
-    let is_down = |id: &&NodeId| view.life(Subject::Controller(**id)).seems_stopped();
-    let down = || view.known_controllers.iter().filter(is_down).count();
-    matches!(view.leader, Ok(None)) || view.leader.is_err() && down() * 2 >= view.known_controllers.len().max(1)
 }

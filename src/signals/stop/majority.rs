@@ -2,7 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use crate::facts::course::Leadership;
 use crate::facts::leader::Leader;
+use crate::facts::leadership::{knows_no_leader, possible_leaders};
 use crate::facts::standing::{is_shutting_down, is_useless};
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
@@ -35,9 +37,9 @@ pub(super) fn majority_is_lost(view: &ClusterView<'_>, id: NodeId) -> SignalResu
     let stopping = stopping(view, Subject::Controller(id));
     match view.live_leader() {
         Ok(leader) => with_leader(view, leader, id, &stopping),
-        Err(_) if matches!(view.leader, Ok(None)) => without_leader(view, id, &stopping),
+        Err(_) if matches!(view.leadership(), Leadership::Vacant(_)) => without_leader(view, id, &stopping),
         // A controller that responds and knows no leader belongs to no majority.
-        Err(_) if knows_no_leader(view, id) => measured(false, None),
+        Err(_) if knows_no_leader(view, id).is_proven() => measured(false, None),
         Err(_) if has_failed(view, id) && has_no_majority_to_lose(view, id) => measured(false, None),
         Err(failure) => Err(failure),
     }
@@ -49,8 +51,10 @@ fn has_failed(view: &ClusterView<'_>, controller: NodeId) -> bool {
 
 /// Behind a firewall, a quorum that works can look as if it had failed. So another node must be the witness.
 pub(super) fn has_no_majority_to_lose(view: &ClusterView<'_>, id: NodeId) -> bool {
-    let has_witness = view.known_controllers.iter().any(|other| knows_no_leader(view, *other));
-    has_witness || is_only_voter_of_brokers(view, id)
+    match view.leadership() {
+        Leadership::NoMajority(witness) => witness.is_some() || is_only_voter_of_brokers(view, id),
+        Leadership::Leader(..) | Leadership::Vacant(_) | Leadership::Unknown => false,
+    }
 }
 
 fn is_only_voter_of_brokers(view: &ClusterView<'_>, id: NodeId) -> bool {
@@ -130,22 +134,11 @@ fn without_leader(view: &ClusterView<'_>, id: NodeId, stopping: &BTreeSet<NodeId
         return harmful(WITHOUT_MAJORITY);
     }
     // A controller that hangs is restarted to cure it.
-    let possible_leader = all.iter().find(|other| may_lead(view, **other) && (**other != id || running.contains(&id)));
+    let possible_leader = possible_leaders(view).find(|other| *other != id || running.contains(&id));
     match possible_leader {
-        Some(other) if !all.iter().any(|id| knows_no_leader(view, *id)) => {
+        Some(other) if view.leadership().has_leader().may_be() => {
             unknown(ErrorKind::Unreachable, format!("controller {other} might lead"), None)
         }
         _ => measured(false, None),
     }
-}
-
-/// Whether its response to `DescribeQuorum` is missing, although nothing shows that the controller has stopped.
-fn may_lead(view: &ClusterView<'_>, id: NodeId) -> bool {
-    let Some(node) = view.index.controllers.get(&id) else { return false };
-    node.quorum.result.is_err() && !view.life(Subject::Controller(id)).seems_stopped()
-}
-
-/// Whether the controller responds, and names no leader in its response to `Fetch`.
-fn knows_no_leader(view: &ClusterView<'_>, id: NodeId) -> bool {
-    view.controller(id).is_ok_and(|node| node.cluster_check.result.as_ref().is_ok_and(|check| check.leader.is_none()))
 }

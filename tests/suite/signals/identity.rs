@@ -1,11 +1,11 @@
 //! A response counts for a node id only if it came from an address of that node.
 
+use kraft_check::facts::leadership::LIVE_LEADER;
 use kraft_check::facts::mode::BROKER_MODE;
 use kraft_check::facts::subject::Subject;
 use kraft_check::facts::values::BrokerMode;
 use kraft_check::facts::view::ClusterView;
 use kraft_check::probe::snapshot::{ErrorKind, Node, Peer};
-use kraft_check::signals::quorum::LIVE_LEADER;
 use support::answers::{ON_KRAFT, broker, broker_at, leader, leadership, lists, place, probe, snapshot, standby};
 
 fn mode(id: i32, nodes: impl Into<Vec<Node>>) -> Result<BrokerMode, (ErrorKind, String)> {

@@ -1,5 +1,6 @@
 //! A live leader claims the newest epoch, has a high watermark, and is followed by a majority.
 
+use kraft_check::facts::leadership::LIVE_LEADER;
 use kraft_check::facts::migration_state::MIGRATION_STATE;
 use kraft_check::facts::subject::Subject;
 use kraft_check::facts::values::ZkMigrationState;
@@ -8,7 +9,6 @@ use kraft_check::probe::snapshot::{Error, ErrorKind, MetricsPage, Node};
 use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::report::{FindingStatus, Verdict};
-use kraft_check::signals::quorum::LIVE_LEADER;
 use support::answers::{
     ON_KRAFT, ON_ZOOKEEPER, broker, leader, leadership, page, probe, probe_response, silent, snapshot, standby,
 };
