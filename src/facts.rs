@@ -7,6 +7,7 @@ pub mod brokers;
 pub mod cluster;
 pub mod control;
 pub mod course;
+pub mod direction;
 pub mod evidence;
 pub mod gauge;
 pub mod identity;

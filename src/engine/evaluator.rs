@@ -8,13 +8,11 @@ use crate::checks::guards::GUARDS;
 use crate::checks::shared::{BROKERS_KNOWN, CONTROLLERS_KNOWN};
 use crate::engine::check_result::{CheckResult, evaluate_scope, verdict, without_value, worst_first};
 use crate::engine::dangers::find_danger;
-use crate::facts::control::{is_controlled_by, sets_up_controller};
+use crate::facts::direction::needs_no_controllers;
 use crate::facts::identity::wrong_id;
-use crate::facts::rollback_step::{RollbackStep, rollback_step};
 use crate::facts::subject::Subject;
-use crate::facts::values::Control;
 use crate::facts::view::ClusterView;
-use crate::probe::snapshot::{Node, NodeKind, Snapshot, Timestamp};
+use crate::probe::snapshot::{NodeKind, Snapshot, Timestamp};
 use crate::report::{FindingStatus, Verdict};
 
 pub(crate) struct Evaluator<'a> {
@@ -64,7 +62,7 @@ impl<'a> Evaluator<'a> {
             self.guards.get_or_init(|| GUARDS.iter().flat_map(|it| find_danger(it, view)).collect()),
         );
         // Without controllers, no guard can trigger. And what another node may hide doesn't change what this one has done.
-        let has_no_controllers = are_controllers_absent(view);
+        let has_no_controllers = needs_no_controllers(view);
         for doubt in results.iter_mut().filter(|it| it.is_doubt) {
             let subject = doubt.finding.subject;
             if has_no_controllers || only.is_some_and(|only| subject != only && subject != Subject::Quorum) {
@@ -86,19 +84,6 @@ impl<'a> Evaluator<'a> {
 pub(crate) fn is_same(one: &Check, other: &Check) -> bool {
     let variant = |check: &Check| (check.id, check.when.map(std::ptr::from_ref), check.is_optional, check.failure);
     variant(one) == variant(other)
-}
-
-/// Whether the controllers aren't set up yet, or have left in the rollback. Before a broker is the controller
-/// again, only a person knows that they were stopped.
-fn are_controllers_absent(view: &ClusterView<'_>) -> bool {
-    let mut controllers = view.probe.nodes_of(NodeKind::Controller);
-    let needs_none = |step| match step {
-        RollbackStep::LeaveKraft | RollbackStep::StopControllers => false,
-        RollbackStep::DeleteZnodes => view.declared.controllers_stopped,
-        RollbackStep::LeaveMigration | RollbackStep::Done => true,
-    };
-    let is_incomplete = sets_up_controller(view) && is_controlled_by(view, Control::Broker).is_proven();
-    is_incomplete || !controllers.any(Node::responds) && rollback_step(view).is_ok_and(needs_none)
 }
 
 /// An address with a wrong id hides the node that has this id.

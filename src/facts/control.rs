@@ -9,8 +9,7 @@ use crate::facts::values::{BrokerMode, Control, ReportedController, ZkMigrationS
 use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::{DUAL_WRITE_ACTIVE, znodes};
 use crate::facts::{Known, Measurement, Signal, measured, signal, unknown};
-use crate::probe::contact::Contact;
-use crate::probe::snapshot::{ErrorKind, NodeKind};
+use crate::probe::snapshot::ErrorKind;
 
 /// `/controller` decides. If ZooKeeper can't be read, the controller id that the brokers report decides.
 pub(crate) fn control(view: &ClusterView<'_>) -> Known<Control> {
@@ -128,15 +127,4 @@ pub(crate) fn all_running_without_flag(view: &ClusterView<'_>) -> Truth {
 pub(crate) fn sets_up_controller(view: &ClusterView<'_>) -> bool {
     let is_new = |node: Subject| matches!(node, Subject::Controller(_)) && view.node(node).is_err();
     view.proposal.file_of.is_some_and(is_new) && all_running_without_flag(view).is_proven()
-}
-
-/// Whether the controllers may have been stopped in the rollback: all are down, and no broker is known to
-/// run KRaft.
-pub(crate) fn may_go_back(view: &ClusterView<'_>) -> bool {
-    let controllers: Vec<_> = view.probe.nodes_of(NodeKind::Controller).collect();
-    !controllers.is_empty()
-        && controllers.iter().all(|node| {
-            node.api_versions.result.as_ref().is_err_and(|error| Contact::after(error.kind).is_connection_failure())
-        })
-        && !any_in_mode(view, BrokerMode::Kraft).is_proven()
 }

@@ -30,3 +30,45 @@ impl Leadership {
         matches!(self, Self::Vacant(_) | Self::NoMajority(_))
     }
 }
+
+/// The next step in a rollback.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum RollbackStep {
+    /// Restart the KRaft brokers in migration mode.
+    LeaveKraft,
+    StopControllers,
+    /// Delete `/controller` and `/migration`, so that a broker becomes the controller.
+    DeleteZnodes,
+    /// Restart the brokers without the migration flag.
+    LeaveMigration,
+    /// Every broker uses ZooKeeper without the migration flag, and one of them is the controller.
+    Done,
+}
+
+/// Whether a rollback has begun. `direction.rs` decides it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Direction {
+    /// Empty if nothing suggests a rollback.
+    pub(super) signs: Vec<Sign>,
+}
+
+/// What a rollback leaves behind. Except for the last one, each sign can have another cause, which only a person knows.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Sign {
+    /// All brokers are in migration mode, and a snapshot of the metadata log hides since when.
+    HistoryHidden,
+    /// Brokers have entered migration mode later than a migration would have made them.
+    BrokersReturned,
+    /// No controller shows any activity, and no broker is known to run KRaft.
+    ControllersGone,
+    /// The brokers are back on ZooKeeper, but `/migration` is left. Removed controllers then look like stopped ones.
+    ZnodeLeft,
+    /// `/controller` and `/migration` have been deleted, so the controllers must stay stopped.
+    ZnodesDeleted,
+}
+
+impl Direction {
+    pub fn shows(&self, sign: Sign) -> bool {
+        self.signs.contains(&sign)
+    }
+}

@@ -1,9 +1,9 @@
 //! Where the cluster is between ZooKeeper and KRaft.
 
+use crate::facts::course::Sign;
 use crate::facts::migration_state::{may_be_migrating, migration_state};
 use crate::facts::mode::{BROKER_MODE, any_in_mode, uses_plain_zookeeper};
 use crate::facts::releases::NEWEST_LEVEL_FINALIZED;
-use crate::facts::rollback_step::has_left_controllers;
 use crate::facts::subject::Subject;
 use crate::facts::values::{BrokerMode, Phase, ZkMigrationState};
 use crate::facts::view::ClusterView;
@@ -20,7 +20,7 @@ fn determine(view: &ClusterView<'_>) -> Phase {
     if has_not_started(view) {
         return Phase::OnZookeeper;
     }
-    if has_left_controllers(view) {
+    if view.direction().shows(Sign::ZnodesDeleted) {
         return Phase::GoingBack;
     }
     let has_migrated = match migration_state(view) {
@@ -38,7 +38,7 @@ fn determine(view: &ClusterView<'_>) -> Phase {
 
 /// Whether every broker uses ZooKeeper without the migration flag, no controller responds, and none has been running.
 /// A broker that is down counts only if its mode could be another one.
-pub(crate) fn has_not_started(view: &ClusterView<'_>) -> bool {
+fn has_not_started(view: &ClusterView<'_>) -> bool {
     // Decides first, because checks ask for each of thousands of nodes.
     if view.any_responds(NodeKind::Controller) {
         return false;

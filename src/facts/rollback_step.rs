@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 
 use crate::facts::control::{all_running_without_flag, is_controlled_by};
+use crate::facts::course::RollbackStep;
 use crate::facts::migration_state::{MIGRATION_STATE, is_migrated};
-use crate::facts::mode::{BROKER_MODE, all_without_flag, any_in_mode};
+use crate::facts::mode::{BROKER_MODE, any_in_mode};
 use crate::facts::subject::Subject;
 use crate::facts::values::{BrokerMode, Control, ZkMigrationState};
 use crate::facts::view::ClusterView;
@@ -13,22 +14,12 @@ use crate::facts::{Known, Measurement, SignalResult, measured, unknown};
 use crate::probe::contact::Contact;
 use crate::probe::snapshot::{Configs, ErrorKind, NodeKind, Waiver, Znodes};
 
-/// The next step in a rollback.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum RollbackStep {
-    /// Restart the KRaft brokers in migration mode.
-    LeaveKraft,
-    StopControllers,
-    /// Delete `/controller` and `/migration`, so that a broker becomes the controller.
-    DeleteZnodes,
-    /// Restart the brokers without the migration flag.
-    LeaveMigration,
-    /// Every broker uses ZooKeeper without the migration flag, and one of them is the controller.
-    Done,
-}
-
 /// Brokers that are running decide. One that is down must start first only while the controllers can take it back.
 pub fn rollback_step(view: &ClusterView<'_>) -> Known<RollbackStep> {
+    view.once.rollback_step.get_or_init(|| decide(view)).clone()
+}
+
+fn decide(view: &ClusterView<'_>) -> Known<RollbackStep> {
     let running = view.known_brokers.iter().filter(|id| BROKER_MODE.read(view, Subject::Broker(**id)).is_ok()).count();
     let has_controller = view.any_responds(NodeKind::Controller);
     let awaits_broker = running < view.known_brokers.len() && !view.declared.accepts(Waiver::BrokerAnswers);
@@ -77,19 +68,6 @@ pub(crate) fn needs_migration_mode(view: &ClusterView<'_>) -> bool {
         .satisfies(view, Subject::Quorum, |it| it.upper_bound() < ZkMigrationState::Migration)
         .is_proven();
     !is_controlled_by(view, Control::Broker).is_proven() && !is_waiting && !all_running_without_flag(view).is_proven()
-}
-
-/// Whether `/controller` and `/migration` have been deleted in a rollback, so the controllers must stay stopped.
-pub fn has_left_controllers(view: &ClusterView<'_>) -> bool {
-    let are_deleted = znodes(view, "/migration").is_ok_and(|(znodes, _)| znodes.migration.is_none());
-    are_deleted && matches!(rollback_step(view), Ok(RollbackStep::LeaveMigration))
-}
-
-/// Whether the brokers are back on ZooKeeper, but `/migration` is left behind. With it, controllers that don't exist any
-/// more look like controllers that are down.
-pub(crate) fn has_unused_migration_znode(view: &ClusterView<'_>) -> bool {
-    let exists = znodes(view, "/migration").is_ok_and(|(znodes, _)| znodes.migration.is_some());
-    exists && all_without_flag(view).is_proven() && !is_controlled_by(view, Control::Controllers).is_proven()
 }
 
 /// Whether brokers can't elect a controller among themselves yet, or a new attempt would not migrate the metadata.

@@ -4,7 +4,7 @@ use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
-use crate::facts::course::Leadership;
+use crate::facts::course::{Direction, Leadership, RollbackStep};
 use crate::facts::gauge::Gauges;
 use crate::facts::identity::NodeIndex;
 use crate::facts::leader::{Leader, LeaderResult, LeaderSearch};
@@ -56,6 +56,8 @@ pub(crate) struct Once<'a> {
     pub(super) lives: PerNode<Life>,
     pub(super) listed_by_any: OnceCell<BTreeSet<NodeId>>,
     pub(super) leadership: OnceCell<Leadership>,
+    pub(super) rollback_step: OnceCell<Known<RollbackStep>>,
+    pub(super) direction: OnceCell<Direction>,
     pub(super) phase: OnceCell<Phase>,
     pub(crate) control: OnceCell<Known<Control>>,
     pub(crate) migration_state: OnceCell<SignalResult<ZkMigrationState>>,

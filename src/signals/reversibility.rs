@@ -2,8 +2,9 @@
 
 use strum::IntoStaticStr;
 
+use crate::facts::course::RollbackStep;
 use crate::facts::migration_state::{MIGRATION_STATE, POST_MIGRATION_OBSERVED};
-use crate::facts::rollback_step::{RollbackStep, rollback_step};
+use crate::facts::rollback_step::rollback_step;
 use crate::facts::subject::Subject;
 use crate::facts::values::ZkMigrationState;
 use crate::facts::view::ClusterView;

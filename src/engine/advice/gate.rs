@@ -11,7 +11,7 @@ use crate::engine::advice::stage_order::advise_in_order;
 use crate::engine::check_result::{CheckResult, evaluate_subject};
 use crate::engine::gate::{GateQuery, Parameter, Refusal};
 use crate::engine::problems::dangers;
-use crate::facts::control::may_go_back;
+use crate::facts::course::Sign;
 use crate::facts::outages::{Outage, outages};
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
@@ -51,7 +51,9 @@ pub(crate) fn actions_while_closed(
     match query.gate.parameter {
         // The question is only about these nodes, so the advice doesn't repair the rest of the cluster.
         Parameter::Nodes if verdict == Verdict::Blocked => merge_remedies(dangers(&results), view),
-        Parameter::Nodes if outages.iter().any(Outage::is_stopped_node) && may_go_back(view) => {
+        Parameter::Nodes
+            if outages.iter().any(Outage::is_stopped_node) && view.direction().shows(Sign::ControllersGone) =>
+        {
             next_actions(&results, outages, view)
         }
         Parameter::Nodes => towards_restart(&results, view),

@@ -10,13 +10,13 @@ use crate::checks::remedies::{Pace, Remedy, RemedyKind};
 use crate::engine::advice::start_obstacles::{need_their_disks, obstacles, without_controllers};
 use crate::engine::check_result::CheckResult;
 use crate::engine::problems::add_new;
-use crate::facts::control::{has_broker_taken_over, is_controlled_by, may_go_back};
+use crate::facts::control::{has_broker_taken_over, is_controlled_by};
+use crate::facts::course::Sign;
 use crate::facts::life::lacks_witness;
 use crate::facts::migration_state::MIGRATION_STATE;
 use crate::facts::mode::any_in_mode;
 use crate::facts::node::Life;
 use crate::facts::outages::Outage;
-use crate::facts::rollback_step::has_unused_migration_znode;
 use crate::facts::subject::{Subject, count_nodes};
 use crate::facts::values::{BrokerMode, Control, Phase, ZkMigrationState};
 use crate::facts::view::ClusterView;
@@ -28,8 +28,8 @@ use crate::signals::quorum::REGISTERED_MIGRATION_FLAG;
 use crate::signals::topics::HAS_REPLICAS;
 
 pub(crate) fn start_nodes(outages: &[Outage], view: &ClusterView<'_>) -> Vec<Action> {
-    let may_go_back =
-        (may_go_back(view) || has_broker_taken_over(view).is_proven()) && view.phase() != Phase::OnZookeeper;
+    let may_go_back = (view.direction().shows(Sign::ControllersGone) || has_broker_taken_over(view).is_proven())
+        && view.phase() != Phase::OnZookeeper;
     let must_start = |outage: &&Outage| outage.life.may_have_failed() && may_start(outage, may_go_back, view);
     let (unnamed, named): (Vec<_>, Vec<_>) = outages.iter().filter(must_start).partition(|it| it.is_unnamed_controller);
     let mut actions = Vec::new();
@@ -175,7 +175,7 @@ fn choose_direction(outages: &[Outage], view: &ClusterView<'_>) -> Action {
     let remedy = match znodes(view, "/migration").map(|(znodes, _)| znodes.migration.and_then(|znode| znode.offset)) {
         _ if is_controlled_by(view, Control::Controllers).is_proven() => &CHOOSE_DIRECTION,
         Err(_) => &DIRECTION_WITHOUT_ZNODES,
-        Ok(Some(-1)) if has_unused_migration_znode(view) => &DIRECTION_AFTER_ROLLBACK,
+        Ok(Some(-1)) if view.direction().shows(Sign::ZnodeLeft) => &DIRECTION_AFTER_ROLLBACK,
         Ok(Some(-1)) if !has_broker_taken_over(view).is_proven() => &CHOOSE_DIRECTION,
         Ok(_) => &GIVE_UP_CONTROLLERS,
     };

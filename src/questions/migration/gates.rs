@@ -10,13 +10,14 @@ use crate::engine::coverage::Coverage;
 use crate::engine::gate::{Gate, GateQuery, Parameter, Steps};
 use crate::engine::gate_answer::evaluation::evaluate_turn;
 use crate::facts::control::sets_up_controller;
+use crate::facts::course::Sign;
 use crate::facts::subject::Subject;
 use crate::facts::values::Phase;
 use crate::facts::view::ClusterView;
 use crate::probe::ContentPlan;
 use crate::probe::snapshot::Snapshot;
 use crate::questions::migration::comparison::comparison_with_zookeeper;
-use crate::questions::migration::direction::{mention_rollback, rollback_may_have_begun};
+use crate::questions::migration::direction::mention_rollback;
 use crate::questions::migration::next_step::{provision, steps_towards};
 use crate::questions::migration::stages::brokers_in_migration::{self, ENTER_MIGRATION};
 use crate::questions::migration::stages::brokers_migrated::{self, RUN_KRAFT};
@@ -84,7 +85,11 @@ fn restarts(query: &GateQuery<'_>) -> Vec<Action> {
         _ => remaining_actions(query),
     };
     // While a rollback might have begun, both directions are safe, so the gate stays open.
-    if rollback_may_have_begun(query.view()) { actions.into_iter().map(mention_rollback).collect() } else { actions }
+    if query.view().direction().shows(Sign::BrokersReturned) {
+        actions.into_iter().map(mention_rollback).collect()
+    } else {
+        actions
+    }
 }
 
 /// Whether a probe at health depth must follow. Only the answer for the next node depends on the cluster's health.

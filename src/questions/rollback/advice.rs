@@ -14,9 +14,10 @@ use crate::engine::advice::actions::gate_for;
 use crate::engine::advice::gate::{actions_while_closed, remaining_actions, remaining_actions_as};
 use crate::engine::advice::recovery::{start_as, start_brokers};
 use crate::engine::gate::{GateQuery, Refusal};
+use crate::facts::course::{RollbackStep, Sign};
 use crate::facts::life::seems_out_of_service;
 use crate::facts::outages::{Outage, outages};
-use crate::facts::rollback_step::{RollbackStep, has_unused_migration_znode, needs_migration_mode, rollback_step};
+use crate::facts::rollback_step::{needs_migration_mode, rollback_step};
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::{needs_broker_settings, znodes};
@@ -235,7 +236,7 @@ pub(crate) const RESTART_LEADERS: Remedy = Remedy::new(
 
 /// Controllers with the metadata of this attempt would prevent the next one.
 fn remove_controllers(view: &ClusterView<'_>) -> Option<Action> {
-    let has_znode = has_unused_migration_znode(view);
+    let has_znode = view.direction().shows(Sign::ZnodeLeft);
     if !has_znode && !view.has_controllers() {
         return None;
     }

@@ -2,8 +2,8 @@
 
 use crate::facts::brokers::BROKER_ON_ZOOKEEPER;
 use crate::facts::cluster::CLUSTER_MATCH;
-use crate::facts::control::{is_controlled_by, may_go_back};
-use crate::facts::course::Leadership;
+use crate::facts::control::is_controlled_by;
+use crate::facts::course::{Leadership, Sign};
 use crate::facts::identity::node_error;
 use crate::facts::life::require_reached;
 use crate::facts::migration_state::{IN_DUAL_WRITE, MIGRATION_STATE, POST_MIGRATION_OBSERVED};
@@ -186,7 +186,8 @@ fn start_undoes_rollback(view: &ClusterView<'_>, id: NodeId) -> SignalResult<boo
         return measured(false, None);
     }
     // Until the next step of the rollback, `/controller` still names the stopped controllers.
-    let are_all_stopped = may_go_back(view) && view.life(Subject::Controller(id)) != Life::Hangs;
+    let are_all_stopped =
+        view.direction().shows(Sign::ControllersGone) && view.life(Subject::Controller(id)) != Life::Hangs;
     if are_all_stopped || !is_controlled_by(view, Control::Controllers).is_proven() {
         return Err(without_quorum);
     }
