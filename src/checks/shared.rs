@@ -76,7 +76,7 @@ pub(crate) const CONTROLLER_ANSWERS: Check = check(Definition {
     failure: Failure::Problem(Severity::Error),
     predicate: "respond",
     passed: "{node} responds",
-    failed: "{node} is down{examples}",
+    failed: "{node} neither responds nor fetches the metadata log{examples}",
     unknown: "can't connect to {node}",
     because: "The next step of the migration needs every controller.",
     source: "ApiVersions lists Vote (52) on controller listeners only: listeners of VoteRequest.json",

@@ -8,7 +8,8 @@ use std::collections::BTreeSet;
 
 use crate::facts::leader::Leader;
 use crate::facts::life::require_reached;
-use crate::facts::mode::BROKER_MODE;
+use crate::facts::mode::{BROKER_MODE, is_registered_in};
+use crate::facts::node::Life;
 use crate::facts::subject::{Subject, ranges};
 use crate::facts::values::{BrokerMode, Phase};
 use crate::facts::view::ClusterView;
@@ -51,11 +52,14 @@ pub(crate) fn registered_brokers(view: &ClusterView<'_>) -> Known<Vec<Subject>> 
     Ok(brokers.into_iter().map(Subject::Broker).collect())
 }
 
+/// `progress` only gets the nodes that respond. [`turn`] tells the others from nodes that only this host misses.
 pub(crate) fn queue(
+    view: &ClusterView<'_>,
     nodes: impl IntoIterator<Item = Subject>,
     progress: impl Fn(Subject) -> Known<Progress>,
 ) -> Known<Queue> {
-    nodes.into_iter().map(|node| Ok((node, progress(node)?))).collect()
+    let of_node = |node| if view.node(node).is_ok() { progress(node) } else { Ok(Progress::Restarting) };
+    nodes.into_iter().map(|node| Ok((node, of_node(node)?))).collect()
 }
 
 /// The controllers before the brokers. The leader is the last of the controllers, so that there is a single election.
@@ -74,16 +78,18 @@ pub(crate) fn turn(view: &ClusterView<'_>, subject: Subject, queue: &Queue) -> S
     if queue.iter().all(|(node, _)| *node != subject) {
         return unknown(ErrorKind::NoExpectation, format!("{subject} isn't one of the expected nodes"), None);
     }
+    queue.iter().try_for_each(|(node, _)| require_reached(view, *node))?;
     let obstacle = match view.declared.at_once {
         Some(at_once) => Line::new(view, queue, at_once)?.obstacle(view, subject)?,
-        None => obstacle_in_single_file(subject, queue),
+        None => obstacle_in_single_file(view, subject, queue),
     };
     Ok(Measurement::new(obstacle.is_none(), None).with_examples(obstacle))
 }
 
-fn obstacle_in_single_file(subject: Subject, queue: &Queue) -> Option<String> {
+fn obstacle_in_single_file(view: &ClusterView<'_>, subject: Subject, queue: &Queue) -> Option<String> {
     let first = |wanted| queue.iter().find(|(_, progress)| *progress == wanted).map(|(node, _)| *node);
     match (first(Progress::Restarting), first(Progress::NotTaken)) {
+        (Some(node), _) if view.life(node) == Life::Hangs => Some(format!("{node} isn't responding")),
         (Some(node), _) => Some(format!("{node} is down or starting")),
         (None, Some(node)) => (node != subject).then(|| format!("{node} comes first")),
         (None, None) => Some(NOTHING_DUE.to_owned()),
@@ -94,18 +100,14 @@ const NOTHING_DUE: &str = "no restart is due";
 
 /// A broker counts only with its current registration, because the controllers fence it until it has caught up.
 pub(crate) fn broker_progress(view: &ClusterView<'_>, id: NodeId, has_taken: HasTaken) -> Known<Progress> {
-    let log = view.log()?;
-    let Ok(mode) = BROKER_MODE.read(view, Subject::Broker(id)) else {
-        return require_reached(view, Subject::Broker(id)).map(|()| Progress::Restarting);
-    };
-    // Without the migration flag, a broker doesn't use the registration that it may still have.
-    let registration = log.broker(id).filter(|_| mode.upper_bound() > BrokerMode::Zookeeper);
-    if registration.is_some_and(|it| it.fenced || it.in_controlled_shutdown) {
+    view.log()?;
+    let mode = BROKER_MODE.read(view, Subject::Broker(id))?;
+    if view.standing(Subject::Broker(id)).is_in_transit.may_be() {
         return Ok(Progress::Restarting);
     }
     if !has_taken(mode.value) {
         return Ok(Progress::NotTaken);
     }
-    let is_current = registration.is_some_and(|it| it.migrating == (mode.value == BrokerMode::Migration));
+    let is_current = is_registered_in(view, id, mode.value).is_proven();
     Ok(if is_current { Progress::Taken } else { Progress::Restarting })
 }

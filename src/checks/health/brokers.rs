@@ -20,7 +20,7 @@ pub(crate) const BROKER_RESPONDS: Check = check(Definition {
     failure: Failure::Problem(Severity::Error),
     predicate: "respond",
     passed: "{node} responds",
-    failed: "{node} is down",
+    failed: "{node} doesn't respond",
     unknown: "can't connect to {node}",
     because: "A step of the migration that starts while a broker is down can be impossible to undo.",
     source: "ApiVersions",

@@ -138,11 +138,11 @@ pub const TURN_TO_FINALIZE: Signal<bool> = signal("turn to restart without the m
 });
 
 pub(crate) fn queue_to_enter_migration(view: &ClusterView<'_>) -> Known<Queue> {
-    queue(declared_brokers(view)?, |node| broker_progress(view, broker_id(node)?, HAS_LEFT_ZOOKEEPER))
+    queue(view, declared_brokers(view)?, |node| broker_progress(view, broker_id(node)?, HAS_LEFT_ZOOKEEPER))
 }
 
 pub(crate) fn queue_to_run_kraft(view: &ClusterView<'_>) -> Known<Queue> {
-    queue(registered_brokers(view)?, |node| broker_progress(view, broker_id(node)?, RUNS_KRAFT))
+    queue(view, registered_brokers(view)?, |node| broker_progress(view, broker_id(node)?, RUNS_KRAFT))
 }
 
 /// The leader comes last: its restart causes an election, which finalizes the migration.
@@ -150,7 +150,9 @@ pub(crate) fn queue_to_finalize(view: &ClusterView<'_>) -> Known<Queue> {
     let leader = view.live_leader()?.id();
     let mut controllers: Vec<NodeId> = view.voters.union(&view.expected_controllers).copied().collect();
     controllers.sort_by_key(|id| (*id == leader, *id));
-    queue(controllers.into_iter().map(Subject::Controller), |node| controller_progress(view, controller_id(node)?))
+    queue(view, controllers.into_iter().map(Subject::Controller), |node| {
+        controller_progress(view, controller_id(node)?)
+    })
 }
 
 const HAS_LEFT_ZOOKEEPER: HasTaken = |mode| mode >= BrokerMode::Migration;

@@ -12,6 +12,7 @@ use crate::checks::remedies::{Alternative, Pace, Remedy, RemedyKind};
 use crate::checks::shared::MAY_RESTART;
 use crate::engine::advice::actions::gate_for;
 use crate::engine::advice::gate::{actions_while_closed, remaining_actions, remaining_actions_as};
+use crate::engine::advice::plan::failures;
 use crate::engine::advice::recovery::{start_as, start_brokers};
 use crate::engine::gate::{GateQuery, Refusal};
 use crate::facts::course::{RollbackStep, Sign};
@@ -74,13 +75,15 @@ pub(super) fn other_actions(query: &GateQuery<'_>, refusal: Refusal<'_>) -> Vec<
         };
         return [starts, actions_while_closed(query, refusal, remains)].concat();
     }
-    let mut repairs = actions_while_closed(query, refusal, |_| true);
-    if let [wait @ Action { kind: RemedyKind::Wait, .. }] = repairs.as_slice() {
-        return match start_brokers(&just_failed(view), view) {
-            Some(start) => vec![start, wait.clone()],
-            None => around_needed_brokers(query, wait.clone()),
-        };
+    let mut repairs = actions_while_closed(query, refusal, |check| check.remedy.kind != RemedyKind::Start);
+    let needs_brokers =
+        failures(refusal.results).any(|it| matches!(it.check.remedy.kind, RemedyKind::Start | RemedyKind::Wait));
+    let start = start_brokers(&just_failed(view), view).filter(|_| needs_brokers && verdict != Verdict::Blocked);
+    if let (None, [wait @ Action { kind: RemedyKind::Wait, .. }]) = (&start, repairs.as_slice()) {
+        return around_needed_brokers(query, wait.clone());
     }
+    let after_zookeeper = repairs.iter().take_while(|action| action.kind == RemedyKind::StartZookeeper).count();
+    repairs.splice(after_zookeeper..after_zookeeper, start);
     let by_hand = read_zookeeper_by_hand(view).filter(|_| verdict == Verdict::Unknown);
     repairs.splice(0..0, by_hand.or_else(|| name_zookeeper(view).filter(|_| verdict != Verdict::Blocked)));
     repairs
@@ -88,7 +91,7 @@ pub(super) fn other_actions(query: &GateQuery<'_>, refusal: Refusal<'_>) -> Vec<
 
 /// Brokers that refuse connections or hang, although the cluster still lists them. They keep their file.
 fn just_failed(view: &ClusterView<'_>) -> Vec<Outage> {
-    let is_needed = |outage: &Outage| matches!(outage.node, Some(Subject::Broker(id)) if !is_given_up(view, id));
+    let is_needed = |outage: &Outage| matches!(outage.node, Some(Subject::Broker(id)) if !is_given_up(view, id) && !seems_out_of_service(view, id));
     outages(view).into_iter().filter(|outage| outage.life.seems_failed() && is_needed(outage)).collect()
 }
 

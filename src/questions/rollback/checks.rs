@@ -144,7 +144,7 @@ pub(super) const BROKER_IS_BACK: Check =
     Check { assertion: BROKER_RUNS.is(true), ..BROKER_RESPONDS }.when(&ABSENCE_IS_REPORTED).acceptable(BROKER_IS_GONE);
 
 /// A KRaft broker that only this host can't reach would keep serving its clients, without any controller.
-pub(super) const NO_BROKER_HIDDEN: Check = BROKER_RESPONDS.when(&NOT_DOWN).acceptable(BROKER_IS_GONE);
+pub(super) const NO_BROKER_HIDDEN: Check = BROKER_IS_BACK.when(&NOT_DOWN);
 
 const BROKER_IS_GONE: Risk = Risk::of_both(
     Waiver::BrokerAnswers,
@@ -337,7 +337,7 @@ static ABSENCE_IS_REPORTED: Condition =
         measured(!matches!(view.proposal.stop, Stop::Together(_)) || is_given_up(view, broker_id(subject)?), None)
     });
 
-static NOT_DOWN: Condition = applies("to brokers that aren't known to be down", |view, subject| {
+static NOT_DOWN: Condition = applies("to brokers that clients might still use", |view, subject| {
     measured(!seems_out_of_service(view, broker_id(subject)?), None)
 });
 

@@ -169,11 +169,7 @@ pub(super) fn asks_about_start(view: &ClusterView<'_>, node: Option<Subject>) ->
 }
 
 pub const BROKER_RUNS: Signal<bool> = signal("running broker", |view, subject| {
-    if seems_out_of_service(view, broker_id(subject)?) {
-        measured(false, None)
-    } else {
-        ANSWERS_AS_BROKER.read(view, subject)
-    }
+    if view.life(subject).seems_failed() { measured(false, None) } else { ANSWERS_AS_BROKER.read(view, subject) }
 });
 
 pub(super) fn is_given_up(view: &ClusterView<'_>, id: NodeId) -> bool {
@@ -251,7 +247,7 @@ pub(crate) fn queue_to_go_back(view: &ClusterView<'_>) -> Known<Queue> {
     let out_of_sync = out_of_sync(view);
     brokers.retain(|node| node.id().is_some_and(|id| !is_given_up(view, id)));
     brokers.sort_by_key(|node| !node.id().is_some_and(|id| out_of_sync.contains(&id)));
-    queue(brokers, |node| {
+    queue(view, brokers, |node| {
         Ok(match BROKER_MODE.read(view, node) {
             Ok(_) if goal == BrokerMode::Migration && is_shutting_down(view, broker_id(node)?).is_proven() => {
                 Progress::Restarting

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use crate::facts::brokers::BROKER_ON_ZOOKEEPER;
 use crate::facts::evidence::Evidence;
-use crate::facts::log::LeaderLog;
 use crate::facts::migration_state::MIGRATION_STATE;
 use crate::facts::releases::{metadata_version, newest_level, running, target};
 use crate::facts::subject::Subject;
@@ -224,22 +223,21 @@ pub const TURN_TO_UPGRADE: Signal<bool> = signal("turn to get the new release", 
 
 /// In the order of the printed steps.
 pub(crate) fn queue_to_upgrade(view: &ClusterView<'_>) -> Known<Queue> {
-    queue(all_nodes(view), |node| upgrade_progress(view, node))
+    queue(view, all_nodes(view), |node| upgrade_progress(view, node))
 }
 
 /// A node that responds with the new release must also have caught up.
 fn upgrade_progress(view: &ClusterView<'_>, node: Subject) -> Known<Progress> {
-    if view.node(node).is_err() {
-        return Ok(Progress::Restarting);
-    }
     if !RUNS_TARGET.read(view, node)?.value {
         return Ok(Progress::NotTaken);
     }
     let is_ready = match node {
         Subject::Controller(id) if view.voters.contains(&id) => is_caught_up(view, id).is_proven(),
-        Subject::Broker(id) => {
-            let registration = |log: LeaderLog<'_>| log.broker(id).map(|it| it.fenced || it.in_controlled_shutdown);
-            view.log().ok().and_then(registration) != Some(true)
+        // Without the metadata log, the lists of the brokers show whether it is fenced.
+        Subject::Broker(_) => {
+            let standing = view.standing(node);
+            standing.is_in_transit.is_ruled_out()
+                || !standing.is_in_transit.is_proven() && standing.is_listed.is_proven()
         }
         _ => true,
     };
