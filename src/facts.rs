@@ -34,7 +34,9 @@ pub mod view;
 pub mod zookeeper;
 
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 use std::fmt;
+use std::sync::Arc;
 
 use crate::facts::evidence::{Evidence, Source};
 use crate::facts::subject::Subject;
@@ -56,11 +58,17 @@ pub struct Measurement<T> {
     pub evidence: Option<Evidence>,
     /// The first few items behind the value, such as partitions or brokers.
     pub examples: Vec<String>,
+    /// All topics behind the value.
+    pub topics: BTreeSet<Arc<str>>,
 }
 
 impl<T> Measurement<T> {
     pub(crate) fn new(value: T, evidence: impl Into<Option<Evidence>>) -> Self {
-        Self { value, upper: None, evidence: evidence.into(), examples: Vec::new() }
+        Self { value, upper: None, evidence: evidence.into(), examples: Vec::new(), topics: BTreeSet::new() }
+    }
+
+    pub(crate) fn with_topics(self, topics: impl IntoIterator<Item = impl Into<Arc<str>>>) -> Self {
+        Self { topics: topics.into_iter().map(Into::into).collect(), ..self }
     }
 
     pub(crate) fn with_examples(self, names: impl IntoIterator<Item = String>) -> Self {

@@ -14,6 +14,9 @@ pub mod text;
 pub mod wait;
 pub mod warning;
 
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
 use serde::Serialize;
 use strum::IntoStaticStr;
 
@@ -109,6 +112,8 @@ pub struct Finding {
     pub names_doubt: bool,
     /// Only the confirmed causes if there are any, otherwise every cause with its status.
     pub causes: Vec<FindingCause>,
+    /// Sorted. The text only has examples.
+    pub topics: Box<[Arc<str>]>,
 }
 
 impl Finding {
@@ -154,6 +159,7 @@ pub struct Problem {
     pub error: Option<Error>,
     pub severity: Severity,
     pub nodes: Vec<Subject>,
+    pub topics: BTreeSet<Arc<str>>,
     /// The message as a clause, for use in a summary.
     pub clause: Clause,
     pub message: String,
@@ -168,6 +174,7 @@ impl Problem {
             error: None,
             severity,
             nodes: finding.subject.as_nodes(),
+            topics: finding.topics.iter().cloned().collect(),
             clause: finding.clause(),
             message: finding.message(),
             fix: fix.into(),

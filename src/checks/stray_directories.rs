@@ -71,7 +71,7 @@ const STRAY_DIRECTORIES: Signal<u64> = signal("number of directories of former p
     if !log_dirs.strays.is_empty() && has_old_metadata(view, broker_id(subject)?)? {
         return measured(0, evidence);
     }
-    Ok(Measurement::count(&log_dirs.strays, evidence))
+    Ok(Measurement::count(&log_dirs.strays, evidence).with_topics(log_dirs.strays.iter().map(|it| it.topic.clone())))
 });
 
 fn cautions(view: &ClusterView<'_>, brokers: &[Subject]) -> Vec<Caution> {

@@ -120,6 +120,7 @@ pub(crate) fn evaluate_subject(check: &'static Check, view: &ClusterView<'_>, su
             evidence: outcome.evidence.map(Box::new),
             names_doubt,
             causes,
+            topics: outcome.topics.into_iter().collect(),
             ..finding(check.id, status, subject, message)
         }),
         check,
@@ -246,6 +247,7 @@ pub(crate) fn finding(id: &'static str, status: FindingStatus, subject: Subject,
         text: clause.into(),
         names_doubt: false,
         causes: Vec::new(),
+        topics: Box::default(),
     }
 }
 

@@ -1,6 +1,8 @@
 //! Compares the value of a signal with the value that a check requires.
 
+use std::collections::BTreeSet;
 use std::fmt;
+use std::sync::Arc;
 
 use crate::facts::assertion::Assertion;
 use crate::facts::evidence::Evidence;
@@ -21,6 +23,7 @@ pub(crate) struct Outcome {
     pub(crate) value: String,
     /// The first few items behind the value, such as ` (a, b and 3 more)`.
     pub(crate) examples: String,
+    pub(crate) topics: BTreeSet<Arc<str>>,
     /// Why the value is unknown.
     pub(crate) error: Option<Error>,
     pub(crate) evidence: Option<Evidence>,
@@ -64,6 +67,7 @@ fn compare_all(conditions: &[Assertion], view: &ClusterView<'_>, subject: Subjec
             Some(true) => {
                 all.evidence = all.evidence.or(one.evidence);
                 all.examples.push_str(&one.examples);
+                all.topics.extend(one.topics);
             }
             None => {
                 all.holds = None;
@@ -102,6 +106,7 @@ fn compare_signal<T: ReportValue>(
                 error: holds.is_none().then(|| error.cloned().unwrap_or(Error::new(ErrorKind::NotAsked, ""))),
                 is_hidden: error.is_some_and(|error| is_hidden(error.kind)),
                 evidence: measurement.evidence,
+                topics: measurement.topics,
             }
         }
         Err(unavailable) => Outcome {

@@ -60,6 +60,7 @@ fn evaluate_guard(guard: &'static Check, last: &ClusterView<'_>, subject: Subjec
         finding: Rc::new(Finding {
             evidence: evidence.map(Box::new),
             names_doubt: is_doubt,
+            topics: now.topics.into_iter().collect(),
             causes: if has_causes { causes(guard.causes, last, subject) } else { Vec::new() },
             ..finding(guard.id, status, subject, message)
         }),

@@ -133,6 +133,7 @@ fn outage_problems(results: &[CheckResult], outages: &[Outage], view: &ClusterVi
         problems.first_mut().filter(|_| !consequences.is_empty() || has_lost_all_brokers(outages, view))
     {
         first.severity = Severity::Critical;
+        first.topics.extend(critical_symptoms(results, outages, view).flat_map(|it| it.finding.topics.iter().cloned()));
         first.message.extend(consequences.iter().flat_map(|consequence| [" ", consequence]));
     }
     problems
@@ -151,17 +152,24 @@ fn critical_consequences(results: &[CheckResult], outages: &[Outage], view: &Clu
     if !outages.iter().any(|outage| outage.life.may_have_failed()) {
         return Vec::new();
     }
-    let critical = results.iter().filter(|it| {
-        it.finding.status == FindingStatus::NotYet
-            && it.check.severity() == Some(Severity::Critical)
-            && outages_explain(outages, it.check, view)
-    });
-    let messages: Vec<String> = critical.map(|it| it.finding.message()).collect();
+    let messages: Vec<String> = critical_symptoms(results, outages, view).map(|it| it.finding.message()).collect();
     if messages.is_empty() && has_lost_quorum(outages, view) {
         vec!["The controller quorum has no majority.".to_owned()]
     } else {
         messages
     }
+}
+
+fn critical_symptoms<'a>(
+    results: &'a [CheckResult],
+    outages: &[Outage],
+    view: &ClusterView<'_>,
+) -> impl Iterator<Item = &'a CheckResult> {
+    results.iter().filter(|it| {
+        it.finding.status == FindingStatus::NotYet
+            && it.check.severity() == Some(Severity::Critical)
+            && outages_explain(outages, it.check, view)
+    })
 }
 
 fn group_problem(first: &Outage, group: &[&Outage], view: &ClusterView<'_>) -> Problem {
@@ -212,6 +220,7 @@ fn group_problem(first: &Outage, group: &[&Outage], view: &ClusterView<'_>) -> P
         error: Some(first.error.clone()),
         severity: Severity::Error,
         nodes,
+        topics: BTreeSet::new(),
         clause: Clause { about: Some(first.id()), ..Clause::new(clause) },
         message: sentence(message),
         fix,
@@ -292,7 +301,10 @@ fn is_node_missing(outages: &[Outage]) -> bool {
 /// Merges problems with the same id. The first message stands for all of them.
 fn add(problems: &mut Vec<Problem>, problem: Problem) {
     match problems.iter_mut().find(|other| other.id == problem.id) {
-        Some(other) => add_new(&mut other.nodes, problem.nodes),
+        Some(other) => {
+            add_new(&mut other.nodes, problem.nodes);
+            other.topics.extend(problem.topics);
+        }
         None => problems.push(problem),
     }
 }

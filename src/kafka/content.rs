@@ -136,6 +136,13 @@ pub const OPERATIONS: [&str; 14] = [
 pub const PERMISSIONS: [&str; 2] = ["Deny", "Allow"];
 
 impl Item {
+    pub(crate) fn topic(&self) -> Option<&str> {
+        match self {
+            Self::Topic(topic) | Self::TopicSetting { topic, .. } => Some(topic),
+            _ => None,
+        }
+    }
+
     /// `entity` has a type and a name for each part, such as `client-id` and `etl`. A default has no name.
     pub(crate) fn quota(entity: &[(&str, Option<&str>)], name: &str) -> Self {
         let part = |(kind, noun): (&str, &str)| {

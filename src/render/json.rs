@@ -138,6 +138,7 @@ fn problem(problem: &Problem, report: &Report) -> impl Serialize {
         id: problem.id,
         severity: <&str>::from(problem.severity),
         nodes: &problem.nodes,
+        topics: problem.topics.iter().map(|topic| sanitize(topic)).collect::<Vec<_>>(),
         message: sanitize(&problem.message),
         fix: fix_text(problem, report),
     }

@@ -71,7 +71,8 @@ pub const LACKING_IN_ZOOKEEPER: Signal<u64> = signal("number of items that ZooKe
         Some(first) if lacking_items.is_empty() => {
             unknown(ErrorKind::NotConfirmed, format!("only one probe shows that ZooKeeper lacks {first}"), evidence)
         }
-        _ => Ok(Measurement::count(&lacking_items, evidence)),
+        _ => Ok(Measurement::count(&lacking_items, evidence)
+            .with_topics(lacking_items.iter().filter_map(|it| it.item.topic()))),
     }
 });
 
@@ -94,7 +95,7 @@ pub const TOPICS_WITHOUT_ZNODES: Signal<u64> = signal("number of topics with mis
         return unknown(ErrorKind::NotAsked, "ZooKeeper wasn't compared with KRaft", None);
     };
     let topics: Vec<String> = missing_znodes(view).iter().map(|it| format!("topic {}", it.topic)).collect();
-    Ok(Measurement::count(&topics, evidence))
+    Ok(Measurement::count(&topics, evidence).with_topics(missing_znodes(view).iter().map(|it| &*it.topic)))
 });
 
 /// The partitions of a topic that have no znode.
@@ -172,7 +173,8 @@ pub(crate) fn served_topics<'a>(view: &ClusterView<'a>) -> Known<ServedTopics<'a
 
 pub const TOPICS_LACKING_IN_ZOOKEEPER: Signal<u64> =
     signal("number of topics that only the brokers have", |view, _| {
-        Ok(Measurement::count(&served_topics(view)?.lacking, zookeeper_content(view)?.1))
+        let lacking = served_topics(view)?.lacking;
+        Ok(Measurement::count(&lacking, zookeeper_content(view)?.1).with_topics(lacking.into_iter().cloned()))
     });
 
 /// The recorded cluster is the reference. What was added since then isn't a difference.

@@ -43,7 +43,7 @@ pub const IGNORED_PARTITIONS: Signal<u64> =
         let before = earlier(view)?.node(subject)?;
         let (before, _) = read_response(before, &before.refused_epochs, "ListOffsets", "ErrorCode")?;
         let lasting: Vec<_> = refused.iter().filter(|it| before.contains(it)).collect();
-        Ok(Measurement::count(&lasting, evidence))
+        Ok(Measurement::count(&lasting, evidence).with_topics(lasting.iter().map(|it| it.topic.clone())))
     });
 
 /// The number of topics in the metadata log if the broker lists none, and otherwise 0. Unlike [`MISSES_UPDATES`], this

@@ -118,8 +118,8 @@ pub const THROTTLED_REPLICAS: Signal<u64> = signal("number of throttled replicas
     if !view.topics()?.1.degraded.iter().any(|partition| catching_up(view, partition).next().is_some()) {
         return unknown(ErrorKind::NotAsked, "no replica is catching up", None);
     }
-    let slowed = Throttles::of(view)?.slowed_replicas().into_iter();
-    let slowed: Vec<String> =
-        slowed.map(|(partition, id, rate)| format!("broker {id} copies {partition} at {rate}")).collect();
-    Ok(Measurement::count(&slowed, None))
+    let slowed = Throttles::of(view)?.slowed_replicas();
+    let texts: Vec<String> =
+        slowed.iter().map(|(partition, id, rate)| format!("broker {id} copies {partition} at {rate}")).collect();
+    Ok(Measurement::count(&texts, None).with_topics(slowed.iter().map(|(partition, ..)| partition.topic.clone())))
 });

@@ -19,7 +19,7 @@ use crate::facts::{
     EXAMPLES_MAX, Known, Measurement, Signal, SignalResult, Unavailable, broker_id, is_hidden, measured, read_response,
     response_evidence, signal, unavailable, unknown,
 };
-use crate::probe::snapshot::{Error, ErrorKind, Gauge, Node, NodeId, NodeKind, Partition, Role, Topics};
+use crate::probe::snapshot::{Error, ErrorKind, Gauge, Node, NodeId, NodeKind, Partition, Reassignment, Role, Topics};
 
 pub const REASSIGNMENTS: Signal<u64> = signal("number of partitions being reassigned", |view, _| reassignments(view));
 
@@ -65,13 +65,14 @@ pub(crate) fn on_removed_brokers(view: &ClusterView<'_>, is_counted: impl Fn(&Pa
     }
     let is_removed =
         |id: &&NodeId| !view.known_brokers.contains(id) && log.as_ref().is_none_or(|log| log.broker(**id).is_none());
-    let mut topics = BTreeSet::new();
+    let mut topics = BTreeMap::new();
     for partition in reported_topics(view).0.into_iter().flat_map(|(_, topics)| &topics.degraded) {
         if let Some(id) = partition.replicas.iter().find(is_removed).filter(|_| is_counted(partition)) {
-            topics.insert(format!("{} on broker {id}", partition.topic));
+            topics.insert(format!("{} on broker {id}", partition.topic), partition.topic.clone());
         }
     }
-    Ok(Measurement::count(&Vec::from_iter(topics), log.map(|log| log.evidence("UnregisterBrokerRecord"))))
+    Ok(Measurement::count(&Vec::from_iter(topics.keys()), log.map(|log| log.evidence("UnregisterBrokerRecord")))
+        .with_topics(topics.into_values()))
 }
 
 /// Kafka stops using a log directory after an error of its disk.
@@ -255,7 +256,7 @@ fn reassignments(view: &ClusterView<'_>) -> SignalResult<u64> {
         }
         let in_zookeeper = || {
             let (znodes, evidence) = znodes(view, "/admin/reassign_partitions").ok()?;
-            Some(Measurement::count(znodes.reassignments.as_ref()?, evidence))
+            Some(tally_reassignments(znodes.reassignments.as_ref()?, evidence))
         };
         in_zookeeper().map_or(result, Ok)
     };
@@ -277,7 +278,7 @@ fn reassignments(view: &ClusterView<'_>) -> SignalResult<u64> {
 
 fn count_reassignments(node: &Node) -> SignalResult<u64> {
     let (reassignments, evidence) = read_response(node, &node.reassignments, "ListPartitionReassignments", "Topics")?;
-    Ok(Measurement::count(reassignments, evidence))
+    Ok(tally_reassignments(reassignments, evidence))
 }
 
 /// Only the ZooKeeper controller counts deletions, so the highest value of all brokers is used.
@@ -313,6 +314,10 @@ pub const ABSENT_BROKERS_WITH_REPLICAS: Signal<u64> =
         let absent: Vec<String> = absent.map(describe).collect();
         Ok(Measurement::count(&absent, topics_evidence(node)))
     });
+
+fn tally_reassignments(reassignments: &[Reassignment], evidence: Evidence) -> Measurement<u64> {
+    Measurement::count(reassignments, evidence).with_topics(reassignments.iter().map(|it| it.topic.clone()))
+}
 
 fn count_partitions(view: &ClusterView<'_>, is_counted: fn(&Partition) -> bool) -> SignalResult<u64> {
     worst_response(view, |node, topics| {
@@ -412,7 +417,8 @@ fn most_topics<'a>(view: &ClusterView<'a>) -> Known<(u32, &'a Node)> {
 
 /// A snapshot keeps only the first degraded partitions, so the omitted ones raise the upper bound.
 fn tally(node: &Node, topics: &Topics, partitions: &[&Partition]) -> Measurement<u64> {
-    let known = Measurement::count(partitions, topics_evidence(node));
+    let known =
+        Measurement::count(partitions, topics_evidence(node)).with_topics(partitions.iter().map(|it| it.topic.clone()));
     let omitted = u64::from(topics.degraded_omitted);
     let error = || Error::new(ErrorKind::TooLarge, "only the first degraded partitions were recorded");
     Measurement { upper: (omitted > 0).then(|| (known.value + omitted, error())), ..known }

@@ -26,7 +26,8 @@ pub(crate) const UNMIGRATED_TOPICS: Signal<u64> =
         let is_own = former.znodes.cluster_id.as_deref().is_some_and(|id| cluster_ids(view).keys().eq([&id]));
         let is_skipped = is_own && former.shared_topics == 0 && !moved_brokers(view).is_empty();
         let evidence = Evidence { endpoint: Some(former.znodes.server.clone()), ..evidence };
-        Ok(Measurement::count(if is_skipped { &former.own_topics } else { &[][..] }, evidence))
+        let topics = if is_skipped { &former.own_topics } else { &[][..] };
+        Ok(Measurement::count(topics, evidence).with_topics(topics.iter().cloned()))
     });
 
 pub(crate) fn is_migration_skipped(view: &ClusterView<'_>) -> Truth {

@@ -90,5 +90,6 @@ pub const ONLY_REPLICAS: Signal<u64> = signal("number of topics with their only 
     }
     let alone: BTreeSet<&str> =
         topics.replica_sets().filter(|set| set.replicas == [id]).map(|set| &**set.topic).collect();
-    Ok(Measurement::count(&Vec::from_iter(alone), response_evidence(node, &node.topics, "Metadata", "ReplicaNodes")))
+    Ok(Measurement::count(&Vec::from_iter(&alone), response_evidence(node, &node.topics, "Metadata", "ReplicaNodes"))
+        .with_topics(alone))
 });

@@ -1,5 +1,6 @@
 //! Detects a rolling restart that has stalled.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use crate::checks::Severity;
@@ -33,6 +34,7 @@ pub(crate) fn slow_stage(stage: StageStatus, slow_after: Duration, view: &Cluste
     let StageStatus { id, number, .. } = stage;
     let clause = format!("stage {number} of {}, {id}, has made no progress for {}", STAGES.len(), format_age(age));
     (age > slow_after).then(|| Problem {
+        topics: BTreeSet::new(),
         id: SLOW_STAGE,
         check: None,
         error: None,

@@ -66,7 +66,7 @@ const OUTDATED_STATES: Signal<u64> = signal("number of partitions with old epoch
         Some([first, ..]) if confirmed.is_empty() => {
             unknown(ErrorKind::NotConfirmed, format!("{first} has changed between the two probes"), evidence)
         }
-        _ => Ok(Measurement::count(&confirmed, evidence)),
+        _ => Ok(Measurement::count(&confirmed, evidence).with_topics(confirmed.iter().map(|it| it.topic.clone()))),
     }
 });
 

@@ -123,7 +123,7 @@ pub(crate) fn changed_settings(view: &ClusterView<'_>, subject: Subject) -> Vec<
 pub const SMALL_SEGMENTS: Signal<u64> = signal("number of topics with small segments", |view, _| {
     let (settings, evidence) = topic_settings(view)?;
     let topics: Vec<String> = small_segments(view, settings).map(|it| format!("{}: {}", it.topic, it.value)).collect();
-    Ok(Measurement::count(&topics, evidence))
+    Ok(Measurement::count(&topics, evidence).with_topics(topics_with_small_segments(view)))
 });
 
 fn small_segments<'a>(view: &ClusterView<'_>, settings: &'a [TopicSetting]) -> impl Iterator<Item = &'a TopicSetting> {
@@ -141,7 +141,7 @@ pub(crate) fn topics_with_small_segments<'a>(view: &ClusterView<'a>) -> Vec<&'a 
 pub const FUTURE_TOPICS: Signal<u64> = signal("number of topics with records from the future", |view, _| {
     let topics = future_topics(view)?;
     let (_, evidence) = topic_settings(view)?;
-    Ok(Measurement::count(&topics.into_iter().collect::<Vec<_>>(), evidence))
+    Ok(Measurement::count(&Vec::from_iter(&topics), evidence).with_topics(topics))
 });
 
 pub(crate) fn future_topics<'a>(view: &ClusterView<'a>) -> Known<BTreeSet<&'a str>> {

@@ -49,7 +49,9 @@ static COMES_FROM_KAFKA_3: Condition =
 const REMOVED_SETTINGS: Signal<u64> = signal("number of removed settings of topics", |view, _| {
     let (settings, evidence) = topic_settings(view)?;
     let removed = settings.iter().filter(|it| is_removed(it));
-    Ok(Measurement::count(&removed.map(|it| format!("{}: {}", it.topic, it.name)).collect::<Vec<_>>(), evidence))
+    let (texts, topics): (Vec<_>, Vec<_>) =
+        removed.map(|it| (format!("{}: {}", it.topic, it.name), &*it.topic)).unzip();
+    Ok(Measurement::count(&texts, evidence).with_topics(topics))
 });
 
 fn is_removed(setting: &TopicSetting) -> bool {

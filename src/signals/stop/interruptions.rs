@@ -97,7 +97,8 @@ pub const INTERRUPTED_TOPICS: Signal<u64> = signal("topics that need these nodes
     let interruptions = Interruptions::of(view, subject);
     let evidence =
         view.topics().ok().map(|(node, _)| response_evidence(node, &node.topics, "Metadata", "ReplicaNodes"));
-    let known = Measurement::count(&interruptions.topics(), evidence);
+    let known = Measurement::count(&interruptions.topics(), evidence)
+        .with_topics(interruptions.topics().iter().map(ToString::to_string));
     Ok(Measurement { upper: interruptions.unread.map(|error| (u64::MAX, error)), ..known })
 });
 
@@ -114,7 +115,8 @@ pub const SHARED_TOPICS: Signal<u64> = signal("topics with several replicas on t
     let shared = sets.filter(|set| set.replicas.iter().filter(|id| stopping.contains(id)).count() > 1);
     let shared: BTreeSet<&str> = shared.map(|set| &**set.topic).collect();
     let known =
-        Measurement::count(&Vec::from_iter(shared), response_evidence(node, &node.topics, "Metadata", "ReplicaNodes"));
+        Measurement::count(&Vec::from_iter(&shared), response_evidence(node, &node.topics, "Metadata", "ReplicaNodes"))
+            .with_topics(shared);
     Ok(Measurement { upper: (!topics.has_all_replicas()).then_some((u64::MAX, WITHOUT_PLACEMENT)), ..known })
 });
 

@@ -81,7 +81,8 @@ pub const LAST_COPIES: Signal<u64> = signal("number of partitions with their las
         return measured(0, None);
     }
     let (partitions, (node, _)) = (held_by(view, id)?, view.topics()?);
-    Ok(Measurement::count(&partitions, response_evidence(node, &node.topics, "Metadata", "IsrNodes")))
+    Ok(Measurement::count(&partitions, response_evidence(node, &node.topics, "Metadata", "IsrNodes"))
+        .with_topics(partitions.iter().map(|it| it.topic.clone())))
 });
 
 fn rescue(view: &ClusterView<'_>, partition: &Partition, holders: &[NodeId]) -> Rescue {

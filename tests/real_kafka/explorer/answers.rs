@@ -52,12 +52,9 @@ impl Answer {
         list(&self.document["next_actions"]).iter().cloned().map(Action).collect()
     }
 
-    /// The names in parentheses in the message of this problem.
-    pub(super) fn examples(&self, problem: &str) -> Vec<String> {
+    pub(super) fn topics(&self, problem: &str) -> Vec<String> {
         let problems = list(&self.document["problems"]).iter().filter(|it| it["id"] == problem);
-        let lists = problems.filter_map(|it| Some(it["message"].as_str()?.split_once('(')?.1.split_once(')')?.0));
-        let names = lists.flat_map(|list| list.split(", ")).flat_map(|names| names.split(" and "));
-        names.filter(|name| !name.contains(' ')).map(String::from).collect()
+        problems.flat_map(|it| strings(&it["topics"])).collect()
     }
 
     /// The topics that clients can't use during the step. `None` if the answer says that it can't name all of them.

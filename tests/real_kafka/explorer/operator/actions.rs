@@ -109,7 +109,7 @@ impl Operator<'_> {
                 self.deferred.extend(answer.actions().into_iter().filter(is_restore));
             }
             ("give-up-topics", Some(id)) if self.site.lost_disks.contains(&id) => {
-                self.lost_topics.extend(answer.examples("no-only-replica").into_iter().map(|topic| (id, topic)));
+                self.lost_topics.extend(answer.topics("no-only-replica").into_iter().map(|topic| (id, topic)));
             }
             ("keep-disk" | "give-up-topics", _) => return Ok(self.start_intact(&nodes)),
             ("save-copies" | "restore-replicas", _) => return Ok(false),
