@@ -41,9 +41,9 @@ pub(crate) fn with_client_cert_hint(error: Error, security: &Security) -> Error 
     }
     let has_certificate = security.tls.as_ref().is_some_and(|tls| tls.client_auth_cert_resolver.has_certs());
     let reason = if has_certificate {
-        "the node rejected our certificate"
+        "the server rejected our certificate"
     } else {
-        "the node requires a client certificate, but no keystore is configured"
+        "the server requires a client certificate, but no keystore is configured"
     };
     Error { message: format!("{reason} ({})", error.message).into(), ..error }
 }
@@ -72,7 +72,7 @@ pub(crate) fn from_tls_error(error: &rustls::Error) -> Error {
             Error::new(ErrorKind::TlsNotSpoken, "the port doesn't speak TLS, but kraft-check connects with TLS")
         }
         rustls::Error::PeerIncompatible(rustls::PeerIncompatible::NoCertificateRequestSignatureSchemesInCommon) => {
-            Error::new(ErrorKind::TlsUnsupportedKey, "the node and kraft-check have no common signature algorithm")
+            Error::new(ErrorKind::TlsUnsupportedKey, "the server and kraft-check have no common signature algorithm")
         }
         // These messages come from rustls and contain no text from the peer.
         other => Error::new(ErrorKind::TlsFailed, format!("the TLS handshake failed ({other})")),
@@ -177,7 +177,7 @@ fn from_alert(alert: AlertDescription) -> Error {
         | AlertDescription::UnknownCA
         | AlertDescription::AccessDenied
         | AlertDescription::CertificateRequired => Error::new(ErrorKind::TlsClientRefused, format!("TLS alert {name}")),
-        _ => Error::new(ErrorKind::TlsAlert, format!("the node ended the TLS handshake with alert {name}")),
+        _ => Error::new(ErrorKind::TlsAlert, format!("the server ended the TLS handshake with alert {name}")),
     }
 }
 

@@ -321,9 +321,7 @@ fn main_error(errors: &[(Endpoint, Error)]) -> Error {
         (kind == ErrorKind::Denied, kind.is_lost() || kind == ErrorKind::Refused && count * 2 > errors.len(), count)
     };
     match errors.iter().max_by_key(|(_, error)| weight(error.kind)) {
-        Some((server, Error { kind, message })) => {
-            Error::new(*kind, format!("{server}: {}", message.replace("the node", "ZooKeeper")))
-        }
+        Some((server, Error { kind, message })) => Error::new(*kind, format!("{server}: {message}")),
         None => Error::new(ErrorKind::Internal, "internal error in kraft-check"),
     }
 }
