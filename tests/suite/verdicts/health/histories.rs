@@ -180,8 +180,12 @@ impl History {
         let well = self.cluster.with(|cluster| healthy(cluster, watched).iter().all(|(_, is_so)| *is_so));
         if well && watched.quorum && held.denied.is_empty() && !excused {
             let fails = |finding_status| matches!(finding_status, FindingStatus::NotYet | FindingStatus::Unknown);
-            let failing: Vec<&str> =
-                report.findings.iter().filter(|it| fails(it.status)).map(|it| it.message().as_str()).collect();
+            let failing: Vec<String> = report
+                .findings
+                .iter()
+                .filter(|it| fails(it.status))
+                .map(kraft_check::report::Finding::message)
+                .collect();
             assert_eq!(
                 report.verdict,
                 Verdict::Complete,
