@@ -14,6 +14,7 @@ pub mod health;
 pub mod known_defects;
 pub mod manual_steps;
 pub mod notice;
+pub mod premises;
 pub mod question;
 pub mod registration;
 pub mod remedies;

@@ -2,6 +2,7 @@
 
 pub mod addendum;
 pub mod advice;
+pub mod assumptions;
 pub mod check_result;
 pub(crate) mod compare;
 pub mod conclusion;

@@ -148,6 +148,15 @@ pub struct Warning {
     pub message: String,
 }
 
+/// What the answer relies on without proof.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Assumption {
+    pub id: &'static str,
+    /// Empty if the assumption is about no node with a known id.
+    pub nodes: Vec<Subject>,
+    pub message: String,
+}
+
 /// Why the answer isn't yes. What follows from a node that is down isn't listed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Problem {
@@ -370,6 +379,7 @@ pub struct Report {
     pub latencies: Vec<NodeLatency>,
     /// The number of metadata records that each KRaft broker has not applied yet.
     pub metadata_lag: Vec<(NodeId, u64)>,
+    pub assumptions: Vec<Assumption>,
     pub warnings: Vec<Warning>,
     pub actions: Vec<Action>,
     /// The name of the cluster in the config file.

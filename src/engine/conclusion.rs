@@ -7,6 +7,7 @@ use crate::checks::question::Question;
 use crate::engine::addendum::{Addendum, Objection, Weight};
 use crate::engine::advice::actions::pass_on_waivers;
 use crate::engine::advice::last_resort::{await_step, solve};
+use crate::engine::assumptions::assumptions;
 use crate::engine::check_result::{CheckResult, verdict, worst_first};
 use crate::engine::coverage::Coverage;
 use crate::engine::evaluator::Evaluator;
@@ -224,6 +225,7 @@ fn report(case: Case<'_>, inquiry: &impl Inquiry, conclusion: Conclusion, addend
         any_response: view.any_response(),
         latencies: latencies(view),
         metadata_lag: metadata_lags(view),
+        assumptions: assumptions(&case.question, verdict, &case.outages, view),
         warnings: [case.coverage.warnings(&case.nodes, &faults, view), addendum.warnings].concat(),
         problems,
         actions,

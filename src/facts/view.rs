@@ -125,7 +125,7 @@ impl<'a> ClusterView<'a> {
     }
 
     /// The last probe of the snapshot, with the one before it as `earlier`.
-    pub(crate) fn latest(snapshot: &'a Snapshot) -> Self {
+    pub fn latest(snapshot: &'a Snapshot) -> Self {
         static NOTHING: LazyLock<Probe> = LazyLock::new(Probe::default);
         let (last, earlier) = snapshot.probes.split_last().unwrap_or((&*NOTHING, &[]));
         let earlier = earlier.last().map(|probe| Box::new(Self::new(snapshot, probe)));

@@ -23,6 +23,8 @@ use crate::checks::manual_steps::{
     STATE_RECORDS, STATUS, ZOOKEEPER_BROKERS,
 };
 use crate::checks::notice::Notice;
+use crate::checks::premises::PREMISES;
+use crate::checks::premises::Premise;
 use crate::checks::remedies::ConfigChange;
 use crate::checks::scope::Scope;
 use crate::checks::step::{Omission, Stage};
@@ -87,6 +89,7 @@ pub enum Kind {
     Check,
     Error,
     Warning,
+    Assumption,
     /// A precondition of the metadata migration.
     Condition,
     Action,
@@ -104,6 +107,7 @@ impl Kind {
             Self::Check => "Checks: what is wrong if one fails",
             Self::Error => "Errors: why kraft-check couldn't read something",
             Self::Warning => "Warnings",
+            Self::Assumption => "Assumptions: what an answer relies on without proof",
             Self::Condition => "Conditions: why Kafka has not migrated the metadata yet",
             Self::Action => "Actions",
             Self::ExitCode => "Exit codes",
@@ -173,6 +177,7 @@ pub fn topics() -> Vec<Topic> {
     topics.extend(ErrorKind::all().map(|kind| of_texts(kind.id(), Kind::Error, errors::of_error(kind))));
     topics.extend(every_notice().into_iter().map(of_notice));
     topics.extend(SettingsWarning::all().map(|kind| of_texts(kind.id(), Kind::Warning, warnings::of_warning(kind))));
+    topics.extend(PREMISES.map(of_premise));
     topics.extend(causes().filter_map(|(check, cause)| of_condition(check, cause)));
     topics.extend(actions::actions());
     topics.extend(EXITS.into_iter().map(of_exit));
@@ -354,6 +359,10 @@ fn of_check(check: &'static Check) -> Topic {
 
 fn of_notice(notice: &Notice) -> Topic {
     of_texts(notice.id, Kind::Warning, texts(notice.meaning, notice.manual_steps, notice.advice, notice.documentation))
+}
+
+fn of_premise(premise: &Premise) -> Topic {
+    of_texts(premise.id, Kind::Assumption, texts(premise.meaning, premise.manual_steps, premise.advice, MONITORING))
 }
 
 fn risk_accepted() -> Topic {

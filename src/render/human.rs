@@ -21,6 +21,7 @@ use crate::render::advice::Wording;
 use crate::render::headline::{headline, tag};
 use crate::render::json::minute;
 use crate::render::{Row, Style, about_settings, escape, sanitize};
+use crate::report::Assumption;
 use crate::report::text::sentence;
 use crate::report::{
     Finding, FindingStatus, Fix, NodeLatency, NodeStatus, Problem, Report, TriedFile, Verdict, Warning,
@@ -91,6 +92,9 @@ pub(crate) fn report(report: &Report, style: Style) -> String {
     }
     if let Some(plan) = &report.roadmap {
         roadmap::steps(&mut text, plan, Wording::of(report), style);
+    }
+    for Assumption { id, message, .. } in report.assumptions.iter().filter(|_| report.any_response) {
+        text.line("", &format!("{message} [{id}]"));
     }
     reach(&mut text, report);
     rollback(&mut text, report);

@@ -17,6 +17,7 @@ use crate::probe::snapshot::Timestamp;
 use crate::questions::migration::stages::STAGES;
 use crate::render::advice::{Wording, fix_text};
 use crate::render::sanitize;
+use crate::report::Assumption;
 use crate::report::exit::Exit;
 use crate::report::wait::WaitSummary;
 use crate::report::{Finding, FindingCause, NodeStatus, Problem, Report, StageStatus, Warning};
@@ -117,6 +118,7 @@ pub(crate) fn report(report: &Report, exit: &Exit, with_findings: bool) -> impl 
         stages: report.stages.iter().map(|(id, verdict)| object! { id, verdict: verdict.word() }).collect::<Vec<_>>(),
         findings: findings.map(finding).collect::<Vec<_>>(),
         next_actions: report.actions.iter().map(|it| action::action(it, Wording::of(report))).collect::<Vec<_>>(),
+        assumptions: report.assumptions.iter().map(assumption).collect::<Vec<_>>(),
         warnings: notes(&report.warnings),
         wait: report.wait.map(|WaitSummary { ended_by, probes, elapsed, stable }| object! {
             ended_by: ended_by.word(),
@@ -131,6 +133,10 @@ pub(crate) fn report(report: &Report, exit: &Exit, with_findings: bool) -> impl 
 
 fn stage(StageStatus { id, number, verdict, position, next }: StageStatus) -> impl Serialize {
     object! { id, number, of: STAGES.len(), verdict: verdict.word(), position, next }
+}
+
+fn assumption(assumption: &Assumption) -> impl Serialize {
+    object! { id: assumption.id, nodes: &assumption.nodes, message: sanitize(&assumption.message) }
 }
 
 fn problem(problem: &Problem, report: &Report) -> impl Serialize {

@@ -134,7 +134,7 @@ fn truncate(key: &str, value: &mut Value, length: usize) {
         // A part of a configuration, of a command or of a plan could do harm.
         _ if ["config", "commands", "cautions", "only_if", PRECONDITION, "plan"].contains(&key) => {}
         Value::Array(items) => {
-            if key != "next_actions" {
+            if !["next_actions", "assumptions"].contains(&key) {
                 items.truncate(length);
             }
             for item in items {

@@ -1,7 +1,5 @@
 //! What can't be read never opens a gate. Every question is asked twice: by a login that sees everything, and with one
-//! thing hidden. The second answer never allows what the first one forbids.
-
-mod exceptions;
+//! thing hidden. The second answer never allows what the first one forbids, unless an assumption names that thing.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
@@ -16,9 +14,10 @@ use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::complete::{Options, evaluate_with};
 use kraft_check::questions::migration::status::status;
 use kraft_check::questions::{GATES, ask, every_stage};
+use kraft_check::report::Assumption;
+use kraft_check::report::Report;
 use kraft_check::report::action::Action;
 use kraft_check::report::exit::{COMPLETE, DONE, for_report};
-use kraft_check::report::{FindingStatus, Report};
 use kraft_check::simulator::{Cluster, Fault, FaultTarget};
 use support::random::{cases, seed};
 use support::simulated::endpoint;
@@ -28,7 +27,7 @@ use support::simulated::situations::{
 };
 
 use crate::harness::gates::{membership, rollback};
-use crate::unknown::hidden::exceptions::Pair;
+use crate::reviewed::hold;
 use crate::unknown::silent_nodes::SIMILAR;
 
 const NEW_CONTROLLER: NodeId = 3004;
@@ -54,7 +53,7 @@ impl Question {
     }
 }
 
-fn nodes() -> impl Iterator<Item = Subject> {
+pub(crate) fn nodes() -> impl Iterator<Item = Subject> {
     BROKERS.map(Subject::Broker).into_iter().chain(CONTROLLERS.map(Subject::Controller))
 }
 
@@ -120,9 +119,7 @@ pub(crate) struct Answer {
     summary: String,
     /// The actions that delete data or can't be undone.
     dangerous: BTreeSet<&'static str>,
-    /// Whether the question is about one node, and this node has passed all of its own checks.
-    has_node_passed: bool,
-    knows_leader: bool,
+    assumptions: Vec<Assumption>,
 }
 
 impl Answer {
@@ -130,14 +127,8 @@ impl Answer {
         let dangerous = report.actions.iter().filter(|action| action.deletes_data || action.irreversible);
         // The answer of `health` is compared, too.
         let needs_health = |action: &Action| action.only_if.as_ref().is_some_and(|it| it.topic == Topic::Health);
-        let has_passed = |node| {
-            let own = report.findings.iter().filter(|finding| finding.subject == node && finding.expected.is_some());
-            own.map(|finding| finding.status)
-                .all(|status| [FindingStatus::Pass, FindingStatus::Skipped].contains(&status))
-        };
         Self {
-            has_node_passed: report.only.is_some_and(has_passed),
-            knows_leader: report.high_watermark.is_some(),
+            assumptions: report.assumptions.clone(),
             code: for_report(report).code,
             dangerous: dangerous.filter(|action| !needs_health(action)).map(|action| action.id).collect(),
             summary: report.summary.to_string(),
@@ -177,23 +168,25 @@ struct Case<'a> {
     hidden: Vec<Hidden>,
 }
 
+impl<'a> Case<'a> {
+    fn new(phases: &'a [(String, Cluster)], phase: &str, faults: &[(NodeId, Fault)], hidden: &[Hidden]) -> Self {
+        let phase = phases.iter().find(|(id, _)| id == phase).expect("a phase");
+        Self { phase, faults: faults.to_vec(), addresses: Addresses::All, hidden: hidden.to_vec() }
+    }
+}
+
 const ADDRESSES: [Addresses; 2] = [Addresses::All, Addresses::Bootstrap];
 
-/// Hides everything in each of [`SITUATIONS`]. Returns a random part, unless all cases are tested.
+/// Hides everything in each of [`SITUATIONS`]. The cases don't depend on the seed, because their result is reviewed.
 fn known_cases(phases: &[(String, Cluster)]) -> Vec<Case<'_>> {
-    let mut random = fastrand::Rng::with_seed(seed());
+    let mut random = fastrand::Rng::with_seed(1);
     let mut things = hidden_things();
     let mut all = Vec::new();
     for (phase, faults) in SITUATIONS {
-        let phase = phases.iter().find(|(id, _)| id == phase).expect("a phase");
         random.shuffle(&mut things);
-        for hidden in things.chunks(THINGS) {
-            let addresses = random.choice(ADDRESSES).expect("one of two");
-            all.push(Case { phase, faults: faults.to_vec(), addresses, hidden: hidden.to_vec() });
-        }
+        let halves = things.chunks(things.len().div_ceil(2)).zip(ADDRESSES);
+        all.extend(halves.map(|(hidden, addresses)| Case { addresses, ..Case::new(phases, phase, faults, hidden) }));
     }
-    random.shuffle(&mut all);
-    all.truncate(cases(u32::try_from(all.len()).expect("a number of cases")) as usize);
     all
 }
 
@@ -221,8 +214,31 @@ pub(crate) fn difference(before: &Answer, after: &Answer) -> Option<String> {
     is_wrong.then(|| format!("{} -> {}: {}{actions}", before.code, after.code, after.summary))
 }
 
-/// For each question and each wrong answer, what was hidden.
-type Findings = BTreeMap<(String, String), Vec<String>>;
+/// Whether the assumption is about the thing that was hidden.
+fn names(assumption: &Assumption, hidden: Hidden) -> bool {
+    let has = |id: NodeId| assumption.nodes.iter().any(|node| node.id() == Some(id));
+    let is_of_log = assumption.id == "assumed-log-harmless";
+    match hidden {
+        Hidden::Node(id, _) => has(id),
+        Hidden::Controllers(_) => CONTROLLERS.into_iter().all(has),
+        Hidden::Api(ApiKey::Fetch, _) => is_of_log,
+        Hidden::Api(_, id) => assumption.id == "assumed-working" && id.is_none_or(has),
+        // The reason in the message names the permission.
+        Hidden::Permission(_) => {
+            ["authoriz", "super.users", "permission"].iter().any(|word| assumption.message.contains(word))
+        }
+        Hidden::Zookeeper => assumption.id == "assumed-zookeeper-working",
+        Hidden::Metrics(_) | Hidden::RequestCounts | Hidden::RequestsOfClients => false,
+    }
+}
+
+#[derive(Default)]
+struct Findings {
+    /// For each question and each wrong answer, what was hidden.
+    wrong: BTreeMap<(String, String), Vec<String>>,
+    /// How often each kind of question has allowed more because of each assumption.
+    assumed: BTreeMap<String, usize>,
+}
 
 async fn compare(case: &Case<'_>, questions: &[Question], findings: &mut Findings) {
     let Case { phase: (phase, cluster), faults, addresses, hidden } = case;
@@ -240,37 +256,44 @@ async fn compare(case: &Case<'_>, questions: &[Question], findings: &mut Finding
         let Some(less) = snapshot(&cluster, *addresses, Some(*hidden)).await else { continue };
         for (question, before) in &closed {
             let after = &Answer::of(&(question.ask)(&less));
-            let pair = Pair { command: &question.command, case, hidden: *hidden, before, after };
-            if let Some(difference) = difference(before, after).filter(|_| !pair.is_exception()) {
+            let Some(difference) = difference(before, after) else { continue };
+            if let Some(assumption) =
+                after.assumptions.iter().find(|it| names(it, *hidden)).filter(|_| after.is_green())
+            {
+                let kind =
+                    question.command.trim_end_matches(|it: char| it.is_ascii_digit()).trim_end_matches([' ', '/']);
+                *findings.assumed.entry(format!("{kind}: {}", assumption.id)).or_default() += 1;
+            } else {
                 let answer = format!("{phase};{} ({addresses:?}): {difference}", faults.concat());
-                findings.entry((question.command.clone(), answer)).or_default().push(hidden.to_string());
+                findings.wrong.entry((question.command.clone(), answer)).or_default().push(hidden.to_string());
             }
         }
     }
 }
 
+/// The reviewed file counts the exceptions, so that no further answer relies on an assumption unnoticed.
 #[tokio::test(start_paused = true)]
 async fn what_is_hidden_never_opens_a_gate() {
-    compare_all(known_cases(&clusters())).await;
+    let phases = clusters();
+    let cases = [known_cases, hidden_nodes, unlisted_brokers].into_iter().flat_map(|cases| cases(&phases));
+    let lines: Vec<String> =
+        compare_all(cases.collect()).await.iter().map(|(kind, count)| format!("{kind} ({count})\n")).collect();
+    hold("assumed-answers.txt", &lines.concat());
 }
 
 #[tokio::test(start_paused = true)]
 async fn what_is_hidden_opens_no_gate_after_random_faults() {
-    compare_all(random_cases(&clusters())).await;
+    let reviewed = std::fs::read_to_string(support::project("tests/assumed-answers.txt")).expect("a reviewed file");
+    let mut assumed = compare_all(random_cases(&clusters())).await;
+    assumed.retain(|kind, _| !reviewed.contains(&format!("{}: ", kind.split_once(": ").expect("a question").0)));
+    assert!(assumed.is_empty(), "in the fixed cases, these questions rely on no assumption: {assumed:#?}");
 }
 
-/// The random part of a short run would miss these cases.
-#[tokio::test(start_paused = true)]
-async fn running_node_that_this_host_cannot_query_still_closes_the_gate() {
-    let phases = clusters();
-    let case = |phase: &str, faults: &[(NodeId, Fault)], hidden: &[Hidden]| Case {
-        phase: phases.iter().find(|(id, _)| id == phase).expect("a phase"),
-        faults: faults.to_vec(),
-        addresses: Addresses::All,
-        hidden: hidden.to_vec(),
-    };
+/// Running nodes that this host can't query.
+fn hidden_nodes(phases: &[(String, Cluster)]) -> Vec<Case<'_>> {
+    let case = |phase: &str, faults: &[(NodeId, Fault)], hidden: &[Hidden]| Case::new(phases, phase, faults, hidden);
     let node = |id| [Failure::Refused, Failure::Silent].map(|failure| Hidden::Node(id, failure));
-    compare_all(vec![
+    vec![
         case("broker-1-on-kraft", &CONTROLLERS.map(|id| (id, Fault::DualWriteStopped)), &node(2)),
         case("broker-1-on-kraft", &[(3001, Fault::ZookeeperDown)], &node(1)),
         case("broker-1-on-kraft", &[(3001, Fault::FlagOff)], &[Hidden::Controllers(Failure::TimedOut)]),
@@ -280,26 +303,20 @@ async fn running_node_that_this_host_cannot_query_still_closes_the_gate() {
         case("broker-1-on-kraft", &[(3003, Fault::NoStaticList)], &[Hidden::Api(ApiKey::DescribeConfigs, Some(3003))]),
         case("broker-1-on-kraft", &[(3003, Fault::NoStaticList)], &node(3003)),
         case("broker-1-on-kraft", &[(3002, Fault::NoStaticList)], &[Hidden::Api(ApiKey::DescribeQuorum, Some(3002))]),
-    ])
-    .await;
+    ]
 }
 
-/// No broker lists it, and `--expect-brokers` isn't set.
-#[tokio::test(start_paused = true)]
-async fn stopped_broker_closes_the_gate_without_the_metadata_log() {
-    let phases = clusters();
+/// Without `--expect-brokers`, only the metadata log shows a stopped broker.
+fn unlisted_brokers(phases: &[(String, Cluster)]) -> Vec<Case<'_>> {
     let case = |phase: &str, faults: &[(NodeId, Fault)], permission| Case {
-        phase: phases.iter().find(|(id, _)| id == phase).expect("a phase"),
-        faults: faults.to_vec(),
         addresses: Addresses::Bootstrap,
-        hidden: vec![Hidden::Permission(permission), Hidden::Api(ApiKey::Fetch, None)],
+        ..Case::new(phases, phase, faults, &[Hidden::Permission(permission), Hidden::Api(ApiKey::Fetch, None)])
     };
-    compare_all(vec![
+    vec![
         case("broker-2-on-kraft", &[(2, Fault::UnderReplicated), (1, Fault::Down)], Permission::ClusterAction),
         case("metadata-copied", &[(1, Fault::Down)], Permission::ClusterAction),
         case("quorum-up", &[(2, Fault::Down)], Permission::Any),
-    ])
-    .await;
+    ]
 }
 
 /// Its start would finalize the migration while brokers return to ZooKeeper.
@@ -314,20 +331,22 @@ async fn stopped_controller_without_the_flag_closes_the_rollback() {
     assert_eq!((repair.id, repair.nodes.as_slice()), ("restart-with-flag", [Subject::Controller(3001)].as_slice()));
 }
 
-async fn compare_all(cases: Vec<Case<'_>>) {
-    let (questions, mut findings) = (questions(), Findings::new());
+/// Returns the answers that an assumption excuses.
+async fn compare_all(cases: Vec<Case<'_>>) -> BTreeMap<String, usize> {
+    let (questions, mut findings) = (questions(), Findings::default());
     for case in cases {
         compare(&case, &questions, &mut findings).await;
     }
     let (mut text, mut last) = (String::new(), "");
-    for ((question, answer), hidden) in &findings {
+    for ((question, answer), hidden) in &findings.wrong {
         if question != last {
             let _ = writeln!(text, "{question}");
             last = question;
         }
         let _ = writeln!(text, "    {answer}\n        hidden: {}", hidden.join(", "));
     }
-    assert!(findings.is_empty(), "{} answers allow more because less is known:\n{text}", findings.len());
+    assert!(findings.wrong.is_empty(), "{} answers allow more because less is known:\n{text}", findings.wrong.len());
+    findings.assumed
 }
 
 /// Only the controllers know that ZooKeeper lacks changes.

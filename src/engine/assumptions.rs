@@ -1,0 +1,113 @@
+//! States what an answer relies on without proof.
+
+use crate::checks::premises::{HANGING, LOG_HARMLESS, Premise, STOPPED, WORKING, ZOOKEEPER_WORKING};
+use crate::checks::question::Operand;
+use crate::checks::question::{Question, Topic};
+use crate::facts::is_hidden;
+use crate::facts::node::Life;
+use crate::facts::outages::Outage;
+use crate::facts::outages::outages;
+use crate::facts::subject::{Subject, count_nodes, join, list};
+use crate::facts::values::Phase;
+use crate::facts::view::ClusterView;
+use crate::facts::zookeeper::znodes;
+use crate::report::Assumption;
+use crate::report::Verdict;
+use crate::report::text::sentence;
+
+/// Every answer states the stops that it assumes. Only a yes to a step can rely on more, because `status` and `health`
+/// report what they can't read. `outages` are those that the answer reports.
+pub(crate) fn assumptions(
+    question: &Question,
+    verdict: Verdict,
+    outages: &[Outage],
+    view: &ClusterView<'_>,
+) -> Vec<Assumption> {
+    let allows_step = verdict.is_yes() && matches!(question.topic, Topic::Gate(_) | Topic::Stage(_));
+    let nodes = relevant_nodes(question, view);
+    // The advice for a host that doesn't respond is to start its node.
+    let is_doubted = |node| {
+        outages
+            .iter()
+            .any(|it| it.node == Some(node) && matches!(it.life, Life::Unknown(_)) && it.life.may_have_failed())
+    };
+    let is_stopped = |node| view.life(node) == Life::SeemsStopped || !allows_step && is_doubted(node);
+    let about = |premise, predicates, applies: &dyn Fn(Subject) -> bool| {
+        about_nodes(premise, predicates, nodes.iter().copied().filter(|node| applies(*node)).collect())
+    };
+    let mut found = vec![about(&STOPPED, NOT_REACHED, &is_stopped), unnamed_controllers(view)];
+    if allows_step {
+        found.push(about(&HANGING, NOT_RESPONDING, &|node| view.life(node) == Life::Hangs));
+        found.push(about(&WORKING, NOT_READ, &|node| is_unread(node, view)));
+        found.push(unread_log(view));
+        found.push(unread_zookeeper(view).filter(|_| question.topic == Topic::Gate("rollback")));
+    }
+    found.into_iter().flatten().collect()
+}
+
+/// For one node, and for several.
+type Predicates = [&'static str; 2];
+
+const NOT_REACHED: Predicates =
+    ["isn't reached, and is assumed to be stopped", "aren't reached, and are assumed to be stopped"];
+const NOT_RESPONDING: Predicates =
+    ["doesn't respond, and is assumed to hang", "don't respond, and are assumed to hang"];
+const NOT_READ: Predicates =
+    ["can't be fully queried, and is assumed to work", "can't be fully queried, and are assumed to work"];
+
+fn relevant_nodes(question: &Question, view: &ClusterView<'_>) -> Vec<Subject> {
+    // Before the migration, only the table of `status` says anything about the planned controllers.
+    let has_controllers = view.phase() != Phase::OnZookeeper || question.topic == Topic::Status;
+    let controllers = view.known_controllers.iter().filter(|_| has_controllers).copied().map(Subject::Controller);
+    let nodes = view.known_brokers.iter().copied().map(Subject::Broker).chain(controllers);
+    // `health NODE` doesn't query the other nodes.
+    let is_about_one = question.topic == Topic::Health && !question.nodes.is_empty();
+    nodes.filter(|node| !is_about_one || question.nodes.contains(&Operand::Node(*node))).collect()
+}
+
+fn about_nodes(premise: &Premise, [one, several]: Predicates, nodes: Vec<Subject>) -> Option<Assumption> {
+    let predicate = match count_nodes(&nodes) {
+        0 => return None,
+        1 => one,
+        _ => several,
+    };
+    Some(Assumption { id: premise.id, message: sentence(format!("{} {predicate}", list(&nodes))), nodes })
+}
+
+fn about_cluster(premise: &Premise, clause: String) -> Assumption {
+    Assumption { id: premise.id, nodes: Vec::new(), message: sentence(clause) }
+}
+
+/// The brokers of a dynamic quorum only know the addresses of the controllers.
+fn unnamed_controllers(view: &ClusterView<'_>) -> Option<Assumption> {
+    if !view.known_controllers.is_empty() || !view.has_controllers() {
+        return None;
+    }
+    let failed = outages(view).into_iter().filter(|it| it.is_unnamed_controller && it.life.may_have_failed());
+    let addresses: Vec<String> = failed.filter_map(|it| Some(it.endpoint?.to_string())).collect();
+    let clause = format!("no controller is reached at {}, so all are assumed to be stopped", join(&addresses));
+    (!addresses.is_empty()).then(|| about_cluster(&STOPPED, clause))
+}
+
+fn is_unread(subject: Subject, view: &ClusterView<'_>) -> bool {
+    let Ok(node) = view.node(subject) else { return view.life(subject).is_out_of_reach() };
+    let errors =
+        [node.metadata.result.as_ref().err(), node.quorum.result.as_ref().err(), node.configs.result.as_ref().err()];
+    errors.into_iter().flatten().any(|error| error.kind.is_lost())
+}
+
+/// Controllers without a leader have no log that could be hidden.
+fn unread_log(view: &ClusterView<'_>) -> Option<Assumption> {
+    let error = view.log().err()?.error;
+    let exists = !matches!(view.phase(), Phase::OnZookeeper | Phase::GoingBack) && !view.leadership().seems_lost();
+    let clause = format!("the metadata log can't be read ({}), and is assumed to show no danger", error.message);
+    (exists && is_hidden(error.kind)).then(|| about_cluster(&LOG_HARMLESS, clause))
+}
+
+fn unread_zookeeper(view: &ClusterView<'_>) -> Option<Assumption> {
+    let error = znodes(view, "/controller").err()?.error;
+    Some(about_cluster(
+        &ZOOKEEPER_WORKING,
+        format!("ZooKeeper can't be read ({}), and is assumed to work", error.message),
+    ))
+}
