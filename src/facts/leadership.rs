@@ -72,7 +72,7 @@ pub(crate) fn possible_leaders(view: &ClusterView<'_>) -> impl Iterator<Item = N
 pub const LIVE_LEADER: Signal<bool> = signal("live leader", |view, _| match view.leadership() {
     Leadership::Vacant(_) => measured(false, None),
     // What the leader knows decides whether a stage is complete.
-    Leadership::Leader(_, Witness::Brokers | Witness::Zookeeper) => {
+    Leadership::Leader(_, Witness::Brokers) => {
         unknown(ErrorKind::Unreachable, "this host can't reach the active controller", None)
     }
     _ => measured(true, view.live_leader()?.evidence("LeaderId")),

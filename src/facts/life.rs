@@ -19,13 +19,17 @@ impl ClusterView<'_> {
 
 fn decide(view: &ClusterView<'_>, node: Subject) -> Life {
     let contact = view.contact(node);
+    if let Some(life) = beside_hidden_writer(view, node).filter(|_| contact != Contact::Responds) {
+        return life;
+    }
+    // For some time, the brokers also report a leader that hangs.
     if matches!(contact, Contact::Responds | Contact::Silent) {
         return Life::without_witness(contact);
     }
     if let Some(witness) = witness_of_life(view, node) {
         return Life::Runs(witness);
     }
-    if shares_obstacle(view, node) {
+    if matches!(node, Subject::Broker(id) if advertises_like_an_alias(view, id)) {
         return Life::SeemsToRun;
     }
     let is_member = view.standing(node).is_member;
@@ -44,7 +48,7 @@ fn decide(view: &ClusterView<'_>, node: Subject) -> Life {
 }
 
 /// A firewall, or a port that isn't forwarded, refuses connections like a node that has stopped.
-fn witness_of_life(view: &ClusterView<'_>, node: Subject) -> Option<Witness> {
+pub(super) fn witness_of_life(view: &ClusterView<'_>, node: Subject) -> Option<Witness> {
     // No broker lists a fenced one, and only the metadata log has its address.
     let may_be_fenced = matches!(node, Subject::Broker(_)) && view.log().is_err();
     let may_listen = may_be_fenced || view.standing(node).is_member.is_proven();
@@ -54,7 +58,7 @@ fn witness_of_life(view: &ClusterView<'_>, node: Subject) -> Option<Witness> {
         Subject::Controller(id) if view.is_leader_hidden() && view.live_leader().ok()?.id() == id => {
             Some(Witness::Brokers)
         }
-        Subject::Controller(id) if hidden_writer(view) == Some(id) => Some(Witness::Zookeeper),
+
         _ => (may_listen && fetches_unreached(view, node)).then_some(Witness::Controllers),
     }
 }
@@ -69,11 +73,12 @@ fn witness_of_stop(view: &ClusterView<'_>, node: Subject) -> Option<Witness> {
     Some(if is_only_unlisted { Witness::Brokers } else { Witness::Controllers })
 }
 
-/// Whether this host misses the node in the same way as another one that is proven to run.
-fn shares_obstacle(view: &ClusterView<'_>, node: Subject) -> bool {
-    match node {
-        Subject::Broker(id) => advertises_like_an_alias(view, id),
-        _ => hidden_writer(view).is_some_and(|id| view.contact(Subject::Controller(id)) == view.contact(node)),
+/// A controller that writes to ZooKeeper works. If this host misses another one in the same way, the cause is the route.
+pub(super) fn beside_hidden_writer(view: &ClusterView<'_>, node: Subject) -> Option<Life> {
+    let Subject::Controller(id) = node else { return None };
+    match hidden_writer(view)? {
+        writer if writer == id => Some(Life::Runs(Witness::Zookeeper)),
+        writer => (view.contact(Subject::Controller(writer)) == view.contact(node)).then_some(Life::SeemsToRun),
     }
 }
 

@@ -1,7 +1,7 @@
 //! Nodes that can't be queried, and why.
 
 use crate::facts::identity::{node_error, unusable, wrong_id};
-use crate::facts::life::alias;
+use crate::facts::life::{alias, beside_hidden_writer, witness_of_life};
 use crate::facts::node::{Life, Witness};
 use crate::facts::subject::Subject;
 use crate::facts::values::Phase;
@@ -34,28 +34,28 @@ impl Outage {
         Self { node, kind, endpoint, error, life, alias: None, is_unnamed_controller: false, may_hang }
     }
 
-    /// Adds what the cluster knows. If the node has failed after its first response, that knowledge is older than the error.
+    /// Adds what the rest of the cluster knows about the node.
     fn seen_by_cluster(mut self, view: &ClusterView<'_>) -> Self {
-        let Some(node) = self.node.filter(|node| view.node(*node).is_err()) else { return self };
-        self.life = view.life(node);
-        if let Subject::Broker(id) = node {
-            self.alias = alias(view, id).cloned();
+        let Some(node) = self.node else { return self };
+        let beside_writer = beside_hidden_writer(view, node);
+        match (view.contact(node), node) {
+            // The node has failed after its first response, so that response is no witness.
+            (Contact::Responds, Subject::Broker(_)) => {}
+            (Contact::Responds, _) => {
+                self.life = beside_writer.or(witness_of_life(view, node).map(Life::Runs)).unwrap_or(self.life)
+            }
+            (_, Subject::Broker(id)) => (self.life, self.alias) = (view.life(node), alias(view, id).cloned()),
+            _ => self.life = view.life(node),
         }
+        let contradiction = match self.life {
+            _ if !self.contact().is_network_failure() || self.responds_as_broker() => return self,
+            _ if beside_writer.is_some() => ", but a controller writes to ZooKeeper",
+            Life::Runs(Witness::Brokers) => ", but the brokers follow it",
+            Life::Runs(_) | Life::SeemsToRun if self.contact() == Contact::Refused => " for this host",
+            _ => return self,
+        };
         // The advice for the original error would be to start the node.
-        if let Some(contradiction) = self.contradiction() {
-            self.error = Error::new(ErrorKind::Unreachable, format!("{}{contradiction}", self.error.message));
-        }
-        self
-    }
-
-    fn contradiction(&self) -> Option<&'static str> {
-        match self.life {
-            _ if !self.contact().is_network_failure() || self.responds_as_broker() => None,
-            Life::Runs(Witness::Brokers) => Some(", but the brokers follow it"),
-            Life::Runs(Witness::Zookeeper) => Some(", but it writes to ZooKeeper"),
-            Life::Runs(_) | Life::SeemsToRun if self.contact() == Contact::Refused => Some(" for this host"),
-            _ => None,
-        }
+        Self { error: Error::new(ErrorKind::Unreachable, format!("{}{contradiction}", self.error.message)), ..self }
     }
 
     pub(crate) fn contact(&self) -> Contact {

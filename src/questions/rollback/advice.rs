@@ -82,8 +82,11 @@ pub(super) fn other_actions(query: &GateQuery<'_>, refusal: Refusal<'_>) -> Vec<
     if let (None, [wait @ Action { kind: RemedyKind::Wait, .. }]) = (&start, repairs.as_slice()) {
         return around_needed_brokers(query, wait.clone());
     }
-    let after_zookeeper = repairs.iter().take_while(|action| action.kind == RemedyKind::StartZookeeper).count();
-    repairs.splice(after_zookeeper..after_zookeeper, start);
+    let urgent = repairs
+        .iter()
+        .take_while(|action| matches!(action.kind, RemedyKind::StartZookeeper | RemedyKind::UrgentRestart))
+        .count();
+    repairs.splice(urgent..urgent, start);
     let by_hand = read_zookeeper_by_hand(view).filter(|_| verdict == Verdict::Unknown);
     repairs.splice(0..0, by_hand.or_else(|| name_zookeeper(view).filter(|_| verdict != Verdict::Blocked)));
     repairs
