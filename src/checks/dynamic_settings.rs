@@ -8,10 +8,11 @@ use crate::checks::remedies::{Pace, Remedy};
 use crate::checks::scope::Scope::{ExpectedBrokers, Nodes};
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
 use crate::facts::subject::{Subject, join, list};
+use crate::facts::truth::Truth;
 use crate::facts::view::ClusterView;
 use crate::facts::{SignalResult, measured};
-use crate::probe::snapshot::{Role, Waiver};
-use crate::signals::dynamic_settings::{DROPPED_SETTINGS, MISSING_LINES, missing_lines, role};
+use crate::probe::snapshot::Waiver;
+use crate::signals::dynamic_settings::{DROPPED_SETTINGS, MISSING_LINES, is_kraft_broker, missing_lines};
 
 pub(crate) const DYNAMIC_SETTINGS_APPLIED: Check = check(Definition {
     id: "dynamic-settings-applied",
@@ -104,20 +105,20 @@ static SETTINGS_REPORTED: Condition = applies("to brokers that respond", reports
 
 /// A ZooKeeper broker loads its dynamic settings before it starts any thread.
 static RUNS_KRAFT: Condition =
-    applies("to KRaft brokers that respond", |view, node| reports_as(Role::KraftBroker, view, node));
+    applies("to KRaft brokers that respond", |view, node| reports_if(is_kraft_broker(view, node), view, node));
 
 static USES_ZOOKEEPER: Condition =
-    applies("to ZooKeeper brokers that respond", |view, node| reports_as(Role::ZookeeperBroker, view, node));
+    applies("to ZooKeeper brokers that respond", |view, node| reports_if(!is_kraft_broker(view, node), view, node));
 
-fn reports_as(expected: Role, view: &ClusterView<'_>, node: Subject) -> SignalResult<bool> {
+fn reports_if(has_mode: Truth, view: &ClusterView<'_>, node: Subject) -> SignalResult<bool> {
     match node.id() {
-        Some(id) if role(view, node) == Some(expected) => reports_configuration(view, Subject::Broker(id)),
+        Some(id) if has_mode.is_proven() => reports_configuration(view, Subject::Broker(id)),
         _ => measured(false, None),
     }
 }
 
 fn are_causes_known(view: &ClusterView<'_>) -> bool {
     let has_dropped = |node: &Subject| DROPPED_SETTINGS.satisfies(view, *node, |dropped| dropped.value > 0).is_proven();
-    let has_cause = |node| role(view, node) == Some(Role::KraftBroker) && !missing_lines(view, node).is_empty();
+    let has_cause = |node| is_kraft_broker(view, node).is_proven() && !missing_lines(view, node).is_empty();
     ExpectedBrokers.resolve(view).into_iter().filter(has_dropped).all(has_cause)
 }

@@ -2,11 +2,12 @@
 
 use crate::facts::cluster::cluster_ids;
 use crate::facts::migration_state::state_is_exact;
+use crate::facts::mode::reports_kraft;
 use crate::facts::outages::outages;
 use crate::facts::subject::{Subject, join, list};
 use crate::facts::values::Phase;
 use crate::facts::view::ClusterView;
-use crate::probe::snapshot::{Error, ErrorKind, Gauge, MetricsPage, Node, Role};
+use crate::probe::snapshot::{Error, ErrorKind, Gauge, MetricsPage, Node};
 use crate::report::text::sentence;
 use crate::report::{NodeLatency, Problem, Warning};
 
@@ -18,7 +19,7 @@ pub(crate) fn request_warnings(problems: &[Problem], view: &ClusterView<'_>) -> 
     for (subject, node) in view.nodes().filter(|(_, node)| node.responds()) {
         // A broker only forwards this request, so it isn't the one that is silent.
         let awaits_leader = |error: &&Error| {
-            node.role() == Some(Role::KraftBroker) && error.kind.is_timeout() && view.leadership().seems_lost()
+            reports_kraft(node).is_proven() && error.kind.is_timeout() && view.leadership().seems_lost()
         };
         let common_errors = [
             node.metadata.result.as_ref().err(),

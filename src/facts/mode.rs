@@ -36,6 +36,10 @@ pub(super) fn reported_mode(node: &Node) -> KnownMode {
     }
 }
 
+pub(crate) fn reports_kraft(broker: &Node) -> Truth {
+    reported_mode(broker).is(BrokerMode::Kraft)
+}
+
 fn mode_in_log(view: &ClusterView<'_>, id: NodeId) -> KnownMode {
     let Ok(log) = view.log() else { return KnownMode::Unknown };
     let Some(registration) = log.broker(id) else { return KnownMode::Unknown };

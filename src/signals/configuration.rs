@@ -1,10 +1,11 @@
 //! Signals from the configuration of the nodes, for steps that Kafka would refuse.
 
 use crate::facts::evidence::Evidence;
+use crate::facts::mode::reports_kraft;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::facts::{Known, Measurement, Signal, Unavailable, measured, read_response, signal, unavailable, unknown};
-use crate::probe::snapshot::{Configs, Error, ErrorKind, Node, NodeId, Role, UpgradeResponses};
+use crate::probe::snapshot::{Configs, Error, ErrorKind, Node, NodeId, UpgradeResponses};
 use crate::probe::upgrade::MIN_ISR;
 use crate::signals::quorum::VOTERS;
 
@@ -17,7 +18,7 @@ pub const KNOWS_VOTERS: Signal<bool> = signal("controller.quorum.voters in a sta
 
 /// The configuration of any broker that uses ZooKeeper.
 pub(crate) fn broker_configs<'a>(view: &ClusterView<'a>) -> Known<&'a Configs> {
-    let on_zookeeper = |node: &&Node| node.role() == Some(Role::ZookeeperBroker);
+    let on_zookeeper = |node: &&Node| reports_kraft(node).is_ruled_out();
     let mut errors = Vec::new();
     for node in view.brokers().filter(on_zookeeper) {
         match &node.configs.result {

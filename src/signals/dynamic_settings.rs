@@ -2,11 +2,13 @@
 
 use crate::facts::evidence::Evidence;
 use crate::facts::subject::Subject;
+use crate::facts::truth::Truth;
+use crate::facts::values::BrokerMode;
 use crate::facts::view::ClusterView;
 use crate::facts::{Known, Measurement, Signal, node_id, signal};
 use crate::kafka::dynamic_settings::{CLEANER_ENABLE, CLEANER_THREADS, DynamicSetting};
 use crate::kafka::server_properties::settings::without_listener;
-use crate::probe::snapshot::{Configs, Role, Waiver};
+use crate::probe::snapshot::{Configs, Waiver};
 use crate::signals::configuration::configs;
 use crate::signals::server_file::NextFile;
 
@@ -46,7 +48,7 @@ pub(crate) fn missing_lines<'a>(view: &ClusterView<'a>, node: Subject) -> Vec<(&
             return Some(setting.value.clone());
         }
         // A KRaft broker has already accepted the listeners that it uses.
-        if setting.changes_listeners() && (role(view, node) != Some(Role::KraftBroker) || !setting.is_applied()) {
+        if setting.changes_listeners() && (!is_kraft_broker(view, node).is_proven() || !setting.is_applied()) {
             return Some(setting.value.clone());
         }
         setting.threads_for_file().map(|threads| threads.to_string())
@@ -67,9 +69,9 @@ fn at_next_start(view: &ClusterView<'_>, node: Subject, setting: &DynamicSetting
     }
 }
 
-/// The role of the broker in this process, if it responds. A combined node can be named as a controller.
-pub(crate) fn role(view: &ClusterView<'_>, node: Subject) -> Option<Role> {
-    view.broker(node.id()?).ok().map(|(_, role)| role)
+/// A combined node counts under both its names.
+pub(crate) fn is_kraft_broker(view: &ClusterView<'_>, node: Subject) -> Truth {
+    node.id().map_or(Truth::Unknown, |id| view.mode(id).is(BrokerMode::Kraft))
 }
 
 fn broker_configs<'a>(view: &ClusterView<'a>, node: Subject) -> Known<(&'a Configs, Evidence)> {

@@ -5,28 +5,29 @@ use std::collections::BTreeMap;
 use crate::facts::brokers::zookeeper_controller;
 use crate::facts::cluster::is_one_cluster;
 use crate::facts::migration_state::is_migrated;
+use crate::facts::mode::{is_on_zookeeper, reports_kraft};
 use crate::facts::subject::Subject;
 use crate::facts::values::Phase;
 use crate::facts::view::{ClusterView, earlier};
 use crate::facts::{
     Known, Measurement, Signal, SignalResult, Unavailable, broker_id, measured, read_response, signal, unknown,
 };
-use crate::probe::snapshot::{ErrorKind, LeaderEpochs, NodeId, Role};
+use crate::probe::snapshot::{ErrorKind, LeaderEpochs, NodeId};
 use crate::signals::deltas::{APPLIED_LATE_MAX, METADATA_LAG};
 
 /// A change reaches the brokers at slightly different times. So a broker must differ in two probes, and learn nothing
 /// in between.
 pub const MISSES_UPDATES: Signal<bool> = signal("missed updates of the metadata", |view, subject| {
     let id = broker_id(subject)?;
-    let (node, role) = view.broker(id)?;
+    let (node, _) = view.broker(id)?;
     // After a rollback, brokers that haven't restarted yet still know the topics that ZooKeeper never got.
-    if role != Role::ZookeeperBroker || view.phase() == Phase::GoingBack {
+    if reports_kraft(node).may_be() || view.phase() == Phase::GoingBack {
         return unknown(ErrorKind::NotAsked, "only ZooKeeper brokers are compared, and not during a rollback", None);
     }
     let (own, evidence) = read_response(node, &node.leader_epochs, "Metadata", "LeaderEpoch")?;
     let Some(difference) = difference(view, *own) else { return measured(false, evidence) };
     let earlier = earlier(view)?;
-    let was_the_same = epochs(earlier, id).is_some_and(|(before, _)| before == *own);
+    let was_the_same = epochs(earlier, id) == Some(*own);
     let is_stuck = was_the_same && self::difference(earlier, *own).is_some();
     Ok(Measurement::new(is_stuck, evidence).with_examples(is_stuck.then_some(difference)))
 });
@@ -110,14 +111,14 @@ fn difference(view: &ClusterView<'_>, own: LeaderEpochs) -> Option<String> {
 /// The broker with the current metadata: a KRaft broker that follows the log, or the ZooKeeper controller. Otherwise,
 /// the majority decides.
 fn current(view: &ClusterView<'_>) -> Option<(NodeId, LeaderEpochs)> {
-    let all: BTreeMap<NodeId, (LeaderEpochs, Role)> =
+    let all: BTreeMap<NodeId, LeaderEpochs> =
         view.known_brokers.iter().filter_map(|id| Some((*id, epochs(view, *id)?))).collect();
     let follows_log = all.keys().copied().find(|id| lag(view, *id).is_some_and(|lag| lag <= APPLIED_LATE_MAX));
-    let on_zookeeper = all.iter().filter(|(_, (_, role))| *role == Role::ZookeeperBroker);
+    let on_zookeeper = all.iter().filter(|(id, _)| is_on_zookeeper(view, **id).is_proven());
     let id = follows_log
         .or_else(|| acting_controller(view))
-        .or_else(|| most_common(on_zookeeper.map(|(id, (epochs, _))| (*id, *epochs))))?;
-    Some((id, all.get(&id)?.0))
+        .or_else(|| most_common(on_zookeeper.map(|(id, epochs)| (*id, *epochs))))?;
+    Some((id, *all.get(&id)?))
 }
 
 /// A broker with old metadata can name a former controller, so the named broker must agree.
@@ -145,7 +146,6 @@ fn most_common(brokers: impl Iterator<Item = (NodeId, LeaderEpochs)>) -> Option<
     groups.into_values().max_by_key(Vec::len)?.first().copied()
 }
 
-fn epochs(view: &ClusterView<'_>, id: NodeId) -> Option<(LeaderEpochs, Role)> {
-    let (node, role) = view.broker(id).ok()?;
-    Some((*node.leader_epochs.result.as_ref().ok()?, role))
+fn epochs(view: &ClusterView<'_>, id: NodeId) -> Option<LeaderEpochs> {
+    view.broker(id).ok()?.0.leader_epochs.result.as_ref().ok().copied()
 }

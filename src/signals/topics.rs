@@ -8,7 +8,7 @@ use std::sync::Arc;
 use crate::facts::brokers::any_on_zookeeper;
 use crate::facts::evidence::Evidence;
 use crate::facts::migration_state::migration_state;
-use crate::facts::mode::{all_without_flag, uses_plain_zookeeper};
+use crate::facts::mode::{all_without_flag, reports_kraft, uses_plain_zookeeper};
 use crate::facts::subject::{Subject, list};
 use crate::facts::truth::{all, not};
 use crate::facts::unlisted::rule_out_unlisted_brokers;
@@ -19,7 +19,7 @@ use crate::facts::{
     EXAMPLES_MAX, Known, Measurement, Signal, SignalResult, Unavailable, broker_id, is_hidden, measured, read_response,
     response_evidence, signal, unavailable, unknown,
 };
-use crate::probe::snapshot::{Error, ErrorKind, Gauge, Node, NodeId, NodeKind, Partition, Reassignment, Role, Topics};
+use crate::probe::snapshot::{Error, ErrorKind, Gauge, Node, NodeId, NodeKind, Partition, Reassignment, Topics};
 
 pub const REASSIGNMENTS: Signal<u64> = signal("number of partitions being reassigned", |view, _| reassignments(view));
 
@@ -29,9 +29,8 @@ pub const TOPIC_COUNT: Signal<u64> = signal("GlobalTopicCount", |view, _| topic_
 /// A KRaft broker registers before it opens its port. It keeps its topics in memory, and ignores a leader with a lower epoch.
 pub const TOPICS_ONLY_ON_BROKERS: Signal<u64> = signal("topics that only the brokers have", |view, _| {
     let leader = view.live_leader()?;
-    let is_detached = |node: &Node| {
-        node.role() == Some(Role::KraftBroker) && node.own_id().is_some_and(|id| !leader.is_followed_by(id))
-    };
+    let is_detached =
+        |node: &Node| reports_kraft(node).is_proven() && node.own_id().is_some_and(|id| !leader.is_followed_by(id));
     let detached = reported_topics(view).0.into_iter().filter(|(node, _)| is_detached(node));
     let Some(topics) = detached.map(|(_, topics)| topics.topics).max() else {
         return measured(0, leader.evidence("Observers"));

@@ -4,9 +4,10 @@ use serde_json::{Value, json};
 
 use crate::checks::remedies::tool_command::{Target, Tool, ToolCommand};
 use crate::facts::cluster::cluster_ids;
+use crate::facts::mode::reports_kraft;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
-use crate::probe::snapshot::{Node, NodeId, Role};
+use crate::probe::snapshot::{Node, NodeId};
 use crate::probe::upgrade::MIN_ISR;
 use crate::signals::configuration::{min_isr_change, replaced_min_isr};
 
@@ -18,7 +19,7 @@ pub(crate) fn bootstrap_server(view: &ClusterView<'_>) -> Target {
 /// For a command about what only KRaft has. Any broker, if none runs KRaft.
 pub(crate) fn kraft_bootstrap_server(view: &ClusterView<'_>) -> Target {
     let brokers = view.index.brokers.values().flatten().copied();
-    let on_kraft = brokers.clone().filter(|node| node.role() == Some(Role::KraftBroker));
+    let on_kraft = brokers.clone().filter(|node| reports_kraft(node).is_proven());
     first_responding(on_kraft.chain(brokers))
 }
 

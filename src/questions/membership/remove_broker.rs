@@ -19,19 +19,19 @@ use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
 use crate::engine::advice::gate::actions_while_closed;
 use crate::engine::gate::{Gate, GateQuery, Parameter, Refusal, Steps};
 use crate::facts::control::any_broker_uses_quorum;
-use crate::facts::mode::uses_plain_zookeeper;
+use crate::facts::mode::{is_on_zookeeper, uses_plain_zookeeper};
 use crate::facts::roles::roles;
 use crate::facts::subject::{Subject, list};
-use crate::facts::truth::{all, any, not};
+use crate::facts::truth::{Truth, all, any, not};
 use crate::facts::values::Phase;
 use crate::facts::view::ClusterView;
 use crate::facts::{Measurement, Signal, SignalResult, broker_id, measured, signal, unknown};
-use crate::probe::snapshot::{ErrorKind, NodeId, Role};
+use crate::probe::snapshot::{ErrorKind, NodeId};
 use crate::questions::membership::removal::{
     CAN_CHANGE, DEAD_NODES_MAY_LEAVE, LEFT_QUORUM, NO_ONLY_REPLICA, NOT_THE_ONLY_VOTER, REMOVE_VOTER, STOPS_FIRST,
     is_one_of_two_voters,
 };
-use crate::questions::membership::remove_broker::commands::{move_replicas, other_brokers, remove_own_throttle};
+use crate::questions::membership::remove_broker::commands::{move_replicas, other_kraft_broker, remove_own_throttle};
 use crate::questions::membership::remove_broker::notices::NOTICES;
 use crate::questions::membership::remove_broker::plan::{
     Outcome, cordoned_brokers, is_reassigning, plan, remaining_brokers,
@@ -252,8 +252,9 @@ fn is_registered_in_kraft(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bo
 /// migration waits for it.
 const IS_UNREGISTERING_POSSIBLE: Signal<bool> = signal("brokers that accept UnregisterBroker", |view, subject| {
     let id = broker_id(subject)?;
-    let has_other = |role| other_brokers(view, id, role).next().is_some();
-    let is_accepted = has_other(Role::KraftBroker) && (view.broker(id).is_err() || !has_other(Role::ZookeeperBroker));
+
+    let is_accepted = other_kraft_broker(view, id).is_some()
+        && (view.broker(id).is_err() || !other_uses_zookeeper(view, id).is_proven());
     any([measured(is_accepted || view.phase().is_without_zookeeper(), None), not(is_registered_in_kraft(view, id))])
 });
 
@@ -306,7 +307,7 @@ const UNREGISTER: Remedy =
 
 fn repeat_on_zookeeper(view: &ClusterView<'_>, nodes: &[Subject]) -> Vec<Caution> {
     let mut ids = nodes.iter().filter_map(|node| node.id());
-    let has_zookeeper_broker = ids.any(|id| other_brokers(view, id, Role::ZookeeperBroker).next().is_some());
+    let has_zookeeper_broker = ids.any(|id| other_uses_zookeeper(view, id).is_proven());
     let template = "Repeat the command until it succeeds, because the tool can pick a broker that uses ZooKeeper.";
     Vec::from_iter(has_zookeeper_broker.then(|| Caution::new("repeat-command", template)))
 }
@@ -351,4 +352,8 @@ fn reassignment(view: &ClusterView<'_>, node: Subject) -> (Vec<ToolCommand>, Vec
             (Vec::new(), vec![caution.with("reason", failure.error.message)])
         }
     }
+}
+
+fn other_uses_zookeeper(view: &ClusterView<'_>, id: NodeId) -> Truth {
+    Truth::any(view.known_brokers.iter().filter(|other| **other != id).map(|other| is_on_zookeeper(view, *other)))
 }

@@ -10,10 +10,11 @@ use crate::checks::remedies::commands::{alter, other_bootstrap_server, reassign}
 use crate::checks::remedies::tool_command::{Target, Tool, ToolCommand};
 use crate::facts::releases::metadata_version;
 use crate::facts::subject::Subject;
+use crate::facts::values::BrokerMode;
 use crate::facts::view::ClusterView;
 use crate::kafka::releases::metadata_version::level;
 use crate::probe::node::CORDONED_LOG_DIRS;
-use crate::probe::snapshot::{NodeId, Role};
+use crate::probe::snapshot::NodeId;
 use crate::questions::membership::remove_broker::plan::{Move, Plan, cordon};
 use crate::signals::disks::Size;
 use crate::signals::throttles::Throttles;
@@ -113,7 +114,7 @@ pub(super) fn unregister(view: &ClusterView<'_>, broker: Subject) -> Vec<ToolCom
     let mut others = view.voters.iter().filter(|other| **other != id).filter_map(|other| view.controller(*other).ok());
     let controller = Target::Controller(others.next().map(|node| node.endpoint.clone()));
     let uncordon = alter_broker(controller, id).args(["--delete-config", CORDONED_LOG_DIRS]);
-    let server = match other_brokers(view, id, Role::KraftBroker).find_map(|other| view.broker(other).ok()) {
+    let server = match other_kraft_broker(view, id).and_then(|other| view.broker(other).ok()) {
         Some((node, _)) => Target::Broker(Some(node.endpoint.clone())),
         None => other_bootstrap_server(view, id),
     };
@@ -121,7 +122,6 @@ pub(super) fn unregister(view: &ClusterView<'_>, broker: Subject) -> Vec<ToolCom
     may_be_cordoned.then_some(uncordon).into_iter().chain([unregister]).collect()
 }
 
-pub(super) fn other_brokers(view: &ClusterView<'_>, id: NodeId, role: Role) -> impl Iterator<Item = NodeId> {
-    let has_role = move |other: &NodeId| *other != id && view.broker(*other).is_ok_and(|(_, own)| own == role);
-    view.known_brokers.iter().copied().filter(has_role)
+pub(super) fn other_kraft_broker(view: &ClusterView<'_>, id: NodeId) -> Option<NodeId> {
+    view.known_brokers.iter().copied().find(|other| *other != id && view.mode(*other).is(BrokerMode::Kraft).is_proven())
 }
