@@ -19,15 +19,12 @@ impl ClusterView<'_> {
 
 fn decide(view: &ClusterView<'_>, node: Subject) -> Life {
     let contact = view.contact(node);
-    if let Some(life) = beside_hidden_writer(view, node).filter(|_| contact != Contact::Responds) {
-        return life;
-    }
-    // For some time, the brokers also report a leader that hangs.
+    // A leader that hangs can still write to ZooKeeper, and the brokers report it for some time.
     if matches!(contact, Contact::Responds | Contact::Silent) {
         return Life::without_witness(contact);
     }
-    if let Some(witness) = witness_of_life(view, node) {
-        return Life::Runs(witness);
+    if let Some(life) = beside_hidden_writer(view, node).or_else(|| witness_of_life(view, node).map(Life::Runs)) {
+        return life;
     }
     if matches!(node, Subject::Broker(id) if advertises_like_an_alias(view, id)) {
         return Life::SeemsToRun;

@@ -64,7 +64,7 @@ pub enum Life {
     Runs(Witness),
     /// The cluster counts on the node. That lasts for some seconds after a failure.
     SeemsToRun,
-    /// The node accepts connections, but doesn't respond to this host.
+    /// The address accepts connections, but doesn't respond to this host. A proxy for a stopped node can do that too.
     Hangs,
     /// Only this host or only the cluster reports that the node is gone. An answer that relies on this states it.
     SeemsStopped,
@@ -86,9 +86,9 @@ impl Life {
 
     pub fn is_stopped(self) -> Truth {
         match self {
-            Self::Runs(_) | Self::Hangs => Truth::False,
+            Self::Runs(_) => Truth::False,
             Self::Stopped(_) => Truth::True,
-            Self::SeemsToRun | Self::SeemsStopped | Self::Unknown(_) => Truth::Unknown,
+            Self::SeemsToRun | Self::Hangs | Self::SeemsStopped | Self::Unknown(_) => Truth::Unknown,
         }
     }
 

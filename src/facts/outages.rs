@@ -48,6 +48,7 @@ impl Outage {
             _ => self.life = view.life(node),
         }
         let contradiction = match self.life {
+            Life::Hangs => return self,
             _ if !self.contact().is_network_failure() || self.responds_as_broker() => return self,
             _ if beside_writer.is_some() => ", but a controller writes to ZooKeeper",
             Life::Runs(Witness::Brokers) => ", but the brokers follow it",

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use crate::facts::course::Leadership;
 use crate::facts::leader::Leader;
 use crate::facts::leadership::{knows_no_leader, possible_leaders};
+use crate::facts::node::Life;
 use crate::facts::standing::{is_shutting_down, is_useless};
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
@@ -38,11 +39,20 @@ pub(super) fn majority_is_lost(view: &ClusterView<'_>, id: NodeId) -> SignalResu
     match view.live_leader() {
         Ok(leader) => with_leader(view, leader, id, &stopping),
         Err(_) if matches!(view.leadership(), Leadership::Vacant(_)) => without_leader(view, id, &stopping),
+        Err(_) if is_replaceable_leader(view, id, &stopping) => measured(false, None),
         // A controller that responds and knows no leader belongs to no majority.
         Err(_) if knows_no_leader(view, id).is_proven() => measured(false, None),
         Err(_) if has_failed(view, id) && has_no_majority_to_lose(view, id) => measured(false, None),
         Err(failure) => Err(failure),
     }
+}
+
+/// The restart of a leader that hangs is the cure, if the other controllers can elect a new one.
+fn is_replaceable_leader(view: &ClusterView<'_>, id: NodeId, stopping: &BTreeSet<NodeId>) -> bool {
+    let others = view.known_controllers.difference(stopping).filter(|other| view.controller(**other).is_ok());
+    matches!(view.leadership(), Leadership::Leader(leader, _) if leader == id)
+        && view.life(Subject::Controller(id)) == Life::Hangs
+        && (is_majority(others.count(), view.known_controllers.len()) || is_only_voter_of_brokers(view, id))
 }
 
 fn has_failed(view: &ClusterView<'_>, controller: NodeId) -> bool {
