@@ -12,6 +12,7 @@ use crate::probe::snapshot::{Endpoint, ErrorKind, NodeId};
 use crate::questions::upgrade::clients::{ClientVerdict, OldClients, OldRequests, Sender};
 use crate::report::action::Action;
 use crate::report::text::format_age;
+use crate::report::text::sentence;
 
 /// The topic for `kraft-check explain`, and the id of the action.
 pub const OLD_CLIENTS: &str = "old-clients";
@@ -19,18 +20,19 @@ pub const OLD_CLIENTS: &str = "old-clients";
 /// Sarama before 1.41 commits offsets in version 1, whatever its configuration says.
 const SARAMA: &str = "Go programs must replace github.com/Shopify/sarama by github.com/IBM/sarama 1.41 or later.";
 
-pub fn summary(clients: &OldClients) -> String {
+pub(super) fn describe_found(clients: &OldClients) -> String {
     let OldClients { target, requests, .. } = clients;
+    let count = clients.count();
+    let plural = if count == 1 { "" } else { "s" };
+    let will = if requests.iter().all(|old| old.none_since.is_some()) { "might" } else { "will" };
+    let (senders, brokers) = (senders(requests), names(clients.brokers()));
+    format!("some {senders} {will} stop working on Kafka {target}: {brokers} received {count} old request{plural}")
+}
+
+pub fn summary(clients: &OldClients) -> String {
+    let target = clients.target;
     match clients.answer() {
-        ClientVerdict::Found => {
-            let count = clients.count();
-            let plural = if count == 1 { "" } else { "s" };
-            let will = if requests.iter().all(|old| old.none_since.is_some()) { "might" } else { "will" };
-            let (senders, brokers) = (senders(requests), names(clients.brokers()));
-            format!(
-                "Some {senders} {will} stop working on Kafka {target}: {brokers} received {count} old request{plural}."
-            )
-        }
+        ClientVerdict::Found => sentence(describe_found(clients)),
         ClientVerdict::NoneFound => {
             let time = clients.shortest().map(|(_, time)| format_age(time)).unwrap_or_default();
             format!("Kafka {target} supports all client requests of the last {time}.")

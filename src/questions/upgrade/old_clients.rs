@@ -38,7 +38,8 @@ pub(crate) fn old_clients(query: &GateQuery<'_>, verdict: Verdict) -> Addendum {
 fn objection(clients: &OldClients) -> Option<Objection> {
     let action = client_advice::action(clients)?;
     if clients.answer() == ClientVerdict::Found {
-        let found = finding(OLD_CLIENTS, FindingStatus::Blocked, Subject::Cluster, client_advice::summary(clients));
+        let found =
+            finding(OLD_CLIENTS, FindingStatus::Blocked, Subject::Cluster, client_advice::describe_found(clients));
         return Some(Objection::new(found, Severity::Critical, action, Weight::Equal));
     }
     let (id, error) = clients.lost_metrics()?;
