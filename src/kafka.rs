@@ -4,6 +4,7 @@ pub mod client_properties;
 mod cluster_action;
 pub mod connection;
 pub mod content;
+pub mod dial;
 pub mod dns;
 pub mod dynamic_settings;
 pub mod endpoint;

@@ -8,7 +8,6 @@ use std::time::{Duration, UNIX_EPOCH};
 use rustls::pki_types::UnixTime;
 use rustls::{AlertDescription, CertificateError, InvalidMessage};
 
-use crate::kafka::security::Security;
 use crate::kafka::security::verifier::{ShortKey, UntrustedIssuer};
 use crate::kafka::{Error, ErrorKind};
 
@@ -32,20 +31,6 @@ pub(crate) fn from_io_error(error: &io::Error) -> Error {
 /// The peer closed the connection during the handshake, without a TLS alert.
 pub(crate) fn not_tls() -> Error {
     Error::new(ErrorKind::TlsNotSpoken, "the port doesn't seem to speak TLS, but kraft-check connects with TLS")
-}
-
-/// Adds whether we sent a certificate, because the peer's alert doesn't always make that clear.
-pub(crate) fn with_client_cert_hint(error: Error, security: &Security) -> Error {
-    if error.kind != ErrorKind::TlsClientRefused {
-        return error;
-    }
-    let has_certificate = security.tls.as_ref().is_some_and(|tls| tls.client_auth_cert_resolver.has_certs());
-    let reason = if has_certificate {
-        "the server rejected our certificate"
-    } else {
-        "the server requires a client certificate, but no keystore is configured"
-    };
-    Error { message: format!("{reason} ({})", error.message).into(), ..error }
 }
 
 /// Finds the rustls error at any depth. reqwest wraps it several times.

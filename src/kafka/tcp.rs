@@ -8,20 +8,18 @@ use std::time::Duration;
 use rustls::pki_types::ServerName;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
-use tokio::task::JoinSet;
-use tokio::time::{timeout, timeout_at};
+use tokio::time::timeout_at;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
 use crate::kafka::connection::Limits;
+use crate::kafka::dial::connect_any;
 use crate::kafka::dns::resolve;
-use crate::kafka::io_errors::{from_io_error, not_tls, with_client_cert_hint};
+use crate::kafka::io_errors::{from_io_error, not_tls};
 use crate::kafka::read_tracker::ReadTracker;
 use crate::kafka::security::Security;
 use crate::kafka::security::expiry::Expiry;
 use crate::kafka::{Endpoint, Error, ErrorKind};
-
-const NEXT_ADDRESS_AFTER: Duration = Duration::from_millis(250);
 
 pub trait Stream: AsyncRead + AsyncWrite + Unpin + Send {
     fn peer(&self) -> Option<SocketAddr>;
@@ -83,32 +81,6 @@ pub(crate) async fn connect_within(
     timeout_at(limits.request_deadline(), connect_any(addresses)).await.map_err(|_| limits.no_connection())?
 }
 
-/// Returns the first connection. The next address gets its turn when an attempt fails or takes long (RFC 8305).
-pub async fn connect_any(addresses: Vec<SocketAddr>) -> Result<TcpStream, Error> {
-    if let [only] = *addresses {
-        return connect_to(only).await;
-    }
-    let (mut waiting, mut attempts) = (addresses.into_iter(), JoinSet::new());
-    let mut failure = Error::new(ErrorKind::UnknownHost, "unknown host");
-    loop {
-        if let Some(address) = waiting.next() {
-            attempts.spawn(connect_to(address));
-        }
-        match timeout(NEXT_ADDRESS_AFTER, attempts.join_next()).await {
-            Ok(Some(Ok(Ok(tcp)))) => return Ok(tcp),
-            // A refusal says more than a missing route for IPv6.
-            Ok(Some(Ok(Err(error)))) if failure.kind != ErrorKind::Refused => failure = error,
-            Ok(None) => return Err(failure),
-            Ok(Some(_)) | Err(_) => {}
-        }
-    }
-}
-
-async fn connect_to(address: SocketAddr) -> Result<TcpStream, Error> {
-    let tcp = TcpStream::connect(address).await;
-    tcp.and_then(|tcp| tcp.set_nodelay(true).map(|()| tcp)).map_err(|error| from_io_error(&error))
-}
-
 /// Whether the name or address is one of this host. `None` if the resolver fails.
 pub(crate) async fn is_own_host(host: &str) -> Option<bool> {
     /// Any port would do.
@@ -123,4 +95,18 @@ pub(crate) async fn is_own_host(host: &str) -> Option<bool> {
 /// and sends nothing.
 fn is_own_address(address: SocketAddr) -> bool {
     UdpSocket::bind((address.ip(), 0)).and_then(|socket| socket.connect(address)).is_ok()
+}
+
+/// Adds whether we sent a certificate, because the peer's alert doesn't always make that clear.
+pub(crate) fn with_client_cert_hint(error: Error, security: &Security) -> Error {
+    if error.kind != ErrorKind::TlsClientRefused {
+        return error;
+    }
+    let has_certificate = security.tls.as_ref().is_some_and(|tls| tls.client_auth_cert_resolver.has_certs());
+    let reason = if has_certificate {
+        "the server rejected our certificate"
+    } else {
+        "the server requires a client certificate, but no keystore is configured"
+    };
+    Error { message: format!("{reason} ({})", error.message).into(), ..error }
 }

@@ -9,9 +9,9 @@ use tokio::time::{Instant, interval_at, timeout};
 
 use crate::kafka::connection::{ByteStream, Connection};
 use crate::kafka::dynamic_settings::{CLEANER_ENABLE, LISTENERS, RETENTION, THREAD_COUNTS};
-use crate::kafka::io_errors::with_client_cert_hint;
 use crate::kafka::protocol::LastBrokers;
 use crate::kafka::releases::changed_settings;
+use crate::kafka::tcp::with_client_cert_hint;
 use crate::probe::controller_settings::CONTROLLER_SETTINGS;
 use crate::probe::internal_topics::{self, INTERNAL_TOPICS};
 use crate::probe::network::Network;

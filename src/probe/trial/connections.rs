@@ -8,7 +8,6 @@ use tokio::task::JoinSet;
 use tokio::time::timeout_at;
 
 use crate::kafka::connection::{Connection, Limits};
-use crate::kafka::io_errors::with_client_cert_hint;
 use crate::kafka::model::controller;
 use crate::kafka::security::{Login, Security};
 use crate::kafka::server_properties::ServerProperties;
@@ -17,6 +16,7 @@ use crate::kafka::server_properties::settings::{
     BROKER_MECHANISM, CONTROLLER_MECHANISM, Settings, ZOOKEEPER, ZOOKEEPER_TLS,
 };
 use crate::kafka::tcp;
+use crate::kafka::tcp::with_client_cert_hint;
 use crate::probe::certificates::address;
 use crate::probe::snapshot::trial::{Attempt, Outcome, Peer};
 use crate::probe::snapshot::{Endpoint, Error, ErrorKind, NodeId, Role};

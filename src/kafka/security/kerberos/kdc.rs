@@ -11,12 +11,12 @@ use tokio::net::UdpSocket;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout, timeout_at};
 
+use crate::kafka::dial::connect_any;
 use crate::kafka::dns::{ResolvConf, resolve, services};
 use crate::kafka::io_errors::from_io_error;
 use crate::kafka::security::kerberos::krb5_conf::Krb5Conf;
 use crate::kafka::security::kerberos::messages::{KRB_ERROR, KdcResponse};
 use crate::kafka::security::kerberos::refusal::{RESPONSE_TOO_BIG, UNAVAILABLE};
-use crate::kafka::tcp::connect_any;
 use crate::kafka::{Endpoint, Error, ErrorKind};
 
 /// For a connection, and for a response by UDP. A KDC that has accepted a connection has time until the deadline.
