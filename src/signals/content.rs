@@ -95,7 +95,7 @@ pub const TOPICS_WITHOUT_ZNODES: Signal<u64> = signal("number of topics with mis
         return unknown(ErrorKind::NotAsked, "ZooKeeper wasn't compared with KRaft", None);
     };
     let topics: Vec<String> = missing_znodes(view).iter().map(|it| format!("topic {}", it.topic)).collect();
-    Ok(Measurement::count(&topics, evidence).with_topics(missing_znodes(view).iter().map(|it| &*it.topic)))
+    Ok(Measurement::count(&topics, evidence).with_topics(missing_znodes(view).iter().map(|it| it.topic)))
 });
 
 /// The partitions of a topic that have no znode.

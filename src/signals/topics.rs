@@ -70,7 +70,7 @@ pub(crate) fn on_removed_brokers(view: &ClusterView<'_>, is_counted: impl Fn(&Pa
             topics.insert(format!("{} on broker {id}", partition.topic), partition.topic.clone());
         }
     }
-    Ok(Measurement::count(&Vec::from_iter(topics.keys()), log.map(|log| log.evidence("UnregisterBrokerRecord")))
+    Ok(Measurement::count(&topics.keys().collect::<Vec<_>>(), log.map(|log| log.evidence("UnregisterBrokerRecord")))
         .with_topics(topics.into_values()))
 }
 
