@@ -53,7 +53,7 @@ fn mode_in_log(view: &ClusterView<'_>, id: NodeId) -> KnownMode {
     }
 }
 
-fn mode_of(registration: &Registration) -> BrokerMode {
+pub(crate) fn mode_of(registration: &Registration) -> BrokerMode {
     if registration.migrating { BrokerMode::Migration } else { BrokerMode::Kraft }
 }
 

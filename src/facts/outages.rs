@@ -42,7 +42,7 @@ impl Outage {
             // The node has failed after its first response, so that response is no witness.
             (Contact::Responds, Subject::Broker(_)) => {}
             (Contact::Responds, _) => {
-                self.life = beside_writer.or(witness_of_life(view, node).map(Life::Runs)).unwrap_or(self.life)
+                self.life = beside_writer.or(witness_of_life(view, node).map(Life::Runs)).unwrap_or(self.life);
             }
             (_, Subject::Broker(id)) => (self.life, self.alias) = (view.life(node), alias(view, id).cloned()),
             _ => self.life = view.life(node),

@@ -1,10 +1,10 @@
 //! Signals of the controllers and their quorum.
 
 use crate::facts::leader::{FETCH_MAX, newest_claims, quorum_evidence};
-use crate::facts::mode::ZK_MIGRATION_READY;
+use crate::facts::mode::{ZK_MIGRATION_READY, mode_of};
 use crate::facts::subject::Subject;
 use crate::facts::truth::Truth;
-use crate::facts::values::{Millis, QuorumRole};
+use crate::facts::values::{BrokerMode, Millis, QuorumRole};
 use crate::facts::view::ClusterView;
 use crate::facts::{
     Known, Measurement, Signal, SignalResult, api_versions_evidence, controller_id, generation, measured,
@@ -112,7 +112,7 @@ pub(crate) fn upgrade_limit(view: &ClusterView<'_>) -> Option<UpgradeLimit> {
     let controllers = log.records.controllers.iter();
     let controllers = controllers.map(|it| Some((Subject::Controller(it.id), it.metadata_version?.1)));
     // A broker in migration mode registers the version that it was configured with.
-    let brokers = log.records.brokers.iter().filter(|broker| !broker.migrating);
+    let brokers = log.records.brokers.iter().filter(|broker| mode_of(broker) == BrokerMode::Kraft);
     let brokers = brokers.map(|it| Some((Subject::Broker(it.id), it.metadata_version?.1)));
     let supported: Vec<(Subject, i16)> = controllers.chain(brokers).collect::<Option<_>>()?;
     let (highest, newest) = (supported.iter().map(|it| it.1).min()?, supported.iter().map(|it| it.1).max()?);

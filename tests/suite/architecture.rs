@@ -45,7 +45,7 @@ fn folders_only_import_from_below() {
     }
 }
 
-/// A module and its submodules may import from each other.
+/// A submodule may import from its parent. Every other circle is forbidden, also one that passes through a parent.
 #[test]
 fn no_imports_are_circular() {
     let modules: BTreeMap<String, String> =
@@ -58,7 +58,7 @@ fn no_imports_are_circular() {
             let candidates = modules.keys().filter(|other| *other == path || is_inside(path, other));
             candidates.max_by_key(|other| other.len()).map(String::as_str)
         });
-        let is_unrelated = |other: &&str| *other != name && !is_inside(name, other) && !is_inside(other, name);
+        let is_unrelated = |other: &&str| *other != name && !is_inside(name, other);
         imports.insert(name, imported.filter(is_unrelated).collect());
     }
     assert!(imports["probe"].contains("kafka::connection"), "the parser finds the imports of probe");
@@ -91,6 +91,75 @@ fn subjects_only_import_from_below() {
             for imported in paths.iter().filter_map(|path| path.strip_prefix("questions::")?.split("::").next()) {
                 assert!(SUBJECTS[position..].contains(&imported), "{} imports from {imported}", path.display());
             }
+        }
+    }
+}
+
+/// The code of the rules above `facts/`, without white space. `doctor` and `clients` report the errors of single connections.
+fn rules() -> Vec<(PathBuf, String)> {
+    let is_rule = |path: &Path| {
+        let is_exempt = path.ends_with("doctor.rs") || path.ends_with("upgrade/clients.rs") || module(path).is_none();
+        !is_exempt && folder(path).is_some_and(|folder| WITHOUT_IO[1..6].contains(&folder.as_str()))
+    };
+    let rules = sources("src").into_iter().filter(|(path, _)| is_rule(path));
+    rules.map(|(path, text)| (path, text.split_whitespace().collect())).collect()
+}
+
+fn assert_no_rule_contains(patterns: &[&str]) {
+    let mut found = Vec::new();
+    for (path, code) in rules() {
+        let ends_word = |rest: &str| !rest.starts_with(|next: char| next.is_ascii_lowercase() || next == '_');
+        let contained =
+            patterns.iter().filter(|it| code.split(**it).skip(1).any(|rest| it.ends_with('=') || ends_word(rest)));
+        found.extend(contained.map(|pattern| format!("{}: {pattern}", path.display())));
+    }
+    assert!(found.is_empty(), "{found:#?}");
+}
+
+#[test]
+fn only_facts_decide_about_nodes_and_the_leader() {
+    assert_no_rule_contains(&[
+        ".fenced",
+        ".migrating",
+        ".in_controlled_shutdown",
+        "api_versions.result",
+        "view.leader",
+        "Role::ZookeeperBroker",
+        "Role::KraftBroker",
+    ]);
+    assert_no_rule_contains(&[
+        "ErrorKind::Refused",
+        "ErrorKind::TimedOut",
+        "ErrorKind::ConnectTimedOut",
+        "ErrorKind::Closed",
+        "ErrorKind::UnknownHost",
+        "ErrorKind::DnsFailed",
+    ]);
+}
+
+#[test]
+fn no_rule_finds_an_action_by_its_id() {
+    assert_no_rule_contains(&[
+        "action.id==",
+        "action.id!=",
+        "&action.id",
+        "matchaction.id",
+        "check.remedy.id",
+        "caution.id==",
+        "message.replace",
+    ]);
+}
+
+/// `Truth` makes a rule choose between "proven" and "possible".
+#[test]
+fn no_rule_turns_an_unknown_signal_into_false() {
+    assert_no_rule_contains(&["log().is_ok_and"]);
+    for (path, code) in rules() {
+        for call in code.split(".read(").skip(1).chain(code.split(".holds(").skip(1)) {
+            let after_arguments = call
+                .split_once(").")
+                .map_or("", |(arguments, rest)| if arguments.contains([';', '{']) { "" } else { rest });
+            assert!(!after_arguments.starts_with("is_ok_and"), "{}", path.display());
         }
     }
 }

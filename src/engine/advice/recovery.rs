@@ -95,7 +95,7 @@ fn start_remedy(roles: &[Subject], have_hung: bool, view: &ClusterView<'_>) -> &
         Some(broker @ Subject::Broker(_)) if is_single && is_empty(*broker, view) => &START_OR_REMOVE,
         _ if have_hung && is_single => &RESTART_HANGING_NODE,
         _ if have_hung => &RESTART_HANGING_NODES,
-        _ if needs_migration_mode(roles, view) => &START_IN_MIGRATION_MODE,
+        _ if awaits_their_registration(roles, view) => &START_IN_MIGRATION_MODE,
         _ => &START,
     }
 }
@@ -105,7 +105,7 @@ fn is_empty(broker: Subject, view: &ClusterView<'_>) -> bool {
 }
 
 /// Whether only migration mode is right for these nodes.
-fn needs_migration_mode(nodes: &[Subject], view: &ClusterView<'_>) -> bool {
+fn awaits_their_registration(nodes: &[Subject], view: &ClusterView<'_>) -> bool {
     let state = MIGRATION_STATE.read(view, Subject::Quorum);
     let is_waiting = state.is_ok_and(|state| state.value == ZkMigrationState::PreMigration && state.upper.is_none());
     let are_brokers = nodes.iter().all(|node| matches!(node, Subject::Broker(_)));
