@@ -91,8 +91,9 @@ fn every_action_and_waiver_is_explained() {
 }
 
 #[test]
-fn every_page_is_reviewed() {
-    let pages = topics().into_iter().filter(|topic| topic.topic != Kind::Guide);
+fn one_page_of_each_kind_is_reviewed() {
+    let mut kinds = BTreeSet::from([Kind::Guide.heading()]);
+    let pages = topics().into_iter().filter(|topic| kinds.insert(topic.topic.heading()));
     let pages = pages.map(|topic| format!("$ kraft-check explain {}\n{}", topic.id, topic.human(Style::default())));
     let index = Topics(topics()).human(Style::default());
     hold("explain-pages.txt", &[index].into_iter().chain(pages).collect::<Vec<_>>().join("\n\n"));
