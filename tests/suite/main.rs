@@ -121,6 +121,7 @@ mod verdicts {
 
 /// Less information never improves an answer.
 mod unknown {
+    mod facts;
     pub(crate) mod hidden;
     mod lost_answers;
     mod missing_responses;
