@@ -152,6 +152,8 @@ pub struct Warning {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Assumption {
     pub id: &'static str,
+    /// Whether every cluster needs the assumption in this phase, as for controllers that are only planned.
+    pub is_routine: bool,
     /// Empty if the assumption is about no node with a known id.
     pub nodes: Vec<Subject>,
     pub message: String,
@@ -458,6 +460,11 @@ impl Report {
 
     pub fn is_open_gate(&self) -> bool {
         matches!(self.question.topic, Topic::Gate(_)) && self.verdict == Verdict::Complete
+    }
+
+    /// For texts. A routine assumption only explains the table of nodes.
+    pub(crate) fn stated_assumptions(&self, has_table: bool) -> impl Iterator<Item = &Assumption> {
+        self.assumptions.iter().filter(move |it| self.any_response && (has_table || !it.is_routine))
     }
 
     /// The problems that a person must fix.

@@ -1,19 +1,17 @@
 //! States what an answer relies on without proof.
 
 use crate::checks::premises::{HANGING, LOG_HARMLESS, Premise, STOPPED, WORKING, ZOOKEEPER_WORKING};
-use crate::checks::question::Operand;
-use crate::checks::question::{Question, Topic};
+use crate::checks::question::{Operand, Question, Topic};
 use crate::facts::is_hidden;
 use crate::facts::node::Life;
-use crate::facts::outages::Outage;
-use crate::facts::outages::outages;
+use crate::facts::outages::{Outage, outages};
 use crate::facts::subject::{Subject, count_nodes, join, list};
 use crate::facts::values::Phase;
 use crate::facts::view::ClusterView;
-use crate::facts::zookeeper::znodes;
-use crate::report::Assumption;
-use crate::report::Verdict;
+use crate::facts::zookeeper::{without_address, znodes};
+use crate::probe::snapshot::ErrorKind;
 use crate::report::text::sentence;
+use crate::report::{Assumption, Verdict};
 
 /// Every answer states the stops that it assumes. Only a yes to a step can rely on more, because `status` and `health`
 /// report what they can't read. `outages` are those that the answer reports.
@@ -24,7 +22,8 @@ pub(crate) fn assumptions(
     view: &ClusterView<'_>,
 ) -> Vec<Assumption> {
     let allows_step = verdict.is_yes() && matches!(question.topic, Topic::Gate(_) | Topic::Stage(_));
-    let nodes = relevant_nodes(question, view);
+    let is_planned = |node: &Subject| view.phase() == Phase::OnZookeeper && matches!(node, Subject::Controller(_));
+    let (planned, nodes): (Vec<_>, Vec<_>) = relevant_nodes(question, view).into_iter().partition(is_planned);
     // The advice for a host that doesn't respond is to start its node.
     let is_doubted = |node| {
         outages
@@ -36,6 +35,7 @@ pub(crate) fn assumptions(
         about_nodes(premise, predicates, nodes.iter().copied().filter(|node| applies(*node)).collect())
     };
     let mut found = vec![about(&STOPPED, NOT_REACHED, &is_stopped), unnamed_controllers(view)];
+    found.push(about_nodes(&STOPPED, NOT_SET_UP, planned).map(|it| Assumption { is_routine: true, ..it }));
     if allows_step {
         found.push(about(&HANGING, NOT_RESPONDING, &|node| view.life(node) == Life::Hangs));
         found.push(about(&WORKING, NOT_READ, &|node| is_unread(node, view)));
@@ -50,15 +50,15 @@ type Predicates = [&'static str; 2];
 
 const NOT_REACHED: Predicates =
     ["isn't reached, and is assumed to be stopped", "aren't reached, and are assumed to be stopped"];
+const NOT_SET_UP: Predicates =
+    ["isn't reached, and is assumed not to run yet", "aren't reached, and are assumed not to run yet"];
 const NOT_RESPONDING: Predicates =
     ["doesn't respond, and is assumed to hang", "don't respond, and are assumed to hang"];
 const NOT_READ: Predicates =
     ["can't be fully queried, and is assumed to work", "can't be fully queried, and are assumed to work"];
 
 fn relevant_nodes(question: &Question, view: &ClusterView<'_>) -> Vec<Subject> {
-    // Before the migration, only the table of `status` says anything about the planned controllers.
-    let has_controllers = view.phase() != Phase::OnZookeeper || question.topic == Topic::Status;
-    let controllers = view.known_controllers.iter().filter(|_| has_controllers).copied().map(Subject::Controller);
+    let controllers = view.known_controllers.iter().copied().map(Subject::Controller);
     let nodes = view.known_brokers.iter().copied().map(Subject::Broker).chain(controllers);
     // `health NODE` doesn't query the other nodes.
     let is_about_one = question.topic == Topic::Health && !question.nodes.is_empty();
@@ -71,11 +71,16 @@ fn about_nodes(premise: &Premise, [one, several]: Predicates, nodes: Vec<Subject
         1 => one,
         _ => several,
     };
-    Some(Assumption { id: premise.id, message: sentence(format!("{} {predicate}", list(&nodes))), nodes })
+    Some(Assumption {
+        id: premise.id,
+        is_routine: false,
+        message: sentence(format!("{} {predicate}", list(&nodes))),
+        nodes,
+    })
 }
 
 fn about_cluster(premise: &Premise, clause: String) -> Assumption {
-    Assumption { id: premise.id, nodes: Vec::new(), message: sentence(clause) }
+    Assumption { id: premise.id, is_routine: false, nodes: Vec::new(), message: sentence(clause) }
 }
 
 /// The brokers of a dynamic quorum only know the addresses of the controllers.
@@ -99,6 +104,7 @@ fn is_unread(subject: Subject, view: &ClusterView<'_>) -> bool {
 /// Controllers without a leader have no log that could be hidden.
 fn unread_log(view: &ClusterView<'_>) -> Option<Assumption> {
     let error = view.log().err()?.error;
+    let error = if error.kind == ErrorKind::NoAddress { without_address(view, &error) } else { error };
     let exists = !matches!(view.phase(), Phase::OnZookeeper | Phase::GoingBack) && !view.leadership().seems_lost();
     let clause = format!("the metadata log can't be read ({}), and is assumed to show no danger", error.message);
     (exists && is_hidden(error.kind)).then(|| about_cluster(&LOG_HARMLESS, clause))

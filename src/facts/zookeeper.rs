@@ -103,7 +103,7 @@ pub(crate) fn znodes<'a>(view: &ClusterView<'a>, path: &'static str) -> Known<(&
 }
 
 /// The address is in the settings of the nodes, so an error that hides them is the reason.
-fn without_address(view: &ClusterView<'_>, error: &Error) -> Error {
+pub(crate) fn without_address(view: &ClusterView<'_>, error: &Error) -> Error {
     let mut errors = view.probe.nodes.iter().filter_map(|node| node.configs.result.as_ref().err());
     let hidden = errors.find(|error| error.kind == ErrorKind::Denied || error.kind.is_lost());
     hidden.map_or_else(

@@ -93,7 +93,7 @@ pub(crate) fn report(report: &Report, style: Style) -> String {
     if let Some(plan) = &report.roadmap {
         roadmap::steps(&mut text, plan, Wording::of(report), style);
     }
-    for Assumption { id, message, .. } in report.assumptions.iter().filter(|_| report.any_response) {
+    for Assumption { id, message, .. } in report.stated_assumptions(has_nodes) {
         text.line("", &format!("{message} [{id}]"));
     }
     reach(&mut text, report);

@@ -40,7 +40,7 @@ pub(crate) fn report(report: &Report, exit: &Exit, is_verbose: bool) -> String {
     let nodes =
         nodes::groups(&report.nodes, nodes::DOWN).into_iter().map(|(state, nodes)| format!("{state}: {nodes}\n"));
     let details = warnings.chain(nodes).filter(|_| is_verbose);
-    let assumptions = report.assumptions.iter().map(|assumption| plain(&assumption.message) + "\n");
+    let assumptions = report.stated_assumptions(is_verbose).map(|assumption| plain(&assumption.message) + "\n");
     let lines = next_steps(report).into_iter().chain(problems).chain(assumptions).chain(details);
     plugin_output(exit, &summary, &perfdata, lines)
 }

@@ -116,7 +116,7 @@ fn rollback_names_the_broker_that_it_no_longer_waits_for() {
     let held = HeldRehearsal::at("controllers-removed", "--brokers 5 --fault 5=down");
     let answer = held.ask("gate rollback 1 --accept broker-answers,may-restart");
     assert_eq!(answer["exit_code"], 0, "{}", answer["summary"]);
-    assert!(answer["warnings"].to_string().contains("Broker 5 is down (accepted)"), "{}", answer["warnings"]);
+    assert!(answer["warnings"].to_string().contains("Broker 5 doesn't respond (accepted)"), "{}", answer["warnings"]);
 }
 
 /// With the id, the gate for broker 2 would open while broker 1 restarts.

@@ -579,7 +579,7 @@ fn outages() {
             ),
             simulated(
                 "All controllers refuse connections",
-                "metadata-copied 3001=refuse 3002=refuse 3003=refuse",
+                "metadata-copied 3001=down 3002=down 3003=down",
                 "status -b 127.0.0.1:<broker-1>",
             ),
             simulated(

@@ -3,6 +3,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
+use std::num::NonZero;
+use std::sync::Mutex;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::thread;
 
 use kafka_protocol::messages::ApiKey;
 use kraft_check::checks::question::Topic;
@@ -14,10 +18,9 @@ use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::complete::{Options, evaluate_with};
 use kraft_check::questions::migration::status::status;
 use kraft_check::questions::{GATES, ask, every_stage};
-use kraft_check::report::Assumption;
-use kraft_check::report::Report;
 use kraft_check::report::action::Action;
 use kraft_check::report::exit::{COMPLETE, DONE, for_report};
+use kraft_check::report::{Assumption, Report};
 use kraft_check::simulator::{Cluster, Fault, FaultTarget};
 use support::random::{cases, seed};
 use support::simulated::endpoint;
@@ -225,7 +228,7 @@ fn names(assumption: &Assumption, hidden: Hidden) -> bool {
         Hidden::Api(_, id) => assumption.id == "assumed-working" && id.is_none_or(has),
         // The reason in the message names the permission.
         Hidden::Permission(_) => {
-            ["authoriz", "super.users", "permission"].iter().any(|word| assumption.message.contains(word))
+            ["AUTHORIZATION_FAILED", "super.users"].iter().any(|word| assumption.message.contains(word))
         }
         Hidden::Zookeeper => assumption.id == "assumed-zookeeper-working",
         Hidden::Metrics(_) | Hidden::RequestCounts | Hidden::RequestsOfClients => false,
@@ -240,7 +243,7 @@ struct Findings {
     assumed: BTreeMap<String, usize>,
 }
 
-async fn compare(case: &Case<'_>, questions: &[Question], findings: &mut Findings) {
+async fn compare(case: &Case<'_>, questions: &[Question], findings: &Mutex<Findings>) {
     let Case { phase: (phase, cluster), faults, addresses, hidden } = case;
     let cluster = happen(faults, cluster);
     let complete = snapshot(&cluster, *addresses, None).await.expect("a complete snapshot");
@@ -257,12 +260,14 @@ async fn compare(case: &Case<'_>, questions: &[Question], findings: &mut Finding
         for (question, before) in &closed {
             let after = &Answer::of(&(question.ask)(&less));
             let Some(difference) = difference(before, after) else { continue };
+            let mut findings = findings.lock().expect("the findings");
             if let Some(assumption) =
                 after.assumptions.iter().find(|it| names(it, *hidden)).filter(|_| after.is_green())
             {
                 let kind =
                     question.command.trim_end_matches(|it: char| it.is_ascii_digit()).trim_end_matches([' ', '/']);
-                *findings.assumed.entry(format!("{kind}: {}", assumption.id)).or_default() += 1;
+                let verdict = if after.code == DONE.code { "done" } else { "yes" };
+                *findings.assumed.entry(format!("{kind}, {verdict}: {}", assumption.id)).or_default() += 1;
             } else {
                 let answer = format!("{phase};{} ({addresses:?}): {difference}", faults.concat());
                 findings.wrong.entry((question.command.clone(), answer)).or_default().push(hidden.to_string());
@@ -272,20 +277,24 @@ async fn compare(case: &Case<'_>, questions: &[Question], findings: &mut Finding
 }
 
 /// The reviewed file counts the exceptions, so that no further answer relies on an assumption unnoticed.
-#[tokio::test(start_paused = true)]
-async fn what_is_hidden_never_opens_a_gate() {
+#[test]
+fn what_is_hidden_never_opens_a_gate() {
     let phases = clusters();
     let cases = [known_cases, hidden_nodes, unlisted_brokers].into_iter().flat_map(|cases| cases(&phases));
     let lines: Vec<String> =
-        compare_all(cases.collect()).await.iter().map(|(kind, count)| format!("{kind} ({count})\n")).collect();
+        compare_all(&cases.collect::<Vec<_>>()).iter().map(|(kind, count)| format!("{kind} ({count})\n")).collect();
     hold("assumed-answers.txt", &lines.concat());
 }
 
-#[tokio::test(start_paused = true)]
-async fn what_is_hidden_opens_no_gate_after_random_faults() {
+#[test]
+fn what_is_hidden_opens_no_gate_after_random_faults() {
     let reviewed = std::fs::read_to_string(support::project("tests/assumed-answers.txt")).expect("a reviewed file");
-    let mut assumed = compare_all(random_cases(&clusters())).await;
-    assumed.retain(|kind, _| !reviewed.contains(&format!("{}: ", kind.split_once(": ").expect("a question").0)));
+    let mut assumed = compare_all(&random_cases(&clusters()));
+    // These answers allow no step: they report what one node has done, or that nothing is left to do.
+    let is_report = |kind: &str| kind.starts_with("stage") && kind.contains("--only") || kind.contains(", done: ");
+    assumed.retain(|kind, _| {
+        !is_report(kind) && !reviewed.contains(&format!("{}: ", kind.split_once(": ").expect("a question").0))
+    });
     assert!(assumed.is_empty(), "in the fixed cases, these questions rely on no assumption: {assumed:#?}");
 }
 
@@ -298,6 +307,16 @@ fn hidden_nodes(phases: &[(String, Cluster)]) -> Vec<Case<'_>> {
         case("broker-1-on-kraft", &[(3001, Fault::ZookeeperDown)], &node(1)),
         case("broker-1-on-kraft", &[(3001, Fault::FlagOff)], &[Hidden::Controllers(Failure::TimedOut)]),
         case("controller-3001-without-the-flag", &[], &node(3001)),
+        Case { addresses: Addresses::Bootstrap, ..case("broker-2-back-on-zookeeper", &[], &node(3)) },
+        case("finalized", &[(1, Fault::Silent)], &node(2)),
+        case(
+            "broker-3-back-in-migration-mode",
+            &[(3002, Fault::FlagOff)],
+            &[Hidden::Permission(Permission::ClusterAction)],
+        ),
+        case("controllers-removed", &[(3001, Fault::FlagOff)], &node(3001)),
+        case("broker-3-back-on-zookeeper", &[(3001, Fault::FlagOff)], &node(3001)),
+        case("quorum-up", &[(1, Fault::ZookeeperDown)], &[Hidden::Permission(Permission::DescribeConfigsOfCluster)]),
         case("broker-1-in-migration-mode", &[], &[Hidden::Controllers(Failure::Refused)]),
         case("broker-1-in-migration-mode", &[(3002, Fault::Refuse), (3003, Fault::Refuse)], &node(3001)),
         case("broker-1-on-kraft", &[(3003, Fault::NoStaticList)], &[Hidden::Api(ApiKey::DescribeConfigs, Some(3003))]),
@@ -332,11 +351,21 @@ async fn stopped_controller_without_the_flag_closes_the_rollback() {
 }
 
 /// Returns the answers that an assumption excuses.
-async fn compare_all(cases: Vec<Case<'_>>) -> BTreeMap<String, usize> {
-    let (questions, mut findings) = (questions(), Findings::default());
-    for case in cases {
-        compare(&case, &questions, &mut findings).await;
-    }
+fn compare_all(cases: &[Case<'_>]) -> BTreeMap<String, usize> {
+    let (findings, next) = (Mutex::new(Findings::default()), AtomicUsize::new(0));
+    let work = || {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build();
+        let (runtime, questions) = (runtime.expect("a runtime"), questions());
+        while let Some(case) = cases.get(next.fetch_add(1, Ordering::Relaxed)) {
+            runtime.block_on(compare(case, &questions, &findings));
+        }
+    };
+    thread::scope(|scope| {
+        for _ in 0..thread::available_parallelism().map_or(1, NonZero::get) {
+            scope.spawn(work);
+        }
+    });
+    let findings = findings.into_inner().expect("the findings");
     let (mut text, mut last) = (String::new(), "");
     for ((question, answer), hidden) in &findings.wrong {
         if question != last {
