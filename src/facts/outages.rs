@@ -39,7 +39,7 @@ impl Outage {
         let Some(node) = self.node else { return self };
         let beside_writer = beside_hidden_writer(view, node);
         match (view.contact(node), node) {
-            // The node has failed after its first response, so that response is no witness.
+            // The node has failed after its first response, so that response proves nothing.
             (Contact::Responds, Subject::Broker(_)) => {}
             (Contact::Responds, _) => {
                 self.life = beside_writer.or(witness_of_life(view, node).map(Life::Runs)).unwrap_or(self.life);

@@ -131,7 +131,8 @@ fn keeps_running(view: &ClusterView<'_>, leader: &Leader<'_>, voter: &Replica, a
     // For some seconds, a controller that has stopped still seems to fetch.
     let has_vanished =
         view.controller(voter.id).is_err() && view.earlier.as_ref().is_some_and(|it| it.controller(voter.id).is_ok());
-    if has_vanished { measured(false, None) } else { VOTER_FETCHES.read(view, Subject::Controller(voter.id)) }
+    let is_down = has_vanished || view.life(Subject::Controller(voter.id)).seems_stopped();
+    if is_down { measured(false, None) } else { VOTER_FETCHES.read(view, Subject::Controller(voter.id)) }
 }
 
 /// The restart can be what the others need to elect a leader. But they need a majority for that, and must confirm that

@@ -208,6 +208,17 @@ async fn open_rollback_states_that_it_takes_the_controllers_for_stopped() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn no_majority_counts_on_a_controller_that_is_assumed_to_be_stopped() {
+    let restart =
+        questions().into_iter().find(|it| it.command == "gate restart --only controller/3001").expect("a question");
+    let just_stopped = (restart.ask)(&situation("broker-1-on-kraft", &[(3003, Fault::Refuse)], None).await);
+    assert_eq!((just_stopped.verdict, just_stopped.assumptions[0].id), (Verdict::NotYet, "assumed-stopped"));
+    let behind_firewall =
+        (restart.ask)(&situation("broker-1-on-kraft", &[], Some(Hidden::Node(3003, Failure::Refused))).await);
+    assert_eq!((behind_firewall.verdict, behind_firewall.assumptions[0].id), (Verdict::Complete, "assumed-working"));
+}
+
+#[tokio::test(start_paused = true)]
 async fn problem_lists_all_its_topics() {
     let (_, cluster) = clusters().into_iter().find(|(id, _)| id == "finalized").expect("a phase");
     let affected = cluster.topics.iter().filter(|topic| topic.partitions.iter().any(|it| it.replicas[0] == 1));
