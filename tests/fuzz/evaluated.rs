@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use kraft_check::facts::subject::Subject;
 use kraft_check::probe::snapshot::Snapshot;
 use kraft_check::questions::migration::complete::{Options, evaluate_stages, evaluate_with};
 use kraft_check::questions::migration::stages::STAGES;
@@ -9,7 +10,6 @@ use kraft_check::questions::migration::status::status;
 use kraft_check::questions::second_probe::confirmation_delay;
 use kraft_check::render::{Format, Style, render};
 use kraft_check::report::Report;
-use kraft_check::facts::subject::Subject;
 use serde::de::IgnoredAny;
 
 const EVERYTHING: Style = Style { findings: true, times: true, coloured: false, one_line: false, width: None };
