@@ -2,14 +2,16 @@
 
 use crate::checks::premises::{HANGING, LOG_HARMLESS, Premise, STOPPED, WORKING, ZOOKEEPER_WORKING};
 use crate::checks::question::{Operand, Question, Topic};
+use crate::facts::direction::needs_no_controllers;
 use crate::facts::is_hidden;
 use crate::facts::node::Life;
 use crate::facts::outages::{Outage, outages};
 use crate::facts::subject::{Subject, count_nodes, join, list};
+use crate::facts::truth::Truth;
 use crate::facts::values::Phase;
 use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::{without_address, znodes};
-use crate::probe::snapshot::ErrorKind;
+use crate::probe::snapshot::{ErrorKind, Waiver};
 use crate::report::text::sentence;
 use crate::report::{Assumption, Verdict};
 
@@ -24,22 +26,26 @@ pub(crate) fn assumptions(
     let allows_step = verdict.is_yes() && matches!(question.topic, Topic::Gate(_) | Topic::Stage(_));
     let is_planned = |node: &Subject| view.phase() == Phase::OnZookeeper && matches!(node, Subject::Controller(_));
     let (planned, nodes): (Vec<_>, Vec<_>) = relevant_nodes(question, view).into_iter().partition(is_planned);
-    // The advice for a host that doesn't respond is to start its node.
-    let is_doubted = |node| {
-        outages
-            .iter()
-            .any(|it| it.node == Some(node) && matches!(it.life, Life::Unknown(_)) && it.life.may_have_failed())
+    let has_no_controllers =
+        allows_step && (needs_no_controllers(view) || view.declared.accepts(Waiver::ControllersStopped));
+    let is_given_up = |node| match node {
+        Subject::Controller(_) => has_no_controllers,
+        _ => view.declared.accepts(Waiver::BrokerAnswers),
     };
-    let is_stopped = |node| view.life(node) == Life::SeemsStopped || !allows_step && is_doubted(node);
+    let (stopped, others): (Vec<_>, Vec<_>) = nodes.into_iter().partition(|node| match view.life(*node) {
+        Life::SeemsStopped => true,
+        life if life.is_stopped() == Truth::Unknown && is_given_up(*node) => true,
+        _ => !allows_step && is_host_silent(*node, outages),
+    });
     let about = |premise, predicates, applies: &dyn Fn(Subject) -> bool| {
-        about_nodes(premise, predicates, nodes.iter().copied().filter(|node| applies(*node)).collect())
+        about_nodes(premise, predicates, others.iter().copied().filter(|node| applies(*node)).collect())
     };
-    let mut found = vec![about(&STOPPED, NOT_REACHED, &is_stopped), unnamed_controllers(view)];
+    let mut found = vec![about_nodes(&STOPPED, NOT_REACHED, stopped), unnamed_controllers(view)];
     found.push(about_nodes(&STOPPED, NOT_SET_UP, planned).map(|it| Assumption { is_routine: true, ..it }));
     if allows_step {
         found.push(about(&HANGING, NOT_RESPONDING, &|node| view.life(node) == Life::Hangs));
         found.push(about(&WORKING, NOT_READ, &|node| is_unread(node, view)));
-        found.push(unread_log(view));
+        found.push(unread_log(view).filter(|_| !has_no_controllers));
         found.push(unread_zookeeper(view).filter(|_| question.topic == Topic::Gate("rollback")));
     }
     found.into_iter().flatten().collect()
@@ -92,6 +98,11 @@ fn unnamed_controllers(view: &ClusterView<'_>) -> Option<Assumption> {
     let addresses: Vec<String> = failed.filter_map(|it| Some(it.endpoint?.to_string())).collect();
     let clause = format!("no controller is reached at {}, so all are assumed to be stopped", join(&addresses));
     (!addresses.is_empty()).then(|| about_cluster(&STOPPED, clause))
+}
+
+/// The advice for such a host is to start its node.
+fn is_host_silent(node: Subject, outages: &[Outage]) -> bool {
+    outages.iter().any(|it| it.node == Some(node) && matches!(it.life, Life::Unknown(_)) && it.life.may_have_failed())
 }
 
 fn is_unread(subject: Subject, view: &ClusterView<'_>) -> bool {
