@@ -17,7 +17,7 @@ use crate::engine::advice::recovery::{start_as, start_brokers};
 use crate::engine::gate::{GateQuery, Refusal};
 use crate::facts::course::{RollbackStep, Sign};
 use crate::facts::life::seems_out_of_service;
-use crate::facts::outages::{Outage, outages};
+use crate::facts::outages::outages;
 use crate::facts::rollback_step::{needs_migration_mode, rollback_step};
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
@@ -78,7 +78,7 @@ pub(super) fn other_actions(query: &GateQuery<'_>, refusal: Refusal<'_>) -> Vec<
     let mut repairs = actions_while_closed(query, refusal, |check| check.remedy.kind != RemedyKind::Start);
     let needs_brokers =
         failures(refusal.results).any(|it| matches!(it.check.remedy.kind, RemedyKind::Start | RemedyKind::Wait));
-    let start = start_brokers(&just_failed(view), view).filter(|_| needs_brokers && verdict != Verdict::Blocked);
+    let start = recover_brokers(query).filter(|_| needs_brokers && verdict != Verdict::Blocked);
     if let (None, [wait @ Action { kind: RemedyKind::Wait, .. }]) = (&start, repairs.as_slice()) {
         return around_needed_brokers(query, wait.clone());
     }
@@ -92,11 +92,23 @@ pub(super) fn other_actions(query: &GateQuery<'_>, refusal: Refusal<'_>) -> Vec<
     repairs
 }
 
-/// Brokers that refuse connections or hang, although the cluster still lists them. They keep their file.
-fn just_failed(view: &ClusterView<'_>) -> Vec<Outage> {
-    let is_needed = |outage: &Outage| matches!(outage.node, Some(Subject::Broker(id)) if !is_given_up(view, id) && !seems_out_of_service(view, id));
-    outages(view).into_iter().filter(|outage| outage.life.seems_failed() && is_needed(outage)).collect()
+/// For brokers that refuse connections or hang, although the cluster still lists them. They keep their file. In a step that
+/// starts no broker, that file could trigger the metadata migration.
+fn recover_brokers(query: &GateQuery<'_>) -> Option<Action> {
+    let view = query.view();
+    let is_needed = |id| !is_given_up(view, id) && !seems_out_of_service(view, id);
+    let mut failed = outages(view);
+    failed.retain(|it| it.life.seems_failed() && matches!(it.node, Some(Subject::Broker(id)) if is_needed(id)));
+    if query.step.start.is_some() {
+        return start_brokers(&failed, view);
+    }
+    let brokers: Vec<Subject> = failed.iter().filter_map(|outage| outage.node).collect();
+    Some(Action::new(&AWAIT_DROP, &brokers, view).solving(failed.first()?.id()))
 }
+
+const AWAIT_DROP: Remedy = Remedy::fix(
+    "Make sure that Kafka has ended on {nodes}, and ask again in a minute. The gate says when to start Kafka there.",
+);
 
 /// If the closed gate is itself about such a start, the advice must repair what closes the gate.
 fn prescribed_starts(query: &GateQuery<'_>) -> Vec<Action> {

@@ -188,6 +188,22 @@ async fn rollback_brings_back_a_broker_that_has_just_failed() {
     }
 }
 
+/// Its registration would trigger the metadata migration.
+#[tokio::test(start_paused = true)]
+async fn rollback_starts_no_broker_while_the_controllers_wait_for_it() {
+    let report = rollback(None, &situation("broker-2-in-migration-mode", &[(3, Fault::Refuse)], None).await);
+    let actions: Vec<&str> = report.actions.iter().map(|action| action.id).collect();
+    assert_eq!((report.verdict, actions), (Verdict::NotYet, vec!["solve-problem", "accept-risk"]));
+}
+
+#[tokio::test(start_paused = true)]
+async fn rollback_takes_a_silent_host_of_a_controller_for_stopped() {
+    let report =
+        rollback(None, &situation("controllers-removed", &[], Some(Hidden::Controllers(Failure::TimedOut))).await);
+    let ids: Vec<&str> = report.assumptions.iter().map(|it| it.id).collect();
+    assert_eq!((report.verdict, ids), (Verdict::Complete, vec!["assumed-stopped"]));
+}
+
 #[tokio::test(start_paused = true)]
 async fn every_turn_names_the_error_of_a_broker_that_only_this_host_misses() {
     for (phase, gate) in [("metadata-copied", "brokers-migrated"), ("again-all-on-kraft", "rollback")] {
