@@ -11,6 +11,8 @@ use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::status::status;
 use kraft_check::report::Verdict;
 use kraft_check::simulator::{Cluster, Fault, Mode, NodeFault, SharedCluster, Version, phases};
+use support::simulated::limited::{Failure, Hidden};
+use support::simulated::situations::{Addresses, clusters, snapshot};
 use support::simulated::{Fate, Simulated, cluster, content_plan, two_probes};
 
 use crate::harness::binary::run;
@@ -51,6 +53,14 @@ fn in_phase(id: &str, accident: impl Fn(&mut Cluster), ms: u64) -> Snapshot {
     let expected = Expected { brokers: Some(BROKERS.into()), ..Expected::default() };
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build();
     runtime.expect("a runtime").block_on(two_probes(&network, &plan, &expected))
+}
+
+/// The node runs, but refuses this host.
+fn behind_firewall(id: NodeId) -> Snapshot {
+    let (_, cluster) = clusters().into_iter().find(|(phase, _)| phase == "metadata-copied").expect("a phase");
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build();
+    let probes = snapshot(&cluster, Addresses::All, Some(Hidden::Node(id, Failure::Refused)));
+    runtime.expect("a runtime").block_on(probes).expect("a snapshot")
 }
 
 fn summary(node: Subject, snapshot: &Snapshot) -> String {
@@ -214,7 +224,9 @@ fn a_controller_that_nobody_needs_may_stop() {
         CONTROLLERS.into_iter().filter(is_open).collect()
     };
     let add = |cluster: &mut Cluster, node, fault| cluster.faults.add(NodeFault { node, fault });
-    assert_eq!(open(&after(|cluster| add(cluster, 3001, Fault::Refuse))), CONTROLLERS);
+    assert_eq!(open(&behind_firewall(3001)), CONTROLLERS);
+    // This controller has just stopped, so the other two are needed.
+    assert_eq!(open(&after(|cluster| add(cluster, 3001, Fault::Refuse))), [3001]);
     assert_eq!(open(&after(|cluster| add(cluster, 3002, Fault::NoLeader))), CONTROLLERS);
     let without_flags = after(|cluster| {
         add(cluster, 3002, Fault::NoLeader);
