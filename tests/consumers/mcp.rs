@@ -89,7 +89,7 @@ const SITUATIONS: [Situation; 10] = [
     ("quorum-up", &[], Some("quorum-provisioned"), "restart-in-migration-mode", false),
     ("broker-1-in-migration-mode", &[], Some("brokers-in-migration"), "restart-in-migration-mode", false),
     ("metadata-copied", &[], Some("brokers-in-migration"), "restart-in-kraft-mode", false),
-    ("metadata-copied", &["3001=refuse", "3002=refuse"], Some("brokers-in-migration"), "start-node", false),
+    ("metadata-copied", &["3001=down", "3002=down"], Some("brokers-in-migration"), "start-node", false),
     ("broker-1-on-kraft", &[], Some("brokers-migrated"), "restart-in-kraft-mode", false),
     ("broker-1-on-kraft", &["2=refuse"], Some("brokers-migrated"), "start-node", false),
     ("broker-2-on-kraft", &[], Some("brokers-migrated"), "finalize", true),
