@@ -1,6 +1,5 @@
 //! What a check consists of. The submodules have its parts, the guards, and the checks that several subjects share.
 
-pub mod bearing;
 pub mod catching_up;
 pub mod cause;
 pub mod certificates;
@@ -14,7 +13,6 @@ pub mod guards;
 pub mod health;
 pub mod known_defects;
 pub mod manual_steps;
-pub mod next_start;
 pub mod notice;
 pub mod premises;
 pub mod question;

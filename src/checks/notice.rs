@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use crate::checks::Check;
-use crate::checks::bearing::Bearing;
 use crate::checks::manual_steps::ManualStep;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
@@ -11,7 +10,6 @@ use crate::facts::view::ClusterView;
 #[derive(Debug)]
 pub struct Notice {
     pub id: &'static str,
-    pub bearing: Bearing,
     /// Returns nothing if a value is unknown, unless the notice is about exactly that.
     pub find: fn(&ClusterView<'_>, Occasion<'_>) -> Vec<WarningText>,
     /// The first sentence of `explain`.
@@ -31,8 +29,6 @@ pub struct Occasion<'a> {
     pub checks: &'a [&'static Check],
     /// The ids of the problems, which a warning doesn't repeat.
     pub problems: &'a [&'static str],
-    /// Whether `--soak` or the config file requires a soak period.
-    pub has_soak_period: bool,
 }
 
 /// What a notice has found.

@@ -2,22 +2,20 @@
 
 use crate::checks::question::Question;
 use crate::checks::remedies::Remedy;
-use crate::checks::remedies::caution::{Caution, Phrase, When};
+use crate::checks::remedies::caution::{Caution, When};
 use crate::checks::risk::Risk;
 use crate::engine::check_result::CheckResult;
 use crate::engine::problems::add_new;
 use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::znodes;
 use crate::report::FindingStatus;
-use crate::report::action::{Action, Instruction};
+use crate::report::action::Action;
 use crate::report::text::time;
 
 pub(crate) const ACCEPT_RISK: Remedy =
     Remedy::new("accept-risk", "If you can't repair that, a person can decide to continue with {question}.")
         .when(When::Approved)
         .refers_to(|_| Question::gate("rollback"));
-
-const ACCEPT_WITH_FILE: &str = "If you have checked that yourself, repeat this command with --accept {ids}.";
 
 /// `None` if no result can be accepted, or if nothing that a person accepts would open the gate.
 pub(crate) fn accept_risks(mut question: Question, results: &[CheckResult], view: &ClusterView<'_>) -> Option<Action> {
@@ -30,12 +28,6 @@ pub(crate) fn accept_risks(mut question: Question, results: &[CheckResult], view
         add_new(&mut action.solves, [result.finding.id]);
         add_new(&mut action.cautions, [stake(risk, view)]);
     }
-    if view.proposal.file_of.is_some() {
-        // A question has no file, and would skip its checks.
-        let ids: Vec<&str> = question.accepted.iter().map(|waiver| waiver.id()).collect();
-        action.instruction = Instruction::Phrase(Phrase::new(ACCEPT_WITH_FILE));
-        action = action.with("ids", ids.join(","));
-    }
     (!action.solves.is_empty()).then_some(Action { refers_to: Some(question), ..action })
 }
 
@@ -47,5 +39,5 @@ fn is_final(result: &CheckResult) -> bool {
 fn stake(risk: &Risk, view: &ClusterView<'_>) -> Caution {
     let last_write = znodes(view, "/migration").ok().and_then(|(znodes, _)| znodes.last_write);
     let since = last_write.map_or_else(|| "an unknown time".to_owned(), time);
-    Caution::repair(risk.waiver.id(), risk.stake).with("since", since)
+    Caution::new(risk.waiver.id(), risk.stake).with("since", since)
 }

@@ -13,18 +13,15 @@ use crate::facts::view::ClusterView;
 use crate::kafka::endpoint::is_local;
 use crate::kafka::releases::changed_settings;
 use crate::kafka::server_properties::settings::{
-    ACL_AUTHORIZER, ADVERTISED_LISTENERS, AUTHORIZER, BOOTSTRAP_SERVERS, BROKER_ID, CONTROLLER_LISTENERS,
-    CONTROLLER_MECHANISM, INTER_BROKER_SECURITY, LOG_DIRS, MECHANISMS, MIGRATION_FLAG, NODE_ID, PROTOCOL_MAP,
-    STANDARD_AUTHORIZER, SUPER_USERS, ZOOKEEPER, of_listener, without_listener,
+    ACL_AUTHORIZER, AUTHORIZER, CONTROLLER_LISTENERS, MECHANISMS, MIGRATION_FLAG, PROTOCOL_MAP, STANDARD_AUTHORIZER,
+    ZOOKEEPER, of_listener,
 };
-use crate::kafka::server_properties::settings::{INTER_BROKER_LISTENER, LISTENERS, ROLES};
 use crate::probe::certificates::inter_broker_listener;
 use crate::probe::snapshot::{Endpoint, NodeId, NodeKind};
 use crate::signals::configuration::broker_configs;
 use crate::signals::controller_settings::broker_settings;
 use crate::signals::mechanisms::Accepted;
 use crate::signals::quorum::VOTERS;
-use crate::signals::server_file::NextFile;
 
 /// The properties file of a new controller, with placeholders for values that no node reports. `controllers` are those
 /// with a known address.
@@ -71,9 +68,8 @@ pub fn new_controller(
         let users = value(SUPER_USERS).unwrap_or_else(|| "<users of the controllers and brokers>".to_owned());
         set.insert(SUPER_USERS, Some(users));
         // Until the controllers have a leader, they accept only super users, also from each other.
-        cautions.push(Caution::requirement(
+        cautions.push(Caution::new(
             "set-super-users",
-            "file-fits-cluster",
             "super.users must contain the users of all controllers and brokers. Without a login, that is \
              User:ANONYMOUS.",
         ));
@@ -84,18 +80,14 @@ pub fn new_controller(
         }
     }
     if set.iter().any(|(name, value)| name.ends_with(".class.name") && !is_from_kafka(value.as_deref())) {
-        cautions.push(Caution::requirement(
-            "install-classes",
-            "plug-ins-load",
-            "Install the classes of these settings on the controllers, too.",
-        ));
+        cautions
+            .push(Caution::new("install-classes", "Install the classes of these settings on the controllers, too."));
     }
     add_zookeeper_login(view, &mut set, &mut cautions);
     if set.values().flatten().any(|value| value == AS_ON_BROKERS) {
         cautions.push(
-            Caution::requirement(
+            Caution::new(
                 "copy-hidden-values",
-                "file-fits-cluster",
                 "Kafka hides some values: copy those marked {mark} from server.properties of a broker.",
             )
             .with("mark", AS_ON_BROKERS),
@@ -104,44 +96,17 @@ pub fn new_controller(
     if protocol != "PLAINTEXT" {
         let template = "Also copy the ssl and sasl properties of the listener between the brokers. Set them for the \
             listener {name}, too.";
-        cautions.push(Caution::requirement("copy-listener-security", "listeners-open", template).with("name", name));
+        cautions.push(Caution::new("copy-listener-security", template).with("name", name));
     }
     if protocol.starts_with("SASL") {
         add_login(name, &mut set);
         add_login_at_brokers(view, &mut set, &mut cautions);
-        cautions.push(Caution::requirement(
+        cautions.push(Caution::new(
             "controller-login",
-            "node-has-logins",
             "Set sasl.mechanism.controller.protocol, but not to SCRAM: the controllers would never elect a leader.",
         ));
     }
     ConfigChange { set, is_new_file: true, cautions, ..ConfigChange::default() }
-}
-
-/// What the file of a new controller lacks. Its own lines stay, unless they are a sample with the id of another node.
-pub(crate) fn complete_controller(file: NextFile<'_, '_>, controllers: &[(NodeId, &Endpoint)]) -> ConfigChange {
-    let (settings, id) = (file.settings, file.id());
-    let own = controllers.iter().copied().find(|(other, _)| *other == id);
-    let mut whole = new_controller(file.view, own, controllers).set;
-    whole.insert(NODE_ID, Some(id.to_string()));
-    whole.insert(LOG_DIRS, Some(format!("/var/lib/kafka/controller-{id}")));
-    let is_sample = settings.id().is_some_and(|other| other != id);
-    let is_due = |name: &str| match name {
-        ROLES | NODE_ID | MIGRATION_FLAG => true,
-        VOTERS | LISTENERS | CONTROLLER_LISTENERS if is_sample => true,
-        VOTERS => !settings.has(settings.quorum_name()),
-        LOG_DIRS => !settings.has(settings.directories_name()),
-        INTER_BROKER_LISTENER if settings.has(INTER_BROKER_SECURITY) => false,
-        // A file that names its listener has also chosen the login for it.
-        _ if name.starts_with("listener.name.") && name.contains("controller.") || name == CONTROLLER_MECHANISM => {
-            !settings.has(name) && !settings.has(PROTOCOL_MAP)
-        }
-        _ => !settings.has(name) && without_listener(name).is_none_or(|name| !settings.has(name)),
-    };
-    let set = whole.into_iter().filter(|(name, _)| is_due(name)).collect();
-    let remove =
-        if is_sample && own.is_some() { vec![BOOTSTRAP_SERVERS, ADVERTISED_LISTENERS, BROKER_ID] } else { Vec::new() };
-    ConfigChange { set, remove, ..ConfigChange::default() }
 }
 
 /// Formats the data directory of a new controller. People and agents run this command, so it contains no other text from
@@ -152,8 +117,7 @@ pub fn format_command(view: &ClusterView<'_>) -> ToolCommand {
     let release = version.and_then(|version| version.split('-').next());
     let is_release = |release: &&str| release.bytes().all(|it| it.is_ascii_digit() || it == b'.');
     let release = release.filter(is_release).unwrap_or("<release of the brokers>");
-    format_storage(view, NextFile::of_question(view).map_or("NEW_FILE", |file| &file.trial.path))
-        .args(["--release-version", release])
+    format_storage(view, "NEW_FILE").args(["--release-version", release])
 }
 
 /// What differs for a dynamic quorum (KIP-853), which needs Kafka 3.9. `controllers` are those with a known address.
@@ -167,7 +131,7 @@ pub(crate) fn dynamic_quorum_option(view: &ClusterView<'_>, controllers: &[(Node
     let template = "For a dynamic quorum instead, replace controller.quorum.voters with \
                     controller.quorum.bootstrap.servers={servers} in the file. Then add --standalone to the format \
                     command of one controller only, and --no-initial-controllers for all others.";
-    Some(Caution::background("dynamic-quorum", template).with("servers", servers))
+    Some(Caution::new("dynamic-quorum", template).with("servers", servers))
 }
 
 /// A plan can begin with the upgrade to Kafka 3.9.
@@ -175,6 +139,8 @@ fn protocol_at_migration<'a>(view: &ClusterView<'a>) -> Option<&'a str> {
     let after_upgrade = view.proposal.upgrade_to.map(|_| "3.9");
     after_upgrade.or_else(|| broker_configs(view).ok()?.value("inter.broker.protocol.version"))
 }
+
+pub(crate) const SUPER_USERS: &str = "super.users";
 
 /// A listener accepts the `user_` options. The controller itself logs in with the others.
 const PLAIN_LOGIN: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required username=\"<user>\" \
@@ -205,8 +171,7 @@ fn add_login_at_brokers(view: &ClusterView<'_>, set: &mut Assignments, cautions:
     let Ok(Accepted { preferred, .. }) = Accepted::by(view, NodeKind::Broker) else { return };
     set.extend(mechanism_of_brokers(&preferred));
     let template = "Also set {line} as on the brokers, unless the JAAS file of the controller has this login.";
-    cautions
-        .push(Caution::requirement("login-at-brokers", "node-has-logins", template).with("line", preferred.property()));
+    cautions.push(Caution::new("login-at-brokers", template).with("line", preferred.property()));
 }
 
 pub(crate) fn is_from_kafka(class: Option<&str>) -> bool {
@@ -217,9 +182,8 @@ pub(crate) fn is_from_kafka(class: Option<&str>) -> bool {
 pub(crate) fn add_zookeeper_login(view: &ClusterView<'_>, set: &mut Assignments, cautions: &mut Vec<Caution>) {
     let Ok(broker) = broker_configs(view) else { return };
     if broker.sources.is_empty() {
-        cautions.push(Caution::requirement(
+        cautions.push(Caution::new(
             "copy-zookeeper-properties",
-            "file-fits-cluster",
             "If a broker has password.encoder.secret or further zookeeper properties, copy them.",
         ));
         return;
@@ -229,26 +193,20 @@ pub(crate) fn add_zookeeper_login(view: &ClusterView<'_>, set: &mut Assignments,
     }
     if set.contains_key(ENCODER_SECRET) {
         cautions.push(
-            Caution::requirement(
-                "keep-encoder-secret",
-                "file-fits-cluster",
-                "With another password.encoder.secret, {effect}.",
-            )
-            .with("effect", EXIT_WITH_OTHER_SECRET),
+            Caution::new("keep-encoder-secret", "With another password.encoder.secret, {effect}.")
+                .with("effect", EXIT_WITH_OTHER_SECRET),
         );
     }
     if broker.value("zookeeper.set.acl") == Some("true") {
-        cautions.push(Caution::requirement(
+        cautions.push(Caution::new(
             "zookeeper-login",
-            "node-has-logins",
             "ZooKeeper requires a login: start the controllers with -Djava.security.auth.login.config as on the \
              brokers, because they also need the section Client. Otherwise the migration never starts.",
         ));
     }
     if set.keys().any(|name| name.starts_with("zookeeper.ssl.") && name.ends_with(".location")) {
-        cautions.push(Caution::requirement(
+        cautions.push(Caution::new(
             "copy-zookeeper-files",
-            "node-login-works",
             "Copy the files that zookeeper.ssl properties name to the host of each controller.",
         ));
     }

@@ -2,107 +2,40 @@
 
 use std::collections::BTreeSet;
 
-use super::values;
-use super::{ADDRESSES, DIRECTORIES, IDS, NAMES, QUORUM, Rule, SASL};
 use crate::kafka::NodeId;
 use crate::kafka::dynamic_settings::READ_WITH_BLANKS;
 use crate::kafka::model::controller;
-use crate::kafka::releases::{Refused, is_removed};
-use crate::kafka::server_properties::Obstacle;
 use crate::kafka::server_properties::settings::{
     ACL_AUTHORIZER, ADVERTISED_LISTENERS, AUTHORIZER, BOOTSTRAP_SERVERS, BROKER_ID, BROKER_MECHANISM,
-    CONTROL_PLANE_LISTENER, CONTROLLER_LISTENERS, CONTROLLER_MECHANISM, EARLY_LISTENERS, ID_GENERATION,
-    INTER_BROKER_LISTENER, INTER_BROKER_SECURITY, LISTENERS, Line, Listener, MECHANISMS, MIGRATION_FLAG, Mode, NODE_ID,
-    PROTOCOL_MAP, PROTOCOL_VERSION, PROTOCOLS, RESERVED_ID_MAX, ROLES, STANDARD_AUTHORIZER, SUPER_USERS, VOTERS,
-    ZOOKEEPER, is_needed, of_listener,
+    CONTROL_PLANE_LISTENER, CONTROLLER_LISTENERS, CONTROLLER_MECHANISM, ID_GENERATION, INTER_BROKER_LISTENER,
+    INTER_BROKER_SECURITY, LISTENERS, Listener, MECHANISMS, MIGRATION_FLAG, Mode, NODE_ID, PROTOCOL_MAP, PROTOCOLS,
+    RESERVED_ID_MAX, ROLES, STANDARD_AUTHORIZER, VOTERS, ZOOKEEPER, of_listener,
 };
 use crate::probe::ConnectString;
-use crate::probe::snapshot::trial::Trait;
 use crate::signals::server_file::cluster::{of_controllers, of_other_nodes, protocol_elsewhere};
-use crate::signals::server_file::listener_names::clash;
-use crate::signals::server_file::{Cure, Flaw, NextFile};
+use crate::signals::server_file::{FindFlaws, Flaw, NextFile};
 
 type IsValid = fn(&str) -> bool;
 
 /// A later group needs what the earlier ones check.
-const GROUPS: [&[Rule]; 3] = [
-    &[(values::flaws, &[]), (blanks, &[]), (roles, &[]), (lists, &[]), (empty_values, &[]), (spellings, &[])],
-    &[
-        (ids, &[IDS]),
-        (zookeeper, &[&[ZOOKEEPER]]),
-        (quorum, &[QUORUM]),
-        (controller_listeners, &[NAMES, &[LISTENERS]]),
-        (protocols, &[NAMES]),
-        (authorizer, &[]),
-        (directories, &[DIRECTORIES]),
-    ],
-    &[
-        (broker_listeners, &[NAMES, ADDRESSES]),
-        (early_listeners, &[NAMES, &[LISTENERS]]),
-        (wildcards, &[ADDRESSES]),
-        (mechanisms, &[NAMES, SASL]),
-    ],
+const GROUPS: [&[FindFlaws]; 3] = [
+    &[types, blanks, roles, lists],
+    &[ids, zookeeper, quorum, controller_listeners, protocols, authorizer, directories],
+    &[broker_listeners, wildcards, mechanisms],
 ];
 
 pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let mut flaws = references(file);
-    for group in GROUPS {
-        if flaws.iter().all(|flaw| flaw.is_doubt) {
-            flaws.extend(file.apply(group));
-        }
+    let of_group = |group: &[FindFlaws]| group.iter().flat_map(|rule| rule(file)).collect::<Vec<_>>();
+    GROUPS.into_iter().map(of_group).find(|flaws| !flaws.is_empty()).unwrap_or_default()
+}
+
+fn types(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let mut flaws = Vec::new();
+    for line in &file.settings.lines {
+        let needed = file.trial.reported(&line.name).zip(line.value.as_ref()).and_then(|(it, value)| it.refuses(value));
+        flaws.extend(needed.map(|needed| file.flaw(&line.name, format!("must be {needed}"))));
     }
     flaws
-}
-
-/// A line that the running node has resolved needs no proof, unless a rule needs its value and it might have changed.
-fn references(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let judge = |line: &Line| {
-        let (is_new, is_missed) = (file.is_new(&line.name), is_needed(&line.name) && line.value.is_none());
-        let flaw = match file.trial.unresolved.get(&line.name) {
-            Some(Obstacle::Fault(reason)) if file.trial.host.is_some() => return Some(Flaw::new(reason)),
-            Some(Obstacle::Fault(reason) | Obstacle::NotTried(reason)) => Flaw::new(reason).cure(Cure::AskOnHost),
-            None if is_missed => file.flaw(&line.name, "has a value that can't be read"),
-            None => return None,
-        };
-        (is_new.is_proven() || is_missed && is_new.may_be()).then(|| flaw.doubt())
-    };
-    file.settings.lines.iter().filter_map(judge).collect()
-}
-
-fn empty_values(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let names = [CONTROL_PLANE_LISTENER, INTER_BROKER_LISTENER, PROTOCOL_VERSION].into_iter();
-    let is_empty = |name: &&str| file.settings.line(name).is_some_and(|line| line.value.as_deref() == Some(""));
-    let refused = names.filter(is_empty).filter(|name| !is_removed(name, file.release()));
-    refused.map(|name| file.must_go(name, ", because Kafka refuses an empty value")).collect()
-}
-
-/// Kafka reads these lists more strictly than the others.
-fn spellings(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let (settings, mut flaws) = (file.settings, Vec::new());
-    for name in [ROLES, VOTERS, BOOTSTRAP_SERVERS] {
-        if settings.value(name).is_some_and(|value| Refused::EmptyEntry.contains(value)) {
-            flaws.push(file.must_be(name, settings.list(name).join(","), ", without an empty entry"));
-        }
-    }
-    if let Some(value) = settings.value(CONTROLLER_LISTENERS) {
-        let has_blank = value.contains(char::is_whitespace) && file.release() < (4, 2);
-        if has_blank || value.contains(char::is_lowercase) || value.starts_with(',') {
-            flaws.push(file.must_be(CONTROLLER_LISTENERS, settings.controller_listeners().join(","), ""));
-        }
-    }
-    let advertised = settings.list(ADVERTISED_LISTENERS).into_iter().filter_map(Listener::parse);
-    if has_duplicate(advertised.map(|it| it.name)) {
-        flaws.push(file.flaw(ADVERTISED_LISTENERS, "must have another name for each listener"));
-    }
-    flaws
-}
-
-fn early_listeners(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let is_unknown = |name: &&str| file.settings.listeners().iter().all(|it| it.name != *name);
-    let unknown = file.settings.list(EARLY_LISTENERS).into_iter().filter(is_unknown);
-    unknown
-        .map(|name| file.flaw(EARLY_LISTENERS, format!("must not contain {name}, which isn't in listeners")))
-        .collect()
 }
 
 fn blanks(file: NextFile<'_, '_>) -> Vec<Flaw> {
@@ -137,7 +70,7 @@ fn lists(file: NextFile<'_, '_>) -> Vec<Flaw> {
         flaws.extend(invalid.map(|entry| file.flaw(name, format!("must have entries such as {form}, not {entry}"))));
     }
     let listeners = file.settings.listeners();
-    if listeners.is_empty() && flaws.is_empty() && file.settings.unresolved().all(|line| line.name != LISTENERS) {
+    if listeners.is_empty() && flaws.is_empty() {
         flaws.push(file.flaw(LISTENERS, "must not be empty"));
     }
     // One IPv4 and one IPv6 address can share a port.
@@ -219,8 +152,10 @@ fn controller_listeners(file: NextFile<'_, '_>) -> Vec<Flaw> {
         flaws.push(file.flaw(CONTROLLER_LISTENERS, "is missing").set(CONTROLLER_LISTENERS, of_controllers));
     } else if !mode.uses_quorum() && !names.is_empty() {
         flaws.push(file.must_go(CONTROLLER_LISTENERS, " together with the migration flag"));
-    } else if mode == Mode::KraftBroker {
-        flaws.extend(clash(file));
+    } else if let Some(name) = names.iter().find(|name| is_own(name)).filter(|_| mode == Mode::KraftBroker) {
+        flaws.push(
+            file.flaw(LISTENERS, format!("must not contain {name}, because only controllers have this listener")),
+        );
     } else if let Some(name) = names.iter().find(|name| !is_own(name)).filter(|_| mode.is_controller()) {
         flaws.push(file.flaw(LISTENERS, format!("must contain {name}, which is in {CONTROLLER_LISTENERS}")));
     } else if let Some(other) = listeners.iter().find(|it| !names.contains(&it.name)).filter(|_| !mode.is_broker()) {
@@ -255,9 +190,6 @@ fn authorizer(file: NextFile<'_, '_>) -> Vec<Flaw> {
     match file.settings.value(AUTHORIZER) {
         Some(ACL_AUTHORIZER) if is_kraft && !has_zookeeper => {
             vec![file.must_be(AUTHORIZER, STANDARD_AUTHORIZER, " without ZooKeeper")]
-        }
-        Some(_) if file.trial.traits.contains(&Trait::SuperUserWithoutType) => {
-            vec![file.flaw(SUPER_USERS, "must have entries such as User:NAME, with semicolons between them")]
         }
         Some(STANDARD_AUTHORIZER) if !is_kraft => vec![file.must_be(AUTHORIZER, ACL_AUTHORIZER, " with ZooKeeper")],
         _ => Vec::new(),

@@ -246,7 +246,7 @@ proptest! {
         let mut own = file.properties();
         own.remove("");
         prop_assert_eq!(&own, &expected);
-        let edited = file.edited(&[Edit::Set { name: "a".to_owned(), value: value.clone() }, Edit::Remove("b")]).expect("a file");
+        let edited = file.edited([Edit::Set { name: "a", value: &value }, Edit::Remove("b")]).expect("a file");
         expected.insert("a".to_owned(), value);
         expected.remove("b");
         prop_assert_eq!(read(edited.bytes()), expected);

@@ -5,7 +5,6 @@ pub mod apis;
 pub mod decoded;
 pub mod errors;
 pub mod fetches;
-pub mod mutations;
 pub mod ports;
 pub mod programs;
 pub mod random;
