@@ -1,5 +1,6 @@
 //! What a check consists of. The submodules have its parts, the guards, and the checks that several subjects share.
 
+pub mod bearing;
 pub mod catching_up;
 pub mod cause;
 pub mod certificates;

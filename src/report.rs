@@ -403,8 +403,10 @@ pub struct Report {
 pub struct Reach {
     /// Only with `--server-properties`.
     pub file: Option<TriedFile>,
-    /// Each text follows `Not tried:`.
+    /// The requirements that only the file on the host of the node can show. Each text follows `Not tried:`.
     pub not_tried: Vec<String>,
+    /// The same for what needs no proof, because it isn't new in the step.
+    pub background: Vec<String>,
 }
 
 #[derive(Debug, Clone, Serialize)]

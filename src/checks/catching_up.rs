@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::json;
 
+use crate::checks::bearing::Bearing;
 use crate::checks::manual_steps::ManualStep;
 use crate::checks::notice::{Notice, Occasion, WarningText, warn};
 use crate::checks::remedies::Remedy;
@@ -82,6 +83,7 @@ pub(crate) fn zookeeper_target(view: &ClusterView<'_>) -> Option<Target> {
 
 pub(crate) const THROTTLE_LEFT: Notice = Notice {
     id: "throttle-left",
+    bearing: Bearing::Effect,
     find: throttles_before_stop,
     meaning: "A throttle has outlived its reassignment. Replicas that are in sync don't feel it. After a restart, they \
         never catch up if producers write faster than the throttle allows.",
@@ -120,6 +122,7 @@ fn throttles_before_stop(view: &ClusterView<'_>, occasion: Occasion<'_>) -> Vec<
 
 pub(crate) const DISK_ALMOST_FULL: Notice = Notice {
     id: "disk-almost-full",
+    bearing: Bearing::Effect,
     find: |view, _| {
         let disks: BTreeMap<_, _> = almost_full(view).map(|(id, disk)| ((disk.usable, id, &disk.path), disk)).collect();
         let brokers: BTreeSet<Subject> = disks.keys().map(|(_, id, _)| Subject::Broker(*id)).collect();
@@ -143,6 +146,7 @@ pub(crate) const DISK_ALMOST_FULL: Notice = Notice {
 /// For `--since`. Neither a broker that is down nor a failed directory reports its free space.
 pub(crate) const DISK_WAS_ALMOST_FULL: Notice = Notice {
     id: "disk-was-almost-full",
+    bearing: Bearing::Effect,
     find: |view, _| {
         let has_failed = |(id, disk): &(NodeId, &Disk)| match view.broker(*id) {
             Ok((node, _)) => node.log_dirs.result.as_ref().is_ok_and(|it| it.failed.contains(&disk.path)),

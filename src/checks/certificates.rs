@@ -1,5 +1,6 @@
 //! A node that restarts needs new connections, and those need certificates that are still valid.
 
+use crate::checks::bearing::Bearing;
 use crate::checks::manual_steps::CERTIFICATE_DATES;
 use crate::checks::notice::{Notice, WarningText, warn};
 use crate::checks::remedies::{Remedy, Targets};
@@ -34,6 +35,7 @@ pub(crate) const CERTIFICATES_VALID: Check = check(Definition {
 
 pub(crate) const CERTIFICATE_EXPIRES: Notice = Notice {
     id: "certificate-expires",
+    bearing: Bearing::Effect,
     find: |view, occasion| {
         let mut ends = expiring(view);
         if occasion.problems.contains(&CERTIFICATES_VALID.id) {
@@ -58,6 +60,7 @@ pub(crate) const CERTIFICATE_EXPIRES: Notice = Notice {
 /// Most clusters close these ports to other hosts, so the gate stays open.
 pub(crate) static CERTIFICATE_NOT_CHECKED: Notice = Notice {
     id: "certificate-not-checked",
+    bearing: Bearing::Requirement("listeners-open"),
     find: |view, _| {
         let is_down =
             |node: Subject| matches!(node, Subject::Controller(_)) && view.standing(node).is_member.is_ruled_out();

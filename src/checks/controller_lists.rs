@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::checks::bearing::Bearing;
 use crate::checks::manual_steps::{CONTROLLER_LIST, STATUS};
 use crate::checks::notice::{Notice, warn};
 use crate::checks::question::Question;
@@ -78,6 +79,7 @@ fn with_best(view: &ClusterView<'_>, brokers: Vec<Subject>, best: &[Entry]) -> O
 
 pub(crate) static CONTROLLER_LIST_NOT_CHECKED: Notice = Notice {
     id: "controller-list-not-checked",
+    bearing: Bearing::Requirement("node-reaches-peers"),
     find: |view, _| {
         let unidentified = stops_controller(view).then_some(Entry::Unidentified);
         let doubtful: Vec<Entry> = unidentified.into_iter().chain([Entry::Unconfirmed]).collect();
@@ -92,6 +94,7 @@ pub(crate) static CONTROLLER_LIST_NOT_CHECKED: Notice = Notice {
 
 pub(crate) const CONTROLLER_LIST_OUTDATED: Notice = Notice {
     id: "controller-list-outdated",
+    bearing: Bearing::Effect,
     find: |view, _| {
         // Nearly all brokers have the same list.
         let mut outdated = BTreeMap::new();

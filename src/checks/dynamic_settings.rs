@@ -1,5 +1,6 @@
 //! The brokers use the settings from `kafka-configs.sh`, and come back with them.
 
+use crate::checks::bearing::Bearing;
 use crate::checks::conditions::{Condition, applies, reports_configuration};
 use crate::checks::manual_steps::DYNAMIC_SETTINGS;
 use crate::checks::notice::{Notice, WarningText};
@@ -75,6 +76,7 @@ const KEPT: Check = check(Definition {
 /// The person who accepted might have changed the files of only some brokers.
 pub(crate) const DYNAMIC_SETTINGS_UNCONFIRMED: Notice = Notice {
     id: "dynamic-settings-unconfirmed",
+    bearing: Bearing::Requirement("dynamic-settings-kept"),
     find: |view, occasion| {
         let nodes = if occasion.nodes.is_empty() { Nodes.resolve(view) } else { occasion.nodes.to_vec() };
         let mut groups: Vec<(Vec<String>, Vec<Subject>)> = Vec::new();

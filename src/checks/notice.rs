@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::checks::Check;
+use crate::checks::bearing::Bearing;
 use crate::checks::manual_steps::ManualStep;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
@@ -10,6 +11,7 @@ use crate::facts::view::ClusterView;
 #[derive(Debug)]
 pub struct Notice {
     pub id: &'static str,
+    pub bearing: Bearing,
     /// Returns nothing if a value is unknown, unless the notice is about exactly that.
     pub find: fn(&ClusterView<'_>, Occasion<'_>) -> Vec<WarningText>,
     /// The first sentence of `explain`.

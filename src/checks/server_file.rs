@@ -1,5 +1,6 @@
 //! The node will work with the file in `--server-properties`.
 
+use crate::checks::bearing::Bearing;
 use crate::checks::manual_steps::{DIRECTORY_VERSION, JAAS_FILE, ManualStep, NEW_CONFIGURATION};
 use crate::checks::notice::{Notice, WarningText};
 use crate::checks::remedies::caution::{Caution, When};
@@ -130,7 +131,7 @@ fn permit_user(file: NextFile<'_, '_>) -> Option<Caution> {
     let template = "If the user is the right one, allow it ClusterAction. For a controller, add the user to super.users of \
         the controllers. For a broker, an ACL is enough: kafka-acls.sh --add --cluster --operation ClusterAction \
         --allow-principal USER.";
-    host::lacks_permission(file).then(|| Caution::new("allow-cluster-action", template))
+    host::lacks_permission(file).then(|| Caution::repair("allow-cluster-action", template))
 }
 
 const CLUSTER_ACLS: &ManualStep = &ManualStep {
@@ -160,7 +161,7 @@ const ADD_LOGIN: Remedy = Remedy::new(
     let template = "If kraft-check can't read the JAAS file, check its section KafkaServer yourself, and add --accept \
         node-has-logins.";
     let is_unknown = nodes.iter().any(|node| logins::MISSING_LOGINS.read(view, *node).is_err());
-    Vec::from_iter(is_unknown.then(|| Caution::new("accept-jaas-file", template).when(When::Approved)))
+    Vec::from_iter(is_unknown.then(|| Caution::repair("accept-jaas-file", template).when(When::Approved)))
 });
 
 const PEERS_REACHED: Check = check(Definition {
@@ -188,7 +189,7 @@ fn repair(view: &ClusterView<'_>, node: Subject, find: FindFlaws) -> ConfigChang
     let mut change = ConfigChange::default();
     for (index, flaw) in flaws(view, node, find).into_iter().enumerate() {
         if index > 0 {
-            change.cautions.push(Caution::new("further-flaw", "Also: {flaw}.").with("flaw", flaw.to_string()));
+            change.cautions.push(Caution::repair("further-flaw", "Also: {flaw}.").with("flaw", flaw.to_string()));
         }
         change.set.extend(flaw.set);
         change.remove.extend(flaw.remove);
@@ -200,20 +201,20 @@ fn repair_of_disk(file: NextFile<'_, '_>) -> Option<Caution> {
     if host::needs_old_format(file) {
         let template = "Change version=1 to version=0 and node.id to broker.id in meta.properties of each directory that \
             was formatted for KRaft. Keep the other lines.";
-        return Some(Caution::new("restore-old-format", template));
+        return Some(Caution::repair("restore-old-format", template));
     }
     if file.trial.is_running {
         return None;
     }
     let is_new = file.settings.mode() == Mode::MigratingController && !file.view.voters.contains(&file.id());
     Some(if is_new {
-        Caution::new(
+        Caution::repair(
             "format-controller",
             "A new controller needs the format command that this gate prints without a file.",
         )
     } else {
         let template = "If the disk is lost, read kraft-check explain lost-disk, and ask without --server-properties.";
-        Caution::new("replace-disk", template).when(When::DiskLost)
+        Caution::repair("replace-disk", template).when(When::DiskLost)
     })
 }
 
@@ -221,6 +222,7 @@ pub(crate) const NOTICES: [&Notice; 2] = [&FILE_DIFFERS, &DIRECTORY_FORMATTED];
 
 const FILE_DIFFERS: Notice = Notice {
     id: "file-differs",
+    bearing: Bearing::Effect,
     find: |view, _| {
         let describe = |file: NextFile<'_, '_>| {
             let to_warning =
@@ -239,6 +241,7 @@ const FILE_DIFFERS: Notice = Notice {
 
 const DIRECTORY_FORMATTED: Notice = Notice {
     id: "directory-formatted",
+    bearing: Bearing::Effect,
     find: |view, _| {
         let describe = |file: NextFile<'_, '_>| {
             let paths: Vec<String> = host::formatted_directories(file).into_iter().map(ToOwned::to_owned).collect();

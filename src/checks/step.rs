@@ -146,7 +146,7 @@ pub(crate) const fn turn(id: &'static str, scope: Scope, assertion: Assertion, f
 
 /// A node that has failed looks like a node that is restarting, but waiting does not bring it back.
 fn if_node_stays_down(view: &ClusterView<'_>) -> Option<Caution> {
-    let caution = Caution::new("node-stays-down", "If a node stays down, run {question}.");
+    let caution = Caution::repair("node-stays-down", "If a node stays down, run {question}.");
     let has_failed = |node: Subject| view.life(node).seems_failed();
     all_nodes(view).into_iter().any(has_failed).then(|| caution.refers_to(Question::status()))
 }

@@ -1,5 +1,6 @@
 //! The checks and notices that every gate gets if it stops a node.
 
+use crate::checks::bearing::Bearing;
 use crate::checks::certificates::CERTIFICATE_NOT_CHECKED;
 use crate::checks::controller_lists::CONTROLLER_LIST_NOT_CHECKED;
 use crate::checks::manual_steps::{BROKER_CONFIGURATION, REPLICATION, TOPIC_REPLICAS, TOPICS};
@@ -120,6 +121,7 @@ pub(crate) static STOP_NOTICES: [&Notice; 4] =
 
 static NO_CONTROLLED_SHUTDOWN: Notice = Notice {
     id: "no-controlled-shutdown",
+    bearing: Bearing::Effect,
     find: |view, _| {
         let is_off = |broker: &Subject| {
             configs(view, *broker).is_ok_and(|(configs, _)| configs.value(CONTROLLED_SHUTDOWN) == Some("false"))
@@ -141,6 +143,7 @@ static NO_CONTROLLED_SHUTDOWN: Notice = Notice {
 
 static TOPICS_UNAVAILABLE: Notice = Notice {
     id: "topics-unavailable",
+    bearing: Bearing::Effect,
     find: |view, occasion| {
         let first = occasion.nodes.first().copied();
         let Interruptions { offline, read_only, unread } = Interruptions::of(view, first.unwrap_or(Subject::Cluster));

@@ -78,11 +78,16 @@ fn cautions(view: &ClusterView<'_>, brokers: &[Subject]) -> Vec<Caution> {
     let list = |broker: &Subject| {
         let strays = &view.node(*broker).ok()?.log_dirs.result.as_ref().ok()?.strays;
         let paths: Vec<String> = strays.iter().map(ToString::to_string).collect();
-        let caution = Caution::new("stray-directories", "Move these on {broker}: {paths}.");
+        let caution = Caution::repair("stray-directories", "Move these on {broker}: {paths}.");
         Some(caution.with("broker", broker.to_string()).with("paths", paths.join(", ")))
     };
     let harmless = "If each of them has the file partition.metadata, add --accept no-stray-directory instead.";
-    let order = Caution::new("any-order", "If the gate of one broker is closed, begin with another broker.");
+    let order = Caution::repair("any-order", "If the gate of one broker is closed, begin with another broker.");
     let order = (brokers.len() > 1).then_some(order);
-    brokers.iter().filter_map(list).chain(order).chain([Caution::new("accept-stray-directories", harmless)]).collect()
+    brokers
+        .iter()
+        .filter_map(list)
+        .chain(order)
+        .chain([Caution::repair("accept-stray-directories", harmless)])
+        .collect()
 }

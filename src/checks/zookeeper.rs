@@ -4,6 +4,7 @@ pub mod content;
 pub mod obstacles;
 pub mod sessions;
 
+use crate::checks::bearing::Bearing;
 use crate::checks::manual_steps::{CONTROLLER_ZNODE, MIGRATION_ZNODE, ZOOKEEPER_BROKERS};
 use crate::checks::notice::{Notice, Occasion, WarningText, warn};
 use crate::checks::remedies::shared::RESTART_LEADER;
@@ -35,6 +36,7 @@ pub(crate) const MIGRATION_ZNODE_NOT_CHECKED: Notice =
 /// A firewall and a server that has stopped accepting connections look the same from here.
 pub(crate) const ZOOKEEPER_NOT_REACHED: Notice = Notice {
     id: "zookeeper-not-reached",
+    bearing: Bearing::Requirement("node-reaches-peers"),
     find: |view, _| {
         let is_needed = BROKER_ON_ZOOKEEPER.truth(view, Subject::Quorum).is_proven();
         let seems_fine = ZOOKEEPER_REFUSES.truth(view, Subject::Cluster).is_ruled_out();
@@ -72,6 +74,7 @@ pub(crate) const DUAL_WRITE_NOT_CHECKED: Notice = not_checked(|view, occasion| {
 const fn not_checked(find: fn(&ClusterView<'_>, Occasion<'_>) -> Vec<WarningText>) -> Notice {
     Notice {
         id: "zookeeper-not-checked",
+        bearing: Bearing::Requirement("no-migration-znode"),
         find,
         meaning: "kraft-check can't read /controller and /migration in ZooKeeper, so it doesn't know whether the \
             controllers still write changes to ZooKeeper.",
@@ -90,6 +93,7 @@ fn unread(effect: &str, error: &Error, view: &ClusterView<'_>) -> Vec<WarningTex
 /// Only a rollback would need these changes.
 pub(crate) const DUAL_WRITE_STOPPED: Notice = Notice {
     id: "dual-write-stopped",
+    bearing: Bearing::Effect,
     find: |view, occasion| {
         let has_stopped = matches!(optional_dual_write(view), Some(Ok(active)) if !active.value);
         let is_needed = || BROKER_ON_ZOOKEEPER.truth(view, Subject::Quorum).is_proven();

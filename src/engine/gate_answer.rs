@@ -238,7 +238,7 @@ impl Inquiry for GateInquiry<'_> {
             None if verdict == Verdict::Complete && starts_node => not_tried_without_file(case.view()),
             None => Vec::new(),
         };
-        Reach { file, not_tried }
+        Reach { file, not_tried, background: Vec::new() }
     }
 
     fn nodes(&self, case: &Case<'_>) -> Vec<NodeStatus> {

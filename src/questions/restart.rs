@@ -1,5 +1,6 @@
 //! Whether a node may restart now, whatever the restart is for. A danger that the restart cures doesn't matter.
 
+use crate::checks::bearing::Bearing;
 use crate::checks::conditions::{Condition, DUAL_WRITE_CHECKED, applies};
 use crate::checks::dynamic_settings::{DYNAMIC_SETTINGS_KEPT, DYNAMIC_SETTINGS_UNCONFIRMED};
 use crate::checks::epochs::{CONTROLLER_EPOCH_FITS, CONTROLLER_IS_OBEYED, WITHOUT_QUORUM};
@@ -120,6 +121,7 @@ fn stopping_brokers(view: &ClusterView<'_>) -> impl Iterator<Item = NodeId> {
 
 const ONLY_METADATA_COPY: Notice = Notice {
     id: "only-metadata-copy",
+    bearing: Bearing::Effect,
     find: |view, occasion| match Voters.resolve(view).as_slice() {
         [voter] if occasion.nodes.iter().any(|node| node.id() == voter.id()) => {
             vec![WarningText::new(Some(*voter), format!("{voter} has the only copy of the metadata, so keep its disk"))]
@@ -136,6 +138,7 @@ const ONLY_METADATA_COPY: Notice = Notice {
 /// The previous restart isn't over until the broker leads its partitions again.
 pub(crate) const LEADERS_NOT_BACK: Notice = Notice {
     id: "leaders-not-back",
+    bearing: Bearing::Background,
     find: |view, _| {
         let led_by_others = view.topics().into_iter().flat_map(|(_, topics)| &topics.led_by_others);
         let (brokers, counts): (Vec<Subject>, Vec<u32>) =
@@ -162,6 +165,7 @@ const ELECT_PREFERRED: &ManualStep = &ManualStep {
 
 const ACTIVE_CONTROLLER: Notice = Notice {
     id: "active-controller",
+    bearing: Bearing::Effect,
     find: |view, occasion| {
         let controller = zookeeper_controller(view).filter(|_| view.known_brokers.len() > 1);
         let active = occasion.nodes.iter().filter(|node| controller.is_some() && node.id() == controller);

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::checks::bearing::Bearing;
 use crate::checks::catching_up::DISK_WAS_ALMOST_FULL;
 use crate::checks::manual_steps::{REPLICATION, TOPICS_LISTED};
 use crate::checks::notice::{Notice, Occasion, warn};
@@ -78,6 +79,7 @@ fn recording<'v, 'a>(current: &'v ClusterView<'a>) -> Option<(&'v ClusterView<'a
 
 const METADATA_LOST: Notice = Notice {
     id: "metadata-lost",
+    bearing: Bearing::Effect,
     find: |view, _| match recording(view) {
         Some((recorded, age)) if has_lost_metadata(recorded, view) => warn(format!(
             "the controllers have lost metadata since the snapshot {age} ago, so topics can be missing. Don't delete \
@@ -94,6 +96,7 @@ const METADATA_LOST: Notice = Notice {
 
 const NODES_NOT_COMPARED: Notice = Notice {
     id: "nodes-not-compared",
+    bearing: Bearing::Effect,
     find: |view, _| {
         let Some((recorded, age)) = recording(view) else { return Vec::new() };
         // Without controllers, there is no metadata log to miss.
@@ -117,6 +120,7 @@ const NODES_NOT_COMPARED: Notice = Notice {
 
 const NODES_CHANGED: Notice = Notice {
     id: "nodes-changed",
+    bearing: Bearing::Effect,
     find: |view, _| {
         let Some((recorded, age)) = recording(view) else { return Vec::new() };
         let (Ok(before), Ok(now)) = (processes(recorded), processes(view)) else { return Vec::new() };

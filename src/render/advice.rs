@@ -2,6 +2,7 @@
 
 pub mod command_lines;
 
+use crate::checks::bearing::Bearing;
 use crate::checks::question::Question;
 use crate::checks::remedies::Pace;
 use crate::checks::remedies::caution::{Caution, Phrase};
@@ -42,6 +43,7 @@ pub(crate) struct Paragraph {
 pub struct Wording<'a> {
     pub(crate) medium: Medium<'a>,
     pub tools: Tools<'a>,
+    has_background: bool,
 }
 
 impl<'a> Wording<'a> {
@@ -50,11 +52,15 @@ impl<'a> Wording<'a> {
     }
 
     pub fn new(connection: &'a Connection, kafka_versions: &'a [String]) -> Self {
-        Self { medium: Medium::Report, tools: Tools { connection, kafka_versions } }
+        Self { medium: Medium::Report, tools: Tools { connection, kafka_versions }, has_background: true }
     }
 
     pub(crate) fn for_medium(self, medium: Medium<'a>) -> Self {
         Self { medium, ..self }
+    }
+
+    pub(crate) fn with_background(self, has_background: bool) -> Self {
+        Self { has_background, ..self }
     }
 
     /// The instruction with its cautions.
@@ -66,7 +72,7 @@ impl<'a> Wording<'a> {
     /// The instruction, and then each caution. The commands of the action itself aren't included.
     pub(crate) fn paragraphs(self, action: &Action) -> Vec<Paragraph> {
         let mut paragraphs = vec![Paragraph { text: self.instruction(action), commands: Vec::new() }];
-        for caution in action.all_cautions() {
+        for caution in action.all_cautions().filter(|it| self.has_background || it.bearing != Bearing::Background) {
             let commands = self.tools.lines(&caution.commands);
             paragraphs.push(Paragraph { text: self.caution(caution, action), commands });
         }

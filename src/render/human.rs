@@ -8,23 +8,23 @@ mod roadmap;
 
 use std::collections::BTreeSet;
 
+use crate::checks::bearing::Bearing;
 use crate::checks::question::Topic;
 use crate::facts::subject;
 use crate::facts::subject::{Subject, list as list_nodes};
 use crate::facts::values::{BrokerMode, Phase};
 use crate::kafka::releases::metadata_version::level_name;
 use crate::kafka::server_properties::edit::Difference;
+use crate::questions::every_notice;
 use crate::questions::health::releases::{RELEASE_WITH_DEFECTS, UPGRADE_UNFINISHED};
 use crate::questions::migration::stages::STAGES;
-use crate::questions::restart::LEADERS_NOT_BACK;
 use crate::render::advice::Wording;
 use crate::render::headline::{headline, tag};
 use crate::render::json::minute;
 use crate::render::{Row, Style, about_settings, escape, sanitize};
-use crate::report::Assumption;
 use crate::report::text::sentence;
 use crate::report::{
-    Finding, FindingStatus, Fix, NodeLatency, NodeStatus, Problem, Report, TriedFile, Verdict, Warning,
+    Assumption, Finding, FindingStatus, Fix, NodeLatency, NodeStatus, Problem, Report, TriedFile, Verdict, Warning,
 };
 use crate::signals::quorum::UpgradeLimit;
 use crate::signals::reversibility::Rollback;
@@ -96,7 +96,7 @@ pub(crate) fn report(report: &Report, style: Style) -> String {
     for Assumption { id, message, .. } in report.stated_assumptions(has_nodes) {
         text.line("", &format!("{message} [{id}]"));
     }
-    reach(&mut text, report);
+    reach(&mut text, report, style);
     rollback(&mut text, report);
     upgrades(&mut text, report);
     text.list("Warning: ", &messages(warnings), if style.times { usize::MAX } else { LINES_MAX });
@@ -122,11 +122,12 @@ fn log_line(report: &Report, style: Style) -> String {
 
 /// Only `-v` prints the warnings that need no action.
 fn shown_warnings(report: &Report, style: Style) -> impl Iterator<Item = &Warning> {
-    report.warnings.iter().filter(move |warning| style.times || warning.id != LEADERS_NOT_BACK.id)
+    let is_background = |id| every_notice().iter().any(|it| it.id == id && it.bearing == Bearing::Background);
+    report.warnings.iter().filter(move |warning| style.times || !is_background(warning.id))
 }
 
 /// The changes of the file as a diff, and the parts that weren't tried.
-fn reach(text: &mut Text, report: &Report) {
+fn reach(text: &mut Text, report: &Report, style: Style) {
     if let Some(TriedFile { path, fits, changes }) = &report.reach.file {
         match changes.as_deref() {
             Some([]) if report.is_open_gate() => text.line("", &format!("Wrote {path}, without any change.")),
@@ -145,7 +146,7 @@ fn reach(text: &mut Text, report: &Report) {
             text.line("", &format!("No flaw was found in {path}."));
         }
     }
-    for part in &report.reach.not_tried {
+    for part in report.reach.not_tried.iter().chain(report.reach.background.iter().filter(|_| style.times)) {
         text.line("Not tried: ", &format!("{part}."));
     }
 }

@@ -108,7 +108,7 @@ pub(crate) fn report(report: &Report, exit: &Exit, with_findings: bool) -> impl 
         interrupted_topics: report.interrupted.as_ref(),
         rounds: &report.rounds,
         server_properties: &report.reach.file,
-        not_tried: report.reach.not_tried.iter().map(|part| sanitize(part)).collect::<Vec<_>>(),
+        not_tried: report.reach.not_tried.iter().chain(&report.reach.background).map(|part| sanitize(part)).collect::<Vec<_>>(),
         plan: report.roadmap.as_ref().map(|it| roadmap::roadmap(it, Wording::of(report))),
         comparisons: &report.comparisons,
         stage: report.stage.map(stage),

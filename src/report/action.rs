@@ -148,7 +148,7 @@ impl Action {
         let Some(config) = self.config.as_mut().filter(|_| is_own) else { return };
         config.omit_present(&trial.settings);
         if config.is_empty() {
-            self.cautions.splice(0..0, config.cautions.drain(..).filter(|caution| !caution.is_about_file));
+            self.cautions.splice(0..0, config.cautions.drain(..).filter(|caution| !caution.is_checked_with_file()));
             (self.config, self.file) = (None, Some(trial.path.clone()));
         }
     }

@@ -5,6 +5,8 @@ use crate::facts::mode::reports_kraft;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::facts::{Known, Measurement, Signal, Unavailable, measured, read_response, signal, unavailable, unknown};
+use crate::kafka::client_properties::keys::is_secret;
+use crate::kafka::model::DYNAMIC_BROKER_CONFIG;
 use crate::probe::snapshot::{Configs, Error, ErrorKind, Node, NodeId, UpgradeResponses};
 use crate::probe::upgrade::MIN_ISR;
 use crate::signals::quorum::VOTERS;
@@ -93,4 +95,11 @@ pub(crate) fn upgrade_responses<'a>(view: &ClusterView<'a>) -> Known<(&'a Node, 
     let asked = brokers.find(|(_, responses)| !responses.topic_settings.was_skipped());
     let error = || Error::new(ErrorKind::NotAsked, "no broker has returned its topics");
     asked.ok_or_else(|| Box::new(Unavailable { error: error(), evidence: None }))
+}
+
+/// The passwords that `kafka-configs.sh` has set for this broker.
+pub(crate) fn dynamic_passwords<'a>(view: &ClusterView<'a>, broker: Subject) -> Vec<&'a str> {
+    let Ok((configs, _)) = configs(view, broker) else { return Vec::new() };
+    let names = configs.properties.iter().map(|(name, _)| name.as_str());
+    names.filter(|name| is_secret(name) && configs.source(name) == Some(DYNAMIC_BROKER_CONFIG)).collect()
 }

@@ -76,7 +76,7 @@ pub(super) static METADATA: &[Check] = &[
         )
         .when(When::ClusterHasData)
         .cautions(|_, _| {
-            vec![Caution::new("start-brokers", "If the cluster is new, start the brokers.").when(When::Otherwise)]
+            vec![Caution::repair("start-brokers", "If the cluster is new, start the brokers.").when(When::Otherwise)]
         }),
     })
     .optional()

@@ -23,7 +23,7 @@ use crate::signals::topics::{
 
 const WAIT_FOR_REPLICAS: Remedy = Remedy::new("wait-for-replicas", "Wait until all replicas are in sync.").cautions(|_, _| {
     let advice = "If the number of affected partitions doesn't fall, check for slow brokers, and whether the brokers reach each other.";
-    vec![Caution::new("check-connections", advice)]
+    vec![Caution::repair("check-connections", advice)]
 });
 
 /// Waiting doesn't help then.

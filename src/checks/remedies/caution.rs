@@ -2,6 +2,7 @@
 
 use serde::Serialize;
 
+use crate::checks::bearing::Bearing;
 use crate::checks::question::Question;
 use crate::checks::remedies::tool_command::ToolCommand;
 use crate::facts::subject::Subject;
@@ -72,14 +73,29 @@ pub struct Caution {
     /// To run before the action.
     pub commands: Vec<ToolCommand>,
     pub refers_to: Option<Question>,
-    /// Whether trying the file of the node makes it unnecessary.
-    pub is_about_file: bool,
+    pub bearing: Bearing,
 }
 
 impl Caution {
-    pub(crate) fn new(id: &'static str, template: &'static str) -> Self {
+    pub(crate) fn requirement(id: &'static str, check: &'static str, template: &'static str) -> Self {
+        Self::new(id, Bearing::Requirement(check), template)
+    }
+
+    pub(crate) fn effect(id: &'static str, template: &'static str) -> Self {
+        Self::new(id, Bearing::Effect, template)
+    }
+
+    pub(crate) fn background(id: &'static str, template: &'static str) -> Self {
+        Self::new(id, Bearing::Background, template)
+    }
+
+    pub(crate) fn repair(id: &'static str, template: &'static str) -> Self {
+        Self::new(id, Bearing::Repair, template)
+    }
+
+    fn new(id: &'static str, bearing: Bearing, template: &'static str) -> Self {
         let phrase = Phrase::new(template);
-        Self { id, phrase, when: None, nodes: Vec::new(), commands: Vec::new(), refers_to: None, is_about_file: false }
+        Self { id, phrase, when: None, nodes: Vec::new(), commands: Vec::new(), refers_to: None, bearing }
     }
 
     pub(crate) fn with(mut self, placeholder: &'static str, value: impl Into<String>) -> Self {
@@ -95,8 +111,9 @@ impl Caution {
         Self { nodes, ..self }
     }
 
-    pub(crate) fn about_file(self) -> Self {
-        Self { is_about_file: true, ..self }
+    /// Whether the checks of the next file replace this caution of a configuration change.
+    pub(crate) fn is_checked_with_file(&self) -> bool {
+        self.bearing != Bearing::Effect && self.nodes.is_empty()
     }
 
     pub(crate) fn command(mut self, command: ToolCommand) -> Self {

@@ -4,6 +4,7 @@
 
 use crate::checks::remedies::caution::Caution;
 use crate::checks::remedies::{Assignments, ConfigChange};
+use crate::checks::scope::Scope;
 use crate::facts::subject::{Subject, join, join_first};
 use crate::facts::values::BrokerSetting;
 use crate::facts::view::ClusterView;
@@ -41,7 +42,7 @@ pub fn add_settings(view: &ClusterView<'_>, controller: Subject) -> ConfigChange
     let settings: Vec<&BrokerSetting<'_>> = missing.map(|it| it.broker).collect();
     let mut effects: Vec<String> = settings.iter().map(|it| it.setting.effect.to_owned()).collect();
     effects.dedup();
-    let caution = Caution::new("effect-of-settings", "Otherwise, {effects}.").with("effects", join(&effects));
+    let caution = Caution::effect("effect-of-settings", "Otherwise, {effects}.").with("effects", join(&effects));
     ConfigChange {
         set: settings.iter().map(|it| (it.setting.name, it.known_value())).collect(),
         cautions: Vec::from_iter((!effects.is_empty()).then_some(caution)),
@@ -82,8 +83,9 @@ pub(crate) fn join_quorum(view: &ClusterView<'_>, broker: Subject, member: Optio
     }
 
     if listener.is_some_and(|(name, _)| own_value(view, broker, CONTROL_PLANE_LISTENER) == Some(name)) {
-        change.cautions.push(Caution::new(
+        change.cautions.push(Caution::requirement(
             "rename-listener",
+            "file-is-valid",
             "First give the listener of the controllers another name: control.plane.listener.name already has it, and \
              the broker couldn't start in KRaft mode.",
         ));
@@ -97,7 +99,8 @@ pub(crate) fn join_quorum(view: &ClusterView<'_>, broker: Subject, member: Optio
     if own_value(view, broker, AUTHORIZER).is_some_and(|class| !class.is_empty()) {
         let template = "Add the users of the controllers to super.users, unless an ACL allows them ClusterAction. \
             Otherwise, the broker gets no metadata after the metadata migration.";
-        change.cautions.push(Caution::new("authorize-controllers", template));
+        let caution = Caution::requirement("authorize-controllers", "node-login-works", template);
+        change.cautions.push(caution.about(Scope::Controllers.resolve(view)));
     }
     change
 }
@@ -106,7 +109,7 @@ fn tls_at_controllers(listener: &str) -> Caution {
     let template = "The controllers require TLS. If the ssl properties are set for single listeners, also set them with \
         the prefix {prefix}.";
     let prefix = format!("listener.name.{}", listener.to_ascii_lowercase());
-    Caution::new("controller-tls", template).with("prefix", prefix).about_file()
+    Caution::requirement("controller-tls", "node-login-works", template).with("prefix", prefix)
 }
 
 /// Only the operator has the password, so the login module is a caution.
@@ -129,7 +132,7 @@ fn add_login_at_controllers(
     };
     let template =
         "The controllers require a login. Also set {lines}, unless the JAAS file of the broker has this login.";
-    change.cautions.push(Caution::new("controller-login", template).with("lines", lines).about_file());
+    change.cautions.push(Caution::requirement("controller-login", "node-has-logins", template).with("lines", lines));
 }
 
 /// The controllers can enable several mechanisms, so the choice in the file of the broker stays.
@@ -155,13 +158,14 @@ pub(crate) fn log_in_at_brokers(view: &ClusterView<'_>, _: Subject) -> ConfigCha
 
 pub(crate) fn replace_unknown_authorizer(change: &mut ConfigChange, old: &str, new: &str) {
     change.set.insert(AUTHORIZER, None);
-    let caution = Caution::new("replace-authorizer", "If the node uses {old}, replace it by {new}.");
+    let caution =
+        Caution::requirement("replace-authorizer", "file-is-valid", "If the node uses {old}, replace it by {new}.");
     change.cautions.push(caution.with("old", old).with("new", new));
 }
 
 /// For properties whose names depend on the cluster. `lines` are such as `name=value`.
 pub(crate) fn further_lines(lines: &[String]) -> Option<Caution> {
-    let caution = Caution::new("set-further-properties", "Also set {lines}.");
+    let caution = Caution::requirement("set-further-properties", "file-is-valid", "Also set {lines}.");
     (!lines.is_empty()).then(|| caution.with("lines", join_first(lines, usize::MAX)))
 }
 

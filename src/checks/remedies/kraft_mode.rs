@@ -4,7 +4,7 @@ use crate::checks::remedies::ConfigChange;
 use crate::checks::remedies::caution::Caution;
 use crate::checks::remedies::commands::{alter, bootstrap_server};
 use crate::checks::remedies::config_changes::{own_configs, own_value, replace_unknown_authorizer};
-use crate::facts::subject::Subject;
+use crate::facts::subject::{Subject, join_first};
 use crate::facts::view::ClusterView;
 use crate::kafka::model::DYNAMIC_BROKER_CONFIG;
 use crate::kafka::server_properties::settings::{
@@ -12,6 +12,7 @@ use crate::kafka::server_properties::settings::{
 };
 use crate::probe::node::ADVERTISED_LISTENERS;
 use crate::probe::snapshot::NodeId;
+use crate::signals::configuration::dynamic_passwords;
 use crate::signals::dynamic_settings::missing_lines;
 
 /// For a broker in migration mode that moves to KRaft.
@@ -30,17 +31,29 @@ pub fn move_to_kraft(view: &ClusterView<'_>, broker: Subject) -> ConfigChange {
         change.set.insert(ADVERTISED_LISTENERS, configs.value(ADVERTISED_LISTENERS).map(ToOwned::to_owned));
         change.cautions.extend(broker.id().map(|id| delete_dynamic_listeners(view, id)));
     }
-    let passwords = "Add passwords that are set only with kafka-configs.sh to the file, because the broker can't start \
-                     without them.";
-    change.cautions.push(Caution::new("add-dynamic-passwords", passwords).about_file());
+    change.cautions.push(add_passwords(view, broker));
     change
+}
+
+fn add_passwords(view: &ClusterView<'_>, broker: Subject) -> Caution {
+    const ID: &str = "add-dynamic-passwords";
+    let names: Vec<String> = dynamic_passwords(view, broker).into_iter().map(ToOwned::to_owned).collect();
+    if names.is_empty() {
+        return Caution::background(
+            ID,
+            "A KRaft broker needs its passwords in the file, also those from kafka-configs.sh.",
+        );
+    }
+    let template = "Make sure that the file has {names}, because a KRaft broker starts without its dynamic passwords.";
+    Caution::requirement(ID, "file-fits-cluster", template).with("names", join_first(&names, usize::MAX))
 }
 
 fn delete_dynamic_listeners(view: &ClusterView<'_>, id: NodeId) -> Caution {
     let template = "First delete the dynamic advertised.listeners with {command}, because KRaft would discard all \
         dynamic settings of this broker.";
     let command = alter(bootstrap_server(view), "brokers").args(["--entity-name", &id.to_string()]);
-    Caution::new("delete-dynamic-listeners", template).command(command.args(["--delete-config", ADVERTISED_LISTENERS]))
+    Caution::requirement("delete-dynamic-listeners", "dynamic-settings-kept", template)
+        .command(command.args(["--delete-config", ADVERTISED_LISTENERS]))
 }
 
 /// For a KRaft broker or a controller that still has the migration flag.
@@ -56,7 +69,11 @@ pub(crate) fn without_zookeeper(authorizer: Option<&str>) -> ConfigChange {
         Some("" | STANDARD_AUTHORIZER) => {}
         Some(ACL_AUTHORIZER) => change.set.insert(AUTHORIZER, Some(STANDARD_AUTHORIZER.to_owned())),
         Some(other) => {
-            let caution = Caution::new("replace-authorizer", "Ask the vendor of {class} for its KRaft version first.");
+            let caution = Caution::requirement(
+                "replace-authorizer",
+                "file-is-valid",
+                "Ask the vendor of {class} for its KRaft version first.",
+            );
             change.cautions.push(caution.with("class", other));
         }
         None => replace_unknown_authorizer(&mut change, "AclAuthorizer", "StandardAuthorizer"),

@@ -74,7 +74,7 @@ pub(crate) const DIRECTION_WITHOUT_ZNODES: Remedy = Remedy {
         let template = "Otherwise read both znodes with {commands}. Start the controllers only if /controller names one \
             of them, or if /migration has the offset -1. In any other case, finish the rollback.";
         let read = |path| zookeeper_shell(view, &["get", path]);
-        let start = Caution::new("start-controllers", template).when(When::ControllersCurrent);
+        let start = Caution::repair("start-controllers", template).when(When::ControllersCurrent);
         vec![start.command(read("/controller")).command(read("/migration"))]
     })
 };
@@ -89,5 +89,5 @@ pub(crate) const DIRECTION_AFTER_ROLLBACK: Remedy = Remedy {
 };
 
 fn start_controllers(template: &'static str) -> Caution {
-    Caution::new("start-controllers", template).when(When::Otherwise)
+    Caution::repair("start-controllers", template).when(When::Otherwise)
 }

@@ -24,7 +24,7 @@ pub(crate) const KEEP_DISK: Remedy =
     Remedy::new("keep-disk", "Start {nodes} with its disk, and wait until the other replicas are in sync.")
         .kind(RemedyKind::StartWithDisk)
         .when(When::DiskIntact)
-        .cautions(|_, _| vec![Caution::new("read-lost-disk", ELECT_OTHERS_FIRST).when(When::DiskLost)]);
+        .cautions(|_, _| vec![Caution::repair("read-lost-disk", ELECT_OTHERS_FIRST).when(When::DiskLost)]);
 
 pub(crate) const WAIT_FOR_REASSIGNMENT: Remedy = Remedy::new(
     "wait-for-reassignment",
@@ -66,7 +66,7 @@ pub(crate) const RESTORE_METADATA: Remedy = Remedy::new(
      (kraft-check explain controllers).",
 )
 .cautions(|_, _| {
-    vec![Caution::new("keep-stray-directories", "Don't delete directories that end in -stray or -delete.")]
+    vec![Caution::effect("keep-stray-directories", "Don't delete directories that end in -stray or -delete.")]
 });
 
 pub(crate) const RESTART_LEADER: Remedy = Remedy::new(
@@ -79,7 +79,7 @@ pub(crate) const RESTART_LEADER: Remedy = Remedy::new(
 .unless(&[WITH_USELESS_CONTROLLERS, WITH_RESTORED_ZOOKEEPER, WITH_UNSTORABLE, WITH_MISSING_ZNODES])
 .cautions(|_, _| {
     vec![
-        Caution::new("ask-status", "After that restart, {question} shows whether it has helped.")
+        Caution::repair("ask-status", "After that restart, {question} shows whether it has helped.")
             .refers_to(Question::status()),
     ]
 });
@@ -155,7 +155,7 @@ pub(crate) const RESTART_IN_MIGRATION_MODE: Remedy =
     Remedy::new("restart-in-migration-mode", "Restart {nodes} in migration mode with {config}. {pace_in_sync}.")
         .config(enter_migration_mode)
         .stops(Pace::InTurn)
-        .cautions(|_, _| vec![Caution::new("keep-topics-unchanged", KEEP_TOPICS_UNCHANGED)]);
+        .cautions(|_, _| vec![Caution::repair("keep-topics-unchanged", KEEP_TOPICS_UNCHANGED)]);
 
 pub(crate) const PROVISION_CONTROLLERS: Remedy =
     Remedy::new("provision-controllers", "Set up the KRaft controllers ({question}).")
@@ -169,5 +169,5 @@ const KEEP_TOPICS_UNCHANGED: &str = "Create or change topics before or after thi
 /// For a broker that is still registered.
 pub(crate) fn finish_removal(template: &'static str) -> Caution {
     let question = Question::gate("remove-broker").about_id(None);
-    Caution::new("finish-removal", template).when(When::Removed).refers_to(question)
+    Caution::repair("finish-removal", template).when(When::Removed).refers_to(question)
 }

@@ -31,8 +31,8 @@ pub(crate) const RECOVER_STRAYS: Remedy = Remedy::new(
     let deleted = "Up to Kafka 3.6, a broker deletes the directories after a minute. If they are gone, restore the disks \
         from a backup before you start a broker.";
     let may_delete = view.brokers().filter_map(|node| node.versions()?.releases()).any(|(oldest, _)| oldest.minor() < (3, 7));
-    let deleted = may_delete.then(|| Caution::new("restore-disks", deleted));
-    [Caution::new("later-records-hidden", later)].into_iter().chain(deleted).collect()
+    let deleted = may_delete.then(|| Caution::repair("restore-disks", deleted));
+    [Caution::repair("later-records-hidden", later)].into_iter().chain(deleted).collect()
 });
 
 /// The directory of a topic that was created again under KRaft makes room, and so does the metadata log. A second run

@@ -49,7 +49,7 @@ pub(crate) fn requires_login(view: &ClusterView<'_>) -> bool {
 }
 pub(crate) fn zookeeper_login(view: &ClusterView<'_>) -> Option<Caution> {
     let template = "Use the login of a broker: export KAFKA_OPTS=-Djava.security.auth.login.config=FILE.";
-    requires_login(view).then(|| Caution::new("zookeeper-login", template))
+    requires_login(view).then(|| Caution::effect("zookeeper-login", template))
 }
 
 /// More elections than there can be before a printed command runs.
@@ -136,7 +136,7 @@ fn use_admin_api(view: &ClusterView<'_>) -> Option<Caution> {
     let acls: Vec<String> = unstorable(view)?.iter().filter(has_no_type).map(ToString::to_string).collect();
     let template = "Delete {acls} with deleteAcls of the admin API, because kafka-acls.sh refuses a principal without \
         a type.";
-    (!acls.is_empty()).then(|| Caution::new("use-admin-api", template).with("acls", join(&acls)))
+    (!acls.is_empty()).then(|| Caution::repair("use-admin-api", template).with("acls", join(&acls)))
 }
 
 pub(crate) const CREATE_ZNODES: Remedy = Remedy::new(

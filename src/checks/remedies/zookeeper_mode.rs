@@ -39,7 +39,7 @@ pub(crate) fn return_to_migration_mode(view: &ClusterView<'_>, broker: Subject) 
     if reported.is_none() {
         let template = "No node reports zookeeper.connect, so compare it with a former properties file. Also restore \
             the TLS settings and the login for ZooKeeper from there.";
-        change.cautions.push(Caution::new("restore-zookeeper-settings", template));
+        change.cautions.push(Caution::requirement("restore-zookeeper-settings", "node-reaches-peers", template));
     }
     restore_zookeeper_login(&mut change, view, broker);
     // A probe for stages doesn't read the configuration of KRaft brokers, but all nodes have the same authorizer.
@@ -50,7 +50,11 @@ pub(crate) fn return_to_migration_mode(view: &ClusterView<'_>, broker: Subject) 
             change.set.insert(AUTHORIZER, Some(ACL_AUTHORIZER.to_owned()));
         }
         Some(other) => {
-            let caution = Caution::new("replace-authorizer", "Replace {class} by its version for ZooKeeper.");
+            let caution = Caution::requirement(
+                "replace-authorizer",
+                "file-is-valid",
+                "Replace {class} by its version for ZooKeeper.",
+            );
             change.cautions.push(caution.with("class", other));
         }
         None => replace_unknown_authorizer(&mut change, "StandardAuthorizer", "AclAuthorizer"),

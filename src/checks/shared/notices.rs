@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::checks::bearing::Bearing;
 use crate::checks::catching_up::{DISK_ALMOST_FULL, THROTTLE_LEFT};
 use crate::checks::certificates::CERTIFICATE_EXPIRES;
 use crate::checks::documentation;
@@ -49,6 +50,7 @@ pub static NOTICES: &[Notice] = &[
 
 const TOPICS_IGNORED: Notice = Notice {
     id: "topics-ignored",
+    bearing: Bearing::Effect,
     find: |view, _| {
         let topics: Vec<&str> = view.declared.ignored_topics.iter().map(String::as_str).collect();
         if topics.is_empty() {
@@ -65,6 +67,7 @@ const TOPICS_IGNORED: Notice = Notice {
 
 const ADDRESS_WITHOUT_ID: Notice = Notice {
     id: "address-without-id",
+    bearing: Bearing::Effect,
     find: |view, occasion| {
         let explanation = "no broker advertises this address, so its id is unknown. Add the id: ID@HOST:PORT";
         let addresses = unidentified_brokers(view, occasion).filter(|(_, ids)| ids.is_empty());
@@ -78,6 +81,7 @@ const ADDRESS_WITHOUT_ID: Notice = Notice {
 
 const ADDRESS_WITH_TWO_IDS: Notice = Notice {
     id: "address-with-two-ids",
+    bearing: Bearing::Effect,
     find: |view, occasion| {
         let describe = |(address, ids): (&Endpoint, &BTreeSet<NodeId>)| {
             let ids = ids.iter().map(ToString::to_string).collect::<Vec<_>>().join(" and ");
@@ -111,6 +115,7 @@ fn unidentified_brokers<'a>(
 
 const CONTROLLER_STATE_DIFFERS: Notice = Notice {
     id: "controller-state-differs",
+    bearing: Bearing::Effect,
     find: |view, _| {
         let describe = |(id, difference)| {
             WarningText::new(Some(Subject::Controller(id)), format!("controller {id}'s {difference}"))
@@ -126,6 +131,7 @@ const CONTROLLER_STATE_DIFFERS: Notice = Notice {
 
 const COMBINED_NODE: Notice = Notice {
     id: "combined-node",
+    bearing: Bearing::Effect,
     find: |view, _| {
         // Before the controllers are running, a common id is a mistake in -C.
         let is_migrating = matches!(view.phase(), Phase::Migrating | Phase::GoingBack | Phase::Unknown);
@@ -141,6 +147,7 @@ const COMBINED_NODE: Notice = Notice {
 
 const BROKERS_NOT_ASKED: Notice = Notice {
     id: "brokers-not-asked",
+    bearing: Bearing::Effect,
     find: |view, occasion| {
         let is_required = occasion.checks.iter().any(|check| check.scope == Scope::ExpectedBrokers);
         let has_address = view.probe.nodes_of(NodeKind::Broker).next().is_some();
@@ -157,6 +164,7 @@ const BROKERS_NOT_ASKED: Notice = Notice {
 
 const CONTROLLER_REPLACED: Notice = Notice {
     id: "controller-replaced",
+    bearing: Bearing::Effect,
     find: |view, _| {
         let remarks = view.replaced_controllers().map(|(id, node, error)| {
             let clause = format!(
@@ -175,6 +183,7 @@ const CONTROLLER_REPLACED: Notice = Notice {
 
 const METRICS_NOT_PROVED: Notice = Notice {
     id: "metrics-not-proved",
+    bearing: Bearing::Effect,
     find: |view, _| {
         let evidence = MIGRATION_STATE.read(view, Subject::Quorum).ok().and_then(|state| state.evidence);
         let Some(Evidence { source: Source::Page { url, .. }, .. }) = evidence else { return Vec::new() };
@@ -193,6 +202,7 @@ const METRICS_NOT_PROVED: Notice = Notice {
 
 const REGISTRATIONS_DENIED: Notice = Notice {
     id: "registrations-denied",
+    bearing: Bearing::Effect,
     find: |view, occasion| {
         if view.declared.brokers.is_none() || occasion.checks.iter().all(|check| check.id != NO_REGISTRATION_LEFT.id) {
             return Vec::new();
@@ -212,6 +222,7 @@ const REGISTRATIONS_DENIED: Notice = Notice {
 
 const CLUSTER_IDS_DIFFER: Notice = Notice {
     id: "cluster-ids-differ",
+    bearing: Bearing::Effect,
     find: |view, _| different_clusters(view),
     meaning: "The addresses belong to different clusters.",
     manual_steps: &[CLUSTER_ID_ON_DISK],
@@ -245,6 +256,7 @@ fn different_clusters(view: &ClusterView<'_>) -> Vec<WarningText> {
 
 const CLUSTER_NOT_PROVED: Notice = Notice {
     id: "cluster-not-proved",
+    bearing: Bearing::Requirement("same-cluster"),
     find: |view, _| {
         // Without brokers there is nothing to compare. Without a leader, the findings explain the problem.
         let is_comparable = view.brokers().any(Node::responds) && LIVE_LEADER.truth(view, Subject::Quorum).is_proven();
@@ -264,6 +276,7 @@ const CLUSTER_NOT_PROVED: Notice = Notice {
 
 pub(crate) const RELEASE_UNKNOWN: Notice = Notice {
     id: "release-unknown",
+    bearing: Bearing::Effect,
     find: |view, _| {
         let Some(to) = view.proposal.upgrade_to.filter(|to| to.is_unknown()) else { return Vec::new() };
         let (major, minor) = releases::newest();

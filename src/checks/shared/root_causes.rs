@@ -79,7 +79,7 @@ pub(crate) const BROKER_GETS_METADATA: Check = check(Definition {
     .cautions(|view, nodes| {
         let forget = "If the connection works, restart each broker that still lists a deleted topic, one at a time. \
             This happens after a rollback that has lost topics.";
-        vec![reach_brokers(view, nodes), Caution::new("forget-deleted-topics", forget).when(When::NoCauseFound)]
+        vec![reach_brokers(view, nodes), Caution::repair("forget-deleted-topics", forget).when(When::NoCauseFound)]
     }),
 })
 .optional()
@@ -219,7 +219,7 @@ const CHECK_CONTROLLERS: Remedy =
         .cautions(|view, nodes| {
             let left_over =
                 "If the controllers are left over from an earlier attempt, follow {question}, and begin again.";
-            let left_over = Caution::new("set-up-new-controllers", left_over)
+            let left_over = Caution::repair("set-up-new-controllers", left_over)
                 .when(When::ControllersLeftOver)
                 .refers_to(Question::gate("rollback"));
             [needs_of_controllers(view, nodes), vec![left_over]].concat()
@@ -229,12 +229,12 @@ const CHECK_CONTROLLERS: Remedy =
 fn needs_of_controllers(view: &ClusterView<'_>, brokers: &[Subject]) -> Vec<Caution> {
     let authorize = "If the log has CLUSTER_AUTHORIZATION_FAILED, add the user of the controllers to super.users of \
         the brokers.";
-    let mut cautions = vec![reach_brokers(view, brokers), Caution::new("authorize-controllers", authorize)];
+    let mut cautions = vec![reach_brokers(view, brokers), Caution::repair("authorize-controllers", authorize)];
     if Accepted::by(view, NodeKind::Broker).is_ok() {
         let template =
             "To find a missing login, run {question} with --server-properties on the host of each controller.";
         let question = Question::gate("quorum-provisioned").about_id(None);
-        cautions.push(Caution::new("try-controller-file", template).refers_to(question));
+        cautions.push(Caution::repair("try-controller-file", template).refers_to(question));
     }
     cautions
 }
@@ -244,7 +244,7 @@ fn reach_brokers(view: &ClusterView<'_>, brokers: &[Subject]) -> Caution {
     let addresses: Vec<String> = brokers.iter().filter_map(address).map(|address| address.to_string()).collect();
     let addresses = if addresses.is_empty() { "the listener between the brokers".to_owned() } else { join(&addresses) };
     let reach = "Every controller must reach {addresses}, with the TLS settings and the login of this listener.";
-    Caution::new("reach-brokers", reach).with("addresses", addresses)
+    Caution::repair("reach-brokers", reach).with("addresses", addresses)
 }
 
 /// The address that the controllers take from the registration of the broker.

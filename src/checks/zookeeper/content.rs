@@ -1,5 +1,6 @@
 //! What the differences between ZooKeeper and KRaft mean for each step.
 
+use crate::checks::bearing::Bearing;
 use crate::checks::manual_steps::{ACLS_LISTED, TOPIC_ZNODES};
 use crate::checks::notice::{Notice, WarningText, warn};
 use crate::checks::remedies::shared::RESTART_LEADER;
@@ -28,6 +29,7 @@ pub(crate) const ZOOKEEPER_HAS_CONTENT: Check = check(Definition {
 
 pub(crate) const DELETED_COMES_BACK: Notice = Notice {
     id: "deleted-comes-back",
+    bearing: Bearing::Effect,
     find: |view, _| {
         describe(view, extra, |items| {
             format!(
@@ -45,6 +47,7 @@ pub(crate) const DELETED_COMES_BACK: Notice = Notice {
 
 pub(crate) const ONLY_IN_ZOOKEEPER: Notice = Notice {
     id: "only-in-zookeeper",
+    bearing: Bearing::Effect,
     find: |view, _| {
         describe(view, extra, |items| {
             format!(
@@ -62,6 +65,7 @@ pub(crate) const ONLY_IN_ZOOKEEPER: Notice = Notice {
 
 pub(crate) const ZOOKEEPER_BROKERS_MISS: Notice = Notice {
     id: "zookeeper-brokers-miss",
+    bearing: Bearing::Effect,
     find: |view, _| {
         describe(view, lacking, |items| {
             format!(

@@ -1,5 +1,6 @@
 //! What makes each new active controller stop writing to ZooKeeper. Then a restart doesn't help, but does the harm.
 
+use crate::checks::bearing::Bearing;
 use crate::checks::manual_steps::{
     ACLS_LISTED, MIGRATION_ZNODE, PARTITION_ZNODES, SUBSCRIPTIONS_LISTED, TO_BROKERS_LOG,
 };
@@ -75,6 +76,7 @@ pub(crate) const ZOOKEEPER_HAS_PARTITIONS: Check = check(Definition {
 /// For the answers that don't have the check.
 pub(crate) const UNSTORABLE_METADATA: Notice = Notice {
     id: "unstorable-metadata",
+    bearing: Bearing::Effect,
     find: |view, occasion| match unstorable(view) {
         Some([first, ..]) if !occasion.problems.contains(&ZOOKEEPER_CAN_STORE.id) => warn(format!(
             "ZooKeeper can't store {first}, so it gets no more changes after an election (kraft-check status)"

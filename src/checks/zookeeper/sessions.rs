@@ -41,7 +41,7 @@ pub(crate) const BROKER_HAS_SESSION: Check = check(Definition {
 fn check_connection() -> Caution {
     let template =
         "First check the connection from each of these hosts to ZooKeeper, because a broker can't start without it.";
-    Caution::new("check-connections", template)
+    Caution::repair("check-connections", template)
 }
 
 /// The first broker with a session would take the others for dead, while they still lead their partitions.

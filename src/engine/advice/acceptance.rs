@@ -39,5 +39,5 @@ fn is_final(result: &CheckResult) -> bool {
 fn stake(risk: &Risk, view: &ClusterView<'_>) -> Caution {
     let last_write = znodes(view, "/migration").ok().and_then(|(znodes, _)| znodes.last_write);
     let since = last_write.map_or_else(|| "an unknown time".to_owned(), time);
-    Caution::new(risk.waiver.id(), risk.stake).with("since", since)
+    Caution::repair(risk.waiver.id(), risk.stake).with("since", since)
 }

@@ -158,7 +158,7 @@ fn avert_dangers(results: &[CheckResult], outages: &[Outage], view: &ClusterView
         && dangers(results).any(|danger| danger.check.is_guard())
     {
         // The danger stays until then, and its repair depends on the situation.
-        let ask_again = Caution::new("ask-again", "Then run {question} again without delay.");
+        let ask_again = Caution::repair("ask-again", "Then run {question} again without delay.");
         repair.cautions.push(ask_again.refers_to(Question::status()));
     }
     Urgent { first, repairs: Some(repairs), last }
@@ -200,7 +200,7 @@ fn all_cures(results: &[CheckResult], view: &ClusterView<'_>) -> Vec<Action> {
 fn postponed_restarts(results: &[CheckResult], view: &ClusterView<'_>) -> Vec<Action> {
     let postpone = |restart: Action| {
         let caution =
-            Caution::new("follow-gate-first", "The gate for this restart is closed, so follow its advice first.");
+            Caution::repair("follow-gate-first", "The gate for this restart is closed, so follow its advice first.");
         Action { only_if: Some(gate_restart(&restart.nodes)), ..restart }.with_cautions([caution])
     };
     all_cures(results, view).into_iter().filter(|restart| !restart.nodes.is_empty()).map(postpone).collect()

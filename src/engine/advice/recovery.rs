@@ -113,12 +113,15 @@ fn awaits_their_registration(nodes: &[Subject], view: &ClusterView<'_>) -> bool 
 }
 
 fn check_firewall() -> Caution {
-    Caution::new("check-connections", "If Kafka is already running there, check whether a firewall rejects this host.")
+    Caution::repair(
+        "check-connections",
+        "If Kafka is already running there, check whether a firewall rejects this host.",
+    )
 }
 
 fn restart_if_hanging() -> Caution {
     let template = "If the process is running, read its log, and restart it if it hangs.";
-    Caution::new("restart-if-hanging", template).when(When::Hanging)
+    Caution::repair("restart-if-hanging", template).when(When::Hanging)
 }
 
 fn start_addresses(unnamed: &[&Outage], view: &ClusterView<'_>) -> Option<Action> {

@@ -88,7 +88,7 @@ pub(crate) fn provision_hint(view: &ClusterView<'_>) -> Action {
     } else {
         "If they are running already, correct -C, because no controller responds at {addresses}."
     };
-    let hint = Caution::new("name-controllers", template).with("addresses", join(&addresses));
+    let hint = Caution::repair("name-controllers", template).with("addresses", join(&addresses));
     Action::plain(&PROVISION_CONTROLLERS).with_cautions([hint])
 }
 

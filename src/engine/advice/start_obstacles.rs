@@ -30,7 +30,7 @@ pub(crate) fn obstacles(nodes: &[Subject], mode: Option<Mode>, view: &ClusterVie
     }
     cautions.extend(single.and_then(|_| older_release(view)));
     // A broker that is down doesn't report its free space.
-    let full_disk = Caution::new("check-free-space", "If it exits again, check whether its disk is full.");
+    let full_disk = Caution::repair("check-free-space", "If it exits again, check whether its disk is full.");
     cautions.extend(may_be_full.then(|| full_disk.when(When::StartFails)));
     cautions
 }
@@ -63,11 +63,11 @@ fn disk_obstacles(nodes: &[Subject], single: Option<NodeId>, view: &ClusterView<
 pub(crate) fn without_controllers(view: &ClusterView<'_>) -> Vec<Caution> {
     // With formatted controllers, the brokers drop all their replicas.
     let lost = "If the disks of all controllers are lost, read kraft-check explain controllers before you format one.";
-    let mut cautions = vec![Caution::new("read-controllers", lost).when(When::DiskLost)];
+    let mut cautions = vec![Caution::repair("read-controllers", lost).when(When::DiskLost)];
     let may_migrate = view.brokers().any(|node| generation(node).is_some_and(|it| it != Generation::KraftOnly));
     if may_migrate && view.probe.zookeeper.result.is_err() {
         let template = "A controller with the migration flag exits unless ZooKeeper responds.";
-        cautions.push(Caution::new("needs-zookeeper", template));
+        cautions.push(Caution::repair("needs-zookeeper", template));
     }
     cautions
 }
@@ -83,7 +83,7 @@ fn last_replicas(nodes: &[Subject], copies: &[LastCopy<'_>]) -> Vec<Caution> {
     let partitions: Vec<String> = copies.iter().map(|copy| copy.partition.to_string()).collect();
     let template =
         "Don't start {nodes} with an empty disk, because the other brokers would delete their copies of {partitions}.";
-    let keep_disk = Caution::new("keep-disk", template).with("partitions", join(&partitions));
+    let keep_disk = Caution::repair("keep-disk", template).with("partitions", join(&partitions));
     let keep_disk = keep_disk.about(holders.into_iter().map(Subject::Broker).collect());
     [Some(keep_disk), after_loss(&copies)].into_iter().flatten().collect()
 }
@@ -95,9 +95,9 @@ fn after_loss(copies: &[&LastCopy<'_>]) -> Option<Caution> {
     }
     let caution = if copies.iter().any(|copy| copy.rescue == Rescue::Later) {
         let template = "If a disk is lost, start the other brokers, wait a minute, and run {question} again.";
-        Caution::new("start-others-first", template).refers_to(Question::status())
+        Caution::repair("start-others-first", template).refers_to(Question::status())
     } else {
-        Caution::new(READ_LOST_DISK, "If the disk is lost, follow kraft-check explain lost-disk.")
+        Caution::repair(READ_LOST_DISK, "If the disk is lost, follow kraft-check explain lost-disk.")
     };
     Some(caution.when(When::DiskLost))
 }
@@ -108,7 +108,7 @@ fn unknown_replicas(nodes: &[Subject], copies: &[LastCopy<'_>], view: &ClusterVi
     let brokers = nodes.iter().filter(|node| matches!(node, Subject::Broker(_))).filter_map(|node| node.id());
     let others: Vec<NodeId> = brokers.filter(|id| !holders.contains(id)).collect();
     let is_unknown = !others.is_empty() && rule_out_unseen_copies(view, &others).is_err();
-    let caution = Caution::new(READ_LOST_DISK, "If a disk was replaced, first read kraft-check explain lost-disk.");
+    let caution = Caution::repair(READ_LOST_DISK, "If a disk was replaced, first read kraft-check explain lost-disk.");
     is_unknown.then(|| caution.when(When::DiskLost))
 }
 
@@ -116,7 +116,7 @@ fn unknown_replicas(nodes: &[Subject], copies: &[LastCopy<'_>], view: &ClusterVi
 fn new_disk(id: NodeId, view: &ClusterView<'_>) -> Option<Caution> {
     if view.known_controllers.contains(&id) {
         let question = Question::gate("replace-controller").about_id(Some(Subject::Controller(id)));
-        let follow = Caution::new("replace-controller", "If its disk was replaced, follow {question}.");
+        let follow = Caution::repair("replace-controller", "If its disk was replaced, follow {question}.");
         return view.live_leader().is_ok().then(|| follow.when(When::DiskLost).refers_to(question));
     }
     let is_registered = is_registered_in(view, id, BrokerMode::Kraft).is_proven();
@@ -124,7 +124,7 @@ fn new_disk(id: NodeId, view: &ClusterView<'_>) -> Option<Caution> {
         return None;
     }
     let is_only_broker = view.log().is_ok() && view.known_brokers.iter().all(|other| *other == id);
-    let format = Caution::new("format-disk", "If a disk was replaced, first run {command}.");
+    let format = Caution::repair("format-disk", "If a disk was replaced, first run {command}.");
     let format = format.when(When::DiskLost).command(format_storage(view, "FILE").arg("--ignore-formatted"));
     (is_only_broker || held_by(view, id).is_ok()).then_some(format)
 }
@@ -135,6 +135,6 @@ fn older_release(view: &ClusterView<'_>) -> Option<Caution> {
         && NEWEST_LEVEL_FINALIZED.truth(view, Subject::Quorum).is_proven();
     let level = metadata_version(view).filter(|_| may_have_upgraded)?;
     let template = "If it was installed again, it needs Kafka {release} or later for metadata.version {level}.";
-    let caution = Caution::new("install-release", template).when(When::Reinstalled);
+    let caution = Caution::repair("install-release", template).when(When::Reinstalled);
     Some(caution.with("release", release(level)?.to_string()).with("level", level_name(level)))
 }

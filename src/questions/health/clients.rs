@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::checks::bearing::Bearing;
 use crate::checks::documentation;
 use crate::checks::manual_steps::{ADVERTISED, REPLICATION_FACTORS};
 use crate::checks::notice::{Notice, warn};
@@ -17,6 +18,7 @@ use crate::signals::configuration::configs;
 /// Only a warning, because a new cluster starts one broker at a time.
 pub(crate) const TOO_FEW_BROKERS: Notice = Notice {
     id: "too-few-brokers",
+    bearing: Bearing::Effect,
     find: |view, _| {
         let brokers = count_brokers(view);
         let internal = INTERNAL_TOPICS.iter().filter_map(|topic| internal_topic(topic, brokers, view));
@@ -69,6 +71,7 @@ fn new_topics(brokers: usize, view: &ClusterView<'_>) -> Option<String> {
 /// A ZooKeeper broker doesn't start with the address of another one, but a KRaft broker does.
 pub(crate) const SAME_ADVERTISED_ADDRESS: Notice = Notice {
     id: "same-advertised-address",
+    bearing: Bearing::Effect,
     find: |view, _| {
         let mut owners: BTreeMap<&str, BTreeSet<NodeId>> = BTreeMap::new();
         for configs in view.brokers().flat_map(|node| &node.configs.result) {

@@ -1,5 +1,6 @@
 //! Notices about the voters of a healthy quorum.
 
+use crate::checks::bearing::Bearing;
 use crate::checks::documentation;
 use crate::checks::manual_steps::{CONTROLLER_CONFIGURATION, STATUS};
 use crate::checks::notice::{Notice, warn};
@@ -11,6 +12,7 @@ use crate::signals::quorum::{QUORUM_IS_DYNAMIC, VOTERS, is_dynamic};
 /// The upgrade of `metadata.version` makes a quorum dynamic, but doesn't change the files.
 pub(crate) const STATIC_LIST_LEFT: Notice = Notice {
     id: "static-list-left",
+    bearing: Bearing::Effect,
     find: |view, _| {
         let mut nodes = if is_dynamic(view).is_proven() { Nodes.resolve(view) } else { Vec::new() };
         nodes.retain(|node| HAS_STATIC_LIST.truth(view, *node).is_proven());
@@ -31,6 +33,7 @@ pub(crate) const STATIC_LIST_LEFT: Notice = Notice {
 
 pub(crate) const EVEN_VOTERS: Notice = Notice {
     id: "even-voters",
+    bearing: Bearing::Effect,
     find: |view, _| {
         let count = view.voters.len();
         if count == 0 || !count.is_multiple_of(2) || !is_dynamic(view).is_proven() {
@@ -52,6 +55,7 @@ pub(crate) const EVEN_VOTERS: Notice = Notice {
 
 pub(crate) const QUORUM_STILL_STATIC: Notice = Notice {
     id: "quorum-still-static",
+    bearing: Bearing::Effect,
     find: |view, _| {
         let mut features = view.log().into_iter().flat_map(|log| &log.records.features);
         let is_raised = features.any(|(name, level)| name == "kraft.version" && *level > 0);

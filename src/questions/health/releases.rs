@@ -1,5 +1,6 @@
 //! Notices about the releases that the nodes run, and about the next one.
 
+use crate::checks::bearing::Bearing;
 use crate::checks::documentation;
 use crate::checks::known_defects::release_advice;
 use crate::checks::manual_steps::{FEATURES, KAFKA_VERSION, REPLICATION, STATUS};
@@ -16,6 +17,7 @@ use crate::signals::quorum::replaced;
 /// No step of a migration should start during a rolling upgrade.
 pub(crate) const MIXED_VERSIONS: Notice = Notice {
     id: "mixed-versions",
+    bearing: Bearing::Effect,
     find: |view, _| {
         let versions = kafka_versions(view);
         if versions.len() < 2 {
@@ -32,6 +34,7 @@ pub(crate) const MIXED_VERSIONS: Notice = Notice {
 
 pub(crate) const RELEASE_WITH_DEFECTS: Notice = Notice {
     id: "release-with-defects",
+    bearing: Bearing::Effect,
     find: |view, _| {
         let releases = view.nodes().filter_map(|(_, node)| node.versions()?.releases());
         let oldest = releases.filter_map(|(oldest, _)| oldest.minor_of_3()).min();
@@ -50,6 +53,7 @@ pub(crate) const RELEASE_WITH_DEFECTS: Notice = Notice {
 
 pub(crate) const UPGRADES_LIMITED: Notice = Notice {
     id: "upgrades-limited",
+    bearing: Bearing::Effect,
     find: |view, _| {
         let limits = replaced(view).into_iter().flatten().filter_map(|it| Some((it.metadata_version?.1, it.id)));
         let Some((highest, id)) = limits.min() else { return Vec::new() };
@@ -70,6 +74,7 @@ pub(crate) const UPGRADES_LIMITED: Notice = Notice {
 /// Kafka has no reminder that `metadata.version` must be raised.
 pub(crate) const UPGRADE_UNFINISHED: Notice = Notice {
     id: "upgrade-unfinished",
+    bearing: Bearing::Effect,
     find: |view, _| {
         let (Phase::Upgrading { .. }, Some(finalized), Some(newest)) =
             (view.phase(), metadata_version(view), newest_level(view))

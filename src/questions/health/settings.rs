@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::checks::bearing::Bearing;
 use crate::checks::controller_settings::CONTROLLER_HAS_SETTINGS;
 use crate::checks::documentation;
 use crate::checks::manual_steps::{CLUSTER_DEFAULTS, CONTROLLER_SETTINGS, TOPIC_REPLICAS};
@@ -15,6 +16,7 @@ use crate::signals::controller_settings::{Difference, differences};
 
 pub(crate) const SETTINGS_DIFFER: Notice = Notice {
     id: "controller-settings-differ",
+    bearing: Bearing::Effect,
     find: |view, occasion| {
         let is_problem = occasion.problems.contains(&CONTROLLER_HAS_SETTINGS.id);
         let describe = |Difference { broker, value, .. }: &Difference<'_>| {
@@ -50,6 +52,7 @@ pub(crate) const SETTINGS_DIFFER: Notice = Notice {
 /// Such topics keep their single replica after the controller has got the setting.
 pub(crate) const TOPICS_WITH_ONE_REPLICA: Notice = Notice {
     id: "topics-with-one-replica",
+    bearing: Bearing::Effect,
     find: |view, _| {
         let lacks_factor = |controller| {
             let differences = differences(view, controller).unwrap_or_default();
@@ -73,6 +76,7 @@ pub(crate) const TOPICS_WITH_ONE_REPLICA: Notice = Notice {
 
 pub(crate) const MIN_ISR_DIFFERS: Notice = Notice {
     id: "min-isr-differs",
+    bearing: Bearing::Effect,
     find: |view, _| {
         let mut brokers_by_value: BTreeMap<u32, Vec<Subject>> = BTreeMap::new();
         for (id, value) in MinIsrs::of(view).of_brokers() {

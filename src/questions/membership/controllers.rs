@@ -91,9 +91,11 @@ fn replacement_steps(query: &GateQuery<'_>) -> Vec<Action> {
 fn with_other_controllers(mut action: Action, node: Subject, view: &ClusterView<'_>) -> Action {
     if view.node(node).is_err() || lacks_other_controller(view, node) {
         action.config = Some(list_all_voters(view, node));
-        action
-            .cautions
-            .push(Caution::new("list-controllers", "Its file must list the other controllers, as in {config}."));
+        action.cautions.push(Caution::requirement(
+            "list-controllers",
+            "file-fits-cluster",
+            "Its file must list the other controllers, as in {config}.",
+        ));
     }
     action
 }

@@ -72,7 +72,7 @@ const CONFIRM_LOSS: &str = "If the disk is lost, so are their records. Then dele
 const GIVE_UP_TOPICS: Remedy =
     Remedy::new("give-up-topics", "Start {nodes} with its disk, and move these replicas to other brokers.")
         .when(When::DiskIntact)
-        .cautions(|_, _| vec![Caution::new("confirm-loss", CONFIRM_LOSS).when(When::DiskLost)]);
+        .cautions(|_, _| vec![Caution::repair("confirm-loss", CONFIRM_LOSS).when(When::DiskLost)]);
 
 fn has_stopped_broker(view: &ClusterView<'_>) -> bool {
     let mut degraded = view.topics().into_iter().flat_map(|(_, topics)| &topics.degraded);

@@ -309,7 +309,7 @@ fn repeat_on_zookeeper(view: &ClusterView<'_>, nodes: &[Subject]) -> Vec<Caution
     let mut ids = nodes.iter().filter_map(|node| node.id());
     let has_zookeeper_broker = ids.any(|id| other_uses_zookeeper(view, id).is_proven());
     let template = "Repeat the command until it succeeds, because the tool can pick a broker that uses ZooKeeper.";
-    Vec::from_iter(has_zookeeper_broker.then(|| Caution::new("repeat-command", template)))
+    Vec::from_iter(has_zookeeper_broker.then(|| Caution::effect("repeat-command", template)))
 }
 
 fn votes(view: &ClusterView<'_>, node: Subject) -> bool {
@@ -348,7 +348,7 @@ fn reassignment(view: &ClusterView<'_>, node: Subject) -> (Vec<ToolCommand>, Vec
         Ok(Outcome::Fits(plan)) => move_replicas(view, id, &plan),
         Ok(Outcome::TooLarge(_)) => Default::default(),
         Err(failure) => {
-            let caution = Caution::new("no-plan", "kraft-check has no plan: {reason}.");
+            let caution = Caution::repair("no-plan", "kraft-check has no plan: {reason}.");
             (Vec::new(), vec![caution.with("reason", failure.error.message)])
         }
     }

@@ -68,8 +68,9 @@ pub fn new_controller(
         let users = value(SUPER_USERS).unwrap_or_else(|| "<users of the controllers and brokers>".to_owned());
         set.insert(SUPER_USERS, Some(users));
         // Until the controllers have a leader, they accept only super users, also from each other.
-        cautions.push(Caution::new(
+        cautions.push(Caution::requirement(
             "set-super-users",
+            "file-fits-cluster",
             "super.users must contain the users of all controllers and brokers. Without a login, that is \
              User:ANONYMOUS.",
         ));
@@ -80,14 +81,18 @@ pub fn new_controller(
         }
     }
     if set.iter().any(|(name, value)| name.ends_with(".class.name") && !is_from_kafka(value.as_deref())) {
-        cautions
-            .push(Caution::new("install-classes", "Install the classes of these settings on the controllers, too."));
+        cautions.push(Caution::requirement(
+            "install-classes",
+            "file-is-valid",
+            "Install the classes of these settings on the controllers, too.",
+        ));
     }
     add_zookeeper_login(view, &mut set, &mut cautions);
     if set.values().flatten().any(|value| value == AS_ON_BROKERS) {
         cautions.push(
-            Caution::new(
+            Caution::requirement(
                 "copy-hidden-values",
+                "file-fits-cluster",
                 "Kafka hides some values: copy those marked {mark} from server.properties of a broker.",
             )
             .with("mark", AS_ON_BROKERS),
@@ -96,13 +101,14 @@ pub fn new_controller(
     if protocol != "PLAINTEXT" {
         let template = "Also copy the ssl and sasl properties of the listener between the brokers. Set them for the \
             listener {name}, too.";
-        cautions.push(Caution::new("copy-listener-security", template).with("name", name));
+        cautions.push(Caution::requirement("copy-listener-security", "listeners-open", template).with("name", name));
     }
     if protocol.starts_with("SASL") {
         add_login(name, &mut set);
         add_login_at_brokers(view, &mut set, &mut cautions);
-        cautions.push(Caution::new(
+        cautions.push(Caution::requirement(
             "controller-login",
+            "node-has-logins",
             "Set sasl.mechanism.controller.protocol, but not to SCRAM: the controllers would never elect a leader.",
         ));
     }
@@ -131,7 +137,7 @@ pub(crate) fn dynamic_quorum_option(view: &ClusterView<'_>, controllers: &[(Node
     let template = "For a dynamic quorum instead, replace controller.quorum.voters with \
                     controller.quorum.bootstrap.servers={servers} in the file. Then add --standalone to the format \
                     command of one controller only, and --no-initial-controllers for all others.";
-    Some(Caution::new("dynamic-quorum", template).with("servers", servers))
+    Some(Caution::background("dynamic-quorum", template).with("servers", servers))
 }
 
 /// A plan can begin with the upgrade to Kafka 3.9.
@@ -171,7 +177,8 @@ fn add_login_at_brokers(view: &ClusterView<'_>, set: &mut Assignments, cautions:
     let Ok(Accepted { preferred, .. }) = Accepted::by(view, NodeKind::Broker) else { return };
     set.extend(mechanism_of_brokers(&preferred));
     let template = "Also set {line} as on the brokers, unless the JAAS file of the controller has this login.";
-    cautions.push(Caution::new("login-at-brokers", template).with("line", preferred.property()));
+    cautions
+        .push(Caution::requirement("login-at-brokers", "node-has-logins", template).with("line", preferred.property()));
 }
 
 pub(crate) fn is_from_kafka(class: Option<&str>) -> bool {
@@ -182,8 +189,9 @@ pub(crate) fn is_from_kafka(class: Option<&str>) -> bool {
 pub(crate) fn add_zookeeper_login(view: &ClusterView<'_>, set: &mut Assignments, cautions: &mut Vec<Caution>) {
     let Ok(broker) = broker_configs(view) else { return };
     if broker.sources.is_empty() {
-        cautions.push(Caution::new(
+        cautions.push(Caution::requirement(
             "copy-zookeeper-properties",
+            "file-fits-cluster",
             "If a broker has password.encoder.secret or further zookeeper properties, copy them.",
         ));
         return;
@@ -193,20 +201,26 @@ pub(crate) fn add_zookeeper_login(view: &ClusterView<'_>, set: &mut Assignments,
     }
     if set.contains_key(ENCODER_SECRET) {
         cautions.push(
-            Caution::new("keep-encoder-secret", "With another password.encoder.secret, {effect}.")
-                .with("effect", EXIT_WITH_OTHER_SECRET),
+            Caution::requirement(
+                "keep-encoder-secret",
+                "file-fits-cluster",
+                "With another password.encoder.secret, {effect}.",
+            )
+            .with("effect", EXIT_WITH_OTHER_SECRET),
         );
     }
     if broker.value("zookeeper.set.acl") == Some("true") {
-        cautions.push(Caution::new(
+        cautions.push(Caution::requirement(
             "zookeeper-login",
+            "node-has-logins",
             "ZooKeeper requires a login: start the controllers with -Djava.security.auth.login.config as on the \
              brokers, because they also need the section Client. Otherwise the migration never starts.",
         ));
     }
     if set.keys().any(|name| name.starts_with("zookeeper.ssl.") && name.ends_with(".location")) {
-        cautions.push(Caution::new(
+        cautions.push(Caution::requirement(
             "copy-zookeeper-files",
+            "node-login-works",
             "Copy the files that zookeeper.ssl properties name to the host of each controller.",
         ));
     }

@@ -36,7 +36,7 @@ pub(crate) fn mention_rollback(action: Action) -> Action {
     if !is_towards_kraft(&action) {
         return action;
     }
-    let caution = Caution::new("ask-rollback", "If you are rolling back to ZooKeeper, run {question} instead.");
+    let caution = Caution::effect("ask-rollback", "If you are rolling back to ZooKeeper, run {question} instead.");
     action.with_cautions([caution.when(When::RollingBack).refers_to(Question::gate("rollback"))])
 }
 
@@ -48,7 +48,7 @@ pub(crate) const FORWARD_OR_BACK: Remedy =
         .refers_to(|_| Question::gate("rollback"));
 
 fn continue_forward() -> Caution {
-    let caution = Caution::new("continue-forward", "Otherwise continue with {question}.");
+    let caution = Caution::repair("continue-forward", "Otherwise continue with {question}.");
     caution.when(When::Otherwise).refers_to(Question::gate("brokers-migrated"))
 }
 

@@ -62,7 +62,7 @@ pub(crate) const MOVE_ALERTS: &str = "Collect the metrics of the controllers, to
 
 /// One action for each controller in `-C`, or one with placeholders. A file that has been tried isn't created again.
 pub(crate) fn provision(view: &ClusterView<'_>) -> Vec<Action> {
-    let move_alerts = || [Caution::new("move-alerts", MOVE_ALERTS)];
+    let move_alerts = || [Caution::background("move-alerts", MOVE_ALERTS)];
     if let Some(file) = NextFile::of_question(view).filter(|file| file.is_readable()) {
         let remedy = if file.trial.host.is_some() { &START_CONTROLLER } else { &FORMAT_AND_START };
         let action = Action::new(remedy, &[file.node], view).with_cautions(move_alerts());

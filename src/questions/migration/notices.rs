@@ -1,5 +1,6 @@
 //! What the open gates of the migration warn about.
 
+use crate::checks::bearing::Bearing;
 use crate::checks::documentation;
 use crate::checks::manual_steps::{BROKER_CONFIGURATION, CLUSTER_ID_ON_DISK};
 use crate::checks::notice::{Notice, warn};
@@ -13,6 +14,7 @@ use crate::signals::controller_settings::broker_settings;
 
 pub(crate) const CONTROLLERS_NOT_CHECKED: Notice = Notice {
     id: "controllers-not-checked",
+    bearing: Bearing::Requirement("file-fits-cluster"),
     find: |view, _| {
         let mut controllers = Controllers.resolve(view);
         controllers.retain(|controller| view.node(*controller).is_ok_and(|node| node.configs.result.is_err()));
@@ -41,6 +43,7 @@ pub(crate) const CONTROLLERS_NOT_CHECKED: Notice = Notice {
 
 pub(crate) const SECRET_NOT_COMPARED: Notice = Notice {
     id: "secret-not-compared",
+    bearing: Bearing::Requirement("file-fits-cluster"),
     find: |view, occasion| {
         let has_secret =
             broker_configs(view).is_ok_and(|configs| configs.source(ENCODER_SECRET) == Some(STATIC_BROKER_CONFIG));
@@ -61,6 +64,7 @@ pub(crate) const SECRET_NOT_COMPARED: Notice = Notice {
 
 pub(crate) const PROTOCOL_NOT_COMPARED: Notice = Notice {
     id: "protocol-not-compared",
+    bearing: Bearing::Requirement("file-fits-cluster"),
     find: |view, _| {
         if !has_confluent_level(view).is_proven() {
             return Vec::new();
@@ -79,6 +83,7 @@ pub(crate) const PROTOCOL_NOT_COMPARED: Notice = Notice {
 /// Closes no gate, because the restart in migration mode sets the id.
 pub(crate) const BROKER_ID_GENERATED: Notice = Notice {
     id: "broker-id-generated",
+    bearing: Bearing::Requirement("file-is-valid"),
     find: |view, _| {
         let mut brokers = KnownBrokers.resolve(view);
         brokers.retain(|broker| configs(view, *broker).is_ok_and(|(it, _)| it.has_generated_id()));

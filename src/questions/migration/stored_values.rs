@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use crate::checks::bearing::Bearing;
 use crate::checks::manual_steps::ManualStep;
 use crate::checks::notice::{Notice, warn};
 use crate::checks::remedies::Remedy;
@@ -61,6 +62,7 @@ pub(crate) const ZNODES_CAN_MIGRATE: Check = check(Definition {
 /// Without ZooKeeper, `zookeeper-not-checked` warns.
 pub(crate) const VALUES_NOT_CHECKED: Notice = Notice {
     id: "values-not-checked",
+    bearing: Bearing::Requirement("no-padded-value"),
     find: |view, _| match zookeeper_content(view) {
         Ok((content, _)) if content.denied.contains(&Kind::TopicSettings) => {
             warn("can't check the settings of topics for blanks, because ZooKeeper requires a login")

@@ -55,7 +55,7 @@ pub(super) fn actions(query: &GateQuery<'_>) -> Vec<Action> {
 fn await_restart() -> Caution {
     let template = "Check yourself that each restarted broker is back, because --accept broker-answers keeps the gate from waiting. \
         Once all brokers respond, ask without broker-answers.";
-    Caution::new("await-restart", template)
+    Caution::requirement("await-restart", "broker-answers", template)
 }
 
 /// For a gate that is closed or done.
@@ -213,7 +213,9 @@ const fn with_commands(remedy: &Remedy, advice: &'static str) -> Remedy {
 }
 
 fn cautions_of_commands(view: &ClusterView<'_>, _: &[Subject]) -> Vec<Caution> {
-    let raise_epoch = znodes(view, "/controller").is_err().then(|| Caution::new("raise-epoch", RAISE_EPOCH));
+    let raise_epoch = znodes(view, "/controller")
+        .is_err()
+        .then(|| Caution::requirement("raise-epoch", "controller-epoch-fits", RAISE_EPOCH));
     raise_epoch.into_iter().chain(zookeeper_login(view)).collect()
 }
 
@@ -260,7 +262,9 @@ fn remove_controllers(view: &ClusterView<'_>) -> Option<Action> {
     }
     let mut action = Action { deletes_data: true, ..Action::plain(&REMOVE_CONTROLLERS) };
     if has_znode {
-        action.cautions.push(Caution::new("delete-migration-znode", "After that, delete their znode with {command}."));
+        action
+            .cautions
+            .push(Caution::effect("delete-migration-znode", "After that, delete their znode with {command}."));
         action.cautions.extend(zookeeper_login(view));
         action.commands.push(zookeeper_shell(view, &["delete", "/migration"]));
     }

@@ -1,5 +1,6 @@
 //! The steps of the rollback as checks, and what each needs from the nodes.
 
+use crate::checks::bearing::Bearing;
 use crate::checks::conditions::{BROKER_ANSWERS, Condition, applies};
 use crate::checks::health::brokers::BROKER_RESPONDS;
 use crate::checks::manual_steps::{
@@ -136,7 +137,7 @@ pub(crate) const RETURN_TOGETHER: Remedy = Remedy::new(
 .refers_to(|_| Question { controllers_stopped: true, ..Question::gate("rollback") })
 .cautions(|_, _| {
     let kill = "Without controllers, a KRaft broker waits 5 minutes before it stops, so end it with SIGKILL.";
-    vec![Caution::new("kill-brokers", kill)]
+    vec![Caution::effect("kill-brokers", kill)]
 });
 
 /// A rolling restart waits for a broker that is down, unless the question is about this broker.
@@ -229,7 +230,7 @@ pub(super) const STOPPED_ON_PURPOSE: Check = check(Definition {
 fn confirm_stop() -> Caution {
     let template = "If you stopped them after this gate said so, run {question}, which prints the commands.";
     let question = Question { controllers_stopped: true, ..Question::gate("rollback") };
-    Caution::new("confirm-stop", template).when(When::Otherwise).refers_to(question)
+    Caution::repair("confirm-stop", template).when(When::Otherwise).refers_to(question)
 }
 
 pub(super) const ZOOKEEPER_IS_QUIET: Check = check(Definition {
@@ -300,6 +301,7 @@ pub(super) const BROKER_LEFT_MIGRATION: Check = check(Definition {
 
 pub(super) const FORMATTED_DIRECTORIES: Notice = Notice {
     id: "formatted-directories",
+    bearing: Bearing::Background,
     find: |_, occasion| {
         let clause = "brokers whose log directories were formatted during the migration need a manual change before the last \
                       restart (kraft-check explain rollback)";

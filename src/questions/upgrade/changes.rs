@@ -74,7 +74,7 @@ pub(crate) fn correct_settings(view: &ClusterView<'_>, node: Subject) -> ConfigC
     let is_in_file = |change: &Change| configs.source(&change.name) == Some(STATIC_BROKER_CONFIG);
     for change in changed_settings(view, node).into_iter().filter(is_in_file) {
         if change.set.is_empty() && change.remove {
-            correction.cautions.push(Caution::new("removed-setting", "{effect}.").with("effect", &change.message));
+            correction.cautions.push(Caution::effect("removed-setting", "{effect}.").with("effect", &change.message));
         }
         for (name, value) in change.set {
             match known_name(&name) {

@@ -127,16 +127,16 @@ fn upgrade_clients(clients: &OldClients) -> Action {
          old-clients to kraft-check gate upgrade.",
     );
     if clients.requests.iter().any(|old| old.request.name == "OffsetCommit") {
-        action.cautions.push(Caution::new("replace-sarama", SARAMA));
+        action.cautions.push(Caution::repair("replace-sarama", SARAMA));
     }
     let Some(server) = &clients.log_via else {
         let template = "To find the clients, upgrade the brokers to Kafka 3.9.2, which can log their addresses.";
-        return action.with_cautions([Caution::new("find-clients", template)]);
+        return action.with_cautions([Caution::repair("find-clients", template)]);
     };
     let sleep = ToolCommand::local(Tool::Sleep).arg("3600");
     action.commands = vec![set_log_level(clients, server, "INFO"), sleep, set_log_level(clients, server, "WARN")];
     let template = "To find the clients, log their addresses in kafka-request.log for an hour (Kafka 3.9.1 or later):";
-    action.with_cautions([Caution::new("find-clients", template)])
+    action.with_cautions([Caution::repair("find-clients", template)])
 }
 
 fn set_log_level(clients: &OldClients, server: &Endpoint, level: &str) -> ToolCommand {

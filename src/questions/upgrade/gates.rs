@@ -47,7 +47,11 @@ fn complete_installation(mut action: Action, query: &GateQuery<'_>) -> Action {
         return action;
     };
     if let Some(defect) = defect(to).filter(|_| to.patch.is_none()) {
-        let caution = Caution::new("install-patch-release", "Install {fixed} or later. Before, {effect}.");
+        let caution = Caution::requirement(
+            "install-patch-release",
+            "release-sound",
+            "Install {fixed} or later. Before, {effect}.",
+        );
         action.cautions.push(caution.with("fixed", defect.fixed.to_string()).with("effect", defect.effect));
     }
     // With `--only`, this gate is the precondition, so it isn't added again.

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::checks::bearing::Bearing;
 use crate::checks::documentation;
 use crate::checks::manual_steps::{NODE_SETTINGS, ZOOKEEPER_RELEASE};
 use crate::checks::notice::{Notice, warn};
@@ -14,6 +15,7 @@ use crate::signals::inter_broker_protocol::uses_zookeeper;
 
 pub(crate) const METRICS_LOST: Notice = Notice {
     id: "metrics-lost",
+    bearing: Bearing::Effect,
     find: |view, _| {
         let Some(target) = target(view) else { return Vec::new() };
         let mut lines: BTreeMap<String, Vec<Subject>> = BTreeMap::new();
@@ -38,6 +40,7 @@ pub(crate) const METRICS_LOST: Notice = Notice {
 
 pub(crate) const PLUGINS: Notice = Notice {
     id: "third-party-plugins",
+    bearing: Bearing::Effect,
     find: |view, _| {
         let Some((major, minor)) = target(view) else { return Vec::new() };
         let mut users: BTreeMap<&str, BTreeSet<Subject>> = BTreeMap::new();
@@ -63,6 +66,7 @@ pub(crate) const PLUGINS: Notice = Notice {
 /// Only a warning, because small clusters of Kafka 3.9 have worked with ZooKeeper 3.4.
 pub(crate) const OLD_ZOOKEEPER: Notice = Notice {
     id: "old-zookeeper",
+    bearing: Bearing::Effect,
     find: |view, _| {
         let has_config = upgrade_responses(view).ok().and_then(|(_, it)| it.zookeeper_has_config.result.as_ref().ok());
         let came_with_3_4 = |node: &Subject| uses_zookeeper(view, *node).is_proven() && running(view, *node) < (2, 4);

@@ -5,8 +5,7 @@ use std::collections::BTreeSet;
 use crate::facts::mode::running_mode;
 use crate::facts::releases::metadata_version;
 use crate::kafka::NodeId;
-use crate::kafka::client_properties::keys::is_secret;
-use crate::kafka::model::{DEFAULT_CONFIG, DYNAMIC_BROKER_CONFIG, controller};
+use crate::kafka::model::{DEFAULT_CONFIG, controller};
 use crate::kafka::releases::metadata_version::{level, name};
 use crate::kafka::server_properties::settings::{
     AUTHORIZER, CONTROLLER_MECHANISM, INTER_BROKER_LISTENER, LISTENERS, Mode, NODE_ID, PROTOCOL_MAP, PROTOCOL_VERSION,
@@ -15,7 +14,7 @@ use crate::kafka::server_properties::settings::{
 use crate::probe::ConnectString;
 use crate::probe::certificates::{address, entry, inter_broker_listener};
 use crate::probe::snapshot::{Configs, Node, NodeKind};
-use crate::signals::configuration::broker_configs;
+use crate::signals::configuration::{broker_configs, dynamic_passwords};
 use crate::signals::controller_settings::broker_settings;
 use crate::signals::mechanisms::{Accepted, property};
 use crate::signals::server_file::{FindFlaws, Flaw, NextFile};
@@ -31,7 +30,7 @@ const RULES: [FindFlaws; 11] = [
     controller_login,
     protocol_version,
     settings_of_brokers,
-    dynamic_passwords,
+    passwords,
 ];
 
 pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
@@ -178,16 +177,13 @@ fn settings_of_brokers(file: NextFile<'_, '_>) -> Vec<Flaw> {
 }
 
 /// A KRaft broker opens its listeners before it loads its dynamic settings.
-fn dynamic_passwords(file: NextFile<'_, '_>) -> Vec<Flaw> {
+fn passwords(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let is_due =
         file.settings.mode().is_kraft() && running_mode(file.view, file.node).is_some_and(|mode| !mode.is_kraft());
-    let configs = file.view.node(file.node).ok().and_then(|node| node.configs.result.as_ref().ok());
-    let Some(configs) = configs.filter(|_| is_due) else { return Vec::new() };
-    let is_missing = |name: &&String| {
-        let is_password = is_secret(name) && configs.source(name) == Some(DYNAMIC_BROKER_CONFIG);
-        is_password && !file.settings.has(name) && without_listener(name).is_some_and(|name| !file.settings.has(name))
+    let is_missing = |name: &&str| {
+        is_due && !file.settings.has(name) && without_listener(name).is_some_and(|name| !file.settings.has(name))
     };
-    let missing = configs.properties.iter().map(|(name, _)| name).filter(is_missing);
+    let missing = dynamic_passwords(file.view, file.node).into_iter().filter(is_missing);
     missing
         .map(|name| file.flaw(name, "is only a dynamic setting, but KRaft needs it in the file").set(name, None))
         .collect()

@@ -59,26 +59,27 @@ fn entry(Move { partition, to, .. }: &Move<'_>, id: NodeId) -> Value {
 fn describe(plan: &Plan<'_>, moves: &[&Move<'_>], id: NodeId, is_running: bool) -> Vec<Caution> {
     let size = Size(moves.iter().fold(0, |sum, it| sum.saturating_add(it.bytes)));
     let targets: BTreeSet<NodeId> = moves.iter().map(|it| it.to).collect();
-    let copies = Caution::new("copies-data", "The plan copies {size} to {nodes}.");
+    let copies = Caution::repair("copies-data", "The plan copies {size} to {nodes}.");
     let mut cautions = vec![copies.with("size", size.to_string()).about(brokers(&targets))];
     if moves.len() < plan.moves.len() {
-        let partial = Caution::new("partial-plan", "It covers {count} of {total} replicas, so ask again afterwards.");
+        let partial =
+            Caution::repair("partial-plan", "It covers {count} of {total} replicas, so ask again afterwards.");
         cautions.push(partial.with("count", moves.len().to_string()).with("total", plan.moves.len().to_string()));
     }
     cautions.push(throttle(id, is_running));
     if !plan.is_space_checked {
         let template = "First check the free disk space, which brokers only report from Kafka 3.3 on.";
-        cautions.push(Caution::new("check-free-space", template));
+        cautions.push(Caution::repair("check-free-space", template));
     }
     let used = &plan.empty_brokers & &targets;
     if !used.is_empty() {
         let template = "It needs {nodes}, without replicas so far. Don't run it if you are also removing {nodes}.";
-        cautions.push(Caution::new("uses-empty-brokers", template).about(brokers(&used)));
+        cautions.push(Caution::repair("uses-empty-brokers", template).about(brokers(&used)));
     }
     let unused = &plan.empty_brokers - &targets;
     if !unused.is_empty() {
         let template = "It leaves out {nodes}, because a broker without replicas might be leaving too.";
-        cautions.push(Caution::new("omits-empty-brokers", template).about(brokers(&unused)));
+        cautions.push(Caution::repair("omits-empty-brokers", template).about(brokers(&unused)));
     }
     cautions
 }
@@ -86,10 +87,10 @@ fn describe(plan: &Plan<'_>, moves: &[&Move<'_>], id: NodeId, is_running: bool) 
 fn throttle(id: NodeId, is_running: bool) -> Caution {
     if is_running {
         let template = "Raise --throttle if producers write more than {rate}/s to a broker.";
-        return Caution::new("raise-throttle", template).with("rate", Size(THROTTLE).to_string());
+        return Caution::repair("raise-throttle", template).with("rate", Size(THROTTLE).to_string());
     }
     let template = "It has no throttle, because Kafka's tool can't set one while {nodes} is down.";
-    Caution::new("no-throttle", template).about(vec![Subject::Broker(id)])
+    Caution::repair("no-throttle", template).about(vec![Subject::Broker(id)])
 }
 
 fn brokers(ids: &BTreeSet<NodeId>) -> Vec<Subject> {

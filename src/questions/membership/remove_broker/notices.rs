@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::checks::bearing::Bearing;
 use crate::checks::documentation;
 use crate::checks::manual_steps::{NODE_SETTINGS, TOPIC_REPLICAS};
 use crate::checks::notice::{Notice, Occasion, WarningText, warn};
@@ -15,6 +16,7 @@ pub(super) static NOTICES: &[Notice] = &[FEWER_RACKS, TOO_FEW_BROKERS_REMAIN];
 
 const FEWER_RACKS: Notice = Notice {
     id: "fewer-racks",
+    bearing: Bearing::Effect,
     find: |view, occasion| {
         let Some(id) = occasion.nodes.first().and_then(|node| node.id()) else { return Vec::new() };
         let Ok(Outcome::Fits(plan)) = plan(view, id) else { return Vec::new() };
@@ -39,6 +41,7 @@ const FEWER_RACKS: Notice = Notice {
 
 const TOO_FEW_BROKERS_REMAIN: Notice = Notice {
     id: "too-few-brokers-remain",
+    bearing: Bearing::Effect,
     find: too_few_brokers_remain,
     meaning: "Kafka can't create a topic with more replicas than there are brokers. It creates the topics for consumer \
         groups and transactions at their first use.",

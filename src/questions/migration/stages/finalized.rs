@@ -1,5 +1,6 @@
 //! The migration is finalized, which can't be undone.
 
+use crate::checks::bearing::Bearing;
 use crate::checks::health::Health;
 use crate::checks::manual_steps::{CONTROLLER_FLAG, NEW_CONFIGURATION, STATE, STATE_RECORDS, STATUS};
 use crate::checks::notice::{Notice, warn};
@@ -145,6 +146,7 @@ pub static FINALIZE: Step = Step {
 /// The gate stays open, because a static quorum can't get a third voter before the migration is finalized.
 const TWO_VOTERS: Notice = Notice {
     id: "two-voters",
+    bearing: Bearing::Effect,
     find: |view, _| match view.voters.len() {
         2 => warn("while a controller restarts, the quorum has no leader, because it has only two voters"),
         _ => Vec::new(),
