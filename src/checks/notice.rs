@@ -31,6 +31,8 @@ pub struct Occasion<'a> {
     pub checks: &'a [&'static Check],
     /// The ids of the problems, which a warning doesn't repeat.
     pub problems: &'a [&'static str],
+    /// Whether `--soak` or the config file requires a soak period.
+    pub has_soak_period: bool,
 }
 
 /// What a notice has found.

@@ -19,6 +19,7 @@ pub(crate) struct Coverage {
     /// In addition to the notices that every answer has.
     pub(crate) notices: Vec<&'static Notice>,
     pub(crate) has_health: bool,
+    pub(crate) has_soak_period: bool,
 }
 
 impl Coverage {
@@ -34,7 +35,7 @@ impl Coverage {
 
     pub(super) fn warnings(&self, nodes: &[Subject], problems: &[Problem], view: &ClusterView<'_>) -> Vec<Warning> {
         let ids: Vec<&str> = problems.iter().map(|problem| problem.id).collect();
-        let occasion = Occasion { nodes, checks: &self.checks, problems: &ids };
+        let occasion = Occasion { nodes, checks: &self.checks, problems: &ids, has_soak_period: self.has_soak_period };
         let mut warnings = request_warnings(problems, view);
         warnings.extend(find_warnings(NOTICES, occasion, view));
         if self.has_health {

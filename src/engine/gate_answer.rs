@@ -146,6 +146,7 @@ impl<'a> GateInquiry<'a> {
         addendum: Addendum,
     ) -> Report {
         let query = self.query;
+        coverage.has_soak_period = addendum.soak.is_some();
         coverage.notices.extend(STOP_NOTICES.into_iter().filter(|_| self.interruptions.is_some()));
         let is_preparing = query.gate.warns_while.is_some_and(|check| evaluation.has_failed(check));
         if self.verdict == Verdict::Complete || self.verdict == Verdict::NotYet && is_preparing {

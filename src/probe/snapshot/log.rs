@@ -2,6 +2,8 @@
 //!
 //! Topics, settings and ACLs are in [`crate::probe::snapshot::content`].
 
+use std::time::Duration;
+
 use serde::{Deserialize, Serialize};
 
 use crate::kafka::content::Item;
@@ -67,6 +69,12 @@ impl MetadataLog {
     /// Whether the controllers must write every change to ZooKeeper.
     pub fn is_dual_write(&self) -> bool {
         self.states.last().is_some_and(|record| record.state == MIGRATION)
+    }
+
+    /// The time since the last restart of a broker, or a shorter time.
+    pub fn newest_registration_age(&self) -> Option<Duration> {
+        let age = self.last_append.checked_sub(self.newest_registration_at()?)?;
+        u64::try_from(age).ok().map(Duration::from_millis)
     }
 
     /// When the newest broker registered, or a later time. `None` if unknown, and without a broker.

@@ -59,7 +59,7 @@ pub fn plan(snapshot: &Snapshot, times: Times) -> Report {
     let case = Case {
         question: Question::new(Topic::Plan),
         nodes: Vec::new(),
-        coverage: Coverage { notices: notices.collect(), ..Coverage::default() },
+        coverage: Coverage { notices: notices.collect(), has_soak_period: times.soak.is_some(), ..Coverage::default() },
         results: obstacles(&remaining, evaluator),
         outages: if is_over { Vec::new() } else { outages(view) },
         needs_running_nodes: false,

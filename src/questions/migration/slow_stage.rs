@@ -28,9 +28,7 @@ pub(crate) fn slow_stage(stage: StageStatus, slow_after: Duration, view: &Cluste
     if stage.verdict != Verdict::NotYet || !view.known_brokers.iter().any(uses_zookeeper) {
         return None;
     }
-    let log = view.log().ok()?.records;
-    let age = u64::try_from(log.last_append.checked_sub(log.newest_registration_at()?)?).ok()?;
-    let age = Duration::from_millis(age);
+    let age = view.log().ok()?.records.newest_registration_age()?;
     let StageStatus { id, number, .. } = stage;
     let clause = format!("stage {number} of {}, {id}, has made no progress for {}", STAGES.len(), format_age(age));
     (age > slow_after).then(|| Problem {

@@ -23,6 +23,7 @@ use crate::kafka::server_properties::settings::Mode;
 use crate::questions::migration::checks::{BROKER_FLAG_OFF, BROKER_RUNS_KRAFT, NO_BROKER_LEFT_OUT};
 use crate::questions::migration::signals::{TURN_TO_FINALIZE, WITHOUT_MIGRATION_FLAG, queue_to_finalize};
 use crate::questions::migration::stages::brokers_migrated::BROKERS_MIGRATED;
+use crate::report::text::format_age;
 
 /// A macro, because `concat!` accepts no constants.
 macro_rules! finalize {
@@ -127,7 +128,7 @@ pub static FINALIZED: Stage = Stage {
 pub static FINALIZE: Step = Step {
     after: Some(&BROKERS_MIGRATED),
     done: &[CONTROLLER_FLAG_OFF, MIGRATION_FINALIZED, SAME_CLUSTER, NO_BROKER_FORGOTTEN],
-    notices: &[MIGRATION_ZNODE_NOT_CHECKED, ONLY_IN_ZOOKEEPER, TWO_VOTERS],
+    notices: &[NO_SOAK_PERIOD, MIGRATION_ZNODE_NOT_CHECKED, ONLY_IN_ZOOKEEPER, TWO_VOTERS],
     omits: &[Omission { groups: &[Health::DualWrite], because: "finalizing is the way out if ZooKeeper is broken" }],
     turn: Some(Turn {
         done: WITHOUT_MIGRATION_FLAG,
@@ -155,4 +156,23 @@ const TWO_VOTERS: Notice = Notice {
     manual_steps: &[STATUS],
     advice: "Keep each restart short, and don't restart a broker at the same time.",
     documentation: documentation::CONTROLLERS,
+};
+
+/// The gate stays open, because scripts can keep the time themselves.
+const NO_SOAK_PERIOD: Notice = Notice {
+    id: "no-soak-period",
+    bearing: Bearing::Effect,
+    find: |view, occasion| {
+        if occasion.has_soak_period || any_controller_lacks_flag(view) {
+            return Vec::new();
+        }
+        let age = view.log().ok().and_then(|log| log.records.newest_registration_age());
+        let restart = age.map_or_else(|| "at an unknown time".to_owned(), |age| format!("{} ago", format_age(age)));
+        warn(format!("no soak period is set, and the last broker restarted {restart}. To require one, add --soak 72h"))
+    },
+    meaning: "Without --soak, the gate opens as soon as all brokers run KRaft. You can't roll back from a problem that \
+        only shows after some days.",
+    manual_steps: &[STATE],
+    advice: "Let the cluster run for a few days, and set --soak (kraft-check explain soak-period).",
+    documentation: documentation::MIGRATION,
 };
