@@ -74,3 +74,9 @@ pub(crate) fn is_useless(view: &ClusterView<'_>, id: NodeId) -> Truth {
 pub(super) fn are_lists_kept(view: &ClusterView<'_>) -> Truth {
     Truth::proven_if(view.live_leader().is_ok() || is_controlled_by(view, Control::Broker).is_proven())
 }
+
+/// The brokers that don't respond or are shutting down. A rolling gate needs them for each broker.
+pub(crate) fn unsettled_brokers<'v>(view: &'v ClusterView<'_>) -> &'v [NodeId] {
+    let is_unsettled = |id: &NodeId| view.broker(*id).is_err() || is_shutting_down(view, *id).is_proven();
+    view.once.unsettled_brokers.get_or_init(|| view.known_brokers.iter().copied().filter(is_unsettled).collect())
+}

@@ -54,6 +54,7 @@ pub(crate) struct Once<'a> {
     pub(super) modes: PerNode<KnownMode>,
     pub(super) standings: PerNode<Standing>,
     pub(super) lives: PerNode<Life>,
+    pub(super) unsettled_brokers: OnceCell<Vec<NodeId>>,
     pub(super) listed_by_any: OnceCell<BTreeSet<NodeId>>,
     pub(super) leadership: OnceCell<Leadership>,
     pub(super) rollback_step: OnceCell<Known<RollbackStep>>,

@@ -10,7 +10,7 @@ use crate::facts::migration_state::{IN_DUAL_WRITE, MIGRATION_STATE, POST_MIGRATI
 use crate::facts::mode::{BROKER_MODE, LAST_KNOWN_BROKER_MODE, ZK_MIGRATION_READY, is_on_zookeeper};
 use crate::facts::node::Life;
 use crate::facts::roles::roles;
-use crate::facts::standing::{is_fenced, is_shutting_down, is_useless};
+use crate::facts::standing::{is_fenced, is_shutting_down, is_useless, unsettled_brokers};
 use crate::facts::subject::Subject;
 use crate::facts::truth::{all, any, not};
 use crate::facts::values::{BrokerMode, ClusterMatch, Control, MinIsrs, ZkMigrationState};
@@ -75,7 +75,7 @@ fn other_broker_is_down(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool
         return measured(false, None);
     }
     let hangs = |id: NodeId| view.life(Subject::Broker(id)) == Life::Hangs;
-    let others = view.known_brokers.iter().copied().filter(|other| *other != id && !(hangs(id) && hangs(*other)));
+    let others = unsettled_brokers(view).iter().copied().filter(|other| *other != id && !(hangs(id) && hangs(*other)));
     any(others.map(|other| match view.broker(other) {
         Ok(_) if is_shutting_down(view, other).is_proven() && !is_shutting_down(view, id).is_proven() => {
             harmful(format!("broker {other} is shutting down"))
