@@ -1,4 +1,6 @@
 import java.io.File;
+import java.io.FileInputStream;
+import java.io.InputStream;
 import java.io.PrintStream;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
@@ -16,6 +18,8 @@ import java.util.stream.Collectors;
  * Compares what releases of Kafka accept in a properties file, by asking the parser of each release.
  *
  *   java Releases.java table FOLDER VERSION...               the tables of kraft-check, oldest release first
+ *   java Releases.java limits FOLDER VERSION...              the values that each release accepts
+ *   java Releases.java parse FOLDER VERSION FILE...          whether this release accepts each file
  *   java Releases.java cases FOLDER SEED COUNT OLD-NEW...    random settings that OLD accepts, and whether NEW does
  */
 public class Releases {
@@ -42,6 +46,13 @@ public class Releases {
         if (command.equals("table")) {
             while (rest.hasNext()) releases.add(new Release(folder, rest.next()));
             new Table(releases).print();
+        } else if (command.equals("limits")) {
+            Limits limits = new Limits();
+            while (rest.hasNext()) limits.add(new Release(folder, rest.next()));
+            limits.print();
+        } else if (command.equals("parse")) {
+            Release release = new Release(folder, rest.next());
+            while (rest.hasNext()) OUT.println(release.judge(new File(rest.next())));
         } else {
             long seed = Long.parseLong(rest.next());
             int count = Integer.parseInt(rest.next());
@@ -134,6 +145,18 @@ public class Releases {
                 return fromProps.invoke(null, file, false);
             } catch (InvocationTargetException e) {
                 return null;
+            }
+        }
+
+        /** "accepted", or Kafka's error in one line. */
+        String judge(File path) throws Exception {
+            Properties file = new Properties();
+            try (InputStream input = new FileInputStream(path)) {
+                file.load(input);
+                fromProps.invoke(null, file, false);
+                return "accepted";
+            } catch (InvocationTargetException e) {
+                return e.getCause().toString().replace('\n', ' ');
             }
         }
 
@@ -337,6 +360,98 @@ public class Releases {
         }
     }
 
+    /** The types and limits of the values in each release, and its classes, as Rust. */
+    static final class Limits {
+        /** In the order of DescribeConfigsResponse.ConfigType. */
+        static final List<String> TYPES = List.of("UNKNOWN", "BOOLEAN", "STRING", "INT", "SHORT", "LONG", "DOUBLE", "LIST");
+        final Map<String, String> last = new HashMap<>();
+        final List<String> values = new ArrayList<>(), orders = new ArrayList<>();
+        final Set<String> classes = new TreeSet<>();
+
+        void add(Release release) throws Exception {
+            String since = "(" + release.version.replaceAll("\\.\\d+$", "").replace(".", ", ") + ")";
+            Map<String, Numbers> numbers = new TreeMap<>();
+            for (String name : release.keys.keySet()) {
+                if (release.keys.get(name).isNumber() && !IDENTITY.contains(name)) numbers.put(name, numbers(release, false, name));
+            }
+            Set<String> dependent = addOrders(release, since, numbers);
+            for (String name : release.keys.keySet()) {
+                Key key = release.keys.get(name);
+                String refused = dependent.contains(name) || key.isNumber() && IDENTITY.contains(name) ? outside(ownRange(key))
+                    : key.isNumber() ? outside(numbers.get(name).text()) : words(release, name);
+                if (refused.isEmpty() && !key.isNumber() && !key.type.equals("BOOLEAN") && !last.containsKey(name)) continue;
+                addRow(values, since, name, quote(name) + ", " + TYPES.indexOf(key.type) + ", &[" + refused + "]");
+            }
+            release.plugins().stream().filter(it -> !it.contains("$") && !it.contains(".tools.")).forEach(it -> classes.add(quote(it)));
+        }
+
+        private void addRow(List<String> rows, String since, String key, String row) {
+            if (!row.equals(last.put(key, row))) rows.add("(" + since + ", " + row + ")");
+        }
+
+        /** A limit is the default of another setting if it moves with that setting. Returns the names on both sides. */
+        private Set<String> addOrders(Release release, String since, Map<String, Numbers> numbers) throws Exception {
+            Set<String> dependent = new HashSet<>();
+            for (String low : numbers.keySet()) {
+                for (String high : numbers.keySet()) {
+                    if (low.equals(high) || !(release.keys.get(low).defaultValue instanceof Number one)
+                        || !(release.keys.get(high).defaultValue instanceof Number other)) continue;
+                    long a = one.longValue(), b = other.longValue();
+                    double[] ofLow = numbers.get(low).highest(), ofHigh = numbers.get(high).highest();
+                    boolean limitsLow = b - ofLow[1] >= 0 && b - ofLow[1] <= 1 && accepts(release, low, b + 1, high, b + 2);
+                    boolean limitsHigh = ofHigh[0] - a >= 0 && ofHigh[0] - a <= 1 && accepts(release, low, a - 2, high, a - 1)
+                        && !accepts(release, low, a, high, a - 1);
+                    if (!limitsLow && !limitsHigh) continue;
+                    long gap = (long) (limitsLow ? b - ofLow[1] : ofHigh[0] - a);
+                    // Such a value switches the upper setting off.
+                    String off = !release.accepts(false, high, "-1") ? "i64::MIN" : release.accepts(false, high, "0") ? "0" : "-1";
+                    addRow(orders, since, low + " " + high,
+                        "Order { low: (" + quote(low) + ", " + a + "), high: (" + quote(high) + ", " + b + "), gap: " + gap + ", off: " + off + " }");
+                    dependent.addAll(List.of(low, high));
+                }
+            }
+            return dependent;
+        }
+
+        private static boolean accepts(Release release, String one, long a, String other, long b) throws Exception {
+            Properties file = release.file(false);
+            file.putAll(Map.of(one, Long.toString(a), other, Long.toString(b)));
+            return release.parse(file) != null;
+        }
+
+        /** A validator prints [1,...] or [1,...,9]. */
+        private static String ownRange(Key key) {
+            if (!key.validator.matches("\\[-?\\d+,\\.\\.\\.(,\\d+)?\\]")) return "";
+            String[] ends = key.validator.replaceAll("[\\[\\]]", "").split(",");
+            return "(" + ends[0] + ".0, " + (ends.length > 2 ? ends[2] + ".0" : "f64::MAX") + ")";
+        }
+
+        private static String outside(String intervals) {
+            return intervals.isEmpty() || intervals.equals("(f64::MIN, f64::MAX)") ? "" : "Outside(&[" + intervals + "])";
+        }
+
+        private static String words(Release release, String name) throws Exception {
+            Key key = release.keys.get(name);
+            // A version has more spellings than its validator prints.
+            if (!key.validator.contains("[") || IDENTITY.contains(name) || name.endsWith(".version")) return "";
+            List<String> words = List.of(key.validator.replaceAll("^[^\\[]*\\[|\\].*$", "").split(",\\s*"));
+            String usual = key.text().isEmpty() ? words.get(0) : key.text();
+            boolean ignoresCase = release.accepts(false, name, usual.toUpperCase()) && release.accepts(false, name, usual.toLowerCase());
+            String others = (ignoresCase ? "OtherThanAnyCase" : "OtherThan") + "(&[" + Words.quoted(new TreeSet<>(words)) + "])";
+            return others + (release.accepts(false, name, "") ? "" : ", Empty") + (release.accepts(false, name, usual + ",") ? "" : ", EmptyEntry")
+                + (release.accepts(false, name, usual + "," + usual) ? "" : ", Repeated");
+        }
+
+        void print() {
+            OUT.println("// Written by releases/generate.sh from the classes of each release.\n");
+            OUT.println("use super::Order;\nuse super::Refused::{self, Empty, EmptyEntry, OtherThan, OtherThanAnyCase, Outside, Repeated};\n");
+            Table.array("The `ConfigType` of a setting, and the values that Kafka refuses. The last line of a setting counts.",
+                "VALUES: &[(super::Minor, &str, i8, &[Refused])]", values);
+            Table.array("The last line of a pair counts.", "ORDERS: &[(super::Minor, Order)]", orders);
+            Table.array("The plug-ins that come with any of the releases.", "CLASSES: &[&str]", List.copyOf(classes));
+        }
+    }
+
     interface Accepted {
         /** What this release refuses of what earlier ones accept. */
         String refused(List<Accepted> earlier);
@@ -371,6 +486,10 @@ public class Releases {
 
     /** The ends of each interval. */
     record Numbers(List<double[]> intervals, String text) implements Accepted {
+        double[] highest() {
+            return intervals.isEmpty() ? new double[] {Double.NaN, Double.NaN} : intervals.get(intervals.size() - 1);
+        }
+
         @Override
         public String refused(List<Accepted> earlier) {
             boolean isStricter = earlier.stream().filter(it -> it instanceof Numbers).flatMap(it -> ((Numbers) it).intervals.stream())

@@ -1,5 +1,6 @@
 #!/bin/sh
-# Writes src/kafka/releases/data.rs: what changed from release to release, by the classes of each release.
+# Writes two files in src/kafka/releases from the classes of each release. data.rs has what changed from release to
+# release, and limits.rs the values that each release accepts.
 #
 #   sh releases/generate.sh
 set -eu
@@ -13,4 +14,9 @@ cache=${KRAFT_CHECK_TEST_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/kraft-check}
 data=src/kafka/releases/data.rs
 java releases/Releases.java table "$cache" "$@" >"$data.new"
 mv "$data.new" "$data"
-git --no-pager diff --stat "$data"
+# Older releases get the limits of Kafka 3.9.
+shift 2
+limits=src/kafka/releases/limits.rs
+java releases/Releases.java limits "$cache" "$@" >"$limits.new"
+mv "$limits.new" "$limits"
+git --no-pager diff --stat "$data" "$limits"

@@ -183,7 +183,7 @@ fn split(name: &str) -> (&str, &str) {
 
 fn refusal(name: &str, base: &str, value: Option<&str>, running: Minor, target: Minor) -> Option<Change> {
     let is_new = |since: Minor| since > running && since <= target;
-    if REMOVED.iter().any(|(since, removed)| *removed == base && *since <= target) {
+    if releases::is_removed(base, target) {
         return None;
     }
     let Some(value) = value else {
@@ -203,7 +203,7 @@ fn refusal(name: &str, base: &str, value: Option<&str>, running: Minor, target: 
 }
 
 /// What is wrong with the value, and the nearest one that the release accepts.
-fn correction(refused: Refused, value: &str) -> (String, Option<String>) {
+pub(crate) fn correction(refused: Refused, value: &str) -> (String, Option<String>) {
     let entries = || value.split(',').map(str::trim).filter(|entry| !entry.is_empty());
     let keep = |is_kept: &dyn Fn(usize, &str) -> bool| {
         let kept = entries().enumerate().filter(|(index, entry)| is_kept(*index, entry)).map(|(_, entry)| entry);
@@ -219,7 +219,7 @@ fn correction(refused: Refused, value: &str) -> (String, Option<String>) {
             };
             (format!("is {value}, and must be {limit} {bound}"), Some(bound.to_string()))
         }
-        Refused::OtherThan(words) => {
+        Refused::OtherThan(words) | Refused::OtherThanAnyCase(words) => {
             (format!("is {value}, and must be one of {}", words.join(", ")), keep(&|_, entry| words.contains(&entry)))
         }
         Refused::Words(words) => {
@@ -233,7 +233,7 @@ fn correction(refused: Refused, value: &str) -> (String, Option<String>) {
     }
 }
 
-fn removed_class(name: &str, value: &str, target: Minor) -> Option<Change> {
+pub(crate) fn removed_class(name: &str, value: &str, target: Minor) -> Option<Change> {
     let find = |entry: &str| REMOVED_CLASSES.iter().find(|(since, class, _)| *since <= target && *class == entry);
     let (_, class, moved) = value.split(',').find_map(|entry| find(entry.trim()))?;
     let replaced = || REPLACED_CLASSES.iter().find(|(old, _)| old == class).map(|(_, new)| *new);
@@ -332,12 +332,19 @@ pub fn is_from_kafka(class: &str) -> bool {
 
 /// The classes in the settings that aren't part of Kafka.
 pub fn plugins(configs: &Configs) -> impl Iterator<Item = &str> {
-    // The value of a setting with `class.path` is a list of files.
-    let settings =
-        set_properties(configs).filter(|(name, _)| names_classes(split(name).1) && !name.contains("class.path"));
-    let entries = settings.filter_map(|(_, value)| value).flat_map(|value| value.split(',')).map(str::trim);
-    // An assignor can also be the name of a built-in one.
-    entries.filter(|entry| entry.contains('.') && !is_from_kafka(entry))
+    let all = set_properties(configs).flat_map(|(name, value)| classes(name, value.unwrap_or_default()));
+    all.filter(|class| !is_from_kafka(class))
+}
+
+/// The value of a setting with `class.path` is a list of files.
+pub(crate) fn has_classes(name: &str) -> bool {
+    names_classes(split(name).1) && !name.contains("class.path")
+}
+
+/// An assignor can also be the name of a built-in one.
+pub(crate) fn classes<'a>(name: &str, value: &'a str) -> Vec<&'a str> {
+    let is_class = |entry: &&str| entry.contains('.') || !entry.is_empty() && !name.ends_with("assignors");
+    value.split(',').map(str::trim).filter(|_| has_classes(name)).filter(is_class).collect()
 }
 
 /// The name as in the tables, for settings without the prefix of a listener.

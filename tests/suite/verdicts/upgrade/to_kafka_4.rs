@@ -151,7 +151,7 @@ async fn each_refused_value_closes_the_gate() {
             Refused::EmptyEntry => "a,".to_owned(),
             Refused::Repeated => "a,a".to_owned(),
             Refused::Words(words) => words[0].to_owned(),
-            Refused::OtherThan(_) => "another".to_owned(),
+            Refused::OtherThan(_) | Refused::OtherThanAnyCase(_) => "another".to_owned(),
         };
         let mut snapshot = ready.clone();
         nodes(&mut snapshot, NodeKind::Broker).for_each(|node| set(node, name, &value, STATIC_BROKER_CONFIG));
