@@ -152,6 +152,20 @@ fn no_rule_finds_an_action_by_its_id() {
 
 /// `Truth` makes a rule choose between "proven" and "possible".
 #[test]
+fn every_requirement_in_a_text_has_its_check() {
+    let checks: BTreeSet<&str> = kraft_check::questions::every_check().iter().map(|check| check.id).collect();
+    let mut named = BTreeSet::new();
+    let rules = rules();
+    for (_, text) in &rules {
+        named.extend(text.split("Bearing::Requirement(\"").skip(1).filter_map(|rest| rest.split('"').next()));
+        let of_cautions = text.split("Caution::requirement(").skip(1).filter_map(|rest| rest.split(',').nth(1));
+        named.extend(of_cautions.map(|check| check.trim().trim_matches('"')));
+    }
+    assert!(named.len() > 10, "{named:?}");
+    assert_eq!(Vec::from_iter(named.difference(&checks)), Vec::<&&str>::new());
+}
+
+#[test]
 fn no_rule_turns_an_unknown_signal_into_false() {
     assert_no_rule_contains(&["log().is_ok_and"]);
     for (path, code) in rules() {

@@ -1,5 +1,6 @@
 //! What holds for the advice of every question about every recording.
 
+use kraft_check::checks::bearing::Bearing;
 use kraft_check::checks::remedies::caution::When;
 use kraft_check::checks::remedies::tool_command::Tool;
 use kraft_check::facts::subject::Subject;
@@ -26,6 +27,9 @@ fn assert_sound(report: &Report, context: &str) {
         assert!(has_failure, "{context}: no failing finding for {}", report.summary);
         assert!(!report.problems.is_empty(), "{context}: no problem for {}", report.summary);
         assert!(!report.actions.is_empty(), "{context}: no next step for {}", report.summary);
+    }
+    for caution in report.actions.iter().flat_map(Action::all_cautions) {
+        assert!(!report.is_open_gate() || caution.bearing != Bearing::Repair, "{context}: {} is a repair", caution.id);
     }
     let texts = report.actions.iter().map(|action| Wording::of(report).text(action));
     for text in texts.chain(report.problems.iter().map(|problem| fix_text(problem, report))) {

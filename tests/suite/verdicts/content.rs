@@ -91,7 +91,11 @@ async fn equal_sides_open_every_gate_without_a_new_warning() {
         assert_eq!(report.verdict_word(), "open", "{}", report.summary);
         let counts = [(Kind::Topics, 4), (Kind::TopicSettings, 1)].into();
         assert_eq!((&report.comparisons[0].compared, differences(&report)), (&Some(counts), Vec::new()));
-        assert!(report.warnings.iter().all(|it| it.id == "formatted-directories"), "{:?}", report.warnings);
+        assert!(
+            report.warnings.iter().all(|it| ["formatted-directories", "no-soak-period"].contains(&it.id)),
+            "{:?}",
+            report.warnings
+        );
         matches_schema(&report, "rollback");
     }
 }
