@@ -14,6 +14,7 @@ pub mod guards;
 pub mod health;
 pub mod known_defects;
 pub mod manual_steps;
+pub mod next_start;
 pub mod notice;
 pub mod premises;
 pub mod question;

@@ -43,6 +43,8 @@ use crate::report::settings::Origin;
 /// Default `--timeout` of `wait`, as text and as a value.
 pub(crate) const WAIT_TIMEOUT: (&str, Duration) = ("15m", Duration::from_mins(15));
 
+pub(crate) const NEEDS_FILE: &str = "properties needs a gate with --server-properties";
+
 /// May I take the next step on this Kafka cluster?
 #[derive(Debug, Parser)]
 #[command(name = "kraft-check", version, max_term_width = 100)]
@@ -219,12 +221,9 @@ fn pass_on_next_file(cli: &mut Cli, snapshot: Option<&Path>) -> Result<(), Usage
         Command::Wait(args) => Some(&mut args.step),
         _ => None,
     };
-    let Some((original, step)) = step.and_then(|step| Some((step.server_properties.clone()?, step))) else {
-        return next
-            .map_or(Ok(()), |_| Err(Usage::invalid("output", "properties needs a gate with --server-properties")));
-    };
+    let Some(step) = step else { return next.map_or(Ok(()), |_| Err(Usage::invalid("output", NEEDS_FILE))) };
     let mut files = outputs.iter().filter_map(|output| output.file.as_deref()).chain(snapshot);
-    if files.any(|file| streams::is_same_file(file, &original)) {
+    if step.server_properties.as_ref().is_some_and(|original| files.any(|file| streams::is_same_file(file, original))) {
         return Err(Usage::invalid(
             "server-properties",
             "kraft-check never changes this file, so write to another one",

@@ -3,6 +3,7 @@
 pub mod caution;
 pub mod commands;
 pub mod config_changes;
+pub mod flaws;
 pub mod kraft_mode;
 pub mod outages;
 pub mod rescue;
@@ -22,7 +23,6 @@ use crate::checks::remedies::tool_command::ToolCommand;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::kafka::server_properties::edit::Edit;
-use crate::kafka::server_properties::settings::Settings;
 use crate::probe::snapshot::Waiver;
 
 /// What to do about a failed check or a danger. Scripts read the id, and the planner reads the kind.
@@ -250,23 +250,13 @@ impl ConfigChange {
         self.set.is_empty() && self.rename.is_empty() && self.remove.is_empty()
     }
 
-    /// A file counts as having an unknown value if it has the property.
-    pub(crate) fn omit_present(&mut self, file: &Settings) {
-        let is_present = |name: &str, value: Option<&str>| {
-            file.line(name).is_some_and(|line| line.value.as_deref().zip(value).is_none_or(|(own, it)| own == it))
-        };
-        self.set.0.retain(|name, value| !is_present(name, value.as_deref()));
-        self.rename.retain(|from, _| file.has(from));
-        self.remove.retain(|name| file.has(name));
-    }
-
-    /// Leaves out unknown values. Of a new file, a present line stays, and a placeholder isn't written.
-    pub(crate) fn edits(&self, file: &Settings) -> Vec<Edit<'_>> {
-        let known = self.set.iter().filter_map(|(name, value)| Some((name.as_str(), value.as_deref()?)));
-        let is_due = |(name, value): &(&str, &str)| !self.is_new_file || !file.has(name) && !value.contains('<');
+    /// Leaves out unknown values and placeholders.
+    pub(crate) fn edits(&self) -> Vec<Edit> {
+        let known = self.set.iter().filter_map(|(name, value)| Some((name.clone(), value.clone()?)));
+        let assignments =
+            known.filter(|(_, value)| !value.contains('<')).map(|(name, value)| Edit::Set { name, value });
         let renames = self.rename.iter().map(|(from, to)| Edit::Rename { from, to });
-        let removals = self.remove.iter().map(|name| Edit::Remove(name));
-        renames.chain(removals).chain(known.filter(is_due).map(|(name, value)| Edit::Set { name, value })).collect()
+        renames.chain(self.remove.iter().map(|name| Edit::Remove(name))).chain(assignments).collect()
     }
 }
 

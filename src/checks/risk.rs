@@ -1,4 +1,4 @@
-//! What a person can accept to open a way out of a broken cluster.
+//! What a person can accept to open a gate: a risk of a way out, or something that kraft-check can't try.
 
 use crate::probe::snapshot::Waiver;
 

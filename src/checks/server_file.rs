@@ -2,26 +2,39 @@
 
 use crate::checks::bearing::Bearing;
 use crate::checks::manual_steps::{DIRECTORY_VERSION, JAAS_FILE, ManualStep, NEW_CONFIGURATION};
+use crate::checks::notice::warn;
 use crate::checks::notice::{Notice, WarningText};
 use crate::checks::remedies::caution::{Caution, When};
-use crate::checks::remedies::{ConfigChange, Remedy};
+use crate::checks::remedies::flaws::repair_of;
+use crate::checks::remedies::{Alternative, ConfigChange, Remedy};
+use crate::checks::risk::Risk;
 use crate::checks::scope::Scope::Nodes;
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
 use crate::facts::subject::{Subject, join_first};
 use crate::facts::view::ClusterView;
 use crate::facts::{Signal, signal};
 use crate::kafka::server_properties::settings::Mode;
+use crate::probe::snapshot::Waiver;
 use crate::signals::server_file::differences::differences;
-use crate::signals::server_file::{FindFlaws, NextFile, cluster, count_flaws, flaws, host, logins, mode, validity};
+use crate::signals::server_file::{
+    FindFlaws, NextFile, access, cluster, count_flaws, disks, flaws, host, logins, mode, plug_ins, validity,
+};
 
 /// A later group means nothing while an earlier one fails.
-pub(crate) static GROUPS: [&[Check]; 5] = [
+pub(crate) static GROUPS: [&[Check]; 6] = [
     &[FITS_STEP],
     &[IS_VALID],
     &[FITS_CLUSTER, DISK_FITS, LISTENERS_OPEN],
     &[LOGINS_WORK, PEERS_REACHED],
     &[HAS_LOGINS],
+    &[PLUG_INS_LOAD, CLIENTS_KEEP_ACCESS],
 ];
+
+/// The rules whose doubts another host can name.
+pub(crate) const RULES_OF_LINES: [FindFlaws; 5] =
+    [mode::flaws, validity::flaws, cluster::flaws, logins::flaws, plug_ins::flaws];
+
+const MIGHT_FAIL: &str = "If that part of the file is wrong, the node doesn't start or doesn't join.";
 
 /// A macro, because a constant signal or remedy can't capture the function that finds the flaws.
 macro_rules! rule {
@@ -59,13 +72,17 @@ const FITS_STEP: Check = check(Definition {
         can finalize the migration.",
     source: "KIP-866",
     ..file_check("file-fits-step", rule!(mode::flaws, "number of lines that don't fit the step", WRITE_FILE))
-});
+}).acceptable(Risk::of_doubt(Waiver::FileFitsStep, MIGHT_FAIL));
 
 const WRITE_FILE: Remedy = Remedy::new(
     "write-next-file",
     "Ask again with -o properties=NEW_FILE, which writes a copy with all changes of this step. Or correct the file of \
      {nodes}.",
-);
+)
+.unless(&[Alternative {
+    only_where: |view| NextFile::of_question(view).is_some_and(|file| !mode::lacks_edits(file)),
+    remedy: CORRECT_FILE.config(|view, node| repair(view, node, mode::flaws)),
+}]);
 
 const IS_VALID: Check = check(Definition {
     passed: "the settings in the file of {node} fit together",
@@ -73,7 +90,8 @@ const IS_VALID: Check = check(Definition {
     because: "Kafka validates its file only at the start, when the old process has already stopped.",
     source: "KafkaConfig.scala: validateValues; DescribeConfigs: ConfigType",
     ..file_check("file-is-valid", rule!(validity::flaws, "number of lines that Kafka refuses", CORRECT_FILE))
-});
+})
+.acceptable(Risk::of_doubt(Waiver::FileIsValid, MIGHT_FAIL));
 
 const FITS_CLUSTER: Check = check(Definition {
     passed: "the file of {node} fits the other nodes",
@@ -81,7 +99,8 @@ const FITS_CLUSTER: Check = check(Definition {
     because: "With such a file, the node starts, but never joins the cluster or changes its behavior.",
     source: "ClusterControlManager.java; observed on 3.9.1",
     ..file_check("file-fits-cluster", rule!(cluster::flaws, "number of lines that don't fit the cluster", CORRECT_FILE))
-});
+})
+.acceptable(Risk::of_doubt(Waiver::FileFitsCluster, MIGHT_FAIL));
 
 const DISK_FITS: Check = check(Definition {
     passed: "no log directory of {node} is known to be wrong",
@@ -90,9 +109,9 @@ const DISK_FITS: Check = check(Definition {
         node, it doesn't start.",
     source: "MetaPropertiesEnsemble.java",
     manual_steps: &[META_PROPERTIES],
-    ..file_check("disk-fits", rule!(host::disk_flaws, "number of wrong log directories", CORRECT_DISK))
+    ..file_check("disk-fits", rule!(disks::flaws, "number of wrong log directories", CORRECT_DISK))
 })
-.never("Don't format a directory of a broker that has data elsewhere.");
+.never("Don't format a directory of a broker that has data elsewhere.").acceptable(Risk::of_doubt(Waiver::DiskFits, "With a wrong directory, the node exits, or loses the records that have no other replica."));
 
 const CORRECT_DISK: Remedy = Remedy::new(
     "correct-directories",
@@ -112,7 +131,7 @@ const LISTENERS_OPEN: Check = check(Definition {
         then.",
     source: "DefaultSslEngineFactory.java, JaasContext.java",
     ..file_check("listeners-open", rule!(host::listener_flaws, "number of listeners that fail", CORRECT_FILE))
-});
+}).acceptable(Risk::of_doubt(Waiver::ListenersOpen, MIGHT_FAIL));
 
 const LOGINS_WORK: Check = check(Definition {
     passed: "no node has refused the login of {node}",
@@ -121,7 +140,8 @@ const LOGINS_WORK: Check = check(Definition {
     source: "ChannelBuilders.java; DescribeCluster: ClusterAuthorizedOperations; observed on 3.9.2",
     manual_steps: &[CLUSTER_ACLS],
     ..file_check("node-login-works", rule!(host::refused, "number of refused logins", CORRECT_LOGIN))
-});
+})
+.acceptable(Risk::of_doubt(Waiver::NodeLoginWorks, MIGHT_FAIL));
 
 const CORRECT_LOGIN: Remedy =
     Remedy::new("correct-node-login", "Correct the ssl and sasl lines that {nodes} uses for this listener.")
@@ -139,7 +159,7 @@ const CLUSTER_ACLS: &ManualStep = &ManualStep {
     shows: "The user of each node needs ClusterAction, unless it is in super.users.",
 };
 
-/// The last check, because the name of the line depends on a mechanism that the other nodes enable.
+/// It comes after the connections, because the name of the line depends on a mechanism that the other nodes enable.
 pub(crate) const HAS_LOGINS: Check = check(Definition {
     passed: "{node} lacks no login that it newly needs",
     failed: "the file of {node} lacks a login{examples}",
@@ -149,20 +169,41 @@ pub(crate) const HAS_LOGINS: Check = check(Definition {
     source: "JaasContext.java: loadServerContext; observed on 3.9.2",
     manual_steps: &[JAAS_FILE],
     ..file_check("node-has-logins", (logins::MISSING_LOGINS.at_most(0), ADD_LOGIN))
-});
+})
+.acceptable(Risk::of_doubt(Waiver::NodeHasLogins, MIGHT_FAIL));
 
 const ADD_LOGIN: Remedy = Remedy::new(
     "add-node-login",
     "Add the login to the file of {nodes}, with a user that the other nodes accept. Or ask again with the JAAS file of \
      the node in KAFKA_OPTS=-Djava.security.auth.login.config=FILE.",
 )
-.config(|view, node| repair(view, node, logins::flaws))
-.cautions(|view, nodes| {
-    let template = "If kraft-check can't read the JAAS file, check its section KafkaServer yourself, and add --accept \
-        node-has-logins.";
-    let is_unknown = nodes.iter().any(|node| logins::MISSING_LOGINS.read(view, *node).is_err());
-    Vec::from_iter(is_unknown.then(|| Caution::repair("accept-jaas-file", template).when(When::Approved)))
-});
+.config(|view, node| repair(view, node, logins::flaws));
+
+const PLUG_INS_LOAD: Check = check(Definition {
+    passed: "{node} loads no new plug-in",
+    failed: "{node} can't load a plug-in{examples}",
+    unknown: "can't tell whether {node} can load a new plug-in",
+    because: "A node exits if a class is missing or throws an exception. Only the JVM of the node can try a class.",
+    source: "AbstractConfig.java: getConfiguredInstance",
+    ..file_check("plug-ins-load", rule!(plug_ins::flaws, "number of plug-ins that fail", INSTALL_PLUG_IN))
+})
+.acceptable(Risk::of_doubt(
+    Waiver::PlugInsLoad,
+    "If the class is missing or doesn't support this mode, the node exits.",
+));
+
+const INSTALL_PLUG_IN: Remedy =
+    Remedy::new("install-plug-in", "Check the name of the class, and install its JAR file on the host of {nodes}.");
+
+const CLIENTS_KEEP_ACCESS: Check = check(Definition {
+    passed: "{node} keeps its listeners and the rights of its clients",
+    failed: "the file of {node} changes what clients can do{examples}",
+    because: "A node without a listener or a right starts and looks healthy. A rolling restart then cuts off all its \
+        clients.",
+    source: "KafkaConfig.scala: dataPlaneListeners; StandardAuthorizer.java",
+    ..file_check("clients-keep-access", rule!(access::flaws, "number of changes for clients", CORRECT_FILE))
+})
+.acceptable(Risk::of_failure(Waiver::ClientsKeepAccess, "Clients and nodes that rely on the former setting fail."));
 
 const PEERS_REACHED: Check = check(Definition {
     failure: Failure::Problem(Severity::Error),
@@ -184,26 +225,19 @@ const OPEN_PORT: &ManualStep = &ManualStep {
     shows: "Run it on the host of the node, with the address in the report.",
 };
 
-/// The finding names the first flaw, and the cautions the others.
 fn repair(view: &ClusterView<'_>, node: Subject, find: FindFlaws) -> ConfigChange {
-    let mut change = ConfigChange::default();
-    for (index, flaw) in flaws(view, node, find).into_iter().enumerate() {
-        if index > 0 {
-            change.cautions.push(Caution::repair("further-flaw", "Also: {flaw}.").with("flaw", flaw.to_string()));
-        }
-        change.set.extend(flaw.set);
-        change.remove.extend(flaw.remove);
-    }
-    change
+    repair_of(flaws(view, node, find))
 }
 
 fn repair_of_disk(file: NextFile<'_, '_>) -> Option<Caution> {
-    if host::needs_old_format(file) {
+    if disks::needs_old_format(file) {
         let template = "Change version=1 to version=0 and node.id to broker.id in meta.properties of each directory that \
             was formatted for KRaft. Keep the other lines.";
         return Some(Caution::repair("restore-old-format", template));
     }
-    if file.trial.is_running {
+    if file.trial.is_running
+        || disks::flaws(file).iter().any(|flaw| flaw.cure.is_some() || flaw.is_doubt || !flaw.set.is_empty())
+    {
         return None;
     }
     let is_new = file.settings.mode() == Mode::MigratingController && !file.view.voters.contains(&file.id());
@@ -218,24 +252,21 @@ fn repair_of_disk(file: NextFile<'_, '_>) -> Option<Caution> {
     })
 }
 
-pub(crate) const NOTICES: [&Notice; 2] = [&FILE_DIFFERS, &DIRECTORY_FORMATTED];
+pub(crate) const NOTICES: [&Notice; 3] = [&DIRECTORY_OF_ROOT, &FILE_DIFFERS, &DIRECTORY_FORMATTED];
 
 const FILE_DIFFERS: Notice = Notice {
     id: "file-differs",
     bearing: Bearing::Effect,
     find: |view, _| {
         let describe = |file: NextFile<'_, '_>| {
-            let to_warning =
-                |it| WarningText::new(Some(file.node), format!("not tried, and not part of this step: {it}"));
+            let to_warning = |it| WarningText::new(Some(file.node), format!("not part of this step: {it}"));
             differences(file).into_iter().map(to_warning).collect()
         };
         NextFile::of_question(view).map(describe).unwrap_or_default()
     },
-    meaning: "The file differs from the one with which the node has started. kraft-check only knows the type of such a \
-        value, so Kafka can still refuse it.",
+    meaning: "The file differs from the one with which the node has started. No check objects to the difference.",
     manual_steps: &[NEW_CONFIGURATION],
-    advice: "Undo the change unless you want it. Otherwise, check the file with kafka-storage.sh of the release that will \
-        start.",
+    advice: "Undo the change unless you want it.",
     documentation: documentation::RESTARTS,
 };
 
@@ -244,7 +275,7 @@ const DIRECTORY_FORMATTED: Notice = Notice {
     bearing: Bearing::Effect,
     find: |view, _| {
         let describe = |file: NextFile<'_, '_>| {
-            let paths: Vec<String> = host::formatted_directories(file).into_iter().map(ToOwned::to_owned).collect();
+            let paths: Vec<String> = disks::formatted_directories(file).into_iter().map(ToOwned::to_owned).collect();
             let clause =
                 format!("a rollback needs a manual change in {}, which was formatted for KRaft", join_first(&paths, 3));
             (!paths.is_empty()).then(|| WarningText::new(Some(file.node), clause))
@@ -256,4 +287,20 @@ const DIRECTORY_FORMATTED: Notice = Notice {
     advice: "Before the last restart of a rollback, change version=1 to version=0 and node.id to broker.id in \
         meta.properties.",
     documentation: documentation::MIGRATION,
+};
+
+const DIRECTORY_OF_ROOT: Notice = Notice {
+    id: "directory-of-root",
+    bearing: Bearing::Effect,
+    find: |view, occasion| {
+        let directory =
+            NextFile::of_question(view).and_then(disks::formatted_by_root).filter(|_| occasion.problems.is_empty());
+        directory.map_or_else(Vec::new, |it| {
+            warn(format!("{} belongs to root, so only root can start the controller", it.path))
+        })
+    },
+    meaning: "After sudo kafka-storage.sh format, the directory belongs to root. No other user of Kafka was found on this host.",
+    manual_steps: &[META_PROPERTIES],
+    advice: "If Kafka runs as another user, give the directory to that user with chown -R.",
+    documentation: documentation::CONTROLLERS,
 };

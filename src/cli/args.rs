@@ -15,8 +15,8 @@ use crate::cli::args::wait_flags::WaitFlags;
 use crate::cli::config::metrics_endpoints::{MetricsUrls, broker_template, metrics_urls};
 use crate::cli::help::{ADVANCED, CLUSTER, METRICS, OUTPUT, SECURITY, TIMING};
 use crate::cli::values::{
-    GateArgument, ListedAddress, Selector, cluster_id, duration, gate_argument, listed_address, metric_name, node,
-    node_ids, pause, property, waiver, zookeeper,
+    GateArgument, ListedAddress, Override, Selector, cluster_id, duration, gate_argument, listed_address, metric_name,
+    node, node_ids, node_override, pause, property, waiver, zookeeper,
 };
 use crate::kafka::TargetRelease;
 use crate::probe::snapshot::{MetricName, NodeId, Waiver};
@@ -135,6 +135,9 @@ pub struct StepArgs {
     /// Try the file with which NODE will start, on its host. With -o properties=NEW, try and write it with the step's changes
     #[arg(long, value_name = "FILE")]
     pub server_properties: Option<PathBuf>,
+    /// As for kafka-server-start.sh, or none. Can be repeated. Default: the overrides of the running node
+    #[arg(long = "override", value_name = "KEY=VALUE", hide_short_help = true, requires = "server_properties", value_parser = node_override)]
+    pub overrides: Vec<Override>,
     /// From `-o properties`.
     #[arg(skip)]
     pub next_file: Option<PathBuf>,

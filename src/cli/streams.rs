@@ -163,16 +163,30 @@ pub fn write_file(file: &Path, text: &str) -> io::Result<()> {
 }
 
 /// Writes a file with the owner and the mode of another one. Its content is never readable for others in between.
-pub(crate) fn write_like(original: &Path, file: &Path, bytes: &[u8]) -> io::Result<()> {
-    let metadata = fs::metadata(original).map_err(|error| with_path(original, &error))?;
+pub(crate) fn write_like(original: Option<&Path>, file: &Path, bytes: &[u8]) -> io::Result<()> {
+    let metadata = original.map(|it| fs::metadata(it).map_err(|error| with_path(it, &error))).transpose()?;
     let result = match fs::metadata(file) {
         Ok(existing) if !existing.is_file() => Err(io::Error::other("not a regular file")),
         _ => {
             let target = fs::canonicalize(file).unwrap_or_else(|_| file.to_owned());
-            replace(&target, bytes, PRIVATE, |part| copy_owner_and_mode(&metadata, part))
+            match &metadata {
+                Some(metadata) => replace(&target, bytes, PRIVATE, |part| keep_readers(metadata, part)),
+                // Without an original, the file has no secrets.
+                None => replace(&target, bytes, 0o644, |_| Ok(())),
+            }
         }
     };
     result.map_err(|error| with_path(file, &error))
+}
+
+/// Unless every user can read the file, another owner could keep the node from reading it.
+fn keep_readers(original: &Metadata, part: &File) -> io::Result<()> {
+    copy_owner_and_mode(original, part)?;
+    let new = part.metadata()?;
+    if (new.uid(), new.gid()) == (original.uid(), original.gid()) || original.mode() & 0o004 != 0 {
+        return Ok(());
+    }
+    Err(io::Error::other("this user can't keep the owner and group of the old file, so run kraft-check as root"))
 }
 
 /// Also through links.

@@ -345,3 +345,18 @@ pub(crate) fn one_of(values: &[String]) -> String {
         _ => values.concat(),
     }
 }
+
+/// A value of `--override`. It is empty for the word `none`.
+#[derive(Debug, Clone)]
+pub struct Override(pub Option<(String, String)>);
+
+pub(crate) fn node_override(text: &str) -> Result<Override, InvalidValue> {
+    match text.split_once('=') {
+        None if text == "none" => Ok(Override(None)),
+        Some((key, value)) if keys::is_secret(key) && !config_providers::is_reference(value) => Err(InvalidValue(
+            format!("{key} is a secret, and every user on this host can read command lines. Set it in the file"),
+        )),
+        Some((key, value)) if !key.is_empty() => Ok(Override(Some((key.to_owned(), value.to_owned())))),
+        _ => Err(InvalidValue("use KEY=VALUE, such as broker.id=5, or none".to_owned())),
+    }
+}

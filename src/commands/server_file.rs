@@ -3,13 +3,15 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use crate::cli::NEEDS_FILE;
 use crate::cli::args::StepArgs;
 use crate::cli::config::CliError;
 use crate::cli::streams::write_like;
 use crate::cli::usage::Usage;
 use crate::engine::gate::{Arguments, Gate, GateQuery};
-use crate::engine::gate_answer::server_file::change_of_step;
+use crate::engine::gate_answer::server_file::edits_of_file;
 use crate::facts::cluster::cluster_ids;
+use crate::facts::node::Life;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::kafka::server_properties::ServerProperties;
@@ -18,28 +20,46 @@ use crate::probe::network::Network;
 use crate::probe::pool::ConnectionPool;
 use crate::probe::snapshot::trial::Trial;
 use crate::probe::snapshot::{NodeId, Snapshot};
-use crate::probe::trial::{self, Surroundings};
+use crate::probe::trial::{Present, Surroundings};
 use crate::report::{Report, exit};
 
 #[derive(Debug, Clone)]
 pub(super) struct ServerFile {
     id: NodeId,
-    path: PathBuf,
+    /// `None` for a new controller without any file.
+    path: Option<PathBuf>,
     content: ServerProperties,
     /// From `-o properties`.
     next: Option<PathBuf>,
+    /// `None` without `--override`.
+    overrides: Option<Vec<(String, String)>>,
 }
 
 impl ServerFile {
     /// `None` without the flag. `id` is the only node in the question.
     pub(super) fn read(gate: &Gate, step: &StepArgs, id: Option<NodeId>) -> Result<Option<Self>, CliError> {
-        let Some(path) = step.server_properties.clone() else { return Ok(None) };
+        let (path, next) = (step.server_properties.clone(), step.next_file.clone());
+        match (&path, &next) {
+            (None, None) => return Ok(None),
+            (None, Some(_)) if !gate.starts_controllers => return Err(Usage::invalid("output", NEEDS_FILE).into()),
+            (None, Some(_)) if id.is_none() => {
+                return Err(Usage::invalid(
+                    "output",
+                    "properties needs one controller, such as gate quorum-provisioned 3001",
+                )
+                .into());
+            }
+            _ => {}
+        }
         if !gate.takes_file() {
             return Err(Usage::misplaced("server-properties", "is only for a gate that starts a node").into());
         }
         let id = id.ok_or_else(|| Usage::misplaced("server-properties", "needs one node, such as gate restart 2"))?;
-        let content = ServerProperties::read(&path).map_err(|reason| unusable(&path, &reason))?;
-        Ok(Some(Self { id, path, content, next: step.next_file.clone() }))
+        let read = |path: &PathBuf| ServerProperties::read(path).map_err(|reason| unusable(path, &reason));
+        let content = path.as_ref().map(read).transpose()?.unwrap_or_default();
+        let overrides =
+            (!step.overrides.is_empty()).then(|| step.overrides.iter().filter_map(|it| it.0.clone()).collect());
+        Ok(Some(Self { id, path, content, next, overrides }))
     }
 
     /// Returns the file that was tried.
@@ -52,16 +72,18 @@ impl ServerFile {
     ) -> Result<ServerProperties, CliError> {
         let (mut file, node) = (self.content.clone(), arguments.nodes.first().copied());
         let node = node.unwrap_or(Subject::Controller(self.id));
-        let mut trial = trial::read(pool, plan, &file, &self.surroundings(snapshot, node)).await;
-        if self.next.is_some() {
-            store(snapshot, trial.clone());
-            let change = change_of_step(&GateQuery::new(gate, arguments, snapshot));
-            file = file.edited(change.edits(&trial.settings)).map_err(|reason| unusable(&self.path, &reason))?;
-            trial = trial::read(pool, plan, &file, &self.surroundings(snapshot, node)).await;
-            trial.changes = Some(self.content.differences(&file));
+        let present = Present::read(pool, plan, &self.surroundings(snapshot, node)).await;
+        if let Some(next) = &self.next {
+            let (trial, _) = present.try_lines(&file, self.overrides.as_deref(), &self.surroundings(snapshot, node));
+            store(snapshot, trial);
+            let edits = edits_of_file(&GateQuery::new(gate, arguments, snapshot));
+            file = file.edited(&edits).map_err(|reason| unusable(next, &reason))?;
         }
-        trial.path = self.next.as_ref().unwrap_or(&self.path).display().to_string();
-        trial.host = trial::try_host(plan, &file, &trial, &self.surroundings(snapshot, node)).await;
+        let around = self.surroundings(snapshot, node);
+        let (mut trial, whole) = present.try_lines(&file, self.overrides.as_deref(), &around);
+        trial.changes = self.next.is_some().then(|| self.content.differences(&file));
+        trial.path.extend(self.next.as_ref().or(self.path.as_ref()).map(|path| path.display().to_string()));
+        present.try_host(plan, &whole, &mut trial, &around).await;
         store(snapshot, trial);
         Ok(file)
     }
@@ -69,7 +91,13 @@ impl ServerFile {
     fn surroundings<'a>(&self, snapshot: &'a Snapshot, node: Subject) -> Surroundings<'a> {
         let view = ClusterView::latest(snapshot);
         let brokers = view.known_brokers.iter().filter_map(|id| Some((*id, view.broker(*id).ok()?.0)));
+        let probed =
+            view.nodes().filter(|(other, _)| other.and_then(Subject::id) == Some(self.id)).map(|it| &it.1.endpoint);
+        let registered = view.log().ok().and_then(|log| log.records.brokers.iter().find(|it| it.id == self.id));
+        let registered = registered.into_iter().flat_map(|it| &it.listeners).map(|it| &it.endpoint);
         Surroundings {
+            addresses: probed.chain(registered).collect(),
+            is_absent: !matches!(view.life(node), Life::Runs(_) | Life::SeemsToRun),
             id: self.id,
             node: view.node(node).ok(),
             brokers: brokers.collect(),
@@ -80,7 +108,7 @@ impl ServerFile {
     /// A script that ignores the exit code must not find a file for a step that is forbidden.
     pub(super) fn write_if_open(&self, tried: &ServerProperties, report: &Report) -> Result<(), CliError> {
         let Some(next) = self.next.as_ref().filter(|_| report.is_open_gate()) else { return Ok(()) };
-        write_like(&self.path, next, tried.bytes())
+        write_like(self.path.as_deref(), next, tried.bytes())
             .map_err(|error| CliError::new(&exit::OUTPUT, format!("can't write the output: {error}")))
     }
 }

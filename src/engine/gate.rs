@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::checks::question::Question;
+use crate::checks::remedies::ConfigChange;
 use crate::checks::scope::Scope;
 use crate::checks::step::{Stage, Step};
 use crate::checks::{Check, documentation};
@@ -218,7 +219,7 @@ impl<'a> GateQuery<'a> {
             None => Stop::Together(nodes.iter().filter_map(|node| node.id()).collect()),
         };
         let file_of = view.probe.trial.as_ref().and_then(|trial| gate.node_of_file(&nodes, trial.id));
-        view.proposal = Proposal { stop: stopping, upgrade_to: arguments.to, file_of, mode: None };
+        view.proposal = Proposal { stop: stopping, upgrade_to: arguments.to, file_of, ..Proposal::default() };
         let step = match gate.steps {
             Steps::One(step) => step,
             Steps::Variants { choose, .. } | Steps::Sequence { choose, .. } => choose(view, nodes.first().copied()),
@@ -228,7 +229,22 @@ impl<'a> GateQuery<'a> {
             let due = due_restarts(step, view);
             view.proposal.stop = if due.is_empty() { Stop::Nobody } else { Stop::InTurn(due) };
         }
-        Self { gate, step, nodes, snapshot, evaluator }
+        let mut query = Self { gate, step, nodes, snapshot, evaluator };
+        if let Some(node) = file_of {
+            // The changes leave out what the file already has, so the file is hidden meanwhile.
+            query.evaluator.view.proposal.file_of = None;
+            let edits = query.change_of(node).edits();
+            let proposal = &mut query.evaluator.view.proposal;
+            (proposal.file_of, proposal.edits) = (file_of, edits);
+        }
+        query
+    }
+
+    /// What the step changes in the file of this node, whether or not the gate is open.
+    pub(crate) fn change_of(&self, node: Subject) -> ConfigChange {
+        let actions = (self.gate.actions)(self).into_iter();
+        let mut own = actions.filter(|action| action.nodes.iter().any(|other| other.id() == node.id()));
+        own.find_map(|action| action.config).unwrap_or_default()
     }
 
     pub(crate) fn view(&self) -> &ClusterView<'a> {

@@ -18,9 +18,7 @@ use crate::engine::conclusion::{Case, Inquiry, Judgement, Permit, conclude};
 use crate::engine::coverage::Coverage;
 use crate::engine::gate::{Arguments, GateQuery, Refusal};
 use crate::engine::gate_answer::evaluation::GateEvaluation;
-use crate::engine::gate_answer::server_file::{
-    add_unknown_logins, not_tried_with_file, not_tried_without_file, tried_file,
-};
+use crate::engine::gate_answer::server_file::{not_tried_without_file, reach_with_file, settle_doubts, tried_file};
 use crate::engine::gate_answer::summary::{summarize_closed, summarize_done, summarize_open};
 use crate::engine::nodes::nodes;
 use crate::engine::summary::progress;
@@ -174,7 +172,7 @@ impl<'a> GateInquiry<'a> {
 
     fn steps(&self) -> Vec<Action> {
         let mut actions = (self.query.gate.actions)(self.query);
-        if let Some(file) = NextFile::of_question(self.query.view()).filter(|file| file.is_readable()) {
+        if let Some(file) = NextFile::of_question(self.query.view()) {
             for action in &mut actions {
                 action.use_file(file.trial);
             }
@@ -214,7 +212,9 @@ impl Inquiry for GateInquiry<'_> {
             Some(plan) => plan(self.query, refusal),
             None => actions_while_closed(self.query, refusal, |_| true),
         };
-        actions.extend(add_unknown_logins(case.view(), &case.results));
+        if self.verdict == Verdict::Unknown {
+            actions.extend(settle_doubts(case.view(), &case.results));
+        }
         if self.verdict != Verdict::Done && case.view().any_response() {
             actions.extend(accept_risks(case.question.clone(), &case.results, case.view()));
         }
@@ -234,12 +234,13 @@ impl Inquiry for GateInquiry<'_> {
         let file = tried_file(case.view(), &case.results, self.is_file_unneeded());
         let starts_node =
             self.interruptions.is_some() && self.query.gate.takes_file() || self.query.gate.starts_controllers;
-        let not_tried = match &file {
-            Some(file) => not_tried_with_file(case.view(), file),
-            None if verdict == Verdict::Complete && starts_node => not_tried_without_file(case.view()),
-            None => Vec::new(),
-        };
-        Reach { file, not_tried, background: Vec::new() }
+        match file {
+            Some(file) => reach_with_file(case.view(), file),
+            None if verdict == Verdict::Complete && starts_node => {
+                Reach { not_tried: not_tried_without_file(case.view()), ..Reach::default() }
+            }
+            None => Reach::default(),
+        }
     }
 
     fn nodes(&self, case: &Case<'_>) -> Vec<NodeStatus> {

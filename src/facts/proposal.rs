@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::facts::subject::{Member, Subject};
 use crate::kafka::TargetRelease;
+use crate::kafka::server_properties::edit::Edit;
 use crate::kafka::server_properties::settings::Mode;
 use crate::probe::snapshot::{Endpoint, NodeId};
 
@@ -15,6 +16,8 @@ pub(crate) struct Proposal {
     pub(crate) file_of: Option<Subject>,
     /// The mode in which the step starts its nodes. `None` if they keep their mode.
     pub(crate) mode: Option<Mode>,
+    /// What the step changes in the settings of the node in `file_of`, whatever its next file has.
+    pub(crate) edits: Vec<Edit>,
 }
 
 /// The nodes that stop, and how.

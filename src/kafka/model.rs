@@ -405,19 +405,6 @@ impl ReportedSetting {
     pub(crate) fn hide_secret(&mut self) {
         self.in_file.take_if(|value| crate::kafka::security::secret::embeds_secret(value));
     }
-
-    /// What the value must be, if Kafka can't parse it (`ConfigDef.parseType`).
-    pub fn refuses(&self, value: &str) -> Option<&'static str> {
-        let (is_valid, needed) = match self.kind {
-            1 => (["true", "false"].iter().any(|it| it.eq_ignore_ascii_case(value)), "true or false"),
-            3 => (value.parse::<i32>().is_ok(), "a whole number up to 2147483647"),
-            4 => (value.parse::<i16>().is_ok(), "a whole number up to 32767"),
-            5 => (value.parse::<i64>().is_ok(), "a whole number"),
-            6 => (value.trim_end_matches(['d', 'D', 'f', 'F']).parse::<f64>().is_ok(), "a number"),
-            _ => return None,
-        };
-        (!is_valid).then_some(needed)
-    }
 }
 
 // From `DescribeConfigsResponse.ConfigSource`.

@@ -1,26 +1,43 @@
 //! The `server.properties` of a node. It contains secrets, so only [`settings::Settings`] leaves this module.
 
 pub mod edit;
+mod login_modules;
 pub mod logins;
+pub mod references;
 pub mod settings;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::path::Path;
 
-use crate::kafka::client_properties::config_providers::{Providers, Scope};
 use crate::kafka::client_properties::java_properties::{Properties, latin1, parse};
 use crate::kafka::client_properties::keys::is_secret;
 use crate::kafka::client_properties::parse_file;
 use crate::kafka::files::read_limited;
+use crate::kafka::releases;
+use crate::kafka::releases::changed_settings::has_classes;
 use crate::kafka::security::secret::{MASK, embeds_secret};
-use crate::kafka::server_properties::settings::{Line, Settings, is_needed};
+use crate::kafka::server_properties::settings::{
+    ALLOW_EVERYONE, Line, OVERRIDE, SUPER_USERS, Settings, is_needed, place,
+};
 
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub struct ServerProperties {
     bytes: Vec<u8>,
     /// In the order of the file. The last entry with a name counts.
     entries: Vec<Entry>,
+    /// The environment of the running node.
+    variables: BTreeMap<String, String>,
+}
+
+/// Why a part of a file doesn't work. The texts are clauses without secrets.
+#[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Obstacle {
+    /// The node would fail, too.
+    Fault(String),
+    /// Only the JVM of the node can try it.
+    NotTried(String),
 }
 
 #[derive(Clone)]
@@ -65,7 +82,7 @@ impl ServerProperties {
                 entries.push(Entry { name, is_padded: value != raw, value, number, span: span.clone() });
             }
         }
-        Ok(Self { bytes, entries })
+        Ok(Self { bytes, entries, variables: BTreeMap::new() })
     }
 
     pub fn bytes(&self) -> &[u8] {
@@ -81,28 +98,78 @@ impl ServerProperties {
         self.entries.iter().rfind(|entry| entry.name == name)
     }
 
-    /// `None` if only the process of the node can resolve a reference. Kafka only resolves declared providers.
-    fn resolve(&self, value: &str) -> Option<String> {
-        let declared = self.entry("config.providers").map_or("", |entry| &entry.value);
-        if !declared.split(',').any(|name| value.contains(&format!("${{{}:", name.trim()))) {
-            return Some(value.to_owned());
-        }
-        let providers = Providers::from_properties(&self.properties()).ok()?;
-        providers.resolve(value, Scope::Everything, &mut BTreeSet::new()).ok()
+    /// The whole configuration of a process. The bytes stay those of the file, so edit the file before.
+    #[must_use]
+    pub fn started_with(mut self, overrides: &[(String, String)], variables: BTreeMap<String, String>) -> Self {
+        self.entries.extend(overrides.iter().map(|(name, value)| Entry {
+            name: name.clone(),
+            value: value.trim().to_owned(),
+            is_padded: false,
+            number: OVERRIDE,
+            span: 0..0,
+        }));
+        Self { variables, ..self }
+    }
+
+    /// The entries that count, in the order of the file.
+    fn effective(&self) -> impl Iterator<Item = &Entry> {
+        let mut names = BTreeSet::new();
+        let last_first: Vec<&Entry> = self.entries.iter().rev().filter(|it| names.insert(&it.name)).collect();
+        last_first.into_iter().rev()
+    }
+
+    /// The names with another value in `next`, including those of secrets.
+    pub(crate) fn changed_names(&self, next: &Self) -> BTreeSet<String> {
+        self.differences(next).into_iter().map(|it| it.name).filter(|name| is_name(name)).collect()
+    }
+
+    /// Whether `next` gives any user fewer rights without an ACL.
+    pub(crate) fn loses_rights_in(&self, next: &Self) -> bool {
+        let allows_all =
+            |file: &Self| file.entry(ALLOW_EVERYONE).is_some_and(|it| it.value.eq_ignore_ascii_case("true"));
+        !self.super_users().is_subset(&next.super_users()) || allows_all(self) && !allows_all(next)
+    }
+
+    fn super_users(&self) -> BTreeSet<&str> {
+        let users = self.entry(SUPER_USERS).into_iter().flat_map(|entry| entry.value.split(';'));
+        users.map(str::trim).filter(|user| !user.is_empty()).collect()
+    }
+
+    /// An authorizer throws an exception for such a user (`SecurityUtils.parseKafkaPrincipal`).
+    pub(crate) fn has_user_without_type(&self) -> bool {
+        self.super_users().iter().any(|user| !user.contains(':'))
     }
 
     /// Keeps the values that kraft-check needs, and those for which `is_public` holds.
     pub fn settings(&self, is_public: impl Fn(&str) -> bool) -> Settings {
         let line = |entry: &Entry| {
-            let is_kept = is_needed(&entry.name) || is_public(&entry.name) && !is_secret(&entry.name);
-            let value = is_kept.then(|| self.resolve(&entry.value)).flatten().filter(|value| !embeds_secret(value));
+            let is_kept = is_needed(&entry.name)
+                || is_number(&entry.name)
+                || (is_known(&entry.name) || is_public(&entry.name)) && !is_secret(&entry.name);
+            let value = is_kept.then(|| self.resolve(entry).ok()).flatten().filter(|value| !embeds_secret(value));
             let name = if is_name(&entry.name) { entry.name.clone() } else { String::new() };
             Line { number: entry.number, name, is_padded: entry.is_padded && value.is_some(), value }
         };
-        let mut names = BTreeSet::new();
-        let mut lines: Vec<Line> = self.entries.iter().rev().filter(|it| names.insert(&it.name)).map(line).collect();
-        lines.reverse();
-        Settings { lines }
+        Settings { lines: self.effective().map(line).collect() }
+    }
+}
+
+/// A name such as `password.encoder.iterations` only looks like that of a secret.
+fn is_number(name: &str) -> bool {
+    releases::limits(name, releases::newest()).is_some_and(|(kind, _)| releases::needed_type(kind, "").is_some())
+}
+
+/// Whether the value is a number, a fixed word or a class.
+fn is_known(name: &str) -> bool {
+    let newest = releases::newest();
+    releases::limits(name, newest).is_some()
+        || !releases::refused(name, newest).is_empty()
+        || is_name(name) && has_classes(name)
+}
+
+impl Entry {
+    fn place(&self) -> String {
+        format!("{}, {}", place(self.number), self.name)
     }
 }
 
@@ -110,7 +177,7 @@ impl ServerProperties {
 fn is_name(text: &str) -> bool {
     let is_word = |word: &str| !word.is_empty() && word.chars().all(|c| c.is_ascii_alphanumeric() || "_-".contains(c));
     text.starts_with(|c: char| c.is_ascii_lowercase()) && text.split('.').all(is_word) && text.contains('.')
-        || text == settings::LISTENERS
+        || [settings::LISTENERS, "port"].contains(&text)
 }
 
 /// The number of the first line of each entry, and its bytes.
@@ -154,6 +221,9 @@ pub struct Meta {
     pub version: u32,
     pub cluster_id: Option<String>,
     pub node_id: Option<crate::kafka::NodeId>,
+    /// Kafka 3.7 and newer.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub directory_id: Option<String>,
 }
 
 impl Meta {
@@ -164,6 +234,7 @@ impl Meta {
         Ok(Self {
             version,
             cluster_id: value("cluster.id").map(ToOwned::to_owned),
+            directory_id: value("directory.id").map(ToOwned::to_owned),
             node_id: value(if version == 0 { "broker.id" } else { "node.id" }).and_then(|id| id.parse().ok()),
         })
     }

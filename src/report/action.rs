@@ -142,15 +142,12 @@ impl Action {
         self
     }
 
-    /// Leaves only the changes that the file of the node still lacks.
+    /// The file has passed its checks, so it needs no further change.
     pub(crate) fn use_file(&mut self, trial: &Trial) {
         let is_own = self.nodes.iter().any(|node| node.id() == Some(trial.id));
-        let Some(config) = self.config.as_mut().filter(|_| is_own) else { return };
-        config.omit_present(&trial.settings);
-        if config.is_empty() {
-            self.cautions.splice(0..0, config.cautions.drain(..).filter(|caution| !caution.is_checked_with_file()));
-            (self.config, self.file) = (None, Some(trial.path.clone()));
-        }
+        let Some(config) = self.config.take_if(|_| is_own) else { return };
+        self.cautions.splice(0..0, config.cautions.into_iter().filter(|caution| !caution.is_checked_with_file()));
+        self.file = Some(trial.path.clone());
     }
 
     /// Those of the configuration come first.

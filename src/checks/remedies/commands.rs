@@ -47,7 +47,7 @@ pub(crate) fn reassign(target: Target, mode: &[&'static str], file: &'static str
 }
 
 /// `file` is the placeholder for the properties file of the node.
-pub(crate) fn format_storage(view: &ClusterView<'_>, file: &'static str) -> ToolCommand {
+pub(crate) fn format_storage(view: &ClusterView<'_>, file: &str) -> ToolCommand {
     let id = cluster_ids(view).keys().copied().next().filter(|id| is_cluster_id(id));
     let id = id.unwrap_or("<cluster id of the brokers>");
     let command = ToolCommand::local(Tool::Storage).subcommand("format");

@@ -10,8 +10,8 @@ use crate::facts::values::BrokerSetting;
 use crate::facts::view::ClusterView;
 use crate::kafka::model::DEFAULT_CONFIG;
 use crate::kafka::server_properties::settings::{
-    AUTHORIZER, BROKER_MECHANISM, CONTROL_PLANE_LISTENER, CONTROLLER_LISTENERS, CONTROLLER_MECHANISM, ListenerLogin,
-    MECHANISMS, MIGRATION_FLAG, PROTOCOL_MAP, ZOOKEEPER, of_listener,
+    AUTHORIZER, BROKER_MECHANISM, CONTROLLER_LISTENERS, CONTROLLER_MECHANISM, ListenerLogin, MECHANISMS,
+    MIGRATION_FLAG, PROTOCOL_MAP, ZOOKEEPER, of_listener,
 };
 use crate::probe::node::ZOOKEEPER_PROPERTIES;
 use crate::probe::snapshot::{Configs, Endpoint, NodeKind};
@@ -82,14 +82,6 @@ pub(crate) fn join_quorum(view: &ClusterView<'_>, broker: Subject, member: Optio
         change.set.insert("broker.id.generation.enable", Some("false".to_owned()));
     }
 
-    if listener.is_some_and(|(name, _)| own_value(view, broker, CONTROL_PLANE_LISTENER) == Some(name)) {
-        change.cautions.push(Caution::requirement(
-            "rename-listener",
-            "file-is-valid",
-            "First give the listener of the controllers another name: control.plane.listener.name already has it, and \
-             the broker couldn't start in KRaft mode.",
-        ));
-    }
     if let Some((name, protocol)) = listener {
         change.cautions.extend(protocol.ends_with("SSL").then(|| tls_at_controllers(name)));
         if protocol.starts_with("SASL") {
@@ -136,7 +128,7 @@ fn add_login_at_controllers(
 }
 
 /// The controllers can enable several mechanisms, so the choice in the file of the broker stays.
-fn chosen_mechanism<'a>(view: &ClusterView<'a>, broker: Subject) -> Option<&'a str> {
+fn chosen_mechanism<'a>(view: &'a ClusterView<'_>, broker: Subject) -> Option<&'a str> {
     match NextFile::of(view, broker) {
         Some(file) => file.settings.value(CONTROLLER_MECHANISM),
         None => own_configs(view, broker).filter(|it| is_set(it, CONTROLLER_MECHANISM))?.value(CONTROLLER_MECHANISM),
@@ -193,7 +185,7 @@ pub(crate) fn own_value<'a>(view: &ClusterView<'a>, node: Subject, name: &str) -
 }
 
 /// The next file can have further entries, which a change must keep.
-pub(crate) fn protocol_map<'a>(view: &ClusterView<'a>, node: Subject) -> Option<&'a str> {
+pub(crate) fn protocol_map<'a>(view: &'a ClusterView<'_>, node: Subject) -> Option<&'a str> {
     NextFile::of(view, node)
         .and_then(|file| file.settings.value(PROTOCOL_MAP))
         .or_else(|| own_value(view, node, PROTOCOL_MAP))

@@ -71,8 +71,8 @@ pub(crate) fn without_zookeeper(authorizer: Option<&str>) -> ConfigChange {
         Some(other) => {
             let caution = Caution::requirement(
                 "replace-authorizer",
-                "file-is-valid",
-                "Ask the vendor of {class} for its KRaft version first.",
+                "authorizer-fits",
+                "The authorizer {class} must work without ZooKeeper.",
             );
             change.cautions.push(caution.with("class", other));
         }

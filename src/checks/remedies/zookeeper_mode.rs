@@ -52,7 +52,7 @@ pub(crate) fn return_to_migration_mode(view: &ClusterView<'_>, broker: Subject) 
         Some(other) => {
             let caution = Caution::requirement(
                 "replace-authorizer",
-                "file-is-valid",
+                "plug-ins-load",
                 "Replace {class} by its version for ZooKeeper.",
             );
             change.cautions.push(caution.with("class", other));

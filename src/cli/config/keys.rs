@@ -9,7 +9,8 @@ pub(crate) const PAUSES: [&str; 2] = ["soak", "observed"];
 pub(crate) const NODE_IDS: [&str; 2] = ["expect-brokers", "expect-controllers"];
 
 /// Only the command line sets these flags, because a leftover value would silently change later runs.
-pub(crate) const FOR_ONE_RUN: [&str; 18] = [
+pub(crate) const FOR_ONE_RUN: [&str; 19] = [
+    "override",
     "server-properties",
     "accept",
     "color",

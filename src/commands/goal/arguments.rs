@@ -1,5 +1,6 @@
 //! Checks the words after the name of a gate. Each of them can also be given with a flag.
 
+use crate::cli::NEEDS_FILE;
 use crate::cli::args::StepArgs;
 use crate::cli::config::{CliError, usage_error};
 use crate::cli::usage::Usage;
@@ -91,6 +92,8 @@ pub(super) fn without_gate(step: &StepArgs) -> Result<Vec<Selector>, CliError> {
         Err(without_node())
     } else if step.server_properties.is_some() {
         Err(Usage::misplaced("server-properties", "is only for a gate that starts a node").into())
+    } else if step.next_file.is_some() {
+        Err(Usage::invalid("output", NEEDS_FILE).into())
     } else if step.since.is_some() {
         Err(Usage::misplaced("since", "is only for status, gate and clients").into())
     } else {

@@ -2,20 +2,22 @@
 
 use crate::checks::question::Question;
 use crate::checks::remedies::Remedy;
-use crate::checks::remedies::caution::{Caution, When};
+use crate::checks::remedies::caution::{Caution, Phrase, When};
 use crate::checks::risk::Risk;
 use crate::engine::check_result::CheckResult;
 use crate::engine::problems::add_new;
 use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::znodes;
 use crate::report::FindingStatus;
-use crate::report::action::Action;
+use crate::report::action::{Action, Instruction};
 use crate::report::text::time;
 
 pub(crate) const ACCEPT_RISK: Remedy =
     Remedy::new("accept-risk", "If you can't repair that, a person can decide to continue with {question}.")
         .when(When::Approved)
         .refers_to(|_| Question::gate("rollback"));
+
+const ACCEPT_WITH_FILE: &str = "If you have checked that yourself, repeat this command with --accept {ids}.";
 
 /// `None` if no result can be accepted, or if nothing that a person accepts would open the gate.
 pub(crate) fn accept_risks(mut question: Question, results: &[CheckResult], view: &ClusterView<'_>) -> Option<Action> {
@@ -28,7 +30,14 @@ pub(crate) fn accept_risks(mut question: Question, results: &[CheckResult], view
         add_new(&mut action.solves, [result.finding.id]);
         add_new(&mut action.cautions, [stake(risk, view)]);
     }
-    (!action.solves.is_empty()).then_some(Action { refers_to: Some(question), ..action })
+    if view.proposal.file_of.is_some() {
+        // A question has no file, and would skip its checks.
+        let ids: Vec<&str> = question.accepted.iter().map(|waiver| waiver.id()).collect();
+        action.instruction = Instruction::Phrase(Phrase::new(ACCEPT_WITH_FILE));
+        action = action.with("ids", ids.join(","));
+    }
+    action.refers_to = view.proposal.file_of.is_none().then_some(question);
+    (!action.solves.is_empty()).then_some(action)
 }
 
 /// A blocker that no person can accept, such as a finalized migration.

@@ -71,7 +71,8 @@ impl GateEvaluation {
     /// A flaw counts before it is the turn of the node. Controllers that run need their file again for the next step.
     fn try_file(&mut self, query: &GateQuery<'_>) {
         let is_needed = query.gate.starts_controllers || self.done.is_none() && !self.awaits_earlier_stage(query);
-        let results = if is_needed { check_file(query.view()) } else { Vec::new() };
+        let mut results = if is_needed { check_file(query.view()) } else { Vec::new() };
+        self.accepted.extend(waive_accepted(&mut results, query.view()));
         if results.iter().any(CheckResult::closes_gate) {
             (self.done, self.is_next) = (None, true);
         }

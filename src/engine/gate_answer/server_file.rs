@@ -1,25 +1,25 @@
 //! What a gate does with `--server-properties`, and what it says about the parts that it didn't try.
 
-use crate::checks::remedies::ConfigChange;
 use crate::checks::remedies::kraft_mode::add_lines;
-use crate::checks::server_file::{GROUPS, HAS_LOGINS};
+use crate::checks::server_file::{GROUPS, RULES_OF_LINES};
 use crate::engine::advice::actions::merge_remedies;
 use crate::engine::check_result::{CheckResult, evaluate_subject};
 use crate::engine::gate::GateQuery;
 use crate::facts::view::ClusterView;
+use crate::kafka::server_properties::edit::Edit;
 use crate::kafka::server_properties::settings::{LISTENERS, Mode};
 use crate::probe::certificates::{address, inter_broker_listener};
 use crate::report::action::Action;
-use crate::report::{FindingStatus, TriedFile};
+use crate::report::{FindingStatus, Reach, TriedFile};
 use crate::signals::server_file::differences::not_compared;
 use crate::signals::server_file::{NextFile, host, logins};
 
 /// Empty without a file.
 pub(super) fn check_file(view: &ClusterView<'_>) -> Vec<CheckResult> {
-    let Some(file) = NextFile::of_question(view).filter(|file| file.is_readable()) else { return Vec::new() };
+    let Some(file) = NextFile::of_question(view) else { return Vec::new() };
     let mut results: Vec<CheckResult> = Vec::new();
     for group in GROUPS {
-        if results.iter().all(CheckResult::has_passed) {
+        if results.iter().all(|it| it.finding.status >= FindingStatus::Unknown) {
             results.extend(group.iter().map(|check| evaluate_subject(check, view, file.node)));
         }
     }
@@ -29,47 +29,53 @@ pub(super) fn check_file(view: &ClusterView<'_>) -> Vec<CheckResult> {
 /// `None` unless these results include those of a file.
 pub(super) fn tried_file(view: &ClusterView<'_>, results: &[CheckResult], is_done: bool) -> Option<TriedFile> {
     let file = NextFile::of_question(view).filter(|_| !is_done)?;
-    let is_of_file = |it: &&CheckResult| GROUPS.iter().copied().flatten().any(|check| check.id == it.check.id);
-    let of_file: Vec<&CheckResult> = results.iter().filter(is_of_file).collect();
+    let of_file: Vec<&CheckResult> = results.iter().filter(|it| is_of_file(it)).collect();
     Some(TriedFile {
         path: file.trial.path.clone(),
-        fits: (!of_file.is_empty()).then(|| of_file.iter().all(|result| result.has_passed())),
+        fits: (!of_file.is_empty()).then(|| of_file.iter().all(|result| !result.closes_gate())),
         changes: file.trial.changes.clone(),
     })
 }
 
-/// An unknown result has no action otherwise, but the missing line also settles this doubt.
-pub(super) fn add_unknown_logins(view: &ClusterView<'_>, results: &[CheckResult]) -> Vec<Action> {
-    let is_unknown = |it: &&CheckResult| it.check.id == HAS_LOGINS.id && it.finding.status == FindingStatus::Unknown;
-    merge_remedies(results.iter().filter(is_unknown), view)
+pub(super) fn is_of_file(result: &CheckResult) -> bool {
+    GROUPS.iter().copied().flatten().any(|check| check.id == result.check.id)
 }
 
-/// What the step changes in the file of its node, whether or not the gate is open.
-pub(crate) fn change_of_step(query: &GateQuery<'_>) -> ConfigChange {
-    let Some(file) = NextFile::of_question(query.view()) else { return ConfigChange::default() };
-    let actions = (query.gate.actions)(query).into_iter();
-    let mut own = actions.filter(|action| action.nodes.iter().any(|node| node.id() == file.node.id()));
-    let mut change = own.find_map(|action| action.config).unwrap_or_default();
+/// An unknown result has no action otherwise, but the remedy of a file also settles its doubts.
+pub(super) fn settle_doubts(view: &ClusterView<'_>, results: &[CheckResult]) -> Vec<Action> {
+    merge_remedies(results.iter().filter(|it| it.finding.status == FindingStatus::Unknown && is_of_file(it)), view)
+}
+
+/// What `-o properties` changes in the file of the question.
+pub(crate) fn edits_of_file(query: &GateQuery<'_>) -> Vec<Edit> {
+    let Some(file) = NextFile::of_question(query.view()) else { return Vec::new() };
+    let mut change = query.change_of(file.node);
     if file.settings.mode().is_kraft() && query.view().proposal.mode.is_none() {
         change.set.extend(add_lines(query.view(), file.node).set);
     }
-    change
+    change.edits()
 }
 
-/// Each text follows `Not tried:`.
-pub(super) fn not_tried_with_file(view: &ClusterView<'_>, tried: &TriedFile) -> Vec<String> {
-    let Some(file) = NextFile::of_question(view) else { return Vec::new() };
-    if let Some(line) = file.settings.unresolved().next() {
-        return vec![format!("the whole file, because only the node can read {} in line {}", line.name, line.number)];
+pub(super) fn reach_with_file(view: &ClusterView<'_>, tried: TriedFile) -> Reach {
+    let mut reach = Reach::default();
+    match NextFile::of_question(view).zip(tried.fits) {
+        None => reach.not_tried.push("the whole file, because an earlier stage isn't complete".to_owned()),
+        Some((_, false)) => {}
+        Some((file, true)) => {
+            if file.is_elsewhere() {
+                reach.not_tried.push(format!(
+                    "the disks, keystores and connections of {}, because this isn't its host",
+                    file.node
+                ));
+                let doubts = RULES_OF_LINES.iter().flat_map(|rule| rule(file)).filter(|flaw| flaw.is_doubt);
+                reach.not_tried.extend(doubts.map(|doubt| doubt.to_string()));
+            }
+            let incoming = format!("connections of other nodes to {}", file.node);
+            let others = [logins::not_tried(file), not_compared(file), Some(incoming), new_release(view)];
+            reach.background = host::not_tried(file).into_iter().chain(others.into_iter().flatten()).collect();
+        }
     }
-    match tried.fits {
-        None => return vec!["the whole file, because an earlier stage isn't complete".to_owned()],
-        Some(false) => return Vec::new(),
-        Some(true) => {}
-    }
-    let incoming = format!("connections of other nodes to {}", file.node);
-    let parts = [host::not_tried(file), logins::not_tried(file)].concat();
-    parts.into_iter().chain(not_compared(file)).chain([incoming]).chain(new_release(view)).collect()
+    Reach { file: Some(tried), ..reach }
 }
 
 /// For an open gate that starts a node.

@@ -30,7 +30,7 @@ fn is_part_of_the_trouble(guard: &CheckResult, view: &ClusterView<'_>) -> bool {
 }
 
 /// Returns a warning for each result that no longer closes the gate.
-pub(super) fn waive_accepted(results: &mut [CheckResult], view: &ClusterView<'_>) -> Vec<Warning> {
+pub(crate) fn waive_accepted(results: &mut [CheckResult], view: &ClusterView<'_>) -> Vec<Warning> {
     let is_accepted = |it: &&mut CheckResult| it.risk().is_some_and(|risk| view.declared.accepts(risk.waiver));
     let waive = |result: &mut CheckResult| {
         result.skip();

@@ -40,7 +40,7 @@ pub(crate) fn is_outside(path: &Path) -> bool {
 }
 
 #[derive(Debug, Clone, Copy)]
-enum Provider {
+pub(crate) enum Provider {
     File,
     Env,
     Directory,
@@ -66,12 +66,11 @@ impl Providers {
             let Some(class) = properties.get(&key) else {
                 return Err(("config.providers".to_owned(), format!("'{name}' requires {key}")));
             };
-            let class_name = class.rsplit('.').next().unwrap_or_default();
-            let Some((.., provider)) = OWN.iter().find(|(_, known, _)| *known == class_name) else {
+            let Some(provider) = Provider::of_class(class) else {
                 let supported = OWN.map(|(_, known, _)| known).join(", ");
                 return Err((key, format!("must be one of {supported}, not '{class}'")));
             };
-            providers.push((name.to_owned(), *provider));
+            providers.push((name.to_owned(), provider));
         }
         for (name, _, provider) in OWN {
             if providers.iter().all(|(declared_name, _)| declared_name != name) {
@@ -110,17 +109,28 @@ impl Providers {
             return Err("contains a ${…:…} reference to an unknown config provider".to_owned());
         };
         let (path, key) = argument.split_once(':').unwrap_or(("", argument));
-        let decode = |bytes: Vec<u8>| encoding::decode(&bytes).map(ToOwned::to_owned);
         match provider {
             Provider::Env if scope == Scope::WorkingDirectory => {
-                Err(not_allowed(&format_args!("the environment variable {key}")))
+                return Err(not_allowed(&format_args!("the environment variable {key}")));
             }
-            Provider::Env => {
-                variables.insert(key.to_owned());
-                env::var(key).map_err(|_| format!("the environment variable {key} isn't set"))
-            }
-            Provider::File => {
-                scope.check_file(Path::new(path))?;
+            Provider::Env => _ = variables.insert(key.to_owned()),
+            Provider::File => scope.check_file(Path::new(path))?,
+            Provider::Directory => scope.check_file(&Path::new(path).join(key))?,
+        }
+        provider.read(path, key)
+    }
+}
+
+impl Provider {
+    pub(crate) fn of_class(class: &str) -> Option<Self> {
+        OWN.iter().find(|(_, known, _)| class.rsplit('.').next() == Some(known)).map(|(.., provider)| *provider)
+    }
+
+    pub(crate) fn read(self, path: &str, key: &str) -> Result<String, String> {
+        let decode = |bytes: Vec<u8>| encoding::decode(&bytes).map(ToOwned::to_owned);
+        match self {
+            Self::Env => env::var(key).map_err(|_| format!("the environment variable {key} isn't set")),
+            Self::File => {
                 let bytes = read_limited(&resolve_path(Path::new(path)));
                 // `FileConfigProvider` reads UTF-8, unlike Kafka's tools.
                 let utf8 = |bytes: &[u8]| String::from_utf8(bytes.to_vec()).unwrap_or_else(|_| latin1(bytes));
@@ -128,9 +138,8 @@ impl Providers {
                 let mut properties = properties.map_err(|reason| format!("can't read {path} ({reason})"))?;
                 properties.remove(key).ok_or_else(|| format!("{path} has no property '{key}'"))
             }
-            Provider::Directory => {
+            Self::Directory => {
                 let file = Path::new(path).join(key);
-                scope.check_file(&file)?;
                 let is_name = !key.is_empty() && !key.contains('/') && key != "..";
                 let text =
                     if is_name { read_limited(&resolve_path(&file)) } else { Err("invalid file name".to_owned()) };

@@ -35,6 +35,8 @@ const TYPOGRAPHIC_QUOTES: [&str; 15] = [
 pub(crate) struct Module {
     /// Class name without the package, which differs in some client distributions.
     pub(crate) class: String,
+    /// As it was written, which is what a node loads.
+    pub(crate) full_class: String,
     /// Whether the login fails if this module fails: `required` or `requisite`.
     is_required: bool,
     options: BTreeMap<String, String>,
@@ -131,8 +133,8 @@ fn module(tokens: &mut Tokens<'_>) -> Result<Module, String> {
             Some(_) => return Err("options must have the form NAME=\"VALUE\"".to_owned()),
         }
     }
-    let class = class.rsplit(['.', '$']).next().unwrap_or_default().to_owned();
-    Ok(Module { class, is_required: matches!(flag.as_str(), "required" | "requisite"), options })
+    let (class, full_class) = (class.rsplit(['.', '$']).next().unwrap_or_default().to_owned(), class);
+    Ok(Module { class, full_class, is_required: matches!(flag.as_str(), "required" | "requisite"), options })
 }
 
 #[derive(PartialEq, Eq)]

@@ -1,5 +1,6 @@
 //! Changes single lines of a `server.properties`, and keeps all other bytes.
 
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::ops::Range;
 
@@ -7,13 +8,40 @@ use serde::{Deserialize, Serialize};
 
 use crate::kafka::client_properties::keys::is_secret;
 use crate::kafka::security::secret::{MASK, embeds_secret};
+use crate::kafka::server_properties::settings::Settings;
 use crate::kafka::server_properties::{Entry, ServerProperties, physical_lines, without_end};
 
-#[derive(Debug, Clone, Copy)]
-pub enum Edit<'a> {
-    Set { name: &'a str, value: &'a str },
-    Rename { from: &'a str, to: &'a str },
-    Remove(&'a str),
+#[derive(Debug, Clone)]
+pub enum Edit {
+    Set { name: String, value: String },
+    Rename { from: &'static str, to: &'static str },
+    Remove(&'static str),
+}
+
+impl Edit {
+    pub(crate) fn touches(&self, setting: &str) -> bool {
+        match self {
+            Self::Set { name, .. } => name == setting,
+            Self::Rename { from, to } => [*from, *to].contains(&setting),
+            Self::Remove(name) => *name == setting,
+        }
+    }
+}
+
+impl Settings {
+    /// Like [`ServerProperties::edited`], for the values that a node has reported.
+    pub(crate) fn edited(&self, edits: &[Edit]) -> Self {
+        let mut values: BTreeMap<&str, _> =
+            self.lines.iter().map(|line| (line.name.as_str(), line.value.as_deref())).collect();
+        for edit in edits {
+            match edit {
+                Edit::Set { name, value } => values.insert(name, Some(value)),
+                Edit::Rename { from, to } => values.remove(from).and_then(|value| values.insert(to, value)),
+                Edit::Remove(name) => values.remove(name),
+            };
+        }
+        Self::of_values(values)
+    }
 }
 
 /// One change between two files, without secrets.
@@ -28,14 +56,14 @@ pub struct Difference {
 
 impl ServerProperties {
     /// An edit that the file already has changes nothing.
-    pub fn edited<'a>(&self, edits: impl IntoIterator<Item = Edit<'a>>) -> Result<Self, String> {
-        edits.into_iter().try_fold(self.clone(), |file, edit| file.apply(edit))
+    pub fn edited(&self, edits: &[Edit]) -> Result<Self, String> {
+        edits.iter().try_fold(self.clone(), Self::apply)
     }
 
-    fn apply(self, edit: Edit<'_>) -> Result<Self, String> {
+    fn apply(self, edit: &Edit) -> Result<Self, String> {
         match edit {
             Edit::Remove(name) => self.replace(name, None),
-            Edit::Set { name, value } if self.entry(name).is_some_and(|it| it.value == value && !it.is_padded) => {
+            Edit::Set { name, value } if self.entry(name).is_some_and(|it| it.value == *value && !it.is_padded) => {
                 Ok(self)
             }
             Edit::Set { name, value } if self.entry(name).is_some() => self.replace(name, Some(&line(name, value))),

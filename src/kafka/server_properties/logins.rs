@@ -2,10 +2,8 @@
 
 use std::fs::File;
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
-
-use serde::{Deserialize, Serialize};
 
 use crate::kafka::client_properties::jaas::{self, JAAS, Module};
 use crate::kafka::client_properties::keys::{KeySupport, class};
@@ -13,18 +11,9 @@ use crate::kafka::client_properties::notes::{PropertiesError, PropertyNotes};
 use crate::kafka::client_properties::{ClientProperties, login, stores};
 use crate::kafka::security::Login;
 use crate::kafka::security::expiry::Expiry;
-use crate::kafka::server_properties::settings::{Settings, of_listener};
-use crate::kafka::server_properties::{Entry, ServerProperties};
-
-/// Why a part of a file doesn't work. The texts are clauses without secrets.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Obstacle {
-    /// The node would fail, too.
-    Fault(String),
-    /// Only the JVM of the node can try it.
-    NotTried(String),
-}
+use crate::kafka::server_properties::login_modules::{fault_of_keytab, refusal_of_own_user, require_classes};
+use crate::kafka::server_properties::settings::{BROKER_MECHANISM, DEFAULT_MECHANISM, Settings, of_listener};
+use crate::kafka::server_properties::{Entry, Obstacle, ServerProperties};
 
 /// Ciphers and protocol versions are left out, because Java supports more of them.
 const TLS: [&str; 11] = [
@@ -95,12 +84,28 @@ impl ServerProperties {
         stores::tls(&scoped.properties(&TLS, None)?, &mut PropertyNotes::default()).map_err(fault)
     }
 
+    /// The stores and keytabs that the node reads for this listener.
+    pub(crate) fn files_of_listener(&self, settings: &Settings, listener: &str) -> Vec<PathBuf> {
+        let uses_tls = settings.protocol(listener).is_some_and(|protocol| protocol.ends_with("SSL"));
+        let mut files = if uses_tls { self.of_listener(listener).stores() } else { Vec::new() };
+        if settings.uses_sasl(listener)
+            && let Ok((modules, _)) = self.of_mechanism(listener, DEFAULT_MECHANISM).modules(listener)
+        {
+            files.extend(modules.iter().filter_map(|module| module.option("keyTab")).map(PathBuf::from));
+        }
+        files
+    }
+
+    pub(crate) fn zookeeper_stores(&self) -> Vec<PathBuf> {
+        self.scoped(["zookeeper.".to_owned()]).stores()
+    }
+
     /// Opens what the listener needs at the start. Returns when its certificate expires.
     pub(crate) fn open_listener(&self, settings: &Settings, listener: &str) -> Result<Option<Expiry>, Obstacle> {
         let protocol = settings.protocol(listener).unwrap_or_default();
         let expiry = if protocol.ends_with("SSL") { self.of_listener(listener).open_keystore(listener)? } else { None };
         for mechanism in settings.enabled_mechanisms(listener).into_iter().filter(|_| protocol.starts_with("SASL")) {
-            self.of_mechanism(listener, mechanism).modules(listener)?;
+            self.of_mechanism(listener, mechanism).open_login(settings, listener, mechanism)?;
         }
         Ok(expiry)
     }
@@ -113,15 +118,10 @@ impl Scoped<'_> {
         self.prefixes.iter().take(count).find_map(|prefix| self.file.entry(&format!("{prefix}{name}")))
     }
 
-    fn value(&self, entry: &Entry) -> Result<String, Obstacle> {
-        let reason = || Obstacle::NotTried(format!("only the node can resolve {}", place(entry)));
-        self.file.resolve(&entry.value).ok_or_else(reason)
-    }
-
     fn properties(&self, names: &[&str], mechanism: Option<&str>) -> Result<ClientProperties, Obstacle> {
         let mut properties = ClientProperties::of_server();
         for (name, entry) in names.iter().filter_map(|name| Some((name, self.entry(name)?))) {
-            properties.insert(name, self.value(entry)?, place(entry));
+            properties.insert(name, self.file.resolve(entry)?, entry.place());
         }
         if let Some(mechanism) = mechanism {
             properties.insert("sasl.mechanism", mechanism.to_owned(), "the mechanism".to_owned());
@@ -132,21 +132,26 @@ impl Scoped<'_> {
     fn refuse_plug_ins(&self, names: &[&str]) -> Result<(), Obstacle> {
         let is_foreign = |name: &str, entry: &Entry| matches!(class(name, &entry.value), KeySupport::Refused(_));
         match names.iter().find_map(|name| self.entry(name).filter(|entry| is_foreign(name, entry))) {
-            Some(entry) => Err(Obstacle::NotTried(format!("{} names a plug-in", place(entry)))),
+            Some(entry) => Err(Obstacle::NotTried(format!("{} names a plug-in", entry.place()))),
             None => Ok(()),
         }
+    }
+
+    fn stores(&self) -> Vec<PathBuf> {
+        let entries = STORES.iter().filter_map(|store| self.entry(&format!("{store}.location")));
+        entries.flat_map(|entry| self.file.resolve(entry)).map(PathBuf::from).collect()
     }
 
     /// Kafka can run as another user, and in another working directory.
     fn require_access(&self) -> Result<(), Obstacle> {
         for entry in STORES.iter().filter_map(|store| self.entry(&format!("{store}.location"))) {
-            let path = self.value(entry)?;
+            let path = self.file.resolve(entry)?;
             let reason = match File::open(&path).map_err(|error| error.kind()) {
                 Err(io::ErrorKind::PermissionDenied) => "this user can't read the file of",
                 Err(_) if Path::new(&path).is_relative() && !path.is_empty() => "the path is relative in",
                 _ => continue,
             };
-            return Err(Obstacle::NotTried(format!("{reason} {}", place(entry))));
+            return Err(Obstacle::NotTried(format!("{reason} {}", entry.place())));
         }
         Ok(())
     }
@@ -154,8 +159,8 @@ impl Scoped<'_> {
     fn tls_properties(&self) -> Result<ClientProperties, Obstacle> {
         self.refuse_plug_ins(&TLS_PLUG_INS)?;
         for entry in STORES.iter().filter_map(|store| self.entry(&format!("{store}.type"))) {
-            if !["JKS", "PKCS12", "PEM"].contains(&self.value(entry)?.to_ascii_uppercase().as_str()) {
-                return Err(Obstacle::NotTried(format!("only Java can open the type in {}", place(entry))));
+            if !["JKS", "PKCS12", "PEM"].contains(&self.file.resolve(entry)?.to_ascii_uppercase().as_str()) {
+                return Err(Obstacle::NotTried(format!("only Java can open the type in {}", entry.place())));
             }
         }
         self.require_access()?;
@@ -181,8 +186,8 @@ impl Scoped<'_> {
     /// The login modules, and where they are.
     fn modules(&self, listener: &str) -> Result<(Vec<Module>, String), Obstacle> {
         if let Some(entry) = self.entry(JAAS) {
-            let to_fault = |reason| Obstacle::Fault(format!("{}: {reason}", place(entry)));
-            return Ok((vec![jaas::line(&self.value(entry)?).map_err(to_fault)?], place(entry)));
+            let to_fault = |reason| Obstacle::Fault(format!("{}: {reason}", entry.place()));
+            return Ok((vec![jaas::line(&self.file.resolve(entry)?).map_err(to_fault)?], entry.place()));
         }
         let prefix = self.prefixes.first().map_or("", String::as_str);
         match login::server_section(listener) {
@@ -194,8 +199,24 @@ impl Scoped<'_> {
         }
     }
 
+    /// What the node needs to accept logins.
+    fn open_login(&self, settings: &Settings, listener: &str, mechanism: &str) -> Result<(), Obstacle> {
+        let (modules, place) = self.modules(listener)?;
+        require_classes(&modules, &place)?;
+        let is_between_brokers =
+            listener == settings.inter_broker_listener() && mechanism == settings.mechanism(BROKER_MECHANISM);
+        let fault = match mechanism {
+            _ if self.entry("sasl.server.callback.handler.class").is_some() => None,
+            "PLAIN" if is_between_brokers => refusal_of_own_user(&modules),
+            DEFAULT_MECHANISM => modules.iter().find_map(fault_of_keytab),
+            _ => None,
+        };
+        fault.map_or(Ok(()), |fault| Err(Obstacle::Fault(format!("{place} {fault}"))))
+    }
+
     fn login(&self, listener: &str, mechanism: &str) -> Result<Arc<Login>, Obstacle> {
         let (modules, place) = self.modules(listener)?;
+        require_classes(&modules, &place)?;
         self.refuse_plug_ins(&SASL_PLUG_INS)?;
         if login::lacks_login(&modules, mechanism) {
             return Err(Obstacle::Fault(format!("{place} has no user for a login with {mechanism}")));
@@ -207,10 +228,6 @@ impl Scoped<'_> {
 /// Whether the JAAS file in `KAFKA_OPTS` has a section for this listener.
 pub(crate) fn is_in_jaas_file(listener: &str) -> bool {
     login::server_section(listener).is_some()
-}
-
-fn place(entry: &Entry) -> String {
-    format!("line {}, {}", entry.number, entry.name)
 }
 
 fn fault(PropertiesError(reason): PropertiesError) -> Obstacle {

@@ -24,6 +24,9 @@ pub const INTER_BROKER_LISTENER: &str = "inter.broker.listener.name";
 pub const INTER_BROKER_SECURITY: &str = "security.inter.broker.protocol";
 pub const PROTOCOL_VERSION: &str = "inter.broker.protocol.version";
 pub const AUTHORIZER: &str = "authorizer.class.name";
+pub const SUPER_USERS: &str = "super.users";
+pub const ALLOW_EVERYONE: &str = "allow.everyone.if.no.acl.found";
+pub const EARLY_LISTENERS: &str = "early.start.listeners";
 pub const LOG_DIRS: &str = "log.dirs";
 pub const LOG_DIR: &str = "log.dir";
 pub const METADATA_DIR: &str = "metadata.log.dir";
@@ -34,9 +37,11 @@ pub const CONTROLLER_MECHANISM: &str = "sasl.mechanism.controller.protocol";
 pub const ACL_AUTHORIZER: &str = "kafka.security.authorizer.AclAuthorizer";
 pub const STANDARD_AUTHORIZER: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 pub const PROTOCOLS: [&str; 4] = ["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"];
+pub const DEFAULT_LISTENERS: &str = "PLAINTEXT://:9092";
 pub const DEFAULT_MECHANISM: &str = "GSSAPI";
 
-const NEEDED: [&str; 25] = [
+const NEEDED: [&str; 26] = [
+    EARLY_LISTENERS,
     ROLES,
     NODE_ID,
     BROKER_ID,
@@ -95,6 +100,13 @@ pub struct Line {
     pub value: Option<String>,
     /// Whether blanks follow the value.
     pub is_padded: bool,
+}
+
+/// The line number of a value from `--override`.
+pub const OVERRIDE: usize = 0;
+
+pub(crate) fn place(number: usize) -> String {
+    if number == OVERRIDE { "--override".to_owned() } else { format!("line {number}") }
 }
 
 /// How a node starts.
@@ -195,6 +207,17 @@ impl ListenerLogin {
 }
 
 impl Settings {
+    /// For values that a node has reported.
+    pub(crate) fn of_values<'a>(values: impl IntoIterator<Item = (&'a str, Option<&'a str>)>) -> Self {
+        let lines = values.into_iter().map(|(name, value)| Line {
+            number: OVERRIDE,
+            name: name.to_owned(),
+            value: value.map(ToOwned::to_owned),
+            is_padded: false,
+        });
+        Self { lines: lines.collect() }
+    }
+
     pub fn line(&self, name: &str) -> Option<&Line> {
         self.lines.iter().find(|line| line.name == name)
     }
@@ -216,7 +239,7 @@ impl Settings {
         self.value(name).is_some_and(|value| value.eq_ignore_ascii_case("true"))
     }
 
-    /// Without these values, nothing can be derived.
+    /// The lines that the other methods need, but whose values are unknown.
     pub fn unresolved(&self) -> impl Iterator<Item = &Line> {
         self.lines.iter().filter(|line| line.value.is_none() && is_needed(&line.name))
     }
@@ -240,7 +263,7 @@ impl Settings {
 
     /// Skips invalid entries.
     pub fn listeners(&self) -> Vec<Listener> {
-        let entries = if self.has(LISTENERS) { self.list(LISTENERS) } else { vec!["PLAINTEXT://:9092"] };
+        let entries = if self.has(LISTENERS) { self.list(LISTENERS) } else { vec![DEFAULT_LISTENERS] };
         entries.into_iter().filter_map(Listener::parse).collect()
     }
 
@@ -335,10 +358,14 @@ impl Settings {
         if self.has(name) { self.list(name) } else { vec!["/tmp/kafka-logs"] }
     }
 
+    pub fn metadata_directory(&self) -> Option<&str> {
+        self.value(METADATA_DIR).or_else(|| self.log_directories().first().copied())
+    }
+
     /// Each needs a `meta.properties`.
     pub fn directories(&self) -> Vec<&str> {
         let mut directories = self.log_directories();
-        let of_metadata = self.value(METADATA_DIR).filter(|it| self.mode().is_kraft() && !directories.contains(it));
+        let of_metadata = self.value(METADATA_DIR).filter(|it| self.mode().uses_quorum() && !directories.contains(it));
         directories.extend(of_metadata);
         directories
     }

@@ -1,16 +1,15 @@
 //! What was found out about the next `server.properties` of one node. It contains no secrets.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
 use crate::kafka::model::ReportedSetting;
 use crate::kafka::response::Response;
 use crate::kafka::security::expiry::Expiry;
-use crate::kafka::server_properties::Meta;
 use crate::kafka::server_properties::edit::Difference;
-use crate::kafka::server_properties::logins::Obstacle;
 use crate::kafka::server_properties::settings::Settings;
+use crate::kafka::server_properties::{Meta, Obstacle};
 use crate::kafka::{Endpoint, Error, NodeId};
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -30,6 +29,39 @@ pub struct Trial {
     pub in_jaas_file: BTreeSet<String>,
     /// `None` on another host than that of the node.
     pub host: Option<Host>,
+    /// Whether this can be the host of the node, although `host` is `None`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_host_unknown: bool,
+    /// `None` unless this host still has the file with which the node has started.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub since_start: Option<SinceStart>,
+    /// The settings with a reference to a config provider that fails on this host.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub unresolved: BTreeMap<String, Obstacle>,
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub traits: BTreeSet<Trait>,
+}
+
+/// What follows from secrets and other files.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Trait {
+    SuperUserWithoutType,
+    /// `KAFKA_OPTS` names the JAAS file of the running process, and this user may read it.
+    JaasFileOfNode,
+    /// The JAAS file in `KAFKA_OPTS` has a section for ZooKeeper.
+    ZookeeperLogin,
+    /// The overrides are known, from `--override` or from the running process.
+    OverridesKnown,
+}
+
+/// A comparison of two files, which includes the values that Kafka hides.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct SinceStart {
+    pub changed: BTreeSet<String>,
+    /// Whether `super.users` or `allow.everyone.if.no.acl.found` allow less.
+    pub loses_rights: bool,
 }
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -40,6 +72,15 @@ pub struct Host {
     pub former_directories: Vec<Directory>,
     pub listeners: Vec<OwnListener>,
     pub attempts: Vec<Attempt>,
+    /// The user of the running process, or else the owner of the data.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub user: Option<String>,
+    /// If root owns the data of a stopped node: the user that something on this host suggests instead.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub likely_user: Option<String>,
+    /// The stores and other files that `user` can't read.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unreadable: Vec<String>,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -47,6 +88,24 @@ pub struct Host {
 pub struct Directory {
     pub path: String,
     pub content: DirectoryContent,
+    #[serde(default)]
+    pub usage: DiskUsage,
+}
+
+/// What decides whether the node can use a directory.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct DiskUsage {
+    /// Without links.
+    pub real_path: Option<String>,
+    /// For the user of the node. Zero without a free inode.
+    pub free_bytes: Option<u64>,
+    /// The bytes of the segments in `__cluster_metadata-0`. `None` without that directory.
+    pub metadata_bytes: Option<u64>,
+    /// The first path that the user of the node can't use.
+    pub denied: Option<String>,
+    /// The first subdirectory that isn't a partition.
+    pub foreign: Option<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -97,5 +156,11 @@ pub enum Outcome {
 impl Trial {
     pub fn reported(&self, name: &str) -> Option<&ReportedSetting> {
         self.reported.result.iter().flatten().find(|setting| setting.name == name)
+    }
+}
+
+impl Directory {
+    pub(crate) fn meta(&self) -> Option<&Meta> {
+        if let DirectoryContent::Meta(meta) = &self.content { Some(meta) } else { None }
     }
 }

@@ -15,6 +15,17 @@ pub enum Waiver {
     NoStrayDirectory,
     /// The brokers without a session can reach ZooKeeper, so their restart gives them one.
     BrokerHasSession,
+    AuthorizerFits,
+    ListenerNamesFit,
+    // The doubts about a file.
+    FileFitsStep,
+    FileIsValid,
+    FileFitsCluster,
+    DiskFits,
+    ListenersOpen,
+    NodeLoginWorks,
+    PlugInsLoad,
+    ClientsKeepAccess,
     NodeHasLogins,
     // The risks of a rollback.
     RollbackAllowed,

@@ -10,8 +10,8 @@ use tokio::time::timeout_at;
 use crate::kafka::connection::{Connection, Limits};
 use crate::kafka::model::controller;
 use crate::kafka::security::{Login, Security};
+use crate::kafka::server_properties::Obstacle;
 use crate::kafka::server_properties::ServerProperties;
-use crate::kafka::server_properties::logins::Obstacle;
 use crate::kafka::server_properties::settings::{
     BROKER_MECHANISM, CONTROLLER_MECHANISM, Settings, ZOOKEEPER, ZOOKEEPER_TLS,
 };

@@ -1,7 +1,8 @@
 //! Commands can add and remove controllers (KIP-853).
 
-use crate::checks::conditions::{Condition, applies};
+use crate::checks::conditions::{Condition, applies, reports_configuration};
 use crate::checks::manual_steps::{CONTROLLER_CONFIGURATION, STATUS};
+use crate::checks::next_start::CONTROLLERS_HAVE_NAME;
 use crate::checks::question::Question;
 use crate::checks::remedies::{Pace, Remedy};
 use crate::checks::scope::Scope::{Controllers, Nodes, Quorum};
@@ -10,6 +11,7 @@ use crate::checks::step::Stage;
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::facts::measured;
 use crate::facts::subject::Subject;
+use crate::facts::truth::all;
 use crate::probe::snapshot::Waiver;
 use crate::questions::membership::changes::{advertise_listed_address, make_dynamic, replace_static_list};
 use crate::questions::membership::signals::ADVERTISES_LISTED_ADDRESS;
@@ -39,6 +41,7 @@ pub static QUORUM_DYNAMIC: Stage = Stage {
         QUORUM_HAS_LEADER,
         CONTROLLER_VOTES,
         ADDRESS_ADVERTISED,
+        NAME_KNOWN,
         check(Definition {
             id: "no-static-list",
             scope: Nodes,
@@ -104,5 +107,12 @@ static BECOMES_DYNAMIC: Condition = applies("while the quorum is static and can 
 });
 
 /// Before that, `controller-knows-voters` requires the list.
+pub(crate) const NAME_KNOWN: Check = CONTROLLERS_HAVE_NAME.when(&BROKER_NEEDS_NAME);
+
+static BROKER_NEEDS_NAME: Condition =
+    applies("to brokers that respond, while the quorum can become dynamic", |view, node| {
+        all([(BECOMES_DYNAMIC.holds)(view, node), reports_configuration(view, node)])
+    });
+
 static ONCE_DYNAMIC: Condition =
     applies("once the quorum is dynamic", |view, _| QUORUM_IS_DYNAMIC.read(view, Subject::Quorum));

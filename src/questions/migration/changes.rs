@@ -13,15 +13,18 @@ use crate::facts::view::ClusterView;
 use crate::kafka::endpoint::is_local;
 use crate::kafka::releases::changed_settings;
 use crate::kafka::server_properties::settings::{
-    ACL_AUTHORIZER, AUTHORIZER, CONTROLLER_LISTENERS, MECHANISMS, MIGRATION_FLAG, PROTOCOL_MAP, STANDARD_AUTHORIZER,
-    ZOOKEEPER, of_listener,
+    ACL_AUTHORIZER, ADVERTISED_LISTENERS, AUTHORIZER, BOOTSTRAP_SERVERS, BROKER_ID, CONTROLLER_LISTENERS,
+    CONTROLLER_MECHANISM, INTER_BROKER_SECURITY, LOG_DIRS, MECHANISMS, MIGRATION_FLAG, NODE_ID, PROTOCOL_MAP,
+    STANDARD_AUTHORIZER, SUPER_USERS, ZOOKEEPER, of_listener, without_listener,
 };
+use crate::kafka::server_properties::settings::{INTER_BROKER_LISTENER, LISTENERS, ROLES};
 use crate::probe::certificates::inter_broker_listener;
 use crate::probe::snapshot::{Endpoint, NodeId, NodeKind};
 use crate::signals::configuration::broker_configs;
 use crate::signals::controller_settings::broker_settings;
 use crate::signals::mechanisms::Accepted;
 use crate::signals::quorum::VOTERS;
+use crate::signals::server_file::NextFile;
 
 /// The properties file of a new controller, with placeholders for values that no node reports. `controllers` are those
 /// with a known address.
@@ -59,22 +62,7 @@ pub fn new_controller(
         ("log.dirs", Some(placeholder("<empty directory>"))),
     ]);
     let mut cautions = Vec::new();
-    match value(AUTHORIZER).as_deref() {
-        None => {}
-        Some(ACL_AUTHORIZER) => set.insert(AUTHORIZER, Some(STANDARD_AUTHORIZER.to_owned())),
-        Some(other) => set.insert(AUTHORIZER, Some(format!("<the KRaft version of {other}>"))),
-    }
-    if set.contains_key(AUTHORIZER) {
-        let users = value(SUPER_USERS).unwrap_or_else(|| "<users of the controllers and brokers>".to_owned());
-        set.insert(SUPER_USERS, Some(users));
-        // Until the controllers have a leader, they accept only super users, also from each other.
-        cautions.push(Caution::requirement(
-            "set-super-users",
-            "file-fits-cluster",
-            "super.users must contain the users of all controllers and brokers. Without a login, that is \
-             User:ANONYMOUS.",
-        ));
-    }
+    add_authorizer(view, &mut set, &mut cautions);
     for broker_setting in broker_settings(view) {
         if !set.contains_key(broker_setting.setting.name) {
             set.insert(broker_setting.setting.name, Some(broker_setting.value()));
@@ -83,7 +71,7 @@ pub fn new_controller(
     if set.iter().any(|(name, value)| name.ends_with(".class.name") && !is_from_kafka(value.as_deref())) {
         cautions.push(Caution::requirement(
             "install-classes",
-            "file-is-valid",
+            "plug-ins-load",
             "Install the classes of these settings on the controllers, too.",
         ));
     }
@@ -115,6 +103,52 @@ pub fn new_controller(
     ConfigChange { set, is_new_file: true, cautions, ..ConfigChange::default() }
 }
 
+fn add_authorizer(view: &ClusterView<'_>, set: &mut Assignments, cautions: &mut Vec<Caution>) {
+    let value = |name| broker_configs(view).ok()?.value(name).map(ToOwned::to_owned);
+    match value(AUTHORIZER).as_deref() {
+        None => {}
+        Some(ACL_AUTHORIZER) => set.insert(AUTHORIZER, Some(STANDARD_AUTHORIZER.to_owned())),
+        Some(other) => set.insert(AUTHORIZER, Some(format!("<the KRaft version of {other}>"))),
+    }
+    if set.contains_key(AUTHORIZER) {
+        let users = value(SUPER_USERS).unwrap_or_else(|| "<users of the controllers and brokers>".to_owned());
+        set.insert(SUPER_USERS, Some(users));
+        // Until the controllers have a leader, they accept only super users, also from each other.
+        cautions.push(Caution::requirement(
+            "set-super-users",
+            "file-fits-cluster",
+            "super.users must contain the users of all controllers and brokers. Without a login, that is \
+             User:ANONYMOUS.",
+        ));
+    }
+}
+
+/// What the file of a new controller lacks. Its own lines stay, unless they are a sample with the id of another node.
+pub(crate) fn complete_controller(file: NextFile<'_, '_>, controllers: &[(NodeId, &Endpoint)]) -> ConfigChange {
+    let (settings, id) = (file.settings, file.id());
+    let own = controllers.iter().copied().find(|(other, _)| *other == id);
+    let mut whole = new_controller(file.view, own, controllers).set;
+    whole.insert(NODE_ID, Some(id.to_string()));
+    whole.insert(LOG_DIRS, Some(format!("/var/lib/kafka/controller-{id}")));
+    let is_sample = settings.id().is_some_and(|other| other != id);
+    let is_due = |name: &str| match name {
+        ROLES | NODE_ID | MIGRATION_FLAG => true,
+        VOTERS | LISTENERS | CONTROLLER_LISTENERS if is_sample => true,
+        VOTERS => !settings.has(settings.quorum_name()),
+        LOG_DIRS => !settings.has(settings.directories_name()),
+        INTER_BROKER_LISTENER if settings.has(INTER_BROKER_SECURITY) => false,
+        // A file that names its listener has also chosen the login for it.
+        _ if name.starts_with("listener.name.") && name.contains("controller.") || name == CONTROLLER_MECHANISM => {
+            !settings.has(name) && !settings.has(PROTOCOL_MAP)
+        }
+        _ => !settings.has(name) && without_listener(name).is_none_or(|name| !settings.has(name)),
+    };
+    let set = whole.into_iter().filter(|(name, _)| is_due(name)).collect();
+    let remove =
+        if is_sample && own.is_some() { vec![BOOTSTRAP_SERVERS, ADVERTISED_LISTENERS, BROKER_ID] } else { Vec::new() };
+    ConfigChange { set, remove, ..ConfigChange::default() }
+}
+
 /// Formats the data directory of a new controller. People and agents run this command, so it contains no other text from
 /// the cluster than an id and a release.
 pub fn format_command(view: &ClusterView<'_>) -> ToolCommand {
@@ -123,7 +157,8 @@ pub fn format_command(view: &ClusterView<'_>) -> ToolCommand {
     let release = version.and_then(|version| version.split('-').next());
     let is_release = |release: &&str| release.bytes().all(|it| it.is_ascii_digit() || it == b'.');
     let release = release.filter(is_release).unwrap_or("<release of the brokers>");
-    format_storage(view, "NEW_FILE").args(["--release-version", release])
+    format_storage(view, NextFile::of_question(view).map_or("NEW_FILE", |file| &file.trial.path))
+        .args(["--release-version", release])
 }
 
 /// What differs for a dynamic quorum (KIP-853), which needs Kafka 3.9. `controllers` are those with a known address.
@@ -145,8 +180,6 @@ fn protocol_at_migration<'a>(view: &ClusterView<'a>) -> Option<&'a str> {
     let after_upgrade = view.proposal.upgrade_to.map(|_| "3.9");
     after_upgrade.or_else(|| broker_configs(view).ok()?.value("inter.broker.protocol.version"))
 }
-
-pub(crate) const SUPER_USERS: &str = "super.users";
 
 /// A listener accepts the `user_` options. The controller itself logs in with the others.
 const PLAIN_LOGIN: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required username=\"<user>\" \

@@ -11,9 +11,12 @@ use crate::facts::outages::Outage;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::probe::snapshot::{Endpoint, NodeId, NodeKind};
-use crate::questions::migration::changes::{dynamic_quorum_option, format_command, new_controller};
+use crate::questions::migration::changes::{
+    complete_controller, dynamic_quorum_option, format_command, new_controller,
+};
 use crate::report::action::Action;
 use crate::signals::server_file::NextFile;
+use crate::signals::server_file::disks::awaits_format;
 
 /// The actions for this stage, or for an earlier one that is incomplete again, such as after a node was replaced.
 /// `besides` is what must be right in addition to the stages.
@@ -60,18 +63,19 @@ const FORMAT_AND_START: Remedy = Remedy {
 pub(crate) const MOVE_ALERTS: &str = "Collect the metrics of the controllers, too. Alerts on kafka.controller, such as \
     ActiveControllerCount and OfflinePartitionsCount, move to them with the metadata migration.";
 
-/// One action for each controller in `-C`, or one with placeholders. A file that has been tried isn't created again.
+/// One action for each controller in `-C`, or one with placeholders. With a file, only for its controller.
 pub(crate) fn provision(view: &ClusterView<'_>) -> Vec<Action> {
     let move_alerts = || [Caution::background("move-alerts", MOVE_ALERTS)];
-    if let Some(file) = NextFile::of_question(view).filter(|file| file.is_readable()) {
-        let remedy = if file.trial.host.is_some() { &START_CONTROLLER } else { &FORMAT_AND_START };
-        let action = Action::new(remedy, &[file.node], view).with_cautions(move_alerts());
-        return vec![Action { file: Some(file.trial.path.clone()), ..action }];
-    }
     let configured = view.probe.nodes_of(NodeKind::Controller);
     let mut controllers: Vec<(NodeId, &Endpoint)> =
         configured.filter_map(|node| Some((node.configured_id?, &node.endpoint))).collect();
     controllers.sort_by(Ord::cmp);
+    if let Some(file) = NextFile::of_question(view) {
+        let remedy =
+            if file.trial.host.is_some() && !awaits_format(file) { &START_CONTROLLER } else { &FORMAT_AND_START };
+        let action = Action::new(remedy, &[file.node], view).with_cautions(move_alerts());
+        return vec![Action { config: Some(complete_controller(file, &controllers)), ..action }];
+    }
     let action = |own: Option<(NodeId, &Endpoint)>| {
         let remedy = if own.is_some() { &CREATE_CONTROLLER } else { &CREATE_CONTROLLERS };
         let nodes = Vec::from_iter(own.map(|(id, _)| Subject::Controller(id)));

@@ -6,12 +6,14 @@ use crate::checks::question::{Question, Topic};
 use crate::checks::step::Step;
 use crate::checks::{Failure, unique};
 use crate::engine::addendum::Addendum;
+use crate::engine::advice::acceptance::accept_risks;
 use crate::engine::advice::actions::{gate_restart, merge_remedies};
 use crate::engine::advice::plan::urgent_actions;
 use crate::engine::check_result::{CheckResult, verdict, worst_first};
 use crate::engine::conclusion::{Case, Inquiry, Judgement, conclude};
 use crate::engine::coverage::Coverage;
 use crate::engine::evaluator::Evaluator;
+use crate::engine::gate_answer::way_out::waive_accepted;
 use crate::engine::summary::{first_clause, no_response, summarize};
 use crate::facts::migration_state::is_migrated;
 use crate::facts::outages::outages;
@@ -56,16 +58,19 @@ pub fn plan(snapshot: &Snapshot, times: Times) -> Report {
         });
     }
     let notices = remaining.first().into_iter().flat_map(|step| step.notices).chain(health_coverage().notices);
+    let mut results = obstacles(&remaining, evaluator);
+    let warnings = waive_accepted(&mut results, view);
+    worst_first(&mut results);
     let case = Case {
         question: Question::new(Topic::Plan),
         nodes: Vec::new(),
         coverage: Coverage { notices: notices.collect(), has_soak_period: times.soak.is_some(), ..Coverage::default() },
-        results: obstacles(&remaining, evaluator),
+        results,
         outages: if is_over { Vec::new() } else { outages(view) },
         needs_running_nodes: false,
         evaluator,
     };
-    conclude(case, &PlanInquiry { roadmap, is_over }, Addendum::default())
+    conclude(case, &PlanInquiry { roadmap, is_over }, Addendum { warnings, ..Addendum::default() })
 }
 
 /// All that the next gate requires, and what is known to fail in the later ones. A step that is due isn't an obstacle.
@@ -76,7 +81,6 @@ fn obstacles(remaining: &[&'static Step], evaluator: &Evaluator<'_>) -> Vec<Chec
     let others = later.iter().flat_map(|step| step.checks).chain(STATUS_CHECKS);
     let others = unique(others.filter(|check| required.iter().all(|known| known.id != check.id)));
     results.extend(evaluator.results(others).into_iter().filter(has_failed_or_blocks));
-    worst_first(&mut results);
     results
 }
 
@@ -129,6 +133,7 @@ impl Inquiry for PlanInquiry {
             restart.only_if = Some(gate_restart(&restart.nodes));
         }
         actions.extend(repairs);
+        actions.extend(accept_risks(case.question.clone(), &case.results, case.view()));
         actions
     }
 

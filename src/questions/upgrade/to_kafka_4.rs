@@ -18,7 +18,7 @@ use crate::facts::releases::{NEWEST_LEVEL_FINALIZED, SUPPORTS_NEWEST_LEVEL, targ
 use crate::facts::{measured, unknown};
 use crate::probe::snapshot::ErrorKind;
 use crate::questions::health::releases::UPGRADES_LIMITED;
-use crate::questions::membership::dynamic_quorum::ADDRESS_ADVERTISED;
+use crate::questions::membership::dynamic_quorum::{ADDRESS_ADVERTISED, NAME_KNOWN};
 use crate::questions::upgrade::changes::{
     accept_future_timestamps, correct_settings, enlarge_segments, raise_features, runs_kafka_3, unregister_controllers,
 };
@@ -305,6 +305,7 @@ pub static RAISE_FEATURES: Step = Step {
         .or_cheaper(can_unregister_controllers, UNREGISTER),
         min_isr_check(),
         ADDRESS_ADVERTISED,
+        NAME_KNOWN,
     ],
     ..Step::new("finalize the upgrade, which can't be undone")
 };

@@ -2,8 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use super::listener_names;
+use super::{NAMES, QUORUM, Rule, SASL};
+use crate::facts::control::all_running_without_flag;
 use crate::facts::mode::running_mode;
-use crate::facts::releases::metadata_version;
+use crate::facts::releases::{has_confluent_level, metadata_version};
+use crate::facts::subject::Subject;
 use crate::kafka::NodeId;
 use crate::kafka::model::{DEFAULT_CONFIG, controller};
 use crate::kafka::releases::metadata_version::{level, name};
@@ -17,24 +21,27 @@ use crate::probe::snapshot::{Configs, Node, NodeKind};
 use crate::signals::configuration::{broker_configs, dynamic_passwords};
 use crate::signals::controller_settings::broker_settings;
 use crate::signals::mechanisms::{Accepted, property};
-use crate::signals::server_file::{FindFlaws, Flaw, NextFile};
+use crate::signals::server_file::{Flaw, NextFile};
 
-const RULES: [FindFlaws; 11] = [
-    free_id,
-    voters,
-    own_port,
-    zookeeper_path,
-    inter_broker,
-    protocols,
-    mechanism,
-    controller_login,
-    protocol_version,
-    settings_of_brokers,
-    passwords,
+const RULES: &[Rule] = &[
+    (free_id, &[]),
+    (voters, &[QUORUM]),
+    (own_port, &[]),
+    (zookeeper_path, &[]),
+    (inter_broker, &[NAMES]),
+    (protocols, &[NAMES]),
+    (listener_names::flaws, &[NAMES]),
+    (mechanism, &[NAMES, SASL]),
+    (controller_login, &[NAMES, SASL]),
+    (protocol_version, &[&[PROTOCOL_VERSION]]),
+    (vendor_protocol, &[]),
+    (settings_of_brokers, &[]),
+    (encoder_secret, &[]),
+    (passwords, &[]),
 ];
 
 pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    RULES.into_iter().flat_map(|rule| rule(file)).collect()
+    file.apply(RULES)
 }
 
 /// Includes the running node itself.
@@ -119,11 +126,8 @@ fn protocols(file: NextFile<'_, '_>) -> Vec<Flaw> {
             continue;
         };
         if own != needed {
-            let is_other = |entry: &&str| !entry.to_ascii_uppercase().starts_with(&format!("{listener}:"));
-            let others = settings.list(PROTOCOL_MAP).into_iter().filter(is_other).map(ToOwned::to_owned);
-            let map: Vec<String> = others.chain([format!("{listener}:{needed}")]).collect();
             let flaw = file.flaw(PROTOCOL_MAP, format!("must have {listener}:{needed}, as on the running nodes"));
-            flaws.push(flaw.set(PROTOCOL_MAP, settings.has(PROTOCOL_MAP).then(|| map.join(","))));
+            flaws.push(flaw.set(PROTOCOL_MAP, settings.has(PROTOCOL_MAP).then(|| map_with(file, &listener, &needed))));
         }
     }
     flaws
@@ -187,4 +191,27 @@ fn passwords(file: NextFile<'_, '_>) -> Vec<Flaw> {
     missing
         .map(|name| file.flaw(name, "is only a dynamic setting, but KRaft needs it in the file").set(name, None))
         .collect()
+}
+
+/// The protocol map of the file with this entry.
+pub(super) fn map_with(file: NextFile<'_, '_>, listener: &str, protocol: &str) -> String {
+    let is_other = |entry: &&str| !entry.to_ascii_uppercase().starts_with(&format!("{listener}:"));
+    let others = file.settings.list(PROTOCOL_MAP).into_iter().filter(is_other).map(ToOwned::to_owned);
+    others.chain([format!("{listener}:{protocol}")]).collect::<Vec<_>>().join(",")
+}
+
+/// Confluent Server has its own levels, so only a broker that has joined proves the version.
+fn vendor_protocol(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let is_first = file.settings.mode() == Mode::Migration && all_running_without_flag(file.view).is_proven();
+    let flaw = || file.flaw(PROTOCOL_VERSION, "must be the release for which the controllers were formatted").doubt();
+    Vec::from_iter((is_first && has_confluent_level(file.view).is_proven()).then(flaw))
+}
+
+/// The controllers only need the secret if ZooKeeper has encrypted passwords.
+fn encoder_secret(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let has_passwords = |id: &NodeId| !dynamic_passwords(file.view, Subject::Broker(*id)).is_empty();
+    let is_needed =
+        file.is_new_controller() && file.is_provisioning() && file.view.known_brokers.iter().any(has_passwords);
+    let flaw = || file.flaw("password.encoder.secret", "must be that of the brokers, which Kafka hides").doubt();
+    Vec::from_iter(is_needed.then(flaw))
 }

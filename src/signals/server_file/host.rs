@@ -1,16 +1,17 @@
-//! What the host of the node shows: its log directories, its listeners and its connections.
+//! What the host of the node shows: its listeners and its connections.
 
-use crate::facts::cluster::cluster_ids;
+use super::{NAMES, SASL};
+use crate::facts::mode::running_mode;
 use crate::facts::subject::Subject;
-use crate::kafka::server_properties::Meta;
-use crate::kafka::server_properties::logins::Obstacle;
+use crate::kafka::server_properties::Obstacle;
 use crate::kafka::server_properties::settings::{
-    BROKER_MECHANISM, CONTROLLER_MECHANISM, Mode, ZOOKEEPER, ZOOKEEPER_ACLS,
+    AUTHORIZER, BROKER_MECHANISM, CONTROLLER_MECHANISM, Mode, ZOOKEEPER, ZOOKEEPER_ACLS, of_listener,
 };
 use crate::probe::contact::Contact;
 use crate::probe::snapshot::trial::{Attempt, Directory, DirectoryContent, Host, Outcome, Peer};
 use crate::probe::snapshot::{Error, ErrorKind};
-use crate::signals::server_file::{Flaw, NextFile};
+use crate::signals::server_file::cluster::of_other_nodes;
+use crate::signals::server_file::{Cure, Flaw, NextFile};
 
 /// What became of a connection.
 enum Result {
@@ -18,83 +19,67 @@ enum Result {
     /// Waiting can change it.
     Unreached(Flaw),
     Refused(Flaw),
+    /// The text follows `Not tried:`.
     NotTried(String),
 }
 
-fn host<'a>(file: NextFile<'_, 'a>) -> impl Iterator<Item = &'a Host> {
-    file.trial.host.iter()
-}
-
-fn meta(directory: &Directory) -> Option<&Meta> {
-    if let DirectoryContent::Meta(meta) = &directory.content { Some(meta) } else { None }
-}
-
-pub(crate) fn disk_flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let Some(host) = &file.trial.host else { return Vec::new() };
-    let name = file.settings.directories_name();
-    let describe = |directory: &Directory| {
-        let problem = problem(file, host, directory)?;
-        Some(file.flaw(name, format!("names {}, {problem}", directory.path)))
-    };
-    let flaws: Vec<Flaw> = host.directories.iter().filter_map(describe).collect();
-    let may_have_data =
-        |it: &&Directory| !matches!(it.content, DirectoryContent::Missing | DirectoryContent::WithoutMeta);
-    let former: Vec<&str> =
-        host.former_directories.iter().filter(|it| meta(it).is_some()).map(|it| &*it.path).collect();
-    if host.directories.iter().filter(may_have_data).count() < former.len() {
-        return vec![file.must_be(name, former.join(","), ", where the node has its data")];
-    }
-    flaws
-}
-
-fn problem(file: NextFile<'_, '_>, host: &Host, directory: &Directory) -> Option<String> {
-    let mode = file.settings.mode();
-    match &directory.content {
-        DirectoryContent::Meta(meta) => problem_of_meta(file, meta),
-        DirectoryContent::Obstacle(Obstacle::Fault(reason)) => {
-            Some(format!("whose meta.properties is damaged: {reason}"))
-        }
-        DirectoryContent::Obstacle(Obstacle::NotTried(_)) => None,
-        _ if !mode.is_broker() && !file.trial.is_running => Some("which isn't formatted".to_owned()),
-        // A ZooKeeper broker writes `meta.properties` into an additional directory when it starts.
-        _ if !mode.is_kraft() && host.directories.iter().any(|other| meta(other).is_some()) => None,
-        _ => Some("which has no meta.properties, so it isn't the data of this node".to_owned()),
-    }
-}
-
-fn problem_of_meta(file: NextFile<'_, '_>, meta: &Meta) -> Option<String> {
-    let clusters = cluster_ids(file.view);
-    if let Some(id) = meta.cluster_id.as_deref().filter(|id| !clusters.is_empty() && !clusters.contains_key(id)) {
-        return Some(format!("which belongs to the cluster {id}"));
-    }
-    if let Some(id) = meta.node_id.filter(|id| *id != file.id()) {
-        return Some(format!("which belongs to node {id}"));
-    }
-    is_refused_without_flag(file, meta).then(|| "which was formatted for KRaft".to_owned())
-}
-
-fn is_refused_without_flag(file: NextFile<'_, '_>, meta: &Meta) -> bool {
-    meta.version > 0 && file.settings.mode() == Mode::Zookeeper
-}
-
-/// Whether the broker only starts after a change of `meta.properties`.
-pub(crate) fn needs_old_format(file: NextFile<'_, '_>) -> bool {
-    host(file).flat_map(|host| &host.directories).filter_map(meta).any(|meta| is_refused_without_flag(file, meta))
-}
-
-/// The directories that would stop the last restart of a rollback.
-pub(crate) fn formatted_directories<'a>(file: NextFile<'_, 'a>) -> Vec<&'a str> {
-    let can_return = matches!(file.settings.mode(), Mode::Migration | Mode::KraftBroker)
-        && !file.view.phase().is_without_zookeeper();
-    let directories = host(file).flat_map(|host| &host.directories).filter(|_| can_return);
-    directories.filter(|it| meta(it).is_some_and(|meta| meta.version > 0)).map(|it| it.path.as_str()).collect()
-}
-
 pub(crate) fn listener_flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    file.apply(&[(unreadable_files, &[]), (listeners, &[NAMES, SASL])])
+}
+
+fn unreadable_files(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let Some(Host { unreadable, user: Some(user), .. }) = &file.trial.host else { return Vec::new() };
+    let describe = |path: &String| {
+        Flaw::new(format!("the user {user} can't read {path}"))
+            .cure(Cure::AllowReading { user: user.clone(), path: path.clone() })
+    };
+    unreadable.iter().map(describe).collect()
+}
+
+/// Whether the node hasn't used this listener with these TLS settings and logins.
+fn has_new_login(file: NextFile<'_, '_>, listener: &str) -> bool {
+    let prefix = of_listener(listener, "");
+    let is_shared = |name: &str| name.starts_with("ssl.") || name.starts_with("sasl.") && name != CONTROLLER_MECHANISM;
+    (file.trial.is_running || file.is_new_controller())
+        && file.has_new(|name| name.starts_with(&prefix) || is_shared(name))
+}
+
+/// `node-has-logins` decides about a JAAS file that wasn't read.
+fn needs_jaas_file(file: NextFile<'_, '_>, listener: &str) -> bool {
+    let logins = file.settings.logins_without_line(file.settings.mode());
+    logins.iter().any(|login| login.listener == listener) && !file.trial.in_jaas_file.contains(listener)
+}
+
+fn is_new_listener(file: NextFile<'_, '_>, name: &str) -> bool {
+    let is_added = file.running_settings().is_some_and(|before| before.listeners().iter().all(|it| it.name != name));
+    (is_added || has_new_login(file, name)) && !needs_jaas_file(file, name)
+}
+
+fn is_new_connection(file: NextFile<'_, '_>, peer: Peer) -> bool {
+    let (listener, is_first) = match peer {
+        Peer::Zookeeper => {
+            return file.is_new_controller()
+                || file.trial.is_running && file.has_new(|name| name.starts_with("zookeeper.ssl."));
+        }
+        Peer::Broker(_) => (file.settings.inter_broker_listener(), false),
+        Peer::Controller(_) => (
+            file.settings.controller_listeners().into_iter().next().unwrap_or_default(),
+            running_mode(file.view, file.node) == Some(Mode::Zookeeper),
+        ),
+    };
+    (is_first || has_new_login(file, &listener)) && !needs_jaas_file(file, &listener)
+}
+
+fn listeners(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let mut flaws = Vec::new();
-    for listener in host(file).flat_map(|host| &host.listeners) {
-        if let Some(Obstacle::Fault(reason)) = &listener.obstacle {
-            flaws.push(Flaw::new(format!("listener {}: {reason}", listener.name)));
+    for listener in file.trial.host.iter().flat_map(|host| &host.listeners) {
+        let flaw = |reason: &str| Flaw::new(format!("listener {}: {reason}", listener.name));
+        match &listener.obstacle {
+            Some(Obstacle::Fault(reason)) => flaws.push(flaw(reason)),
+            Some(Obstacle::NotTried(reason)) if is_new_listener(file, &listener.name) => {
+                flaws.push(flaw(reason).doubt());
+            }
+            _ => {}
         }
         if listener.expiry.is_some_and(|expiry| expiry.within(0, file.view.probe.ended).is_some()) {
             let name = file.settings.name_for(&listener.name, "ssl.keystore.location");
@@ -109,6 +94,10 @@ pub(crate) fn unreached(file: NextFile<'_, '_>) -> Vec<Flaw> {
 }
 
 pub(crate) fn refused(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    file.apply(&[(refusals, &[NAMES, SASL])])
+}
+
+fn refusals(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let all = results(file).filter_map(|result| if let Result::Refused(flaw) = result { Some(flaw) } else { None });
     let mut flaws: Vec<Flaw> = all.collect();
     flaws.dedup_by(|one, other| one.clause == other.clause);
@@ -117,13 +106,13 @@ pub(crate) fn refused(file: NextFile<'_, '_>) -> Vec<Flaw> {
 
 /// Whether a node has accepted the login, but denied `ClusterAction`.
 pub(crate) fn lacks_permission(file: NextFile<'_, '_>) -> bool {
-    let mut attempts = host(file).flat_map(|host| &host.attempts).filter(|it| it.peer != Peer::Zookeeper);
+    let mut attempts = file.trial.host.iter().flat_map(|host| &host.attempts).filter(|it| it.peer != Peer::Zookeeper);
     attempts.any(|it| matches!(&it.outcome, Outcome::Failed(error) if error.kind == ErrorKind::Denied))
 }
 
 fn results(file: NextFile<'_, '_>) -> impl Iterator<Item = Result> {
     let is_needed = move |it: &&Attempt| it.peer != Peer::Zookeeper || file.release() < (4, 0);
-    host(file).flat_map(|host| &host.attempts).filter(is_needed).map(move |attempt| result(file, attempt))
+    file.trial.host.iter().flat_map(|host| &host.attempts).filter(is_needed).map(move |attempt| result(file, attempt))
 }
 
 fn result(file: NextFile<'_, '_>, attempt: &Attempt) -> Result {
@@ -138,7 +127,7 @@ fn result(file: NextFile<'_, '_>, attempt: &Attempt) -> Result {
         Outcome::Works => return Result::Works,
         Outcome::Obstacle(Obstacle::Fault(reason)) => return Result::Refused(Flaw::new(reason.clone())),
         Outcome::Obstacle(Obstacle::NotTried(reason)) => {
-            return Result::NotTried(format!("the login at {peers}: {reason}"));
+            return untried(file, attempt, format!("the login at {peers}: {reason}"));
         }
         Outcome::Failed(error) => error,
     };
@@ -161,10 +150,24 @@ fn result(file: NextFile<'_, '_>, attempt: &Attempt) -> Result {
             Result::Refused(file.flaw(name, format!("must be a mechanism of {peers}: {message}")).set(name, None))
         }
         ErrorKind::Denied if attempt.peer == Peer::Zookeeper => Result::NotTried(ZOOKEEPER_LOGIN.to_owned()),
-        ErrorKind::NotShown | ErrorKind::NotListed | ErrorKind::ErrorCode | ErrorKind::TlsUnsupportedKey => {
+        ErrorKind::TlsUnsupportedKey => untried(file, attempt, format!("the login at {peers}: {message}")),
+        ErrorKind::NotShown | ErrorKind::NotListed | ErrorKind::ErrorCode
+            if of_other_nodes(file, AUTHORIZER).is_some() =>
+        {
+            untried(file, attempt, format!("the permission at {peers}: {message}"))
+        }
+        ErrorKind::NotShown | ErrorKind::NotListed | ErrorKind::ErrorCode => {
             Result::NotTried(format!("the permission at {peers}: {message}"))
         }
         _ => Result::Refused(flaw),
+    }
+}
+
+fn untried(file: NextFile<'_, '_>, attempt: &Attempt, part: String) -> Result {
+    if is_new_connection(file, attempt.peer) {
+        Result::Refused(Flaw::new(part).doubt())
+    } else {
+        Result::NotTried(part)
     }
 }
 
@@ -176,7 +179,7 @@ fn must_respond(file: NextFile<'_, '_>, attempt: &Attempt) -> bool {
         it.peer == attempt.peer
             && !matches!(&it.outcome, Outcome::Failed(error) if Contact::after(error.kind).is_network_failure())
     };
-    let has_alternative = host(file).flat_map(|host| &host.attempts).any(is_alternative);
+    let has_alternative = file.trial.host.iter().flat_map(|host| &host.attempts).any(is_alternative);
     match attempt.peer {
         Peer::Broker(_) => true,
         Peer::Controller(Some(id)) => {
@@ -187,13 +190,11 @@ fn must_respond(file: NextFile<'_, '_>, attempt: &Attempt) -> bool {
     }
 }
 
-/// Each text follows `Not tried:`.
+/// What the node already does. Each text follows `Not tried:`.
 pub(crate) fn not_tried(file: NextFile<'_, '_>) -> Vec<String> {
-    let Some(host) = &file.trial.host else {
-        return vec![format!("the disks, keystores and connections of {}, because this isn't its host", file.node)];
-    };
+    let Some(host) = &file.trial.host else { return Vec::new() };
     let mut parts = Vec::new();
-    for Directory { path, content } in &host.directories {
+    for Directory { path, content, .. } in &host.directories {
         if let DirectoryContent::Obstacle(Obstacle::NotTried(reason)) = content {
             parts.push(format!("the directory {path}, because {reason}"));
         }

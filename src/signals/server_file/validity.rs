@@ -2,40 +2,110 @@
 
 use std::collections::BTreeSet;
 
+use super::values;
+use super::{ADDRESSES, DIRECTORIES, IDS, NAMES, QUORUM, Rule, SASL};
 use crate::kafka::NodeId;
 use crate::kafka::dynamic_settings::READ_WITH_BLANKS;
 use crate::kafka::model::controller;
+use crate::kafka::releases::{Refused, is_removed};
+use crate::kafka::server_properties::Obstacle;
 use crate::kafka::server_properties::settings::{
     ACL_AUTHORIZER, ADVERTISED_LISTENERS, AUTHORIZER, BOOTSTRAP_SERVERS, BROKER_ID, BROKER_MECHANISM,
-    CONTROL_PLANE_LISTENER, CONTROLLER_LISTENERS, CONTROLLER_MECHANISM, ID_GENERATION, INTER_BROKER_LISTENER,
-    INTER_BROKER_SECURITY, LISTENERS, Listener, MECHANISMS, MIGRATION_FLAG, Mode, NODE_ID, PROTOCOL_MAP, PROTOCOLS,
-    RESERVED_ID_MAX, ROLES, STANDARD_AUTHORIZER, VOTERS, ZOOKEEPER, of_listener,
+    CONTROL_PLANE_LISTENER, CONTROLLER_LISTENERS, CONTROLLER_MECHANISM, EARLY_LISTENERS, ID_GENERATION,
+    INTER_BROKER_LISTENER, INTER_BROKER_SECURITY, LISTENERS, Line, Listener, MECHANISMS, MIGRATION_FLAG, Mode, NODE_ID,
+    PROTOCOL_MAP, PROTOCOL_VERSION, PROTOCOLS, RESERVED_ID_MAX, ROLES, STANDARD_AUTHORIZER, SUPER_USERS, VOTERS,
+    ZOOKEEPER, is_needed, of_listener,
 };
 use crate::probe::ConnectString;
+use crate::probe::snapshot::trial::Trait;
 use crate::signals::server_file::cluster::{of_controllers, of_other_nodes, protocol_elsewhere};
-use crate::signals::server_file::{FindFlaws, Flaw, NextFile};
+use crate::signals::server_file::listener_names::clash;
+use crate::signals::server_file::{Cure, Flaw, NextFile};
 
 type IsValid = fn(&str) -> bool;
 
 /// A later group needs what the earlier ones check.
-const GROUPS: [&[FindFlaws]; 3] = [
-    &[types, blanks, roles, lists],
-    &[ids, zookeeper, quorum, controller_listeners, protocols, authorizer, directories],
-    &[broker_listeners, wildcards, mechanisms],
+const GROUPS: [&[Rule]; 3] = [
+    &[(values::flaws, &[]), (blanks, &[]), (roles, &[]), (lists, &[]), (empty_values, &[]), (spellings, &[])],
+    &[
+        (ids, &[IDS]),
+        (zookeeper, &[&[ZOOKEEPER]]),
+        (quorum, &[QUORUM]),
+        (controller_listeners, &[NAMES, &[LISTENERS]]),
+        (protocols, &[NAMES]),
+        (authorizer, &[]),
+        (directories, &[DIRECTORIES]),
+    ],
+    &[
+        (broker_listeners, &[NAMES, ADDRESSES]),
+        (early_listeners, &[NAMES, &[LISTENERS]]),
+        (wildcards, &[ADDRESSES]),
+        (mechanisms, &[NAMES, SASL]),
+    ],
 ];
 
 pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let of_group = |group: &[FindFlaws]| group.iter().flat_map(|rule| rule(file)).collect::<Vec<_>>();
-    GROUPS.into_iter().map(of_group).find(|flaws| !flaws.is_empty()).unwrap_or_default()
-}
-
-fn types(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let mut flaws = Vec::new();
-    for line in &file.settings.lines {
-        let needed = file.trial.reported(&line.name).zip(line.value.as_ref()).and_then(|(it, value)| it.refuses(value));
-        flaws.extend(needed.map(|needed| file.flaw(&line.name, format!("must be {needed}"))));
+    let mut flaws = references(file);
+    for group in GROUPS {
+        if flaws.iter().all(|flaw| flaw.is_doubt) {
+            flaws.extend(file.apply(group));
+        }
     }
     flaws
+}
+
+/// A line that the running node has resolved needs no proof, unless a rule needs its value and it might have changed.
+fn references(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let judge = |line: &Line| {
+        let (is_new, is_missed) = (file.is_new(&line.name), is_needed(&line.name) && line.value.is_none());
+        let flaw = match file.trial.unresolved.get(&line.name) {
+            Some(Obstacle::Fault(reason)) if file.trial.host.is_some() => return Some(Flaw::new(reason)),
+            Some(Obstacle::Fault(reason) | Obstacle::NotTried(reason)) => Flaw::new(reason).cure(Cure::AskOnHost),
+            None if is_missed => file.flaw(&line.name, "has a value that can't be read"),
+            None => return None,
+        };
+        (is_new.is_proven() || is_missed && is_new.may_be()).then(|| flaw.doubt())
+    };
+    file.settings.lines.iter().filter_map(judge).collect()
+}
+
+fn empty_values(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let names = [CONTROL_PLANE_LISTENER, INTER_BROKER_LISTENER, PROTOCOL_VERSION].into_iter();
+    let is_empty = |name: &&str| file.settings.line(name).is_some_and(|line| line.value.as_deref() == Some(""));
+    let refused = names.filter(is_empty).filter(|name| !is_removed(name, file.release()));
+    refused.map(|name| file.must_go(name, ", because Kafka refuses an empty value")).collect()
+}
+
+/// Kafka reads these lists more strictly than the others.
+fn spellings(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let (settings, mut flaws) = (file.settings, Vec::new());
+    for name in [ROLES, VOTERS, BOOTSTRAP_SERVERS] {
+        if settings.value(name).is_some_and(|value| Refused::EmptyEntry.contains(value)) {
+            flaws.push(file.must_be(name, settings.list(name).join(","), ", without an empty entry"));
+        }
+    }
+    if let Some(value) = settings.value(CONTROLLER_LISTENERS) {
+        let has_blank = value.contains(char::is_whitespace) && file.release() < (4, 2) && settings.mode().is_kraft();
+        if has_blank || value.contains(char::is_lowercase) || value.starts_with(',') {
+            flaws.push(file.must_be(CONTROLLER_LISTENERS, settings.controller_listeners().join(","), ""));
+        }
+    }
+    if !settings.mode().is_broker() && has_duplicate(distinct(file, settings.controller_listeners()).into_iter()) {
+        flaws.push(file.flaw(CONTROLLER_LISTENERS, "must name each listener once"));
+    }
+    let advertised = distinct(file, settings.list(ADVERTISED_LISTENERS)).into_iter().filter_map(Listener::parse);
+    if has_duplicate(advertised.map(|it| it.name)) {
+        flaws.push(file.flaw(ADVERTISED_LISTENERS, "must have another name for each listener"));
+    }
+    flaws
+}
+
+fn early_listeners(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let is_unknown = |name: &&str| file.settings.listeners().iter().all(|it| it.name != *name);
+    let unknown = file.settings.list(EARLY_LISTENERS).into_iter().filter(is_unknown);
+    unknown
+        .map(|name| file.flaw(EARLY_LISTENERS, format!("must not contain {name}, which isn't in listeners")))
+        .collect()
 }
 
 fn blanks(file: NextFile<'_, '_>) -> Vec<Flaw> {
@@ -46,7 +116,7 @@ fn blanks(file: NextFile<'_, '_>) -> Vec<Flaw> {
 }
 
 fn roles(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let roles = file.settings.list(ROLES);
+    let roles = distinct(file, file.settings.list(ROLES));
     let is_valid =
         matches!(roles[..], [] | ["broker" | "controller"] | ["broker", "controller"] | ["controller", "broker"]);
     Vec::from_iter((!is_valid).then(|| file.flaw(ROLES, "must be broker, controller or broker,controller")))
@@ -57,7 +127,10 @@ fn lists(file: NextFile<'_, '_>) -> Vec<Flaw> {
         entry.rsplit_once(':').is_some_and(|(_, name)| PROTOCOLS.iter().any(|it| it.eq_ignore_ascii_case(name.trim())))
     };
     let is_listener = |entry: &str| Listener::parse(entry).is_some();
-    let forms: [(&str, &str, IsValid); 5] = [
+    let forms: [(&str, &str, IsValid); 6] = [
+        ("max.connections.per.ip.overrides", "HOST:NUMBER", |entry| {
+            entry.rsplit_once(':').is_some_and(|(_, count)| count.trim().parse::<i32>().is_ok())
+        }),
         (LISTENERS, "NAME://HOST:PORT", is_listener),
         (ADVERTISED_LISTENERS, "NAME://HOST:PORT", is_listener),
         (PROTOCOL_MAP, "NAME:PLAINTEXT, NAME:SSL, NAME:SASL_PLAINTEXT or NAME:SASL_SSL", is_protocol),
@@ -69,8 +142,8 @@ fn lists(file: NextFile<'_, '_>) -> Vec<Flaw> {
         let invalid = file.settings.list(name).into_iter().find(|entry| !is_valid(entry));
         flaws.extend(invalid.map(|entry| file.flaw(name, format!("must have entries such as {form}, not {entry}"))));
     }
-    let listeners = file.settings.listeners();
-    if listeners.is_empty() && flaws.is_empty() {
+    let listeners = distinct(file, file.settings.listeners());
+    if listeners.is_empty() && flaws.is_empty() && file.settings.unresolved().all(|line| line.name != LISTENERS) {
         flaws.push(file.flaw(LISTENERS, "must not be empty"));
     }
     // One IPv4 and one IPv6 address can share a port.
@@ -79,6 +152,17 @@ fn lists(file: NextFile<'_, '_>) -> Vec<Flaw> {
         flaws.push(file.flaw(LISTENERS, "must have another name and another port for each listener"));
     }
     flaws
+}
+
+/// From Kafka 4.2 on, a list ignores an entry that it already has (KIP-1161).
+fn distinct<T: PartialEq>(file: NextFile<'_, '_>, entries: Vec<T>) -> Vec<T> {
+    let mut kept = Vec::new();
+    for entry in entries {
+        if file.release() < (4, 2) || !kept.contains(&entry) {
+            kept.push(entry);
+        }
+    }
+    kept
 }
 
 fn has_duplicate<T: Ord>(mut items: impl Iterator<Item = T>) -> bool {
@@ -152,10 +236,8 @@ fn controller_listeners(file: NextFile<'_, '_>) -> Vec<Flaw> {
         flaws.push(file.flaw(CONTROLLER_LISTENERS, "is missing").set(CONTROLLER_LISTENERS, of_controllers));
     } else if !mode.uses_quorum() && !names.is_empty() {
         flaws.push(file.must_go(CONTROLLER_LISTENERS, " together with the migration flag"));
-    } else if let Some(name) = names.iter().find(|name| is_own(name)).filter(|_| mode == Mode::KraftBroker) {
-        flaws.push(
-            file.flaw(LISTENERS, format!("must not contain {name}, because only controllers have this listener")),
-        );
+    } else if mode == Mode::KraftBroker {
+        flaws.extend(clash(file));
     } else if let Some(name) = names.iter().find(|name| !is_own(name)).filter(|_| mode.is_controller()) {
         flaws.push(file.flaw(LISTENERS, format!("must contain {name}, which is in {CONTROLLER_LISTENERS}")));
     } else if let Some(other) = listeners.iter().find(|it| !names.contains(&it.name)).filter(|_| !mode.is_broker()) {
@@ -171,7 +253,12 @@ fn protocols(file: NextFile<'_, '_>) -> Vec<Flaw> {
     }
     let listeners = [settings.listeners(), settings.advertised_listeners()].concat();
     let mut names: BTreeSet<String> = listeners.into_iter().map(|listener| listener.name).collect();
-    names.extend(settings.controller_listeners());
+    // A broker in migration mode only reads the first name.
+    names.extend(settings.controller_listeners().into_iter().take(if settings.mode().is_kraft() {
+        usize::MAX
+    } else {
+        1
+    }));
     names.extend(settings.has(INTER_BROKER_LISTENER).then(|| settings.inter_broker_listener()));
     let missing: Vec<String> = names.into_iter().filter(|name| settings.protocol(name).is_none()).collect();
     if missing.is_empty() {
@@ -191,13 +278,16 @@ fn authorizer(file: NextFile<'_, '_>) -> Vec<Flaw> {
         Some(ACL_AUTHORIZER) if is_kraft && !has_zookeeper => {
             vec![file.must_be(AUTHORIZER, STANDARD_AUTHORIZER, " without ZooKeeper")]
         }
+        Some(_) if file.trial.traits.contains(&Trait::SuperUserWithoutType) => {
+            vec![file.flaw(SUPER_USERS, "must have entries such as User:NAME, with semicolons between them")]
+        }
         Some(STANDARD_AUTHORIZER) if !is_kraft => vec![file.must_be(AUTHORIZER, ACL_AUTHORIZER, " with ZooKeeper")],
         _ => Vec::new(),
     }
 }
 
 fn directories(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let directories = file.settings.log_directories();
+    let directories = distinct(file, file.settings.log_directories());
     let is_valid = !directories.is_empty() && !has_duplicate(directories.iter().map(|it| it.trim_end_matches('/')));
     Vec::from_iter(
         (!is_valid).then(|| file.flaw(file.settings.directories_name(), "must name each log directory once")),

@@ -376,6 +376,7 @@ fn long_help_has_every_flag_under_a_heading() {
     let own = [
         "--since",
         "--server-properties",
+        "--override",
         "--controllers-stopped",
         "--without-interruption",
         "--health",

@@ -84,17 +84,13 @@ fn file_of_a_controller_is_tried_before_the_quorum_has_a_majority() {
 }
 
 fn try_file_of_last_controller(faults: &str) {
-    let printed = HeldRehearsal::at("nothing-begun", "").ask("gate quorum-provisioned");
     let held = HeldRehearsal::at("quorum-up", faults);
-    let config = fs::read_to_string(held.host.path("work/kraft-check.toml")).expect("a config file");
-    let voters: Vec<&str> = config.split(['"', ',']).filter(|it| it.starts_with("300") && it.contains('@')).collect();
-    let lines = printed["next_actions"][2]["config"]["set"].as_object().expect("lines").iter();
-    let mut lines: Vec<String> = lines.map(|(name, it)| format!("{name}={}", it.as_str().expect("text"))).collect();
-    lines.push(format!("controller.quorum.voters={},3003@192.0.2.1:9093", voters[..2].join(",")));
-    lines.push("listeners=CONTROLLER://192.0.2.1:9093\nlog.dirs=/nowhere".to_owned());
-    held.host.write("work/next", lines.join("\n"));
-    let answer = held.ask("gate quorum-provisioned 3003 --server-properties next");
-    assert_eq!(answer["verdict"], "open", "{:#}", answer["problems"]);
+    // The simulator keeps the port of a stopped node.
+    held.host.write("work/lines", "listeners=CONTROLLER://:0\nlog.dirs=/nowhere");
+    let written = held.ask("gate quorum-provisioned 3003 --server-properties lines -o properties=next");
+    assert_eq!(written["verdict"], "open", "{:#}", written["problems"]);
+    let unformatted = held.ask("gate quorum-provisioned 3003 --server-properties next");
+    assert_eq!(unformatted["problems"][0]["id"], "disk-fits", "{:#}", unformatted["problems"]);
 }
 
 #[test]
@@ -161,7 +157,8 @@ fn mechanism_and_login_of_a_jaas_file_are_tried_over_tls() {
     );
     let ask = |line: &str, jaas: &str| {
         held.host.write("work/next", format!("{file}{line}"));
-        held.host.write("work/jaas", jaas);
+        let jaas = jaas.replace("Plain", "org.apache.kafka.common.security.plain.Plain");
+        held.host.write("work/jaas", jaas.replace("Scram", "org.apache.kafka.common.security.scram.Scram"));
         let options = [("KAFKA_OPTS", "-Djava.security.auth.login.config=jaas")];
         let ran = held.host.run(&options, "gate brokers-in-migration 1 --server-properties next -o json");
         assert!(!ran.stdout.contains("hushhush") && !ran.stdout.contains("kafka-acls.sh"), "{}", ran.stdout);
@@ -246,7 +243,7 @@ proptest! {
         let mut own = file.properties();
         own.remove("");
         prop_assert_eq!(&own, &expected);
-        let edited = file.edited([Edit::Set { name: "a", value: &value }, Edit::Remove("b")]).expect("a file");
+        let edited = file.edited(&[Edit::Set { name: "a".to_owned(), value: value.clone() }, Edit::Remove("b")]).expect("a file");
         expected.insert("a".to_owned(), value);
         expected.remove("b");
         prop_assert_eq!(read(edited.bytes()), expected);

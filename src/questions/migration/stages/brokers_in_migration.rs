@@ -7,6 +7,7 @@ use crate::checks::manual_steps::{
     BROKER_CONFIGURATION, BROKER_FLAG, CONTROLLER_CONFIGURATION, MIGRATION_ZNODE, NEW_CONFIGURATION, REPLICATION,
     STATUS, ZOOKEEPER_LOG,
 };
+use crate::checks::next_start::LISTENER_NAMES_FIT;
 use crate::checks::registration::BROKER_REGISTERED;
 use crate::checks::remedies::shared::{
     FORMAT_CONTROLLERS, FORMAT_FOR_RELEASE, RESTART_IN_MIGRATION_MODE, UPGRADE_BROKERS,
@@ -176,6 +177,7 @@ pub static ENTER_MIGRATION: Step = Step {
         })
         .when(&CONFIGURATION_REPORTED),
         CONTROLLER_HAS_SETTINGS,
+        LISTENER_NAMES_FIT,
         check(Definition {
             id: "controllers-use-zookeeper",
             scope: Quorum,

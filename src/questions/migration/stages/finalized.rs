@@ -3,6 +3,7 @@
 use crate::checks::bearing::Bearing;
 use crate::checks::health::Health;
 use crate::checks::manual_steps::{CONTROLLER_FLAG, NEW_CONFIGURATION, STATE, STATE_RECORDS, STATUS};
+use crate::checks::next_start::AUTHORIZER_FITS;
 use crate::checks::notice::{Notice, warn};
 use crate::checks::remedies::kraft_mode::leave_zookeeper;
 use crate::checks::remedies::{Alternative, Pace, Remedy, Soak, Targets};
@@ -128,6 +129,7 @@ pub static FINALIZED: Stage = Stage {
 pub static FINALIZE: Step = Step {
     after: Some(&BROKERS_MIGRATED),
     done: &[CONTROLLER_FLAG_OFF, MIGRATION_FINALIZED, SAME_CLUSTER, NO_BROKER_FORGOTTEN],
+    checks: &[AUTHORIZER_FITS],
     notices: &[NO_SOAK_PERIOD, MIGRATION_ZNODE_NOT_CHECKED, ONLY_IN_ZOOKEEPER, TWO_VOTERS],
     omits: &[Omission { groups: &[Health::DualWrite], because: "finalizing is the way out if ZooKeeper is broken" }],
     turn: Some(Turn {

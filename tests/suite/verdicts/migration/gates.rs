@@ -142,7 +142,13 @@ async fn gate_warns_about_a_broker_without_a_controlled_shutdown() {
 type Change = fn(&mut Snapshot);
 
 /// The index of the gate, the check, and the change that makes it fail.
-const CASES: [(usize, &str, Change); 18] = [
+const CASES: [(usize, &str, Change); 20] = [
+    (2, "authorizer-fits", |it| {
+        nodes(it, NodeKind::Broker).for_each(|node| set(node, "authorizer.class.name", "example.SiteAuthorizer"));
+    }),
+    (1, "listener-names-fit", |it| {
+        nodes(it, NodeKind::Controller).for_each(|node| set(node, "controller.listener.names", "PLAINTEXT"));
+    }),
     (0, "release-can-migrate", |it| limit_versions(it, &OF_2_8)),
     (0, "release-keeps-metadata", |it| limit_versions(it, &[(FETCH, 15)])),
     (0, "protocol-allows-migration", |it| {
@@ -217,7 +223,7 @@ const CASES: [(usize, &str, Change); 18] = [
 
 #[tokio::test(start_paused = true)]
 async fn each_failed_requirement_closes_its_gate() {
-    let ready = [snapshot("nothing-begun").await, snapshot("quorum-up").await];
+    let ready = [snapshot("nothing-begun").await, snapshot("quorum-up").await, snapshot("metadata-copied").await];
     for (index, snapshot) in ready.iter().enumerate() {
         assert_eq!(gate(STAGES[index], None, snapshot).verdict_word(), "open");
     }

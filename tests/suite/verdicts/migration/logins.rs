@@ -126,7 +126,8 @@ async fn jaas_file_of_a_running_broker_only_proves_the_logins_that_it_uses() {
     next.expected.accepted.insert(Waiver::NodeHasLogins);
     for report in [enter_migration(&with_section), enter_migration(&next)] {
         assert_eq!(report.verdict, Verdict::Complete);
-        assert!(report.reach.not_tried.iter().any(|part| part.contains("JAAS file")), "{:?}", report.reach.not_tried);
+        let remarks = format!("{:?} {:?}", report.reach.background, report.warnings);
+        assert!(remarks.contains("JAAS file"), "{remarks}");
     }
 }
 

@@ -1,0 +1,104 @@
+//! Reads the log directories as the node will use them.
+
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use super::user::{READ, SEARCH, User, WRITE};
+use crate::kafka::server_properties::{Meta, Obstacle};
+use crate::probe::snapshot::trial::{Directory, DirectoryContent, DiskUsage};
+
+use rustix::process::{FlockType, fcntl_getlk};
+
+const METADATA_LOG: &str = "__cluster_metadata-0";
+
+/// Only `meta.properties`.
+pub(super) fn identify(paths: &[&str]) -> Vec<Directory> {
+    let read = |path: &&str| Directory {
+        path: (*path).to_owned(),
+        content: content(Path::new(path)),
+        usage: DiskUsage::default(),
+    };
+    paths.iter().map(read).collect()
+}
+
+fn content(directory: &Path) -> DirectoryContent {
+    let file = directory.join("meta.properties");
+    let not_tried = |reason: &str| DirectoryContent::Obstacle(Obstacle::NotTried(reason.to_owned()));
+    match fs::File::open(&file).map_err(|error| error.kind()) {
+        Ok(_) => Meta::read(&file).map_or_else(damaged, DirectoryContent::Meta),
+        Err(io::ErrorKind::PermissionDenied) => not_tried("this user can't read it"),
+        Err(_) if directory.is_relative() => not_tried("the path is relative"),
+        Err(_) if directory.is_dir() => DirectoryContent::WithoutMeta,
+        Err(_) => DirectoryContent::Missing,
+    }
+}
+
+fn damaged(reason: String) -> DirectoryContent {
+    DirectoryContent::Obstacle(Obstacle::Fault(reason))
+}
+
+/// `None` if root owns everything.
+pub(super) fn owner(directory: &Directory) -> Option<User> {
+    ["meta.properties", ""].iter().find_map(|name| User::owning(&Path::new(&directory.path).join(name)))
+}
+
+/// Without `user`, the node is taken to run as root.
+pub(super) fn usage(directory: &Path, user: Option<&User>) -> DiskUsage {
+    // A ZooKeeper broker creates a missing directory.
+    let Some(existing) = directory.ancestors().find(|it| it.exists()).filter(|it| it.is_absolute() || *it == directory)
+    else {
+        return DiskUsage::default();
+    };
+    let (children, log) = (entries(directory), directory.join(METADATA_LOG));
+    let segments = entries(&log).into_iter().filter(|it| it.extension().is_some_and(|end| end == "log"));
+    let denied = user.and_then(|user| {
+        let child = || children.iter().find(|it| user.lacks(it, needed_rights(it))).map(|it| it.display().to_string());
+        user.obstacle(existing, READ | WRITE | SEARCH).or_else(child)
+    });
+    DiskUsage {
+        real_path: fs::canonicalize(directory).ok().map(|it| it.display().to_string()),
+        free_bytes: free_bytes(existing, user),
+        metadata_bytes: log.is_dir().then(|| segments.flat_map(fs::metadata).map(|file| file.len()).sum()),
+        denied: denied.or_else(|| (!existing.is_dir()).then(|| existing.display().to_string())),
+        foreign: children.iter().filter(|it| it.is_dir()).map(|it| name(it)).find(|name| !is_of_kafka(name)),
+    }
+}
+
+fn entries(directory: &Path) -> Vec<PathBuf> {
+    fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.path()).collect()
+}
+
+fn name(path: &Path) -> String {
+    path.file_name().unwrap_or_default().to_string_lossy().into_owned()
+}
+
+/// Kafka replaces its other files, which only needs the rights for the directory.
+fn needed_rights(child: &Path) -> u32 {
+    match name(child).as_str() {
+        ".lock" => READ | WRITE,
+        name if name == "meta.properties" || name.ends_with("checkpoint") => READ,
+        name if is_of_kafka(name) && child.is_dir() => READ | WRITE | SEARCH,
+        _ => 0,
+    }
+}
+
+/// `LogManager.loadLogs` throws an exception for any other subdirectory.
+fn is_of_kafka(name: &str) -> bool {
+    let is_suffix = |suffix: &str| suffix.parse::<u32>().is_ok() || ["delete", "future", "stray"].contains(&suffix);
+    name == "remote-log-index-cache" || name.rsplit_once('-').is_some_and(|(_, suffix)| is_suffix(suffix))
+}
+
+/// A file system can reserve blocks for root, and some report no size or no inodes.
+fn free_bytes(directory: &Path, user: Option<&User>) -> Option<u64> {
+    let disk = rustix::fs::statvfs(directory).ok().filter(|disk| disk.f_blocks > 0)?;
+    let blocks = if user.is_some_and(|user| user.id != 0) { disk.f_bavail } else { disk.f_bfree };
+    Some(if disk.f_files > 0 && disk.f_ffree == 0 { 0 } else { blocks.saturating_mul(disk.f_frsize) })
+}
+
+/// Asks without taking the lock, and also finds a process in another container.
+pub(super) fn is_locked(directory: &str) -> bool {
+    match fs::File::open(Path::new(directory).join(".lock")) {
+        Ok(file) => !matches!(fcntl_getlk(&file, &FlockType::WriteLock.into()), Ok(None)),
+        Err(error) => error.kind() != io::ErrorKind::NotFound,
+    }
+}

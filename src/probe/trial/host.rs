@@ -1,0 +1,116 @@
+//! Finds out whether this is the host of the node, and tries it. The file can't switch that off.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use super::process::Process;
+use super::user::{READ, User, account_of_kafka};
+use super::{Present, Surroundings, connections, disks, is_here, is_own, limits, listeners};
+use crate::kafka::client_properties::login::jaas_file_from_env;
+use crate::kafka::connection::Limits;
+use crate::kafka::server_properties::ServerProperties;
+use crate::kafka::server_properties::settings::{LOG_DIRS, Listener, Settings, ZOOKEEPER_TLS, items};
+use crate::probe::Plan;
+use crate::probe::snapshot::Endpoint;
+use crate::probe::snapshot::trial::{Directory, DirectoryContent, Host, Trial};
+
+impl Present {
+    /// Adds nothing on another host, whose disks, keys and firewall prove nothing.
+    pub async fn try_host(&self, plan: &Plan, file: &ServerProperties, trial: &mut Trial, around: &Surroundings<'_>) {
+        let (settings, limits) = (&trial.settings, limits(plan));
+        let mut directories = disks::identify(&settings.directories());
+        let is_host = self.is_host(&directories, settings, around, limits).await;
+        trial.is_host_unknown = is_host.is_none();
+        if is_host != Some(true) {
+            return;
+        }
+        let owner = || self.directories.iter().chain(&directories).find_map(disks::owner);
+        let user = self.process.as_ref().and_then(Process::user).or_else(owner);
+        for directory in &mut directories {
+            directory.usage = disks::usage(Path::new(&directory.path), user.as_ref());
+        }
+        let is_stopped = around.is_absent && !directories.iter().any(|it| disks::is_locked(&it.path));
+        let files = self.needed_files(file, trial);
+        trial.host = Some(Host {
+            listeners: listeners::open(file, settings, around, is_stopped, limits).await,
+            attempts: connections::try_all(plan, file, settings, around, limits).await,
+            unreadable: files.iter().filter_map(|path| user.as_ref()?.obstacle(path, READ)).collect(),
+            likely_user: if user.is_none() && is_stopped { likely_user(trial, around) } else { None },
+            user: user.as_ref().map(User::name),
+            former_directories: self.directories.clone(),
+            directories,
+        });
+    }
+
+    /// The file can only show that this is the host. `None` if nothing else shows where the node is.
+    async fn is_host(
+        &self,
+        directories: &[Directory],
+        settings: &Settings,
+        around: &Surroundings<'_>,
+        limits: Limits,
+    ) -> Option<bool> {
+        if directories.iter().chain(&self.directories).any(|it| is_own(it, around)) {
+            return Some(true);
+        }
+        // A container or a tunnel can share the address of the running node, but not its disks.
+        if !self.directories.is_empty() && self.directories.iter().all(|it| it.content == DirectoryContent::Missing) {
+            return Some(false);
+        }
+        let as_voter = connections::controllers(settings).into_iter().filter(|(id, _)| *id == Some(around.id));
+        // The other nodes will look for a new controller at its address among the voters.
+        let known: Vec<Endpoint> = around.addresses.iter().copied().cloned().chain(as_voter.map(|it| it.1)).collect();
+        let by_cluster = is_any_here(&known, limits).await;
+        let listeners = [settings.listeners(), settings.advertised_listeners()].concat();
+        let in_file: Vec<Endpoint> = listeners.iter().filter_map(Listener::endpoint).collect();
+        let has_id = directories.iter().filter_map(Directory::meta).any(|meta| meta.node_id == Some(around.id));
+        if has_id && by_cluster.is_none() || is_any_here(&in_file, limits).await == Some(true) {
+            Some(true)
+        } else {
+            by_cluster
+        }
+    }
+
+    fn needed_files(&self, file: &ServerProperties, trial: &Trial) -> BTreeSet<PathBuf> {
+        let (settings, mode) = (&trial.settings, trial.settings.mode());
+        let names = settings
+            .listeners()
+            .into_iter()
+            .map(|it| it.name)
+            .chain(settings.controller_listeners().into_iter().take(1));
+        let names = names.chain(mode.has_flag().then(|| settings.inter_broker_listener()));
+        let mut files: BTreeSet<PathBuf> = names.flat_map(|name| file.files_of_listener(settings, &name)).collect();
+        files.extend(file.referenced_files());
+        if mode.uses_zookeeper() && settings.is_true(ZOOKEEPER_TLS) {
+            files.extend(file.zookeeper_stores());
+        }
+        // For a running node, `KAFKA_OPTS` can name a copy of its file.
+        files.extend(
+            self.jaas_file()
+                .or_else(|| jaas_file_from_env().filter(|_| !trial.is_running && !trial.in_jaas_file.is_empty())),
+        );
+        files
+    }
+}
+
+async fn is_any_here(endpoints: &[Endpoint], limits: Limits) -> Option<bool> {
+    let mut is_known = !endpoints.is_empty();
+    for endpoint in endpoints {
+        match is_here(endpoint, limits).await {
+            Some(true) => return Some(true),
+            answer => is_known &= answer.is_some(),
+        }
+    }
+    is_known.then_some(false)
+}
+
+/// A broker on this host shows best which user runs Kafka.
+fn likely_user(trial: &Trial, around: &Surroundings<'_>) -> Option<String> {
+    let of_brokers = around.brokers.iter().filter_map(|(_, node)| node.configs.result.as_ref().ok()?.value(LOG_DIRS));
+    let of_broker =
+        of_brokers.flat_map(items).collect::<BTreeSet<_>>().into_iter().find_map(|it| Process::using(it)?.user());
+    let parents = trial.settings.directories().into_iter().filter_map(|it| Path::new(it).parent());
+    let owners = parents.chain([Path::new(&trial.path)]).filter_map(User::owning);
+    let user = of_broker.into_iter().chain(owners).find(|user| user.id != 0);
+    user.map(|user| user.name()).or_else(account_of_kafka)
+}

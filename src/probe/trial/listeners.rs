@@ -1,0 +1,67 @@
+//! Opens what each listener needs: its address, its port, its stores and its login.
+
+use std::io::ErrorKind;
+use std::net::{Ipv4Addr, SocketAddr};
+
+use tokio::net::TcpSocket;
+use tokio::time::timeout_at;
+
+use super::{Surroundings, is_here, require_static};
+use crate::kafka::connection::Limits;
+use crate::kafka::dns::resolve;
+use crate::kafka::server_properties::settings::{LISTENERS, Listener, Settings, items};
+use crate::kafka::server_properties::{Obstacle, ServerProperties};
+use crate::probe::snapshot::Endpoint;
+use crate::probe::snapshot::trial::OwnListener;
+
+/// `is_stopped` is false if a process of the node might hold its ports.
+pub(super) async fn open(
+    file: &ServerProperties,
+    settings: &Settings,
+    around: &Surroundings<'_>,
+    is_stopped: bool,
+    limits: Limits,
+) -> Vec<OwnListener> {
+    let running: Vec<Listener> =
+        items(around.value(LISTENERS).unwrap_or_default()).into_iter().filter_map(Listener::parse).collect();
+    let mut listeners = Vec::new();
+    for listener in settings.listeners() {
+        let needs_port = is_stopped || !running.is_empty() && running.iter().all(|it| it.port != listener.port);
+        let result = match listener.endpoint() {
+            Some(endpoint) if is_here(&endpoint, limits).await == Some(false) => {
+                Err(foreign_address(&endpoint, &running))
+            }
+            _ if needs_port && let Some(obstacle) = bind(&listener, limits).await => Err(obstacle),
+            _ => require_static(settings, &listener.name, around)
+                .and_then(|()| file.open_listener(settings, &listener.name)),
+        };
+        listeners.push(OwnListener {
+            name: listener.name,
+            expiry: result.clone().ok().flatten(),
+            obstacle: result.err(),
+        });
+    }
+    listeners
+}
+
+/// The node can have another network than kraft-check, which only shares its disks.
+fn foreign_address(endpoint: &Endpoint, running: &[Listener]) -> Obstacle {
+    let reason = format!("{} isn't an address of this host", endpoint.host);
+    let is_in_use = running.iter().any(|listener| listener.host == endpoint.host);
+    if is_in_use { Obstacle::NotTried(reason) } else { Obstacle::Fault(reason) }
+}
+
+/// The socket never listens. So it accepts no connection, and doesn't keep a node from starting at the same moment.
+async fn bind(listener: &Listener, limits: Limits) -> Option<Obstacle> {
+    let port = listener.port;
+    let address = match listener.endpoint() {
+        Some(own) => *timeout_at(limits.request_deadline(), resolve(&own.host, port)).await.ok()?.ok()?.first()?,
+        None => SocketAddr::from((Ipv4Addr::UNSPECIFIED, port)),
+    };
+    let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() };
+    let error = socket.and_then(|socket| socket.set_reuseaddr(true).and_then(|()| socket.bind(address))).err()?;
+    Some(match error.kind() {
+        ErrorKind::AddrInUse => Obstacle::Fault(format!("another process uses port {port}")),
+        _ => Obstacle::NotTried(format!("this user can't open port {port} ({error})")),
+    })
+}
