@@ -14,6 +14,7 @@ mod nagios;
 mod openssl_stores;
 mod prometheus;
 mod releases;
+mod server_files;
 mod shell;
 mod slices;
 mod stores;

@@ -5,6 +5,7 @@ pub mod apis;
 pub mod decoded;
 pub mod errors;
 pub mod fetches;
+pub mod mutations;
 pub mod ports;
 pub mod programs;
 pub mod random;
