@@ -180,7 +180,10 @@ fn full_disk_is_named_before_and_after_the_broker_exits() {
         mentions(&down["warnings"], "The disk of broker 2 is probably full");
         mentions(&down["next_actions"], "check whether its disk is full");
         lab.kill(2);
+        let gate = format!("gate restart 2 --server-properties {}", lab.file(2).display());
+        mentions(&lab.until(&gate, 2)["problems"], "whose disk is full");
         occupy(&disk, 0);
+        lab.until(&gate, 0);
         lab.start(2);
         assert!(!ids(&lab.until("health", 0)["warnings"]).contains(&"disk-almost-full"));
     });

@@ -1,8 +1,10 @@
 //! `--server-properties` closes the gate for every known mistake, and a real start judges the files that it lets pass.
 
 pub(crate) mod bench;
+mod hosts;
 mod logins;
 mod random;
+mod steps;
 
 use std::fs;
 use std::thread::sleep;

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::fs;
 use std::net::SocketAddr;
+use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::thread;
@@ -23,6 +24,8 @@ use crate::harness::properties::edited;
 use crate::harness::{ask, network, node, tools};
 
 const PATIENCE: Duration = Duration::from_mins(2);
+/// `nobody`, and the group with that id.
+pub(crate) const OTHER_USER: u32 = 65_534;
 pub(crate) const ZOOKEEPER_IDS: [i32; 3] = [101, 102, 103];
 
 /// Sessions are short, so that Kafka notices an outage soon, but survive a busy machine.
@@ -53,6 +56,10 @@ pub(crate) struct Lab {
     pub(crate) is_verbose: bool,
     /// For the nodes, and in `KAFKA_OPTS` for kraft-check.
     pub(crate) jvm_option: Option<String>,
+    /// The nodes that start as [`OTHER_USER`].
+    unprivileged: BTreeSet<i32>,
+    /// What follows the file in the next starts, such as `--override`.
+    pub(crate) start_arguments: Vec<String>,
     pub(crate) ports: Ports,
 }
 
@@ -65,6 +72,8 @@ impl Lab {
             unformatted: Vec::new(),
             is_verbose: false,
             jvm_option: None,
+            unprivileged: BTreeSet::new(),
+            start_arguments: Vec::new(),
             ports: Ports::claim(),
         }
     }
@@ -215,9 +224,29 @@ impl Lab {
         let (kafka, folder) = (self.software(id), self.folder.join(id.to_string()));
         let mut java: Command = kafka.java(256);
         java.args(self.is_verbose.then(|| node::configure_logging(kafka, &folder)));
-        java.args(&self.jvm_option).current_dir(folder).arg("-cp").arg(kafka.class_path()).args(words);
+        let mut jars = kafka.class_path();
+        if self.unprivileged.contains(&id) {
+            jars = folder.join("jars/*");
+            java.uid(OTHER_USER).gid(OTHER_USER);
+        }
+        let class_path = format!("{}:{}", jars.display(), self.folder.join("plug-ins").display());
+        java.args(&self.jvm_option).current_dir(folder).args(["-cp", &class_path]).args(words);
         network::run_on(id, &mut java);
         Jvm::start(java, &self.log(id))
+    }
+
+    /// Needs root, and takes effect at the next start. That user can't read the cache, so the node gets its own jars.
+    pub(crate) fn drop_privileges(&mut self, id: i32) {
+        let jars = self.software(id).class_path();
+        self.paste(
+            id,
+            &format!("cp -rL {} {id}/jars && chmod -R a+rX {id}/jars", jars.parent().expect("a folder").display()),
+        );
+        self.unprivileged.insert(id);
+    }
+
+    pub(crate) fn give_data(&self, id: i32) {
+        self.paste(id, &format!("chown -R {OTHER_USER}:{OTHER_USER} {id}/data"));
     }
 
     pub(crate) fn software(&self, id: i32) -> &Distribution {
@@ -260,7 +289,8 @@ impl Lab {
     pub(crate) fn start(&mut self, id: i32) {
         let is_zookeeper = ZOOKEEPER_IDS.contains(&id);
         let class = if is_zookeeper { "org.apache.zookeeper.server.quorum.QuorumPeerMain" } else { "kafka.Kafka" };
-        let jvm = self.java(id, &[class, "server.properties"]);
+        let words = [class, "server.properties"].into_iter().chain(self.start_arguments.iter().map(String::as_str));
+        let jvm = self.java(id, &Vec::from_iter(words));
         assert!(self.host(id).jvm.replace(jvm).is_none(), "node {id} was running");
     }
 

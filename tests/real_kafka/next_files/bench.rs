@@ -307,6 +307,25 @@ impl Bench {
         }
     }
 
+    /// The answer must have this exit code, and these words in its summary.
+    #[track_caller]
+    pub(crate) fn closed(&self, gate: &str, id: i32, text: &str, (code, words): (i32, &str)) -> Value {
+        let answer = self.ask_with(gate, id, text);
+        assert!(answer["exit_code"] == code && answer["summary"].to_string().contains(words), "{words}: {answer:#}");
+        answer
+    }
+
+    /// Real Kafka confirms that the gate was rightly closed. The node stays stopped.
+    #[track_caller]
+    pub(crate) fn exits_with(&mut self, id: i32, text: &str) {
+        let before = self.file(id);
+        self.lab.stop(&[id]);
+        fs::write(self.lab.file(id), text).expect("a file");
+        self.lab.start(id);
+        self.lab.await_exit(id);
+        fs::write(self.lab.file(id), before).expect("a file");
+    }
+
     pub(crate) fn restart_with(&mut self, id: i32, text: &str) {
         self.lab.stop(&[id]);
         fs::write(self.lab.file(id), text).expect("a file");

@@ -1,4 +1,4 @@
-//! Changes one line of a working file at random, and compares the answer of the gate with a real start.
+//! Changes one line of a working file or its host at random, and compares the answer of the gate with a real start.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -6,18 +6,18 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use fastrand::Rng;
-use serde_json::Value;
 
 use super::bench::{Bench, Login, TOPIC};
 use crate::KAFKA;
 use crate::everyday::ids;
 use crate::harness::ask;
+use crate::harness::polling::poll;
 use crate::harness::properties::edited;
+
+use support::mutations::{change, refusals};
 
 const KAFKA_4: &str = "4.4.0";
 const CHANGES: usize = 50;
-/// Of all changes, because most refused files don't work.
-const WRONGLY_REFUSED_MAX: usize = 1;
 const BROKER: i32 = 2;
 /// For a broker that neither exits nor joins.
 const PATIENCE: Duration = Duration::from_secs(30);
@@ -29,107 +29,126 @@ const SESSION: Duration = Duration::from_secs(11);
 fn plain_file_of_kafka_3() {
     let mut bench = Bench::on_zookeeper(Login::None);
     bench.migrate_metadata();
-    judge(bench);
+    judge(bench, KAFKA);
 }
 
 #[test]
 #[ignore = "starts a broker for most changes, so only the release tier runs it"]
 fn tls_file_of_kafka_3() {
-    judge(Bench::on_kraft(KAFKA, Login::Tls));
+    judge(Bench::on_kraft(KAFKA, Login::Tls), KAFKA);
 }
 
 #[test]
 #[ignore = "starts a broker for most changes, so only the release tier runs it"]
 fn kerberos_file_of_kafka_4() {
-    judge(Bench::on_kraft(KAFKA_4, Login::Kerberos));
+    judge(Bench::on_kraft(KAFKA_4, Login::Kerberos), KAFKA_4);
 }
 
 #[test]
 #[ignore = "starts a broker for most changes, so only the release tier runs it"]
 fn sasl_file_of_kafka_4() {
-    judge(Bench::on_kraft(KAFKA_4, Login::Plain));
+    judge(Bench::on_kraft(KAFKA_4, Login::Plain), KAFKA_4);
 }
+
+/// Commands in the folder of the broker, each with the command that undoes it.
+const HOST_CHANGES: [(&str, &str); 11] = [
+    ("chmod 555 data", "chmod 755 data"),
+    ("chmod 700 data", "chmod 755 data"),
+    ("chown root data", "chown --reference data/meta.properties data"),
+    ("chmod 000 data/meta.properties", "chmod 644 data/meta.properties"),
+    ("chmod 444 data/meta.properties", "chmod 644 data/meta.properties"),
+    ("chown -R root data/orders-0", "chown -R --reference data data/orders-0"),
+    ("mkdir data/backup", "rmdir data/backup"),
+    ("touch data/notes", "rm data/notes"),
+    ("chmod 600 ../*.pem", "chmod 644 ../*.pem"),
+    ("chgrp --reference data ../*.pem && chmod 640 ../*.pem", "chmod 644 ../*.pem"),
+    ("mv ../ca.pem ../ca.old", "mv ../ca.old ../ca.pem"),
+];
 
 struct Case {
     /// Without the value, which can be a secret.
     name: String,
     file: String,
-    is_open: bool,
-    /// Whether the answer names the change as not tried.
-    is_named: bool,
+    on_host: (&'static str, &'static str),
 }
 
-fn judge(mut bench: Bench) {
-    let seed = std::env::var("KRAFT_CHECK_TEST_SEED").map_or(1, |seed| seed.parse().expect("a number"));
-    let mut chance = Rng::with_seed(seed);
-    let good = edited(&bench.file(BROKER), &serde_json::json!({"set": {}, "rename": {}, "remove": []}));
-    let unchanged = bench.require_open("restart", BROKER, &good).expect("an open gate");
-    assert!(!ids(&unchanged["warnings"]).contains(&"file-differs"), "{unchanged:#}");
+impl Case {
+    fn random(good: &str, chance: &mut Rng) -> Self {
+        if chance.u8(..6) == 0 {
+            let on_host = HOST_CHANGES[chance.usize(..HOST_CHANGES.len())];
+            return Self { name: on_host.0.to_owned(), file: good.to_owned(), on_host };
+        }
+        let (name, file) = change(good, chance);
+        Self { name, file, on_host: ("true", "true") }
+    }
 
-    let (mut cases, mut files) = (Vec::new(), BTreeSet::from([good.clone()]));
+    fn on_changed_host<T>(&self, bench: &mut Bench, work: impl FnOnce(&mut Bench) -> T) -> T {
+        let run = |bench: &Bench, command| {
+            bench.lab.try_paste(BROKER, &format!("cd {BROKER} && {command}")).expect("a changed host")
+        };
+        run(bench, self.on_host.0);
+        let result = work(bench);
+        run(bench, self.on_host.1);
+        result
+    }
+}
+
+fn judge(mut bench: Bench, version: &str) {
+    let seed = std::env::var("KRAFT_CHECK_TEST_SEED").map_or(1, |seed| seed.parse().expect("a number"));
+    let good = edited(&bench.file(BROKER), &serde_json::json!({"set": {}, "rename": {}, "remove": []}));
+    // The tests share the seed, but must try other changes.
+    let mut chance = Rng::with_seed(seed + good.lines().count() as u64);
+    stop(&mut bench);
+    bench.lab.drop_privileges(BROKER);
+    bench.lab.give_data(BROKER);
+    bench.lab.paste(BROKER, "chmod -R a+rX .");
+    assert!(works(&mut bench, &good), "the referee can't say yes");
+    let unchanged = bench.lab.eventually(|| bench.require_open("restart", BROKER, &good));
+    assert!(!ids(&unchanged["warnings"]).contains(&"file-differs"), "{unchanged:#}");
+    let (mut cases, mut known) = (Vec::new(), BTreeSet::from([(good.clone(), "true")]));
     while cases.len() < CHANGES {
-        let (number, name, file) = change(&good, &mut chance);
-        if files.insert(file.clone()) {
-            let answer = bench.ask_with("restart", BROKER, &file);
-            let is_named = is_named(&answer, &unchanged, number);
-            cases.push(Case { name, file, is_open: answer["verdict"] == "open", is_named });
+        let case = Case::random(&good, &mut chance);
+        if known.insert((case.file.clone(), case.on_host.0)) {
+            let answer = case.on_changed_host(&mut bench, |bench| bench.ask_with("restart", BROKER, &case.file));
+            // The running broker exits if it has tried to write meanwhile.
+            let may_exit = answer["exit_code"] != 0 && case.on_host.0.ends_with(" data");
+            cases.push((case, answer["exit_code"] == 0));
+            if may_exit {
+                stop(&mut bench);
+                assert!(works(&mut bench, &good));
+                bench.lab.eventually(|| bench.require_open("restart", BROKER, &good));
+            }
         }
     }
-    let (mut false_opens, mut refused, mut started) = (Vec::new(), Vec::new(), 0);
-    // A ZooKeeper broker creates any other directory, and joins without its data.
-    let loses_data = |case: &Case| !case.is_open && case.name.starts_with("log.dirs");
-    for case in cases.iter().filter(|case| !(case.is_open && case.is_named || loses_data(case))) {
-        started += 1;
-        match (case.is_open, works(&mut bench, &case.file)) {
+    let by_parser = refusals(version, &bench.lab.folder().join("files"), cases.iter().map(|it| it.0.file.as_str()));
+    let (mut false_opens, mut refused, mut working) = (Vec::new(), Vec::new(), 0_usize);
+    for ((case, is_open), refusal) in cases.iter().zip(by_parser) {
+        // A ZooKeeper broker creates any other directory, and joins without its data.
+        let is_hopeless = refusal.is_some() || !is_open && case.name.starts_with("log.dirs");
+        let has_worked = !is_hopeless && {
+            stop(&mut bench);
+            case.on_changed_host(&mut bench, |bench| works(bench, &case.file))
+        };
+        println!("{}: open {is_open}, works {has_worked}", case.name);
+        working += usize::from(has_worked);
+        match (is_open, has_worked) {
             (true, false) => false_opens.push(&case.name),
             (false, true) => refused.push(&case.name),
             _ => {}
         }
     }
-    let open = cases.iter().filter(|case| case.is_open).count();
-    println!("seed {seed}: {CHANGES} changes, {open} open, {started} started, refused but working: {refused:?}");
-    assert!(false_opens.is_empty(), "open, but the broker doesn't join: {false_opens:?}");
-    assert!(refused.len() <= WRONGLY_REFUSED_MAX, "{refused:?}");
-    assert!(works(&mut bench, &good), "the referee can't say yes");
+    println!("seed {seed}: {CHANGES} changes, {working} work, refused but working: {refused:?}");
+    assert!(false_opens.is_empty(), "open, but the broker fails: {false_opens:?}");
+    assert!(refused.len() <= working.div_ceil(50), "{refused:?}");
+    stop(&mut bench);
+    assert!(works(&mut bench, &good), "the referee can't say yes any more");
 }
 
-/// Returns the number of the line, a description and the file.
-fn change(good: &str, chance: &mut Rng) -> (usize, String, String) {
-    let mut lines: Vec<String> = good.lines().map(ToOwned::to_owned).collect();
-    let index = chance.usize(..lines.len());
-    let (name, value) = lines[index].split_once('=').expect("a property");
-    let without = |text: &str, at: usize| [&text[..at], &text[at + 1..]].concat();
-    let at = chance.usize(..value.len());
-    let (kind, line) = match chance.u8(..8) {
-        0 => ("commented out", format!("#{name}={value}")),
-        1 => ("emptied", format!("{name}=")),
-        2 => ("misspelled", format!("{}={value}", without(name, chance.usize(..name.len())))),
-        3 => ("lost a character", format!("{name}={}", without(value, at))),
-        4 => ("got a digit", format!("{name}={}{}{}", &value[..at], chance.digit(10), &value[at..])),
-        5 => ("in lower case", format!("{name}={}", value.to_lowercase())),
-        6 => ("quoted", format!("{name}=\"{value}\"")),
-        _ => ("with blanks", format!("  {name} : {value} ")),
-    };
-    let description = format!("{name} {kind} at {at}");
-    lines[index] = line;
-    (index + 1, description, lines.join("\n"))
+fn is_in_sync(bench: &Bench) -> bool {
+    bench.lab.partitions(TOPIC).first().is_some_and(|partition| partition.isr_nodes.len() == 2)
 }
 
-fn is_named(answer: &Value, unchanged: &Value, number: usize) -> bool {
-    let mut parts = answer["not_tried"].as_array().expect("a list").iter().filter_map(Value::as_str);
-    let names_line = |part: &str| part.split([' ', ',']).any(|word| word == number.to_string());
-    let is_hidden = parts.any(|part| part.starts_with("changes in line") && names_line(part));
-    is_hidden || answer["not_tried"] != unchanged["not_tried"] || ids(&answer["warnings"]).contains(&"file-differs")
-}
-
-/// Whether the broker gets in sync with the other one.
-fn works(bench: &mut Bench, file: &str) -> bool {
-    let is_in_sync = |bench: &Bench| {
-        let metadata = ask::metadata(bench.lab.broker(1)).expect("metadata");
-        let mut topics =
-            metadata.topics.iter().filter(|topic| topic.name.as_ref().is_some_and(|it| it.as_str() == TOPIC));
-        topics.any(|topic| topic.partitions[0].isr_nodes.len() == 2)
-    };
+fn stop(bench: &mut Bench) {
     if is_in_sync(bench) {
         bench.lab.stop(&[BROKER]);
     }
@@ -138,6 +157,10 @@ fn works(bench: &mut Bench, file: &str) -> bool {
         sleep(SESSION);
     }
     bench.lab.await_isr(TOPIC, &[1]);
+}
+
+/// Whether the broker gets in sync, and then leads a new partition for a client and for the other broker.
+fn works(bench: &mut Bench, file: &str) -> bool {
     fs::write(bench.lab.file(BROKER), file).expect("a file");
     bench.lab.start(BROKER);
     let began = Instant::now();
@@ -145,5 +168,12 @@ fn works(bench: &mut Bench, file: &str) -> bool {
         sleep(Duration::from_millis(200));
         bench.lab.reap();
     }
-    is_in_sync(bench)
+    let topic = format!("led-{}", fastrand::u32(..));
+    let layout = [(topic.clone(), vec![vec![BROKER, 1]], None)];
+    if !is_in_sync(bench) || ask::create_placed_topics(bench.lab.broker(1), &layout).is_err() {
+        return false;
+    }
+    let is_replicated =
+        || bench.lab.write(&topic) && bench.lab.partitions(&topic).iter().all(|it| it.isr_nodes.len() == 2);
+    poll(SESSION, Duration::from_millis(100), || is_replicated().then_some(()).ok_or(())).is_ok()
 }
