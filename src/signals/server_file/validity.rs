@@ -2,8 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::values;
-use super::{ADDRESSES, DIRECTORIES, IDS, NAMES, QUORUM, Rule, SASL};
+use super::{ADDRESSES, DIRECTORIES, IDS, NAMES, QUORUM, Rule, SASL, values};
 use crate::kafka::NodeId;
 use crate::kafka::dynamic_settings::READ_WITH_BLANKS;
 use crate::kafka::model::controller;
@@ -12,9 +11,9 @@ use crate::kafka::server_properties::Obstacle;
 use crate::kafka::server_properties::settings::{
     ACL_AUTHORIZER, ADVERTISED_LISTENERS, AUTHORIZER, BOOTSTRAP_SERVERS, BROKER_ID, BROKER_MECHANISM,
     CONTROL_PLANE_LISTENER, CONTROLLER_LISTENERS, CONTROLLER_MECHANISM, EARLY_LISTENERS, ID_GENERATION,
-    INTER_BROKER_LISTENER, INTER_BROKER_SECURITY, LISTENERS, Line, Listener, MECHANISMS, MIGRATION_FLAG, Mode, NODE_ID,
-    PROTOCOL_MAP, PROTOCOL_VERSION, PROTOCOLS, RESERVED_ID_MAX, ROLES, STANDARD_AUTHORIZER, SUPER_USERS, VOTERS,
-    ZOOKEEPER, is_needed, of_listener,
+    INTER_BROKER_LISTENER, INTER_BROKER_SECURITY, LISTENERS, Line, Listener, MECHANISMS, METADATA_DIR, MIGRATION_FLAG,
+    Mode, NODE_ID, PROTOCOL_MAP, PROTOCOL_VERSION, PROTOCOLS, RESERVED_ID_MAX, ROLES, STANDARD_AUTHORIZER, SUPER_USERS,
+    VOTERS, ZOOKEEPER, is_needed, of_listener,
 };
 use crate::probe::ConnectString;
 use crate::probe::snapshot::trial::Trait;
@@ -70,10 +69,15 @@ fn references(file: NextFile<'_, '_>) -> Vec<Flaw> {
 }
 
 fn empty_values(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let names = [CONTROL_PLANE_LISTENER, INTER_BROKER_LISTENER, PROTOCOL_VERSION].into_iter();
+    let settings = file.settings;
+    let names = [CONTROL_PLANE_LISTENER, INTER_BROKER_LISTENER, PROTOCOL_VERSION]
+        .into_iter()
+        .chain(settings.mode().uses_quorum().then_some(METADATA_DIR))
+        .chain(settings.uses_sasl(&settings.inter_broker_listener()).then_some(BROKER_MECHANISM))
+        .chain(settings.controller_listeners().iter().any(|it| settings.uses_sasl(it)).then_some(CONTROLLER_MECHANISM));
     let is_empty = |name: &&str| file.settings.line(name).is_some_and(|line| line.value.as_deref() == Some(""));
     let refused = names.filter(is_empty).filter(|name| !is_removed(name, file.release()));
-    refused.map(|name| file.must_go(name, ", because Kafka refuses an empty value")).collect()
+    refused.map(|name| file.must_go(name, ", because an empty value isn't the default")).collect()
 }
 
 /// Kafka reads these lists more strictly than the others.

@@ -33,7 +33,7 @@ const OF_JAVA: [(&str, &[&str]); 9] = [
 /// Gets the name and the value.
 type JudgeValue = fn(NextFile<'_, '_>, &str, &str) -> Option<Flaw>;
 
-const RULES: [JudgeValue; 6] = [kind, range, class, version, minimum, of_java];
+const RULES: [JudgeValue; 7] = [kind, range, class, version, minimum, without_range, of_java];
 
 pub(super) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let lines = file
@@ -93,6 +93,16 @@ fn minimum(file: NextFile<'_, '_>, name: &str, value: &str) -> Option<Flaw> {
     let is_used = file.settings.mode().uses_zookeeper() || !name.starts_with("zookeeper.");
     let (_, minimum) = MINIMUMS.iter().find(|(known, _)| *known == name && is_used && file.is_new(name).may_be())?;
     (value.parse::<i64>().ok()? < *minimum).then(|| file.flaw(name, format!("must be at least {minimum}")))
+}
+
+/// Kafka passes such a number on unchecked. For example, a negative buffer size fails in every new connection.
+fn without_range(file: NextFile<'_, '_>, name: &str, value: &str) -> Option<Flaw> {
+    let (number, (_, refused)) = (value.parse::<i64>().ok()?, releases::limits(name, file.release())?);
+    // -1 usually means a default or no limit.
+    let is_unusual = number < -1 || number == 0 && matches!(name.rsplit('.').next(), Some("bytes" | "size"));
+    let is_unchecked = !refused.iter().any(|it| it.contains("-1000")) && !name.contains("retention");
+    let flaw = || file.flaw(name, format!("is {number}, which Kafka doesn't check before it uses the value")).doubt();
+    (is_unusual && is_unchecked && file.is_new(name).is_proven()).then(flaw)
 }
 
 fn of_java(file: NextFile<'_, '_>, name: &str, value: &str) -> Option<Flaw> {

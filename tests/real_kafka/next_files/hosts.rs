@@ -36,6 +36,7 @@ fn try_host(version: &str) {
     bench.restart_with(2, &good);
     bench.until("health", 0);
     references(&bench, &good);
+    bench.closed("restart", 2, &format!("{good}\nsocket.send.buffer.bytes=-102400"), (3, "Kafka doesn't check"));
 
     bench.lab.paste(2, "chmod 600 node1.pem");
     bench.closed("restart", 2, &good, (2, "can't read"));

@@ -39,7 +39,7 @@ fn written_files_log_in_over_tls() {
     let of_brokers = [1, 2].map(|id| script.take_step("brokers-in-migration", id));
     script.finish(&[1, 2]);
     clients.assert_kept(&bench.lab);
-    assert_eq!(of_controller, ["sasl.mechanism.inter.broker.protocol", AT_BROKERS]);
+    assert_eq!(of_controller, [AT_BROKERS], "the written file has the mechanism");
     assert_eq!(of_brokers, [[AT_CONTROLLERS]; 2]);
 }
 

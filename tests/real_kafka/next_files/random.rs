@@ -128,6 +128,7 @@ fn judge(mut bench: Bench, version: &str) {
         let has_worked = !is_hopeless && {
             stop(&mut bench);
             case.on_changed_host(&mut bench, |bench| works(bench, &case.file))
+                && (!case.name.contains("heartbeat") || stays_in_sync(&bench))
         };
         println!("{}: open {is_open}, works {has_worked}", case.name);
         working += usize::from(has_worked);
@@ -146,6 +147,11 @@ fn judge(mut bench: Bench, version: &str) {
 
 fn is_in_sync(bench: &Bench) -> bool {
     bench.lab.partitions(TOPIC).first().is_some_and(|partition| partition.isr_nodes.len() == 2)
+}
+
+/// A broker with late heartbeats joins, and is fenced again and again.
+fn stays_in_sync(bench: &Bench) -> bool {
+    poll(SESSION * 2, Duration::from_millis(100), || if is_in_sync(bench) { Err(()) } else { Ok(()) }).is_err()
 }
 
 fn stop(bench: &mut Bench) {

@@ -110,6 +110,14 @@ async fn broker_with_a_line_for_each_login_needs_one_for_the_controllers() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn empty_mechanism_isnt_the_default() {
+    let running = format!("broker.id=1\n{COMMON}");
+    let next = format!("{running}\nsasl.enabled.mechanisms=PLAIN,GSSAPI\nsasl.mechanism.inter.broker.protocol=");
+    let report = restart(&[Broker(1)], &with_file(&with_sasl("quorum-up").await, 1, Some(&running), &next));
+    assert!(report.summary.to_string().contains("an empty value"), "{}", report.summary);
+}
+
+#[tokio::test(start_paused = true)]
 async fn jaas_file_of_a_running_broker_only_proves_the_logins_that_it_uses() {
     let (snapshot, running) = (with_sasl("quorum-up").await, format!("broker.id=1\n{COMMON}"));
     for reported in [Some(running.as_str()), None] {
