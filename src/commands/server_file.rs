@@ -56,7 +56,9 @@ impl ServerFile {
         }
         let id = id.ok_or_else(|| Usage::misplaced("server-properties", "needs one node, such as gate restart 2"))?;
         let read = |path: &PathBuf| ServerProperties::read(path).map_err(|reason| unusable(path, &reason));
-        let content = path.as_ref().map(read).transpose()?.unwrap_or_default();
+        let is_of_container = next.as_ref().and_then(|it| it.extension()).is_some_and(|it| it == "env");
+        let empty = if is_of_container { ServerProperties::of_container } else { ServerProperties::default };
+        let content = path.as_ref().map(read).transpose()?.unwrap_or_else(empty);
         let overrides =
             (!step.overrides.is_empty()).then(|| step.overrides.iter().filter_map(|it| it.0.clone()).collect());
         Ok(Some(Self { id, path, content, next, overrides }))

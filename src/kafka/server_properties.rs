@@ -5,6 +5,7 @@ mod login_modules;
 pub mod logins;
 pub mod references;
 pub mod settings;
+mod variables;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -20,6 +21,7 @@ use crate::kafka::security::secret::{MASK, embeds_secret};
 use crate::kafka::server_properties::settings::{
     ALLOW_EVERYONE, Line, OVERRIDE, SUPER_USERS, Settings, is_needed, place,
 };
+use crate::kafka::server_properties::variables::Image;
 
 #[derive(Clone, Default)]
 pub struct ServerProperties {
@@ -28,6 +30,8 @@ pub struct ServerProperties {
     entries: Vec<Entry>,
     /// The environment of the running node.
     variables: BTreeMap<String, String>,
+    /// Set for a file of environment variables.
+    image: Option<Image>,
 }
 
 /// Why a part of a file doesn't work. The texts are clauses without secrets.
@@ -74,15 +78,12 @@ impl ServerProperties {
 
     /// Like Java, takes a byte order mark for a part of the first name.
     pub fn parse(bytes: Vec<u8>) -> Result<Self, String> {
-        let mut entries = Vec::new();
-        for (number, span) in logical_lines(&bytes) {
-            let text = latin1(bytes.get(span.clone()).unwrap_or_default());
-            for (name, raw) in parse(&text).map_err(|reason| format!("line {number}: {reason}"))? {
-                let value = raw.trim_matches(|c| c <= ' ').to_owned();
-                entries.push(Entry { name, is_padded: value != raw, value, number, span: span.clone() });
-            }
-        }
-        Ok(Self { bytes, entries, variables: BTreeMap::new() })
+        Self::parse_as(Image::of(&bytes), bytes)
+    }
+
+    fn parse_as(image: Option<Image>, bytes: Vec<u8>) -> Result<Self, String> {
+        let entries = image.map_or_else(|| entries(&bytes), |image| image.entries(&bytes))?;
+        Ok(Self { bytes, entries, variables: BTreeMap::new(), image })
     }
 
     pub fn bytes(&self) -> &[u8] {
@@ -101,13 +102,9 @@ impl ServerProperties {
     /// The whole configuration of a process. The bytes stay those of the file, so edit the file before.
     #[must_use]
     pub fn started_with(mut self, overrides: &[(String, String)], variables: BTreeMap<String, String>) -> Self {
-        self.entries.extend(overrides.iter().map(|(name, value)| Entry {
-            name: name.clone(),
-            value: value.trim().to_owned(),
-            is_padded: false,
-            number: OVERRIDE,
-            span: 0..0,
-        }));
+        self.entries.extend(self.defaults_of_image());
+        self.entries
+            .extend(overrides.iter().map(|(name, value)| Entry::new(name.clone(), value.trim(), OVERRIDE, 0..0)));
         Self { variables, ..self }
     }
 
@@ -167,7 +164,23 @@ fn is_known(name: &str) -> bool {
         || is_name(name) && has_classes(name)
 }
 
+fn entries(bytes: &[u8]) -> Result<Vec<Entry>, String> {
+    let mut entries = Vec::new();
+    for (number, span) in logical_lines(bytes) {
+        let text = latin1(bytes.get(span.clone()).unwrap_or_default());
+        for (name, raw) in parse(&text).map_err(|reason| format!("line {number}: {reason}"))? {
+            entries.push(Entry::new(name, &raw, number, span.clone()));
+        }
+    }
+    Ok(entries)
+}
+
 impl Entry {
+    fn new(name: String, raw: &str, number: usize, span: Range<usize>) -> Self {
+        let value = raw.trim_matches(|c| c <= ' ').to_owned();
+        Self { name, is_padded: value != raw, value, number, span }
+    }
+
     fn place(&self) -> String {
         format!("{}, {}", place(self.number), self.name)
     }

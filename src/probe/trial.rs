@@ -19,7 +19,7 @@ use crate::kafka::connection::Limits;
 use crate::kafka::model::{DYNAMIC_BROKER_CONFIG, DYNAMIC_DEFAULT_BROKER_CONFIG, ReportedSetting};
 use crate::kafka::server_properties::logins::is_in_jaas_file;
 use crate::kafka::server_properties::settings::{
-    LOG_DIR, LOG_DIRS, METADATA_DIR, PROTOCOL_VERSION, Settings, items, of_listener, without_listener,
+    FROM_IMAGE, LOG_DIR, LOG_DIRS, Line, METADATA_DIR, PROTOCOL_VERSION, Settings, items, of_listener, without_listener,
 };
 use crate::kafka::server_properties::{Obstacle, ServerProperties};
 use crate::kafka::tcp::is_own_host;
@@ -85,12 +85,13 @@ impl Present {
         let overrides = overrides.map(<[_]>::to_vec).or_else(|| process.map(Process::overrides));
         let variables = process.map(Process::variables).unwrap_or_default();
         let file = file.clone().started_with(overrides.as_deref().unwrap_or_default(), variables);
-        let (settings, is_running) = (file.settings(|name| self.is_public(name)), around.node.is_some());
+        let (mut settings, is_running) = (file.settings(|name| self.is_public(name)), around.node.is_some());
         let mut reported = self.reported.clone();
         if let Ok(reported) = &mut reported.result {
             // The default of the protocol version counts if the file has none.
             reported.retain(|it| settings.has(&it.name) || is_running && it.is_in_file || it.name == PROTOCOL_VERSION);
             reported.iter_mut().for_each(ReportedSetting::hide_secret);
+            settings.lines.extend(lines_of_image(&file, &settings, reported));
         }
         let listeners = settings.logins_without_line(settings.mode()).into_iter().map(|login| login.listener);
         let compare = |started: ServerProperties| SinceStart {
@@ -101,7 +102,8 @@ impl Present {
             file.has_user_without_type().then_some(Trait::SuperUserWithoutType),
             self.jaas_file().map(|_| Trait::JaasFileOfNode),
             has_zookeeper_section().then_some(Trait::ZookeeperLogin),
-            overrides.map(|_| Trait::OverridesKnown),
+            (overrides.is_some() || file.is_of_container()).then_some(Trait::OverridesKnown),
+            file.is_of_container().then_some(Trait::Container),
         ];
         let trial = Trial {
             id: around.id,
@@ -109,7 +111,7 @@ impl Present {
             settings,
             reported,
             is_running,
-            since_start: process.and_then(Process::started_file).map(compare),
+            since_start: process.filter(|_| !file.is_of_container()).and_then(Process::started_file).map(compare),
             unresolved: file.unresolved(),
             traits: traits.into_iter().flatten().collect(),
             ..Trial::default()
@@ -128,6 +130,15 @@ impl Present {
         let is_denied = |path| fs::File::open(path).is_err_and(|error| error.kind() == io::ErrorKind::PermissionDenied);
         jaas_file_from_env().filter(|path| is_of_node && path.is_absolute() && !is_denied(path.clone()))
     }
+}
+
+/// What the scripts of a container image have added for the running node, they will add again.
+fn lines_of_image(file: &ServerProperties, settings: &Settings, reported: &[ReportedSetting]) -> Vec<Line> {
+    let added =
+        reported.iter().filter(|it| it.is_in_file && !settings.has(&it.name) && file.may_come_from_image(&it.name));
+    added
+        .map(|it| Line { number: FROM_IMAGE, name: it.name.clone(), value: it.in_file.clone(), is_padded: false })
+        .collect()
 }
 
 fn former_directories<'a>(reported: &'a Response<Vec<ReportedSetting>>, around: &'a Surroundings<'_>) -> Vec<&'a str> {
@@ -159,6 +170,10 @@ async fn is_here(endpoint: &Endpoint, limits: Limits) -> Option<bool> {
 
 /// A ZooKeeper broker loads its dynamic settings before it opens a listener, and Kafka hides their passwords.
 fn require_static(settings: &Settings, listener: &str, around: &Surroundings<'_>) -> Result<(), Obstacle> {
+    let secret_of_image = settings.lines.iter().find(|line| line.number == FROM_IMAGE && line.value.is_none());
+    if let Some(line) = secret_of_image.filter(|_| settings.protocol(listener) != Some("PLAINTEXT")) {
+        return Err(Obstacle::NotTried(format!("only the image knows {}", line.name)));
+    }
     let Some(configs) = around.node.and_then(|node| node.configs.result.as_ref().ok()) else { return Ok(()) };
     let prefix = of_listener(listener, "");
     let is_about_login =

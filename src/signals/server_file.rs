@@ -27,7 +27,7 @@ use crate::kafka::server_properties::settings::{
     MECHANISMS, METADATA_DIR, MIGRATION_FLAG, Mode, NODE_ID, OVERRIDE, PROTOCOL_MAP, RESERVED_ID_MAX, ROLES, Settings,
     VOTERS, items, place, without_listener,
 };
-use crate::probe::snapshot::trial::Trial;
+use crate::probe::snapshot::trial::{Trait, Trial};
 use crate::probe::snapshot::{ErrorKind, NodeId};
 
 /// The file of one node, next to its cluster.
@@ -115,6 +115,10 @@ impl<'v, 'a> NextFile<'v, 'a> {
     /// Whether this host is known to be another one than that of the node.
     pub(crate) fn is_elsewhere(self) -> bool {
         self.trial.host.is_none() && !self.trial.is_host_unknown
+    }
+
+    pub(crate) fn is_of_container(self) -> bool {
+        self.trial.traits.contains(&Trait::Container)
     }
 
     pub(crate) fn is_new_controller(self) -> bool {

@@ -7,10 +7,11 @@ use crate::engine::check_result::{CheckResult, evaluate_subject};
 use crate::engine::gate::GateQuery;
 use crate::facts::view::ClusterView;
 use crate::kafka::server_properties::edit::Edit;
-use crate::kafka::server_properties::settings::{LISTENERS, Mode};
+use crate::kafka::server_properties::settings::{CLUSTER_ID, LISTENERS, Mode};
 use crate::probe::certificates::{address, inter_broker_listener};
 use crate::report::action::Action;
 use crate::report::{FindingStatus, Reach, TriedFile};
+use crate::signals::server_file::cluster::id_for_image;
 use crate::signals::server_file::differences::not_compared;
 use crate::signals::server_file::{NextFile, host, logins};
 
@@ -52,6 +53,9 @@ pub(crate) fn edits_of_file(query: &GateQuery<'_>) -> Vec<Edit> {
     let mut change = query.change_of(file.node);
     if file.settings.mode().is_kraft() && query.view().proposal.mode.is_none() {
         change.set.extend(add_lines(query.view(), file.node).set);
+    }
+    if let Some(id) = query.view().proposal.mode.and_then(|mode| id_for_image(file, mode)) {
+        change.set.insert(CLUSTER_ID, Some(id.to_owned()));
     }
     change.edits()
 }

@@ -61,15 +61,20 @@ impl ServerProperties {
     }
 
     fn apply(self, edit: &Edit) -> Result<Self, String> {
+        let image = self.image;
+        let line = |name: &str, value: &str| match image {
+            Some(image) => image.variable(name).map(|variable| line(&variable, value)),
+            None => Ok(line(name, value)),
+        };
         match edit {
             Edit::Remove(name) => self.replace(name, None),
             Edit::Set { name, value } if self.entry(name).is_some_and(|it| it.value == *value && !it.is_padded) => {
                 Ok(self)
             }
-            Edit::Set { name, value } if self.entry(name).is_some() => self.replace(name, Some(&line(name, value))),
-            Edit::Set { name, value } => self.append(&line(name, value)),
+            Edit::Set { name, value } if self.entry(name).is_some() => self.replace(name, Some(&line(name, value)?)),
+            Edit::Set { name, value } => self.append(&line(name, value)?),
             Edit::Rename { from, to } => match self.entry(from).map(|entry| entry.value.clone()) {
-                Some(value) => self.replace(to, None)?.replace(from, Some(&line(to, &value))),
+                Some(value) => self.replace(to, None)?.replace(from, Some(&line(to, &value)?)),
                 None => Ok(self),
             },
         }
@@ -84,7 +89,7 @@ impl ServerProperties {
                 None => _ = bytes.drain(span.clone()),
             }
         }
-        Self::parse(bytes)
+        Self::parse_as(self.image, bytes)
     }
 
     /// The span without its last line end.
@@ -102,7 +107,7 @@ impl ServerProperties {
         if without_end(&bytes).ends_with(b"\\") {
             bytes.extend_from_within(text_length..);
         }
-        Self::parse([&bytes, text.as_bytes(), end].concat())
+        Self::parse_as(self.image, [&bytes, text.as_bytes(), end].concat())
     }
 
     /// That of the first line.

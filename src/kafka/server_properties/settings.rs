@@ -40,7 +40,11 @@ pub const PROTOCOLS: [&str; 4] = ["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SS
 pub const DEFAULT_LISTENERS: &str = "PLAINTEXT://:9092";
 pub const DEFAULT_MECHANISM: &str = "GSSAPI";
 
-const NEEDED: [&str; 26] = [
+/// No setting of Kafka. It stands for the variable with which a container image formats its disk.
+pub const CLUSTER_ID: &str = "cluster.id";
+
+const NEEDED: [&str; 27] = [
+    CLUSTER_ID,
     EARLY_LISTENERS,
     ROLES,
     NODE_ID,
@@ -105,12 +109,19 @@ pub struct Line {
 /// The line number of a value from `--override`.
 pub const OVERRIDE: usize = 0;
 
+/// The line number of a value that a container image adds.
+pub const FROM_IMAGE: usize = u32::MAX as usize;
+
 pub(crate) fn place(number: usize) -> String {
-    if number == OVERRIDE { "--override".to_owned() } else { format!("line {number}") }
+    match number {
+        OVERRIDE => "--override".to_owned(),
+        FROM_IMAGE => "the image".to_owned(),
+        _ => format!("line {number}"),
+    }
 }
 
 /// How a node starts.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::Display)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, strum::Display)]
 pub enum Mode {
     #[strum(to_string = "a ZooKeeper broker")]
     Zookeeper,

@@ -53,6 +53,8 @@ pub enum Trait {
     ZookeeperLogin,
     /// The overrides are known, from `--override` or from the running process.
     OverridesKnown,
+    /// The file has the environment variables of a container.
+    Container,
 }
 
 /// A comparison of two files, which includes the values that Kafka hides.

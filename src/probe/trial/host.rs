@@ -19,7 +19,11 @@ impl Present {
     pub async fn try_host(&self, plan: &Plan, file: &ServerProperties, trial: &mut Trial, around: &Surroundings<'_>) {
         let (settings, limits) = (&trial.settings, limits(plan));
         let mut directories = disks::identify(&settings.directories());
-        let is_host = self.is_host(&directories, settings, around, limits).await;
+        let is_outside = file.is_of_container()
+            && directories.iter().chain(&self.directories).all(|it| it.content == DirectoryContent::Missing);
+        // A container has the address of its host, but other paths.
+        let is_host =
+            self.is_host(&directories, settings, around, limits).await.filter(|is_host| !(*is_host && is_outside));
         trial.is_host_unknown = is_host.is_none();
         if is_host != Some(true) {
             return;

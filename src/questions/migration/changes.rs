@@ -14,10 +14,10 @@ use crate::kafka::endpoint::is_local;
 use crate::kafka::releases::changed_settings;
 use crate::kafka::server_properties::settings::{
     ACL_AUTHORIZER, ADVERTISED_LISTENERS, AUTHORIZER, BOOTSTRAP_SERVERS, BROKER_ID, CONTROLLER_LISTENERS,
-    CONTROLLER_MECHANISM, INTER_BROKER_SECURITY, LOG_DIRS, MECHANISMS, MIGRATION_FLAG, NODE_ID, PROTOCOL_MAP,
-    STANDARD_AUTHORIZER, SUPER_USERS, ZOOKEEPER, of_listener, without_listener,
+    CONTROLLER_MECHANISM, FROM_IMAGE, INTER_BROKER_LISTENER, INTER_BROKER_SECURITY, LISTENERS, LOG_DIRS, MECHANISMS,
+    MIGRATION_FLAG, NODE_ID, PROTOCOL_MAP, ROLES, STANDARD_AUTHORIZER, SUPER_USERS, ZOOKEEPER, of_listener,
+    without_listener,
 };
-use crate::kafka::server_properties::settings::{INTER_BROKER_LISTENER, LISTENERS, ROLES};
 use crate::probe::certificates::inter_broker_listener;
 use crate::probe::snapshot::{Endpoint, NodeId, NodeKind};
 use crate::signals::configuration::broker_configs;
@@ -129,13 +129,15 @@ pub(crate) fn complete_controller(file: NextFile<'_, '_>, controllers: &[(NodeId
     let own = controllers.iter().copied().find(|(other, _)| *other == id);
     let mut whole = new_controller(file.view, own, controllers).set;
     whole.insert(NODE_ID, Some(id.to_string()));
-    whole.insert(LOG_DIRS, Some(format!("/var/lib/kafka/controller-{id}")));
+    // Apache's image has no such default, so the file names it.
+    let of_image = settings.line(LOG_DIRS).filter(|line| line.number == FROM_IMAGE).and_then(|line| line.value.clone());
+    whole.insert(LOG_DIRS, Some(of_image.clone().unwrap_or_else(|| format!("/var/lib/kafka/controller-{id}"))));
     let is_sample = settings.id().is_some_and(|other| other != id);
     let is_due = |name: &str| match name {
         ROLES | NODE_ID | MIGRATION_FLAG => true,
         VOTERS | LISTENERS | CONTROLLER_LISTENERS if is_sample => true,
         VOTERS => !settings.has(settings.quorum_name()),
-        LOG_DIRS => !settings.has(settings.directories_name()),
+        LOG_DIRS => of_image.is_some() || !settings.has(settings.directories_name()),
         INTER_BROKER_LISTENER if settings.has(INTER_BROKER_SECURITY) => false,
         // A file that names its listener has also chosen the login for it.
         _ if name.starts_with("listener.name.") && name.contains("controller.") || name == CONTROLLER_MECHANISM => {

@@ -71,8 +71,11 @@ pub(crate) fn provision(view: &ClusterView<'_>) -> Vec<Action> {
         configured.filter_map(|node| Some((node.configured_id?, &node.endpoint))).collect();
     controllers.sort_by(Ord::cmp);
     if let Some(file) = NextFile::of_question(view) {
-        let remedy =
-            if file.trial.host.is_some() && !awaits_format(file) { &START_CONTROLLER } else { &FORMAT_AND_START };
+        let remedy = if file.is_of_container() || file.trial.host.is_some() && !awaits_format(file) {
+            &START_CONTROLLER
+        } else {
+            &FORMAT_AND_START
+        };
         let action = Action::new(remedy, &[file.node], view).with_cautions(move_alerts());
         return vec![Action { config: Some(complete_controller(file, &controllers)), ..action }];
     }

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use super::listener_names;
-use super::{NAMES, QUORUM, Rule, SASL};
+use super::{NAMES, QUORUM, Rule, SASL, listener_names};
+use crate::facts::cluster::cluster_ids;
 use crate::facts::control::all_running_without_flag;
 use crate::facts::mode::running_mode;
 use crate::facts::releases::{has_confluent_level, metadata_version};
@@ -12,8 +12,8 @@ use crate::kafka::NodeId;
 use crate::kafka::model::{DEFAULT_CONFIG, controller};
 use crate::kafka::releases::metadata_version::{level, name};
 use crate::kafka::server_properties::settings::{
-    AUTHORIZER, CONTROLLER_MECHANISM, INTER_BROKER_LISTENER, LISTENERS, Mode, NODE_ID, PROTOCOL_MAP, PROTOCOL_VERSION,
-    STANDARD_AUTHORIZER, VOTERS, ZOOKEEPER, without_listener,
+    AUTHORIZER, CLUSTER_ID, CONTROLLER_MECHANISM, INTER_BROKER_LISTENER, LISTENERS, Mode, NODE_ID, PROTOCOL_MAP,
+    PROTOCOL_VERSION, STANDARD_AUTHORIZER, VOTERS, ZOOKEEPER, without_listener,
 };
 use crate::probe::ConnectString;
 use crate::probe::certificates::{address, entry, inter_broker_listener};
@@ -25,6 +25,7 @@ use crate::signals::server_file::{Flaw, NextFile};
 
 const RULES: &[Rule] = &[
     (free_id, &[]),
+    (id_of_cluster, &[]),
     (voters, &[QUORUM]),
     (own_port, &[]),
     (zookeeper_path, &[]),
@@ -63,6 +64,21 @@ pub(super) fn protocol_elsewhere(file: NextFile<'_, '_>, listener: &str) -> Opti
     let mut all = configurations(file, NodeKind::Controller).chain(configurations(file, NodeKind::Broker));
     let owner = all.find(|configs| entry(configs, LISTENERS, "://", listener).is_some())?;
     Some(entry(owner, PROTOCOL_MAP, ":", listener).unwrap_or("PLAINTEXT").to_ascii_uppercase())
+}
+
+/// The id with which the image of a KRaft node must format an empty disk. `None` for any other file.
+pub(crate) fn id_for_image<'a>(file: NextFile<'_, 'a>, mode: Mode) -> Option<&'a str> {
+    cluster_ids(file.view).keys().next().copied().filter(|_| file.is_of_container() && mode.is_kraft())
+}
+
+/// Without the variable, an image exits or invents an id. A node that already runs KRaft needs no proof.
+fn id_of_cluster(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let own = file.settings.value(CLUSTER_ID);
+    let needs_proof = own.is_some() || !running_mode(file.view, file.node).is_some_and(Mode::is_kraft);
+    let needed = id_for_image(file, file.settings.mode()).filter(|id| needs_proof && own != Some(id));
+    Vec::from_iter(
+        needed.map(|id| Flaw::new(format!("CLUSTER_ID, or KAFKA_KRAFT_CLUSTER_ID for Bitnami, must be {id}"))),
+    )
 }
 
 fn free_id(file: NextFile<'_, '_>) -> Vec<Flaw> {

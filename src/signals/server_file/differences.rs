@@ -4,7 +4,9 @@ use crate::facts::mode::running_mode;
 use crate::facts::subject::join_first;
 use crate::facts::truth::Truth;
 use crate::kafka::model::ReportedSetting;
-use crate::kafka::server_properties::settings::{BROKER_ID, Line, Mode, NODE_ID, items, of_listener, place};
+use crate::kafka::server_properties::settings::{
+    BROKER_ID, CLUSTER_ID, FROM_IMAGE, Line, Mode, NODE_ID, items, of_listener, place,
+};
 use crate::probe::snapshot::trial::Trait;
 use crate::signals::server_file::NextFile;
 use crate::signals::server_file::access::other_values;
@@ -54,6 +56,7 @@ fn is_of_step(file: NextFile<'_, '_>, name: &str) -> bool {
     let is_to_controllers = |listener: &String| name.starts_with(&of_listener(listener, ""));
     let joins_quorum = running_mode(file.view, file.node) == Some(Mode::Zookeeper);
     SYNONYMS.contains(&name)
+        || name == CLUSTER_ID
         || file.view.proposal.edits.iter().any(|edit| edit.touches(name))
         || file.trial.changes.iter().flatten().any(|change| change.name == name)
         || joins_quorum && file.settings.controller_listeners().iter().any(is_to_controllers)
@@ -66,7 +69,9 @@ pub(crate) fn not_compared(file: NextFile<'_, '_>) -> Option<String> {
     if running.is_empty() {
         return Some("a comparison with the former file, because the node doesn't report that file".to_owned());
     }
-    let is_hidden = |line: &&Line| file.trial.changes.is_none() && file.is_new(&line.name) == Truth::Unknown;
+    let is_hidden = |line: &&Line| {
+        file.trial.changes.is_none() && line.number != FROM_IMAGE && file.is_new(&line.name) == Truth::Unknown
+    };
     let numbers: Vec<String> =
         file.settings.lines.iter().filter(is_hidden).map(|line| line.number.to_string()).collect();
     let lines = if numbers.len() == 1 { "line" } else { "lines" };

@@ -46,11 +46,11 @@ fn is_empty(directory: &Directory) -> bool {
     matches!(directory.content, DirectoryContent::Missing | DirectoryContent::WithoutMeta)
 }
 
-/// The format command needs the written file, so it belongs to the step.
+/// The format command needs the written file, so it belongs to the step. A container image runs it by itself.
 pub(crate) fn awaits_format(file: NextFile<'_, '_>) -> bool {
     file.is_new_controller()
         && file.is_provisioning()
-        && file.trial.changes.as_ref().is_some_and(|it| !it.is_empty())
+        && (file.is_of_container() || file.trial.changes.as_ref().is_some_and(|it| !it.is_empty()))
         && directories(file).all(is_empty)
 }
 
