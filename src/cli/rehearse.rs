@@ -3,11 +3,12 @@
 use std::error::Error;
 use std::ffi::OsString;
 use std::fmt::Write as _;
+use std::path::PathBuf;
 use std::str::FromStr;
 
 use clap::Args;
 
-use crate::cli::values::{InvalidValue, did_you_mean, node_id};
+use crate::cli::values::{InvalidValue, Selector, did_you_mean, node, node_id};
 use crate::simulator::{Fault, FaultTarget, NodeFault, Version, node_ids, phases};
 
 /// Value of `--hold` for the first phase.
@@ -38,6 +39,18 @@ pub struct RehearseArgs {
     /// Port of the first node. The others get the next ones. Default: free ports from 10000 on
     #[arg(long, value_name = "PORT", value_parser = clap::value_parser!(u16).range(1..))]
     pub first_port: Option<u16>,
+    /// With --hold, write the server.properties of each node to this new directory, as ID.properties
+    #[arg(long, value_name = "DIRECTORY", requires = "hold", hide_short_help = true)]
+    pub files: Option<PathBuf>,
+
+    /// Restart this node of the cluster that is held in this directory, such as 2 or broker/2
+    #[arg(long, value_name = "NODE", conflicts_with_all = ["hold", "command"], value_parser = node)]
+    pub restart: Option<Selector>,
+
+    /// The file with which that node starts. Without it, the node keeps its mode
+    #[arg(long, value_name = "FILE", requires = "restart", hide_short_help = true)]
+    pub server_properties: Option<PathBuf>,
+
     /// Command to run on the cluster that --hold starts, such as status. The cluster ends with it
     #[arg(value_name = "COMMAND", trailing_var_arg = true, allow_hyphen_values = true)]
     pub command: Vec<OsString>,

@@ -1,5 +1,7 @@
 //! Runs `rehearse`: a simulated migration that is probed over TCP like a real cluster.
 
+mod restarts;
+
 use std::ffi::OsString;
 use std::fmt::Write as _;
 use std::net::SocketAddr;
@@ -19,6 +21,7 @@ use crate::cli::streams::{self, TemporaryFile};
 use crate::cli::usage::Usage;
 use crate::cli::values::did_you_mean;
 use crate::commands::observe::take_snapshot;
+use crate::commands::rehearse::restarts::Restarts;
 use crate::commands::runtime::block_on;
 use crate::commands::{RunResult, internal};
 use crate::probe::Plan;
@@ -42,6 +45,9 @@ const SESSION_MS: u64 = 5_000;
 const HEADING: &str = "# Written by kraft-check rehearse";
 
 pub(crate) fn run(args: &RehearseArgs) -> RunResult {
+    if let Some(node) = &args.restart {
+        return restarts::request(node, args.server_properties.as_deref()).map(|()| Answered(&exit::COMPLETE).into());
+    }
     let (brokers, controllers) = node_ids(args.brokers, args.controllers);
     for fault in &args.faults {
         refuse_misplaced(*fault, &brokers, &controllers)?;
@@ -117,9 +123,11 @@ async fn walk(args: &RehearseArgs, phases: &[Phase], hold_from: Option<usize>) -
     let (plan, expected, timeout) = plan(&settings)?;
     let write_error = |error: std::io::Error| CliError::new(&exit::OUTPUT, format!("{error}. Try another directory"));
     let mut hold = match hold_from {
-        Some(_) if args.command.is_empty() => {
-            Some((TemporaryFile::claim(Path::new(CONFIG_FILE), HEADING).map_err(write_error)?, lines()))
-        }
+        Some(_) if args.command.is_empty() => Some((
+            TemporaryFile::claim(Path::new(CONFIG_FILE), HEADING).map_err(write_error)?,
+            lines(),
+            Restarts::open().ok(),
+        )),
         _ => None,
     };
     let what = format!("Kafka {}, {} brokers, {} controllers, simulated", args.kafka, args.brokers, args.controllers);
@@ -138,6 +146,9 @@ async fn walk(args: &RehearseArgs, phases: &[Phase], hold_from: Option<usize>) -
                 cluster.advance(SESSION_MS);
             };
             rehearsal.act(stop).await.map_err(port_error)?;
+            if let Some(folder) = &args.files {
+                rehearsal.with(|cluster| restarts::write_files(folder, cluster)).map_err(write_error)?;
+            }
             if !args.command.is_empty() {
                 return ask(&args.command, &settings).await;
             }
@@ -145,19 +156,29 @@ async fn walk(args: &RehearseArgs, phases: &[Phase], hold_from: Option<usize>) -
         let snapshot = take_snapshot(&network, &plan, expected.clone(), Instant::now() + timeout, false).await;
         let (id, title, stages) = (phase.id.clone(), phase.title.clone(), evaluate_stages(&snapshot));
         reports.push(PhaseReport { id, title, stages });
-        if let Some((file, input_lines)) = &mut hold {
-            file.write(&config_file(&settings, &what)).map_err(write_error)?;
+        if let Some((file, input_lines, restarts)) = &mut hold {
+            let socket = restarts.as_ref().map(Restarts::config_line).unwrap_or_default();
+            file.write(&(config_file(&settings, &what) + &socket)).map_err(write_error)?;
             streams::write_stderr(&format!(
                 "holding {}: run kraft-check in this directory. Press Enter for the next phase\n",
                 phase.id
             ));
-            if input_lines.recv().await.is_none() {
-                // Standard input is closed, so the phase is held until a signal arrives.
-                std::future::pending::<()>().await;
-            }
+            hold_phase(&mut rehearsal, input_lines, restarts.as_ref()).await;
         }
     }
     Ok(RehearsalReport { what, phases: reports }.into())
+}
+
+/// If standard input is closed, the phase is held until a signal arrives. Restarts need a temporary directory.
+async fn hold_phase(rehearsal: &mut Rehearsal, input_lines: &mut UnboundedReceiver<()>, restarts: Option<&Restarts>) {
+    loop {
+        tokio::select! {
+            Some(()) = input_lines.recv() => return,
+            // A client that has gone needs no response.
+            Some(stream) = async { restarts?.accept().await.ok() } => drop(restarts::serve(stream, rehearsal).await),
+            else => std::future::pending().await,
+        }
+    }
 }
 
 /// Runs kraft-check with the settings of the simulated cluster, and without those of this host.

@@ -9,7 +9,10 @@ pub(crate) const PAUSES: [&str; 2] = ["soak", "observed"];
 pub(crate) const NODE_IDS: [&str; 2] = ["expect-brokers", "expect-controllers"];
 
 /// Only the command line sets these flags, because a leftover value would silently change later runs.
-pub(crate) const FOR_ONE_RUN: [&str; 19] = [
+pub(crate) const FOR_ONE_RUN: [&str; 22] = [
+    "restart",
+    "skip",
+    "leaders-back",
     "override",
     "server-properties",
     "accept",
@@ -34,7 +37,7 @@ pub(crate) const FOR_ONE_RUN: [&str; 19] = [
 /// If several clusters are selected, only these top-level keys apply to their combined report.
 pub(crate) const FOR_REPORTS: [&str; 2] = [OUTPUT, "findings"];
 
-pub(crate) const FOR_REHEARSE: [&str; 6] = ["hold", "kafka", "brokers", "controllers", "fault", "first-port"];
+pub(crate) const FOR_REHEARSE: [&str; 7] = ["files", "hold", "kafka", "brokers", "controllers", "fault", "first-port"];
 
 /// Returns false for flags that the config file can't set.
 pub(crate) fn is_key(flag: &str) -> bool {

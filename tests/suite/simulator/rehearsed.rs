@@ -34,6 +34,7 @@ impl HeldRehearsal {
         let mut process = Command::new("sh")
             .current_dir(host.path("work"))
             .env_clear()
+            .env("TMPDIR", host.path("home"))
             .args(["-c", "umask 002 && exec \"$0\" \"$@\"", env!("CARGO_BIN_EXE_kraft-check")])
             .args(["rehearse", "--hold", phase])
             .args(flags.split_whitespace())
