@@ -6,6 +6,7 @@ pub mod clients;
 pub mod gates;
 pub mod notices;
 pub mod old_clients;
+pub(crate) mod patch;
 pub mod signals;
 pub mod to_kafka_3_9;
 pub mod to_kafka_4;

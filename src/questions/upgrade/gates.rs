@@ -9,6 +9,7 @@ use crate::engine::gate::{Gate, GateQuery, Parameter, Steps};
 use crate::kafka::releases::changed_settings::defect;
 use crate::probe::snapshot::Depth;
 use crate::questions::upgrade::old_clients::old_clients;
+use crate::questions::upgrade::patch::unread_patch;
 use crate::questions::upgrade::to_kafka_3_9::UPGRADE_TO_3_9;
 use crate::questions::upgrade::to_kafka_4::{RAISE_FEATURES, UPGRADE_TO_4};
 use crate::report::action::Action;
@@ -16,7 +17,7 @@ use crate::report::action::Action;
 pub static UPGRADE: Gate = Gate {
     parameter: Parameter::Release,
     depth: Depth::Upgrade,
-    addendum: old_clients,
+    addendum: |query, verdict| old_clients(query, verdict).and(unread_patch(query, verdict)),
     documentation: documentation::UPGRADE,
     ..Gate::new(
         "gate:upgrade",
