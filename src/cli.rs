@@ -43,6 +43,7 @@ use crate::report::settings::Origin;
 /// Default `--timeout` of `wait`, as text and as a value.
 pub(crate) const WAIT_TIMEOUT: (&str, Duration) = ("15m", Duration::from_mins(15));
 
+pub(crate) const NEEDS_RESTARTS: &str = "next needs a gate that restarts nodes, such as gate brokers-migrated";
 pub(crate) const NEEDS_FILE: &str = "properties needs a gate with --server-properties";
 
 /// May I take the next step on this Kafka cluster?
@@ -151,7 +152,10 @@ impl Command {
     fn idle_flags(&self) -> BTreeSet<String> {
         match self {
             Self::Stage(_) => flags_of_wait(),
-            Self::Gate(_) | Self::Health(_) => flags_of_wait().into_iter().chain(["health".to_owned()]).collect(),
+            Self::Health(_) => flags_of_wait().into_iter().chain(["health".to_owned()]).collect(),
+            Self::Gate(_) => {
+                flags_of_wait().into_iter().filter(|it| it != "restarted-since").chain(["health".to_owned()]).collect()
+            }
             _ => BTreeSet::new(),
         }
     }
@@ -208,12 +212,16 @@ pub fn parse(
     remove_idle_flags(&mut flags, &cli.command).map_err(|usage| EarlyExit::Error(usage.into()))?;
     cli.output.output = output_flag::output_args(&args, snapshot.as_deref())
         .map_err(|message| EarlyExit::Error(error_at(errors::origin(elsewhere, "output"), message)))?;
-    pass_on_next_file(&mut cli, snapshot.as_deref()).map_err(|usage| EarlyExit::Error(usage.into()))?;
+    pass_on_outputs(&mut cli, snapshot.as_deref()).map_err(|usage| EarlyExit::Error(usage.into()))?;
     Ok((cli, flags))
 }
 
 /// Also makes sure that no output replaces the file in `--server-properties`.
-fn pass_on_next_file(cli: &mut Cli, snapshot: Option<&Path>) -> Result<(), Usage> {
+fn pass_on_outputs(cli: &mut Cli, snapshot: Option<&Path>) -> Result<(), Usage> {
+    if matches!(&cli.command, Command::Rehearse(args) if !args.command.is_empty()) {
+        // The command on the simulated cluster writes these itself.
+        cli.output.output.retain(|output| !matches!(output.format, Format::Next | Format::Properties));
+    }
     let outputs = &cli.output.output;
     let next = outputs.iter().find(|output| output.format == Format::Properties);
     let step = match &mut cli.command {
@@ -221,6 +229,10 @@ fn pass_on_next_file(cli: &mut Cli, snapshot: Option<&Path>) -> Result<(), Usage
         Command::Wait(args) => Some(&mut args.step),
         _ => None,
     };
+    let needs_next = outputs.iter().any(|output| output.format == Format::Next);
+    if needs_next && step.is_none() {
+        return Err(Usage::invalid("output", NEEDS_RESTARTS));
+    }
     let Some(step) = step else { return next.map_or(Ok(()), |_| Err(Usage::invalid("output", NEEDS_FILE))) };
     let mut files = outputs.iter().filter_map(|output| output.file.as_deref()).chain(snapshot);
     if step.server_properties.as_ref().is_some_and(|original| files.any(|file| streams::is_same_file(file, original))) {
@@ -230,6 +242,7 @@ fn pass_on_next_file(cli: &mut Cli, snapshot: Option<&Path>) -> Result<(), Usage
         ));
     }
     let needs_file = || Usage::invalid("output", "properties can contain secrets, so name a file: -o properties=NEW");
+    step.needs_next = needs_next;
     step.next_file = next.map(|output| output.file.clone().ok_or_else(needs_file)).transpose()?;
     Ok(())
 }

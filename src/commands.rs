@@ -57,7 +57,8 @@ pub fn run(command: &Command, settings: Settings, listener: &mut dyn Listener) -
             run_evaluation(&goal.named(&settings), &args.probe, false, &settings, listener)
         }
         Command::Gate(args) => {
-            let goal = Goal::gate(&args.gate, &args.step, &args.probe, &settings)?;
+            let goal =
+                Goal::gate(&args.gate, &args.step, &args.probe, args.flags.restarted_since.as_deref(), &settings)?;
             run_evaluation(&goal.named(&settings), &args.probe, false, &settings, listener)
         }
         Command::Health(args) => {

@@ -6,6 +6,7 @@ pub mod membership;
 pub mod migration;
 pub mod restart;
 pub mod rollback;
+pub mod rolling_restart;
 
 pub mod second_probe;
 pub mod since;
@@ -19,7 +20,7 @@ use crate::checks::guards::GUARDS;
 use crate::checks::health::health_checks;
 use crate::checks::notice::{self, Notice};
 use crate::checks::shared::notices::NOTICES;
-use crate::checks::step::{Stage, Step};
+use crate::checks::step::{STEP_RESTARTS, Stage, Step};
 use crate::checks::stop::{INTERRUPTIONS_CHECKED, NO_TOPIC_INTERRUPTED, STOP_NOTICES};
 use crate::checks::{Check, server_file, unique};
 use crate::engine::addendum::Addendum;
@@ -35,6 +36,7 @@ use crate::questions::migration::position::stage_status;
 use crate::questions::migration::stages::STAGES;
 use crate::questions::migration::status_checks::STATUS_CHECKS;
 use crate::questions::since::RECORDED_TOPICS_KEPT;
+use crate::questions::upgrade::patch::PATCH_KNOWN;
 use crate::report::Report;
 
 /// In the order of the help.
@@ -77,7 +79,7 @@ pub fn every_check() -> Vec<&'static Check> {
     let of_stages = STAGES.iter().flat_map(|stage| stage.checks).chain(health_checks()).chain(QUORUM_DYNAMIC.checks);
     let of_steps = every_step()
         .flat_map(|step| step.done.iter().chain(step.checks).chain(step.turn.iter().flat_map(|turn| turn.next)));
-    let others = [&RECORDED_TOPICS_KEPT, &NO_TOPIC_INTERRUPTED, &INTERRUPTIONS_CHECKED];
+    let others = [&RECORDED_TOPICS_KEPT, &NO_TOPIC_INTERRUPTED, &INTERRUPTIONS_CHECKED, &STEP_RESTARTS, &PATCH_KNOWN];
     let others = others.into_iter().chain([&KNOWS_OTHER_CONTROLLER, &KNOWS_RUNNING_CONTROLLER]);
     let others = others.chain(server_file::GROUPS.into_iter().flatten());
     let all = of_stages.chain(NODE_CHECKS).chain(RESTARTED_CHECKS).chain(of_steps).chain(others).chain(STATUS_CHECKS);
@@ -93,5 +95,5 @@ pub fn every_notice() -> Vec<&'static Notice> {
 }
 
 fn every_step() -> impl Iterator<Item = &'static Step> {
-    GATES.iter().flat_map(|gate| gate.steps.all()).copied()
+    GATES.iter().copied().chain([&rolling_restart::GATE]).flat_map(|gate| gate.steps.all()).copied()
 }

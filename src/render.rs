@@ -13,6 +13,7 @@ pub mod json;
 mod layout;
 pub mod markdown;
 pub mod nagios;
+mod next;
 pub mod prometheus;
 pub mod rehearsal;
 pub(crate) mod roadmap;
@@ -41,6 +42,8 @@ pub enum Format {
     Prometheus,
     /// For a change ticket.
     Markdown,
+    /// The nodes that may restart now, one on each line with its host. Only for a gate.
+    Next,
     /// The file in --server-properties with the changes of the step. It is only written if the gate is open.
     Properties,
     /// The input for zookeeper-shell.sh, if gate rollback prints a command that needs it.
@@ -152,6 +155,11 @@ pub trait Document: Send {
         String::new()
     }
 
+    /// Empty unless a gate is open.
+    fn next(&self) -> String {
+        String::new()
+    }
+
     /// The line in a report of several clusters.
     fn row(&self) -> Row {
         Row::default()
@@ -200,6 +208,10 @@ impl Document for Report {
         zookeeper_shell::input(self)
     }
 
+    fn next(&self) -> String {
+        next::lines(self)
+    }
+
     fn row(&self) -> Row {
         human::row(self)
     }
@@ -235,6 +247,7 @@ pub fn render(document: &dyn Document, format: Format, style: Style, command: &[
         Format::Prometheus => document.prometheus(),
         Format::Markdown => markdown::document(document, command),
         Format::ZookeeperShell => document.zookeeper_shell(),
+        Format::Next => document.next(),
         // The file isn't text, and has secrets. So the command writes it.
         Format::Properties => String::new(),
     }

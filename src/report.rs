@@ -340,6 +340,8 @@ pub struct Report {
     pub interrupted: Option<InterruptedTopics>,
     /// The nodes that restart together. Only with `--at-once`, if the gate is open for the whole cluster.
     pub rounds: Option<Vec<Vec<Subject>>>,
+    /// The nodes that may restart now. Empty unless a gate is open.
+    pub next: Vec<Subject>,
     pub comparisons: Vec<comparison::Comparison>,
     /// Only for `plan`.
     pub roadmap: Option<Roadmap>,

@@ -7,12 +7,12 @@ use crate::checks::question::Question;
 use crate::checks::remedies::Remedy;
 use crate::checks::remedies::caution::Caution;
 use crate::checks::scope::Scope;
-use crate::checks::{Check, Definition, Failure, check, unique};
+use crate::checks::{Check, Definition, Failure, Severity, check, unique};
 use crate::facts::assertion::Assertion;
 use crate::facts::subject::Subject;
 use crate::facts::values::{BrokerMode, ZkMigrationState};
 use crate::facts::view::ClusterView;
-use crate::facts::{Known, Signal};
+use crate::facts::{Known, Signal, measured, signal};
 use crate::kafka::server_properties::settings::Mode;
 use crate::signals::turn::{Queue, all_nodes};
 
@@ -150,3 +150,24 @@ fn if_node_stays_down(view: &ClusterView<'_>) -> Option<Caution> {
     let has_failed = |node: Subject| view.life(node).seems_failed();
     all_nodes(view).into_iter().any(has_failed).then(|| caution.refers_to(Question::status()))
 }
+
+/// Only evaluated for `-o next`, if no node is due. Exit code 4 would tell a loop that the whole rollback is done.
+pub(crate) const STEP_RESTARTS: Check = check(Definition {
+    id: "step-restarts-nodes",
+    scope: Scope::Cluster,
+    assertion: NODE_IS_DUE.is(true),
+    failure: Failure::Blocker(Severity::Error),
+    predicate: "has a node that a loop can restart",
+    passed: "the next step is a rolling restart",
+    failed: "the next step needs a person, so no node is next",
+    unknown: "can't tell whether the next step is a rolling restart",
+    because: "A loop only restarts nodes. It can't stop the controllers, delete znodes or end a soak period.",
+    source: "the step of the gate",
+    manual_steps: &[REPLICATION],
+    remedy: Remedy::new(
+        "take-step-by-hand",
+        "Run this gate without -o next, and take the step that it prints. Then run the loop again.",
+    ),
+});
+
+const NODE_IS_DUE: Signal<bool> = signal("node that is due", |_, _| measured(false, None));

@@ -16,7 +16,7 @@ use crate::cli::config::metrics_endpoints::{MetricsUrls, broker_template, metric
 use crate::cli::help::{ADVANCED, CLUSTER, METRICS, OUTPUT, SECURITY, TIMING};
 use crate::cli::values::{
     GateArgument, ListedAddress, Override, Selector, cluster_id, duration, gate_argument, listed_address, metric_name,
-    node, node_ids, node_override, pause, property, waiver, zookeeper,
+    node, node_ids, node_override, pause, pause_or_zero, property, waiver, zookeeper,
 };
 use crate::kafka::TargetRelease;
 use crate::probe::snapshot::{MetricName, NodeId, Waiver};
@@ -118,6 +118,7 @@ pub struct GateArgs {
 
 // What `gate` and `wait` know about the step. The completions for zsh show the ids of positional arguments.
 #[derive(Debug, Default, Args)]
+#[expect(clippy::struct_excessive_bools, reason = "the flags are independent")]
 pub struct StepArgs {
     /// Node that takes the step, such as 2 or broker/2
     ///
@@ -141,6 +142,18 @@ pub struct StepArgs {
     /// From `-o properties`.
     #[arg(skip)]
     pub next_file: Option<PathBuf>,
+
+    /// From `-o next`.
+    #[arg(skip)]
+    pub needs_next: bool,
+
+    /// With gate restart --restarted-since: leave out these nodes, such as 3,7
+    #[arg(long, value_name = "IDS", hide_short_help = true, value_parser = node_ids)]
+    pub skip: Option<BTreeSet<NodeId>>,
+
+    /// With gate restart --restarted-since: stay closed until the restarted brokers lead their partitions again
+    #[arg(long, hide_short_help = true)]
+    pub leaders_back: bool,
     /// Confirm that you stopped the controllers on purpose, after gate rollback said so
     #[arg(long, hide_short_help = true)]
     pub controllers_stopped: bool,
@@ -242,8 +255,8 @@ pub struct ProbeArgs {
     pub broker_metrics: Option<PageTemplate>,
     /// Keep gate finalized closed until all brokers have run KRaft for this long, such as 72h (a number means seconds)
     ///
-    /// The soak period starts with the snapshot in --since, or in soak-proof of the config file. Restarts don't matter.
-    #[arg(long, value_name = "DURATION", help_heading = TIMING, hide_short_help = true, value_parser = pause)]
+    /// The soak period starts with the snapshot in --since, or in soak-proof of the config file. Restarts don't matter. 0 waives it.
+    #[arg(long, value_name = "DURATION", help_heading = TIMING, hide_short_help = true, value_parser = pause_or_zero)]
     pub soak: Option<Duration>,
     /// Timeout of the whole command
     #[arg(

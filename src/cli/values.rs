@@ -40,9 +40,13 @@ pub(crate) fn pause(text: &str) -> Result<Duration, InvalidValue> {
         .ok_or_else(|| InvalidValue(format!("'{text}' is not a duration up to 90days, such as 72h or 14days")))
 }
 
+pub(crate) fn pause_or_zero(text: &str) -> Result<Duration, InvalidValue> {
+    if ["0", "0s"].contains(&text) { Ok(Duration::ZERO) } else { pause(text) }
+}
+
 /// Means seconds.
 pub(crate) fn is_bare_number(text: &str) -> bool {
-    text.parse::<u32>().is_ok()
+    text.parse::<u32>().is_ok_and(|seconds| seconds > 0)
 }
 
 fn duration_up_to(max: Duration, text: &str) -> Option<Duration> {

@@ -1,8 +1,10 @@
 //! What a command checks: a stage, a gate, the cluster's health, or a stage and health, for all nodes or for one.
 
 mod arguments;
+mod rolling;
 
 use std::collections::BTreeMap;
+use std::path::Path;
 use std::sync::Arc;
 
 use crate::checks::health::HEALTH;
@@ -12,6 +14,7 @@ use crate::cli::config::{self, CliError, usage_error};
 use crate::cli::usage::Usage;
 use crate::cli::values::Selector;
 use crate::cli::waiting::WaitArgs;
+use crate::commands::goal::rolling::RollingRestart;
 use crate::commands::observe::recorded;
 use crate::commands::server_file::ServerFile;
 use crate::commands::soak::{self, RequiredSoak};
@@ -32,12 +35,13 @@ use crate::questions::migration::gates::needs_health;
 use crate::questions::migration::stages::STAGES;
 use crate::questions::restart::restart_in_rounds;
 use crate::questions::since::{changes, other_cluster};
-use crate::questions::{GATES, ask_with};
+use crate::questions::{GATES, ask_with, rolling_restart};
 use crate::report::settings::Settings;
 use crate::report::{Report, Verdict, exit};
 use crate::signals::process::brokers_in_rack;
 
 #[derive(Debug, Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "the flags are independent")]
 pub struct Goal {
     question: Question,
     /// Several nodes only for [`Parameter::Nodes`].
@@ -49,6 +53,8 @@ pub struct Goal {
     /// The snapshot in `--since`.
     since: Option<Arc<Snapshot>>,
     file: Option<ServerFile>,
+    rolling: Option<RollingRestart>,
+    needs_next: bool,
     controllers_stopped: bool,
     without_interruption: bool,
     /// The name of the cluster, if the config file has several.
@@ -80,6 +86,8 @@ impl Goal {
             soak: None,
             since: None,
             file: None,
+            rolling: None,
+            needs_next: false,
             controllers_stopped: false,
             without_interruption: false,
             cluster: None,
@@ -90,9 +98,17 @@ impl Goal {
         Self::about(Question::Stage { stage, with_health })
     }
 
-    pub(crate) fn gate(name: &str, step: &StepArgs, probe: &ProbeArgs, settings: &Settings) -> Result<Self, CliError> {
+    pub(crate) fn gate(
+        name: &str,
+        step: &StepArgs,
+        probe: &ProbeArgs,
+        restarted_since: Option<&Path>,
+        settings: &Settings,
+    ) -> Result<Self, CliError> {
         let gate = GATES.iter().find(|gate| gate.name() == name);
         let gate = gate.ok_or_else(|| usage_error(format!("unknown gate '{name}'")))?;
+        let rolling = RollingRestart::read(gate, restarted_since, step, probe)?;
+        let gate = if rolling.is_some() { &rolling_restart::GATE } else { gate };
         let (arguments, mut nodes) = arguments::of_gate(gate, step)?;
         let file = ServerFile::read(gate, step, arguments::only_id(&arguments, &nodes))?;
         if file.is_some() && probe.from.is_some() {
@@ -101,13 +117,21 @@ impl Goal {
         // The gate is about all controllers, so the node only says whose file it is.
         nodes.retain(|_| file.is_none() || !gate.starts_controllers);
         let goal = Self::of_gate(gate, arguments).only_or_rounds(&nodes, probe.at_once)?;
-        if step.without_interruption && !goal.names_stop() {
+        if step.without_interruption && !goal.names_stop() && !step.needs_next {
             return Err(arguments::without_node());
         }
         let since = recorded(step.since.as_deref())?;
-        let StepArgs { controllers_stopped, without_interruption, .. } = *step;
+        let StepArgs { needs_next, controllers_stopped, without_interruption, .. } = *step;
         let goal = goal.after(soak::required(probe, since.as_ref(), settings)?);
-        Ok(Self { since: since.map(Arc::new), file, controllers_stopped, without_interruption, ..goal })
+        Ok(Self {
+            since: since.map(Arc::new),
+            file,
+            rolling,
+            needs_next,
+            controllers_stopped,
+            without_interruption,
+            ..goal
+        })
     }
 
     pub fn of_gate(gate: &'static Gate, arguments: Arguments) -> Self {
@@ -125,7 +149,9 @@ impl Goal {
     ) -> Result<(Self, BTreeMap<NodeId, Incarnation>), CliError> {
         let WaitArgs { goal, step, probe, health: with_health, flags } = args;
         let goal = match (goal.strip_prefix("gate:"), &flags.restarted_since) {
-            (Some(name), None) => Self { with_health: *with_health, ..Self::gate(name, step, probe, settings)? },
+            (Some(name), start) => {
+                Self { with_health: *with_health, ..Self::gate(name, step, probe, start.as_deref(), settings)? }
+            }
             (None, None) => {
                 let question = if goal == HEALTH {
                     Self { with_health: *with_health, ..Self::healthy() }
@@ -134,12 +160,10 @@ impl Goal {
                 };
                 question.only(&arguments::without_gate(step)?)?
             }
-            (_, Some(file)) => {
+            (None, Some(file)) => {
                 let nodes = arguments::without_gate(step)?;
                 if goal != HEALTH || nodes.is_empty() {
-                    return Err(
-                        Usage::misplaced("restarted-since", "needs health with a node, such as health 2").into()
-                    );
+                    return Err(without_restart());
                 }
                 return Self::after_restart(nodes, &config::recording("--restarted-since", file, Depth::Stage)?);
             }
@@ -173,6 +197,7 @@ impl Goal {
     pub(crate) fn declare(&self, expected: &mut Expected) {
         expected.controllers_stopped = self.controllers_stopped;
         expected.without_interruption = self.without_interruption;
+        expected.needs_next = self.needs_next;
     }
 
     /// With `--at-once` and without a node, `gate restart` plans the restart of all nodes.
@@ -192,6 +217,7 @@ impl Goal {
         let is_restart = self.is_restart();
         match only {
             [] if is_restart => Err(Usage::NeedsNode { gate: "restart".to_owned() }.into()),
+
             [_, _, ..] | [Selector::Rack(_)] if !is_restart => {
                 Err(usage_error("name one node. Only gate restart takes several".to_owned()))
             }
@@ -256,8 +282,7 @@ impl Goal {
 
     /// Whether somebody stops a node if the answer is yes, or has just done so.
     pub(crate) fn is_about_stop(&self) -> bool {
-        let is_rolling = |gate: &Gate| gate.steps.all().iter().any(|step| step.turn.is_some());
-        self.names_stop() || matches!(self.question, Question::Gate(gate, _) if is_rolling(gate))
+        self.names_stop() || matches!(self.question, Question::Gate(gate, _) if gate.is_rolling())
     }
 
     /// The same, if the question says which nodes stop.
@@ -312,6 +337,8 @@ impl Goal {
 
     /// Exit code 64 if the question isn't about such a node.
     pub(crate) fn judge(&self, whole: &Snapshot) -> Result<Report, CliError> {
+        let with_start = self.rolling.as_ref().map(|rolling| rolling.apply(whole)).transpose()?;
+        let whole = with_start.as_ref().unwrap_or(whole);
         let snapshot = &*whole.without_ignored_topics();
         let nodes = self.nodes(snapshot)?;
         let only = nodes.first().copied();
@@ -423,4 +450,8 @@ fn rack_members(rack: &str, snapshot: &Snapshot) -> Result<Vec<Subject>, CliErro
 fn unreadable(what: &str, error: &Error) -> CliError {
     let exit = if error.kind.is_access_denied() { &exit::DENIED } else { &exit::UNKNOWN };
     CliError::new(exit, format!("{what}: {}", error.message))
+}
+
+fn without_restart() -> CliError {
+    Usage::misplaced("restarted-since", "needs health with a node, such as health 2, or gate restart").into()
 }

@@ -14,6 +14,7 @@ use crate::cli::config::layers::{load, output_args_fallback};
 use crate::cli::config::{self, CliError};
 use crate::cli::output_flag::{Output, OutputArgs};
 use crate::cli::streams::{LiveOutput, Terminal};
+use crate::cli::usage::Usage;
 use crate::cli::{Cli, Command, EarlyExit};
 use crate::commands::invoke::wait_reporter::WaitReporter;
 use crate::commands::{CommandOutput, RunResult, fleet};
@@ -67,6 +68,9 @@ pub fn invoke_with(
             let flags = settings.as_ref().map_or_else(|_| Vec::new(), Settings::typed_args);
             let result = settings.and_then(|settings| match settings.clusters.as_slice() {
                 [] => run(&command, settings, &mut reporter),
+                _ if output.output.iter().any(|it| it.format == Format::Next) => {
+                    Err(Usage::invalid("output", "next needs a single cluster").into())
+                }
                 _ => fleet::check(args, &command, &settings, &file),
             });
             let result = result.and_then(|command_output| refuse_without_verdict(command_output, &output));
@@ -127,7 +131,7 @@ fn outcome(
         let events = if requested.has_events() { events } else { "" };
         let text = format!("{events}{}", render(document, *requested, plain, command(*requested)));
         // Metrics aren't replaced after an error. The alert for stale metrics reports it.
-        if !text.is_empty() {
+        if !text.is_empty() || *requested == Format::Next {
             files.push((file.clone(), text));
         }
     }
@@ -142,7 +146,10 @@ fn outcome(
         let is_human = format == Format::Human;
         let one_line = repeats && is_human && !plain.findings;
         let style = Style { coloured: coloured && is_human, one_line, width: terminal.width, ..plain };
-        (render(document, format, style, command(format)), String::new())
+        let text = render(document, format, style, command(format));
+        // A loop reads the nodes, and a person reads why there are none.
+        let reason = if format == Format::Next && text.is_empty() { document.human(plain) } else { String::new() };
+        (text, reason)
     };
     CommandResult { exit: format.exit(document), format, stdout, stderr, files, repeats }
 }

@@ -19,7 +19,7 @@ use crate::report::settings::Settings;
 pub(super) fn run_plan(args: &PlanArgs, settings: &Settings, listener: &mut dyn Listener) -> RunResult {
     let needs = Needs { content: ContentPlan::BeforeMigration, plans_restarts: true, ..Needs::of(Depth::Health) };
     let observation = observe_or_load(&args.probe, needs, None, settings, listener)?;
-    let times = Times { soak: args.probe.soak, restart: args.restart_time };
+    let times = Times { soak: args.probe.soak.filter(|soak| !soak.is_zero()), restart: args.restart_time };
     let mut report = plan(&observation.snapshot.without_ignored_topics(), times);
     report.begin_with(settings.label());
     Ok(finish(report, observation, settings))

@@ -6,7 +6,7 @@ use crate::checks::remedies::tool_command::{Tool, ToolCommand};
 use crate::cli::args::ProbeArgs;
 use crate::cli::config::{self, CliError, error_at, usage_error};
 use crate::cli::usage::Usage;
-use crate::engine::addendum::Addendum;
+use crate::engine::addendum::{Addendum, SoakState};
 use crate::probe::snapshot::{Depth, Snapshot};
 use crate::questions::migration::soak::{SoakPeriod, without_proof};
 use crate::report::settings::{Origin, Settings};
@@ -17,6 +17,8 @@ pub(crate) enum RequiredSoak {
     Proved(SoakPeriod, &'static str),
     /// The reason, and the command that creates the proof.
     Unproved(String, ToolCommand),
+    /// `--soak 0`.
+    Waived,
 }
 
 /// `None` if no soak period is required. `since` is the recording in `--since`, which takes precedence.
@@ -26,6 +28,9 @@ pub(crate) fn required(
     settings: &Settings,
 ) -> Result<Option<RequiredSoak>, CliError> {
     let Some(required) = args.soak else { return Ok(None) };
+    if required.is_zero() {
+        return Ok(Some(RequiredSoak::Waived));
+    }
     if let Some(recorded) = since {
         let period =
             SoakPeriod::since(recorded, required).map_err(|reason| CliError::from(Usage::invalid("since", reason)));
@@ -59,6 +64,7 @@ impl RequiredSoak {
                 let error = |reason| usage_error(format!("{name}: {reason}. Each cluster needs its own snapshot"));
                 period.addendum(snapshot).map_err(error)
             }
+            Self::Waived => Ok(Addendum { soak: Some(SoakState::Over), ..Addendum::default() }),
             Self::Unproved(reason, command) => Ok(without_proof(reason, command.clone())),
         }
     }

@@ -89,6 +89,7 @@ pub(crate) trait Inquiry {
 pub(crate) struct Permit {
     pub(crate) interrupted: Option<InterruptedTopics>,
     pub(crate) rounds: Option<Vec<Vec<Subject>>>,
+    pub(crate) next: Vec<Subject>,
 }
 
 impl<'a> Case<'a> {
@@ -210,6 +211,7 @@ fn report(case: Case<'_>, inquiry: &impl Inquiry, conclusion: Conclusion, addend
         only: case.nodes.first().copied().filter(|_| case.question.nodes.len() == 1),
         interrupted: permit.interrupted,
         rounds: permit.rounds,
+        next: permit.next,
         reach: inquiry.reach(&case, verdict),
         comparisons: addendum.comparisons,
         roadmap: inquiry.roadmap(),

@@ -20,6 +20,7 @@ use crate::probe::ContentPlan;
 use crate::probe::snapshot::{Depth, NodeId, Snapshot};
 use crate::report::Verdict;
 use crate::report::action::Action;
+use crate::signals::turn::head;
 use crate::text::template::{Details, fill};
 
 /// Answers whether a step may be taken now. `engine/gate_answer.rs` does everything that the fields don't describe.
@@ -148,6 +149,11 @@ impl Gate {
         }
     }
 
+    /// Whether the nodes restart one after the other.
+    pub(crate) fn is_rolling(&self) -> bool {
+        self.steps.all().iter().any(|step| step.turn.is_some())
+    }
+
     /// The name for `gate`.
     pub fn name(&self) -> &'static str {
         self.id.trim_start_matches("gate:")
@@ -226,7 +232,12 @@ impl<'a> GateQuery<'a> {
         };
         view.proposal.mode = (step.mode)(view);
         if nodes.is_empty() && step.turn.is_some() {
-            let due = due_restarts(step, view);
+            let mut due = due_restarts(step, view);
+            if view.declared.needs_next && step.way_out.is_some() && view.declared.at_once.is_none() {
+                // In a broken cluster, a later broker can be needed until the first one is back.
+                let first = step.turn.and_then(|turn| head(view, &(turn.queue)(view).ok()?)?.id());
+                due.retain(|id| first.is_none_or(|first| first == *id));
+            }
             view.proposal.stop = if due.is_empty() { Stop::Nobody } else { Stop::InTurn(due) };
         }
         let mut query = Self { gate, step, nodes, snapshot, evaluator };

@@ -1,6 +1,7 @@
 //! Answers every gate: open, done, or closed with the reason.
 
 pub mod evaluation;
+mod next;
 pub(crate) mod server_file;
 mod summary;
 pub(crate) mod way_out;
@@ -224,10 +225,10 @@ impl Inquiry for GateInquiry<'_> {
     fn permit(&self) -> Permit {
         let interrupted = self.interruptions.as_ref().map(InterruptedTopics::of);
         let rounds = match &self.schedule {
-            Schedule::Step(rounds) | Schedule::Restart(rounds) => Some(rounds.nodes.clone()),
+            Schedule::Step(rounds) | Schedule::Restart(rounds) => Some(rounds),
             Schedule::InTurn | Schedule::Unplanned(_) => None,
         };
-        Permit { interrupted, rounds }
+        Permit { interrupted, next: next::next_nodes(self.query, rounds), rounds: rounds.map(|it| it.nodes.clone()) }
     }
 
     fn reach(&self, case: &Case<'_>, verdict: Verdict) -> Reach {

@@ -63,6 +63,7 @@ pub enum Depth {
 /// Expected nodes. `None` means not declared, which differs from an empty set.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
+#[expect(clippy::struct_excessive_bools, reason = "the flags are independent")]
 pub struct Expected {
     pub brokers: Option<BTreeSet<NodeId>>,
     pub controllers: Option<BTreeSet<NodeId>>,
@@ -88,6 +89,14 @@ pub struct Expected {
     /// The nodes that must have restarted, as in the snapshot of `--restarted-since`.
     #[serde(skip)]
     pub former_processes: BTreeMap<NodeId, Incarnation>,
+    /// The nodes that a rolling restart leaves out.
+    #[serde(skip)]
+    pub skipped: BTreeSet<NodeId>,
+    #[serde(skip)]
+    pub leaders_back: bool,
+    /// With `-o next`, a gate is only open if it can name a node.
+    #[serde(skip)]
+    pub needs_next: bool,
 }
 
 impl Expected {

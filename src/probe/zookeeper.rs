@@ -122,7 +122,7 @@ pub(crate) fn target(nodes: &Nodes, plan: &Plan) -> Option<Result<Target, Error>
     let has_reassignments = releases.any(|(oldest, _)| oldest.minor() < (2, 4));
     let on_zookeeper = || nodes.values().filter(|node| is_on_zookeeper(node)).filter_map(Node::own_id).collect();
     let checks_sessions = plan.depth >= Depth::Health && nodes.values().any(writes_to_zookeeper);
-    let brokers = || (plan.interruptions || checks_sessions).then(on_zookeeper);
+    let brokers = || (plan.interruptions || checks_sessions || plan.content == ContentPlan::Always).then(on_zookeeper);
     let users = nodes.values().filter(|node| writes_to_zookeeper(node) || is_on_zookeeper(node));
     let clients = Arc::new(NodeHosts::new(users));
     let target = |address, uses_tls| Target {

@@ -158,7 +158,7 @@ pub(crate) const LEADERS_NOT_BACK: Notice = Notice {
     documentation: documentation::LEADERS,
 };
 
-const ELECT_PREFERRED: &ManualStep = &ManualStep {
+pub(super) const ELECT_PREFERRED: &ManualStep = &ManualStep {
     command: "kafka-leader-election.sh --bootstrap-server $BROKER \\\n  --election-type preferred --all-topic-partitions",
     shows: "Moves the leaders back now. If Kafka requires a login, add --admin.config FILE.",
 };

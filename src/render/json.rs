@@ -106,6 +106,7 @@ pub(crate) fn report(report: &Report, exit: &Exit, with_findings: bool) -> impl 
         },
         only: report.only,
         interrupted_topics: report.interrupted.as_ref(),
+        next: super::next::nodes(report).map(|(node, host)| object! { node, host }).collect::<Vec<_>>(),
         rounds: &report.rounds,
         server_properties: &report.reach.file,
         not_tried: report.reach.not_tried.iter().chain(&report.reach.background).map(|part| sanitize(part)).collect::<Vec<_>>(),

@@ -34,16 +34,25 @@ pub(crate) fn incarnation(view: &ClusterView<'_>, id: NodeId) -> Known<Incarnati
 pub const NOT_RESTARTED: Signal<u64> = signal("number of nodes that haven't restarted", |view, _| {
     let mut unchanged = Vec::new();
     for (id, former) in &view.declared.former_processes {
-        let now = incarnation(view, *id)?;
-        let pairs = [(&former.in_zookeeper, &now.in_zookeeper), (&former.in_log, &now.in_log)];
-        let has_changed = pairs.iter().any(|(former, now)| former.is_some() && now.is_some() && former != now);
-        let has_started = *former == Incarnation::default() && now != *former;
-        if !has_changed && !has_started {
+        if !has_restarted(view, *id, former)? {
             unchanged.push(format!("node {id}"));
         }
     }
     Ok(Measurement::count(&unchanged, None))
 });
+
+pub(crate) fn has_restarted(view: &ClusterView<'_>, id: NodeId, former: &Incarnation) -> Known<bool> {
+    let now = incarnation(view, id)?;
+    // The metadata log comes first, because a new session in ZooKeeper needs no restart.
+    let pairs = [(&former.in_log, &now.in_log), (&former.in_zookeeper, &now.in_zookeeper)];
+    match pairs.iter().find_map(|(former, now)| former.as_ref().zip(now.as_ref())) {
+        Some((former, now)) => Ok(former != now),
+        None if *former == Incarnation::default() || now == Incarnation::default() => Ok(now != Incarnation::default()),
+        None => {
+            unknown(ErrorKind::NotShown, "only ZooKeeper shows one process, and only the metadata log the other", None)
+        }
+    }
+}
 
 pub(crate) fn rack<'a>(view: &ClusterView<'a>, broker: NodeId) -> Known<Option<&'a str>> {
     Ok(configs(view, Subject::Broker(broker))?.0.value(BROKER_RACK))

@@ -15,6 +15,7 @@ use crate::facts::values::{BrokerMode, Phase};
 use crate::facts::view::ClusterView;
 use crate::facts::{Known, Measurement, SignalResult, unknown};
 use crate::probe::snapshot::{ErrorKind, NodeId};
+use crate::signals::quorum::is_caught_up;
 use crate::signals::turn::rounds::Line;
 
 /// How far a node is with a step.
@@ -86,6 +87,14 @@ pub(crate) fn turn(view: &ClusterView<'_>, subject: Subject, queue: &Queue) -> S
     Ok(Measurement::new(obstacle.is_none(), None).with_examples(obstacle))
 }
 
+/// The first node that hasn't finished the step.
+pub(crate) fn head(view: &ClusterView<'_>, queue: &Queue) -> Option<Subject> {
+    let line = view.declared.at_once.and_then(|at_once| Line::new(view, queue, at_once).ok());
+    let in_line = line.and_then(|line| line.places.into_iter().find(|place| !place.is_restarting));
+    let first = |wanted| queue.iter().find(|(_, progress)| *progress == wanted).map(|(node, _)| *node);
+    in_line.map(|place| place.node).or_else(|| first(Progress::NotTaken)).or_else(|| first(Progress::Restarting))
+}
+
 fn obstacle_in_single_file(view: &ClusterView<'_>, subject: Subject, queue: &Queue) -> Option<String> {
     let first = |wanted| queue.iter().find(|(_, progress)| *progress == wanted).map(|(node, _)| *node);
     match (first(Progress::Restarting), first(Progress::NotTaken)) {
@@ -110,4 +119,22 @@ pub(crate) fn broker_progress(view: &ClusterView<'_>, id: NodeId, has_taken: Has
     }
     let is_current = is_registered_in(view, id, mode.value).is_proven();
     Ok(if is_current { Progress::Taken } else { Progress::Restarting })
+}
+
+/// A node that responds after its restart must also have caught up.
+pub(crate) fn node_progress(view: &ClusterView<'_>, node: Subject, has_taken: bool) -> Progress {
+    if !has_taken {
+        return Progress::NotTaken;
+    }
+    let is_ready = match node {
+        Subject::Controller(id) if view.voters.contains(&id) => is_caught_up(view, id).is_proven(),
+        // Without the metadata log, the lists of the brokers show whether it is fenced.
+        Subject::Broker(_) => {
+            let standing = view.standing(node);
+            standing.is_in_transit.is_ruled_out()
+                || !standing.is_in_transit.is_proven() && standing.is_listed.is_proven()
+        }
+        _ => true,
+    };
+    if is_ready { Progress::Taken } else { Progress::Restarting }
 }

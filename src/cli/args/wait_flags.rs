@@ -15,7 +15,9 @@ pub struct WaitFlags {
     /// Ask again until the answer is yes, for up to 15m or --timeout
     #[arg(long)]
     pub wait: bool,
-    /// For health with a node: wait until it has restarted since this file from --snapshot, and the cluster is healthy
+    /// File from --snapshot. gate restart then opens for one node after the other, until all have restarted since
+    ///
+    /// For health NODE --wait: wait until the node has restarted, and the cluster is healthy.
     #[arg(long, value_name = "FILE", hide_short_help = true)]
     pub restarted_since: Option<PathBuf>,
     /// Don't run the commands that --on-complete and similar settings specify

@@ -1,10 +1,10 @@
 //! Checks the words after the name of a gate. Each of them can also be given with a flag.
 
-use crate::cli::NEEDS_FILE;
 use crate::cli::args::StepArgs;
 use crate::cli::config::{CliError, usage_error};
 use crate::cli::usage::Usage;
 use crate::cli::values::{GateArgument, Selector};
+use crate::cli::{NEEDS_FILE, NEEDS_RESTARTS};
 use crate::engine::gate::{Arguments, Gate, Parameter};
 use crate::facts::subject::{Member, Subject};
 use crate::kafka::TargetRelease;
@@ -12,6 +12,7 @@ use crate::probe::snapshot::{Endpoint, NodeId};
 use crate::questions::rollback;
 
 const NO_RELEASE: &str = "only gate upgrade takes a release";
+const NEEDS_START: &str = "next needs --snapshot FILE for the first node, and then --restarted-since FILE";
 const NO_ADDRESS: &str = "only the gates that add, replace or remove a node take its address. Use the id alone";
 
 pub(super) fn without_node() -> CliError {
@@ -55,6 +56,13 @@ pub(super) fn of_gate(gate: &Gate, step: &StepArgs) -> Result<(Arguments, Vec<Se
     if step.controllers_stopped && gate.id != rollback::gate::GATE.id {
         return Err(without_rollback());
     }
+    if step.needs_next && !gate.is_rolling() {
+        match gate.parameter {
+            Parameter::Nodes if nodes.is_empty() => return Err(Usage::invalid("output", NEEDS_START).into()),
+            Parameter::Nodes => {}
+            _ => return Err(Usage::invalid("output", NEEDS_RESTARTS).into()),
+        }
+    }
     let to = match (gate.parameter, releases.as_slice()) {
         (Parameter::Release, [release]) => Some(*release),
         // In `gate upgrade 4`, the number could be the node or the release.
@@ -82,6 +90,7 @@ pub(super) fn of_gate(gate: &Gate, step: &StepArgs) -> Result<(Arguments, Vec<Se
 /// The nodes for a stage or for health.
 pub(super) fn without_gate(step: &StepArgs) -> Result<Vec<Selector>, CliError> {
     let Words { nodes, address, releases } = Words::of(step);
+    super::rolling::refuse_flags(step)?;
     if !releases.is_empty() {
         Err(usage_error(NO_RELEASE.to_owned()))
     } else if address.is_some() {
@@ -94,6 +103,8 @@ pub(super) fn without_gate(step: &StepArgs) -> Result<Vec<Selector>, CliError> {
         Err(Usage::misplaced("server-properties", "is only for a gate that starts a node").into())
     } else if step.next_file.is_some() {
         Err(Usage::invalid("output", NEEDS_FILE).into())
+    } else if step.needs_next {
+        Err(Usage::invalid("output", NEEDS_RESTARTS).into())
     } else if step.since.is_some() {
         Err(Usage::misplaced("since", "is only for status, gate and clients").into())
     } else {

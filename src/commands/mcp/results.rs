@@ -132,7 +132,7 @@ fn shortened(mut document: Map<String, Value>) -> Map<String, Value> {
 fn truncate(key: &str, value: &mut Value, length: usize) {
     match value {
         // A part of a configuration, of a command or of a plan could do harm.
-        _ if ["config", "commands", "cautions", "only_if", PRECONDITION, "plan"].contains(&key) => {}
+        _ if ["config", "commands", "cautions", "only_if", PRECONDITION, "plan", "next"].contains(&key) => {}
         Value::Array(items) => {
             if !["next_actions", "assumptions"].contains(&key) {
                 items.truncate(length);

@@ -7,7 +7,7 @@ use crate::checks::certificates::CERTIFICATES_VALID;
 use crate::checks::controller_lists::{KNOWS_OTHER_CONTROLLER, KNOWS_RUNNING_CONTROLLER};
 use crate::checks::scope::Scope;
 use crate::checks::shared::{MAY_RESTART, QUORUM_HAS_LEADER};
-use crate::checks::step::{Stage, Step};
+use crate::checks::step::{STEP_RESTARTS, Stage, Step};
 use crate::checks::stop::{INTERRUPTIONS_CHECKED, MAJORITY_REMAINS, NO_SHARED_PARTITION, NO_TOPIC_INTERRUPTED};
 use crate::engine::check_result::{CheckResult, evaluate_subject, unknown_node, verdict, worst_first};
 use crate::engine::gate::{GateQuery, Parameter, Steps};
@@ -23,7 +23,7 @@ use crate::probe::snapshot::NodeKind;
 use crate::report::{FindingStatus, Verdict, Warning};
 use crate::signals::stop::controller_lists::{dependent_brokers, stops_controller};
 use crate::signals::stop::stopping;
-use crate::signals::turn::all_nodes;
+use crate::signals::turn::{all_nodes, head};
 
 pub(super) struct GateEvaluation {
     /// Worst result first.
@@ -116,6 +116,9 @@ fn evaluate_cluster(query: &GateQuery<'_>, checks: &[&'static Check], done: Opti
         if query.view().proposal.stop.is_in_turn() && verdict(&results) == Verdict::Complete {
             results.extend(first_obstacle(query.step, query.view()));
         }
+        if query.view().declared.needs_next && query.nodes.is_empty() && verdict(&results) == Verdict::Complete {
+            results.push(require_next(query.step, query.view()));
+        }
         None
     };
     let outages = if is_next { outages(query.view()) } else { blind_spots(&results, query.view()) };
@@ -197,6 +200,16 @@ pub(crate) fn evaluate_turn(step: &'static Step, node: Subject, view: &ClusterVi
     let (last, others) = step.turn.as_ref()?.next.split_last()?;
     let failed = others.iter().map(|check| evaluate_subject(check, view, node)).find(|it| !it.has_passed());
     Some(failed.unwrap_or_else(|| evaluate_subject(last, view, node)))
+}
+
+/// For `-o next`: whether the first node has its turn. If the order is unknown, any node shows the reason.
+fn require_next(step: &'static Step, view: &ClusterView<'_>) -> CheckResult {
+    let node = step.turn.and_then(|turn| match (turn.queue)(view) {
+        Ok(queue) => head(view, &queue),
+        Err(_) => all_nodes(view).into_iter().find(|node| turn.next.iter().all(|it| it.scope.includes(*node))),
+    });
+    node.and_then(|node| evaluate_turn(step, node, view))
+        .unwrap_or_else(|| evaluate_subject(&STEP_RESTARTS, view, Subject::Cluster))
 }
 
 /// What the turn of a node requires, apart from the order. The cluster is healthy, so one broker stands for all.

@@ -19,8 +19,7 @@ use crate::kafka::releases::metadata_version::{level, level_name};
 use crate::probe::snapshot::{ApiVersions, ErrorKind, HighestTimestamp, Node, NodeId, TopicSetting, Waiver};
 use crate::probe::upgrade::{SEGMENT_BYTES, TIMESTAMP_AFTER_MAX, TIMESTAMP_TYPE};
 use crate::signals::configuration::{configs, min_isr_change, upgrade_responses};
-use crate::signals::quorum::is_caught_up;
-use crate::signals::turn::{Progress, Queue, all_nodes, queue, turn};
+use crate::signals::turn::{Queue, all_nodes, node_progress, queue, turn};
 
 /// The lowest value of `segment.bytes` with which Kafka 4.1 starts (KIP-1030).
 pub(crate) const SEGMENT_BYTES_MIN: i64 = 1024 * 1024;
@@ -223,23 +222,5 @@ pub const TURN_TO_UPGRADE: Signal<bool> = signal("turn to get the new release", 
 
 /// In the order of the printed steps.
 pub(crate) fn queue_to_upgrade(view: &ClusterView<'_>) -> Known<Queue> {
-    queue(view, all_nodes(view), |node| upgrade_progress(view, node))
-}
-
-/// A node that responds with the new release must also have caught up.
-fn upgrade_progress(view: &ClusterView<'_>, node: Subject) -> Known<Progress> {
-    if !RUNS_TARGET.read(view, node)?.value {
-        return Ok(Progress::NotTaken);
-    }
-    let is_ready = match node {
-        Subject::Controller(id) if view.voters.contains(&id) => is_caught_up(view, id).is_proven(),
-        // Without the metadata log, the lists of the brokers show whether it is fenced.
-        Subject::Broker(_) => {
-            let standing = view.standing(node);
-            standing.is_in_transit.is_ruled_out()
-                || !standing.is_in_transit.is_proven() && standing.is_listed.is_proven()
-        }
-        _ => true,
-    };
-    Ok(if is_ready { Progress::Taken } else { Progress::Restarting })
+    queue(view, all_nodes(view), |node| Ok(node_progress(view, node, RUNS_TARGET.read(view, node)?.value)))
 }

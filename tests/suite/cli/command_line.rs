@@ -377,6 +377,8 @@ fn long_help_has_every_flag_under_a_heading() {
         "--since",
         "--server-properties",
         "--override",
+        "--skip",
+        "--leaders-back",
         "--controllers-stopped",
         "--without-interruption",
         "--health",
