@@ -104,6 +104,7 @@ mod verdicts {
     }
     mod epochs;
     pub(crate) mod networks;
+    mod next;
     mod rollback;
     mod since;
     mod takeovers;
@@ -140,6 +141,7 @@ mod cli {
     mod fleet;
     mod fuzz_argv;
     pub(crate) mod hooks;
+    mod loops;
     mod mcp;
     mod plan;
     mod replay;
