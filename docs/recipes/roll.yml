@@ -1,4 +1,5 @@
-# Takes all brokers to the next stage of the migration, one at a time. Stops at the first failure, so at most one broker is down.
+# Takes all nodes to the next stage of the migration, in the order of the gate. Stops at the first failure.
+# It rewrites server.properties. If a template owns that file, its next run would undo the step, so use template.yml instead.
 #
 #   ansible-playbook -i inventory.yml roll.yml -e kraft_stage=brokers-in-migration
 #   ansible-playbook -i inventory.yml roll.yml -e kraft_stage=brokers-migrated
@@ -13,7 +14,7 @@
 #   ansible-galaxy collection install ./packaging/ansible
 #
 # kraft-check runs on the Ansible controller, and reads the addresses and the expected brokers from its config file: see README.md.
-# List the brokers in the inventory in the order of their ids, each with its node:
+# List each host in the inventory with its node:
 #
 #   kafka_brokers:
 #     hosts:
@@ -29,9 +30,28 @@
 #
 # If Kafka's file isn't /etc/kafka/server.properties, or its service isn't kafka, also set kraft_properties and kraft_restart there.
 #
-# To finalize the migration, use the controllers with kraft_stage=finalized, and without kraft_at_once. This can't be undone. Set
-# soak and soak-proof in the config file of kraft-check first, so that the gate stays closed for a soak period of some days.
+# The last step can't be undone. Set soak and soak-proof in the config file of kraft-check first, so that the gate stays closed for
+# a soak period of some days:
+#
+#   ansible-playbook -i inventory.yml roll.yml -e kraft_stage=finalized
 ---
+# Ansible reports success for a play without hosts.
+- name: Check the inventory
+  hosts: all,localhost
+  gather_facts: false
+  any_errors_fatal: true
+  vars:
+    kraft_groups: &groups >-
+      {{ {'finalized': 'kafka_controllers', 'restart': 'kafka_controllers:kafka_brokers'}[kraft_stage | default('')]
+         | default('kafka_brokers') }}
+  tasks:
+    - name: Require a host for this step
+      ansible.builtin.assert:
+        that: query('inventory_hostnames', kraft_groups) | intersect(ansible_play_hosts_all) | length > 0
+        fail_msg: This step restarts {{ kraft_groups }}, but no host matches. Check the inventory and --limit.
+        quiet: true
+      run_once: true
+
 - name: Try the files of the controllers before the first broker restarts
   hosts: "{{ 'kafka_controllers' if kraft_stage | default('') == 'brokers-in-migration' else '!all' }}"
   serial: 1
@@ -47,9 +67,8 @@
       vars:
         kraft_tries_controller: true
 
-- name: Take each broker to the next stage
-  hosts: kafka_brokers
-  serial: "{{ 1 if kraft_at_once | default(1) | int == 1 else '100%' }}"
+- name: Take each node to the next stage
+  hosts: *groups
   max_fail_percentage: 0
   gather_facts: false
   become: true

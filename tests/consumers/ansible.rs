@@ -151,6 +151,15 @@ fn role_follows_a_changed_plan_and_stops_at_the_first_failure() {
     assert!(!succeeded);
 }
 
+#[test]
+fn play_without_a_node_fails() {
+    for limit in [&[][..], &["-i", "c1,", "-l", "c1"]] {
+        let ran =
+            play("docs/recipes/roll.yml", &Recorded::absent(), &[limit, &["-e", "kraft_stage=finalized"]].concat());
+        assert!(ran.code != 0 && ran.stdout.contains("kafka_controllers, but no host matches"), "{ran:?}");
+    }
+}
+
 /// `ansible-test` downloads pip for these tests. The first one is the most important, so it runs without `ansible-test`.
 const WITH_DOWNLOADS: [&str; 7] =
     ["validate-modules", "ansible-doc", "import", "pep8", "pylint", "runtime-metadata", "yamllint"];

@@ -27,7 +27,7 @@ def plan():
     """After the second plan, a new topic puts broker 3 before broker 2."""
     has_changed = events.count("plan") >= 2 and words[1] != "restart"
     rounds = [[1], [3], [2], [4, 5]] if has_changed else [[1], [2, 3], [4, 5]]
-    rounds = [[f"broker/{id}" for id in ids if words[1] == "restart" or f"broker/{id}" not in restarted] for ids in rounds]
+    rounds = [[f"broker/{id}" for id in ids if f"broker/{id}" not in restarted] for ids in rounds]
     return [nodes for nodes in rounds if nodes]
 
 
@@ -39,9 +39,12 @@ elif "--server-properties" in words:
     answer(0, "open")
 elif words[0] == "wait":
     answer(*((124, "not_yet") if "--dead=" + only in words else (0, "complete")))
+elif words[0] == "status":
+    answer(0, "ok", nodes=[{"node": f"broker/{id}"} for id in range(1, 6)])
 elif only is None:
     log("plan")
-    answer(0 if plan() else 4, "open" if plan() else "done", rounds=plan())
+    nodes = [{"node": node} for node in (plan() or [[]])[0]]
+    answer(0 if plan() else 4, "open" if plan() else "done", next=nodes)
 elif words[1] == "restart":
     log("together " + ",".join(sorted(only.split(","))))
     answer(0, "open")

@@ -168,5 +168,6 @@ fn hosts(nodes: &[(i32, PathBuf)]) -> String {
         (format!("{kind}-{id}"), variables)
     };
     let hosts: serde_json::Map<_, _> = nodes.iter().map(host).collect();
-    serde_json::json!({ "kafka_brokers": { "hosts": hosts } }).to_string()
+    let group = if nodes[0].0 < 3001 { "kafka_brokers" } else { "kafka_controllers" };
+    serde_json::json!({ group: { "hosts": hosts } }).to_string()
 }

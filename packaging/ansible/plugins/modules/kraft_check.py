@@ -57,6 +57,12 @@ retryable:
   description: Whether the same check can succeed later.
   returned: always
   type: bool
+next:
+  description: The nodes that may restart now. Empty unless a gate is open, restarts nodes and knows their order.
+  returned: if kraft-check has run
+  type: list
+  elements: dict
+  sample: [{node: broker/2, host: b2.example}]
 rounds:
   description:
     - The nodes that remain, grouped by round. The nodes of the first round may restart now.
@@ -118,6 +124,7 @@ def main() -> None:
         "report": report,
         "verdict": report.get("verdict"),
         "retryable": bool(report.get("retryable")),
+        "next": report.get("next") or [],
         "rounds": report.get("rounds") or [],
     }
     if code not in (0, 4):

@@ -3,8 +3,7 @@
 kraft_stage: brokers-migrated
 # The node of this host, such as broker/7. Required.
 kraft_node: null
-# How many brokers may restart at the same time, if they share no partition. With 1, the play needs serial: 1. With more, it
-# needs all hosts in one batch, and the default strategy (linear).
+# How many brokers may restart at the same time, if they share no partition.
 kraft_at_once: 1
 kraft_args: []
 kraft_retries: 60
@@ -25,3 +24,7 @@ kraft_restart: systemctl restart kafka
 kraft_timeout: 15m
 # How long the cluster must stay healthy after an everyday restart.
 kraft_stable_for: 20s
+# Whether an everyday restart waits until the restarted brokers lead their partitions again.
+kraft_leaders_back: false
+# A file on kraft_check_host, with which an interrupted everyday restart continues. The role creates and deletes it.
+kraft_resume_file: null

@@ -1,16 +1,17 @@
-- name: Require one host at a time
-  ansible.builtin.assert:
-    that: [kraft_node is not none, ansible_play_batch | length == 1]
-    fail_msg: Set kraft_node for each host, and serial to 1 for the play.
-    quiet: true
-  when: kraft_at_once | int == 1
+# Ansible removes a failed host from the batch, so this is decided once.
+- name: Find out whether the play has one host at a time
+  ansible.builtin.set_fact:
+    kraft_is_alone: "{{ ansible_play_batch | length == 1 }}"
 
 - name: Require all hosts in one batch
   ansible.builtin.assert:
-    that: [kraft_node is not none, ansible_play_batch | length == ansible_play_hosts_all | length]
-    fail_msg: Set kraft_node for each host. With kraft_at_once above 1, remove serial from the play.
+    that:
+      - kraft_node is not none
+      - >-
+        ansible_play_batch | length == ansible_play_hosts_all | length
+        or kraft_is_alone | bool and (kraft_at_once | int == 1 or kraft_tries_controller | bool)
+    fail_msg: Set kraft_node for each host, and remove serial from the play.
     quiet: true
-  when: kraft_at_once | int != 1 and not kraft_tries_controller | bool
 
 # Kafka's data directory has the id, too, even if Kafka generated it.
 - name: Read the id of this host's node
@@ -42,18 +43,31 @@
     - name: Delete the temporary file
       ansible.builtin.include_tasks: clean_up.yml
 
-- name: Restart this node
+- name: Restart this node in its turn
   ansible.builtin.include_tasks: node.yml
-  when: kraft_at_once | int == 1 and not kraft_only_tries | bool
+  when: kraft_is_alone | bool and not kraft_only_tries | bool
 
-- name: Restart the nodes round by round
-  when: kraft_at_once | int != 1 and not kraft_only_tries | bool
+- name: Restart the nodes in the order of the gate
+  when: not kraft_is_alone | bool and not kraft_only_tries | bool
   block:
     - name: Mark this node as pending
       ansible.builtin.set_fact:
         kraft_progress: {id: "{{ kraft_node.split('/') | last }}", pending: true}
-        kraft_rounds_left: 1
         kraft_idle_rounds: 0
+
+    - name: Begin an everyday restart
+      ansible.builtin.include_tasks: begin_restart.yml
+      when: kraft_stage == 'restart'
 
     - name: Start the rounds
       ansible.builtin.include_tasks: rounds.yml
+
+    - name: Delete the snapshot from the start
+      ansible.builtin.file:
+        path: "{{ kraft_start }}"
+        state: absent
+      delegate_to: "{{ kraft_check_host }}"
+      become: false
+      run_once: true
+      changed_when: false
+      when: kraft_stage == 'restart'

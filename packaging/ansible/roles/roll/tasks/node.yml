@@ -13,12 +13,12 @@
     name: kraft_check.migration.gate
   vars:
     kraft_snapshot: "{{ kraft_before.path | default(none) }}"
-    kraft_together: "{{ kraft_round if kraft_at_once | int != 1 else [] }}"
-  when: kraft_at_once | int == 1 or kraft_stage == 'restart'
+    kraft_together: "{{ kraft_round if not kraft_is_alone | bool else [] }}"
+  when: kraft_is_alone | bool or kraft_stage == 'restart'
 
 - name: Confirm the turn of this node
   ansible.builtin.include_tasks: turn.yml
-  when: kraft_at_once | int != 1 and kraft_stage != 'restart'
+  when: not kraft_is_alone | bool and kraft_stage != 'restart'
 
 - name: Take the node to the next stage
   when: kraft_gate.verdict == 'open'
@@ -87,4 +87,4 @@
 - name: Mark this node as finished
   ansible.builtin.set_fact:
     kraft_progress: "{{ kraft_progress | combine({'pending': false}) }}"
-  when: kraft_at_once | int != 1 and kraft_gate.verdict in ['open', 'done']
+  when: not kraft_is_alone | bool and kraft_gate.verdict in ['open', 'done']

@@ -1,5 +1,5 @@
 - name: Run one round
-  when: kraft_rounds_left | int > 0
+  when: kraft_pending_ids | length > 0
   block:
     - name: Stop after a failure
       ansible.builtin.assert:
@@ -8,11 +8,12 @@
         quiet: true
       run_once: true
 
-    - name: Wait until the cluster is healthy, and ask for the rounds
+    - name: Wait until the cluster is healthy, and ask which nodes are next
       kraft_check.migration.kraft_check:
         command: gate {{ kraft_stage }}
         at_once: "{{ kraft_at_once }}"
-        args: "{{ kraft_args }}"
+        # With -o next, the gate stays closed until it can name a node.
+        args: "{{ kraft_args + kraft_order_args + ['-o', 'next=/dev/null'] }}"
         executable: "{{ kraft_check_executable }}"
       delegate_to: "{{ kraft_check_host }}"
       become: false
@@ -22,41 +23,21 @@
       retries: "{{ kraft_retries }}"
       delay: "{{ kraft_delay }}"
 
-    - name: Require a plan
-      ansible.builtin.assert:
-        that: kraft_plan.verdict == 'done' or kraft_plan.rounds | length > 0
-        fail_msg: The gate {{ kraft_stage }} has no rounds. Set kraft_at_once to 1.
-        quiet: true
-      run_once: true
-
-    - name: Require a round for each node of an everyday restart
-      ansible.builtin.assert:
-        that: kraft_pending_ids is subset(kraft_planned_rounds | flatten)
-        fail_msg: "The cluster doesn't have these nodes: {{ kraft_pending_ids | difference(kraft_planned_rounds | flatten) | join(', ') }}."
-        quiet: true
-      run_once: true
-      when: kraft_stage == 'restart'
-
-    - name: Require a host for the first round
-      ansible.builtin.assert:
-        that: kraft_planned_rounds[0] | intersect(kraft_play_nodes | map(attribute='id') | list) | length > 0
-        fail_msg: "These nodes must restart first, but they aren't in this play: {{ kraft_plan.rounds[0] | join(', ') }}."
-        quiet: true
-      run_once: true
-      when: kraft_stage != 'restart' and kraft_pending_rounds | length > 0
-
     - name: Choose the nodes of this round
       ansible.builtin.set_fact:
-        kraft_round: "{{ (kraft_pending_rounds + [[]]) | first }}"
+        kraft_round: "{{ kraft_plan.next | map(attribute='node') | map('regex_replace', '^.*/', '') | intersect(kraft_pending_ids) }}"
       run_once: true
+
+    - name: Confirm that this node has taken the step
+      ansible.builtin.include_tasks: finished.yml
+      when: kraft_round | length == 0 and kraft_progress.pending
 
     - name: Restart the nodes of this round
       ansible.builtin.include_tasks: node.yml
       when: kraft_progress.id in kraft_round
 
-    - name: Count the remaining rounds
+    - name: Count the rounds in which no node restarts
       ansible.builtin.set_fact:
-        kraft_rounds_left: "{{ kraft_pending_rounds | length }}"
         kraft_idle_rounds: "{{ kraft_idle_rounds | int + 1 if kraft_round is subset(kraft_pending_ids) else 0 }}"
       run_once: true
 

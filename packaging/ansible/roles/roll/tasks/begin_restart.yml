@@ -1,0 +1,35 @@
+# Saves the snapshot in kraft_start, and returns the nodes of the cluster in kraft_status.
+- name: Record the start
+  delegate_to: "{{ kraft_check_host }}"
+  become: false
+  run_once: true
+  block:
+    - name: Create a file for the snapshot
+      ansible.builtin.tempfile:
+        prefix: kraft-check-
+      register: kraft_temporary
+      changed_when: false
+      when: not kraft_resume_file
+
+    - name: Look for the snapshot of an interrupted play
+      ansible.builtin.stat:
+        path: "{{ kraft_start }}"
+        get_checksum: false
+      register: kraft_earlier
+
+    - name: Save the snapshot
+      kraft_check.migration.kraft_check:
+        command: status
+        args: "{{ kraft_args + ([] if kraft_earlier.stat.size | default(0) > 0 else ['--snapshot', kraft_start]) }}"
+        executable: "{{ kraft_check_executable }}"
+      register: kraft_status
+      until: kraft_status.verdict | default(none) != 'unknown' or not kraft_status.retryable
+      retries: "{{ kraft_retries }}"
+      delay: "{{ kraft_delay }}"
+      failed_when: not kraft_status.report.nodes | default([])
+
+    - name: Require a node for each host
+      ansible.builtin.assert:
+        that: kraft_play_ids is subset(kraft_cluster_ids)
+        fail_msg: "The cluster doesn't have these nodes: {{ kraft_play_ids | difference(kraft_cluster_ids) | join(', ') }}."
+        quiet: true
