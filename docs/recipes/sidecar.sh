@@ -1,6 +1,7 @@
 #!/bin/sh
 # Takes one node through the migration. Run it every minute on every host: README.md has the lines for cron. Each node
 # restarts in its turn, because it asks the cluster first. Every run prints why it stopped. Needs flock and jq.
+# Don't use it if Ansible, Chef or Puppet owns the file: their next run would undo the step. See ../templates.md.
 #
 #   sidecar.sh broker/1 /etc/kafka/server.properties 'service kafka' --cluster production
 set -eu
