@@ -96,6 +96,7 @@ tree() { # binary, root, plugins, zsh
     install -D -m 644 "$work/completions/_kraft-check" "$2/$4/_kraft-check"
     install -D -m 644 -t "$2/usr/share/man/man1" "$work"/man/*.1
     gzip -9n "$2"/usr/share/man/man1/*.1
+    install -D -t "$2/usr/share/kraft-check" docs/recipes/roll.sh docs/recipes/restart-node.sh docs/recipes/check-file.sh
     documents=$2/usr/share/doc/kraft-check
     install -D -m 644 LICENSE "$documents/copyright"
     cp -r "$work/documents/." "$documents"

@@ -81,6 +81,10 @@ ln -sf kraft-check "$prefix/bin/check_kraft"
 copy 644 completions/kraft-check.bash share/bash-completion/completions/kraft-check
 copy 644 completions/kraft-check.fish share/fish/vendor_completions.d/kraft-check.fish
 copy 644 completions/_kraft-check share/zsh/site-functions/_kraft-check
+for script in roll.sh restart-node.sh check-file.sh; do
+    # The archives of earlier releases lack them.
+    [ ! -e "$content/docs/recipes/$script" ] || copy 755 "docs/recipes/$script" "share/kraft-check/$script"
+done
 for page in "$content"/man/*.1; do
     copy 644 "man/${page##*/}" "share/man/man1/${page##*/}"
 done

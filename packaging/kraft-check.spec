@@ -31,4 +31,5 @@ cp -a %{root}/. %{buildroot}/
 /usr/share/zsh/site-functions/_kraft-check
 /usr/share/man/man1/kraft-check*.1.gz
 /usr/share/ansible/collections/ansible_collections/kraft_check
+/usr/share/kraft-check
 %doc /usr/share/doc/kraft-check
