@@ -7,6 +7,7 @@
 #   sh tests/install.sh full        for `sh tests/run.sh full`: also linters, jq, Ansible, Nagios, Prometheus, MCP, cargo-deny,
 #                                   old Kafka clients, a Kerberos server
 #   sh tests/install.sh networks    the first group, and a firewall for network namespaces
+#   sh tests/install.sh puppet      the first group, and Puppet
 #   sh tests/install.sh packages    the first group, and what builds, tests and measures the packages
 #   sh tests/install.sh release     all of these, Samba and the MCP inspector
 set -eu
@@ -14,9 +15,9 @@ cd "$(dirname "$0")/.."
 
 tier=${1:-default}
 case $tier in
-default | full | networks | packages | release) ;;
+default | full | networks | puppet | packages | release) ;;
 *)
-    echo "unknown tier '$tier': use no argument, full, networks, packages or release" >&2
+    echo "unknown tier '$tier': use no argument, full, networks, puppet, packages or release" >&2
     exit 64
     ;;
 esac
@@ -73,6 +74,9 @@ fi
 if wants networks; then
     need iproute2 command -v ip
     need nftables command -v nft
+fi
+if wants puppet; then
+    need puppet-agent command -v puppet
 fi
 if wants packages; then
     need kcat command -v kcat
