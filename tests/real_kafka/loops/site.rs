@@ -109,8 +109,16 @@ impl Site {
         self.lab.folder().join(name)
     }
 
+    pub(super) fn ask(&self, question: &str) -> Value {
+        self.lab.ask(&self.with_nodes(question))
+    }
+
     pub(super) fn until(&self, question: &str, code: i32) -> Value {
-        self.lab.until(&format!("{question} --expect-brokers 1-3 -C {}", self.voters), code)
+        self.lab.until(&self.with_nodes(question), code)
+    }
+
+    fn with_nodes(&self, question: &str) -> String {
+        format!("{question} --expect-brokers 1-3 -C {}", self.voters)
     }
 
     /// A loop in the order of the ids would stall.
@@ -152,8 +160,7 @@ impl Site {
     }
 
     fn spawn(&self, script: &str) -> Child {
-        let own =
-            [self.path(""), binary::folder().to_owned(), project("docs/recipes"), cache_folder().join("python/bin")];
+        let own = [self.path(""), binary::folder(), project("docs/recipes"), cache_folder().join("python/bin")];
         let path = std::env::var_os("PATH").expect("PATH");
         let output = File::create(self.path("output")).expect("a file");
         Command::new("sh")
