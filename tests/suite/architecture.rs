@@ -162,7 +162,7 @@ fn every_requirement_in_a_text_has_its_check() {
         named.extend(of_cautions.map(|check| check.trim().trim_matches('"')));
     }
     assert!(named.len() > 10, "{named:?}");
-    assert_eq!(Vec::from_iter(named.difference(&checks)), Vec::<&&str>::new());
+    assert_eq!(&named - &checks, BTreeSet::new());
 }
 
 #[test]

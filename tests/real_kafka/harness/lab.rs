@@ -290,7 +290,7 @@ impl Lab {
         let is_zookeeper = ZOOKEEPER_IDS.contains(&id);
         let class = if is_zookeeper { "org.apache.zookeeper.server.quorum.QuorumPeerMain" } else { "kafka.Kafka" };
         let words = [class, "server.properties"].into_iter().chain(self.start_arguments.iter().map(String::as_str));
-        let jvm = self.java(id, &Vec::from_iter(words));
+        let jvm = self.java(id, &words.collect::<Vec<_>>());
         assert!(self.host(id).jvm.replace(jvm).is_none(), "node {id} was running");
     }
 

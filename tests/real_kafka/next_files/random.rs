@@ -84,7 +84,7 @@ impl Case {
 
     fn on_changed_host<T>(&self, bench: &mut Bench, work: impl FnOnce(&mut Bench) -> T) -> T {
         let run = |bench: &Bench, command| {
-            bench.lab.try_paste(BROKER, &format!("cd {BROKER} && {command}")).expect("a changed host")
+            bench.lab.try_paste(BROKER, &format!("cd {BROKER} && {command}")).expect("a changed host");
         };
         run(bench, self.on_host.0);
         let result = work(bench);

@@ -28,7 +28,7 @@ fn upgrade_needs_the_changes_of_its_step() {
     assert!(!ids(&written["warnings"]).contains(&"file-differs"), "{written:#}");
     let closed = lab.until(&gate, 2);
     let repair = &closed["next_actions"][0]["config"];
-    let names = Vec::from_iter(repair["set"].as_object().expect("lines").keys());
+    let names: Vec<_> = repair["set"].as_object().expect("lines").keys().collect();
     assert_eq!(names, ["authorizer.class.name", "inter.broker.protocol.version", "listeners"]);
     lab.configure(1, repair);
     lab.until(&gate, 0);
