@@ -6,7 +6,7 @@ pub enum Bearing {
     /// Explains what the check with this id requires. The text remains if the question lacks what the check needs, such
     /// as the file of the node, or if a person has accepted the check.
     Requirement(&'static str),
-    /// A state that was seen, or what the step does in this state. The step succeeds anyway.
+    /// A detected state, or what the step does in this state. The step succeeds anyway.
     Effect,
     /// Nothing shows that it applies to this cluster. Only `-v` and JSON have it.
     Background,

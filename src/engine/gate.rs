@@ -242,7 +242,7 @@ impl<'a> GateQuery<'a> {
         }
         let mut query = Self { gate, step, nodes, snapshot, evaluator };
         if let Some(node) = file_of {
-            // The changes leave out what the file already has, so the file is hidden meanwhile.
+            // The changes leave out what the file already has, so they are determined without the file.
             query.evaluator.view.proposal.file_of = None;
             let edits = query.change_of(node).edits();
             let proposal = &mut query.evaluator.view.proposal;

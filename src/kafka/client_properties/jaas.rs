@@ -35,7 +35,7 @@ const TYPOGRAPHIC_QUOTES: [&str; 15] = [
 pub(crate) struct Module {
     /// Class name without the package, which differs in some client distributions.
     pub(crate) class: String,
-    /// As it was written, which is what a node loads.
+    /// Includes the package, because a node loads the class by this exact name.
     pub(crate) full_class: String,
     /// Whether the login fails if this module fails: `required` or `requisite`.
     is_required: bool,

@@ -29,7 +29,7 @@ impl Reference<'_> {
 }
 
 impl ServerProperties {
-    /// Kafka leaves the text as it is unless the file declares the provider.
+    /// Kafka only replaces a reference if the file declares the provider.
     fn references<'a>(&self, value: &'a str) -> impl Iterator<Item = Reference<'a>> {
         let declared = items(self.entry("config.providers").map_or("", |entry| &entry.value));
         value.match_indices("${").filter_map(move |(start, _)| {

@@ -46,7 +46,7 @@ impl Present {
         });
     }
 
-    /// The file can only show that this is the host. `None` if nothing else shows where the node is.
+    /// The file can only show that this is the host. `None` if neither data nor an address locates the node.
     async fn is_host(
         &self,
         directories: &[Directory],

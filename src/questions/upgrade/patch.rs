@@ -34,7 +34,7 @@ pub(crate) const PATCH_KNOWN: Check = check(Definition {
     predicate: "reports the release of the upgrade",
     passed: "the minor release decides whether the upgrade is done",
     failed: "the minor release is installed, but Kafka doesn't report its patch release",
-    unknown: "can't tell which patch release is installed",
+    unknown: "can't read the installed patch release",
     because: "A script that takes the step for done would skip a security update on every node.",
     source: "ApiVersions",
     manual_steps: &[KAFKA_VERSION],

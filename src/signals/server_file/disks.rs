@@ -46,7 +46,7 @@ fn is_empty(directory: &Directory) -> bool {
     matches!(directory.content, DirectoryContent::Missing | DirectoryContent::WithoutMeta)
 }
 
-/// The format command needs the written file, so it belongs to the step. A container image runs it by itself.
+/// The format command needs the written file, so it belongs to the step. A container runs it at its start.
 pub(crate) fn awaits_format(file: NextFile<'_, '_>) -> bool {
     file.is_new_controller()
         && file.is_provisioning()
