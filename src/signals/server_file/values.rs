@@ -4,7 +4,7 @@ use super::{Flaw, NextFile};
 use crate::kafka::releases::changed_settings::{correction, removed_class};
 use crate::kafka::releases::metadata_version::level;
 use crate::kafka::releases::{self, Minor, Order, Refused};
-use crate::kafka::server_properties::settings::{Line, Mode, PROTOCOL_VERSION, items, without_listener};
+use crate::kafka::server_properties::settings::{AUTHORIZER, Line, Mode, PROTOCOL_VERSION, items, without_listener};
 use crate::signals::server_file::cluster::of_controllers;
 
 /// Kafka's parser accepts less, but the node then doesn't start or loses its connections (observed on 3.9.2).
@@ -33,7 +33,7 @@ const OF_JAVA: [(&str, &[&str]); 9] = [
 /// Gets the name and the value.
 type JudgeValue = fn(NextFile<'_, '_>, &str, &str) -> Option<Flaw>;
 
-const RULES: [JudgeValue; 7] = [kind, range, class, version, minimum, without_range, of_java];
+const RULES: [JudgeValue; 8] = [kind, range, single_name, class, version, minimum, without_range, of_java];
 
 pub(super) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let lines = file
@@ -67,6 +67,16 @@ fn range(file: NextFile<'_, '_>, name: &str, value: &str) -> Option<Flaw> {
     let refused = limits.into_iter().flatten().chain(of_lists).find(|refused| refused.contains(value))?;
     let (clause, nearest) = correction(*refused, value);
     Some(file.flaw(name, clause).set(name, nearest))
+}
+
+/// Java looks up the whole value, so a comma becomes a part of the name.
+fn single_name(file: NextFile<'_, '_>, name: &str, value: &str) -> Option<Flaw> {
+    let is_class = [".class", ".class.name"].iter().any(|end| name.ends_with(end));
+    let is_algorithm = ["ssl.protocol", "manager.algorithm"].iter().any(|end| name.ends_with(end));
+    let is_wrong = value.contains(',') || value.is_empty() && name != AUTHORIZER;
+    let before = file.trial.reported(name).and_then(|it| it.in_file.as_deref());
+    let is_new = || before.map_or_else(|| file.is_new(name).is_proven(), |before| before != value);
+    ((is_class || is_algorithm) && is_wrong && is_new()).then(|| file.flaw(name, "must be one name, without a comma"))
 }
 
 fn class(file: NextFile<'_, '_>, name: &str, value: &str) -> Option<Flaw> {

@@ -118,6 +118,16 @@ async fn empty_mechanism_isnt_the_default() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn class_isnt_a_list() {
+    let running = format!("broker.id=1\n{COMMON}\nauthorizer.class.name=kafka.security.authorizer.AclAuthorizer");
+    for end in [",", "\nprincipal.builder.class="] {
+        let next = with_file(&with_sasl("quorum-up").await, 1, Some(&running), &format!("{running}{end}"));
+        let summary = restart(&[Broker(1)], &next).summary.to_string();
+        assert!(summary.contains("must be one name"), "{summary}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn jaas_file_of_a_running_broker_only_proves_the_logins_that_it_uses() {
     let (snapshot, running) = (with_sasl("quorum-up").await, format!("broker.id=1\n{COMMON}"));
     for reported in [Some(running.as_str()), None] {
