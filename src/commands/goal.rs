@@ -217,7 +217,6 @@ impl Goal {
         let is_restart = self.is_restart();
         match only {
             [] if is_restart => Err(Usage::NeedsNode { gate: "restart".to_owned() }.into()),
-
             [_, _, ..] | [Selector::Rack(_)] if !is_restart => {
                 Err(usage_error("name one node. Only gate restart takes several".to_owned()))
             }

@@ -5,8 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use crate::cli::args::{ProbeArgs, StepArgs};
-use crate::cli::config;
-use crate::cli::config::CliError;
+use crate::cli::config::{self, CliError};
 use crate::cli::usage::Usage;
 use crate::engine::gate::{Gate, Parameter};
 use crate::probe::snapshot::{Depth, NodeId, Snapshot};
