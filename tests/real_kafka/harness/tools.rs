@@ -55,6 +55,8 @@ pub(crate) fn produce(kafka: &Distribution, cluster: &Cluster, topic: &str, reco
 pub(crate) fn consume(kafka: &Distribution, cluster: &Cluster, topic: &str, most: u32) -> u32 {
     let (servers, most) = (cluster.bootstrap_servers(), most.to_string());
     let words = ["--bootstrap-server", &servers, "--topic", topic, "--messages", &most, "--hide-header"];
+    // The first consumer waits until Kafka has created __consumer_offsets, which can exceed the default of 10 seconds.
+    let words = [&words[..], &["--timeout", "30000"]].concat();
     let consumer = start(kafka, cluster, "org.apache.kafka.tools.ConsumerPerformance", &words);
     consumer.finish(LIMIT).unwrap_or_else(|error| panic!("{error}\n{}", log(cluster)));
     let log = log(cluster);
