@@ -109,6 +109,10 @@ pub enum ContentPlan {
 }
 
 impl Plan {
+    fn must_find_controllers(&self) -> bool {
+        self.controllers.is_empty() && !self.alone
+    }
+
     /// Limits the probe to one node. `None` unless a single address can belong to it.
     pub fn of_node(&self, kind: Option<NodeKind>, id: NodeId) -> Option<Self> {
         let of_kind = |other: NodeKind, addresses: &'_ [Address]| -> Vec<(NodeKind, Address)> {

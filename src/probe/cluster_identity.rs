@@ -42,7 +42,7 @@ pub(crate) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut
     };
     let any_without_id = plan.controllers.iter().any(|controller| controller.id.is_none());
     if needs_proof || any_without_id || is_quorum_incomplete || plan.prove_cluster_id {
-        read_from_controllers(context, nodes, |_| true).await;
+        read_from_controllers(context, nodes, |node| node.found.is_none()).await;
     }
     left
 }

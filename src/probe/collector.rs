@@ -16,10 +16,10 @@ use crate::probe::node::probe_node;
 use crate::probe::pool::ProbeContext;
 use crate::probe::rejections::Audience;
 use crate::probe::snapshot::{
-    BrokerLists, Depth, DiscoveredVia, Endpoint, Error, ErrorKind, MetricsPage, Node, NodeId, NodeKind, Page,
+    BrokerLists, Configs, Depth, DiscoveredVia, Endpoint, Error, ErrorKind, MetricsPage, Node, NodeId, NodeKind, Page,
     PageOwner, Response,
 };
-use crate::probe::{Address, NodeKey, Nodes, Stopwatch, has_leader};
+use crate::probe::{Address, NodeKey, Nodes, Stopwatch, discovery, has_leader};
 
 /// Limits how many brokers and metrics endpoints a faulty or malicious peer can make a probe contact.
 const LISTED_BROKERS_MAX: usize = 5_000;
@@ -54,6 +54,8 @@ pub(super) struct Collector<'a, N: Network> {
     api_lists: SharedLists<(i16, i16, i16)>,
     listed_brokers: usize,
     discovered_controllers: usize,
+    /// When the first controller responded.
+    pub(super) first_controller: Option<Instant>,
     pub(super) nodes: Nodes,
     pub(super) pages: Vec<MetricsPage>,
 }
@@ -73,6 +75,7 @@ impl<'a, N: Network> Collector<'a, N> {
             api_lists: SharedLists::default(),
             listed_brokers: 0,
             discovered_controllers: 0,
+            first_controller: None,
             nodes: Nodes::new(),
             pages: Vec::new(),
         }
@@ -81,7 +84,8 @@ impl<'a, N: Network> Collector<'a, N> {
     pub(super) fn add(&mut self, target: Target) {
         if let Target::Node(kind, address, _) = &target {
             self.requested_nodes.insert((*kind, address.endpoint.clone()));
-            self.ids.extend(address.id.map(|id| (address.endpoint.clone(), id)));
+            let id = address.id.or_else(|| self.context.pool.history.bootstrap_ids().get(&address.endpoint).copied());
+            self.ids.extend(id.map(|id| (address.endpoint.clone(), id)));
         }
         self.waiting.push_back(target);
     }
@@ -131,7 +135,14 @@ impl<'a, N: Network> Collector<'a, N> {
         }
     }
 
-    /// Probes all added targets, and the brokers that their responses list.
+    /// Adds the controllers that the responses so far report.
+    pub(super) fn add_reported_controllers(&mut self) {
+        for (address, discovered_via) in discovery::controllers(&self.nodes, &self.context.plan) {
+            self.add_controller(address, discovered_via);
+        }
+    }
+
+    /// Probes all added targets, and the nodes that their responses list.
     pub(super) async fn collect(&mut self) {
         loop {
             while self.running.len() < self.context.running_max()
@@ -217,7 +228,20 @@ impl<'a, N: Network> Collector<'a, N> {
                 self.add_broker(*id, endpoint.clone(), DiscoveredVia::Metadata);
             }
         }
+        if node.node_kind == NodeKind::Controller && node.responds() {
+            self.first_controller.get_or_insert_with(Instant::now);
+        }
+        if node.found.is_none() && node.configured_id.is_none() {
+            self.context.pool.history.bootstrap_ids().extend(node.own_id().map(|id| (node.endpoint.clone(), id)));
+        }
+        // With `-C`, the configured controllers decide whether the list of a broker is needed.
+        let names_controllers = self.context.plan.must_find_controllers()
+            && self.discovered_controllers == 0
+            && node.configs.result.iter().flat_map(Configs::controllers).next().is_some();
         self.nodes.insert((node.node_kind, node.endpoint.clone()), node);
+        if names_controllers {
+            self.add_reported_controllers();
+        }
     }
 }
 

@@ -20,6 +20,7 @@ pub(crate) struct History {
     min_isr: Mutex<Option<(Instant, Vec<MinIsr>)>>,
     throttled_replicas: Mutex<Option<(Instant, Vec<TopicSetting>)>>,
     silent: Mutex<BTreeMap<Endpoint, Silence>>,
+    bootstrap_ids: Mutex<BTreeMap<Endpoint, NodeId>>,
 }
 
 /// A node that has used up a whole timeout.
@@ -53,6 +54,11 @@ impl History {
     /// request thread might still be blocked.
     pub(crate) fn timed_out(&self) -> MutexGuard<'_, BTreeMap<Endpoint, Bytes>> {
         self.timed_out.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The ids that the addresses in `-b` had in the last probe. With its id, a broker needs one round trip less.
+    pub(crate) fn bootstrap_ids(&self) -> MutexGuard<'_, BTreeMap<Endpoint, NodeId>> {
+        self.bootstrap_ids.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Like [`History::min_isr`].

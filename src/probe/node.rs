@@ -259,7 +259,7 @@ pub(crate) async fn probe_node<N: Network>(
     let stopwatch = Stopwatch::start();
     match context.log_in(&node, &mut pooled).await {
         Ok(()) if is_broker => read_broker(context, &mut pooled.connection, &mut node, listed_id).await,
-        Ok(()) => read_controller(&mut pooled, &mut node, context.plan.depth).await,
+        Ok(()) => read_controller(&mut pooled, &mut node, listed_id, context.plan.depth).await,
         Err(error) if is_broker => node.metadata = stopwatch.error(error),
         Err(error) => node.quorum = stopwatch.error(error),
     }
@@ -286,7 +286,9 @@ async fn read_broker<N: Network>(
     listed_id: Option<NodeId>,
 ) {
     let (plan, last) = (&context.plan, &context.pool.last_brokers);
-    let (request, needs_configs) = (ConfigRequest::new(plan.depth, plan.all_settings), node.needs_configs(plan.depth));
+    let is_first = plan.brokers.first().is_some_and(|first| first.endpoint == node.endpoint);
+    let needs_configs = node.needs_configs(plan.depth) || is_first && plan.must_find_controllers();
+    let request = ConfigRequest::new(plan.depth, plan.all_settings);
     if let Some(id) = node.configured_id.or(listed_id).filter(|_| needs_configs) {
         let configs;
         (node.metadata, configs) = connection.metadata_and_configs(last, id, request.names()).await;
@@ -311,8 +313,13 @@ async fn read_broker<N: Network>(
     node.missing_topics = internal_topics::read_missing(connection, node).await;
 }
 
-async fn read_controller<S: ByteStream>(pooled: &mut PooledConnection<S>, node: &mut Node, depth: Depth) {
-    if let Some(id) = node.configured_id.filter(|_| node.needs_configs(depth) && !pooled.is_denied) {
+async fn read_controller<S: ByteStream>(
+    pooled: &mut PooledConnection<S>,
+    node: &mut Node,
+    listed_id: Option<NodeId>,
+    depth: Depth,
+) {
+    if let Some(id) = node.configured_id.or(listed_id).filter(|_| node.needs_configs(depth) && !pooled.is_denied) {
         let request = ConfigRequest::new(depth, false);
         let configs;
         (node.quorum, configs) = pooled.connection.quorum_and_configs(id, request.names()).await;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::time::Instant;
+use tokio::sync::SetOnce;
 
 use crate::probe::cluster_identity::BrokerProof;
 use crate::probe::collector::{Collector, Target};
@@ -27,7 +27,7 @@ const DISCOVERY_ROUNDS_MAX: usize = 3;
 
 pub(super) async fn run<N: Network>(context: &Arc<ProbeContext<N>>) -> Probe {
     let plan = &context.plan;
-    let (began, first_request) = (Timestamp::now(), Instant::now());
+    let began = Timestamp::now();
     let mut collector = Collector::new(context);
     for address in &plan.brokers {
         collector.add(Target::Node(NodeKind::Broker, address.clone(), None));
@@ -50,7 +50,7 @@ pub(super) async fn run<N: Network>(context: &Arc<ProbeContext<N>>) -> Probe {
     cluster_identity::identify_aliases(context, &mut collector.nodes).await;
     discover_controllers(&mut collector).await;
     cluster_identity::read_controller_configs(context, &mut collector.nodes).await;
-    if first_request.elapsed() > LEADER_AGE_MAX {
+    if is_quorum_old(&collector) {
         metadata_log::refresh_leader(context, &mut collector.nodes).await;
     }
     let target = zookeeper::target(&collector.nodes, plan);
@@ -119,7 +119,7 @@ async fn read_side_by_side<N: Network>(
     let (znodes, lacks_proof) = tokio::join!(read_controllers(context, &mut controllers, &names, target), of_brokers);
     nodes.extend(controllers);
     if lacks_proof {
-        cluster_identity::read_from_controllers(context, nodes, |_| true).await;
+        cluster_identity::read_from_controllers(context, nodes, |node| node.found.is_none()).await;
     }
     cluster_identity::read_controller_configs(context, nodes).await;
     znodes
@@ -132,25 +132,28 @@ async fn read_partitions<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut
     }
 }
 
-/// ZooKeeper comes after the log, because it must have what the log has.
+/// The znodes come after the log, because they must have what the log has. The session opens meanwhile.
 async fn read_controllers<N: Network>(
     context: &Arc<ProbeContext<N>>,
     controllers: &mut Nodes,
     names: &Names,
     target: Option<&Result<zookeeper::Target, Error>>,
 ) -> Response<Znodes> {
-    let needs_checks = metadata_log::read(context, controllers, names).await;
-    let leaders =
-        reassignments::leaders(controllers).filter(|_| context.plan.depth >= Depth::Health).cloned().collect();
-    let checks = async {
-        if needs_checks {
-            metadata_log::check_controllers(context, controllers, names.cluster_id.as_ref()).await;
-        }
+    let log_is_read = Arc::new(SetOnce::new());
+    let of_controllers = async {
+        let needs_checks = metadata_log::read(context, controllers, names).await;
+        _ = log_is_read.set(());
+        let leaders =
+            reassignments::leaders(controllers).filter(|_| context.plan.depth >= Depth::Health).cloned().collect();
+        let checks = async {
+            if needs_checks {
+                metadata_log::check_controllers(context, controllers, names.cluster_id.as_ref()).await;
+            }
+        };
+        let (running, ()) = tokio::join!(reassignments::read(context, leaders), checks);
+        reassignments::store(controllers, running);
     };
-    let (znodes, running, ()) =
-        tokio::join!(zookeeper::read(context, target), reassignments::read(context, leaders), checks);
-    reassignments::store(controllers, running);
-    znodes
+    tokio::join!(zookeeper::read_after(&log_is_read, context, target), of_controllers).0
 }
 
 /// Only the log has the address of a fenced broker. If such a broker responds, it can know other topics.
@@ -184,15 +187,18 @@ async fn probe_named_leader<N: Network>(collector: &mut Collector<'_, N>) {
 }
 
 async fn discover_controllers<N: Network>(collector: &mut Collector<'_, N>) {
+    cluster_identity::identify_discovered(collector.context, &mut collector.nodes).await;
     for _ in 0..DISCOVERY_ROUNDS_MAX {
         let before = collector.nodes.len();
-        for (address, discovered_via) in discovery::controllers(&collector.nodes, &collector.context.plan) {
-            collector.add_controller(address, discovered_via);
-        }
+        collector.add_reported_controllers();
         collector.collect().await;
         if collector.nodes.len() == before {
             return;
         }
         cluster_identity::identify_discovered(collector.context, &mut collector.nodes).await;
     }
+}
+
+fn is_quorum_old<N: Network>(collector: &Collector<'_, N>) -> bool {
+    collector.first_controller.is_some_and(|responded| responded.elapsed() > LEADER_AGE_MAX)
 }

@@ -14,9 +14,9 @@ use std::time::Duration;
 use bytes::Bytes;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
-use tokio::sync::Semaphore;
+use tokio::sync::{Semaphore, SetOnce};
 use tokio::task::JoinSet;
-use tokio::time::{timeout, timeout_at};
+use tokio::time::{sleep, timeout, timeout_at};
 
 use crate::kafka::connection::ByteStream;
 use crate::kafka::endpoint::is_local;
@@ -33,6 +33,8 @@ use crate::probe::{ContentPlan, Nodes, Plan, Stopwatch, has_leader};
 
 /// How long one server may be silent before the others get a session, too. Each session is a write for the ensemble.
 const NEXT_SERVER_AFTER: Duration = Duration::from_millis(500);
+/// An idle session can expire after twice this time.
+const SESSION_IDLE_MAX: Duration = Duration::from_secs(2);
 /// More servers than any ensemble has.
 const SERVERS_MAX: usize = 9;
 /// In characters. Kafka generates 22.
@@ -157,6 +159,15 @@ pub(crate) async fn read<N: Network>(
     context: &Arc<ProbeContext<N>>,
     target: Option<&Result<Target, Error>>,
 ) -> Response<Znodes> {
+    read_after(&Arc::new(SetOnce::new_with(Some(()))), context, target).await
+}
+
+/// Opens the session at once, but reads the znodes that can change only after `start` is set.
+pub(crate) async fn read_after<N: Network>(
+    start: &Arc<SetOnce<()>>,
+    context: &Arc<ProbeContext<N>>,
+    target: Option<&Result<Target, Error>>,
+) -> Response<Znodes> {
     let stopwatch = Stopwatch::start();
     let target = match target {
         Some(Ok(target)) => target,
@@ -165,8 +176,9 @@ pub(crate) async fn read<N: Network>(
     };
     let (mut attempts, turn) = (JoinSet::new(), Arc::new(Semaphore::new(1)));
     for server in target.address.servers.iter().take(SERVERS_MAX).cloned() {
-        let (context, target, turn) = (Arc::clone(context), target.clone(), Arc::clone(&turn));
-        attempts.spawn(async move { (read_server(&context, &server, &target, &turn).await, server) });
+        let (context, target, turn, start) =
+            (Arc::clone(context), target.clone(), Arc::clone(&turn), Arc::clone(start));
+        attempts.spawn(async move { (read_server(&context, &server, &target, &turn, &start).await, server) });
     }
     let mut errors = Vec::new();
     while let Some(Ok((result, server))) = attempts.join_next().await {
@@ -198,7 +210,7 @@ pub(crate) async fn content<N: Network>(
     plan: ContentPlan,
 ) -> Result<ZookeeperContent, Error> {
     let stream = connect(context, server, target).await?;
-    let (mut session, _) = within_limit(context, open(context, server, stream, target, "/cluster/id")).await?;
+    let (mut session, _) = open_first(context, server, stream, target).await?;
     let stored = content::read(&mut session, &target.address.chroot, context.limits, plan).await?;
     // If closing fails, the session expires.
     let _ = timeout_at(context.limits.request_deadline(), session.close()).await;
@@ -254,15 +266,29 @@ async fn read_server<N: Network>(
     server: &Endpoint,
     target: &Target,
     turn: &Semaphore,
+    start: &SetOnce<()>,
 ) -> Result<Znodes, Error> {
     let stream = connect(context, server, target).await?;
-    let permit = timeout(NEXT_SERVER_AFTER, turn.acquire()).await;
+    let patience = async {
+        start.wait().await;
+        sleep(NEXT_SERVER_AFTER).await;
+    };
+    let permit = tokio::select! {
+        permit = turn.acquire() => permit.ok(),
+        () = patience => None,
+    };
+    let (mut session, mut data) = open_first(context, server, stream, target).await?;
+    if timeout(SESSION_IDLE_MAX, start.wait()).await.is_err() {
+        _ = timeout(SESSION_IDLE_MAX, session.close()).await;
+        start.wait().await;
+        (session, data) = open_first(context, server, connect(context, server, target).await?, target).await?;
+    }
     let registrations: Vec<String> = target.brokers.iter().flatten().map(|id| format!("/brokers/ids/{id}")).collect();
-    let mut paths = vec!["/cluster/id", "/controller", "/migration", "/controller_epoch"];
+    let mut paths = vec!["/controller", "/migration", "/controller_epoch"];
     paths.extend(target.has_reassignments.then_some("/admin/reassign_partitions"));
-    let common = paths.len();
+    let common = data.len() + paths.len();
     paths.extend(registrations.iter().map(String::as_str));
-    let mut data = get(context, server, stream, target, &paths).await?;
+    data.extend(within_limit(context, finish(session, target, &paths)).await?);
     let registrations = data.split_off(common.min(data.len()));
     let brokers = target.brokers.as_ref().map(|ids| {
         let registered = ids.iter().zip(registrations).filter_map(|(id, data)| Some((*id, data?)));
@@ -270,7 +296,7 @@ async fn read_server<N: Network>(
     });
     let given_address = context.plan.zookeeper.as_ref().map(ToString::to_string);
     let znodes = Znodes { brokers: brokers.transpose()?, given_address, ..znodes(server.clone(), data)? };
-    if let Ok(Ok(permit)) = permit {
+    if let Some(permit) = permit {
         // No other server is needed.
         permit.forget();
     }
@@ -353,17 +379,37 @@ async fn get<N: Network>(
 ) -> Result<Vec<Option<Stored>>, Error> {
     let Some((first, others)) = paths.split_first() else { return Ok(Vec::new()) };
     let read = async {
-        let (mut session, mut data) = open(context, server, stream, target, first).await?;
-        let paths: Vec<String> = others.iter().map(|path| format!("{}{path}", target.address.chroot)).collect();
-        let mut batches = paths.chunks(REQUESTS_AT_ONCE);
-        let last = batches.next_back().unwrap_or_default();
-        for paths in batches {
-            data.extend(session.get(paths).await?);
-        }
-        data.extend(session.get_and_close(last).await?);
+        let (session, mut data) = open(context, server, stream, target, first).await?;
+        data.extend(finish(session, target, others).await?);
         Ok(data)
     };
     within_limit(context, read).await
+}
+
+/// Returns the data of each znode, and closes the session.
+async fn finish<S: ByteStream>(
+    mut session: Session<S>,
+    target: &Target,
+    paths: &[&str],
+) -> Result<Vec<Option<Stored>>, Error> {
+    let paths: Vec<String> = paths.iter().map(|path| format!("{}{path}", target.address.chroot)).collect();
+    let (mut batches, mut data) = (paths.chunks(REQUESTS_AT_ONCE), Vec::new());
+    let last = batches.next_back().unwrap_or_default();
+    for paths in batches {
+        data.extend(session.get(paths).await?);
+    }
+    data.extend(session.get_and_close(last).await?);
+    Ok(data)
+}
+
+/// Returns a session, and the data of `/cluster/id`.
+async fn open_first<N: Network>(
+    context: &ProbeContext<N>,
+    server: &Endpoint,
+    stream: N::Stream,
+    target: &Target,
+) -> Result<(Session<N::Stream>, Vec<Option<Stored>>), Error> {
+    within_limit(context, open(context, server, stream, target, "/cluster/id")).await
 }
 
 async fn within_limit<N: Network, T>(
