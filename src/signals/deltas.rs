@@ -5,10 +5,10 @@ use crate::facts::leader::{Leader, is_same};
 use crate::facts::log::LeaderLog;
 use crate::facts::subject::Subject;
 use crate::facts::values::Millis;
-use crate::facts::view::earlier;
+use crate::facts::view::{ClusterView, earlier};
 use crate::facts::zookeeper::MIGRATION_ZNODE_LEFT;
-use crate::facts::{Measurement, Signal, broker_id, brokers, controller_id, measured, signal, unknown};
-use crate::probe::snapshot::{ErrorKind, Gauge, NodeKind};
+use crate::facts::{Known, Measurement, Signal, broker_id, brokers, controller_id, measured, signal, unknown};
+use crate::probe::snapshot::{ErrorKind, Gauge, NodeId, NodeKind};
 
 /// Records that a broker had applied in the first probe, but that the quorum doesn't have in the second. Committed
 /// records are never lost, unless controllers lost their data.
@@ -18,7 +18,7 @@ pub const LOST_RECORDS: Signal<u64> =
         let lost = |applied: i64| u64::try_from(applied.saturating_sub(last_offset)).unwrap_or(0);
         let applied = brokers::applied(view, id)?;
         // The quorum can write some records between the two responses.
-        if view.earlier.is_none() && lost(applied.value) <= APPLIED_LATE_MAX {
+        if view.earlier.is_none() && lost(applied.value) <= APPLIED_LATE_MAX + written_between(view, id)? {
             return measured(0, applied.evidence);
         }
         let applied = brokers::applied(earlier(view)?, id)?;
@@ -97,9 +97,20 @@ pub const METADATA_LAG: Signal<u64> =
         let id = broker_id(subject)?;
         let applied = brokers::applied(view, id)?;
         let behind = brokers::behind(view.live_leader()?.quorum_info.high_watermark, applied.value);
-        if view.earlier.is_none() && behind <= APPLIED_LATE_MAX {
-            return measured(behind, applied.evidence);
+        if view.earlier.is_none() && behind <= APPLIED_LATE_MAX + written_between(view, id)? {
+            return measured(behind.min(APPLIED_LATE_MAX), applied.evidence);
         }
         let previous = earlier(view)?.live_leader()?;
         measured(brokers::behind(previous.quorum_info.high_watermark, applied.value), applied.evidence)
     });
+
+/// How many records an idle quorum has written between the responses of this broker and of the leader. In a distant
+/// cluster, they are several round trips apart.
+fn written_between(view: &ClusterView<'_>, broker: NodeId) -> Known<u64> {
+    /// `metadata.max.idle.interval.ms`.
+    const IDLE_INTERVAL_MS: u64 = 500;
+    /// A longer gap has another cause than distance, so a second probe decides.
+    const GAP_MAX_MS: u64 = 3_000;
+    let gap = view.broker(broker)?.0.api_versions.at.0.abs_diff(view.live_leader()?.node.quorum.at.0);
+    Ok((gap.min(GAP_MAX_MS) + IDLE_INTERVAL_MS * 4 / 5) / IDLE_INTERVAL_MS)
+}
