@@ -28,6 +28,7 @@ mod reassignments;
 pub mod rejections;
 pub mod security;
 mod sequence;
+pub(crate) mod silences;
 pub mod snapshot;
 pub mod throttles;
 pub mod topic_configs;

@@ -14,6 +14,7 @@ use crate::kafka::server_properties::ServerProperties;
 use crate::probe::network::{Network, TcpNetwork};
 use crate::probe::pool::ConnectionPool;
 use crate::probe::security::ClientSecurity;
+use crate::probe::silences::Silences;
 use crate::probe::snapshot::content::Contents;
 use crate::probe::snapshot::{Depth, Expected, Probe, Snapshot, recording};
 use crate::probe::{ContentPlan, Plan, probe};
@@ -112,6 +113,8 @@ pub(super) async fn snapshot_for<N: Network>(
     expected: Expected,
     deadline: Instant,
 ) -> Result<Snapshot, CliError> {
+    // Each round of a wait or a watch gives every node its whole timeout again.
+    *network.history.silences() = Silences::default();
     // Without a goal, the health of the cluster decides whether a second probe is needed.
     let Some(goal) = goal else { return Ok(take_snapshot(network, plan, expected, deadline, false).await) };
     if let Some(own) = goal.plan_of_node(plan) {

@@ -152,7 +152,7 @@ impl Waiter {
         listener: &mut dyn Listener,
     ) -> Result<(Next, Vec<Event>), CliError> {
         let began = self.began.elapsed();
-        network.history.forget_silence();
+
         let (judged, suspended) = self.drive(Box::pin(self.judge_with_file(network)), hooks, listener).await;
         let (mut report, snapshot, tried) = judged?;
         // ZooKeeper can be reached from here, so a lost response matters from now on.

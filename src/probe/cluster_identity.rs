@@ -4,13 +4,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Duration;
 
 use crate::probe::collector::store_updates;
 use crate::probe::network::Network;
 use crate::probe::node::configs;
 use crate::probe::pool::ProbeContext;
-use crate::probe::snapshot::{Configs, DiscoveredVia, Endpoint, Generation, Node, NodeId, NodeKind, QuorumInfo, Role};
-use crate::probe::{NodeKey, Nodes, Plan};
+use crate::probe::snapshot::{
+    Configs, DiscoveredVia, Endpoint, Generation, Node, NodeId, NodeKind, QuorumInfo, Response, Role,
+};
+use crate::probe::{NodeKey, Nodes, Plan, has_leader};
 
 /// Of the timeout of a request. A broker that reaches no leader doesn't respond, which would delay every answer in an outage.
 const FORWARD_SHARE: f32 = 0.3;
@@ -23,14 +26,20 @@ pub(crate) struct BrokerProof {
     /// The configured addresses might not include the leader or all voters.
     is_quorum_incomplete: bool,
     follows_leader: bool,
+    /// Whether a leader has responded while another controller hangs. The broker can still forward to that one for 30 s.
+    may_use_former_leader: bool,
 }
 
 /// Returns the requests that are left, because they can't lead to further controllers.
 pub(crate) async fn read<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nodes) -> Option<BrokerProof> {
     let plan = &context.plan;
     let is_quorum_incomplete = !is_quorum_complete(nodes);
+    let is_silent = |node: &Node| node.api_versions.result.as_ref().is_err_and(|error| error.kind.is_timeout());
+    let may_use_former_leader =
+        has_leader(nodes) && nodes.values().any(|node| node.node_kind == NodeKind::Controller && is_silent(node));
     let mut proof = reference_broker(nodes, plan).map(|(key, node)| BrokerProof {
         broker: key.clone(),
+        may_use_former_leader,
         is_quorum_incomplete,
         follows_leader: node.role() == Some(Role::KraftBroker)
             && node.own_id().is_some_and(|id| followers(nodes).contains(&id)),
@@ -119,6 +128,16 @@ fn followers(nodes: &Nodes) -> BTreeSet<NodeId> {
 }
 
 impl BrokerProof {
+    fn forwarding_timeout<N: Network>(&self, context: &ProbeContext<N>) -> Duration {
+        let (silences, whole) = (context.pool.history.silences(), context.plan.request_timeout);
+        let usual = if self.follows_leader { whole } else { whole.mul_f32(FORWARD_SHARE) };
+        if self.may_use_former_leader || silences.is_forwarding_stuck && !self.follows_leader {
+            usual.min(silences.second_chance())
+        } else {
+            usual
+        }
+    }
+
     /// Returns whether the responses tie the broker to the quorum.
     pub(crate) async fn read<N: Network>(self, context: &ProbeContext<N>, nodes: &mut Nodes) -> bool {
         let Some(node) = nodes.get_mut(&self.broker) else { return false };
@@ -131,11 +150,15 @@ impl BrokerProof {
             node.configs = configs(connection, [id], plan.depth).await;
         }
         if is_kraft && connection.is_usable() {
-            if !self.follows_leader {
-                connection.limits.request_timeout = plan.request_timeout.mul_f32(FORWARD_SHARE);
-            }
+            connection.limits.request_timeout = self.forwarding_timeout(context);
             node.quorum = connection.quorum().await;
             connection.limits = context.limits;
+            let is_stuck = node.quorum.result.as_ref().is_err_and(|error| error.kind.is_timeout());
+            context.pool.history.silences().is_forwarding_stuck = is_stuck && !self.follows_leader;
+            if is_stuck && self.may_use_former_leader {
+                // Such a short timeout shows no fault of the broker, and the leader compares the cluster id itself.
+                node.quorum = Response::default();
+            }
         }
         let has_voter_endpoints = node.quorum_info().map(|quorum| !quorum.nodes.is_empty());
         if let Some(id) = own_id

@@ -25,8 +25,6 @@ use crate::probe::{Address, NodeKey, Nodes, Stopwatch, discovery, has_leader};
 const LISTED_BROKERS_MAX: usize = 5_000;
 /// Several times the size of any quorum.
 const DISCOVERED_CONTROLLERS_MAX: usize = 50;
-/// The timeout for a node that has just timed out. Otherwise, a frozen node would delay each probe at each of its ports.
-const SECOND_CHANCE: Duration = Duration::from_millis(250);
 
 #[derive(Debug, Clone)]
 pub(super) enum Target {
@@ -214,10 +212,15 @@ impl<'a, N: Network> Collector<'a, N> {
             && error.kind.is_timeout()
             && u128::from(node.api_versions.latency_us) >= self.context.plan.request_timeout.as_micros()
         {
-            self.context.pool.history.add_silence(self.ids.get(&node.endpoint).copied(), &node.endpoint, error);
+            self.context.pool.history.silences().add(self.ids.get(&node.endpoint).copied(), &node.endpoint, error);
         }
         if let Ok(api_versions) = &mut node.api_versions.result {
             self.api_lists.share(&mut api_versions.apis);
+            self.context
+                .pool
+                .history
+                .silences()
+                .note_response(&node.endpoint, Duration::from_micros(node.api_versions.latency_us));
         }
         // Every broker returns the same list. Without sharing, N brokers would hold N² endpoints.
         if let Ok(metadata) = &mut node.metadata.result
@@ -253,10 +256,11 @@ async fn probe_unless_silent<N: Network>(
     found: Option<DiscoveredVia>,
     id: Option<NodeId>,
 ) -> Node {
-    let silence = context.pool.history.silence(id, &address.endpoint);
+    let silence = context.pool.history.silences().error(id, &address.endpoint);
     let Some(error) = silence else { return probe_node(context, kind, address, found, id).await };
     let stopwatch = Stopwatch::start();
-    let node = timeout(SECOND_CHANCE, Box::pin(probe_node(context, kind, address.clone(), found, id))).await;
+    let limit = context.pool.history.silences().second_chance();
+    let node = timeout(limit, Box::pin(probe_node(context, kind, address.clone(), found, id))).await;
     node.unwrap_or_else(|_| Node {
         node_kind: kind,
         configured_id: address.id,

@@ -2,16 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
 
 use bytes::Bytes;
 use tokio::time::Instant;
 
 use crate::probe::rejections::Rejections;
-use crate::probe::snapshot::{Endpoint, Error, MinIsr, NodeId, TopicSetting};
-
-/// Covers the other port of a combined node, and the second probe.
-const SILENCE_LIFETIME: Duration = Duration::from_secs(3);
+use crate::probe::silences::Silences;
+use crate::probe::snapshot::{Endpoint, MinIsr, NodeId, TopicSetting};
 
 #[derive(Default)]
 pub(crate) struct History {
@@ -19,35 +16,13 @@ pub(crate) struct History {
     timed_out: Mutex<BTreeMap<Endpoint, Bytes>>,
     min_isr: Mutex<Option<(Instant, Vec<MinIsr>)>>,
     throttled_replicas: Mutex<Option<(Instant, Vec<TopicSetting>)>>,
-    silent: Mutex<BTreeMap<Endpoint, Silence>>,
+    silences: Mutex<Silences>,
     bootstrap_ids: Mutex<BTreeMap<Endpoint, NodeId>>,
 }
 
-/// A node that has used up a whole timeout.
-struct Silence {
-    id: Option<NodeId>,
-    ended: Instant,
-    error: Error,
-}
-
 impl History {
-    /// The error of a node that has just used up a whole timeout, on this port or on its other one.
-    pub(crate) fn silence(&self, id: Option<NodeId>, endpoint: &Endpoint) -> Option<Error> {
-        let mut silent = self.silent.lock().unwrap_or_else(PoisonError::into_inner);
-        silent.retain(|_, silence| silence.ended.elapsed() < SILENCE_LIFETIME);
-        let of_other_port =
-            || silent.iter().find(|(other, it)| id.is_some() && it.id == id && other.host == endpoint.host);
-        silent.get(endpoint).or_else(|| Some(of_other_port()?.1)).map(|silence| silence.error.clone())
-    }
-
-    pub(crate) fn add_silence(&self, id: Option<NodeId>, endpoint: &Endpoint, error: &Error) {
-        let silence = Silence { id, ended: Instant::now(), error: error.clone() };
-        self.silent.lock().unwrap_or_else(PoisonError::into_inner).insert(endpoint.clone(), silence);
-    }
-
-    /// `wait` asks every node in every round.
-    pub(crate) fn forget_silence(&self) {
-        self.silent.lock().unwrap_or_else(PoisonError::into_inner).clear();
+    pub(crate) fn silences(&self) -> MutexGuard<'_, Silences> {
+        self.silences.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// ZooKeeper brokers that didn't return the settings of topics in time, with their registration in ZooKeeper. The

@@ -246,6 +246,20 @@ pub(crate) async fn refresh_leader<N: Network>(context: &ProbeContext<N>, nodes:
     }
 }
 
+/// Asks the followers again. While the probe has waited for a leader that hangs, they have elected another one.
+pub(crate) async fn find_new_leader<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nodes) {
+    let followers = nodes.values().filter(|node| node.node_kind == NodeKind::Controller && node.quorum.result.is_ok());
+    let tasks = followers.cloned().map(|mut node| {
+        let context = Arc::clone(context);
+        async move {
+            refresh_quorum(&context, Some(&mut node)).await;
+            node
+        }
+    });
+    let tasks = tasks.collect();
+    store_updates(context, nodes, tasks).await;
+}
+
 async fn refresh_quorum<N: Network>(context: &ProbeContext<N>, node: Option<&mut Node>) {
     if let Some(node) = node
         && let Ok(mut pooled) = context.connection(node).await

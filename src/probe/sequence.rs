@@ -15,7 +15,7 @@ use crate::probe::snapshot::{
 };
 use crate::probe::topic_configs::TopicConfigs;
 use crate::probe::{
-    Nodes, certificates, cluster_identity, content, controller_epochs, discovery, former_zookeeper, groups,
+    Nodes, certificates, cluster_identity, content, controller_epochs, discovery, former_zookeeper, groups, has_leader,
     leader_epochs, leaderless, leaving, mechanisms, metadata_log, reassignments, topics, upgrade, zookeeper,
 };
 
@@ -45,6 +45,9 @@ pub(super) async fn run<N: Network>(context: &Arc<ProbeContext<N>>) -> Probe {
         probe_named_leader(&mut collector).await;
         let (nodes, ended) = (collector.nodes.into_values().collect(), Timestamp::now());
         return Probe { began, ended, nodes, ..Probe::default() };
+    }
+    if is_quorum_old(&collector) && !has_leader(&collector.nodes) {
+        metadata_log::find_new_leader(context, &mut collector.nodes).await;
     }
     let proof = cluster_identity::read(context, &mut collector.nodes).await;
     cluster_identity::identify_aliases(context, &mut collector.nodes).await;

@@ -16,7 +16,7 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use tokio::sync::{Semaphore, SetOnce};
 use tokio::task::JoinSet;
-use tokio::time::{sleep, timeout, timeout_at};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use crate::kafka::connection::ByteStream;
 use crate::kafka::endpoint::is_local;
@@ -402,14 +402,29 @@ async fn finish<S: ByteStream>(
     Ok(data)
 }
 
-/// Returns a session, and the data of `/cluster/id`.
+/// Returns a session, and the data of `/cluster/id`. A server that has timed out keeps that error, unless it responds at once.
 async fn open_first<N: Network>(
     context: &ProbeContext<N>,
     server: &Endpoint,
     stream: N::Stream,
     target: &Target,
 ) -> Result<(Session<N::Stream>, Vec<Option<Stored>>), Error> {
-    within_limit(context, open(context, server, stream, target, "/cluster/id")).await
+    let (history, began) = (&context.pool.history, Instant::now());
+    let opening = within_limit(context, open(context, server, stream, target, "/cluster/id"));
+    let silence = history.silences().error(None, server);
+    let limit = history.silences().second_chance();
+    let result = match silence {
+        Some(error) => timeout(limit, opening).await.unwrap_or(Err(error)),
+        None => opening.await,
+    };
+    match &result {
+        Ok(_) => history.silences().note_response(server, began.elapsed()),
+        Err(error) if error.kind.is_timeout() && began.elapsed() >= context.plan.request_timeout => {
+            history.silences().add(None, server, error)
+        }
+        Err(_) => {}
+    }
+    result
 }
 
 async fn within_limit<N: Network, T>(
