@@ -71,7 +71,7 @@ if wants release; then
     need ldb-tools command -v ldbmodify
     need npm command -v npm
 fi
-if wants networks; then
+if wants networks || wants packages; then
     need iproute2 command -v ip
     need nftables command -v nft
 fi

@@ -3,6 +3,7 @@
 #
 #   sh tests/figures/run.sh              updates all tables, and keeps the text around them
 #   sh tests/figures/run.sh 10,100       the same with 10 and 100 brokers
+#   sh tests/figures/run.sh real         updates only the tables of real Kafka
 #   sh tests/figures/run.sh rounds       updates only the table of --at-once
 #   sh tests/figures/run.sh content      updates only the table of the comparison with ZooKeeper
 #   sh tests/figures/run.sh next-file    updates only the table of --server-properties
@@ -24,7 +25,7 @@ if [ "$sizes" = smoke ]; then
     exit
 fi
 
-for tool in java mvn musl-gcc kcat; do
+for tool in java mvn musl-gcc kcat nft; do
     command -v "$tool" >/dev/null || {
         echo "$tool is missing. Install it with: sh tests/install.sh packages" >&2
         exit 1
@@ -46,7 +47,7 @@ echo "building; this takes several minutes" >&2
 cargo build --quiet --locked --profile dist --target "$musl"
 cargo build --quiet --locked --release --package kraft-check-figures
 case $sizes in
-[0-9]*) cargo build --quiet --locked --test real_kafka ;;
+[0-9]* | real) cargo build --quiet --locked --test real_kafka ;;
 esac
 
 "$target/release/kraft-check-figures" "$target/$musl/dist/kraft-check" "$scratch" "$sizes"

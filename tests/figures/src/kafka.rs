@@ -12,6 +12,8 @@ use crate::Places;
 use crate::spent::{Spent, Summary, program, ratio, run};
 
 const ROUNDS: usize = 7;
+/// The row that the ratios compare with.
+const KCAT: usize = 2;
 const PATIENCE: Duration = Duration::from_mins(5);
 
 /// Defaults of `kafka-run-class.sh`.
@@ -24,13 +26,28 @@ const JVM: [&str; 6] = [
     "-Djava.awt.headless=true",
 ];
 
+fn real_test(name: &str, file: &Path) -> Command {
+    let mut cargo = Command::new("cargo");
+    cargo
+        .args(["test", "--locked", "--test", "real_kafka", "--", "--ignored", "--exact", name])
+        .env("KRAFT_CHECK_FIGURES", file);
+    cargo
+}
+
+/// The round trips, and the times while a node hangs. Needs root, for a network namespace.
+pub(crate) fn one_address_tables(places: &Places) -> String {
+    let file = places.scratch.join("one-address");
+    let mut cargo = real_test("figures::one_address_from_afar_and_with_a_hanging_node", &file);
+    let status = cargo.env("KRAFT_CHECK_TEST_BINARY", &places.program).status().expect("cargo starts");
+    assert!(status.success(), "{cargo:?}");
+    fs::read_to_string(file).expect("the tables")
+}
+
 pub(crate) fn table(places: &Places) -> String {
     eprintln!("a real cluster");
     let told = places.scratch.join("real-kafka");
     let _ = fs::remove_file(&told);
-    let mut cargo = Command::new("cargo");
-    cargo.args(["test", "--locked", "--test", "real_kafka", "--", "--ignored", "--exact"]);
-    cargo.arg("figures::a_cluster_to_be_measured").env("KRAFT_CHECK_FIGURES", &told);
+    let mut cargo = real_test("figures::a_cluster_to_be_measured", &told);
     let mut test = cargo.stdout(Stdio::null()).stdin(Stdio::null()).spawn().expect("cargo starts");
     let began = Instant::now();
     while !told.exists() {
@@ -54,8 +71,7 @@ fn ask(places: &Places, cluster: &HashMap<&str, &str>) -> String {
     let result = |key: &str| cluster.get(key).copied().unwrap_or_else(|| panic!("no {key}"));
     let ours = |words: &[&str]| {
         let mut command = program(&places.program, &places.scratch);
-        command.args(words).args(["-b", result("brokers"), "-C", result("controllers")]);
-        command.args(["--expect-brokers", result("expected"), "--metrics", result("pages")]);
+        command.args(words).args(["-b", result("broker")]);
         command
     };
     let theirs = |words: &[&str]| {
@@ -63,7 +79,7 @@ fn ask(places: &Places, cluster: &HashMap<&str, &str>) -> String {
         command.args(JVM).args(["-cp", result("classes")]).args(words);
         command
     };
-    let (broker, controller) = (result("brokers"), result("controller"));
+    let (broker, controller) = (result("broker"), result("controller"));
     let status =
         ["org.apache.kafka.tools.MetadataQuorumCommand", "--bootstrap-controller", controller, "describe", "--status"];
     let replication = [
@@ -101,8 +117,8 @@ fn ask(places: &Places, cluster: &HashMap<&str, &str>) -> String {
         "| tool | result | wall ms | CPU ms | CPU ratio | peak MB |\n|---|---|---:|---:|---:|---:|\n".to_owned();
     for ((what, part, _), own) in asked.iter().zip(&runs) {
         let Summary { wall_ms, cpu_ms, peak_mb, .. } = Summary::of(own);
-        let ratio = ratio(own, &runs[0], |spent| spent.cpu_ms);
-        let _ = writeln!(text, "| {what} | {part} | {wall_ms:.0} | {cpu_ms:.0} | {ratio:.1} | {peak_mb:.0} |");
+        let ratio = ratio(own, &runs[KCAT], |spent| spent.cpu_ms);
+        let _ = writeln!(text, "| {what} | {part} | {wall_ms:.0} | {cpu_ms:.0} | {ratio:.2} | {peak_mb:.0} |");
     }
     text
 }

@@ -63,7 +63,9 @@ impl Places {
 fn main() {
     let words: Vec<String> = env::args().skip(1).collect();
     let [program, scratch, sizes] = words.as_slice() else {
-        panic!("kraft-check-figures PROGRAM SCRATCH smoke|rounds|content|next-file|plan|round-trips|BROKERS,BROKERS")
+        panic!(
+            "kraft-check-figures PROGRAM SCRATCH smoke|real|rounds|content|next-file|plan|round-trips|BROKERS,BROKERS"
+        )
     };
     let places = Places { program: absolute(program), scratch: absolute(scratch) };
     if sizes == "smoke" {
@@ -78,6 +80,9 @@ fn main() {
     }
     if sizes == "round-trips" {
         return tables::write(&[("round-trips", round_trips::table(&places, 5))]);
+    }
+    if sizes == "real" {
+        return tables::write(&[("kafka", kafka::table(&places)), ("one-address", kafka::one_address_tables(&places))]);
     }
     if sizes == "plan" {
         return tables::write(&[("plan", plan::table(&places, &FLEETS, 3))]);
@@ -94,6 +99,7 @@ fn main() {
     let sizes: Vec<u16> = sizes.split(',').map(|size| size.parse().expect("a number of brokers")).collect();
     tables::write(&[
         ("kafka", kafka::table(&places)),
+        ("one-address", kafka::one_address_tables(&places)),
         ("topics", topics::restart_table(&places, &TOPICS, 5)),
         ("content", topics::content_table(&places, &TOPICS, 5)),
         ("rounds", rounds::table(&places, &FLEETS, 5)),

@@ -73,6 +73,15 @@ pub(crate) fn cut(from: i32, ports: impl IntoIterator<Item = u16>, filter: Filte
     }
 }
 
+/// The connections of this host to a port lead to another port, until [`heal`].
+pub(crate) fn redirect(from: i32, port: u16, to: u16) {
+    let chain = "add table ip relays; add chain ip relays out { type nat hook output priority -100; }";
+    run(
+        "nft",
+        &[&format!("{chain}; add rule ip relays out meta skgid {} tcp dport {port} redirect to :{to}", group(from))],
+    );
+}
+
 pub(crate) fn switch_off(address: &str) {
     add_rule(&format!("ip daddr {address} drop"));
 }

@@ -3,6 +3,7 @@
 pub mod answers;
 pub mod apis;
 pub mod decoded;
+pub mod distance;
 pub mod errors;
 pub mod fetches;
 pub mod mutations;
