@@ -13,6 +13,7 @@ pub mod epochs;
 pub mod guards;
 pub mod health;
 pub mod known_defects;
+pub mod lasting;
 pub mod manual_steps;
 pub mod next_start;
 pub mod notice;

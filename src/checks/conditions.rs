@@ -6,7 +6,7 @@ use crate::facts::leadership::LIVE_LEADER;
 use crate::facts::migration_state::MIGRATION_STATE;
 use crate::facts::mode::BROKER_MODE;
 use crate::facts::subject::Subject;
-use crate::facts::truth::{all, not};
+use crate::facts::truth::{all, any, not};
 use crate::facts::values::{BrokerMode, ClusterMatch, Phase, ZkMigrationState};
 use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::is_readable;
@@ -151,3 +151,14 @@ pub(crate) static MIGRATED_AND_ON_ZOOKEEPER: Condition =
             MIGRATION_STATE.at_least(ZkMigrationState::Migration).holds(view, subject),
         ])
     });
+
+/// Afterwards, the controllers can't be set up again without going back.
+pub(crate) static NO_BROKER_IN_MIGRATION: Condition =
+    applies("before the first broker is in migration mode", |view, _| {
+        let has_joined = |id: &NodeId| BROKER_MODE.at_least(BrokerMode::Migration).holds(view, Subject::Broker(*id));
+        not(any(view.known_brokers.iter().map(has_joined)))
+    });
+
+pub(crate) static AWAITS_MIGRATION: Condition = applies("before the metadata has been migrated", |view, subject| {
+    MIGRATION_STATE.at_most(ZkMigrationState::PreMigration).holds(view, subject)
+});

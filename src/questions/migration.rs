@@ -19,5 +19,3 @@ pub mod slow_stage;
 pub mod soak;
 pub mod stages;
 pub mod status;
-pub mod status_checks;
-pub(crate) mod stored_values;

@@ -7,6 +7,8 @@ use crate::facts::view::ClusterView;
 use crate::facts::{Known, Measurement, Signal, Unavailable, measured, read_response, signal, unavailable, unknown};
 use crate::kafka::client_properties::keys::is_secret;
 use crate::kafka::model::DYNAMIC_BROKER_CONFIG;
+use crate::kafka::server_properties::settings::AUTHORIZER;
+use crate::probe::certificates::inter_broker_listener;
 use crate::probe::snapshot::{Configs, Error, ErrorKind, Node, NodeId, UpgradeResponses};
 use crate::probe::upgrade::MIN_ISR;
 use crate::signals::quorum::VOTERS;
@@ -103,3 +105,21 @@ pub(crate) fn dynamic_passwords<'a>(view: &ClusterView<'a>, broker: Subject) -> 
     let names = configs.properties.iter().map(|(name, _)| name.as_str());
     names.filter(|name| is_secret(name) && configs.source(name) == Some(DYNAMIC_BROKER_CONFIG)).collect()
 }
+
+/// The controllers accept a broker only if it has a listener with this name.
+pub const INTER_BROKER_LISTENER_MATCHES: Signal<bool> =
+    signal("inter.broker.listener.name of the brokers", |view, subject| {
+        let (configs, evidence) = configs(view, subject)?;
+        let of_brokers = inter_broker_listener(broker_configs(view)?);
+        let own = inter_broker_listener(configs);
+        let example = format!("{own}, but {of_brokers} on the brokers");
+        Ok(Measurement::new(own.eq_ignore_ascii_case(of_brokers), evidence).with_examples([example]))
+    });
+
+/// Without an authorizer, the controllers reject every change of an ACL.
+pub const HAS_AUTHORIZER_OF_BROKERS: Signal<bool> =
+    signal("authorizer.class.name, if the brokers have one", |view, subject| {
+        let (configs, evidence) = configs(view, subject)?;
+        let has_authorizer = |configs: &Configs| configs.value(AUTHORIZER).is_some();
+        measured(has_authorizer(configs) || !has_authorizer(broker_configs(view)?), evidence)
+    });

@@ -1,10 +1,13 @@
 //! The protocol between ZooKeeper brokers, which `inter.broker.protocol.version` sets for each of them.
 
+use crate::facts::evidence::Evidence;
 use crate::facts::mode::{any_broker, is_on_zookeeper};
+use crate::facts::releases::metadata_version;
 use crate::facts::subject::{Subject, list};
 use crate::facts::truth::{Truth, all};
 use crate::facts::view::ClusterView;
 use crate::facts::{Known, Measurement, Signal, SignalResult, measured, read_response, signal, unknown};
+use crate::kafka::releases::metadata_version::{level, level_name};
 use crate::kafka::releases::{self, Minor};
 use crate::probe::snapshot::{ApiVersions, ErrorKind, NodeId, Release};
 use crate::signals::configuration::configs;
@@ -119,4 +122,23 @@ fn protocol(view: &ClusterView<'_>, broker: Subject) -> Known<Minor> {
         Some(protocol) => Ok(protocol),
         None => unknown(ErrorKind::NotShown, "the broker doesn't report inter.broker.protocol.version", evidence),
     }
+}
+
+pub const PROTOCOL_MATCHES_CONTROLLERS: Signal<bool> =
+    signal("inter.broker.protocol.version that matches metadata.version", |view, subject| {
+        let (version, evidence) = protocol_version(view, subject)?;
+        let Some(finalized) = metadata_version(view) else {
+            return unknown(ErrorKind::NotLoaded, "the metadata.version of the controllers is unknown", evidence);
+        };
+        let is_equal = level(version) == Some(finalized);
+        let example = format!("{version}, but metadata.version is {}", level_name(finalized));
+        Ok(Measurement::new(is_equal, evidence).with_examples([example]))
+    });
+
+pub(crate) fn protocol_version<'a>(view: &ClusterView<'a>, subject: Subject) -> Known<(&'a str, Evidence)> {
+    let (configs, evidence) = configs(view, subject)?;
+    if let Some(version) = configs.value("inter.broker.protocol.version") {
+        return Ok((version, evidence));
+    }
+    unknown(ErrorKind::NotShown, "the node doesn't report inter.broker.protocol.version", evidence)
 }

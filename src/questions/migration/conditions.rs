@@ -4,13 +4,11 @@ use crate::checks::conditions::{Condition, applies};
 use crate::facts::brokers::BROKER_ON_ZOOKEEPER;
 use crate::facts::measured;
 use crate::facts::migration_state::MIGRATION_STATE;
-use crate::facts::mode::{BROKER_MODE, ZK_MIGRATION_READY, any_in_mode};
-use crate::facts::releases::has_confluent_level;
+use crate::facts::mode::{BROKER_MODE, any_in_mode};
 use crate::facts::roles::roles;
 use crate::facts::subject::Subject;
-use crate::facts::truth::{all, any, not};
+use crate::facts::truth::{all, not};
 use crate::facts::values::{BrokerMode, ZkMigrationState};
-use crate::probe::snapshot::NodeId;
 
 /// Controllers only need the migration flag while there is something to migrate.
 pub(crate) static MIGRATION_UNFINISHED: Condition =
@@ -34,15 +32,6 @@ pub(crate) static CONTROLLERS_CONFIGURED: Condition = Condition {
     ..applies("with an address in -C", |view, _| measured(view.has_controllers(), None))
 };
 
-/// `protocol-not-compared` warns about Confluent Server.
-pub(crate) static PROTOCOL_COMPARABLE: Condition =
-    applies("to brokers that use ZooKeeper, except with Confluent Server", |view, subject| {
-        all([
-            measured(!has_confluent_level(view).is_proven(), None),
-            BROKER_MODE.at_most(BrokerMode::Migration).holds(view, subject),
-        ])
-    });
-
 /// Later, a closed gate would leave the rolling restart half done.
 pub(crate) static BEFORE_FIRST_BROKER: Condition =
     applies("to brokers that respond, before the first one is in migration mode", |view, broker| {
@@ -51,23 +40,3 @@ pub(crate) static BEFORE_FIRST_BROKER: Condition =
         });
         measured(!has_begun && view.node(broker).is_ok(), None)
     });
-
-/// Afterwards, the controllers can't be set up again without going back.
-pub(crate) static NO_BROKER_IN_MIGRATION: Condition =
-    applies("before the first broker is in migration mode", |view, _| {
-        let has_joined = |id: &NodeId| BROKER_MODE.at_least(BrokerMode::Migration).holds(view, Subject::Broker(*id));
-        not(any(view.known_brokers.iter().map(has_joined)))
-    });
-
-pub(crate) static AWAITS_MIGRATION: Condition = applies("before the metadata has been migrated", |view, subject| {
-    MIGRATION_STATE.at_most(ZkMigrationState::PreMigration).holds(view, subject)
-});
-
-/// `zookeeper-runs` is about the time before.
-pub(crate) static CONTROLLER_NEEDS_ZOOKEEPER: Condition = Condition {
-    allows_no_subjects: true,
-    ..applies("once all brokers run KRaft, while a controller has the migration flag", |view, subject| {
-        let has_flag = |id: &NodeId| ZK_MIGRATION_READY.read(view, Subject::Controller(*id));
-        all([not(BROKER_ON_ZOOKEEPER.read(view, subject)), any(view.known_controllers.iter().map(has_flag))])
-    })
-};

@@ -7,6 +7,7 @@ pub mod signals;
 
 use crate::checks::Severity;
 use crate::checks::cause::{Cause, CauseStatus, DriverCondition};
+use crate::checks::lasting::connections::CONNECT_TO_ZOOKEEPER;
 use crate::checks::remedies::{Pace, Remedy};
 use crate::checks::shared::causes::confirmed_for;
 use crate::facts::brokers::BROKER_ON_ZOOKEEPER;
@@ -21,9 +22,6 @@ use crate::questions::migration::driver::assessment::{
 /// Id of the condition that known Kafka defects explain.
 pub const DRIVER_STALLED: &str = "driver-stalled";
 pub(crate) const ZOOKEEPER_LOGIN: &str = "controllers-log-in-to-zookeeper";
-
-pub(crate) const CONNECT_TO_ZOOKEEPER: &str = "Give {controllers} every zookeeper.* property of the brokers, and their \
-    login (-Djava.security.auth.login.config). Then {restart}.";
 
 const fn clause(id: &'static str, advice: &'static str) -> DriverCondition {
     DriverCondition { remedy: Remedy::new(id, advice), severity: Some(Severity::Error) }

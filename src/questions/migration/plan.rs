@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use crate::checks::lasting::STATUS_CHECKS;
 use crate::checks::question::{Question, Topic};
 use crate::checks::step::Step;
 use crate::checks::{Failure, unique};
@@ -24,7 +25,6 @@ use crate::questions::migration::roadmap::Planner;
 use crate::questions::migration::stages::STAGES;
 use crate::questions::migration::stages::brokers_in_migration::ENTER_MIGRATION;
 use crate::questions::migration::stages::quorum_provisioned::PROVISION_QUORUM;
-use crate::questions::migration::status_checks::STATUS_CHECKS;
 use crate::report::action::Action;
 use crate::report::roadmap::Roadmap;
 use crate::report::summary::{Clause, Label, Summary};

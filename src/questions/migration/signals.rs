@@ -1,18 +1,16 @@
 //! Signals for the steps of the migration: settings that Kafka would refuse, and whose turn it is.
 
-use crate::facts::evidence::Evidence;
 use crate::facts::mode::ZK_MIGRATION_READY;
-use crate::facts::releases::metadata_version;
 use crate::facts::subject::Subject;
 use crate::facts::values::BrokerMode;
 use crate::facts::view::ClusterView;
 use crate::facts::{
-    Known, Measurement, Signal, SignalResult, broker_id, controller_id, measured, response_evidence, signal, unknown,
+    Known, Measurement, Signal, SignalResult, broker_id, controller_id, measured, response_evidence, signal,
 };
-use crate::kafka::releases::metadata_version::{level, level_name};
-use crate::probe::certificates::inter_broker_listener;
-use crate::probe::snapshot::{ApiVersions, Configs, ErrorKind, NodeId, Waiver};
-use crate::signals::configuration::{broker_configs, configs};
+use crate::kafka::releases::metadata_version::level;
+use crate::probe::snapshot::{ApiVersions, NodeId, Waiver};
+use crate::signals::configuration::configs;
+use crate::signals::inter_broker_protocol::protocol_version;
 use crate::signals::quorum::is_caught_up;
 use crate::signals::turn::{
     HasTaken, Progress, Queue, broker_progress, declared_brokers, queue, registered_brokers, turn,
@@ -56,37 +54,6 @@ pub const PROTOCOL_ALLOWS_MIGRATION: Signal<bool> =
 pub const LOG_DIRS_ALLOW_MIGRATION: Signal<bool> =
     signal("log.dirs that the migration supports", log_dirs_allow_migration);
 
-pub const PROTOCOL_MATCHES_CONTROLLERS: Signal<bool> =
-    signal("inter.broker.protocol.version that matches metadata.version", |view, subject| {
-        let (version, evidence) = protocol_version(view, subject)?;
-        let Some(finalized) = metadata_version(view) else {
-            return unknown(ErrorKind::NotLoaded, "the metadata.version of the controllers is unknown", evidence);
-        };
-        let is_equal = level(version) == Some(finalized);
-        let example = format!("{version}, but metadata.version is {}", level_name(finalized));
-        Ok(Measurement::new(is_equal, evidence).with_examples([example]))
-    });
-
-/// The controllers accept a broker only if it has a listener with this name.
-pub const INTER_BROKER_LISTENER_MATCHES: Signal<bool> =
-    signal("inter.broker.listener.name of the brokers", |view, subject| {
-        let (configs, evidence) = configs(view, subject)?;
-        let of_brokers = inter_broker_listener(broker_configs(view)?);
-        let own = inter_broker_listener(configs);
-        let example = format!("{own}, but {of_brokers} on the brokers");
-        Ok(Measurement::new(own.eq_ignore_ascii_case(of_brokers), evidence).with_examples([example]))
-    });
-
-/// Without an authorizer, the controllers reject every change of an ACL.
-pub const HAS_AUTHORIZER_OF_BROKERS: Signal<bool> =
-    signal("authorizer.class.name, if the brokers have one", |view, subject| {
-        let (configs, evidence) = configs(view, subject)?;
-        let has_authorizer = |configs: &Configs| configs.value(AUTHORIZER).is_some();
-        measured(has_authorizer(configs) || !has_authorizer(broker_configs(view)?), evidence)
-    });
-
-const AUTHORIZER: &str = "authorizer.class.name";
-
 /// Levels of `metadata.version`: 3.4-IV0, 3.6-IV1, and 3.7-IV2 with directory ids (KIP-858).
 const LEVEL_3_4: i16 = 8;
 
@@ -105,14 +72,6 @@ fn log_dirs_allow_migration(view: &ClusterView<'_>, subject: Subject) -> SignalR
     let is_too_old = releases.is_some_and(|(_, newest)| newest.minor() < (3, 7));
     let is_allowed = !is_too_old && level(version).is_some_and(|level| level >= LEVEL_WITH_DIRECTORIES);
     Ok(Measurement::new(is_allowed, evidence).with_examples([format!("{count} directories")]))
-}
-
-fn protocol_version<'a>(view: &ClusterView<'a>, subject: Subject) -> Known<(&'a str, Evidence)> {
-    let (configs, evidence) = configs(view, subject)?;
-    if let Some(version) = configs.value("inter.broker.protocol.version") {
-        return Ok((version, evidence));
-    }
-    unknown(ErrorKind::NotShown, "the node doesn't report inter.broker.protocol.version", evidence)
 }
 
 pub const IN_MIGRATION_MODE: Signal<bool> = signal("registration in migration mode", |view, subject| {

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use crate::checks::lasting::STATUS_CHECKS;
+use crate::checks::lasting::way_back::CONTROLLER_KEEPS_FLAG;
 use crate::checks::question::Question;
 use crate::checks::remedies::Remedy;
 use crate::checks::remedies::caution::{Caution, When};
@@ -29,7 +31,6 @@ use crate::questions::migration::slow_stage::slow_stage;
 use crate::questions::migration::stages::finalized::FINALIZED;
 use crate::questions::migration::stages::quorum_provisioned::QUORUM_PROVISIONED;
 use crate::questions::migration::stages::{STAGES, next_stage};
-use crate::questions::migration::status_checks::{CONTROLLER_KEEPS_FLAG, STATUS_CHECKS};
 use crate::report::action::Action;
 use crate::report::summary::{Clause, Label, Summary};
 use crate::report::{FindingStatus, Position, Problem, Report, StageStatus, Verdict};

@@ -3,6 +3,7 @@
 use crate::checks::bearing::Bearing;
 use crate::checks::conditions::{BROKER_ANSWERS, Condition, applies};
 use crate::checks::health::brokers::BROKER_RESPONDS;
+use crate::checks::lasting::way_back::CONTROLLER_KEEPS_FLAG;
 use crate::checks::manual_steps::{
     BROKER_APIS, BROKER_FLAG, CONTROLLER_ZNODE, DIRECTORY_VERSION, MIGRATION_ZNODE, STATE, STATUS,
 };
@@ -29,7 +30,6 @@ use crate::facts::values::{BrokerMode, Control, ZkMigrationState};
 use crate::facts::view::ClusterView;
 use crate::facts::{broker_id, measured};
 use crate::probe::snapshot::{NodeKind, Waiver};
-use crate::questions::migration::status_checks::CONTROLLER_KEEPS_FLAG;
 use crate::questions::rollback::changes::return_to_zookeeper;
 use crate::questions::rollback::losses::{LATER_CHANGES_LOST, SAVE_CHANGES};
 use crate::questions::rollback::signals::{

@@ -2,8 +2,8 @@
 
 use crate::checks::Check;
 use crate::checks::health::health_checks;
+use crate::checks::lasting::STATUS_CHECKS;
 use crate::engine::evaluator::is_same;
-use crate::questions::migration::status_checks::STATUS_CHECKS;
 use crate::questions::{GATES, every_stage};
 
 #[test]

@@ -6,13 +6,14 @@
 use crate::checks::conditions::{Condition, applies};
 use crate::checks::dynamic_settings::{DYNAMIC_SETTINGS_KEPT, DYNAMIC_SETTINGS_UNCONFIRMED};
 use crate::checks::health::Health;
+use crate::checks::lasting::protocols::{PROTOCOL_FITS, set_protocol};
 use crate::checks::manual_steps::{BROKER_CONFIGURATION, KAFKA_VERSION};
 use crate::checks::remedies::caution::When;
 use crate::checks::remedies::{ConfigChange, Pace, Remedy, RemedyKind};
 use crate::checks::scope::Scope::{KnownBrokers, Nodes};
 use crate::checks::shared::{MAY_RESTART, NO_BROKER_FORGOTTEN};
 use crate::checks::step::{Omission, Step, Turn};
-use crate::checks::{Check, Definition, Failure, Severity, check};
+use crate::checks::{Check, Definition, Failure, check};
 use crate::facts::measured;
 use crate::facts::subject::Subject;
 use crate::facts::values::Phase;
@@ -25,7 +26,7 @@ use crate::questions::upgrade::signals::{RUNS_TARGET, queue_to_upgrade};
 use crate::questions::upgrade::to_kafka_4::TURN;
 use crate::signals::configuration::configs;
 use crate::signals::inter_broker_protocol::{
-    PROTOCOL_UNDERSTOOD, PROTOCOL_VERSION, SPEAKS_3_9, all_run_3_9, common_protocol, uses_zookeeper,
+    PROTOCOL_VERSION, SPEAKS_3_9, all_run_3_9, common_protocol, uses_zookeeper,
 };
 
 pub static UPGRADE_TO_3_9: Step = Step {
@@ -88,32 +89,7 @@ pub(crate) const PROTOCOL_RAISED: Check = check(Definition {
 })
 .when(&ALL_UPGRADED);
 
-/// Also a problem for `status`.
-pub(crate) const PROTOCOL_FITS: Check = check(Definition {
-    id: "protocol-understood",
-    scope: KnownBrokers,
-    assertion: PROTOCOL_UNDERSTOOD.is(true),
-    failure: Failure::Blocker(Severity::Critical),
-    predicate: "use a protocol that all brokers understand",
-    passed: "all brokers understand the protocol of {node}",
-    failed: "other brokers don't understand the protocol of {node}{examples}",
-    unknown: "can't tell whether all brokers understand the protocol of {node}",
-    because: "Without inter.broker.protocol.version, a new release uses its own protocol, and old ones disconnect.",
-    source: "observed with 3.9.2 next to 2.0.1, 2.8.2, 3.6.2 and 3.8.1",
-    manual_steps: &[BROKER_CONFIGURATION],
-    remedy: Remedy::new(
-        "lower-protocol",
-        "Set inter.broker.protocol.version of {nodes} as in {config}, and {restart}.",
-    )
-    .config(|view, _| common_protocol(view).map(set_protocol).unwrap_or_default())
-    .stops(Pace::InTurn),
-});
-
 static ALL_UPGRADED: Condition = applies("once all brokers run Kafka 3.9", |view, _| all_run_3_9(view));
-
-fn set_protocol(version: String) -> ConfigChange {
-    ConfigChange { set: [(PROTOCOL_VERSION, Some(version))].into_iter().collect(), ..ConfigChange::default() }
-}
 
 /// What the new release needs in the file of a node. A broker must keep the protocol of the old release.
 fn prepare(view: &ClusterView<'_>, node: Subject) -> ConfigChange {

@@ -4,9 +4,9 @@ use crate::checks::Check;
 use crate::checks::documentation::{CONTROLLER_CHANGES, CONTROLLERS, MIGRATION, MONITORING, RESTARTS};
 use crate::checks::guards::{OTHER_CLUSTER, SEPARATE_QUORUMS};
 use crate::checks::health::{Health, health_checks_except};
+use crate::checks::lasting::STATUS_CHECKS;
 use crate::checks::step::Stage;
 use crate::questions::health::node::NODE_CHECKS;
-use crate::questions::migration::status_checks::STATUS_CHECKS;
 use crate::questions::{GATES, every_stage, restart};
 
 pub(super) fn of_stage(stage: &Stage) -> Option<&'static str> {

@@ -1,19 +1,17 @@
 //! The brokers run in migration mode, and Kafka migrates the metadata.
 
-use crate::checks::conditions::{CONFIGURATION_REPORTED, DUAL_WRITE_CHECKED};
+use crate::checks::conditions::{DUAL_WRITE_CHECKED, NO_BROKER_IN_MIGRATION};
 use crate::checks::controller_settings::CONTROLLER_HAS_SETTINGS;
 use crate::checks::health::Health;
-use crate::checks::manual_steps::{
-    BROKER_CONFIGURATION, BROKER_FLAG, CONTROLLER_CONFIGURATION, MIGRATION_ZNODE, NEW_CONFIGURATION, REPLICATION,
-    STATUS, ZOOKEEPER_LOG,
-};
+use crate::checks::lasting::connections::{CONTROLLER_KNOWS_LISTENER, CONTROLLERS_REACH_ZOOKEEPER};
+use crate::checks::lasting::protocols::{PROTOCOL_FITS, PROTOCOL_FITS_CONTROLLERS};
+use crate::checks::lasting::security::CONTROLLER_HAS_AUTHORIZER;
+use crate::checks::lasting::stored_values::{NO_PADDED_VALUE, VALUES_NOT_CHECKED, ZNODES_CAN_MIGRATE};
+use crate::checks::manual_steps::{BROKER_FLAG, NEW_CONFIGURATION, REPLICATION, STATUS};
 use crate::checks::next_start::LISTENER_NAMES_FIT;
 use crate::checks::registration::BROKER_REGISTERED;
-use crate::checks::remedies::shared::{
-    FORMAT_CONTROLLERS, FORMAT_FOR_RELEASE, RESTART_IN_MIGRATION_MODE, UPGRADE_BROKERS,
-};
-use crate::checks::remedies::{Alternative, Pace, Remedy, Targets};
-use crate::checks::scope::Scope::{Controllers, ExpectedBrokers, Quorum};
+use crate::checks::remedies::shared::{FORMAT_CONTROLLERS, RESTART_IN_MIGRATION_MODE};
+use crate::checks::scope::Scope::{ExpectedBrokers, Quorum};
 use crate::checks::shared::root_causes::BROKER_FOLLOWS_QUORUM;
 use crate::checks::shared::{
     BROKER_IN_EXPECTED_CLUSTER, BROKER_LISTS_OTHERS, BROKERS_KNOWN, DUAL_WRITE_WORKS, NO_BROKER_FORGOTTEN,
@@ -24,32 +22,17 @@ use crate::checks::stray_directories::NO_STRAY_DIRECTORY;
 use crate::checks::zookeeper::MIGRATION_ZNODE_NOT_CHECKED;
 use crate::checks::zookeeper::obstacles::ZOOKEEPER_NOT_RESTORED;
 use crate::checks::{Check, Definition, Failure, Severity, check};
-use crate::facts::cluster::is_one_cluster;
 use crate::facts::mode::BROKER_MODE;
-use crate::facts::releases::metadata_version;
-use crate::facts::subject::Subject;
 use crate::facts::values::{BrokerMode, ZkMigrationState};
-use crate::facts::view::ClusterView;
-use crate::facts::zookeeper::CONTROLLERS_USE_ZOOKEEPER;
 use crate::kafka::server_properties::settings::Mode;
-use crate::probe::snapshot::{NodeId, Release};
 use crate::questions::migration::checks::METADATA_MIGRATED;
-use crate::questions::migration::conditions::{
-    AWAITS_MIGRATION, BEFORE_FIRST_BROKER, NO_BROKER_IN_MIGRATION, PROTOCOL_COMPARABLE,
-};
-use crate::questions::migration::driver::CONNECT_TO_ZOOKEEPER;
+use crate::questions::migration::conditions::BEFORE_FIRST_BROKER;
 use crate::questions::migration::notices::{CONTROLLERS_NOT_CHECKED, PROTOCOL_NOT_COMPARED, SECRET_NOT_COMPARED};
 use crate::questions::migration::prerequisites::{
     LOG_DIRS_SUPPORTED, PROTOCOL_IS_NEW_ENOUGH, RELEASE_KEEPS_ALL, RELEASE_MIGRATES,
 };
-use crate::questions::migration::signals::{
-    HAS_AUTHORIZER_OF_BROKERS, IN_MIGRATION_MODE, INTER_BROKER_LISTENER_MATCHES, PROTOCOL_MATCHES_CONTROLLERS,
-    TURN_TO_ENTER_MIGRATION, queue_to_enter_migration,
-};
+use crate::questions::migration::signals::{IN_MIGRATION_MODE, TURN_TO_ENTER_MIGRATION, queue_to_enter_migration};
 use crate::questions::migration::stages::quorum_provisioned::QUORUM_PROVISIONED;
-use crate::questions::migration::stored_values::{NO_PADDED_VALUE, VALUES_NOT_CHECKED, ZNODES_CAN_MIGRATE};
-use crate::questions::upgrade::to_kafka_3_9::PROTOCOL_FITS;
-use crate::signals::inter_broker_protocol::is_above_a_release;
 use crate::signals::quorum::REPLACED_CONTROLLERS;
 
 pub(crate) const BROKER_IN_MIGRATION: Check = check(Definition {
@@ -109,93 +92,12 @@ pub static ENTER_MIGRATION: Step = Step {
         NO_PADDED_VALUE,
         ZNODES_CAN_MIGRATE,
         NO_STRAY_DIRECTORY,
-        check(Definition {
-            id: "protocol-matches-controllers",
-            scope: ExpectedBrokers,
-            assertion: PROTOCOL_MATCHES_CONTROLLERS.is(true),
-            failure: Failure::Blocker(Severity::Error),
-            predicate: "have the protocol version of the controllers",
-            passed: "{node} has the protocol version of the controllers",
-            failed: "{node} has another protocol version than the controllers{examples}",
-            unknown: "can't compare the protocol version of {node} with the controllers",
-            because: "The controllers register only brokers that support their metadata.version. Before the first \
-                broker is in migration mode, it is easier to format the controllers again, with the release of the \
-                brokers.",
-            source: "ClusterControlManager.java; observed on 3.9.1",
-            manual_steps: &[BROKER_CONFIGURATION],
-            remedy: Remedy::new(
-                "match-protocol-version",
-                "Set inter.broker.protocol.version of {nodes} to the release of metadata.version, and {restart}. \
-                 Otherwise, the controllers reject the broker: Unable to register because the broker does not support \
-                 finalized version of metadata.version.",
-            )
-            .stops(Pace::InTurn)
-            .unless(&[Alternative { only_where: is_level_too_new, remedy: UPGRADE_BROKERS }]),
-        })
-        .when(&PROTOCOL_COMPARABLE)
-        .or_cheaper(differ_from_most_brokers, FORMAT_FOR_RELEASE),
-        check(Definition {
-            id: "controller-knows-listener",
-            scope: Controllers,
-            assertion: INTER_BROKER_LISTENER_MATCHES.is(true),
-            failure: Failure::Blocker(Severity::Error),
-            predicate: "have inter.broker.listener.name of the brokers",
-            passed: "{node} has the same inter.broker.listener.name as the brokers",
-            failed: "{node} has another inter.broker.listener.name{examples}",
-            unknown: "can't read inter.broker.listener.name of {node}",
-            because: "The controllers connect to the brokers through this listener.",
-            source: "ClusterControlManager.java; observed on 3.9.1: the migration never begins",
-            manual_steps: &[CONTROLLER_CONFIGURATION],
-            remedy: Remedy::new(
-                "correct-listener",
-                "Copy inter.broker.listener.name and its entry in listener.security.protocol.map from a broker to \
-                 {nodes}. Then {restart}. Otherwise, the controllers reject every \
-                 broker: Broker does not have the current inter.broker.listener.",
-            )
-            .stops(Pace::LeaderLast),
-        })
-        .when(&CONFIGURATION_REPORTED),
-        check(Definition {
-            id: "controller-has-authorizer",
-            scope: Controllers,
-            assertion: HAS_AUTHORIZER_OF_BROKERS.is(true),
-            failure: Failure::Blocker(Severity::Error),
-            predicate: "have an authorizer if the brokers have one",
-            passed: "{node} has an authorizer if the brokers have one",
-            failed: "{node} has no authorizer, but the brokers have one",
-            unknown: "can't read authorizer.class.name of {node}",
-            because: "After the migration, the controllers manage the ACLs.",
-            source: "AclControlManager.java; KafkaConfig.scala",
-            manual_steps: &[CONTROLLER_CONFIGURATION],
-            remedy: Remedy::new(
-                "add-authorizer",
-                "Set authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer and super.users on \
-                 {nodes}. Then {restart}. Otherwise, every change of an ACL fails \
-                 after the migration: Security features are disabled.",
-            )
-            .stops(Pace::LeaderLast),
-        })
-        .when(&CONFIGURATION_REPORTED),
+        PROTOCOL_FITS_CONTROLLERS,
+        CONTROLLER_KNOWS_LISTENER,
+        CONTROLLER_HAS_AUTHORIZER,
         CONTROLLER_HAS_SETTINGS,
         LISTENER_NAMES_FIT,
-        check(Definition {
-            id: "controllers-use-zookeeper",
-            scope: Quorum,
-            assertion: CONTROLLERS_USE_ZOOKEEPER.is(true),
-            failure: Failure::Problem(Severity::Error),
-            predicate: "can write to ZooKeeper",
-            passed: "the controllers can write to ZooKeeper",
-            failed: "the controllers can't write to ZooKeeper",
-            unknown: "can't tell whether the controllers can write to ZooKeeper",
-            because: "Controllers that can't write to ZooKeeper never migrate the metadata.",
-            source: "KRaftMigrationDriver.java: RecoverMigrationStateFromZKEvent; observed on 3.9.2: NoAuth",
-            manual_steps: &[MIGRATION_ZNODE, ZOOKEEPER_LOG],
-            remedy: Remedy::new("connect-controllers", CONNECT_TO_ZOOKEEPER)
-                .stops(Pace::LeaderLast)
-                .on(Targets::Controllers),
-        })
-        .optional()
-        .when(&AWAITS_MIGRATION),
+        CONTROLLERS_REACH_ZOOKEEPER,
         check(Definition {
             id: "no-replaced-controller",
             scope: Quorum,
@@ -237,17 +139,3 @@ pub static ENTER_MIGRATION: Step = Step {
     mode: |_| Some(Mode::Migration),
     ..Step::new("restart the brokers in migration mode[, one at a time]")
 };
-
-/// Whether it is easier to format the controllers again than to restart most brokers.
-fn differ_from_most_brokers(view: &ClusterView<'_>) -> bool {
-    let differs = |id: &&NodeId| PROTOCOL_MATCHES_CONTROLLERS.truth(view, Subject::Broker(**id)).is_ruled_out();
-    let differing = view.known_brokers.iter().filter(differs).count();
-    differing * 2 > view.known_brokers.len()
-        && is_one_cluster(view).is_proven()
-        && (NO_BROKER_IN_MIGRATION.holds)(view, Subject::Quorum).is_ok_and(|holds| holds.value)
-}
-
-/// A broker exits if its protocol version is above its release.
-fn is_level_too_new(view: &ClusterView<'_>) -> bool {
-    metadata_version(view).is_some_and(|level| is_above_a_release(view, Release::of_level(level).minor()).is_proven())
-}

@@ -1,12 +1,12 @@
 //! The controllers are set up.
 
 use crate::checks::health::Health;
-use crate::checks::manual_steps::{
-    CONTROLLER_FLAG, MIGRATION_ZNODE, REPLICATION, STATE, STATE_RECORDS, TOPICS, ZOOKEEPER_BROKERS,
-};
+use crate::checks::lasting::connections::NO_MIGRATION_ZNODE;
+use crate::checks::lasting::protocols::PROTOCOL_FITS;
+use crate::checks::lasting::stored_values::{NO_PADDED_VALUE, VALUES_NOT_CHECKED, ZNODES_CAN_MIGRATE};
+use crate::checks::manual_steps::{CONTROLLER_FLAG, REPLICATION, STATE, STATE_RECORDS, TOPICS, ZOOKEEPER_BROKERS};
 use crate::checks::remedies::Remedy;
 use crate::checks::remedies::shared::{CHANGE_CONTROLLER_ID, FORMAT_CONTROLLERS, RESTART_WITH_FLAG};
-use crate::checks::remedies::zookeeper::{zookeeper_login, zookeeper_shell};
 use crate::checks::scope::Scope::{Cluster, Controllers, Quorum};
 use crate::checks::shared::{
     CONTROLLER_ANSWERS, CONTROLLER_VOTES, CONTROLLERS_KNOWN, KEEP_CONTROLLER_DATA, NO_UNEXPECTED_VOTER,
@@ -19,7 +19,6 @@ use crate::checks::{Definition, Failure, Severity, check};
 use crate::facts::migration_state::MIGRATION_STATE;
 use crate::facts::mode::ZK_MIGRATION_READY;
 use crate::facts::values::{BrokerMode, ZkMigrationState};
-use crate::facts::zookeeper::MIGRATION_ZNODE_LEFT;
 use crate::kafka::server_properties::settings::Mode;
 use crate::questions::migration::conditions::{CONTROLLERS_CONFIGURED, MIGRATION_UNFINISHED};
 use crate::questions::migration::notices::BROKER_ID_GENERATED;
@@ -27,8 +26,6 @@ use crate::questions::migration::prerequisites::{
     LOG_DIRS_SUPPORTED, ONE_PROTOCOL, PROTOCOL_IS_NEW_ENOUGH, RELEASE_KEEPS_ALL, RELEASE_MIGRATES,
 };
 use crate::questions::migration::signals::ID_IS_FREE;
-use crate::questions::migration::stored_values::{NO_PADDED_VALUE, VALUES_NOT_CHECKED, ZNODES_CAN_MIGRATE};
-use crate::questions::upgrade::to_kafka_3_9::PROTOCOL_FITS;
 use crate::signals::quorum::QUORUM_IS_WHOLE;
 use crate::signals::topics::ABSENT_BROKERS_WITH_REPLICAS;
 
@@ -144,24 +141,7 @@ pub static PROVISION_QUORUM: Step = Step {
             remedy: CHANGE_CONTROLLER_ID,
         })
         .when(&CONTROLLERS_CONFIGURED),
-        check(Definition {
-            id: "no-migration-znode",
-            scope: Quorum,
-            assertion: MIGRATION_ZNODE_LEFT.is(false),
-            failure: Failure::Blocker(Severity::Error),
-            predicate: "finds no progress of an earlier attempt in ZooKeeper",
-            passed: "ZooKeeper has no /migration of an earlier attempt",
-            failed: "/migration in ZooKeeper is left over from an earlier attempt",
-            unknown: "can't tell whether /migration is left over from an earlier attempt",
-            because: "New controllers would assume that the metadata has been migrated, and would never migrate it.",
-            source: "KAFKA-17146, KAFKA-19480",
-            manual_steps: &[MIGRATION_ZNODE],
-            remedy: Remedy::new("delete-migration-znode", "Delete /migration with {command}.")
-                .commands(|view, _| vec![zookeeper_shell(view, &["delete", "/migration"])])
-                .cautions(|view, _| Vec::from_iter(zookeeper_login(view))),
-        })
-        .optional()
-        .never("Don't delete /controller, because it belongs to a running broker."),
+        NO_MIGRATION_ZNODE,
     ],
     notices: &[BROKER_ID_GENERATED, MIGRATION_ZNODE_NOT_CHECKED, VALUES_NOT_CHECKED],
     omits: &[Omission { groups: Health::OF_CONTROLLERS, because: "the controllers don't exist yet" }],
