@@ -25,6 +25,7 @@ pub mod risk;
 pub mod scope;
 pub mod server_file;
 pub mod shared;
+pub mod span;
 pub mod step;
 pub mod stop;
 pub mod stray_directories;
@@ -40,6 +41,7 @@ use crate::checks::manual_steps::ManualStep;
 use crate::checks::remedies::{Alternative, Remedy};
 use crate::checks::risk::Risk;
 use crate::checks::scope::Scope;
+use crate::checks::span::Span;
 use crate::facts::assertion::Assertion;
 use crate::facts::view::ClusterView;
 
@@ -52,6 +54,7 @@ pub(crate) struct Definition {
     /// Scripts use the id, so it never changes and is never reused.
     pub(crate) id: &'static str,
     pub(crate) scope: Scope,
+    pub(crate) span: Span,
     pub(crate) assertion: Assertion,
     pub(crate) failure: Failure,
     /// Follows a count in summaries, such as `run KRaft` in `2 of 3 brokers run KRaft`.
@@ -87,6 +90,7 @@ pub(crate) struct Danger {
 pub struct Check {
     pub id: &'static str,
     pub scope: Scope,
+    pub span: Span,
     pub assertion: Assertion,
     pub failure: Failure,
     pub predicate: &'static str,
@@ -137,6 +141,7 @@ pub(crate) const fn check(definition: Definition) -> Check {
     Check {
         id: definition.id,
         scope: definition.scope,
+        span: definition.span,
         assertion: definition.assertion,
         failure: definition.failure,
         predicate: definition.predicate,
@@ -161,6 +166,7 @@ pub(crate) const fn guard(danger: Danger) -> Check {
     check(Definition {
         id: danger.id,
         scope: danger.scope,
+        span: Span::Always,
         assertion: Assertion::NotAll(danger.conditions),
         failure: Failure::Blocker(Severity::Critical),
         predicate: "aren't affected",
@@ -203,6 +209,11 @@ impl Check {
     /// Names a tempting action that does harm.
     pub(crate) const fn never(self, never: &'static str) -> Self {
         Self { never: Some(never), ..self }
+    }
+
+    /// For a check that blocks a gate. In other questions, its failure is a problem that the printed step solves.
+    pub(crate) const fn outside_gate(self) -> Self {
+        Self { failure: Failure::Problem(Severity::Error), ..self.optional() }
     }
 
     /// Lets a person open the gate with `--accept`.

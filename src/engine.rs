@@ -12,6 +12,7 @@ pub mod evaluator;
 pub mod failed_requests;
 pub mod gate;
 pub mod gate_answer;
+mod lasting;
 pub(crate) mod nodes;
 pub(crate) mod outages;
 pub mod placeholders;

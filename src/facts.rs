@@ -20,6 +20,7 @@ pub mod migration_state;
 pub mod mode;
 pub mod node;
 pub mod outages;
+pub mod period;
 pub mod phase;
 pub(crate) mod proposal;
 pub mod releases;

@@ -18,7 +18,7 @@ pub mod wait;
 use crate::checks::controller_lists::{KNOWS_OTHER_CONTROLLER, KNOWS_RUNNING_CONTROLLER};
 use crate::checks::guards::GUARDS;
 use crate::checks::health::health_checks;
-use crate::checks::lasting::STATUS_CHECKS;
+use crate::checks::lasting::lasting_checks;
 use crate::checks::notice::{self, Notice};
 use crate::checks::shared::notices::NOTICES;
 use crate::checks::step::{STEP_RESTARTS, Stage, Step};
@@ -82,7 +82,8 @@ pub fn every_check() -> Vec<&'static Check> {
     let others = [&RECORDED_TOPICS_KEPT, &NO_TOPIC_INTERRUPTED, &INTERRUPTIONS_CHECKED, &STEP_RESTARTS, &PATCH_KNOWN];
     let others = others.into_iter().chain([&KNOWS_OTHER_CONTROLLER, &KNOWS_RUNNING_CONTROLLER]);
     let others = others.chain(server_file::GROUPS.into_iter().flatten());
-    let all = of_stages.chain(NODE_CHECKS).chain(RESTARTED_CHECKS).chain(of_steps).chain(others).chain(STATUS_CHECKS);
+    let all =
+        of_stages.chain(NODE_CHECKS).chain(RESTARTED_CHECKS).chain(of_steps).chain(others).chain(lasting_checks());
     unique(all.filter(|check| GUARDS.iter().all(|guard| guard.id != check.id)))
 }
 

@@ -12,6 +12,7 @@ use crate::checks::remedies::caution::When;
 use crate::checks::remedies::commands::{alter, bootstrap_server, reassign};
 use crate::checks::remedies::tool_command::{Target, ToolCommand};
 use crate::checks::scope::Scope::Cluster;
+use crate::checks::span::Span;
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
 use crate::facts::subject::{Subject, join, list};
 use crate::facts::view::ClusterView;
@@ -34,6 +35,7 @@ pub(crate) const FREE_SPACE: &ManualStep = &ManualStep {
 pub(crate) const NO_THROTTLED_REPLICA: Check = check(Definition {
     id: "no-throttled-replica",
     scope: Cluster,
+    span: Span::Always,
     assertion: THROTTLED_REPLICAS.at_most(0),
     failure: Failure::Problem(Severity::Error),
     predicate: "has no throttle that delays a replica",

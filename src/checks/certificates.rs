@@ -5,6 +5,7 @@ use crate::checks::manual_steps::CERTIFICATE_DATES;
 use crate::checks::notice::{Notice, WarningText, warn};
 use crate::checks::remedies::{Remedy, Targets};
 use crate::checks::scope::Scope;
+use crate::checks::span::Span;
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
 use crate::facts::subject::{Subject, dedup_nodes, list};
 use crate::signals::certificates::{CERTIFICATE_EXPIRED, date, expiring, needed_listeners};
@@ -13,6 +14,7 @@ use crate::signals::certificates::{CERTIFICATE_EXPIRED, date, expiring, needed_l
 pub(crate) const CERTIFICATES_VALID: Check = check(Definition {
     id: "certificates-valid",
     scope: Scope::Cluster,
+    span: Span::Always,
     assertion: CERTIFICATE_EXPIRED.is(false),
     failure: Failure::Blocker(Severity::Error),
     predicate: "has no expired certificate between its nodes",

@@ -10,6 +10,7 @@ use crate::checks::remedies::caution::When;
 use crate::checks::remedies::config_changes::own_value;
 use crate::checks::remedies::{Assignments, ConfigChange, Pace, Remedy};
 use crate::checks::scope::Scope::KnownBrokers;
+use crate::checks::span::{Moment, Span};
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
 use crate::facts::subject::{Subject, list};
 use crate::facts::view::ClusterView;
@@ -23,6 +24,7 @@ const SOURCE: &str = "KafkaRaftClient.java: observers fetch from the bootstrap s
 pub(crate) const KNOWS_OTHER_CONTROLLER: Check = check(Definition {
     id: "knows-other-controller",
     scope: KnownBrokers,
+    span: Span::Only(Moment::Stop),
     assertion: LISTS_ONLY_STOPPING.is(false),
     failure: Failure::Blocker(Severity::Error),
     predicate: "know a controller that keeps running",
@@ -42,6 +44,7 @@ pub(crate) const KNOWS_OTHER_CONTROLLER: Check = check(Definition {
 pub(crate) const KNOWS_RUNNING_CONTROLLER: Check = check(Definition {
     id: "knows-running-controller",
     scope: KnownBrokers,
+    span: Span::Only(Moment::Stop),
     assertion: LISTS_ONLY_GONE.is(false),
     failure: Failure::Blocker(Severity::Error),
     predicate: "know a running controller",

@@ -5,9 +5,11 @@ use crate::checks::manual_steps::CONTROLLER_SETTINGS;
 use crate::checks::remedies::config_changes::add_settings;
 use crate::checks::remedies::{Pace, Remedy};
 use crate::checks::scope::Scope::Controllers;
+use crate::checks::span::Span;
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::facts::assertion::Assertion;
 use crate::facts::measured;
+use crate::facts::period::Period;
 use crate::probe::snapshot::ErrorKind;
 use crate::signals::controller_settings::{MISSING_CRITICAL_SETTINGS, MISSING_SETTINGS, configs_with_sources};
 
@@ -22,6 +24,7 @@ const fn settings_check(assertion: Assertion, failure: Failure) -> Check {
     check(Definition {
         id: "controller-has-settings",
         scope: Controllers,
+        span: Span::Between(Period::Preparation, Period::Kraft),
         assertion,
         failure,
         predicate: "have the settings of the brokers",

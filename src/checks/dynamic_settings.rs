@@ -7,6 +7,7 @@ use crate::checks::notice::{Notice, WarningText};
 use crate::checks::remedies::kraft_mode::add_lines;
 use crate::checks::remedies::{Pace, Remedy};
 use crate::checks::scope::Scope::{ExpectedBrokers, Nodes};
+use crate::checks::span::{Moment, Span};
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
 use crate::facts::subject::{Subject, join, list};
 use crate::facts::truth::Truth;
@@ -18,6 +19,7 @@ use crate::signals::dynamic_settings::{DROPPED_SETTINGS, MISSING_LINES, is_kraft
 pub(crate) const DYNAMIC_SETTINGS_APPLIED: Check = check(Definition {
     id: "dynamic-settings-applied",
     scope: ExpectedBrokers,
+    span: Span::Always,
     assertion: DROPPED_SETTINGS.at_most(0),
     failure: Failure::Problem(Severity::Error),
     predicate: "use their dynamic settings",
@@ -55,6 +57,7 @@ pub(crate) const DYNAMIC_SETTINGS_KEPT_IN_KRAFT: Check = KEPT.when(&USES_ZOOKEEP
 const KEPT: Check = check(Definition {
     id: "dynamic-settings-kept",
     scope: ExpectedBrokers,
+    span: Span::Only(Moment::Start),
     assertion: MISSING_LINES.at_most(0),
     failure: Failure::Blocker(Severity::Error),
     predicate: "keep their dynamic settings",

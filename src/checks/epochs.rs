@@ -7,6 +7,7 @@ use crate::checks::remedies::tool_command::ToolCommand;
 use crate::checks::remedies::zookeeper::{epoch_above, epoch_above_any, zookeeper_login, zookeeper_shell};
 use crate::checks::remedies::{Pace, Remedy, Targets};
 use crate::checks::scope::Scope::{Cluster, ExpectedBrokers};
+use crate::checks::span::Span;
 use crate::checks::stray_directories::STRAYS_RENAMED;
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::facts::brokers::REPORTED_CONTROLLER;
@@ -22,6 +23,7 @@ use crate::signals::old_metadata::IGNORED_PARTITIONS;
 pub(crate) const CONTROLLER_EPOCH_FITS: Check = check(Definition {
     id: "controller-epoch-fits",
     scope: Cluster,
+    span: Span::Always,
     assertion: EPOCH_TOO_LOW.is(false),
     failure: Failure::Blocker(Severity::Critical),
     predicate: "has a controller that can elect leaders",
@@ -80,6 +82,7 @@ fn elect_again(view: &ClusterView<'_>, epoch: Option<i32>) -> Vec<ToolCommand> {
 pub(crate) const CONTROLLER_IS_OBEYED: Check = check(Definition {
     id: "controller-is-obeyed",
     scope: Cluster,
+    span: Span::Always,
     assertion: CONTROLLER_IGNORED.is(false),
     failure: Failure::Problem(Severity::Error),
     predicate: "has a controller whose commands the brokers accept",
@@ -120,6 +123,7 @@ pub(crate) static WITHOUT_QUORUM: Condition =
 pub(crate) const LEADER_OBEYS: Check = check(Definition {
     id: "leader-obeys-controller",
     scope: ExpectedBrokers,
+    span: Span::Always,
     assertion: IGNORED_PARTITIONS.at_most(0),
     failure: Failure::Problem(Severity::Critical),
     predicate: "lead their partitions as the controller commands",

@@ -16,6 +16,7 @@ use crate::checks::remedies::{Pace, Remedy};
 use crate::checks::scope::Scope::{Cluster, Controllers, KnownBrokers, PossibleVoters, Quorum};
 use crate::checks::shared::KEEP_CONTROLLER_DATA;
 use crate::checks::shared::causes::BROKER_LOST_FLAG;
+use crate::checks::span::{Moment, Span};
 use crate::checks::{Check, Danger, guard};
 use crate::facts::brokers::BROKER_ON_ZOOKEEPER;
 use crate::facts::cluster::CLUSTER_MATCH;
@@ -236,6 +237,7 @@ pub(crate) const MIGRATION_SKIPPED: Check = guard(Danger {
 /// For gates that have no guards, or that would otherwise advise to stay on KRaft.
 pub(crate) const TOPICS_MIGRATED: Check = Check {
     id: "topics-migrated",
+    span: Span::Only(Moment::Stop),
     assertion: UNMIGRATED_TOPICS.at_most(0),
     predicate: "has no topics that only ZooKeeper knows",
     passed: "no ZooKeeper is known to have topics that the controllers never got",

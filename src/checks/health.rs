@@ -11,6 +11,7 @@ pub mod zookeeper;
 use strum::{Display, VariantArray};
 
 use crate::checks::Check;
+use crate::checks::lasting::security::ACLS_ENFORCED;
 
 /// The name of all groups together, for `wait` and `explain`.
 pub const HEALTH: &str = "health";
@@ -34,12 +35,15 @@ pub enum Health {
     Zookeeper,
     #[strum(to_string = "the writes to ZooKeeper")]
     DualWrite,
+    #[strum(to_string = "the authorizer of the controllers")]
+    Authorizer,
 }
 
 impl Health {
     pub const ALL: &[Self] = Self::VARIANTS;
     /// The groups that a cluster without KRaft controllers can't pass.
-    pub(crate) const OF_CONTROLLERS: &[Self] = &[Self::Metadata, Self::Controllers, Self::Quorum, Self::DualWrite];
+    pub(crate) const OF_CONTROLLERS: &[Self] =
+        &[Self::Metadata, Self::Controllers, Self::Quorum, Self::DualWrite, Self::Authorizer];
 
     pub(crate) fn checks(self) -> &'static [Check] {
         match self {
@@ -51,6 +55,7 @@ impl Health {
             Self::Quorum => controllers::QUORUM,
             Self::Zookeeper => zookeeper::ZOOKEEPER,
             Self::DualWrite => zookeeper::DUAL_WRITE,
+            Self::Authorizer => ACLS_ENFORCED,
         }
     }
 }

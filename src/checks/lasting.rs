@@ -1,6 +1,6 @@
-//! What `status` checks at any time, besides the stages and the cluster's health.
+//! The checks that must hold for a span of the migration, also after their gate.
 //!
-//! Health doesn't include it, because a rolling restart must be able to continue.
+//! A failure is a problem for `status` and `plan`. Health and the gates warn, unless they list the check themselves.
 
 pub mod connections;
 pub mod protocols;
@@ -10,19 +10,59 @@ pub mod way_back;
 
 use crate::checks::Check;
 use crate::checks::controller_settings::CONTROLLER_HAS_CRITICAL_SETTINGS;
-use crate::checks::lasting::protocols::PROTOCOL_FITS;
+use crate::checks::lasting::connections::{
+    BROKER_HAS_VOTERS, CONTROLLER_KNOWS_LISTENER, CONTROLLERS_REACH_ZOOKEEPER, MIGRATION_ZNODE_USABLE,
+};
+use crate::checks::lasting::protocols::{PROTOCOL_FITS, PROTOCOL_FITS_CONTROLLERS};
+use crate::checks::lasting::security::{BROKERS_HAVE_AUTHORIZER, CONTROLLER_HAS_AUTHORIZER, CONTROLLER_HAS_SECRET};
+use crate::checks::lasting::stored_values::{NO_PADDED_VALUE, ZNODES_CAN_MIGRATE};
 use crate::checks::lasting::way_back::{
     CONTROLLER_KEEPS_FLAG, CONTROLLERS_HAVE_ZOOKEEPER, WAY_BACK_CHECKED, WAY_BACK_OPEN,
 };
+use crate::checks::next_start::LISTENER_NAMES_FIT;
 use crate::checks::zookeeper::ZOOKEEPER_GETS_CHANGES;
 use crate::checks::zookeeper::obstacles::{ZOOKEEPER_CAN_STORE, ZOOKEEPER_HAS_PARTITIONS};
+use crate::facts::view::ClusterView;
 
-pub static STATUS_CHECKS: &[Check] = &[
+static WITHOUT_NOTICE: &[Check] = &[
     CONTROLLER_KEEPS_FLAG.when(&WAY_BACK_OPEN),
-    ZOOKEEPER_CAN_STORE,
+    CONTROLLER_HAS_AUTHORIZER.outside_gate(),
+    BROKERS_HAVE_AUTHORIZER,
+    CONTROLLER_HAS_SECRET.outside_gate(),
     ZOOKEEPER_HAS_PARTITIONS,
-    ZOOKEEPER_GETS_CHANGES.when(&WAY_BACK_CHECKED),
-    CONTROLLER_HAS_CRITICAL_SETTINGS,
     PROTOCOL_FITS.optional(),
+    LISTENER_NAMES_FIT.outside_gate(),
+    NO_PADDED_VALUE.outside_gate(),
+    CONTROLLERS_REACH_ZOOKEEPER,
     CONTROLLERS_HAVE_ZOOKEEPER,
 ];
+
+/// A notice with its own id is their warning.
+static WITH_NOTICE: &[Check] =
+    &[ZOOKEEPER_CAN_STORE, ZOOKEEPER_GETS_CHANGES.when(&WAY_BACK_CHECKED), CONTROLLER_HAS_CRITICAL_SETTINGS];
+
+/// Why the controllers don't register a broker in migration mode.
+pub(crate) const REGISTRATION_OBSTACLES: &[Check] = OBSTACLES.split_at(3).0;
+
+/// Why Kafka doesn't migrate the metadata. The first three concern the registration of the brokers.
+pub(crate) const OBSTACLES: &[Check] = &[
+    PROTOCOL_FITS_CONTROLLERS.outside_gate(),
+    CONTROLLER_KNOWS_LISTENER.outside_gate(),
+    BROKER_HAS_VOTERS,
+    MIGRATION_ZNODE_USABLE.outside_gate(),
+    ZNODES_CAN_MIGRATE.outside_gate(),
+];
+
+pub fn lasting_checks() -> impl Iterator<Item = &'static Check> {
+    warning_checks().chain(WITH_NOTICE)
+}
+
+/// Those whose failure needs a warning.
+pub(crate) fn warning_checks() -> impl Iterator<Item = &'static Check> {
+    WITHOUT_NOTICE.iter().chain(OBSTACLES)
+}
+
+/// Whether the cluster can be in the span of the check, and no person has accepted its failure.
+pub(crate) fn is_in_force(check: &Check, view: &ClusterView<'_>) -> bool {
+    check.span.may_apply(view) && !check.risk.is_some_and(|risk| view.declared.accepts(risk.waiver))
+}

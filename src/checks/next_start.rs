@@ -7,9 +7,11 @@ use crate::checks::remedies::flaws::repair_of;
 use crate::checks::remedies::{ConfigChange, Remedy};
 use crate::checks::risk::Risk;
 use crate::checks::scope::Scope;
+use crate::checks::span::{Moment, Span};
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::facts::evidence::Evidence;
 use crate::facts::mode::running_mode;
+use crate::facts::period::Period;
 use crate::facts::proposal::Stop;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
@@ -50,6 +52,7 @@ const CORRECT_NAME: Remedy = Remedy::new(
 pub(crate) const LISTENER_NAMES_FIT: Check = check(Definition {
     id: "listener-names-fit",
     scope: Scope::ExpectedBrokers,
+    span: Span::Between(Period::Preparation, Period::DualWrite),
     assertion: CLASHES.at_most(0),
     failure: Failure::Blocker(Severity::Error),
     predicate: "have listener names that fit the controllers",
@@ -78,6 +81,7 @@ pub(crate) const CONTROLLERS_HAVE_NAME: Check = Check {
 pub(crate) const AUTHORIZER_FITS: Check = check(Definition {
     id: "authorizer-fits",
     scope: Scope::Nodes,
+    span: Span::Only(Moment::Start),
     assertion: AUTHORIZER_LEAVES_ZOOKEEPER.is(true),
     failure: Failure::Blocker(Severity::Error),
     predicate: "have no authorizer that might need ZooKeeper",

@@ -1,10 +1,12 @@
 //! A broker has only joined the migration once the controllers have registered it.
 
 use crate::checks::conditions::{Condition, applies};
+use crate::checks::lasting::REGISTRATION_OBSTACLES;
 use crate::checks::manual_steps::{BROKERS, REPLICATION};
 use crate::checks::question::Question;
 use crate::checks::remedies::Remedy;
 use crate::checks::scope::Scope::ExpectedBrokers;
+use crate::checks::span::Span;
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::facts::migration_state::MIGRATION_STATE;
 use crate::facts::mode::{BROKER_MODE, is_registered_in};
@@ -16,6 +18,7 @@ use crate::signals::quorum::role;
 pub(crate) const BROKER_REGISTERED: Check = check(Definition {
     id: "broker-registered",
     scope: ExpectedBrokers,
+    span: Span::Always,
     assertion: IS_REGISTERED.is(true),
     failure: Failure::Problem(Severity::Error),
     predicate: "are registered with the controllers",
@@ -33,7 +36,8 @@ pub(crate) const BROKER_REGISTERED: Check = check(Definition {
     )
     .refers_to(|node| Question::gate("restart").about_id(node)),
 })
-.when(&AWAITS_METADATA);
+.when(&AWAITS_METADATA)
+.symptom_of(REGISTRATION_OBSTACLES);
 
 const IS_REGISTERED: Signal<bool> = signal("registration as a ZooKeeper broker", |view, subject| {
     let (log, id) = (view.log()?, broker_id(subject)?);

@@ -9,6 +9,7 @@ use crate::checks::remedies::flaws::repair_of;
 use crate::checks::remedies::{Alternative, ConfigChange, Remedy};
 use crate::checks::risk::Risk;
 use crate::checks::scope::Scope::Nodes;
+use crate::checks::span::{Moment, Span};
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
 use crate::facts::subject::{Subject, join_first};
 use crate::facts::view::ClusterView;
@@ -49,6 +50,7 @@ const fn file_check(id: &'static str, (assertion, remedy): (crate::facts::assert
     Definition {
         id,
         scope: Nodes,
+        span: Span::Only(Moment::Start),
         assertion,
         failure: Failure::Blocker(Severity::Error),
         predicate: "work with their next file",

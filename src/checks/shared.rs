@@ -24,6 +24,7 @@ use crate::checks::shared::causes::{NO_VOTE, REGISTRATION_REMAINS};
 use crate::checks::shared::root_causes::{
     BROKER_FOLLOWS_QUORUM, BROKER_GETS_METADATA, BROKERS_NOT_COMMANDED, LEADER_STAYS,
 };
+use crate::checks::span::{Moment, Span};
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::facts::brokers::{BOOTSTRAP_BROKERS_IDENTIFIED, BROKER_LIST_READ};
 use crate::facts::cluster::{BOOTSTRAP_CONTROLLERS_IDENTIFIED, CLUSTER_ID_MATCHES, CLUSTER_MATCH, DECLARED};
@@ -47,6 +48,7 @@ pub(crate) const ONE_VOTER_AT_A_TIME: &str = "Don't restart another controller u
 pub(crate) const CONTROLLER_VOTES: Check = check(Definition {
     id: "controller-votes",
     scope: ExpectedControllers,
+    span: Span::Always,
     assertion: QUORUM_ROLE.is(QuorumRole::Voter),
     failure: Failure::Problem(Severity::Error),
     predicate: "are voters",
@@ -72,6 +74,7 @@ pub(crate) const CONTROLLER_VOTES: Check = check(Definition {
 pub(crate) const CONTROLLER_ANSWERS: Check = check(Definition {
     id: "controller-answers",
     scope: ExpectedControllers,
+    span: Span::Always,
     assertion: ANSWERS_AS_CONTROLLER.is(true),
     failure: Failure::Problem(Severity::Error),
     predicate: "respond",
@@ -87,6 +90,7 @@ pub(crate) const CONTROLLER_ANSWERS: Check = check(Definition {
 pub(crate) const VOTER_HAS_DISK: Check = check(Definition {
     id: "voter-has-disk",
     scope: Voters,
+    span: Span::Always,
     assertion: HAS_NEW_DISK.is(false),
     failure: Failure::Problem(Severity::Error),
     predicate: "vote with their current disk",
@@ -105,6 +109,7 @@ pub(crate) const VOTER_HAS_DISK: Check = check(Definition {
 pub(crate) const VOTER_CAUGHT_UP: Check = check(Definition {
     id: "voter-caught-up",
     scope: Voters,
+    span: Span::Always,
     assertion: VOTER_LAG.at_most(FETCH_MAX),
     failure: Failure::Symptom(Severity::Error),
     predicate: "keep up with the leader",
@@ -121,6 +126,7 @@ pub(crate) const VOTER_CAUGHT_UP: Check = check(Definition {
 pub(crate) const NO_UNEXPECTED_VOTER: Check = check(Definition {
     id: "no-unexpected-voter",
     scope: Voters,
+    span: Span::Always,
     assertion: DECLARED.is(true),
     failure: Failure::Problem(Severity::Error),
     predicate: "are in --expect-controllers",
@@ -138,6 +144,7 @@ pub(crate) const NO_UNEXPECTED_VOTER: Check = check(Definition {
 pub(crate) const SAME_CLUSTER: Check = check(Definition {
     id: "same-cluster",
     scope: Quorum,
+    span: Span::Always,
     assertion: CLUSTER_MATCH.is(ClusterMatch::Same),
     failure: Failure::Problem(Severity::Error),
     predicate: "belongs to the same cluster as the brokers",
@@ -155,6 +162,7 @@ pub(crate) const SAME_CLUSTER: Check = check(Definition {
 pub(crate) const CONTROLLERS_KNOWN: Check = check(Definition {
     id: "controller-addresses-known",
     scope: Quorum,
+    span: Span::Always,
     assertion: BOOTSTRAP_CONTROLLERS_IDENTIFIED.is(true),
     failure: Failure::Problem(Severity::Error),
     predicate: "has no unidentified address in -C",
@@ -170,6 +178,7 @@ pub(crate) const CONTROLLERS_KNOWN: Check = check(Definition {
 pub(crate) const BROKER_LISTS_OTHERS: Check = check(Definition {
     id: "broker-lists-others",
     scope: ExpectedBrokers,
+    span: Span::Always,
     assertion: BROKER_LIST_READ.is(true),
     failure: Failure::Problem(Severity::Error),
     predicate: "return the list of brokers",
@@ -187,6 +196,7 @@ pub(crate) const BROKER_LISTS_OTHERS: Check = check(Definition {
 pub(crate) const BROKERS_KNOWN: Check = check(Definition {
     id: "broker-addresses-known",
     scope: Quorum,
+    span: Span::Always,
     assertion: BOOTSTRAP_BROKERS_IDENTIFIED.is(true),
     failure: Failure::Problem(Severity::Error),
     predicate: "has no unidentified address in -b",
@@ -207,6 +217,7 @@ pub(crate) const BROKERS_KNOWN: Check = check(Definition {
 pub(crate) const NO_BROKER_FORGOTTEN: Check = check(Definition {
     id: "every-broker-found",
     scope: Quorum,
+    span: Span::SinceStage,
     assertion: EVERY_BROKER_FOUND.is(true),
     failure: Failure::Problem(Severity::Error),
     predicate: "knows every registered broker",
@@ -225,6 +236,7 @@ pub(crate) const NO_BROKER_FORGOTTEN: Check = check(Definition {
 pub(crate) const BROKER_IN_EXPECTED_CLUSTER: Check = check(Definition {
     id: "broker-of-cluster",
     scope: ExpectedBrokers,
+    span: Span::Always,
     assertion: CLUSTER_ID_MATCHES.is(true),
     failure: Failure::Problem(Severity::Error),
     predicate: "belong to the cluster in --expect-cluster-id",
@@ -241,6 +253,7 @@ pub(crate) const BROKER_IN_EXPECTED_CLUSTER: Check = check(Definition {
 pub(crate) const QUORUM_HAS_LEADER: Check = check(Definition {
     id: "quorum-has-leader",
     scope: Quorum,
+    span: Span::Always,
     assertion: LIVE_LEADER.is(true),
     failure: Failure::Symptom(Severity::Critical),
     predicate: "has a leader",
@@ -264,6 +277,7 @@ pub(crate) fn are_in_charge(view: &ClusterView<'_>) -> bool {
 pub(crate) const DUAL_WRITE_WORKS: Check = check(Definition {
     id: "dual-write-active",
     scope: Quorum,
+    span: Span::Always,
     assertion: DUAL_WRITE_ACTIVE.is(true),
     failure: Failure::Blocker(Severity::Critical),
     predicate: "writes changes to ZooKeeper",
@@ -284,6 +298,7 @@ pub(crate) const DUAL_WRITE_WORKS: Check = check(Definition {
 pub(crate) const ZOOKEEPER_RUNS: Check = check(Definition {
     id: "zookeeper-runs",
     scope: Cluster,
+    span: Span::Always,
     assertion: ZOOKEEPER_REFUSES.is(false),
     failure: Failure::Problem(Severity::Error),
     predicate: "has a running ZooKeeper",
@@ -302,6 +317,7 @@ pub(crate) const ZOOKEEPER_RUNS: Check = check(Definition {
 pub(crate) const NO_UNEXPECTED_BROKER: Check = check(Definition {
     id: "no-unexpected-broker",
     scope: KnownBrokers,
+    span: Span::Always,
     assertion: DECLARED.is(true),
     failure: Failure::Problem(Severity::Error),
     predicate: "are in --expect-brokers",
@@ -321,6 +337,7 @@ pub(crate) const NO_UNEXPECTED_BROKER: Check = check(Definition {
 pub(crate) const NO_REGISTRATION_LEFT: Check = check(Definition {
     id: "no-registration-left",
     scope: Quorum,
+    span: Span::SinceStage,
     assertion: MIGRATING_BROKERS.at_most(0),
     failure: Failure::Problem(Severity::Error),
     predicate: "has no registered ZooKeeper broker",
@@ -346,6 +363,7 @@ pub(crate) const NO_REGISTRATION_LEFT: Check = check(Definition {
 pub(crate) const MAY_RESTART: Check = check(Definition {
     id: "may-restart",
     scope: KnownBrokers,
+    span: Span::Only(Moment::Stop),
     assertion: MAY_STOP.is(true),
     failure: Failure::Problem(Severity::Error),
     predicate: "can stop without harm",

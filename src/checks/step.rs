@@ -7,6 +7,7 @@ use crate::checks::question::Question;
 use crate::checks::remedies::Remedy;
 use crate::checks::remedies::caution::Caution;
 use crate::checks::scope::Scope;
+use crate::checks::span::{Moment, Span};
 use crate::checks::{Check, Definition, Failure, Severity, check, unique};
 use crate::facts::assertion::Assertion;
 use crate::facts::subject::Subject;
@@ -130,6 +131,7 @@ pub(crate) const fn turn(id: &'static str, scope: Scope, assertion: Assertion, f
     check(Definition {
         id,
         scope,
+        span: Span::Only(Moment::Progress),
         assertion,
         failure: Failure::StepDue,
         predicate: "are next",
@@ -155,6 +157,7 @@ fn if_node_stays_down(view: &ClusterView<'_>) -> Option<Caution> {
 pub(crate) const STEP_RESTARTS: Check = check(Definition {
     id: "step-restarts-nodes",
     scope: Scope::Cluster,
+    span: Span::Only(Moment::Progress),
     assertion: NODE_IS_DUE.is(true),
     failure: Failure::Blocker(Severity::Error),
     predicate: "has a node that a loop can restart",

@@ -8,6 +8,7 @@ use crate::checks::notice::{Notice, WarningText, warn};
 use crate::checks::question::Question;
 use crate::checks::remedies::{Pace, Remedy};
 use crate::checks::scope::Scope::Nodes;
+use crate::checks::span::{Moment, Span};
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
 use crate::facts::subject::{Subject, list};
 use crate::facts::values::MinIsrs;
@@ -23,6 +24,7 @@ const NAMES_MAX: usize = 50;
 pub(crate) const NO_SHARED_PARTITION: Check = check(Definition {
     id: "no-shared-partition",
     scope: Nodes,
+    span: Span::Only(Moment::Stop),
     assertion: SHARED_TOPICS.at_most(0),
     failure: Failure::Blocker(Severity::Error),
     predicate: "share no partition",
@@ -42,6 +44,7 @@ pub(crate) const NO_SHARED_PARTITION: Check = check(Definition {
 pub(crate) const MAJORITY_REMAINS: Check = check(Definition {
     id: "majority-remains",
     scope: Nodes,
+    span: Span::Only(Moment::Stop),
     assertion: ENOUGH_VOTERS_REMAIN.is(true),
     failure: Failure::Blocker(Severity::Error),
     predicate: "leave a majority of the voters",
@@ -68,6 +71,7 @@ pub(crate) const REPLACE_REMOVED_REPLICA: Remedy = Remedy::new(
 pub(crate) const REPLICAS_CAN_RETURN: Check = check(Definition {
     id: "replicas-can-return",
     scope: Nodes,
+    span: Span::Only(Moment::Stop),
     assertion: NEEDED_FOR_GOOD.at_most(0),
     failure: Failure::Blocker(Severity::Error),
     predicate: "aren't needed in place of a removed broker",
@@ -85,6 +89,7 @@ pub(crate) const REPLICAS_CAN_RETURN: Check = check(Definition {
 pub(crate) const NO_TOPIC_INTERRUPTED: Check = check(Definition {
     id: "no-topic-interrupted",
     scope: Nodes,
+    span: Span::Only(Moment::Stop),
     assertion: INTERRUPTED_TOPICS.at_most(0),
     failure: Failure::Blocker(Severity::Error),
     predicate: "have no topic that needs them",
@@ -100,6 +105,7 @@ pub(crate) const NO_TOPIC_INTERRUPTED: Check = check(Definition {
 pub(crate) const INTERRUPTIONS_CHECKED: Check = check(Definition {
     id: "interruptions-checked",
     scope: Nodes,
+    span: Span::Only(Moment::Stop),
     assertion: MIN_ISR_ARRIVED.is(true),
     failure: Failure::Problem(Severity::Error),
     predicate: "have known interruptions",

@@ -5,6 +5,7 @@ use crate::checks::manual_steps::ManualStep;
 use crate::checks::remedies::caution::Caution;
 use crate::checks::remedies::{Pace, Remedy};
 use crate::checks::scope::Scope::ExpectedBrokers;
+use crate::checks::span::{Moment, Span};
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::facts::brokers::REPORTED_CONTROLLER;
 use crate::facts::subject::Subject;
@@ -18,6 +19,7 @@ use crate::signals::old_metadata::has_old_metadata;
 pub(crate) const NO_STRAY_DIRECTORY: Check = check(Definition {
     id: "no-stray-directory",
     scope: ExpectedBrokers,
+    span: Span::Only(Moment::Entry),
     assertion: STRAY_DIRECTORIES.at_most(0),
     failure: Failure::Blocker(Severity::Error),
     predicate: "have no directories of former partitions",
@@ -42,6 +44,7 @@ pub(crate) const NO_STRAY_DIRECTORY: Check = check(Definition {
 /// A broker that has accepted the list of its partitions has renamed all other directories.
 pub(crate) const STRAYS_RENAMED: Check = Check {
     id: "stray-directories-renamed",
+    span: Span::Always,
     failed: "{node} still has directories of former partitions, so it probably rejects the controllers' commands[: {value}]{examples}",
     ..NO_STRAY_DIRECTORY.when(&RENAMES_STRAYS)
 };

@@ -11,11 +11,13 @@ use crate::checks::remedies::shared::RESTART_LEADER;
 use crate::checks::remedies::zookeeper::read_znode;
 use crate::checks::scope::Scope::Quorum;
 use crate::checks::shared::ZOOKEEPER_RUNS;
+use crate::checks::span::Span;
 use crate::checks::zookeeper::obstacles::ZOOKEEPER_KNOWS_MIGRATION;
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
 use crate::facts::SignalResult;
 use crate::facts::brokers::BROKER_ON_ZOOKEEPER;
 use crate::facts::migration_state::{MIGRATION_STATE, is_migrated};
+use crate::facts::period::Period;
 use crate::facts::subject::Subject;
 use crate::facts::values::ZkMigrationState;
 use crate::facts::view::ClusterView;
@@ -120,6 +122,7 @@ fn optional_dual_write(view: &ClusterView<'_>) -> Option<SignalResult<bool>> {
 pub(crate) const ZOOKEEPER_GETS_CHANGES: Check = check(Definition {
     id: "zookeeper-gets-changes",
     scope: Quorum,
+    span: Span::Between(Period::DualWrite, Period::DualWrite),
     assertion: DUAL_WRITE_ACTIVE.is(true),
     failure: Failure::Problem(Severity::Error),
     predicate: "still writes changes to ZooKeeper",

@@ -130,6 +130,12 @@ pub(crate) fn evaluate_subject(check: &'static Check, view: &ClusterView<'_>, su
     }
 }
 
+/// Cheaper than a result, because it words no finding.
+pub(crate) fn fails(check: &Check, view: &ClusterView<'_>, subject: Subject) -> bool {
+    matches!(Applies::read(check, view, subject), Applies::Yes)
+        && compare(&check.assertion, view, subject).holds == Some(false)
+}
+
 /// Whether the condition of a check holds for a subject.
 enum Applies {
     Yes,

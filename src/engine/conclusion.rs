@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use crate::checks::Severity;
-use crate::checks::question::Question;
+use crate::checks::question::{Question, Topic};
 use crate::engine::addendum::{Addendum, Objection, Weight};
 use crate::engine::advice::actions::pass_on_waivers;
 use crate::engine::advice::last_resort::{await_step, solve};
@@ -12,6 +12,7 @@ use crate::engine::check_result::{CheckResult, verdict, worst_first};
 use crate::engine::coverage::Coverage;
 use crate::engine::evaluator::Evaluator;
 use crate::engine::failed_requests::{cluster_id, latencies};
+use crate::engine::lasting;
 use crate::engine::nodes::nodes;
 use crate::engine::problems::{add_new, find_problems, finding_problem};
 use crate::engine::summary::{progress, summarize};
@@ -203,6 +204,11 @@ fn report(case: Case<'_>, inquiry: &impl Inquiry, conclusion: Conclusion, addend
     let permit = if verdict == Verdict::Complete { inquiry.permit() } else { Permit::default() };
     let is_denied = case.results.iter().any(|it| it.error_kind().is_some_and(ErrorKind::is_access_denied));
     let faults: Vec<Problem> = problems.iter().filter(|problem| problem.is_fault()).cloned().collect();
+    let covers_cluster = match case.question.topic {
+        Topic::Gate(_) => verdict == Verdict::Complete,
+        _ => case.coverage.has_health,
+    };
+    let of_spans = if covers_cluster { lasting::warnings(&case.results, view) } else { Vec::new() };
     Report {
         stage: case.coverage.stage,
         stages: case.coverage.stage_verdicts(),
@@ -228,7 +234,7 @@ fn report(case: Case<'_>, inquiry: &impl Inquiry, conclusion: Conclusion, addend
         latencies: latencies(view),
         metadata_lag: metadata_lags(view),
         assumptions: assumptions(&case.question, verdict, &case.outages, view),
-        warnings: [case.coverage.warnings(&case.nodes, &faults, view), addendum.warnings].concat(),
+        warnings: [of_spans, case.coverage.warnings(&case.nodes, &faults, view), addendum.warnings].concat(),
         problems,
         actions,
         findings: findings(case.results, addendum.objections),

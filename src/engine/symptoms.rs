@@ -3,6 +3,7 @@
 use crate::checks::{Check, unique};
 use crate::engine::check_result::{CheckResult, worst_first};
 use crate::engine::evaluator::Evaluator;
+use crate::report::FindingStatus;
 
 /// Adds the causes that explain a failure, even if the question doesn't ask for them, and lists them first. The verdict
 /// stays the same, because a symptom has already failed.
@@ -11,6 +12,15 @@ pub(crate) fn add_causes(results: &mut Vec<CheckResult>, evaluator: &Evaluator<'
     let checks = unique(symptoms.flat_map(|it| it.check.symptom_of));
     let mut causes = evaluator.results(checks);
     causes.retain(is_fault);
+    let of_causes = unique(causes.iter().flat_map(|it| it.check.symptom_of));
+    let mut deeper =
+        evaluator.results(of_causes.into_iter().filter(|check| causes.iter().all(|it| it.check.id != check.id)));
+    deeper.retain(is_fault);
+    causes.splice(0..0, deeper);
+    // A gate can have the same check as a blocker.
+    causes.retain(|cause| {
+        !results.iter().any(|it| it.finding.status == FindingStatus::Blocked && it.check.id == cause.check.id)
+    });
     if causes.is_empty() {
         return;
     }

@@ -16,7 +16,9 @@ pub const MIGRATION_ZNODE_LEFT: Signal<bool> = signal("/migration of an earlier 
     let (znodes, evidence) = znodes(view, "/migration")?;
     // An empty znode blocks the migration, too (KAFKA-19480).
     let is_left = znodes.migration.is_some_and(|znode| znode.offset.is_none_or(|offset| offset > -1));
-    measured(is_left, evidence)
+    let is_empty = znodes.migration.is_some_and(|znode| znode.offset.is_none());
+    let reason = if is_empty { "it is empty" } else { "it is left over from an earlier attempt" };
+    Ok(Measurement::new(is_left, evidence).with_examples(is_left.then(|| reason.to_owned())))
 });
 
 /// Every controller with the migration flag creates `/migration` when it starts, unless it can't write to ZooKeeper.

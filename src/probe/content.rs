@@ -3,11 +3,12 @@
 use std::collections::BTreeSet;
 use std::mem::take;
 use std::sync::Arc;
+use std::time::Duration;
 
 use crate::probe::network::Network;
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::content::{Contents, Item, KraftContent, OutdatedState, PartitionState, ZookeeperContent};
-use crate::probe::snapshot::{Error, Response, Znodes};
+use crate::probe::snapshot::{ApiVersions, Depth, Error, MetadataLog, Node, Response, Znodes};
 use crate::probe::zookeeper::Target;
 use crate::probe::{ContentPlan, Nodes, Stopwatch, metadata_log, zookeeper};
 
@@ -23,7 +24,13 @@ pub(crate) async fn read<N: Network>(
     // Controllers with new disks wait for a metadata migration that has already taken place.
     let was_migrated = written.is_some() && log.is_none_or(|log| log.awaits_migration());
     let is_dual_write = was_migrated || log.is_some_and(|log| log.is_dual_write());
-    match context.plan.content {
+    let is_overdue = context.plan.depth >= Depth::Health && log.is_some_and(|log| is_migration_overdue(log, nodes));
+    let needed = if is_overdue && context.plan.content == ContentPlan::Never {
+        ContentPlan::BeforeMigration
+    } else {
+        context.plan.content
+    };
+    match needed {
         ContentPlan::Always | ContentPlan::Rollback => {}
         ContentPlan::DuringDualWrite if is_dual_write => {}
         ContentPlan::BeforeMigration if znodes.result.is_ok() && !is_dual_write && written.is_none() => {}
@@ -33,7 +40,7 @@ pub(crate) async fn read<N: Network>(
     }
     // Without the metadata log, there is nothing to compare the states of the partitions with.
     let has_log_to_compare = log.is_some_and(|log| log.is_dual_write());
-    let plan = if has_log_to_compare { context.plan.content } else { context.plan.content.min(ContentPlan::Always) };
+    let plan = if has_log_to_compare { needed } else { needed.min(ContentPlan::Always) };
     let stopwatch = Stopwatch::start();
     let mut zookeeper = match (target, &znodes.result) {
         (Some(Ok(target)), Ok(znodes)) => {
@@ -42,8 +49,8 @@ pub(crate) async fn read<N: Network>(
         (_, Err(error)) => stopwatch.error(error.clone()),
         (_, Ok(_)) => Response::default(),
     };
-    let has_nothing_to_compare = context.plan.content == ContentPlan::BeforeMigration
-        || context.plan.content == ContentPlan::DuringDualWrite && zookeeper.result.is_err();
+    let has_nothing_to_compare =
+        needed == ContentPlan::BeforeMigration || needed == ContentPlan::DuringDualWrite && zookeeper.result.is_err();
     let mut kraft = if has_nothing_to_compare || log.is_some_and(|log| log.awaits_migration()) {
         Response::default()
     } else {
@@ -58,6 +65,13 @@ pub(crate) async fn read<N: Network>(
         }
     }
     Some(Contents { zookeeper, kraft, outdated_states })
+}
+
+/// Whether every broker has waited longer than Kafka needs. A value in ZooKeeper can be the cause.
+fn is_migration_overdue(log: &MetadataLog, nodes: &Nodes) -> bool {
+    log.awaits_migration()
+        && nodes.values().filter_map(Node::versions).all(ApiVersions::has_migration_flag)
+        && log.newest_registration_age().is_some_and(|age| age > Duration::from_mins(1))
 }
 
 /// Only of topics with the same id and replicas on both sides, because no other state would fit into ZooKeeper.

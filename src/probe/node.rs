@@ -9,6 +9,7 @@ use tokio::time::{Instant, interval_at, timeout};
 
 use crate::kafka::connection::{ByteStream, Connection};
 use crate::kafka::dynamic_settings::{CLEANER_ENABLE, LISTENERS, RETENTION, THREAD_COUNTS};
+use crate::kafka::model::STATIC_BROKER_CONFIG;
 use crate::kafka::protocol::LastBrokers;
 use crate::kafka::releases::changed_settings;
 use crate::kafka::tcp::with_client_cert_hint;
@@ -310,7 +311,17 @@ async fn read_broker<N: Network>(
     {
         node.configs = request.shorten(connection.configs([id], request.names()).await);
     }
+    if let Some(id) = id_if_passwords_matter(node).filter(|_| !request.is_whole) {
+        node.configs = ConfigRequest::new(plan.depth, true).shorten(connection.configs([id], &[]).await);
+    }
     node.missing_topics = internal_topics::read_missing(connection, node).await;
+}
+
+/// Only the whole configuration shows the dynamic passwords, which the controllers must decode.
+fn id_if_passwords_matter(broker: &Node) -> Option<NodeId> {
+    let configs = broker.configs.result.as_ref().ok()?;
+    let has_secret = configs.source("password.encoder.secret") == Some(STATIC_BROKER_CONFIG);
+    (has_secret && configs.value("controller.listener.names").is_some()).then_some(configs.id)
 }
 
 async fn read_controller<S: ByteStream>(

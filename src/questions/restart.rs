@@ -10,6 +10,7 @@ use crate::checks::manual_steps::{CONTROLLER_ZNODE, ManualStep, REPLICATION, TOP
 use crate::checks::notice::{Notice, WarningText, warn};
 use crate::checks::scope::Scope::Voters;
 use crate::checks::shared::{DUAL_WRITE_WORKS, MAY_RESTART, ZOOKEEPER_RUNS, are_in_charge};
+use crate::checks::span::{Moment, Span};
 use crate::checks::step::{Omission, Step};
 use crate::checks::stop::{MAJORITY_REMAINS, NO_SHARED_PARTITION, REPLICAS_CAN_RETURN};
 use crate::checks::zookeeper::ZOOKEEPER_NOT_REACHED;
@@ -76,6 +77,7 @@ static RESTART: Step = Step {
 /// No restart cures this danger, and that of a controller does the harm.
 const CONTROLLERS_CURRENT: Check = Check {
     id: "controllers-current",
+    span: Span::Only(Moment::Start),
     assertion: BROKER_TOOK_OVER.is(false),
     predicate: "has controllers with the current metadata",
     passed: "no broker is known to have become the controller after the metadata migration",

@@ -4,11 +4,13 @@ use std::collections::BTreeMap;
 
 use crate::checks::conditions::{Condition, applies};
 use crate::checks::dynamic_settings::{DYNAMIC_SETTINGS_KEPT, DYNAMIC_SETTINGS_UNCONFIRMED};
+use crate::checks::health::Health;
 use crate::checks::manual_steps::REPLICATION;
 use crate::checks::remedies::{Pace, Remedy};
 use crate::checks::scope::Scope::{Cluster, Nodes};
 use crate::checks::shared::{MAY_RESTART, NO_BROKER_FORGOTTEN};
-use crate::checks::step::{self, Step, Turn};
+use crate::checks::span::{Moment, Span};
+use crate::checks::step::{self, Omission, Step, Turn};
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::engine::advice::rounds::Rounds;
 use crate::engine::gate::{Gate, GateQuery, Parameter, Steps};
@@ -34,6 +36,7 @@ static ROLL: Step = Step {
     done: &[NODE_RESTARTED, NO_BROKER_FORGOTTEN],
     checks: &[START_KNOWN, DYNAMIC_SETTINGS_KEPT, LEADERS_BACK],
     notices: &[DYNAMIC_SETTINGS_UNCONFIRMED],
+    omits: &[Omission { groups: &[Health::Authorizer], because: "this restart can add it" }],
     turn: Some(Turn { done: IS_FINISHED, queue: queue_to_restart, next: &[MAY_RESTART, TURN] }),
     ..Step::new("restart the remaining nodes[, one at a time]")
 };
@@ -92,6 +95,7 @@ const TURN: Check =
 const NODE_RESTARTED: Check = check(Definition {
     id: "restart-finished",
     scope: Nodes,
+    span: Span::Only(Moment::Progress),
     assertion: IS_FINISHED.is(true),
     failure: Failure::StepDue,
     predicate: "need no further restart",
@@ -117,6 +121,7 @@ const UNRECORDED: Signal<u64> = signal("number of nodes that the snapshot lacks"
 const START_KNOWN: Check = check(Definition {
     id: "start-recorded",
     scope: Cluster,
+    span: Span::Only(Moment::Progress),
     assertion: UNRECORDED.at_most(0),
     failure: Failure::Blocker(Severity::Error),
     predicate: "has a snapshot with every process",
@@ -145,6 +150,7 @@ static IS_REQUIRED: Condition = applies("with --leaders-back", |view, _| measure
 const LEADERS_BACK: Check = check(Definition {
     id: "leaders-back",
     scope: Cluster,
+    span: Span::Only(Moment::Progress),
     assertion: WITHOUT_LEAD.at_most(0),
     failure: Failure::StepDue,
     predicate: "has its preferred leaders",

@@ -8,6 +8,7 @@ use crate::checks::manual_steps::{REPLICATION, TOPICS_LISTED};
 use crate::checks::notice::{Notice, Occasion, warn};
 use crate::checks::remedies::shared::RESTORE_METADATA;
 use crate::checks::scope::Scope;
+use crate::checks::span::{Moment, Span};
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
 use crate::engine::addendum::{Addendum, Objection, Weight};
 use crate::engine::check_result::evaluate_subject;
@@ -56,6 +57,7 @@ const TOPICS_LOST: Signal<u64> = signal("topics of the snapshot that are lost", 
 pub(crate) static RECORDED_TOPICS_KEPT: Check = check(Definition {
     id: "recorded-topics-kept",
     scope: Scope::Quorum,
+    span: Span::Only(Moment::Argument),
     assertion: TOPICS_LOST.at_most(0),
     failure: Failure::Blocker(Severity::Critical),
     predicate: "has the topics of the snapshot in --since",

@@ -329,6 +329,9 @@ fn of_check(check: &'static Check) -> Topic {
     if let Some(when) = check.when {
         meaning.extend([" This check applies only ", when.text, "."]);
     }
+    if let Some(span) = check.span.describe() {
+        meaning.extend([" ", &span]);
+    }
     if check.is_optional {
         meaning.push_str(" If the value is unknown, the check is skipped.");
     }

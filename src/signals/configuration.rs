@@ -9,7 +9,7 @@ use crate::kafka::client_properties::keys::is_secret;
 use crate::kafka::model::DYNAMIC_BROKER_CONFIG;
 use crate::kafka::server_properties::settings::AUTHORIZER;
 use crate::probe::certificates::inter_broker_listener;
-use crate::probe::snapshot::{Configs, Error, ErrorKind, Node, NodeId, UpgradeResponses};
+use crate::probe::snapshot::{Configs, Error, ErrorKind, Node, NodeId, NodeKind, UpgradeResponses};
 use crate::probe::upgrade::MIN_ISR;
 use crate::signals::quorum::VOTERS;
 
@@ -120,6 +120,18 @@ pub const INTER_BROKER_LISTENER_MATCHES: Signal<bool> =
 pub const HAS_AUTHORIZER_OF_BROKERS: Signal<bool> =
     signal("authorizer.class.name, if the brokers have one", |view, subject| {
         let (configs, evidence) = configs(view, subject)?;
-        let has_authorizer = |configs: &Configs| configs.value(AUTHORIZER).is_some();
-        measured(has_authorizer(configs) || !has_authorizer(broker_configs(view)?), evidence)
+        measured(configs.value(AUTHORIZER).is_some() || !any_broker_has_authorizer(view)?, evidence)
     });
+
+/// Among the brokers that report their settings. Unknown if none does.
+pub(crate) fn any_broker_has_authorizer(view: &ClusterView<'_>) -> Known<bool> {
+    let responses = || view.responding(NodeKind::Broker).map(|node| &node.configs.result);
+    if responses().any(Result::is_ok) {
+        return Ok(responses().flatten().any(|configs| configs.value(AUTHORIZER).is_some()));
+    }
+    let error = responses().find_map(|result| result.as_ref().err()).cloned();
+    unavailable(
+        error.unwrap_or_else(|| Error::new(ErrorKind::NotAsked, "no broker has reported its configuration")),
+        None,
+    )
+}

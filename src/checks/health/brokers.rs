@@ -9,6 +9,7 @@ use crate::checks::shared::root_causes::{
     BROKER_ADDRESS_WORKS, BROKER_GETS_METADATA, BROKERS_NOT_COMMANDED, CLUSTER_HAS_CONTROLLER,
 };
 use crate::checks::shared::{BROKER_IN_EXPECTED_CLUSTER, BROKER_LISTS_OTHERS, BROKERS_KNOWN, NO_UNEXPECTED_BROKER};
+use crate::checks::span::Span;
 use crate::checks::stray_directories::STRAYS_RENAMED;
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::facts::brokers::{ANSWERS_AS_BROKER, LISTED_BY_ALL_BROKERS};
@@ -16,6 +17,7 @@ use crate::facts::brokers::{ANSWERS_AS_BROKER, LISTED_BY_ALL_BROKERS};
 pub(crate) const BROKER_RESPONDS: Check = check(Definition {
     id: "broker-answers",
     scope: ExpectedBrokers,
+    span: Span::Always,
     assertion: ANSWERS_AS_BROKER.is(true),
     failure: Failure::Problem(Severity::Error),
     predicate: "respond",
@@ -37,6 +39,7 @@ pub(super) static CHECKS: &[Check] = &[
     check(Definition {
         id: "broker-listed",
         scope: ExpectedBrokers,
+        span: Span::Always,
         assertion: LISTED_BY_ALL_BROKERS.is(true),
         failure: Failure::Symptom(Severity::Error),
         predicate: "are listed by every broker",

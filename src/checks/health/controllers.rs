@@ -10,6 +10,7 @@ use crate::checks::shared::{
     CONTROLLER_ANSWERS, CONTROLLER_VOTES, CONTROLLERS_KNOWN, NO_UNEXPECTED_VOTER, ONE_VOTER_AT_A_TIME,
     QUORUM_HAS_LEADER, SAME_CLUSTER, VOTER_CAUGHT_UP, VOTER_HAS_DISK,
 };
+use crate::checks::span::Span;
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::signals::configuration::KNOWS_VOTERS;
 use crate::signals::deltas::{LEADER_UNCHANGED, VOTER_FETCHES};
@@ -26,6 +27,7 @@ pub(super) static CONTROLLERS: &[Check] = &[
     check(Definition {
         id: "controller-knows-voters",
         scope: Controllers,
+        span: Span::Always,
         assertion: KNOWS_VOTERS.is(true),
         failure: Failure::Problem(Severity::Error),
         predicate: "have controller.quorum.voters if the quorum is static",
@@ -53,6 +55,7 @@ pub(super) static QUORUM: &[Check] = &[
     check(Definition {
         id: "leader-unchanged",
         scope: Quorum,
+        span: Span::Always,
         assertion: LEADER_UNCHANGED.is(true),
         failure: Failure::Symptom(Severity::Error),
         predicate: "has a stable leader",
@@ -73,6 +76,7 @@ pub(super) static QUORUM: &[Check] = &[
     check(Definition {
         id: "voter-fetches",
         scope: Voters,
+        span: Span::Always,
         assertion: VOTER_FETCHES.is(true),
         failure: Failure::Symptom(Severity::Error),
         predicate: "fetch from the leader",
@@ -89,6 +93,7 @@ pub(super) static QUORUM: &[Check] = &[
     check(Definition {
         id: "no-metadata-error",
         scope: Quorum,
+        span: Span::Always,
         assertion: METADATA_ERRORS.at_most(0),
         failure: Failure::Problem(Severity::Error),
         predicate: "has no metadata errors",

@@ -2,6 +2,7 @@
 
 use crate::checks::conditions::{BROKER_ANSWERS, CONTROLLERS_EXPECTED, USES_QUORUM};
 use crate::checks::dynamic_settings::DYNAMIC_SETTINGS_APPLIED;
+use crate::checks::lasting::protocols::PROTOCOL_ACCEPTED;
 use crate::checks::manual_steps::{BROKERS, GAUGES, REPLICATION, STATUS, TOPICS_LISTED};
 use crate::checks::registration::BROKER_REGISTERED;
 use crate::checks::remedies::Remedy;
@@ -9,6 +10,7 @@ use crate::checks::remedies::caution::{Caution, When};
 use crate::checks::remedies::shared::{CHECK_BROKER, RESTORE_METADATA, finish_removal};
 use crate::checks::scope::Scope::{Cluster, ExpectedBrokers, Quorum};
 use crate::checks::shared::root_causes::{BROKER_LISTS_TOPICS, CONTROLLER_HAS_MECHANISM};
+use crate::checks::span::Span;
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::signals::deltas::{APPLIED_LATE_MAX, LOST_RECORDS, METADATA_EXISTS, METADATA_LAG};
 use crate::signals::topics::{FENCED_BROKERS, TOPICS_ONLY_ON_BROKERS};
@@ -20,6 +22,7 @@ pub(super) static METADATA: &[Check] = &[
     check(Definition {
         id: "no-fenced-broker",
         scope: Cluster,
+        span: Span::Always,
         assertion: FENCED_BROKERS.at_most(0),
         failure: Failure::Symptom(Severity::Error),
         predicate: "has no fenced broker",
@@ -37,10 +40,12 @@ pub(super) static METADATA: &[Check] = &[
         .cautions(|_, _| vec![finish_removal("If you have removed a broker, follow {question}.")]),
     })
     .optional()
-    .when(&CONTROLLERS_EXPECTED),
+    .when(&CONTROLLERS_EXPECTED)
+    .symptom_of(&[PROTOCOL_ACCEPTED]),
     check(Definition {
         id: "broker-applies-metadata",
         scope: ExpectedBrokers,
+        span: Span::Always,
         assertion: METADATA_LAG.at_most(APPLIED_LATE_MAX),
         failure: Failure::Problem(Severity::Error),
         predicate: "have up-to-date metadata",
@@ -59,6 +64,7 @@ pub(super) static METADATA: &[Check] = &[
     check(Definition {
         id: "controllers-have-metadata",
         scope: Quorum,
+        span: Span::Always,
         assertion: METADATA_EXISTS.is(true),
         failure: Failure::Problem(Severity::Critical),
         predicate: "has the metadata of the brokers",
@@ -84,6 +90,7 @@ pub(super) static METADATA: &[Check] = &[
     check(Definition {
         id: "no-lost-topics",
         scope: Quorum,
+        span: Span::Always,
         assertion: TOPICS_ONLY_ON_BROKERS.at_most(0),
         failure: Failure::Blocker(Severity::Critical),
         predicate: "has the topics of the brokers",
@@ -101,6 +108,7 @@ pub(super) static METADATA: &[Check] = &[
     check(Definition {
         id: "no-lost-metadata",
         scope: ExpectedBrokers,
+        span: Span::Always,
         assertion: LOST_RECORDS.at_most(0),
         failure: Failure::Blocker(Severity::Critical),
         predicate: "have no metadata that the controllers have lost",

@@ -12,6 +12,7 @@ use crate::checks::remedies::shared::{KEEP_MIN_ISR, WAIT_FOR_REASSIGNMENT};
 use crate::checks::remedies::{Alternative, Remedy};
 use crate::checks::scope::Scope::Cluster;
 use crate::checks::shared::root_causes::BROKERS_NOT_COMMANDED;
+use crate::checks::span::Span;
 use crate::checks::stop::REPLACE_REMOVED_REPLICA;
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::signals::configuration::MIN_ISR_OF_FILE_APPLIES;
@@ -40,6 +41,7 @@ const GRANT_DESCRIBE: &str = "Grant this user the permission Describe on all top
 pub(crate) const NO_REASSIGNMENT: Check = check(Definition {
     id: "no-reassignment",
     scope: Cluster,
+    span: Span::Always,
     assertion: REASSIGNMENTS.at_most(0),
     failure: Failure::Problem(Severity::Error),
     predicate: "has no partition reassignment",
@@ -57,6 +59,7 @@ pub(super) static PARTITIONS: &[Check] = &[
     check(Definition {
         id: "topics-shown",
         scope: Cluster,
+        span: Span::Always,
         assertion: TOPICS_SHOWN.is(true),
         failure: Failure::Problem(Severity::Error),
         predicate: "shows topics to this user",
@@ -71,6 +74,7 @@ pub(super) static PARTITIONS: &[Check] = &[
     check(Definition {
         id: "all-topics-shown",
         scope: Cluster,
+        span: Span::Always,
         assertion: ALL_TOPICS_SHOWN.is(true),
         failure: Failure::Problem(Severity::Error),
         predicate: "shows all topics to this user",
@@ -87,6 +91,7 @@ pub(super) static PARTITIONS: &[Check] = &[
     check(Definition {
         id: "no-failed-disk",
         scope: Cluster,
+        span: Span::Always,
         assertion: FAILED_LOG_DIRS.at_most(0),
         failure: Failure::Problem(Severity::Error),
         predicate: "can use every log directory",
@@ -107,6 +112,7 @@ pub(super) static PARTITIONS: &[Check] = &[
     check(Definition {
         id: "min-isr-of-files",
         scope: Cluster,
+        span: Span::Always,
         assertion: MIN_ISR_OF_FILE_APPLIES.is(true),
         failure: Failure::Problem(Severity::Error),
         predicate: "applies min.insync.replicas of server.properties",
@@ -122,6 +128,7 @@ pub(super) static PARTITIONS: &[Check] = &[
     check(Definition {
         id: NO_OFFLINE_PARTITION,
         scope: Cluster,
+        span: Span::Always,
         assertion: OFFLINE_PARTITIONS.at_most(0),
         failure: Failure::Symptom(Severity::Critical),
         predicate: "has a leader for every partition",
@@ -146,6 +153,7 @@ pub(super) static PARTITIONS: &[Check] = &[
     check(Definition {
         id: "no-replica-on-removed-broker",
         scope: Cluster,
+        span: Span::Always,
         assertion: REPLICAS_ON_REMOVED_BROKERS.at_most(0),
         failure: Failure::Blocker(Severity::Error),
         predicate: "has no replica on a removed broker",
@@ -162,6 +170,7 @@ pub(super) static PARTITIONS: &[Check] = &[
     check(Definition {
         id: "no-under-replicated",
         scope: Cluster,
+        span: Span::Always,
         assertion: UNDER_REPLICATED.at_most(0),
         failure: Failure::Symptom(Severity::Error),
         predicate: "has all replicas in sync",
@@ -178,6 +187,7 @@ pub(super) static PARTITIONS: &[Check] = &[
     check(Definition {
         id: "no-under-min-isr",
         scope: Cluster,
+        span: Span::Always,
         assertion: UNDER_MIN_ISR.at_most(0),
         failure: Failure::Symptom(Severity::Error),
         predicate: "has enough in-sync replicas of every partition",
@@ -193,6 +203,7 @@ pub(super) static PARTITIONS: &[Check] = &[
     check(Definition {
         id: "no-topic-deletion",
         scope: Cluster,
+        span: Span::Always,
         assertion: TOPICS_TO_DELETE.at_most(0),
         failure: Failure::Symptom(Severity::Error),
         predicate: "has no topic that waits for deletion",

@@ -5,6 +5,7 @@ use crate::checks::manual_steps::GAUGES;
 use crate::checks::remedies::Remedy;
 use crate::checks::scope::Scope::Quorum;
 use crate::checks::shared::{DUAL_WRITE_WORKS, ZOOKEEPER_RUNS};
+use crate::checks::span::Span;
 use crate::checks::zookeeper::obstacles::ZOOKEEPER_NOT_RESTORED;
 use crate::checks::zookeeper::sessions::BROKER_HAS_SESSION;
 use crate::checks::{Check, Definition, Failure, Severity, check};
@@ -31,6 +32,7 @@ pub(super) static DUAL_WRITE: &[Check] = &[
     check(Definition {
         id: "zookeeper-keeps-up",
         scope: Quorum,
+        span: Span::Always,
         assertion: ZK_WRITE_BEHIND.at_most(WRITE_BEHIND_MAX),
         failure: Failure::Problem(Severity::Error),
         predicate: "keeps ZooKeeper up to date",
@@ -47,6 +49,7 @@ pub(super) static DUAL_WRITE: &[Check] = &[
     check(Definition {
         id: "zookeeper-lag-steady",
         scope: Quorum,
+        span: Span::Always,
         assertion: ZK_WRITE_BEHIND_GROWS.is(false),
         failure: Failure::Problem(Severity::Error),
         predicate: "isn't falling behind with writes to ZooKeeper",

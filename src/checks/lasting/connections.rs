@@ -1,17 +1,37 @@
 //! The controllers find the brokers and ZooKeeper, and the brokers find the controllers.
 
-use crate::checks::conditions::{AWAITS_MIGRATION, CONFIGURATION_REPORTED};
-use crate::checks::manual_steps::{CONTROLLER_CONFIGURATION, MIGRATION_ZNODE, ZOOKEEPER_LOG};
+use crate::checks::conditions::{AWAITS_MIGRATION, CONFIGURATION_REPORTED, Condition, applies};
+use crate::checks::manual_steps::{
+    BROKER_CONFIGURATION, CONTROLLER_CONFIGURATION, MIGRATION_ZNODE, STATUS, ZOOKEEPER_LOG,
+};
+use crate::checks::remedies::caution::Caution;
+use crate::checks::remedies::config_changes::{protocol_map, with_entry};
 use crate::checks::remedies::zookeeper::{zookeeper_login, zookeeper_shell};
-use crate::checks::remedies::{Pace, Remedy, Targets};
+use crate::checks::remedies::{ConfigChange, Pace, Remedy, Targets};
+use crate::checks::scope::Scope;
 use crate::checks::scope::Scope::{Controllers, Quorum};
+use crate::checks::span::Span;
 use crate::checks::{Check, Definition, Failure, Severity, check};
-use crate::facts::zookeeper::{CONTROLLERS_USE_ZOOKEEPER, MIGRATION_ZNODE_LEFT};
-use crate::signals::configuration::INTER_BROKER_LISTENER_MATCHES;
+use crate::facts::control::is_controlled_by;
+use crate::facts::migration_state::MIGRATION_STATE;
+use crate::facts::mode::running_mode;
+use crate::facts::period::Period;
+use crate::facts::subject::Subject;
+use crate::facts::truth::all;
+use crate::facts::values::{Control, ZkMigrationState};
+use crate::facts::view::ClusterView;
+use crate::facts::zookeeper::{CONTROLLERS_USE_ZOOKEEPER, MIGRATION_ZNODE_LEFT, znodes};
+use crate::facts::{Known, Measurement, Signal, broker_id, measured, signal};
+use crate::kafka::server_properties::settings::{INTER_BROKER_LISTENER, INTER_BROKER_SECURITY, Mode, PROTOCOL_MAP};
+use crate::probe::certificates::{inter_broker_listener, protocol};
+use crate::probe::snapshot::{Configs, NodeKind};
+use crate::signals::configuration::{INTER_BROKER_LISTENER_MATCHES, broker_configs, configs};
+use crate::signals::quorum::VOTERS;
 
 pub(crate) const CONTROLLER_KNOWS_LISTENER: Check = check(Definition {
     id: "controller-knows-listener",
     scope: Controllers,
+    span: Span::Between(Period::Preparation, Period::DualWrite),
     assertion: INTER_BROKER_LISTENER_MATCHES.is(true),
     failure: Failure::Blocker(Severity::Error),
     predicate: "have inter.broker.listener.name of the brokers",
@@ -27,6 +47,7 @@ pub(crate) const CONTROLLER_KNOWS_LISTENER: Check = check(Definition {
          {nodes}. Then {restart}. Otherwise, the controllers reject every \
          broker: Broker does not have the current inter.broker.listener.",
     )
+    .config(name_listener_of_brokers)
     .stops(Pace::LeaderLast),
 })
 .when(&CONFIGURATION_REPORTED);
@@ -37,6 +58,7 @@ pub(crate) const CONNECT_TO_ZOOKEEPER: &str = "Give {controllers} every zookeepe
 pub(crate) const CONTROLLERS_REACH_ZOOKEEPER: Check = check(Definition {
     id: "controllers-use-zookeeper",
     scope: Quorum,
+    span: Span::Between(Period::Preparation, Period::Preparation),
     assertion: CONTROLLERS_USE_ZOOKEEPER.is(true),
     failure: Failure::Problem(Severity::Error),
     predicate: "can write to ZooKeeper",
@@ -54,18 +76,94 @@ pub(crate) const CONTROLLERS_REACH_ZOOKEEPER: Check = check(Definition {
 pub(crate) const NO_MIGRATION_ZNODE: Check = check(Definition {
     id: "no-migration-znode",
     scope: Quorum,
+    span: Span::Between(Period::Preparation, Period::Preparation),
     assertion: MIGRATION_ZNODE_LEFT.is(false),
     failure: Failure::Blocker(Severity::Error),
     predicate: "finds no progress of an earlier attempt in ZooKeeper",
     passed: "ZooKeeper has no /migration of an earlier attempt",
-    failed: "/migration in ZooKeeper is left over from an earlier attempt",
+    failed: "/migration in ZooKeeper would stop the metadata migration{examples}",
     unknown: "can't tell whether /migration is left over from an earlier attempt",
     because: "New controllers would assume that the metadata has been migrated, and would never migrate it.",
     source: "KAFKA-17146, KAFKA-19480",
     manual_steps: &[MIGRATION_ZNODE],
     remedy: Remedy::new("delete-migration-znode", "Delete /migration with {command}.")
         .commands(|view, _| vec![zookeeper_shell(view, &["delete", "/migration"])])
-        .cautions(|view, _| Vec::from_iter(zookeeper_login(view))),
+        .cautions(|view, _| zookeeper_login(view).into_iter().chain(forget_znode(view)).collect()),
 })
 .optional()
 .never("Don't delete /controller, because it belongs to a running broker.");
+
+/// Once the controllers run.
+pub(crate) const MIGRATION_ZNODE_USABLE: Check = NO_MIGRATION_ZNODE.when(&BEFORE_TAKEOVER);
+
+/// The controllers take `/controller` before they write an offset, so a running metadata migration never counts.
+static BEFORE_TAKEOVER: Condition =
+    applies("while the controllers wait, and a broker is the controller", |view, subject| {
+        let is_waiting = MIGRATION_STATE.is(ZkMigrationState::PreMigration).holds(view, subject);
+        all([measured(is_controlled_by(view, Control::Broker).is_proven(), None), is_waiting])
+    });
+
+/// A controller reads the znode once, but tries again as long as it is empty.
+fn forget_znode(view: &ClusterView<'_>) -> Option<Caution> {
+    znodes(view, "/migration").ok()?.0.written_offset().filter(|_| view.any_responds(NodeKind::Controller))?;
+    let restart =
+        Caution::repair("restart-controllers", "Then restart {nodes}, because a controller keeps the old offset.");
+    Some(restart.about(Controllers.resolve(view)))
+}
+
+fn name_listener_of_brokers(view: &ClusterView<'_>, controller: Subject) -> ConfigChange {
+    let Ok(broker) = broker_configs(view) else { return ConfigChange::default() };
+    let name = inter_broker_listener(broker);
+    let map =
+        protocol_map(view, controller).map(|map| with_entry(map, name, &format!("{name}:{}", protocol(broker, name))));
+    ConfigChange {
+        set: [(INTER_BROKER_LISTENER, Some(name.to_owned())), (PROTOCOL_MAP, map)].into_iter().collect(),
+        // Kafka refuses a file with both properties.
+        remove: vec![INTER_BROKER_SECURITY],
+        ..ConfigChange::default()
+    }
+}
+
+pub(crate) const BROKER_HAS_VOTERS: Check = check(Definition {
+    id: "broker-has-voters",
+    scope: Scope::ExpectedBrokers,
+    span: Span::Between(Period::Preparation, Period::DualWrite),
+    assertion: HAS_VOTERS.is(true),
+    failure: Failure::Problem(Severity::Error),
+    predicate: "have the voters of the quorum",
+    passed: "controller.quorum.voters of {node} fits the quorum",
+    failed: "controller.quorum.voters of {node} doesn't fit the quorum{examples}",
+    unknown: "can't read controller.quorum.voters of {node}",
+    because: "A broker only finds a leader that is in its list, with the right id and address.",
+    source: "KafkaRaftClient.java; observed on 3.9.2",
+    manual_steps: &[BROKER_CONFIGURATION, STATUS],
+    remedy: Remedy::new("correct-voters", "Restart {nodes} with {config}{in_turn}.")
+        .config(|view, _| {
+            let voters = leader_configs(view).ok().and_then(|it| it.value(VOTERS)).map(ToOwned::to_owned);
+            ConfigChange { set: [(VOTERS, voters)].into_iter().collect(), ..ConfigChange::default() }
+        })
+        .stops(Pace::InTurn),
+})
+.optional()
+.when(&JOINS_STATIC_QUORUM);
+
+static JOINS_STATIC_QUORUM: Condition =
+    applies("to brokers in migration mode, if the quorum is static", |view, subject| {
+        let is_static = view.live_leader().is_ok_and(|leader| !leader.quorum_info.is_dynamic());
+        measured(is_static && running_mode(view, subject) == Some(Mode::Migration), None)
+    });
+
+/// Another address can lead to the same controller, so it only counts if the broker doesn't reach the leader.
+const HAS_VOTERS: Signal<bool> = signal("controller.quorum.voters like that of the controllers", |view, subject| {
+    let ((own, evidence), leader) = (configs(view, subject)?, view.live_leader()?);
+    let Some(value) = own.value(VOTERS) else { return measured(true, evidence) };
+    let address = |configs: &Configs| configs.voters().find(|(id, _)| *id == leader.id());
+    let has_ids = view.voters.iter().all(|voter| own.voters().any(|(id, _)| id == *voter));
+    let fits =
+        has_ids && (leader.is_followed_by(broker_id(subject)?) || address(own) == address(leader_configs(view)?));
+    Ok(Measurement::new(fits, evidence).with_examples([value.to_owned()]))
+});
+
+fn leader_configs<'a>(view: &ClusterView<'a>) -> Known<&'a Configs> {
+    Ok(configs(view, Subject::Controller(view.live_leader()?.id()))?.0)
+}

@@ -1,19 +1,22 @@
 //! Brokers and controllers understand the `inter.broker.protocol.version` of each broker.
 
-use crate::checks::conditions::{Condition, NO_BROKER_IN_MIGRATION, applies};
+use crate::checks::conditions::{Condition, MIGRATED_AND_ON_ZOOKEEPER, NO_BROKER_IN_MIGRATION, applies};
 use crate::checks::manual_steps::BROKER_CONFIGURATION;
 use crate::checks::remedies::shared::{FORMAT_FOR_RELEASE, UPGRADE_BROKERS};
 use crate::checks::remedies::{Alternative, ConfigChange, Pace, Remedy};
 use crate::checks::scope::Scope::{ExpectedBrokers, KnownBrokers};
+use crate::checks::span::Span;
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::facts::cluster::is_one_cluster;
 use crate::facts::measured;
 use crate::facts::mode::BROKER_MODE;
+use crate::facts::period::Period;
 use crate::facts::releases::{has_confluent_level, metadata_version};
 use crate::facts::subject::Subject;
 use crate::facts::truth::all;
 use crate::facts::values::BrokerMode;
 use crate::facts::view::ClusterView;
+use crate::kafka::releases::metadata_version::name;
 use crate::kafka::server_properties::settings::PROTOCOL_VERSION;
 use crate::probe::snapshot::{NodeId, Release};
 use crate::signals::inter_broker_protocol::{
@@ -24,6 +27,7 @@ use crate::signals::inter_broker_protocol::{
 pub(crate) const PROTOCOL_FITS: Check = check(Definition {
     id: "protocol-understood",
     scope: KnownBrokers,
+    span: Span::Between(Period::Zookeeper, Period::DualWrite),
     assertion: PROTOCOL_UNDERSTOOD.is(true),
     failure: Failure::Blocker(Severity::Critical),
     predicate: "use a protocol that all brokers understand",
@@ -48,6 +52,7 @@ pub(crate) fn set_protocol(version: String) -> ConfigChange {
 pub(crate) const PROTOCOL_FITS_CONTROLLERS: Check = check(Definition {
     id: "protocol-matches-controllers",
     scope: ExpectedBrokers,
+    span: Span::Between(Period::Preparation, Period::DualWrite),
     assertion: PROTOCOL_MATCHES_CONTROLLERS.is(true),
     failure: Failure::Blocker(Severity::Error),
     predicate: "have the protocol version of the controllers",
@@ -65,11 +70,19 @@ pub(crate) const PROTOCOL_FITS_CONTROLLERS: Check = check(Definition {
          Otherwise, the controllers reject the broker: Unable to register because the broker does not support \
          finalized version of metadata.version.",
     )
+    .config(|view, _| metadata_version(view).and_then(name).map(|it| set_protocol(it.to_string())).unwrap_or_default())
     .stops(Pace::InTurn)
     .unless(&[Alternative { only_where: is_level_too_new, remedy: UPGRADE_BROKERS }]),
 })
 .when(&PROTOCOL_COMPARABLE)
 .or_cheaper(differ_from_most_brokers, FORMAT_FOR_RELEASE);
+
+/// After the metadata migration, a broker that the controllers reject is fenced.
+pub(crate) const PROTOCOL_ACCEPTED: Check = PROTOCOL_FITS_CONTROLLERS.outside_gate().when(&NEEDS_REGISTRATION);
+
+static NEEDS_REGISTRATION: Condition = applies(MIGRATED_AND_ON_ZOOKEEPER.text, |view, subject| {
+    all([(PROTOCOL_COMPARABLE.holds)(view, subject), (MIGRATED_AND_ON_ZOOKEEPER.holds)(view, subject)])
+});
 
 /// `protocol-not-compared` warns about Confluent Server.
 static PROTOCOL_COMPARABLE: Condition =

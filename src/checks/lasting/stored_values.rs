@@ -9,8 +9,10 @@ use crate::checks::remedies::Remedy;
 use crate::checks::remedies::commands::{alter, bootstrap_server};
 use crate::checks::remedies::tool_command::ToolCommand;
 use crate::checks::scope::Scope::Cluster;
+use crate::checks::span::Span;
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
 use crate::facts::evidence::Evidence;
+use crate::facts::period::Period;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::facts::{Known, Measurement, Signal, signal, unknown};
@@ -23,6 +25,7 @@ use crate::signals::content::zookeeper_content;
 pub(crate) const NO_PADDED_VALUE: Check = check(Definition {
     id: "no-padded-value",
     scope: Cluster,
+    span: Span::Between(Period::Preparation, Period::Preparation),
     assertion: PADDED_VALUES.at_most(0),
     failure: Failure::Blocker(Severity::Critical),
     predicate: "has no value with blanks that the controllers misread",
@@ -41,6 +44,7 @@ pub(crate) const NO_PADDED_VALUE: Check = check(Definition {
 pub(crate) const ZNODES_CAN_MIGRATE: Check = check(Definition {
     id: "znodes-can-migrate",
     scope: Cluster,
+    span: Span::Between(Period::Preparation, Period::Preparation),
     assertion: FOREIGN_ENTRIES.at_most(0),
     failure: Failure::Blocker(Severity::Error),
     predicate: "has only quotas and settings that Kafka can migrate",

@@ -4,11 +4,13 @@ use crate::checks::conditions::{Condition, applies};
 use crate::checks::manual_steps::{CONTROLLER_FLAG, CONTROLLER_ZNODE};
 use crate::checks::remedies::shared::{RESTART_WITH_FLAG, START_ZOOKEEPER};
 use crate::checks::scope::Scope::{Controllers, Quorum};
+use crate::checks::span::Span;
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::facts::brokers::BROKER_ON_ZOOKEEPER;
 use crate::facts::measured;
 use crate::facts::migration_state::MIGRATION_STATE;
 use crate::facts::mode::ZK_MIGRATION_READY;
+use crate::facts::period::Period;
 use crate::facts::subject::Subject;
 use crate::facts::truth::{all, any, not};
 use crate::facts::values::ZkMigrationState;
@@ -18,6 +20,7 @@ use crate::probe::snapshot::NodeId;
 pub(crate) const CONTROLLER_KEEPS_FLAG: Check = check(Definition {
     id: "controller-keeps-flag",
     scope: Controllers,
+    span: Span::Between(Period::DualWrite, Period::DualWrite),
     assertion: ZK_MIGRATION_READY.is(true),
     failure: Failure::Problem(Severity::Error),
     predicate: "still have the migration flag",
@@ -50,6 +53,7 @@ pub(super) static WAY_BACK_OPEN: Condition = Condition {
 pub(crate) const CONTROLLERS_HAVE_ZOOKEEPER: Check = check(Definition {
     id: "controllers-have-zookeeper",
     scope: Quorum,
+    span: Span::Between(Period::DualWrite, Period::Kraft),
     assertion: ZOOKEEPER_REFUSES.is(false),
     failure: Failure::Problem(Severity::Error),
     predicate: "has a running ZooKeeper",

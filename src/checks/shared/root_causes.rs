@@ -2,6 +2,7 @@
 
 use crate::checks::conditions::{BROKER_ANSWERS, Condition, MIGRATED_AND_ON_ZOOKEEPER, applies};
 use crate::checks::epochs::{CONTROLLER_IS_OBEYED, LEADER_OBEYS};
+use crate::checks::lasting::protocols::PROTOCOL_ACCEPTED;
 use crate::checks::manual_steps::{ADVERTISED, CONTROLLER_ZNODE, ManualStep, STATUS, TO_BROKERS_LOG, TOPICS_LISTED};
 use crate::checks::question::Question;
 use crate::checks::remedies::caution::{Caution, When};
@@ -11,6 +12,7 @@ use crate::checks::remedies::{Pace, Remedy, Targets};
 use crate::checks::scope::Scope::{Cluster, Controllers, ExpectedBrokers, Quorum};
 use crate::checks::shared::ZOOKEEPER_RUNS;
 use crate::checks::shared::causes::BROKER_NOT_FOLLOWING;
+use crate::checks::span::Span;
 use crate::checks::stray_directories::STRAYS_RENAMED;
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::facts::brokers::{ADVERTISES_LOOPBACK, REPORTED_CONTROLLER, inner_address};
@@ -30,6 +32,7 @@ use crate::signals::old_metadata::{MISSES_UPDATES, UNLISTED_TOPICS};
 pub(crate) static BROKERS_NOT_COMMANDED: &[Check] = &[
     LEADER_STAYS,
     CONTROLLER_HAS_MECHANISM,
+    PROTOCOL_ACCEPTED,
     BROKER_ADDRESS_WORKS,
     BROKER_FOLLOWS_QUORUM,
     ZOOKEEPER_RUNS,
@@ -42,6 +45,7 @@ pub(crate) static BROKERS_NOT_COMMANDED: &[Check] = &[
 pub(crate) const BROKER_ADDRESS_WORKS: Check = check(Definition {
     id: "broker-address-works",
     scope: ExpectedBrokers,
+    span: Span::Always,
     assertion: ADVERTISES_LOOPBACK.is(false),
     failure: Failure::Problem(Severity::Error),
     predicate: "aren't cut off by a loopback address",
@@ -62,6 +66,7 @@ pub(crate) const BROKER_ADDRESS_WORKS: Check = check(Definition {
 pub(crate) const BROKER_GETS_METADATA: Check = check(Definition {
     id: "broker-gets-metadata",
     scope: ExpectedBrokers,
+    span: Span::Always,
     assertion: MISSES_UPDATES.is(false),
     failure: Failure::Problem(Severity::Error),
     predicate: "get the metadata from the active controller",
@@ -84,12 +89,13 @@ pub(crate) const BROKER_GETS_METADATA: Check = check(Definition {
 })
 .optional()
 .when(&BROKER_ANSWERS)
-.symptom_of(&[LEADER_STAYS, CONTROLLER_HAS_MECHANISM, BROKER_FOLLOWS_QUORUM, ZOOKEEPER_RUNS])
+.symptom_of(&[LEADER_STAYS, CONTROLLER_HAS_MECHANISM, PROTOCOL_ACCEPTED, BROKER_FOLLOWS_QUORUM, ZOOKEEPER_RUNS])
 .never("Don't restart another broker before this one has up-to-date metadata.");
 
 pub(crate) const BROKER_LISTS_TOPICS: Check = check(Definition {
     id: "broker-lists-topics",
     scope: ExpectedBrokers,
+    span: Span::Always,
     assertion: UNLISTED_TOPICS.at_most(0),
     failure: Failure::Problem(Severity::Critical),
     predicate: "list topics if the metadata log has some",
@@ -119,6 +125,7 @@ pub(crate) const BROKER_LISTS_TOPICS: Check = check(Definition {
 pub(crate) const CONTROLLER_HAS_MECHANISM: Check = check(Definition {
     id: "controller-has-mechanism",
     scope: Controllers,
+    span: Span::Always,
     assertion: BROKERS_ENABLE_MECHANISM.is(true),
     failure: Failure::Problem(Severity::Error),
     predicate: "have a SASL mechanism that the brokers enable",
@@ -146,6 +153,7 @@ const MECHANISM_LINES: &ManualStep = &ManualStep {
 pub(crate) const LEADER_STAYS: Check = check(Definition {
     id: "leader-stays",
     scope: Quorum,
+    span: Span::Always,
     assertion: REPEATED_ELECTIONS.is(false),
     failure: Failure::Problem(Severity::Critical),
     predicate: "keeps its leader",
@@ -169,6 +177,7 @@ pub(crate) const LEADER_STAYS: Check = check(Definition {
 pub(crate) const CLUSTER_HAS_CONTROLLER: Check = check(Definition {
     id: "cluster-has-controller",
     scope: Cluster,
+    span: Span::Always,
     assertion: BROKER_IS_CONTROLLER.is(true),
     failure: Failure::Blocker(Severity::Critical),
     predicate: "has a broker as its controller",
@@ -191,6 +200,7 @@ static WITHOUT_FLAG: Condition = applies("if no running broker has the migration
 pub(crate) const BROKER_FOLLOWS_QUORUM: Check = check(Definition {
     id: "broker-follows-quorum",
     scope: ExpectedBrokers,
+    span: Span::SinceStage,
     assertion: REPORTED_CONTROLLER.is(ReportedController::AnyBroker),
     failure: Failure::Problem(Severity::Error),
     predicate: "follow the KRaft controllers",
@@ -206,7 +216,7 @@ pub(crate) const BROKER_FOLLOWS_QUORUM: Check = check(Definition {
 })
 .optional()
 .when(&MIGRATED_AND_ON_ZOOKEEPER)
-.symptom_of(&[LEADER_STAYS, CONTROLLER_HAS_MECHANISM])
+.symptom_of(&[LEADER_STAYS, CONTROLLER_HAS_MECHANISM, PROTOCOL_ACCEPTED])
 .causes(BROKER_NOT_FOLLOWING)
 .or_cheaper(|view| any_broker_uses_quorum(view).is_proven(), CHECK_BROKER.cautions(needs_of_controllers))
 .never(

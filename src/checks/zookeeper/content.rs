@@ -5,6 +5,7 @@ use crate::checks::manual_steps::{ACLS_LISTED, TOPIC_ZNODES};
 use crate::checks::notice::{Notice, WarningText, warn};
 use crate::checks::remedies::shared::RESTART_LEADER;
 use crate::checks::scope::Scope::Quorum;
+use crate::checks::span::{Moment, Span};
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
 use crate::facts::subject::join_first;
 use crate::facts::view::ClusterView;
@@ -13,6 +14,7 @@ use crate::signals::content::{Difference, LACKING_IN_ZOOKEEPER, extra, lacking, 
 pub(crate) const ZOOKEEPER_HAS_CONTENT: Check = check(Definition {
     id: "zookeeper-has-content",
     scope: Quorum,
+    span: Span::Only(Moment::Rollback),
     assertion: LACKING_IN_ZOOKEEPER.at_most(0),
     failure: Failure::Blocker(Severity::Error),
     predicate: "has written all topics, settings, ACLs and quotas to ZooKeeper",

@@ -8,8 +8,10 @@ use crate::checks::notice::{Notice, warn};
 use crate::checks::remedies::shared::GIVE_UP_CONTROLLERS;
 use crate::checks::remedies::zookeeper::{CREATE_ZNODES, DELETE_UNSTORABLE, RESTORE_MIGRATION_ZNODES};
 use crate::checks::scope::Scope::Quorum;
+use crate::checks::span::Span;
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
 use crate::facts::control::{MIGRATION_FORGOTTEN, can_refill_zookeeper};
+use crate::facts::period::Period;
 use crate::signals::content::{TOPICS_WITHOUT_ZNODES, UNSTORABLE, unstorable};
 
 const DONT_RESTART: &str = "Don't restart the active controller before that, because the next one would write nothing \
@@ -18,6 +20,7 @@ const DONT_RESTART: &str = "Don't restart the active controller before that, bec
 pub(crate) const ZOOKEEPER_KNOWS_MIGRATION: Check = check(Definition {
     id: "zookeeper-knows-migration",
     scope: Quorum,
+    span: Span::Always,
     assertion: MIGRATION_FORGOTTEN.is(false),
     failure: Failure::Problem(Severity::Error),
     predicate: "has its metadata migration in ZooKeeper",
@@ -40,6 +43,7 @@ pub(crate) const ZOOKEEPER_NOT_RESTORED: Check =
 pub(crate) const ZOOKEEPER_CAN_STORE: Check = check(Definition {
     id: "zookeeper-can-store",
     scope: Quorum,
+    span: Span::Between(Period::DualWrite, Period::DualWrite),
     assertion: UNSTORABLE.at_most(0),
     failure: Failure::Problem(Severity::Error),
     predicate: "has only metadata that ZooKeeper can store",
@@ -58,6 +62,7 @@ pub(crate) const ZOOKEEPER_CAN_STORE: Check = check(Definition {
 pub(crate) const ZOOKEEPER_HAS_PARTITIONS: Check = check(Definition {
     id: "zookeeper-has-partitions",
     scope: Quorum,
+    span: Span::Between(Period::DualWrite, Period::DualWrite),
     assertion: TOPICS_WITHOUT_ZNODES.at_most(0),
     failure: Failure::Problem(Severity::Error),
     predicate: "has a znode for each partition",

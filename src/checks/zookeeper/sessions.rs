@@ -5,6 +5,7 @@ use crate::checks::manual_steps::ZOOKEEPER_BROKERS;
 use crate::checks::remedies::caution::{Caution, When};
 use crate::checks::remedies::{Pace, Remedy};
 use crate::checks::scope::Scope::ExpectedBrokers;
+use crate::checks::span::Span;
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::facts::control::is_controlled_by;
 use crate::facts::mode::is_on_zookeeper;
@@ -16,6 +17,7 @@ use crate::probe::snapshot::{DiscoveredVia, ErrorKind, Waiver};
 pub(crate) const BROKER_HAS_SESSION: Check = check(Definition {
     id: "broker-has-session",
     scope: ExpectedBrokers,
+    span: Span::Always,
     assertion: IS_REGISTERED.is(true),
     failure: Failure::Problem(Severity::Error),
     predicate: "have a session in ZooKeeper",

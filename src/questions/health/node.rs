@@ -7,6 +7,7 @@ use crate::checks::question::Question;
 use crate::checks::remedies::shared::{CHECK_ADDRESSES, CHECK_BROKER, CHECK_QUORUM};
 use crate::checks::scope::Scope;
 use crate::checks::shared::CONTROLLER_ANSWERS;
+use crate::checks::span::{Moment, Span};
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::engine::addendum::Addendum;
 use crate::engine::advice::plan::next_actions;
@@ -32,6 +33,7 @@ pub(crate) static NODE_CHECKS: &[Check] = &[
     check(Definition {
         id: "node-has-id",
         scope: Scope::Nodes,
+        span: Span::Only(Moment::Argument),
         assertion: HAS_ID.is(true),
         failure: Failure::Problem(Severity::Error),
         predicate: "have the expected id",
@@ -46,6 +48,7 @@ pub(crate) static NODE_CHECKS: &[Check] = &[
     check(Definition {
         id: "broker-not-fenced",
         scope: Scope::ExpectedBrokers,
+        span: Span::Only(Moment::Argument),
         assertion: LISTED_BY_ALL_BROKERS.is(true),
         failure: Failure::Problem(Severity::Error),
         predicate: "aren't fenced",
@@ -60,6 +63,7 @@ pub(crate) static NODE_CHECKS: &[Check] = &[
     check(Definition {
         id: "controller-knows-leader",
         scope: Scope::Controllers,
+        span: Span::Only(Moment::Argument),
         assertion: KNOWS_LEADER.is(true),
         failure: Failure::Problem(Severity::Error),
         predicate: "know the leader",

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use crate::checks::manual_steps::REPLICATION;
 use crate::checks::remedies::Remedy;
 use crate::checks::scope::Scope;
+use crate::checks::span::{Moment, Span};
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
@@ -15,6 +16,7 @@ use crate::signals::process::{NOT_RESTARTED, incarnation};
 pub(crate) static RESTARTED_CHECKS: &[Check] = &[check(Definition {
     id: "nodes-restarted",
     scope: Scope::Cluster,
+    span: Span::Only(Moment::Argument),
     assertion: NOT_RESTARTED.at_most(0),
     failure: Failure::Symptom(Severity::Error),
     predicate: "has restarted the nodes",

@@ -10,6 +10,7 @@ use crate::checks::remedies::shared::KEEP_DISK;
 use crate::checks::remedies::{Pace, Remedy};
 use crate::checks::scope::Scope::Controllers;
 use crate::checks::shared::{MAY_RESTART, QUORUM_HAS_LEADER, VOTER_HAS_DISK};
+use crate::checks::span::{Moment, Span};
 use crate::checks::step::{Omission, Step};
 use crate::checks::stop::MAJORITY_REMAINS;
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
@@ -163,6 +164,7 @@ pub static ADD_CONTROLLER: Step = Step {
         check(Definition {
             id: "controller-fetches",
             scope: Controllers,
+            span: Span::Only(Moment::Membership),
             assertion: OBSERVES.is(true),
             failure: Failure::Problem(Severity::Error),
             predicate: "fetch the metadata",
@@ -178,6 +180,7 @@ pub static ADD_CONTROLLER: Step = Step {
         check(Definition {
             id: "controller-has-metadata",
             scope: Controllers,
+            span: Span::Only(Moment::Progress),
             assertion: VOTER_LAG.at_most(FETCH_MAX),
             failure: Failure::StepDue,
             predicate: "have all metadata",
@@ -215,6 +218,7 @@ pub static REPLACE_CONTROLLER: Step = Step {
         check(Definition {
             id: "controller-exists",
             scope: Controllers,
+            span: Span::Only(Moment::Membership),
             assertion: IS_KNOWN.is(true),
             failure: Failure::Blocker(Severity::Error),
             predicate: "are known",
@@ -243,6 +247,7 @@ pub static REPLACE_CONTROLLER: Step = Step {
 const NO_LAST_REPLICA: Check = check(Definition {
     id: "no-last-replica",
     scope: Controllers,
+    span: Span::Only(Moment::Membership),
     assertion: LAST_COPIES.at_most(0),
     failure: Failure::Blocker(Severity::Critical),
     predicate: "have no partition's last in-sync replica",
@@ -261,6 +266,7 @@ const CORRECT_ID: Remedy = Remedy::new("correct-id", "Correct the id of the cont
 const NOT_A_BROKER: Check = check(Definition {
     id: "controller-not-a-broker",
     scope: Controllers,
+    span: Span::Only(Moment::Membership),
     assertion: IS_NO_BROKER.is(true),
     failure: Failure::Blocker(Severity::Error),
     predicate: "aren't brokers",
@@ -283,6 +289,7 @@ const ONLY_QUORUM_MATTERS: Omission = Omission {
         Health::Controllers,
         Health::Zookeeper,
         Health::DualWrite,
+        Health::Authorizer,
     ],
     because: "the new controller can be the repair of an unhealthy cluster",
 };
@@ -290,6 +297,7 @@ const ONLY_QUORUM_MATTERS: Omission = Omission {
 const VOTES_NOW: Check = check(Definition {
     id: "controller-added",
     scope: Controllers,
+    span: Span::Only(Moment::Progress),
     assertion: VOTES.is(true),
     failure: Failure::StepDue,
     predicate: "already vote",
@@ -305,6 +313,7 @@ const VOTES_NOW: Check = check(Definition {
 const STOPPED: Check = check(Definition {
     id: "controller-stopped",
     scope: Controllers,
+    span: Span::Only(Moment::Membership),
     assertion: FETCHES.is(false),
     failure: Failure::Problem(Severity::Error),
     predicate: "are stopped",

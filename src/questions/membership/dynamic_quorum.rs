@@ -7,6 +7,7 @@ use crate::checks::question::Question;
 use crate::checks::remedies::{Pace, Remedy};
 use crate::checks::scope::Scope::{Controllers, Nodes, Quorum};
 use crate::checks::shared::{CONTROLLER_VOTES, QUORUM_HAS_LEADER};
+use crate::checks::span::{Moment, Span};
 use crate::checks::step::Stage;
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::facts::measured;
@@ -26,6 +27,7 @@ pub static QUORUM_DYNAMIC: Stage = Stage {
         check(Definition {
             id: "quorum-is-dynamic",
             scope: Quorum,
+            span: Span::Only(Moment::Progress),
             assertion: QUORUM_IS_DYNAMIC.is(true),
             failure: Failure::StepDue,
             predicate: "is dynamic",
@@ -45,6 +47,7 @@ pub static QUORUM_DYNAMIC: Stage = Stage {
         check(Definition {
             id: "no-static-list",
             scope: Nodes,
+            span: Span::Only(Moment::Progress),
             assertion: HAS_STATIC_LIST.is(false),
             failure: Failure::StepDue,
             predicate: "use controller.quorum.bootstrap.servers",
@@ -71,6 +74,7 @@ pub static QUORUM_DYNAMIC: Stage = Stage {
 pub(crate) const ADDRESS_ADVERTISED: Check = check(Definition {
     id: "address-advertised",
     scope: Controllers,
+    span: Span::Only(Moment::Upgrade),
     assertion: ADVERTISES_LISTED_ADDRESS.is(true),
     failure: Failure::Blocker(Severity::Critical),
     predicate: "advertise the address that the other nodes know",

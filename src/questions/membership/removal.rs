@@ -7,6 +7,7 @@ use crate::checks::question::Question;
 use crate::checks::remedies::Remedy;
 use crate::checks::remedies::caution::{Caution, When};
 use crate::checks::scope::Scope::{Controllers, Quorum};
+use crate::checks::span::{Moment, Span};
 use crate::checks::step::Omission;
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::facts::measured;
@@ -34,6 +35,7 @@ pub(crate) const REMOVE_VOTER: Remedy = Remedy::new(
 pub(crate) const LEFT_QUORUM: Check = check(Definition {
     id: "controller-removed",
     scope: Controllers,
+    span: Span::Only(Moment::Progress),
     assertion: VOTES.is(false),
     failure: Failure::StepDue,
     predicate: "have left the quorum",
@@ -49,6 +51,7 @@ pub(crate) const LEFT_QUORUM: Check = check(Definition {
 pub(crate) const NO_ONLY_REPLICA: Check = check(Definition {
     id: "no-only-replica",
     scope: Controllers,
+    span: Span::Only(Moment::Membership),
     assertion: ONLY_REPLICAS.at_most(0),
     failure: Failure::Blocker(Severity::Critical),
     predicate: "have no topic's only replica",
@@ -82,6 +85,7 @@ fn has_stopped_broker(view: &ClusterView<'_>) -> bool {
 pub(crate) const CAN_CHANGE: Check = check(Definition {
     id: "quorum-can-change",
     scope: Quorum,
+    span: Span::Only(Moment::Membership),
     assertion: QUORUM_IS_DYNAMIC.is(true),
     failure: Failure::Blocker(Severity::Error),
     predicate: "can change",
@@ -103,6 +107,7 @@ pub(crate) const CAN_CHANGE: Check = check(Definition {
 pub(crate) const NOT_THE_ONLY_VOTER: Check = check(Definition {
     id: "has-other-voters",
     scope: Controllers,
+    span: Span::Only(Moment::Membership),
     assertion: OTHER_VOTERS.at_least(1),
     failure: Failure::Blocker(Severity::Critical),
     predicate: "aren't the only voter",

@@ -14,6 +14,7 @@ use crate::checks::remedies::tool_command::ToolCommand;
 use crate::checks::remedies::{Alternative, Remedy};
 use crate::checks::scope::Scope;
 use crate::checks::shared::{MAY_RESTART, QUORUM_HAS_LEADER, ZOOKEEPER_RUNS};
+use crate::checks::span::{Moment, Span};
 use crate::checks::step::Step;
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
 use crate::engine::advice::gate::actions_while_closed;
@@ -110,6 +111,7 @@ const IS_NO_CONTROLLER: Signal<bool> = signal("id that no controller has", |view
 const NOT_A_CONTROLLER: Check = check(Definition {
     id: "broker-not-a-controller",
     scope: Scope::KnownBrokers,
+    span: Span::Only(Moment::Membership),
     assertion: IS_NO_CONTROLLER.is(true),
     failure: Failure::Blocker(Severity::Error),
     predicate: "aren't controllers",
@@ -126,6 +128,7 @@ const NOT_A_CONTROLLER: Check = check(Definition {
 const UNREGISTERED: Check = check(Definition {
     id: "broker-removed",
     scope: Scope::KnownBrokers,
+    span: Span::Only(Moment::Progress),
     assertion: IS_REGISTERED.is(false),
     failure: Failure::StepDue,
     predicate: "are removed",
@@ -141,6 +144,7 @@ const UNREGISTERED: Check = check(Definition {
 const EMPTY: Check = check(Definition {
     id: "broker-empty",
     scope: Scope::KnownBrokers,
+    span: Span::Only(Moment::Membership),
     assertion: HAS_REPLICAS.is(false),
     failure: Failure::Problem(Severity::Error),
     predicate: "have no replicas",
@@ -184,6 +188,7 @@ const OTHERS_SUFFICE: Signal<bool> = signal("enough other brokers for the replic
 const REPLACEABLE: Check = check(Definition {
     id: "broker-replaceable",
     scope: Scope::KnownBrokers,
+    span: Span::Only(Moment::Membership),
     assertion: OTHERS_SUFFICE.is(true),
     failure: Failure::Problem(Severity::Error),
     predicate: "can be replaced by the other brokers",
@@ -220,6 +225,7 @@ const HAS_ROOM: Signal<bool> = signal("disk space for the replicas", |view, subj
 const FITS: Check = check(Definition {
     id: "replicas-fit",
     scope: Scope::KnownBrokers,
+    span: Span::Only(Moment::Membership),
     assertion: HAS_ROOM.is(true),
     failure: Failure::Blocker(Severity::Error),
     predicate: "have replicas that fit on the other brokers",
@@ -261,6 +267,7 @@ const IS_UNREGISTERING_POSSIBLE: Signal<bool> = signal("brokers that accept Unre
 const CAN_UNREGISTER: Check = check(Definition {
     id: "broker-can-unregister",
     scope: Scope::KnownBrokers,
+    span: Span::Only(Moment::Membership),
     assertion: IS_UNREGISTERING_POSSIBLE.is(true),
     failure: Failure::Problem(Severity::Error),
     predicate: "can be unregistered",
@@ -282,6 +289,7 @@ const CAN_UNREGISTER: Check = check(Definition {
 const EXISTS: Check = check(Definition {
     id: "broker-exists",
     scope: Scope::KnownBrokers,
+    span: Span::Only(Moment::Progress),
     assertion: IS_REGISTERED.is(true),
     failure: Failure::StepDue,
     predicate: "exist",

@@ -1,6 +1,7 @@
 //! Checks that several stages of the migration share.
 
 use crate::checks::conditions::NO_BROKER_ON_ZOOKEEPER;
+use crate::checks::lasting::OBSTACLES;
 use crate::checks::manual_steps::{
     BROKER_APIS, BROKER_FLAG, BROKERS, DRIVER_LOG, DYNAMIC_PASSWORDS, MIGRATION_ZNODE, NEW_CONFIGURATION, REPLICATION,
     STATE, ZOOKEEPER_BROKERS,
@@ -8,6 +9,7 @@ use crate::checks::manual_steps::{
 use crate::checks::remedies::kraft_mode::{leave_zookeeper, move_to_kraft};
 use crate::checks::remedies::{Pace, Remedy, RemedyKind};
 use crate::checks::scope::Scope::{ExpectedBrokers, Quorum};
+use crate::checks::span::Span;
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::facts::migration_state::{ALL_BROKERS_KNOWN, MIGRATION_STATE};
 use crate::facts::mode::{BROKER_MODE, ZK_MIGRATION_READY};
@@ -18,6 +20,7 @@ use crate::questions::migration::driver::METADATA_MIGRATION_BLOCKERS;
 pub(crate) const METADATA_MIGRATED: Check = check(Definition {
     id: "metadata-copied",
     scope: Quorum,
+    span: Span::SinceStage,
     assertion: MIGRATION_STATE.at_least(ZkMigrationState::Migration),
     failure: Failure::StepDue,
     predicate: "has migrated the metadata",
@@ -35,6 +38,7 @@ pub(crate) const METADATA_MIGRATED: Check = check(Definition {
     ),
 })
 .causes(METADATA_MIGRATION_BLOCKERS)
+.symptom_of(OBSTACLES)
 .never(
     "Don't set process.roles on a broker yet, because topics with a single replica can lose their data. Don't delete \
      /migration in ZooKeeper unless an earlier attempt left it.",
@@ -43,6 +47,7 @@ pub(crate) const METADATA_MIGRATED: Check = check(Definition {
 pub(crate) const BROKER_RUNS_KRAFT: Check = check(Definition {
     id: "broker-runs-kraft",
     scope: ExpectedBrokers,
+    span: Span::SinceStage,
     assertion: BROKER_MODE.at_least(BrokerMode::Kraft),
     failure: Failure::StepDue,
     predicate: "run KRaft",
@@ -65,6 +70,7 @@ pub(crate) const BROKER_RUNS_KRAFT: Check = check(Definition {
 pub(crate) const BROKER_FLAG_OFF: Check = check(Definition {
     id: "broker-flag-off",
     scope: ExpectedBrokers,
+    span: Span::SinceStage,
     assertion: ZK_MIGRATION_READY.is(false),
     failure: Failure::StepDue,
     predicate: "run without the migration flag",
@@ -83,6 +89,7 @@ pub(crate) const BROKER_FLAG_OFF: Check = check(Definition {
 pub(crate) const NO_BROKER_LEFT_OUT: Check = check(Definition {
     id: "broker-set-complete",
     scope: Quorum,
+    span: Span::SinceStage,
     assertion: ALL_BROKERS_KNOWN.is(true),
     failure: Failure::Problem(Severity::Error),
     predicate: "has no unknown ZooKeeper broker",

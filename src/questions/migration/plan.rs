@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::checks::lasting::STATUS_CHECKS;
+use crate::checks::lasting::{is_in_force, lasting_checks};
 use crate::checks::question::{Question, Topic};
 use crate::checks::step::Step;
 use crate::checks::{Failure, unique};
@@ -78,7 +78,8 @@ fn obstacles(remaining: &[&'static Step], evaluator: &Evaluator<'_>) -> Vec<Chec
     let Some((next, later)) = remaining.split_first() else { return Vec::new() };
     let required = unique(next.requirements().into_iter().filter(|check| check.failure != Failure::StepDue));
     let mut results = evaluator.evaluate(required.clone());
-    let others = later.iter().flat_map(|step| step.checks).chain(STATUS_CHECKS);
+    let lasting = lasting_checks().filter(|check| is_in_force(check, &evaluator.view));
+    let others = later.iter().flat_map(|step| step.checks).chain(lasting);
     let others = unique(others.filter(|check| required.iter().all(|known| known.id != check.id)));
     results.extend(evaluator.results(others).into_iter().filter(has_failed_or_blocks));
     results

@@ -5,6 +5,7 @@ use crate::checks::manual_steps::{BROKER_CONFIGURATION, KAFKA_VERSION};
 use crate::checks::remedies::shared::UPGRADE_BROKERS;
 use crate::checks::remedies::{ConfigChange, Pace, Remedy};
 use crate::checks::scope::Scope::ExpectedBrokers;
+use crate::checks::span::{Moment, Span};
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::facts::measured;
 use crate::facts::subject::Subject;
@@ -17,6 +18,7 @@ use crate::signals::inter_broker_protocol::{HAS_HIGHEST_PROTOCOL, PROTOCOL_VERSI
 pub(crate) const RELEASE_MIGRATES: Check = check(Definition {
     id: "release-can-migrate",
     scope: ExpectedBrokers,
+    span: Span::Only(Moment::Entry),
     assertion: RELEASE_CAN_MIGRATE.is(true),
     failure: Failure::Blocker(Severity::Critical),
     predicate: "run a release that can migrate",
@@ -32,6 +34,7 @@ pub(crate) const RELEASE_MIGRATES: Check = check(Definition {
 pub(crate) const RELEASE_KEEPS_ALL: Check = check(Definition {
     id: "release-keeps-metadata",
     scope: ExpectedBrokers,
+    span: Span::Only(Moment::Entry),
     assertion: RELEASE_KEEPS_METADATA.is(true),
     failure: Failure::Blocker(Severity::Critical),
     predicate: "run a release that migrates all metadata",
@@ -51,6 +54,7 @@ pub(crate) const RELEASE_KEEPS_ALL: Check = check(Definition {
 pub(crate) const PROTOCOL_IS_NEW_ENOUGH: Check = check(Definition {
     id: "protocol-allows-migration",
     scope: ExpectedBrokers,
+    span: Span::Only(Moment::Entry),
     assertion: PROTOCOL_ALLOWS_MIGRATION.is(true),
     failure: Failure::Blocker(Severity::Error),
     predicate: "have a new enough inter.broker.protocol.version",
@@ -72,6 +76,7 @@ pub(crate) const PROTOCOL_IS_NEW_ENOUGH: Check = check(Definition {
 pub(crate) const LOG_DIRS_SUPPORTED: Check = check(Definition {
     id: "log-dirs-allow-migration",
     scope: ExpectedBrokers,
+    span: Span::Only(Moment::Entry),
     assertion: LOG_DIRS_ALLOW_MIGRATION.is(true),
     failure: Failure::Blocker(Severity::Error),
     predicate: "have log directories that the migration supports",
@@ -93,6 +98,7 @@ pub(crate) const LOG_DIRS_SUPPORTED: Check = check(Definition {
 pub(crate) const ONE_PROTOCOL: Check = check(Definition {
     id: "one-protocol-version",
     scope: ExpectedBrokers,
+    span: Span::Only(Moment::Entry),
     assertion: HAS_HIGHEST_PROTOCOL.is(true),
     failure: Failure::Blocker(Severity::Error),
     predicate: "have the same inter.broker.protocol.version",

@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
-use crate::checks::lasting::STATUS_CHECKS;
+use crate::checks::Check;
 use crate::checks::lasting::way_back::CONTROLLER_KEEPS_FLAG;
+use crate::checks::lasting::{is_in_force, lasting_checks};
 use crate::checks::question::Question;
 use crate::checks::remedies::Remedy;
 use crate::checks::remedies::caution::{Caution, When};
@@ -59,7 +60,10 @@ pub fn status_with(snapshot: &Snapshot, slow_after: Option<Duration>, addendum: 
     let place = place(&stages, view);
     let current = current_stage(place, &stages);
     let mut besides = if snapshot.depth >= Depth::Health { health_coverage() } else { Coverage::default() };
-    besides.checks.extend(STATUS_CHECKS);
+    // A lasting check also covers the time before its failure does damage, so it replaces the health check.
+    let lasting: Vec<&Check> = lasting_checks().filter(|check| is_in_force(check, view)).collect();
+    besides.checks.retain(|check| lasting.iter().all(|other| other.id != check.id));
+    besides.checks.extend(lasting);
     let coverage = with_stages(current, &besides);
     let results = evaluator.evaluate(coverage.checks.clone());
     let stage = stage_status_from(current, &results, view).filter(|_| is_in_stage(place, view));

@@ -16,6 +16,7 @@ use crate::checks::risk::Risk;
 use crate::checks::scope::Scope::{ExpectedBrokers, Quorum};
 use crate::checks::shared::MAY_RESTART;
 use crate::checks::shared::root_causes::LEADER_STAYS;
+use crate::checks::span::{Moment, Span};
 use crate::checks::step::turn;
 use crate::checks::zookeeper::sessions::{BROKER_HAS_SESSION, RENEW_TOGETHER};
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
@@ -43,6 +44,7 @@ use crate::signals::quorum::REGISTERED_MIGRATION_FLAG;
 pub(super) const STEP_KNOWN: Check = check(Definition {
     id: "rollback-step-known",
     scope: Quorum,
+    span: Span::Only(Moment::Rollback),
     assertion: ROLLBACK_STEP_KNOWN.is(true),
     failure: Failure::Problem(Severity::Error),
     predicate: "has a known position in the rollback",
@@ -58,6 +60,7 @@ pub(super) const STEP_KNOWN: Check = check(Definition {
 pub(super) const ROLLBACK_ALLOWED: Check = check(Definition {
     id: "rollback-allowed",
     scope: Quorum,
+    span: Span::Only(Moment::Rollback),
     assertion: STATE_FOR_ROLLBACK.is(ZkMigrationState::Migration),
     failure: Failure::Blocker(Severity::Error),
     predicate: "can roll back to ZooKeeper",
@@ -82,6 +85,7 @@ pub(super) const ROLLBACK_ALLOWED: Check = check(Definition {
 pub(super) const CONTROLLERS_WORK: Check = check(Definition {
     id: "controllers-work",
     scope: Quorum,
+    span: Span::Only(Moment::Rollback),
     assertion: ROLLING_RESTART_POSSIBLE.is(true),
     failure: Failure::Problem(Severity::Critical),
     predicate: "can take brokers back one at a time",
@@ -106,6 +110,7 @@ pub(super) const CONTROLLERS_WORK: Check = check(Definition {
 pub(super) const BROKER_LEFT_KRAFT: Check = check(Definition {
     id: "broker-left-kraft",
     scope: ExpectedBrokers,
+    span: Span::Only(Moment::Progress),
     assertion: BROKER_MODE.at_most(BrokerMode::Migration),
     failure: Failure::StepDue,
     predicate: "have left KRaft",
@@ -164,6 +169,7 @@ pub(super) const DUE_BROKER_MAY_STOP: Check = MAY_RESTART.when(&RESTART_IS_DUE);
 pub(super) const ALL_CONTROLLERS_STOPPED: Check = check(Definition {
     id: "controllers-stopped",
     scope: Quorum,
+    span: Span::Only(Moment::Progress),
     assertion: CONTROLLERS_STOPPED.is(true),
     failure: Failure::StepDue,
     predicate: "is stopped",
@@ -208,6 +214,7 @@ static NEEDS_SESSION: Condition =
 pub(super) const STOPPED_ON_PURPOSE: Check = check(Definition {
     id: "controllers-stopped-on-purpose",
     scope: Quorum,
+    span: Span::Only(Moment::Rollback),
     assertion: STOP_CONFIRMED.is(true),
     failure: Failure::Blocker(Severity::Critical),
     predicate: "was stopped on purpose",
@@ -236,6 +243,7 @@ fn confirm_stop() -> Caution {
 pub(super) const ZOOKEEPER_IS_QUIET: Check = check(Definition {
     id: "zookeeper-is-quiet",
     scope: Quorum,
+    span: Span::Only(Moment::Rollback),
     assertion: MIGRATION_ZNODE_UNCHANGED.is(true),
     failure: Failure::Problem(Severity::Error),
     predicate: "doesn't write to ZooKeeper",
@@ -259,6 +267,7 @@ pub(super) const ZOOKEEPER_IS_QUIET: Check = check(Definition {
 pub(super) const ZNODES_DELETED: Check = check(Definition {
     id: "znodes-deleted",
     scope: Quorum,
+    span: Span::Only(Moment::Progress),
     assertion: WITHOUT_KRAFT_CONTROLLER.is(true),
     failure: Failure::StepDue,
     predicate: "has left ZooKeeper",
@@ -280,6 +289,7 @@ pub(super) const ZNODES_DELETED: Check = check(Definition {
 pub(super) const BROKER_LEFT_MIGRATION: Check = check(Definition {
     id: "broker-left-migration",
     scope: ExpectedBrokers,
+    span: Span::Only(Moment::Progress),
     assertion: BROKER_MODE.is(BrokerMode::Zookeeper),
     failure: Failure::StepDue,
     predicate: "use ZooKeeper without the migration flag",

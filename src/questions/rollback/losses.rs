@@ -8,6 +8,7 @@ use crate::checks::remedies::caution::When;
 use crate::checks::remedies::{Remedy, Targets};
 use crate::checks::risk::Risk;
 use crate::checks::scope::Scope::Quorum;
+use crate::checks::span::{Moment, Span};
 use crate::checks::zookeeper::ZOOKEEPER_GETS_CHANGES;
 use crate::checks::zookeeper::content::ZOOKEEPER_HAS_CONTENT;
 use crate::checks::zookeeper::obstacles::{ZOOKEEPER_CAN_STORE, ZOOKEEPER_HAS_PARTITIONS, ZOOKEEPER_NOT_RESTORED};
@@ -32,6 +33,7 @@ pub(super) const LATER_CHANGES_LOST: &str = "ZooKeeper got its last change at {s
 pub(super) const ZOOKEEPER_COMPARED: Check = check(Definition {
     id: "zookeeper-compared",
     scope: Quorum,
+    span: Span::Only(Moment::Rollback),
     assertion: BOTH_SIDES_READ.is(true),
     failure: Failure::Problem(Severity::Error),
     predicate: "can be compared with ZooKeeper",
@@ -88,6 +90,7 @@ pub(super) const DUAL_WRITE_CONTINUES: Check = Check { failure: BLOCKS, ..ZOOKEE
 pub(super) const ZOOKEEPER_HAS_CHANGES: Check = check(Definition {
     id: "zookeeper-has-changes",
     scope: Quorum,
+    span: Span::Only(Moment::Rollback),
     assertion: MISSING_IN_ZOOKEEPER.at_most(0),
     failure: Failure::Problem(Severity::Error),
     predicate: "has written all changes to ZooKeeper",
@@ -118,6 +121,7 @@ pub(super) const HAS_CONTENT: Check = ZOOKEEPER_HAS_CONTENT
 pub(super) const HAS_TOPICS: Check = check(Definition {
     id: "zookeeper-has-topics",
     scope: Quorum,
+    span: Span::Only(Moment::Rollback),
     assertion: TOPICS_LACKING_IN_ZOOKEEPER.at_most(0),
     failure: BLOCKS,
     predicate: "has every topic of the brokers in ZooKeeper",
@@ -144,6 +148,7 @@ pub(super) const HAS_TOPICS: Check = check(Definition {
 pub(super) const KNOWS_REPLICAS: Check = check(Definition {
     id: "zookeeper-knows-replicas",
     scope: Quorum,
+    span: Span::Only(Moment::Rollback),
     assertion: UNDER_REPLICATED.at_most(0),
     failure: BLOCKS,
     predicate: "has no replica that is out of sync",

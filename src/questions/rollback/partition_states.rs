@@ -10,6 +10,7 @@ use crate::checks::remedies::zookeeper::{zookeeper_login, zookeeper_shell};
 use crate::checks::remedies::{Remedy, Targets};
 use crate::checks::risk::Risk;
 use crate::checks::scope::Scope::Quorum;
+use crate::checks::span::{Moment, Span};
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::facts::control::is_controlled_by;
 use crate::facts::values::Control;
@@ -23,6 +24,7 @@ use crate::signals::content::{have_writes_stopped, with_zookeeper, zookeeper_con
 pub(super) const HAS_EPOCHS: Check = check(Definition {
     id: "zookeeper-has-epochs",
     scope: Quorum,
+    span: Span::Only(Moment::Rollback),
     assertion: OUTDATED_STATES.at_most(0),
     failure: Failure::Blocker(Severity::Error),
     predicate: "has the epochs of all partitions in ZooKeeper",

@@ -2,13 +2,13 @@
 
 use crate::checks::Check;
 use crate::checks::health::health_checks;
-use crate::checks::lasting::STATUS_CHECKS;
+use crate::checks::lasting::lasting_checks;
 use crate::engine::evaluator::is_same;
 use crate::questions::{GATES, every_stage};
 
 #[test]
 fn checks_that_share_results_ask_the_same() {
-    let stages = every_stage().flat_map(|stage| stage.checks).chain(health_checks()).chain(STATUS_CHECKS);
+    let stages = every_stage().flat_map(|stage| stage.checks).chain(health_checks()).chain(lasting_checks());
     let gates = GATES.iter().flat_map(|gate| gate.steps.all()).flat_map(|step| step.checks.iter().chain(step.done));
     let checks: Vec<&Check> = stages.chain(gates).collect();
     let content = |it: &Check| {

@@ -247,3 +247,17 @@ fn check_and_guard_ids_are_unique() {
         }
     }
 }
+
+#[test]
+fn every_check_is_evaluated_throughout_its_span() {
+    let lists = |checks: &mut dyn Iterator<Item = &'static Check>, id| {
+        checks.map(|check| check.id).collect::<BTreeSet<_>>().contains(id)
+    };
+    let forgotten = every_check().into_iter().filter(|check| match check.span {
+        Span::Always => !lists(&mut health_checks(), check.id),
+        Span::SinceStage => !lists(&mut STAGES.iter().flat_map(|stage| stage.checks), check.id),
+        Span::Between(..) => !lists(&mut lasting_checks(), check.id),
+        Span::Only(_) => lists(&mut lasting_checks().chain(health_checks()), check.id),
+    });
+    assert_eq!(forgotten.map(|check| check.id).collect::<Vec<_>>(), [""; 0]);
+}

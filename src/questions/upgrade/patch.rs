@@ -6,6 +6,7 @@ use crate::checks::manual_steps::KAFKA_VERSION;
 use crate::checks::question::Question;
 use crate::checks::remedies::Remedy;
 use crate::checks::scope::Scope;
+use crate::checks::span::{Moment, Span};
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::engine::addendum::{Addendum, Objection, Weight};
 use crate::engine::check_result::evaluate_subject;
@@ -29,6 +30,7 @@ const IS_PROVABLE: Signal<bool> = signal("release that Kafka reports", |view, _|
 pub(crate) const PATCH_KNOWN: Check = check(Definition {
     id: "patch-release-known",
     scope: Scope::Cluster,
+    span: Span::Only(Moment::Upgrade),
     assertion: IS_PROVABLE.is(true),
     failure: Failure::Blocker(Severity::Error),
     predicate: "reports the release of the upgrade",

@@ -12,6 +12,7 @@ use crate::checks::remedies::caution::When;
 use crate::checks::remedies::{ConfigChange, Pace, Remedy, RemedyKind};
 use crate::checks::scope::Scope::{KnownBrokers, Nodes};
 use crate::checks::shared::{MAY_RESTART, NO_BROKER_FORGOTTEN};
+use crate::checks::span::{Moment, Span};
 use crate::checks::step::{Omission, Step, Turn};
 use crate::checks::{Check, Definition, Failure, check};
 use crate::facts::measured;
@@ -46,6 +47,7 @@ static EXISTS: Condition = applies("to nodes that exist already", |view, node| {
 const RUNS_3_9: Check = check(Definition {
     id: "node-runs-3-9",
     scope: Nodes,
+    span: Span::Only(Moment::Progress),
     assertion: RUNS_TARGET.is(true),
     failure: Failure::StepDue,
     predicate: "run Kafka 3.9",
@@ -69,6 +71,7 @@ const RUNS_3_9: Check = check(Definition {
 pub(crate) const PROTOCOL_RAISED: Check = check(Definition {
     id: "protocol-raised",
     scope: KnownBrokers,
+    span: Span::Only(Moment::Progress),
     assertion: SPEAKS_3_9.is(true),
     failure: Failure::StepDue,
     predicate: "use the protocol of Kafka 3.9",

@@ -11,6 +11,7 @@ use crate::checks::remedies::shared::KEEP_MIN_ISR;
 use crate::checks::remedies::{Pace, Remedy, RemedyKind};
 use crate::checks::scope::Scope::{Cluster, Nodes, Quorum};
 use crate::checks::shared::{MAY_RESTART, NO_BROKER_FORGOTTEN};
+use crate::checks::span::{Moment, Span};
 use crate::checks::step::{Step, Turn, turn};
 use crate::checks::stop::{MAJORITY_REMAINS, REPLICAS_CAN_RETURN};
 use crate::checks::{Check, Definition, Failure, Severity, check};
@@ -39,6 +40,7 @@ pub static UPGRADE_TO_4: Step = Step {
         check(Definition {
             id: "migration-over",
             scope: Quorum,
+            span: Span::Only(Moment::Upgrade),
             assertion: LEFT_ZOOKEEPER.is(true),
             failure: Failure::Blocker(Severity::Critical),
             predicate: "has left ZooKeeper",
@@ -56,6 +58,7 @@ pub static UPGRADE_TO_4: Step = Step {
         check(Definition {
             id: "metadata-version-supported",
             scope: Quorum,
+            span: Span::Only(Moment::Upgrade),
             assertion: LEVEL_ALLOWS_UPGRADE.is(true),
             failure: Failure::Blocker(Severity::Critical),
             predicate: "has a metadata.version that Kafka 4 supports",
@@ -70,6 +73,7 @@ pub static UPGRADE_TO_4: Step = Step {
         check(Definition {
             id: "segments-large-enough",
             scope: Cluster,
+            span: Span::Only(Moment::Upgrade),
             assertion: SMALL_SEGMENTS.at_most(0),
             failure: Failure::Blocker(Severity::Critical),
             predicate: "has no topic that prevents the start of brokers",
@@ -90,6 +94,7 @@ pub static UPGRADE_TO_4: Step = Step {
         check(Definition {
             id: "timestamps-accepted",
             scope: Cluster,
+            span: Span::Only(Moment::Upgrade),
             assertion: FUTURE_TOPICS.at_most(0),
             failure: Failure::Blocker(Severity::Error),
             predicate: "has no records from the future",
@@ -112,6 +117,7 @@ pub static UPGRADE_TO_4: Step = Step {
         check(Definition {
             id: "settings-accepted",
             scope: Nodes,
+            span: Span::Only(Moment::Upgrade),
             assertion: REFUSED_SETTINGS.at_most(0),
             failure: Failure::Blocker(Severity::Critical),
             predicate: "have no setting that the new release refuses",
@@ -126,6 +132,7 @@ pub static UPGRADE_TO_4: Step = Step {
         check(Definition {
             id: "settings-effective",
             scope: Nodes,
+            span: Span::Only(Moment::Upgrade),
             assertion: IGNORED_SETTINGS.at_most(0),
             failure: Failure::Blocker(Severity::Error),
             predicate: "have no setting that the new release ignores",
@@ -140,6 +147,7 @@ pub static UPGRADE_TO_4: Step = Step {
         check(Definition {
             id: "settings-confirmed",
             scope: Nodes,
+            span: Span::Only(Moment::Upgrade),
             assertion: UNCONFIRMED_SETTINGS.at_most(0),
             failure: Failure::Blocker(Severity::Critical),
             predicate: "have no setting that only a person can check",
@@ -158,6 +166,7 @@ pub static UPGRADE_TO_4: Step = Step {
         check(Definition {
             id: "release-sound",
             scope: Cluster,
+            span: Span::Only(Moment::Upgrade),
             assertion: TARGET_IS_SOUND.is(true),
             failure: Failure::Blocker(Severity::Critical),
             predicate: "can be upgraded to this release without harm",
@@ -175,6 +184,7 @@ pub static UPGRADE_TO_4: Step = Step {
         check(Definition {
             id: "java-supported",
             scope: Nodes,
+            span: Span::Only(Moment::Upgrade),
             assertion: HAS_JAVA_17.is(true),
             failure: Failure::Blocker(Severity::Critical),
             predicate: "have Java 17 or later",
@@ -205,6 +215,7 @@ pub(crate) const TURN: Check = turn("turn-to-upgrade", Nodes, TURN_TO_UPGRADE.is
 const NODE_UPGRADED: Check = check(Definition {
     id: "node-upgraded",
     scope: Nodes,
+    span: Span::Only(Moment::Progress),
     assertion: RUNS_TARGET.is(true),
     failure: Failure::StepDue,
     predicate: "run the new release",
@@ -236,6 +247,7 @@ const INSTALL: Remedy = Remedy::new(
 const METADATA_VERSION_NEWEST: Check = check(Definition {
     id: "metadata-version-newest",
     scope: Quorum,
+    span: Span::Only(Moment::Progress),
     assertion: NEWEST_LEVEL_FINALIZED.is(true),
     failure: Failure::StepDue,
     predicate: "has the newest metadata.version",
@@ -270,6 +282,7 @@ pub static RAISE_FEATURES: Step = Step {
         check(Definition {
             id: "newest-release-everywhere",
             scope: Nodes,
+            span: Span::Only(Moment::Upgrade),
             assertion: SUPPORTS_NEWEST_LEVEL.is(true),
             failure: Failure::Problem(Severity::Error),
             predicate: "run the newest release",
@@ -285,6 +298,7 @@ pub static RAISE_FEATURES: Step = Step {
         check(Definition {
             id: "no-limiting-controller",
             scope: Quorum,
+            span: Span::Only(Moment::Upgrade),
             assertion: LIMITING_CONTROLLERS.at_most(0),
             failure: Failure::Blocker(Severity::Error),
             predicate: "has no former controller that limits metadata.version",
@@ -329,6 +343,7 @@ const fn min_isr_check() -> Check {
     check(Definition {
         id: "min-isr-kept",
         scope: Cluster,
+        span: Span::Only(Moment::Upgrade),
         assertion: MIN_ISR_KEPT.is(true),
         failure: Failure::Blocker(Severity::Critical),
         predicate: "keeps its min.insync.replicas",

@@ -8,6 +8,7 @@ use crate::checks::remedies::Remedy;
 use crate::checks::remedies::commands::{alter, bootstrap_server};
 use crate::checks::remedies::tool_command::ToolCommand;
 use crate::checks::scope::Scope::Cluster;
+use crate::checks::span::{Moment, Span};
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
@@ -20,6 +21,7 @@ use crate::questions::upgrade::signals::{runs_only_kafka_4, runs_release_before_
 pub(crate) const TOPIC_SETTINGS_KNOWN: Check = check(Definition {
     id: "topic-settings-known",
     scope: Cluster,
+    span: Span::Only(Moment::Upgrade),
     assertion: REMOVED_SETTINGS.at_most(0),
     failure: Failure::Blocker(Severity::Error),
     predicate: "has no topic with a removed setting",

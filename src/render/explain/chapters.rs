@@ -4,7 +4,7 @@ use crate::checks::Check;
 use crate::checks::documentation::{CONTROLLER_CHANGES, CONTROLLERS, MIGRATION, MONITORING, RESTARTS};
 use crate::checks::guards::{OTHER_CLUSTER, SEPARATE_QUORUMS};
 use crate::checks::health::{Health, health_checks_except};
-use crate::checks::lasting::STATUS_CHECKS;
+use crate::checks::lasting::lasting_checks;
 use crate::checks::step::Stage;
 use crate::questions::health::node::NODE_CHECKS;
 use crate::questions::{GATES, every_stage, restart};
@@ -29,6 +29,6 @@ pub(super) fn of_check(check: &Check) -> Option<&'static str> {
     let mut steps = gates.flat_map(|gate| gate.steps.all().iter().map(move |step| (gate, step)));
     let of_step =
         steps.find(|(_, step)| has_it(step.checks) || has_it(step.done) || step.turn.is_some_and(|it| has_it(it.next)));
-    let is_of_migration = has_it(STATUS_CHECKS) || Health::DualWrite.checks().iter().any(|other| other.id == check.id);
+    let is_of_migration = lasting_checks().chain(Health::DualWrite.checks()).any(|other| other.id == check.id);
     of_step.map_or(if is_of_migration { MIGRATION } else { RESTARTS }, |(gate, _)| gate.documentation)
 }

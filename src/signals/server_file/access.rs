@@ -4,15 +4,20 @@ use super::{ADDRESSES, Flaw, NAMES, NextFile, SASL};
 use crate::facts::control::all_running_without_flag;
 use crate::facts::values::BrokerSetting;
 use crate::kafka::server_properties::settings::{
-    ADVERTISED_LISTENERS, ALLOW_EVERYONE, AUTHORIZER, CONTROL_PLANE_LISTENER, LISTENERS, Listener, MECHANISMS,
-    PROTOCOL_MAP, SUPER_USERS, Settings,
+    ACL_AUTHORIZER, ADVERTISED_LISTENERS, ALLOW_EVERYONE, AUTHORIZER, CONTROL_PLANE_LISTENER, LISTENERS, Listener,
+    MECHANISMS, PROTOCOL_MAP, STANDARD_AUTHORIZER, SUPER_USERS, Settings,
 };
 use crate::probe::snapshot::Configs;
-use crate::signals::configuration::configs;
+use crate::signals::configuration::{any_broker_has_authorizer, configs};
 use crate::signals::controller_settings::broker_settings;
 
 pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    file.apply(&[(listeners, &[NAMES, ADDRESSES, SASL]), (rights, &[&[AUTHORIZER]]), (values_of_brokers, &[])])
+    file.apply(&[
+        (listeners, &[NAMES, ADDRESSES, SASL]),
+        (rights, &[&[AUTHORIZER]]),
+        (values_of_brokers, &[]),
+        (lost_settings, &[]),
+    ])
 }
 
 fn listeners(file: NextFile<'_, '_>) -> Vec<Flaw> {
@@ -94,8 +99,13 @@ fn rights(file: NextFile<'_, '_>) -> Vec<Flaw> {
         .as_ref()
         .map_or_else(|| is_gone(SUPER_USERS) || is_gone(ALLOW_EVERYONE), |it| it.loses_rights);
     Vec::from_iter(match (before.value(AUTHORIZER), file.settings.value(AUTHORIZER)) {
-        (Some(_), None) if file.settings.mode().is_controller() => {
-            Some(file.flaw(AUTHORIZER, "is gone, so every user could change topics, and no user could change ACLs"))
+        (Some(class), None) if file.settings.mode().is_controller() => {
+            let flaw =
+                file.flaw(AUTHORIZER, "is gone, so every user could change topics, and no user could change ACLs");
+            Some(flaw.set(AUTHORIZER, Some(class.replace(ACL_AUTHORIZER, STANDARD_AUTHORIZER))))
+        }
+        (Some(_), None) if file.view.proposal.mode.is_some() => {
+            Some(file.flaw(AUTHORIZER, "is gone, so every user could read and write every topic"))
         }
         (None, Some(_)) if file.settings.mode().is_broker() => {
             Some(file.flaw(AUTHORIZER, "is new, so every client and node needs an ACL or an entry in super.users"))
@@ -105,6 +115,29 @@ fn rights(file: NextFile<'_, '_>) -> Vec<Flaw> {
         }
         _ => None,
     })
+}
+
+/// What `controller-has-settings` and `controller-has-authorizer` would report after the start.
+fn lost_settings(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    if file.settings.mode().is_broker() {
+        return Vec::new();
+    }
+    let Some(before) = file.running_settings() else {
+        let is_missing = !file.settings.has(AUTHORIZER) && matches!(any_broker_has_authorizer(file.view), Ok(true));
+        return Vec::from_iter(
+            is_missing
+                .then(|| file.must_be(AUTHORIZER, STANDARD_AUTHORIZER, ", because the brokers have an authorizer")),
+        );
+    };
+    let critical = broker_settings(file.view).iter().map(|it| it.setting).filter(|it| it.is_critical);
+    // `rights` reports these two.
+    let others = critical.filter(|it| ![SUPER_USERS, ALLOW_EVERYONE].contains(&it.name));
+    let gone = others.filter(|it| before.has(it.name) && !file.settings.has(it.name));
+    gone.map(|it| {
+        file.flaw(it.name, format!("is gone, so {}", it.effect))
+            .set(it.name, before.value(it.name).map(ToOwned::to_owned))
+    })
+    .collect()
 }
 
 fn values_of_brokers(file: NextFile<'_, '_>) -> Vec<Flaw> {

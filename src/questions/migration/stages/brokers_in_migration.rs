@@ -3,9 +3,11 @@
 use crate::checks::conditions::{DUAL_WRITE_CHECKED, NO_BROKER_IN_MIGRATION};
 use crate::checks::controller_settings::CONTROLLER_HAS_SETTINGS;
 use crate::checks::health::Health;
-use crate::checks::lasting::connections::{CONTROLLER_KNOWS_LISTENER, CONTROLLERS_REACH_ZOOKEEPER};
+use crate::checks::lasting::connections::{
+    BROKER_HAS_VOTERS, CONTROLLER_KNOWS_LISTENER, CONTROLLERS_REACH_ZOOKEEPER, MIGRATION_ZNODE_USABLE,
+};
 use crate::checks::lasting::protocols::{PROTOCOL_FITS, PROTOCOL_FITS_CONTROLLERS};
-use crate::checks::lasting::security::CONTROLLER_HAS_AUTHORIZER;
+use crate::checks::lasting::security::{CONTROLLER_HAS_AUTHORIZER, CONTROLLER_HAS_SECRET};
 use crate::checks::lasting::stored_values::{NO_PADDED_VALUE, VALUES_NOT_CHECKED, ZNODES_CAN_MIGRATE};
 use crate::checks::manual_steps::{BROKER_FLAG, NEW_CONFIGURATION, REPLICATION, STATUS};
 use crate::checks::next_start::LISTENER_NAMES_FIT;
@@ -17,6 +19,7 @@ use crate::checks::shared::{
     BROKER_IN_EXPECTED_CLUSTER, BROKER_LISTS_OTHERS, BROKERS_KNOWN, DUAL_WRITE_WORKS, NO_BROKER_FORGOTTEN,
     NO_UNEXPECTED_BROKER, QUORUM_HAS_LEADER, SAME_CLUSTER,
 };
+use crate::checks::span::{Moment, Span};
 use crate::checks::step::{Milestone, Omission, Stage, Step, Turn, turn};
 use crate::checks::stray_directories::NO_STRAY_DIRECTORY;
 use crate::checks::zookeeper::MIGRATION_ZNODE_NOT_CHECKED;
@@ -38,6 +41,7 @@ use crate::signals::quorum::REPLACED_CONTROLLERS;
 pub(crate) const BROKER_IN_MIGRATION: Check = check(Definition {
     id: "broker-in-migration",
     scope: ExpectedBrokers,
+    span: Span::SinceStage,
     assertion: BROKER_MODE.at_least(BrokerMode::Migration),
     failure: Failure::StepDue,
     predicate: "have joined the migration",
@@ -68,7 +72,12 @@ pub static BROKERS_IN_MIGRATION: Stage = Stage {
         QUORUM_HAS_LEADER,
         SAME_CLUSTER,
         METADATA_MIGRATED,
-        BROKER_REGISTERED.symptom_of(&[METADATA_MIGRATED]),
+        BROKER_REGISTERED.symptom_of(&[
+            PROTOCOL_FITS_CONTROLLERS.outside_gate(),
+            CONTROLLER_KNOWS_LISTENER.outside_gate(),
+            BROKER_HAS_VOTERS,
+            METADATA_MIGRATED,
+        ]),
         ZOOKEEPER_NOT_RESTORED.when(&DUAL_WRITE_CHECKED),
         DUAL_WRITE_WORKS,
         BROKER_FOLLOWS_QUORUM,
@@ -97,10 +106,14 @@ pub static ENTER_MIGRATION: Step = Step {
         CONTROLLER_HAS_AUTHORIZER,
         CONTROLLER_HAS_SETTINGS,
         LISTENER_NAMES_FIT,
+        CONTROLLER_HAS_SECRET,
+        BROKER_HAS_VOTERS,
+        MIGRATION_ZNODE_USABLE,
         CONTROLLERS_REACH_ZOOKEEPER,
         check(Definition {
             id: "no-replaced-controller",
             scope: Quorum,
+            span: Span::Only(Moment::Entry),
             assertion: REPLACED_CONTROLLERS.at_most(0),
             failure: Failure::Blocker(Severity::Error),
             predicate: "has no replaced controller",

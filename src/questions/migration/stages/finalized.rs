@@ -12,6 +12,7 @@ use crate::checks::shared::{
     BROKER_IN_EXPECTED_CLUSTER, BROKER_LISTS_OTHERS, BROKERS_KNOWN, CONTROLLERS_KNOWN, NO_BROKER_FORGOTTEN,
     NO_REGISTRATION_LEFT, NO_UNEXPECTED_BROKER, QUORUM_HAS_LEADER, SAME_CLUSTER,
 };
+use crate::checks::span::Span;
 use crate::checks::step::{Milestone, Omission, Stage, Step, Turn, turn};
 use crate::checks::zookeeper::MIGRATION_ZNODE_NOT_CHECKED;
 use crate::checks::zookeeper::content::ONLY_IN_ZOOKEEPER;
@@ -36,6 +37,7 @@ macro_rules! finalize {
 pub(crate) const MIGRATION_FINALIZED: Check = check(Definition {
     id: "migration-finalized",
     scope: Quorum,
+    span: Span::SinceStage,
     assertion: MIGRATION_STATE.at_least(ZkMigrationState::PostMigration),
     failure: Failure::StepDue,
     predicate: "has finalized the migration",
@@ -84,6 +86,7 @@ fn any_controller_lacks_flag(view: &ClusterView<'_>) -> bool {
 pub(crate) const CONTROLLER_FLAG_OFF: Check = check(Definition {
     id: "controller-flag-off",
     scope: Controllers,
+    span: Span::SinceStage,
     assertion: ZK_MIGRATION_READY.is(false),
     failure: Failure::StepDue,
     predicate: "run without the migration flag",

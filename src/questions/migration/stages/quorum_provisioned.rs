@@ -12,6 +12,7 @@ use crate::checks::shared::{
     CONTROLLER_ANSWERS, CONTROLLER_VOTES, CONTROLLERS_KNOWN, KEEP_CONTROLLER_DATA, NO_UNEXPECTED_VOTER,
     QUORUM_HAS_LEADER, SAME_CLUSTER, VOTER_CAUGHT_UP, VOTER_HAS_DISK,
 };
+use crate::checks::span::{Moment, Span};
 use crate::checks::step::{Milestone, Omission, Stage, Step};
 use crate::checks::stray_directories::NO_STRAY_DIRECTORY;
 use crate::checks::zookeeper::MIGRATION_ZNODE_NOT_CHECKED;
@@ -45,6 +46,7 @@ pub static QUORUM_PROVISIONED: Stage = Stage {
         check(Definition {
             id: "controller-flag-on",
             scope: Controllers,
+            span: Span::SinceStage,
             assertion: ZK_MIGRATION_READY.is(true),
             failure: Failure::Problem(Severity::Error),
             predicate: "have the migration flag",
@@ -62,6 +64,7 @@ pub static QUORUM_PROVISIONED: Stage = Stage {
         check(Definition {
             id: "quorum-can-migrate",
             scope: Quorum,
+            span: Span::SinceStage,
             assertion: MIGRATION_STATE.at_least(ZkMigrationState::PreMigration),
             failure: Failure::Problem(Severity::Error),
             predicate: "can migrate from ZooKeeper",
@@ -77,6 +80,7 @@ pub static QUORUM_PROVISIONED: Stage = Stage {
         check(Definition {
             id: "quorum-whole",
             scope: Quorum,
+            span: Span::SinceStage,
             assertion: QUORUM_IS_WHOLE.is(true),
             failure: Failure::Problem(Severity::Error),
             predicate: "has all its voters",
@@ -111,6 +115,7 @@ pub static PROVISION_QUORUM: Step = Step {
         check(Definition {
             id: "no-absent-broker-with-replicas",
             scope: Cluster,
+            span: Span::Only(Moment::Entry),
             assertion: ABSENT_BROKERS_WITH_REPLICAS.at_most(0),
             failure: Failure::Problem(Severity::Error),
             predicate: "has no absent broker with replicas",
@@ -129,6 +134,7 @@ pub static PROVISION_QUORUM: Step = Step {
         check(Definition {
             id: "controller-id-free",
             scope: Controllers,
+            span: Span::Only(Moment::Entry),
             assertion: ID_IS_FREE.is(true),
             failure: Failure::Blocker(Severity::Error),
             predicate: "have ids that no broker has",

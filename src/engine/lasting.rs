@@ -1,0 +1,36 @@
+//! Warns about the lasting checks that fail, if the question doesn't require them.
+
+use std::collections::BTreeSet;
+
+use crate::checks::Check;
+use crate::checks::lasting::{is_in_force, warning_checks};
+use crate::checks::span::Span;
+use crate::engine::check_result::{CheckResult, evaluate_subject, fails};
+use crate::facts::period::Period;
+use crate::facts::view::ClusterView;
+use crate::kafka::server_properties::settings::Mode;
+use crate::report::Warning;
+use crate::report::text::sentence;
+
+/// One warning for each check. `results` are those of the question.
+pub(super) fn warnings(results: &[CheckResult], view: &ClusterView<'_>) -> Vec<Warning> {
+    let reported: BTreeSet<&str> = results.iter().filter(|it| it.closes_gate()).map(|it| it.check.id).collect();
+    // The finalization ends these spans on purpose.
+    let is_ending = |check: &Check| {
+        view.proposal.mode == Some(Mode::Controller)
+            && check.span == Span::Between(Period::DualWrite, Period::DualWrite)
+    };
+    let checks =
+        warning_checks().filter(|check| is_in_force(check, view) && !reported.contains(check.id) && !is_ending(check));
+    checks.filter_map(|check| warning(check, view)).collect()
+}
+
+fn warning(check: &'static Check, view: &ClusterView<'_>) -> Option<Warning> {
+    let subject = check.scope.resolve(view).into_iter().find(|subject| fails(check, view, *subject))?;
+    let text = &evaluate_subject(check, view, subject).finding.text;
+    Some(Warning {
+        id: check.id,
+        subject: subject.id().map(|_| subject),
+        message: sentence(format!("{text}. Run kraft-check status for the repair")),
+    })
+}
