@@ -46,16 +46,7 @@ pub(super) async fn run<N: Network>(context: &Arc<ProbeContext<N>>) -> Probe {
         let (nodes, ended) = (collector.nodes.into_values().collect(), Timestamp::now());
         return Probe { began, ended, nodes, ..Probe::default() };
     }
-    if is_quorum_old(&collector) && !has_leader(&collector.nodes) {
-        metadata_log::find_new_leader(context, &mut collector.nodes).await;
-    }
-    let proof = cluster_identity::read(context, &mut collector.nodes).await;
-    cluster_identity::identify_aliases(context, &mut collector.nodes).await;
-    discover_controllers(&mut collector).await;
-    cluster_identity::read_controller_configs(context, &mut collector.nodes).await;
-    if is_quorum_old(&collector) {
-        metadata_log::refresh_leader(context, &mut collector.nodes).await;
-    }
+    let proof = complete_quorum(&mut collector).await;
     let target = zookeeper::target(&collector.nodes, plan);
     let zookeeper = Box::pin(read_side_by_side(context, &mut collector.nodes, proof, target.as_ref())).await;
     probe_registered_brokers(&mut collector).await;
@@ -100,6 +91,22 @@ pub(super) async fn run<N: Network>(context: &Arc<ProbeContext<N>>) -> Probe {
         content: both_sides,
         trial: None,
     }
+}
+
+/// Finds the remaining controllers and their present leader. Returns the requests that can wait.
+async fn complete_quorum<N: Network>(collector: &mut Collector<'_, N>) -> Option<BrokerProof> {
+    let context = collector.context;
+    if is_quorum_old(collector) && !has_leader(&collector.nodes) {
+        metadata_log::find_new_leader(context, &mut collector.nodes).await;
+    }
+    let proof = cluster_identity::read(context, &mut collector.nodes).await;
+    cluster_identity::identify_aliases(context, &mut collector.nodes).await;
+    discover_controllers(collector).await;
+    cluster_identity::read_controller_configs(context, &mut collector.nodes).await;
+    if is_quorum_old(collector) {
+        metadata_log::refresh_leader(context, &mut collector.nodes).await;
+    }
+    proof
 }
 
 /// The requests to the brokers don't depend on those to the controllers and to ZooKeeper.

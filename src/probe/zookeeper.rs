@@ -420,7 +420,7 @@ async fn open_first<N: Network>(
     match &result {
         Ok(_) => history.silences().note_response(server, began.elapsed()),
         Err(error) if error.kind.is_timeout() && began.elapsed() >= context.plan.request_timeout => {
-            history.silences().add(None, server, error)
+            history.silences().add(None, server, error);
         }
         Err(_) => {}
     }
