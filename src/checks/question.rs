@@ -14,6 +14,8 @@ pub struct Question {
     pub nodes: Vec<Operand>,
     /// Whether a stage also requires a healthy cluster.
     pub with_health: bool,
+    /// Whether the operator must add the file of a node, on its host.
+    pub needs_file: bool,
     pub controllers_stopped: bool,
     pub at_once: Option<usize>,
     pub accepted: BTreeSet<Waiver>,
@@ -48,6 +50,7 @@ impl Question {
             release: None,
             nodes: Vec::new(),
             with_health: false,
+            needs_file: false,
             controllers_stopped: false,
             at_once: None,
             accepted: BTreeSet::new(),
@@ -56,6 +59,10 @@ impl Question {
 
     pub(crate) fn status() -> Self {
         Self::new(Topic::Status)
+    }
+
+    pub(crate) fn status_of_file() -> Self {
+        Self { needs_file: true, ..Self::status() }
     }
 
     pub(crate) fn health() -> Self {

@@ -194,8 +194,10 @@ const PLUG_INS_LOAD: Check = check(Definition {
     "If the class is missing or doesn't support this mode, the node exits.",
 ));
 
-const INSTALL_PLUG_IN: Remedy =
-    Remedy::new("install-plug-in", "Check the name of the class, and install its JAR file on the host of {nodes}.");
+const INSTALL_PLUG_IN: Remedy = Remedy::new(
+    "install-plug-in",
+    "Make sure that the class supports the mode of this file, and that the host of {nodes} has its JAR file.",
+);
 
 const CLIENTS_KEEP_ACCESS: Check = check(Definition {
     passed: "{node} keeps its listeners and the rights of its clients",

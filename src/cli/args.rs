@@ -39,6 +39,12 @@ pub struct StatusArgs {
     /// Name the nodes, topics, settings, ACLs and quotas that have changed since this file from status --snapshot
     #[arg(long, value_name = "FILE", hide_short_help = true)]
     pub since: Option<PathBuf>,
+    /// Also try this file of a node, on its host. Names the reason why the node doesn't start or join
+    #[arg(long, value_name = "FILE", conflicts_with = "from")]
+    pub server_properties: Option<PathBuf>,
+    /// As for kafka-server-start.sh, or none. Can be repeated. Default: the overrides of the running node
+    #[arg(long = "override", value_name = "KEY=VALUE", hide_short_help = true, requires = "server_properties", value_parser = node_override)]
+    pub overrides: Vec<Override>,
     #[arg(long, conflicts_with = "from", help = WATCH)]
     pub watch: bool,
     #[command(flatten)]

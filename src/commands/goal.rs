@@ -185,7 +185,9 @@ impl Goal {
         let (Some(file), Question::Gate(gate, arguments)) = (&self.file, &self.question) else { return Ok(None) };
         self.declare(&mut snapshot.expected);
         let arguments = Arguments { nodes: self.nodes(snapshot)?, ..arguments.clone() };
-        Box::pin(file.add_to(snapshot, (gate, &arguments), pool, plan)).await.map(Some)
+        Box::pin(file.add_to(snapshot, arguments.nodes.first().copied(), Some((gate, &arguments)), pool, plan))
+            .await
+            .map(Some)
     }
 
     /// For `-o properties`.

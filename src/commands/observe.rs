@@ -9,7 +9,9 @@ use crate::cli::args::ProbeArgs;
 use crate::cli::config::client::ConfigMessages;
 use crate::cli::config::{self, CliError, Input, Live};
 use crate::commands::runtime::with_runtime;
+use crate::commands::server_file::ServerFile;
 use crate::commands::{Goal, soak, watch};
+use crate::facts::subject::Subject;
 use crate::kafka::server_properties::ServerProperties;
 use crate::probe::network::{Network, TcpNetwork};
 use crate::probe::pool::ConnectionPool;
@@ -37,7 +39,7 @@ pub(super) struct Observation {
 
 /// What a command needs from its probes.
 #[derive(Clone, Copy)]
-pub(super) struct Needs {
+pub(super) struct Needs<'a> {
     pub(super) depth: Depth,
     pub(super) content: ContentPlan,
     /// Whether it reads what the gates read before a restart.
@@ -45,17 +47,26 @@ pub(super) struct Needs {
     pub(super) registration_time: bool,
     /// Whether the command repeats with `--watch`.
     pub(super) watches: bool,
+    /// The file to try, for a command without a goal.
+    pub(super) file: Option<&'a (ServerFile, Subject)>,
 }
 
-impl Needs {
+impl Needs<'_> {
     pub(super) fn of(depth: Depth) -> Self {
-        Self { depth, content: ContentPlan::Never, registration_time: false, watches: false, plans_restarts: false }
+        Self {
+            depth,
+            content: ContentPlan::Never,
+            registration_time: false,
+            watches: false,
+            plans_restarts: false,
+            file: None,
+        }
     }
 }
 
 pub(super) fn observe_or_load(
     args: &ProbeArgs,
-    Needs { depth, content, registration_time, watches, plans_restarts }: Needs,
+    Needs { depth, content, registration_time, watches, plans_restarts, file }: Needs<'_>,
     goal: Option<&Goal>,
     settings: &Settings,
     listener: &mut dyn Listener,
@@ -70,7 +81,7 @@ pub(super) fn observe_or_load(
                 registration_time,
                 content,
                 interruptions: plans_restarts,
-                all_settings: plans_restarts,
+                all_settings: plans_restarts || file.is_some(),
                 ..plan
             };
             let history = if watches { watch::history() } else { Arc::default() };
@@ -84,6 +95,9 @@ pub(super) fn observe_or_load(
                 }
                 if let Some(goal) = goal {
                     tried = goal.try_file(&mut snapshot, &pool, &plan).await?;
+                }
+                if let Some((file, node)) = file {
+                    Box::pin(file.add_to(&mut snapshot, Some(*node), None, &pool, &plan)).await?;
                 }
                 Ok::<_, CliError>(snapshot)
             })??;

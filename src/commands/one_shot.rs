@@ -5,12 +5,13 @@ use crate::cli::usage::Usage;
 use crate::commands::connection::connection;
 use crate::commands::goal::addendum;
 use crate::commands::observe::{Needs, Observation, observe_or_load, recorded};
+use crate::commands::server_file::ServerFile;
 use crate::commands::{CommandOutput, Goal, RunResult, soak};
 use crate::probe::ContentPlan;
 use crate::probe::snapshot::{Depth, Expected};
 use crate::questions::doctor::examine;
 use crate::questions::migration::plan::{Times, plan};
-use crate::questions::migration::status::status_with;
+use crate::questions::migration::status::status_with_file;
 use crate::questions::wait::event::Listener;
 use crate::report::Report;
 use crate::report::diagnosis::Diagnosis;
@@ -31,8 +32,10 @@ pub(super) fn run_status(args: &StatusArgs, settings: &Settings, listener: &mut 
     let since = recorded(args.since.as_deref())?;
     let is_compared = since.is_some() || args.probe.snapshot.is_some();
     let content = if is_compared { ContentPlan::Always } else { ContentPlan::Never };
+    let file = args.server_properties.as_ref().map(|path| ServerFile::with_node(path, &args.overrides)).transpose()?;
     let needs = Needs {
         depth,
+        file: file.as_ref(),
         content,
         registration_time: args.slow_after.is_some(),
         watches: args.watch,
@@ -41,7 +44,12 @@ pub(super) fn run_status(args: &StatusArgs, settings: &Settings, listener: &mut 
     let observation = observe_or_load(&args.probe, needs, None, settings, listener)?;
     let soak = soak::required(&args.probe, None, settings)?;
     let addendum = addendum(soak.as_ref(), since.as_ref(), &observation.snapshot)?;
-    let mut report = status_with(&observation.snapshot.without_ignored_topics(), args.slow_after, addendum);
+    let mut report = status_with_file(
+        &observation.snapshot.without_ignored_topics(),
+        file.map(|(_, node)| node),
+        args.slow_after,
+        addendum,
+    );
     report.begin_with(settings.label());
     Ok(finish(report, observation, settings))
 }

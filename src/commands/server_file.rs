@@ -1,6 +1,7 @@
 //! `--server-properties` and `-o properties`: adds the next file of a node to a snapshot, and writes it.
 
-use std::path::PathBuf;
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use crate::cli::NEEDS_FILE;
@@ -8,6 +9,7 @@ use crate::cli::args::StepArgs;
 use crate::cli::config::CliError;
 use crate::cli::streams::write_like;
 use crate::cli::usage::Usage;
+use crate::cli::values::Override;
 use crate::engine::gate::{Arguments, Gate, GateQuery};
 use crate::engine::gate_answer::server_file::edits_of_file;
 use crate::facts::cluster::cluster_ids;
@@ -20,7 +22,7 @@ use crate::probe::network::Network;
 use crate::probe::pool::ConnectionPool;
 use crate::probe::snapshot::trial::Trial;
 use crate::probe::snapshot::{NodeId, Snapshot};
-use crate::probe::trial::{Present, Surroundings};
+use crate::probe::trial::{Present, Surroundings, node_id};
 use crate::report::{Report, exit};
 
 #[derive(Debug, Clone)]
@@ -59,23 +61,34 @@ impl ServerFile {
         let is_of_container = next.as_ref().and_then(|it| it.extension()).is_some_and(|it| it == "env");
         let empty = if is_of_container { ServerProperties::of_container } else { ServerProperties::default };
         let content = path.as_ref().map(read).transpose()?.unwrap_or_else(empty);
-        let overrides =
-            (!step.overrides.is_empty()).then(|| step.overrides.iter().filter_map(|it| it.0.clone()).collect());
-        Ok(Some(Self { id, path, content, next, overrides }))
+        Ok(Some(Self { id, path, content, next, overrides: overrides(&step.overrides) }))
+    }
+
+    /// For `status`, whose question names no node.
+    pub(super) fn with_node(path: &Path, flags: &[Override]) -> Result<(Self, Subject), CliError> {
+        let (content, overrides) =
+            (ServerProperties::read(path).map_err(|reason| unusable(path, &reason))?, overrides(flags));
+        let settings =
+            content.clone().started_with(overrides.as_deref().unwrap_or_default(), BTreeMap::new()).settings(|_| false);
+        let id = node_id(&settings)
+            .ok_or_else(|| unusable(path, "neither the file nor its log directories have the id of a node"))?;
+        let node = if settings.mode().is_broker() { Subject::Broker(id) } else { Subject::Controller(id) };
+        Ok((Self { id, path: Some(path.to_owned()), content, next: None, overrides }, node))
     }
 
     /// Returns the file that was tried.
     pub(super) async fn add_to<N: Network>(
         &self,
         snapshot: &mut Snapshot,
-        (gate, arguments): (&'static Gate, &Arguments),
+        node: Option<Subject>,
+        step: Option<(&'static Gate, &Arguments)>,
         pool: &Arc<ConnectionPool<N>>,
         plan: &Plan,
     ) -> Result<ServerProperties, CliError> {
-        let (mut file, node) = (self.content.clone(), arguments.nodes.first().copied());
+        let mut file = self.content.clone();
         let node = node.unwrap_or(Subject::Controller(self.id));
         let present = Present::read(pool, plan, &self.surroundings(snapshot, node)).await;
-        if let Some(next) = &self.next {
+        if let Some((next, (gate, arguments))) = self.next.as_ref().zip(step) {
             let (trial, _) = present.try_lines(&file, self.overrides.as_deref(), &self.surroundings(snapshot, node));
             store(snapshot, trial);
             let edits = edits_of_file(&GateQuery::new(gate, arguments, snapshot));
@@ -115,12 +128,16 @@ impl ServerFile {
     }
 }
 
+fn overrides(flags: &[Override]) -> Option<Vec<(String, String)>> {
+    (!flags.is_empty()).then(|| flags.iter().filter_map(|it| it.0.clone()).collect())
+}
+
 fn store(snapshot: &mut Snapshot, trial: Trial) {
     if let Some(probe) = snapshot.probes.last_mut() {
         probe.trial = Some(Box::new(trial));
     }
 }
 
-fn unusable(path: &std::path::Path, reason: &str) -> CliError {
+fn unusable(path: &Path, reason: &str) -> CliError {
     CliError::new(&exit::CONFIG, format!("{}: {reason}", path.display()))
 }

@@ -187,3 +187,11 @@ fn require_static(settings: &Settings, listener: &str, around: &Surroundings<'_>
         _ => Ok(()),
     }
 }
+
+/// The id on the disk has precedence, because that in the file can be the mistake.
+pub fn node_id(settings: &Settings) -> Option<NodeId> {
+    disks::identify(&settings.log_directories())
+        .iter()
+        .find_map(|directory| directory.meta()?.node_id)
+        .or(settings.id())
+}

@@ -19,3 +19,4 @@ pub mod slow_stage;
 pub mod soak;
 pub mod stages;
 pub mod status;
+mod status_file;

@@ -1,4 +1,4 @@
-//! Why a KRaft node that is down might not start. Only the node's own log shows the reason.
+//! Why a node that is down might not start. Only its host shows the reason.
 
 use std::collections::BTreeSet;
 
@@ -14,6 +14,7 @@ use crate::facts::view::ClusterView;
 use crate::kafka::releases::metadata_version::{level_name, release};
 use crate::kafka::server_properties::settings::Mode;
 use crate::probe::snapshot::{Generation, NodeId};
+use crate::signals::server_file::NextFile;
 use crate::signals::stop::last_copy::{LastCopy, Rescue, held_by, last_copies, rule_out_unseen_copies};
 
 const READ_LOST_DISK: &str = "read-lost-disk";
@@ -30,9 +31,22 @@ pub(crate) fn obstacles(nodes: &[Subject], mode: Option<Mode>, view: &ClusterVie
     }
     cautions.extend(single.and_then(|_| older_release(view)));
     // A broker that is down doesn't report its free space.
-    let full_disk = Caution::repair("check-free-space", "If it exits again, check whether its disk is full.");
+    let full_disk = Caution::background("check-free-space", "If it exits again, check whether its disk is full.");
     cautions.extend(may_be_full.then(|| full_disk.when(When::StartFails)));
+    cautions.insert(0, if_start_fails(nodes, view));
     cautions
+}
+
+/// A node that exits looks like one that was stopped. Only its host can tell them apart.
+fn if_start_fails(nodes: &[Subject], view: &ClusterView<'_>) -> Caution {
+    let caution = if nodes.iter().all(|node| NextFile::of(view, *node).is_some()) {
+        Caution::repair("read-log", "If the node doesn't come up, read the last error in its server.log.")
+    } else {
+        let template =
+            "If a node doesn't come up, run {question} on its host, and read the last error in its server.log.";
+        Caution::repair("check-file", template).refers_to(Question::status_of_file())
+    };
+    caution.when(When::StartFails)
 }
 
 /// Whether none of these nodes may start with an empty disk.

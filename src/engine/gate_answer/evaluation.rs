@@ -81,7 +81,12 @@ impl GateEvaluation {
 
     /// The next file builds on the earlier stage. For example, it needs the voters that the controllers report.
     fn awaits_earlier_stage(&self, query: &GateQuery<'_>) -> bool {
-        let is_incomplete = |stage: &Stage| verdict(&query.evaluator.results(stage.checks)) != Verdict::Complete;
+        // A node that has exited leaves the stage unknown, and its file can show why.
+        let stopped = query.node().filter(|node| query.view().life(*node).seems_stopped());
+        let is_incomplete = |stage: &Stage| {
+            verdict(query.evaluator.results(stage.checks).iter().filter(|it| Some(it.finding.subject) != stopped))
+                != Verdict::Complete
+        };
         self.verdict() != Verdict::Complete && query.step.after.is_some_and(is_incomplete)
     }
 

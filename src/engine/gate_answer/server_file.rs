@@ -16,7 +16,7 @@ use crate::signals::server_file::differences::not_compared;
 use crate::signals::server_file::{NextFile, host, logins};
 
 /// Empty without a file.
-pub(super) fn check_file(view: &ClusterView<'_>) -> Vec<CheckResult> {
+pub(crate) fn check_file(view: &ClusterView<'_>) -> Vec<CheckResult> {
     let Some(file) = NextFile::of_question(view) else { return Vec::new() };
     let mut results: Vec<CheckResult> = Vec::new();
     for group in GROUPS {
@@ -28,7 +28,7 @@ pub(super) fn check_file(view: &ClusterView<'_>) -> Vec<CheckResult> {
 }
 
 /// `None` unless these results include those of a file.
-pub(super) fn tried_file(view: &ClusterView<'_>, results: &[CheckResult], is_done: bool) -> Option<TriedFile> {
+pub(crate) fn tried_file(view: &ClusterView<'_>, results: &[CheckResult], is_done: bool) -> Option<TriedFile> {
     let file = NextFile::of_question(view).filter(|_| !is_done)?;
     let of_file: Vec<&CheckResult> = results.iter().filter(|it| is_of_file(it)).collect();
     Some(TriedFile {
@@ -60,7 +60,7 @@ pub(crate) fn edits_of_file(query: &GateQuery<'_>) -> Vec<Edit> {
     change.edits()
 }
 
-pub(super) fn reach_with_file(view: &ClusterView<'_>, tried: TriedFile) -> Reach {
+pub(crate) fn reach_with_file(view: &ClusterView<'_>, tried: TriedFile) -> Reach {
     let mut reach = Reach::default();
     match NextFile::of_question(view).zip(tried.fits) {
         None => reach.not_tried.push("the whole file, because an earlier stage isn't complete".to_owned()),
@@ -84,7 +84,8 @@ pub(super) fn reach_with_file(view: &ClusterView<'_>, tried: TriedFile) -> Reach
 
 /// For an open gate that starts a node.
 pub(super) fn not_tried_without_file(view: &ClusterView<'_>) -> Vec<String> {
-    let file = "the next file, disk and logins of the node (--server-properties FILE on its host)".to_owned();
+    let file =
+        "the next file, disk, logins and connections of the node (--server-properties FILE on its host)".to_owned();
     [file].into_iter().chain(new_connections(view)).chain(new_release(view)).collect()
 }
 

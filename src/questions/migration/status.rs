@@ -11,7 +11,7 @@ use crate::checks::remedies::caution::{Caution, When};
 use crate::checks::step::Stage;
 use crate::engine::addendum::Addendum;
 use crate::engine::advice::stage_order::{advise_in_order, provision_hint};
-use crate::engine::check_result::{CheckResult, verdict};
+use crate::engine::check_result::{CheckResult, verdict, worst_first};
 use crate::engine::conclusion::{Case, Inquiry, Judgement, conclude};
 use crate::engine::coverage::Coverage;
 use crate::engine::evaluator::Evaluator;
@@ -32,9 +32,10 @@ use crate::questions::migration::slow_stage::slow_stage;
 use crate::questions::migration::stages::finalized::FINALIZED;
 use crate::questions::migration::stages::quorum_provisioned::QUORUM_PROVISIONED;
 use crate::questions::migration::stages::{STAGES, next_stage};
+use crate::questions::migration::status_file::FileDiagnosis;
 use crate::report::action::Action;
 use crate::report::summary::{Clause, Label, Summary};
-use crate::report::{FindingStatus, Position, Problem, Report, StageStatus, Verdict};
+use crate::report::{FindingStatus, Position, Problem, Reach, Report, StageStatus, Verdict};
 use crate::signals::inter_broker_protocol::release_to_replace;
 use crate::signals::quorum::RUNS_KAFKA_4;
 
@@ -54,7 +55,19 @@ pub fn status(snapshot: &Snapshot, slow_after: Option<Duration>) -> Report {
 }
 
 pub fn status_with(snapshot: &Snapshot, slow_after: Option<Duration>, addendum: Addendum) -> Report {
-    let evaluator = &Evaluator::new(snapshot);
+    status_with_file(snapshot, None, slow_after, addendum)
+}
+
+/// `file_of` is the node whose file the snapshot has.
+pub fn status_with_file(
+    snapshot: &Snapshot,
+    file_of: Option<Subject>,
+    slow_after: Option<Duration>,
+    addendum: Addendum,
+) -> Report {
+    let mut evaluator = Evaluator::new(snapshot);
+    evaluator.view.proposal.file_of = file_of;
+    let evaluator = &evaluator;
     let view = &evaluator.view;
     let stages: Vec<StageStatus> = STAGES.iter().filter_map(|stage| stage_status(stage, evaluator)).collect();
     let place = place(&stages, view);
@@ -77,10 +90,23 @@ pub fn status_with(snapshot: &Snapshot, slow_after: Option<Duration>, addendum: 
         evaluator,
     };
     let slow = slow_after.and_then(|slow_after| slow_stage(stage?, slow_after, view));
-    let mut status = Status { evaluator, place, current, stage, besides, slow, source: ProblemSource::Results };
+    let mut status = Status {
+        evaluator,
+        place,
+        current,
+        stage,
+        besides,
+        slow,
+        source: ProblemSource::Results,
+        file: FileDiagnosis::new(&case),
+    };
     status.source = status.problem_source(&case);
     if let ProblemSource::NextGate(blockers) = &status.source {
         case.results.splice(0..0, blockers.iter().cloned());
+    }
+    if file_of.is_some() {
+        case.results.extend(status.file.results.iter().cloned());
+        worst_first(&mut case.results);
     }
     conclude(case, &status, addendum)
 }
@@ -105,6 +131,7 @@ struct Status<'a> {
     besides: Coverage,
     slow: Option<Problem>,
     source: ProblemSource,
+    file: FileDiagnosis,
 }
 
 /// Where the problems of the report come from.
@@ -242,7 +269,7 @@ impl Inquiry for Status<'_> {
             ProblemSource::NextGate(blockers) => case.judge(Verdict::NotYet, blockers).problems,
         };
         problems.extend(self.slow.clone());
-        Judgement { verdict: self.verdict(case, &problems), problems }
+        self.file.add_problems(Judgement { verdict: self.verdict(case, &problems), problems }, case.view())
     }
 
     fn summarize(&self, case: &Case<'_>, judgement: &Judgement) -> Summary {
@@ -272,7 +299,14 @@ impl Inquiry for Status<'_> {
         }
     }
 
+    fn reach(&self, case: &Case<'_>, _: Verdict) -> Reach {
+        self.file.reach(case.view())
+    }
+
     fn advise(&self, case: &Case<'_>, judgement: &Judgement) -> Vec<Action> {
+        if let Some(repairs) = self.file.repairs(case) {
+            return repairs;
+        }
         let mut actions = forward_or_back(self.actions(&judgement.problems, &case.outages), case.view());
         actions.extend(way_out(&actions, &judgement.problems, case.view()));
         actions

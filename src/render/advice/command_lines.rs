@@ -167,6 +167,9 @@ pub(super) fn question_words(question: &Question) -> Vec<String> {
     words.extend(operands(question));
     words.extend(question.with_health.then(|| "--health".to_owned()));
     words.extend(question.controllers_stopped.then(|| "--controllers-stopped".to_owned()));
+    if question.needs_file {
+        words.extend(["--server-properties", "FILE"].map(String::from));
+    }
     if !question.accepted.is_empty() {
         let ids: Vec<&str> = question.accepted.iter().map(|waiver| waiver.id()).collect();
         words.push(format!("--accept={}", ids.join(",")));

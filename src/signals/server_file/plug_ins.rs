@@ -3,6 +3,7 @@
 use super::{Flaw, NextFile};
 use crate::facts::mode::running_mode;
 use crate::facts::truth::Truth;
+use crate::facts::values::Phase;
 use crate::facts::view::ClusterView;
 use crate::facts::{Measurement, Signal, signal};
 use crate::kafka::releases::CLASSES;
@@ -19,7 +20,13 @@ pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
             classes(&line.name, line.value.as_deref()?).into_iter().find(|it| !is_proved(file, &line.name, it))?;
         Some(file.flaw(&line.name, format!("names {class}, which the node hasn't loaded yet")).doubt())
     };
-    file.settings.lines.iter().filter_map(judge).chain(return_to_zookeeper(file)).collect()
+    file.settings
+        .lines
+        .iter()
+        .filter_map(judge)
+        .chain(return_to_zookeeper(file))
+        .chain(start_without_zookeeper(file))
+        .collect()
 }
 
 fn is_proved(file: NextFile<'_, '_>, name: &str, class: &str) -> bool {
@@ -39,6 +46,16 @@ fn return_to_zookeeper(file: NextFile<'_, '_>) -> Option<Flaw> {
     let is_proved = users(file.view, class).any(|configs| configs.value(ROLES).is_none());
     (leaves_kraft && !is_proved)
         .then(|| file.flaw(AUTHORIZER, format!("names {class}, which no ZooKeeper broker runs")).doubt())
+}
+
+/// `authorizer-fits` covers a node that still runs.
+fn start_without_zookeeper(file: NextFile<'_, '_>) -> Option<Flaw> {
+    let class = foreign_authorizer(file.settings.value(AUTHORIZER))?;
+    let leaves_zookeeper =
+        !file.trial.is_running && !file.settings.has(ZOOKEEPER) && file.view.phase() == Phase::Migrating;
+    let is_proved = users(file.view, class).any(|configs| configs.value(ZOOKEEPER).is_none());
+    (leaves_zookeeper && !is_proved)
+        .then(|| file.flaw(AUTHORIZER, format!("names {class}, which no node runs without ZooKeeper")).doubt())
 }
 
 fn foreign_authorizer(class: Option<&str>) -> Option<&str> {
