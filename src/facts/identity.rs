@@ -62,7 +62,9 @@ fn broker_claims(probe: &Probe) -> Claims<'_> {
     // One address for each id, because a broker can have several in `-b`.
     let self_reported = probe.nodes_of(NodeKind::Broker).filter_map(|node| Some((node.unlisted_id()?, &node.endpoint)));
     let self_reported: BTreeMap<NodeId, &Endpoint> = self_reported.collect();
-    with_registered(with_registered(claims, self_reported.into_iter()), registrations)
+    let in_zookeeper = probe.zookeeper.result.iter().flat_map(|znodes| &znodes.other_brokers);
+    let in_zookeeper = in_zookeeper.filter_map(|(id, endpoint)| Some((*id, endpoint.as_ref()?)));
+    with_registered(with_registered(with_registered(claims, self_reported.into_iter()), registrations), in_zookeeper)
 }
 
 fn controller_claims<'a>(probe: &'a Probe, configured: &'a [(Option<NodeId>, Endpoint)]) -> Claims<'a> {

@@ -6,7 +6,7 @@ use crate::facts::standing::are_lists_kept;
 use crate::facts::subject::Subject;
 use crate::facts::values::BrokerMode;
 use crate::facts::view::ClusterView;
-use crate::facts::zookeeper::{ZOOKEEPER_REFUSES, hidden_writer};
+use crate::facts::zookeeper::{ZOOKEEPER_REFUSES, hidden_writer, znodes};
 use crate::facts::{Known, unknown};
 use crate::probe::contact::Contact;
 use crate::probe::snapshot::{Endpoint, Error, ErrorKind, Node, NodeId};
@@ -30,6 +30,9 @@ fn decide(view: &ClusterView<'_>, node: Subject) -> Life {
         return Life::SeemsToRun;
     }
     let is_member = view.standing(node).is_member;
+    if contact != Contact::Refused && has_only_session(view, node) {
+        return Life::SeemsToRun;
+    }
     match contact {
         Contact::Refused => witness_of_stop(view, node).map_or(Life::SeemsStopped, Life::Stopped),
         _ if is_refused_without_id(view, node) => Life::SeemsStopped,
@@ -58,6 +61,14 @@ pub(super) fn witness_of_life(view: &ClusterView<'_>, node: Subject) -> Option<W
 
         _ => (may_listen && fetches_unreached(view, node)).then_some(Witness::Controllers),
     }
+}
+
+/// Whether ZooKeeper has a session of a broker that the KRaft controllers have never known, so no list says anything.
+fn has_only_session(view: &ClusterView<'_>, node: Subject) -> bool {
+    let (Subject::Broker(id), Ok((znodes, _))) = (node, znodes(view, "/brokers/ids")) else { return false };
+    znodes.other_brokers.contains_key(&id)
+        && znodes.controlling_broker().is_none()
+        && view.log_shows(|log| log.broker(id).is_none()).is_proven()
 }
 
 /// A KRaft broker that starts already fetches the log, but is fenced and refuses connections.

@@ -6,7 +6,9 @@ use std::collections::BTreeSet;
 
 use crate::kafka::security::Security;
 use crate::probe::cluster_identity::is_quorum_complete;
-use crate::probe::snapshot::{BrokerLists, Configs, DiscoveredVia, Endpoint, Node, NodeId, NodeKind, QuorumInfo};
+use crate::probe::snapshot::{
+    BrokerLists, Configs, DiscoveredVia, Endpoint, Node, NodeId, NodeKind, QuorumInfo, Response, Znodes,
+};
 use crate::probe::{Address, Nodes, Plan};
 
 /// Each new controller, at its first reported address. Configurations come first because they contain the address that
@@ -66,4 +68,20 @@ pub(crate) fn brokers(nodes: &Nodes, lists: &BrokerLists, security: &Security) -
         Some((registration.id, listener.endpoint.clone()))
     });
     endpoints.collect()
+}
+
+/// Brokers that have never registered with the KRaft controllers, although these are in charge.
+pub(crate) fn brokers_in_zookeeper(
+    nodes: &Nodes,
+    lists: &BrokerLists,
+    zookeeper: &Response<Znodes>,
+) -> Vec<(NodeId, Endpoint)> {
+    let is_own = |znodes: &&Znodes| {
+        nodes.values().flat_map(|node| &node.metadata.result).any(|it| it.cluster_id == znodes.cluster_id)
+    };
+    let znodes = zookeeper.result.iter().filter(|znodes| znodes.controlling_broker().is_none()).filter(is_own);
+    let registered = || nodes.values().flat_map(|node| &node.log.result).flat_map(|log| &log.brokers);
+    let is_known = |id: NodeId| lists.brokers().any(|it| it.0 == id) || registered().any(|it| it.id == id);
+    let others = znodes.flat_map(|znodes| &znodes.other_brokers).filter(|(id, _)| !is_known(**id));
+    others.filter_map(|(id, endpoint)| Some((*id, endpoint.clone()?))).collect()
 }

@@ -49,7 +49,7 @@ pub(super) async fn run<N: Network>(context: &Arc<ProbeContext<N>>) -> Probe {
     let proof = complete_quorum(&mut collector).await;
     let target = zookeeper::target(&collector.nodes, plan);
     let zookeeper = Box::pin(read_side_by_side(context, &mut collector.nodes, proof, target.as_ref())).await;
-    probe_registered_brokers(&mut collector).await;
+    probe_registered_brokers(&mut collector, &zookeeper).await;
     let Collector { mut nodes, mut pages, .. } = collector;
     mechanisms::read(context, &mut nodes).await;
     if plan.depth == Depth::Stage {
@@ -166,11 +166,14 @@ async fn read_controllers<N: Network>(
     tokio::join!(zookeeper::read_after(&log_is_read, context, target), of_controllers).0
 }
 
-/// Only the log has the address of a fenced broker. If such a broker responds, it can know other topics.
-async fn probe_registered_brokers<N: Network>(collector: &mut Collector<'_, N>) {
+/// Only the log or ZooKeeper has the address of a broker that isn't listed. If it responds, it can know other topics.
+async fn probe_registered_brokers<N: Network>(collector: &mut Collector<'_, N>, zookeeper: &Response<Znodes>) {
     let security = collector.context.pool.network.security(NodeKind::Broker);
     for (id, endpoint) in discovery::brokers(&collector.nodes, &collector.lists, security) {
         collector.add_broker(id, endpoint, DiscoveredVia::Log);
+    }
+    for (id, endpoint) in discovery::brokers_in_zookeeper(&collector.nodes, &collector.lists, zookeeper) {
+        collector.add_broker(id, endpoint, DiscoveredVia::Zookeeper);
     }
     collector.collect().await;
     let nodes = &mut collector.nodes;

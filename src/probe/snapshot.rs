@@ -349,6 +349,8 @@ pub enum DiscoveredVia {
     Cluster,
     /// A registration in the metadata log.
     Log,
+    /// A registration in `/brokers/ids`.
+    Zookeeper,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

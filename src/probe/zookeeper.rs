@@ -4,9 +4,10 @@
 
 mod content;
 mod node_hosts;
+mod registrations;
 pub mod session;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
@@ -28,7 +29,7 @@ use crate::probe::snapshot::{
     NodeKind, Reassignment, Response, Role, StateEpoch, Znodes,
 };
 use crate::probe::zookeeper::node_hosts::NodeHosts;
-use crate::probe::zookeeper::session::{REQUESTS_AT_ONCE, Session, Stored, malformed};
+use crate::probe::zookeeper::session::{REQUESTS_AT_ONCE, Session, Stored, Znode, malformed};
 use crate::probe::{ContentPlan, Nodes, Plan, Stopwatch, has_leader};
 
 /// How long one server may be silent before the others get a session, too. Each session is a write for the ensemble.
@@ -114,7 +115,10 @@ pub(crate) fn target(nodes: &Nodes, plan: &Plan) -> Option<Result<Target, Error>
     let may_be_needed = plan.zookeeper.is_some()
         && ![ContentPlan::Never, ContentPlan::BeforeMigration].contains(&plan.content)
         && !has_leader(nodes);
+    let is_only_witness =
+        plan.zookeeper.is_some() && plan.depth >= Depth::Health && !nodes.values().any(Node::responds);
     let is_needed = may_be_needed
+        || is_only_witness
         || nodes.values().any(writes_to_zookeeper)
         || plan.depth >= Depth::Health && nodes.values().any(is_on_zookeeper);
     if !is_needed {
@@ -123,7 +127,7 @@ pub(crate) fn target(nodes: &Nodes, plan: &Plan) -> Option<Result<Target, Error>
     let mut releases = nodes.values().filter_map(|node| node.versions()?.releases());
     let has_reassignments = releases.any(|(oldest, _)| oldest.minor() < (2, 4));
     let on_zookeeper = || nodes.values().filter(|node| is_on_zookeeper(node)).filter_map(Node::own_id).collect();
-    let checks_sessions = plan.depth >= Depth::Health && nodes.values().any(writes_to_zookeeper);
+    let checks_sessions = is_only_witness || plan.depth >= Depth::Health && nodes.values().any(writes_to_zookeeper);
     let brokers = || (plan.interruptions || checks_sessions || plan.content == ContentPlan::Always).then(on_zookeeper);
     let users = nodes.values().filter(|node| writes_to_zookeeper(node) || is_on_zookeeper(node));
     let clients = Arc::new(NodeHosts::new(users));
@@ -288,19 +292,44 @@ async fn read_server<N: Network>(
     paths.extend(target.has_reassignments.then_some("/admin/reassign_partitions"));
     let common = data.len() + paths.len();
     paths.extend(registrations.iter().map(String::as_str));
-    data.extend(within_limit(context, finish(session, target, &paths)).await?);
+    let list = target.brokers.as_ref().map(|_| format!("{}/brokers/ids", target.address.chroot));
+    let (children, stored) = within_limit(context, finish(session, target, list, &paths)).await?;
+    data.extend(stored);
+    let other_brokers = other_brokers(context, server, target, children).await?;
     let registrations = data.split_off(common.min(data.len()));
     let brokers = target.brokers.as_ref().map(|ids| {
         let registered = ids.iter().zip(registrations).filter_map(|(id, data)| Some((*id, data?)));
         registered.map(|(id, data)| Ok((id, parse::<BrokerData>(&data.data)?.timestamp))).collect::<Result<_, Error>>()
     });
     let given_address = context.plan.zookeeper.as_ref().map(ToString::to_string);
-    let znodes = Znodes { brokers: brokers.transpose()?, given_address, ..znodes(server.clone(), data)? };
+    let znodes =
+        Znodes { brokers: brokers.transpose()?, other_brokers, given_address, ..znodes(server.clone(), data)? };
     if let Some(permit) = permit {
         // No other server is needed.
         permit.forget();
     }
     Ok(znodes)
+}
+
+/// A cluster in which every registered broker responds needs no further session.
+async fn other_brokers<N: Network>(
+    context: &ProbeContext<N>,
+    server: &Endpoint,
+    target: &Target,
+    children: Znode,
+) -> Result<BTreeMap<NodeId, Option<Endpoint>>, Error> {
+    let others = registrations::others(children, target.brokers.as_deref().unwrap_or_default())?;
+    if others.is_empty() {
+        return Ok(BTreeMap::new());
+    }
+    let paths: Vec<&str> = others.values().map(String::as_str).collect();
+    let data = get(context, server, connect(context, server, target).await?, target, &paths).await?;
+    let security = context.pool.network.security(NodeKind::Broker);
+    Ok(others
+        .into_keys()
+        .zip(data)
+        .filter_map(|(id, stored)| Some((id, registrations::endpoint(&stored?.data, security))))
+        .collect())
 }
 
 async fn connect<N: Network>(
@@ -380,26 +409,28 @@ async fn get<N: Network>(
     let Some((first, others)) = paths.split_first() else { return Ok(Vec::new()) };
     let read = async {
         let (session, mut data) = open(context, server, stream, target, first).await?;
-        data.extend(finish(session, target, others).await?);
+        data.extend(finish(session, target, None, others).await?.1);
         Ok(data)
     };
     within_limit(context, read).await
 }
 
-/// Returns the data of each znode, and closes the session.
+/// Returns the children of `parent` and the data of each znode, and closes the session.
 async fn finish<S: ByteStream>(
     mut session: Session<S>,
     target: &Target,
+    parent: Option<String>,
     paths: &[&str],
-) -> Result<Vec<Option<Stored>>, Error> {
+) -> Result<(Znode, Vec<Option<Stored>>), Error> {
     let paths: Vec<String> = paths.iter().map(|path| format!("{}{path}", target.address.chroot)).collect();
     let (mut batches, mut data) = (paths.chunks(REQUESTS_AT_ONCE), Vec::new());
     let last = batches.next_back().unwrap_or_default();
     for paths in batches {
         data.extend(session.get(paths).await?);
     }
-    data.extend(session.get_and_close(last).await?);
-    Ok(data)
+    let (children, stored) = session.get_and_close(parent, last).await?;
+    data.extend(stored);
+    Ok((children, data))
 }
 
 /// Returns a session, and the data of `/cluster/id`. A server that has timed out keeps that error, unless it responds at once.
@@ -479,6 +510,7 @@ fn znodes(server: Endpoint, data: Vec<Option<Stored>>) -> Result<Znodes, Error> 
         }),
         controller_epoch,
         brokers: None,
+        other_brokers: BTreeMap::new(),
         last_write,
         given_address: None,
         reassignments: reassignments.transpose()?.map(|it| it.partitions.into_iter().map(Reassignment::from).collect()),

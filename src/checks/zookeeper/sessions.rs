@@ -70,7 +70,8 @@ const IS_REGISTERED: Signal<bool> = signal("entry in /brokers/ids", |view, subje
     let (id, node) = (broker_id(subject)?, view.node(subject)?);
     let (znodes, evidence) = znodes(view, "/brokers/ids")?;
     // ZooKeeper was read before the metadata log revealed the address of such a broker.
-    let was_asked = node.found != Some(DiscoveredVia::Log) && node.own_id() == Some(id);
+    let was_asked =
+        !matches!(node.found, Some(DiscoveredVia::Log | DiscoveredVia::Zookeeper)) && node.own_id() == Some(id);
     match znodes.brokers.as_ref().filter(|_| was_asked) {
         Some(brokers) => measured(brokers.contains_key(&id), evidence),
         None => unknown(ErrorKind::NotAsked, "/brokers/ids wasn't read for this broker", evidence),

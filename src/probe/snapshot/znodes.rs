@@ -31,6 +31,9 @@ pub struct Znodes {
     /// health depth during a migration.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub brokers: Option<BTreeMap<NodeId, String>>,
+    /// The other entries of `/brokers/ids`, each with its first listener that has our security protocol.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub other_brokers: BTreeMap<NodeId, Option<Endpoint>>,
     /// When `/migration` was last written, by the clock of ZooKeeper. Also `None` in recordings of format 8 and older.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_write: Option<Timestamp>,

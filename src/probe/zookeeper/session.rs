@@ -135,19 +135,28 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
         self.stored(ids, paths).await
     }
 
-    /// Needs one round trip for both.
-    pub(crate) async fn get_and_close(mut self, paths: &[String]) -> Result<Vec<Option<Stored>>, Error> {
+    /// Also lists the children of `parent`. Needs one round trip for everything.
+    pub(crate) async fn get_and_close(
+        mut self,
+        parent: Option<String>,
+        paths: &[String],
+    ) -> Result<(Znode, Vec<Option<Stored>>), Error> {
+        let listing = self.request_all(Operation::Children, parent.as_slice()).await?;
         let ids = self.request_all(Operation::Data, paths).await?;
         let mut request = BytesMut::new();
         request.put_i32(self.request_id + 1);
         request.put_i32(CLOSE_SESSION);
         let closing = self.send(&request).await;
+        let children = match parent {
+            Some(path) => self.znode(listing.start, &path).await?,
+            None => Znode::Missing,
+        };
         let data = self.stored(ids, paths).await?;
         // ZooKeeper closes the connection after its response. If anything fails, the session expires.
         if closing.is_ok() {
             let _ = self.receive().await;
         }
-        Ok(data)
+        Ok((children, data))
     }
 
     async fn stored(&mut self, ids: Range<i32>, paths: &[String]) -> Result<Vec<Option<Stored>>, Error> {
@@ -203,7 +212,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
     }
 
     pub(crate) async fn close(self) {
-        let _ = self.get_and_close(&[]).await;
+        let _ = self.get_and_close(None, &[]).await;
     }
 
     async fn send(&mut self, request: &[u8]) -> Result<(), Error> {

@@ -387,6 +387,7 @@ fn controllers_without_a_login_for_zookeeper_are_the_cause() {
             let server = Endpoint { host: "zk.example".to_owned(), port: 2181 };
             let (cluster_id, controller, controller_epoch, reassignments) = (None, None, None, None);
             probe.zookeeper = probe_response(Ok(Znodes {
+                other_brokers: std::collections::BTreeMap::new(),
                 brokers: None,
                 server,
                 cluster_id,
