@@ -3,6 +3,7 @@
 use crate::checks::bearing::Bearing;
 use crate::checks::manual_steps::CERTIFICATE_DATES;
 use crate::checks::notice::{Notice, WarningText, warn};
+use crate::checks::remedies::caution::Caution;
 use crate::checks::remedies::{Remedy, Targets};
 use crate::checks::scope::Scope;
 use crate::checks::span::Span;
@@ -27,10 +28,12 @@ pub(crate) const CERTIFICATES_VALID: Check = check(Definition {
     remedy: Remedy::new(
         "renew-certificates",
         "Install new certificates on the nodes with an expired one, and on nodes that are down. Then restart these \
-         nodes, controllers first, although the gate stays closed. If several have expired, restart one right after \
+         nodes, although the gate stays closed. If several have expired, restart one right after \
          the other, because they can't catch up before all are renewed. This interrupts their partitions or the quorum.",
     )
-    .on(Targets::Nobody),
+    .on(Targets::Nobody).cautions(|view, _| {
+let has_both_kinds = view.has_controllers() && !view.known_brokers.is_subset(&view.known_controllers);
+Vec::from_iter(has_both_kinds.then(|| Caution::repair("controllers-first", "Restart the controllers first."))) }),
 })
 .optional()
 .never("Don't restart a node before it has its new certificate.");

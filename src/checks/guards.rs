@@ -5,14 +5,15 @@ use crate::checks::manual_steps::{
     CONTROLLER_ZNODE, KAFKA_VERSION, MIGRATION_ZNODE, STATE, STATE_RECORDS, STATUS, TOPIC_ZNODES, ZOOKEEPER_BROKERS,
 };
 use crate::checks::question::Question;
-use crate::checks::remedies::caution::When;
-use crate::checks::remedies::kraft_mode::move_to_kraft;
+use crate::checks::remedies::caution::{Caution, When};
+use crate::checks::remedies::kraft_mode::skip_to_kraft;
 use crate::checks::remedies::shared::{
     CHANGE_CONTROLLER_ID, CHECK_ADDRESSES, FLAG_OR_FORMAT, FORMAT_CONTROLLERS, GIVE_UP_CONTROLLERS,
     RESTART_IN_MIGRATION_MODE, RESTART_WITH_FLAG, ROLL_BACK,
 };
 use crate::checks::remedies::unmigrated::RECOVER_STRAYS;
-use crate::checks::remedies::{Pace, Remedy};
+use crate::checks::remedies::{Alternative, Pace, Remedy};
+use crate::checks::scope::Scope;
 use crate::checks::scope::Scope::{Cluster, Controllers, KnownBrokers, PossibleVoters, Quorum};
 use crate::checks::shared::KEEP_CONTROLLER_DATA;
 use crate::checks::shared::causes::BROKER_LOST_FLAG;
@@ -22,10 +23,12 @@ use crate::facts::brokers::BROKER_ON_ZOOKEEPER;
 use crate::facts::cluster::CLUSTER_MATCH;
 use crate::facts::control::{BROKER_NEEDS_QUORUM, BROKER_TOOK_OVER, any_broker_uses_quorum, is_controlled_by};
 use crate::facts::migration_state::{MIGRATION_STATE, POST_MIGRATION_OBSERVED, UNFINISHED_MIGRATION_OBSERVED};
-use crate::facts::mode::{LAST_KNOWN_BROKER_MODE, any_in_mode};
+use crate::facts::mode::{LAST_KNOWN_BROKER_MODE, any_in_mode, running_mode};
 use crate::facts::roles::ID_OF_ZOOKEEPER_BROKER;
 use crate::facts::values::{BrokerMode, ClusterMatch, Control, ZkMigrationState};
 use crate::facts::view::ClusterView;
+use crate::kafka::server_properties::settings::Mode;
+use crate::probe::snapshot::NodeId;
 use crate::signals::quorum::{KAFKA_4_CONTROLLER, REGISTERED_MIGRATION_FLAG, RUNS_KAFKA_4, TWO_LEADERS};
 use crate::signals::split_quorum::STANDALONE_LEADERS;
 use crate::signals::unmigrated::{UNMIGRATED_TOPICS, is_migration_skipped};
@@ -44,7 +47,10 @@ pub static GUARDS: &[Check] = &[
             "stop-automation",
             "Stop all automation, and don't change the cluster: the migration can't be reversed. Compare the topics on \
              {nodes} with the metadata of the controllers before you restart a broker.",
-        ),
+        ).cautions(|_, _| {
+let join = "Copy the records of the topics that the controllers lack, because KRaft drops them. Then restart all \
+                        these brokers at the same time, each with a file like that of a KRaft broker.";
+vec![Caution::repair("join-after-comparison", join).when(When::Approved)] }),
     })
     .or_cheaper(follow_finalized_controllers, JOIN_FINALIZED_CONTROLLERS)
     .never(
@@ -147,12 +153,27 @@ const JOIN_FINALIZED_CONTROLLERS: Remedy = Remedy::new(
      same time. Clients are interrupted meanwhile. A rolling restart would interrupt them longer, because the other \
      brokers don't learn about new leaders.",
 )
-.config(move_to_kraft)
+.config(skip_to_kraft).unless(&[Alternative { only_where: is_one_broker_left, remedy: JOIN_ALONE }])
 .pace(Pace::Together)
 .when(When::Approved);
 
+/// A broker without the migration flag has no topics of its own, as long as no broker is the controller in ZooKeeper.
 fn follow_finalized_controllers(view: &ClusterView<'_>) -> bool {
-    is_controlled_by(view, Control::Controllers).is_proven() && !any_in_mode(view, BrokerMode::Zookeeper).is_proven()
+    let has_no_controller = |id: &NodeId| view.broker(*id).is_ok_and(|(node, _)| node.lists_no_broker());
+    let mut without_flag = view.known_brokers.iter().filter(|id| view.mode(**id).is(BrokerMode::Zookeeper).is_proven());
+    is_controlled_by(view, Control::Controllers).is_proven() && without_flag.all(has_no_controller)
+}
+
+const JOIN_ALONE: Remedy = Remedy::new(
+    "join-finalized-controllers",
+    "Stop all automation: the migration can't be reversed. Then restart {nodes} in KRaft mode with {config}.",
+)
+.config(skip_to_kraft)
+.pace(Pace::Together)
+.when(When::Approved);
+
+fn is_one_broker_left(view: &ClusterView<'_>) -> bool {
+    view.known_brokers.iter().filter(|id| view.mode(**id).last() != Some(BrokerMode::Kraft)).count() == 1
 }
 
 /// Outweighs every other finding, because these mix the facts of two clusters.
@@ -164,9 +185,19 @@ pub(crate) const OTHER_CLUSTER: Check = guard(Danger {
     because: "The state of one cluster must not decide about another cluster.",
     source: "Metadata: ClusterId; KIP-919: DescribeCluster of controllers; KIP-595: one leader in an epoch",
     manual_steps: &[CLUSTER_ID_OF_BROKERS, CLUSTER_ID_OF_CONTROLLERS, CLUSTER_ID_ON_DISK],
-    remedy: CHECK_ADDRESSES,
+    remedy: CHECK_ADDRESSES.cautions(|view, _| Vec::from_iter(if_addresses_are_right(view))),
 })
 .never("Don't use any result for these addresses.");
+
+/// During a migration, a wrong file looks like a wrong address.
+fn if_addresses_are_right(view: &ClusterView<'_>) -> Option<Caution> {
+    let mut nodes = Scope::Nodes.resolve(view);
+    nodes.retain(|node| running_mode(view, *node).is_some_and(Mode::has_flag));
+    let template = "If they do, a node has a wrong file or was formatted for another cluster. To find it, run {question} on \
+                    the host of {nodes}.";
+    (!nodes.is_empty())
+        .then(|| Caution::repair("check-file", template).about(nodes).refers_to(Question::status_of_file()))
+}
 
 pub(crate) const SEPARATE_QUORUMS: Check = guard(Danger {
     id: "separate-quorums",

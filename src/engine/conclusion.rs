@@ -6,6 +6,7 @@ use crate::checks::Severity;
 use crate::checks::question::{Question, Topic};
 use crate::engine::addendum::{Addendum, Objection, Weight};
 use crate::engine::advice::actions::pass_on_waivers;
+use crate::engine::advice::cold_start;
 use crate::engine::advice::last_resort::{await_step, solve};
 use crate::engine::assumptions::assumptions;
 use crate::engine::check_result::{CheckResult, verdict, worst_first};
@@ -167,6 +168,9 @@ fn fill_gaps(conclusion: &mut Conclusion, case: &Case<'_>) {
     }
     if actions.is_empty() {
         actions.extend(problems.first().map(solve));
+    }
+    if case.nodes.is_empty() && matches!(case.question.topic, Topic::Status | Topic::Health | Topic::Gate("rollback")) {
+        cold_start::advise(problems, actions, &case.outages, case.view());
     }
 }
 

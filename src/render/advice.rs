@@ -202,8 +202,8 @@ fn pace(placeholder: &str, action: &Action, noun: &str) -> String {
     let count = if action.pace == Pace::LeaderLast { controllers(action).len() } else { action.nodes.len() };
     let order = match action.pace {
         Pace::LeaderLast => ", the active controller last",
-        Pace::ControllersFirst => ", controllers first",
-        Pace::Any | Pace::InTurn | Pace::Together => "",
+        Pace::ControllersFirst if !are_all_controllers(action) => ", controllers first",
+        Pace::ControllersFirst | Pace::Any | Pace::InTurn | Pace::Together => "",
     };
     let is_round = action.pace == Pace::Together;
     let is_single = count == 1 && !is_round;
@@ -219,4 +219,10 @@ fn pace(placeholder: &str, action: &Action, noun: &str) -> String {
         "pace_in_sync" => format!("Restart {nodes}, and {IN_SYNC} {}", if is_round { "round" } else { "restart" }),
         unknown => format!("{{{unknown}}}"),
     }
+}
+
+/// Includes combined nodes.
+fn are_all_controllers(action: &Action) -> bool {
+    !action.nodes.is_empty()
+        && action.nodes.iter().all(|node| action.names.controllers.iter().any(|it| it.id() == node.id()))
 }

@@ -3,12 +3,15 @@
 use crate::checks::remedies::ConfigChange;
 use crate::checks::remedies::caution::Caution;
 use crate::checks::remedies::commands::{alter, bootstrap_server};
-use crate::checks::remedies::config_changes::{own_configs, own_value, replace_unknown_authorizer};
+use crate::checks::remedies::config_changes::{
+    enter_migration_mode, own_configs, own_value, replace_unknown_authorizer,
+};
+use crate::facts::mode::running_mode;
 use crate::facts::subject::{Subject, join_first};
 use crate::facts::view::ClusterView;
 use crate::kafka::model::DYNAMIC_BROKER_CONFIG;
 use crate::kafka::server_properties::settings::{
-    ACL_AUTHORIZER, AUTHORIZER, CONTROL_PLANE_LISTENER, MIGRATION_FLAG, STANDARD_AUTHORIZER, ZOOKEEPER,
+    ACL_AUTHORIZER, AUTHORIZER, CONTROL_PLANE_LISTENER, MIGRATION_FLAG, Mode, STANDARD_AUTHORIZER, ZOOKEEPER,
 };
 use crate::probe::node::ADVERTISED_LISTENERS;
 use crate::probe::snapshot::NodeId;
@@ -32,6 +35,18 @@ pub fn move_to_kraft(view: &ClusterView<'_>, broker: Subject) -> ConfigChange {
         change.cautions.extend(broker.id().map(|id| delete_dynamic_listeners(view, id)));
     }
     change.cautions.push(add_passwords(view, broker));
+    change
+}
+
+/// After the finalization, also for a broker that has its file from before the migration.
+pub(crate) fn skip_to_kraft(view: &ClusterView<'_>, broker: Subject) -> ConfigChange {
+    let mut change = move_to_kraft(view, broker);
+    if running_mode(view, broker) == Some(Mode::Zookeeper) {
+        let ConfigChange { mut set, cautions, .. } = enter_migration_mode(view, broker);
+        set.remove(MIGRATION_FLAG);
+        change.set.extend(set);
+        change.cautions.extend(cautions.into_iter().filter(|caution| caution.nodes.is_empty()));
+    }
     change
 }
 

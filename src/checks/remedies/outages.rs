@@ -18,6 +18,13 @@ pub(crate) const START_OR_REMOVE: Remedy = START_NODE
     .worded("Start {nodes}, or finish its removal with {question}. It has no replicas.")
     .refers_to(|node| Question::gate("remove-broker").about_id(node));
 
+/// The list shows that the broker is meant to be gone.
+pub(crate) const FINISH_REMOVAL: Remedy = Remedy::new(
+    "finish-removal",
+    "Finish the removal of {nodes} with {question}. It has no replicas, and isn't in --expect-brokers.",
+)
+.refers_to(|node| Question::gate("remove-broker").about_id(node));
+
 pub(crate) const RESTART_HANGING_NODE: Remedy = START_NODE
     .worded("Check or restart {nodes} before you restart another node.")
     .when(When::Hanging)

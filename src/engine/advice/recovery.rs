@@ -2,14 +2,16 @@
 
 use crate::checks::remedies::caution::{Caution, When};
 use crate::checks::remedies::outages::{
-    CHECK_SILENT_ZOOKEEPER, CHOOSE_DIRECTION, DIRECTION_AFTER_ROLLBACK, DIRECTION_WITHOUT_ZNODES, RESTART_HANGING_NODE,
-    RESTART_HANGING_NODES, START, START_ADDRESS, START_ADDRESSES, START_IN_MIGRATION_MODE, START_OR_REMOVE,
+    CHECK_SILENT_ZOOKEEPER, CHOOSE_DIRECTION, DIRECTION_AFTER_ROLLBACK, DIRECTION_WITHOUT_ZNODES, FINISH_REMOVAL,
+    RESTART_HANGING_NODE, RESTART_HANGING_NODES, START, START_ADDRESS, START_ADDRESSES, START_IN_MIGRATION_MODE,
+    START_OR_REMOVE,
 };
 use crate::checks::remedies::shared::{GIVE_UP_CONTROLLERS, START_ZOOKEEPER};
 use crate::checks::remedies::{Pace, Remedy, RemedyKind};
 use crate::engine::advice::start_obstacles::{need_their_disks, obstacles, without_controllers};
 use crate::engine::check_result::CheckResult;
 use crate::engine::problems::add_new;
+use crate::facts::cluster::DECLARED;
 use crate::facts::control::{has_broker_taken_over, is_controlled_by};
 use crate::facts::course::Sign;
 use crate::facts::life::lacks_witness;
@@ -31,12 +33,16 @@ pub(crate) fn start_nodes(outages: &[Outage], view: &ClusterView<'_>) -> Vec<Act
     let may_go_back = (view.direction().shows(Sign::ControllersGone) || has_broker_taken_over(view).is_proven())
         && view.phase() != Phase::OnZookeeper;
     let must_start = |outage: &&Outage| outage.life.may_have_failed() && may_start(outage, may_go_back, view);
-    let (unnamed, named): (Vec<_>, Vec<_>) = outages.iter().filter(must_start).partition(|it| it.is_unnamed_controller);
+    let (removed, needed): (Vec<_>, Vec<_>) = outages.iter().filter(must_start).partition(|it| is_removed(it, view));
+    let (unnamed, named): (Vec<_>, Vec<_>) = needed.into_iter().partition(|it| it.is_unnamed_controller);
     let mut actions = Vec::new();
     // No broker starts without the controllers.
     actions.extend(start_addresses(&unnamed, view));
     actions.extend(start_by_id(&named, view));
     actions.extend(may_go_back.then(|| choose_direction(outages, view)));
+    actions.extend(
+        removed.into_iter().map(|it| for_outages(Action::new(&FINISH_REMOVAL, it.node.as_slice(), view), &[it])),
+    );
     actions
 }
 
@@ -61,6 +67,10 @@ fn may_start(outage: &Outage, may_go_back: bool, view: &ClusterView<'_>) -> bool
     // Brokers that register with formatted controllers drop their replicas.
     let lacks_metadata = METADATA_EXISTS.truth(view, Subject::Quorum).is_ruled_out();
     outage.kind != NodeKind::Broker || !lacks_metadata
+}
+
+fn is_removed(outage: &Outage, view: &ClusterView<'_>) -> bool {
+    matches!(outage.node, Some(broker @ Subject::Broker(_)) if DECLARED.truth(view, broker).is_ruled_out() && is_empty(broker, view))
 }
 
 fn is_controller(outage: &Outage) -> bool {

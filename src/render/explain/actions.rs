@@ -8,12 +8,13 @@ use crate::checks::manual_steps::{
     TOPIC_REPLICAS, ZOOKEEPER_BROKERS,
 };
 use crate::checks::remedies::Remedy;
-use crate::checks::remedies::outages::CHOOSE_DIRECTION;
+use crate::checks::remedies::outages::{CHOOSE_DIRECTION, FINISH_REMOVAL};
 use crate::checks::remedies::rescue::{ELECT_ONLY_REPLICA, RESTORE_REPLICAS, SAVE_COPIES};
 use crate::checks::remedies::shared::{PROVISION_CONTROLLERS, ROLL_BACK};
 use crate::checks::scope::Scope;
 use crate::checks::zookeeper::sessions::RENEW_TOGETHER;
 use crate::engine::advice::acceptance::ACCEPT_RISK;
+use crate::engine::advice::cold_start::START_CLUSTER;
 use crate::engine::advice::last_resort::{ASK_STATUS, SOLVE_PROBLEM};
 use crate::engine::advice::soak::{BEGIN_SOAK, WAIT_FOR_SOAK};
 use crate::engine::advice::stage_order::EARLIER_STAGE_FIRST;
@@ -38,7 +39,9 @@ const ZOOKEEPER_CLIENTS: &ManualStep = &ManualStep {
 };
 
 /// Actions that no check or safety check advises: their nodes, a command that helps to decide, and their chapter.
-const SIMPLE_ACTIONS: [(Remedy, Scope, &ManualStep, Option<&str>); 24] = [
+const SIMPLE_ACTIONS: [(Remedy, Scope, &ManualStep, Option<&str>); 26] = [
+    (FINISH_REMOVAL, Scope::KnownBrokers, BROKERS, BROKER_REMOVAL),
+    (START_CLUSTER, Scope::Nodes, CONTROLLER_ZNODE, RESTARTS),
     (BEGIN_SOAK, Scope::Nodes, REGISTRATIONS, MIGRATION),
     (WAIT_FOR_SOAK, Scope::Nodes, REGISTRATIONS, MIGRATION),
     (SOLVE_PROBLEM, Scope::Nodes, STATUS, MONITORING),
