@@ -22,7 +22,7 @@ use crate::probe::snapshot::{
     Response, Role,
 };
 use crate::probe::throttles::{FOLLOWER, LEADER};
-use crate::probe::{Address, Stopwatch};
+use crate::probe::{Address, Plan, Stopwatch};
 
 /// A ZooKeeper broker in migration mode reports a random live broker as the controller. With 24 requests, two live
 /// brokers look like one only once in eight million probes.
@@ -311,17 +311,18 @@ async fn read_broker<N: Network>(
     {
         node.configs = request.shorten(connection.configs([id], request.names()).await);
     }
-    if let Some(id) = id_if_passwords_matter(node).filter(|_| !request.is_whole) {
+    if let Some(id) = id_if_passwords_matter(node, plan).filter(|_| !request.is_whole) {
         node.configs = ConfigRequest::new(plan.depth, true).shorten(connection.configs([id], &[]).await);
     }
     node.missing_topics = internal_topics::read_missing(connection, node).await;
 }
 
 /// Only the whole configuration shows the dynamic passwords, which the controllers must decode.
-fn id_if_passwords_matter(broker: &Node) -> Option<NodeId> {
+fn id_if_passwords_matter(broker: &Node, plan: &Plan) -> Option<NodeId> {
     let configs = broker.configs.result.as_ref().ok()?;
     let has_secret = configs.source("password.encoder.secret") == Some(STATIC_BROKER_CONFIG);
-    (has_secret && configs.value("controller.listener.names").is_some()).then_some(configs.id)
+    let may_migrate = !plan.controllers.is_empty() || configs.value("controller.listener.names").is_some();
+    (has_secret && may_migrate).then_some(configs.id)
 }
 
 async fn read_controller<S: ByteStream>(

@@ -218,7 +218,12 @@ fn quorum(file: NextFile<'_, '_>) -> Vec<Flaw> {
         let name = if of_controllers(file, BOOTSTRAP_SERVERS).is_some() { BOOTSTRAP_SERVERS } else { VOTERS };
         Some(file.flaw(name, "is missing").set(name, of_controllers(file, name)))
     } else if !mode.is_controller() && voters.contains(&file.id()) {
-        Some(file.flaw(VOTERS, format!("must not contain {}, which is the id of this broker", file.id())))
+        let flaw = file.flaw(VOTERS, format!("must not contain {}, which is the id of this broker", file.id()));
+        Some(if file.view.known_controllers.contains(&file.id()) {
+            flaw
+        } else {
+            flaw.set(VOTERS, of_controllers(file, VOTERS))
+        })
     } else if mode.is_controller() && !voters.is_empty() && !voters.contains(&file.id()) {
         Some(file.flaw(VOTERS, format!("must contain {}, which is the id of this controller", file.id())))
     } else {
