@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::probe::collector::store_updates;
+use crate::probe::discovery::is_quorum_complete;
 use crate::probe::network::Network;
 use crate::probe::node::configs;
 use crate::probe::pool::ProbeContext;
@@ -70,17 +71,6 @@ async fn read_id<N: Network>(context: Arc<ProbeContext<N>>, mut node: Node) -> N
     let response = context.with_connection(&node, async |connection| connection.broker_id().await).await;
     node.reported_id = response.unwrap_or_default();
     node
-}
-
-/// Whether a leader responded and the probed controllers can account for all of its voters.
-pub(crate) fn is_quorum_complete(nodes: &Nodes) -> bool {
-    let controllers = || nodes.values().filter(|node| node.node_kind == NodeKind::Controller);
-    let ids: BTreeSet<NodeId> = controllers().filter_map(|node| node.configured_id).collect();
-    let unidentified_count = controllers().filter(|node| node.configured_id.is_none()).count();
-    controllers().filter_map(Node::quorum_info).any(|quorum| {
-        let unknown_voters = quorum.voters.iter().filter(|voter| !ids.contains(&voter.id));
-        unknown_voters.count() <= unidentified_count
-    })
 }
 
 /// Reads the ids of discovered controllers, unless another node already reports them.

@@ -5,7 +5,6 @@
 use std::collections::BTreeSet;
 
 use crate::kafka::security::Security;
-use crate::probe::cluster_identity::is_quorum_complete;
 use crate::probe::snapshot::{
     BrokerLists, Configs, DiscoveredVia, Endpoint, Node, NodeId, NodeKind, QuorumInfo, Response, Znodes,
 };
@@ -84,4 +83,15 @@ pub(crate) fn brokers_in_zookeeper(
     let is_known = |id: NodeId| lists.brokers().any(|it| it.0 == id) || registered().any(|it| it.id == id);
     let others = znodes.flat_map(|znodes| &znodes.other_brokers).filter(|(id, _)| !is_known(**id));
     others.filter_map(|(id, endpoint)| Some((*id, endpoint.clone()?))).collect()
+}
+
+/// Whether a leader responded and the probed controllers can account for all of its voters.
+pub(crate) fn is_quorum_complete(nodes: &Nodes) -> bool {
+    let controllers = || nodes.values().filter(|node| node.node_kind == NodeKind::Controller);
+    let ids: BTreeSet<NodeId> = controllers().filter_map(|node| node.configured_id).collect();
+    let unidentified_count = controllers().filter(|node| node.configured_id.is_none()).count();
+    controllers().filter_map(Node::quorum_info).any(|quorum| {
+        let unknown_voters = quorum.voters.iter().filter(|voter| !ids.contains(&voter.id));
+        unknown_voters.count() <= unidentified_count
+    })
 }
