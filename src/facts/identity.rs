@@ -16,8 +16,7 @@ pub(crate) struct NodeIndex<'a> {
 
 impl<'a> NodeIndex<'a> {
     pub(crate) fn new(probe: &'a Probe) -> Self {
-        let configured: Vec<(Option<NodeId>, Endpoint)> =
-            probe.nodes.iter().flat_map(|node| &node.configs.result).flat_map(Configs::controllers).collect();
+        let configured = controllers_in_settings(probe);
         let (broker_claims, controller_claims) = (broker_claims(probe), controller_claims(probe, &configured));
         let mut index = Self { brokers: BTreeMap::new(), controllers: BTreeMap::new(), unidentified: Vec::new() };
         for node in &probe.nodes {
@@ -65,6 +64,18 @@ fn broker_claims(probe: &Probe) -> Claims<'_> {
     let in_zookeeper = probe.zookeeper.result.iter().flat_map(|znodes| &znodes.other_brokers);
     let in_zookeeper = in_zookeeper.filter_map(|(id, endpoint)| Some((*id, endpoint.as_ref()?)));
     with_registered(with_registered(with_registered(claims, self_reported.into_iter()), registrations), in_zookeeper)
+}
+
+/// A controller knows its id better than the file of a broker does. `broker-has-voters` reports that broker.
+fn controllers_in_settings(probe: &Probe) -> Vec<(Option<NodeId>, Endpoint)> {
+    let named_by = |kind| probe.nodes_of(kind).flat_map(|node| &node.configs.result).flat_map(Configs::controllers);
+    let own_ids: Vec<(NodeId, &Endpoint)> = probe
+        .nodes_of(NodeKind::Controller)
+        .filter_map(|node| Some((self_reported_id(node)?, &node.endpoint)))
+        .collect();
+    let of_brokers = named_by(NodeKind::Broker)
+        .filter(|(id, endpoint)| own_ids.iter().all(|(own, address)| *address != endpoint || *id == Some(*own)));
+    of_brokers.chain(named_by(NodeKind::Controller)).collect()
 }
 
 fn controller_claims<'a>(probe: &'a Probe, configured: &'a [(Option<NodeId>, Endpoint)]) -> Claims<'a> {
