@@ -7,9 +7,10 @@ use crate::checks::certificates::CERTIFICATES_VALID;
 use crate::checks::guards::{OTHER_CLUSTER, SEPARATE_QUORUMS};
 use crate::checks::remedies::RemedyKind;
 use crate::checks::remedies::outages::{
-    CHECK_METRICS_ENDPOINT, CORRECT_ID_OF_ADDRESS, NAME_BROKER_ADDRESSES, REACH_CONTROLLER_PORT, SEPARATE_ADDRESSES,
-    START,
+    CHECK_METRICS_ENDPOINT, CHECK_START_OR_FIREWALL, CORRECT_ID_OF_ADDRESS, NAME_BROKER_ADDRESSES,
+    REACH_CONTROLLER_PORT, SEPARATE_ADDRESSES, START,
 };
+use crate::engine::advice::start_obstacles::if_start_fails;
 use crate::engine::check_result::CheckResult;
 use crate::engine::outages::outages_explain;
 use crate::engine::safe_remedy::fix;
@@ -26,6 +27,7 @@ use crate::report::action::Action;
 use crate::report::summary::Clause;
 use crate::report::text::sentence;
 use crate::report::{FindingStatus, Fix, Presence, Problem, Verdict};
+use crate::signals::topics::brokers_without_replicas;
 use crate::text::shell;
 
 /// Dangers first, then by severity. The reasons for unknown values are only problems if `verdict` is unknown.
@@ -172,6 +174,11 @@ fn critical_symptoms<'a>(
     })
 }
 
+/// A ZooKeeper broker registers before it opens its port.
+fn may_hang_in_start(node: Subject, view: &ClusterView<'_>) -> bool {
+    view.contact(node) == Contact::Refused && brokers_without_replicas(view).any(|id| node == Subject::Broker(id))
+}
+
 fn group_problem(first: &Outage, group: &[&Outage], view: &ClusterView<'_>) -> Problem {
     let kind = first.error.kind;
     let nodes: Vec<Subject> = group.iter().filter_map(|outage| outage.node).collect();
@@ -209,6 +216,11 @@ fn group_problem(first: &Outage, group: &[&Outage], view: &ClusterView<'_>) -> P
             Action::plain(&NAME_BROKER_ADDRESSES).with("example", shell::quote(&format!("{id}@{address}"))).into()
         }
         _ if is_running => Action::plain(&REACH_CONTROLLER_PORT).into(),
+        ErrorKind::Unreachable if first.node.is_some_and(|node| may_hang_in_start(node, view)) => {
+            Action::plain(&CHECK_START_OR_FIREWALL)
+                .with_cautions([if_start_fails(&nodes, view).about(nodes.clone())])
+                .into()
+        }
         ErrorKind::NoAddress => Action::new(&START, &nodes, view).into(),
         ErrorKind::Ambiguous if first.node.is_some() => Action::plain(&SEPARATE_ADDRESSES).into(),
         ErrorKind::Ambiguous => Action::plain(&CORRECT_ID_OF_ADDRESS).into(),

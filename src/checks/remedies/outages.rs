@@ -50,6 +50,9 @@ pub(crate) const REACH_CONTROLLER_PORT: Remedy = Remedy::fix(
      this port, and add -C ID@HOST:PORT.",
 );
 
+pub(crate) const CHECK_START_OR_FIREWALL: Remedy =
+    Remedy::fix("Check whether the broker hangs in its start, or a firewall rejects the connections to it.");
+
 pub(crate) const CORRECT_ID_OF_ADDRESS: Remedy = Remedy::fix("Correct the id before the @ of this address.");
 
 pub(crate) const SEPARATE_ADDRESSES: Remedy = Remedy::fix(

@@ -8,7 +8,7 @@ use crate::checks::remedies::outages::{
 };
 use crate::checks::remedies::shared::{GIVE_UP_CONTROLLERS, START_ZOOKEEPER};
 use crate::checks::remedies::{Pace, Remedy, RemedyKind};
-use crate::engine::advice::start_obstacles::{need_their_disks, obstacles, without_controllers};
+use crate::engine::advice::start_obstacles::{if_start_fails, need_their_disks, obstacles, without_controllers};
 use crate::engine::check_result::CheckResult;
 use crate::engine::problems::add_new;
 use crate::facts::cluster::DECLARED;
@@ -90,6 +90,7 @@ fn start_by_id(down: &[&Outage], view: &ClusterView<'_>) -> Option<Action> {
     }
     if !have_hung {
         action.cautions.extend(down.iter().any(|outage| outage.may_hang).then(restart_if_hanging));
+        action.cautions.push(if_start_fails(&roles, view));
         action.cautions.extend(obstacles(&roles, None, view));
         action.cautions.extend(roles.iter().any(|node| lacks_witness(view, *node)).then(check_firewall));
     }
@@ -193,5 +194,10 @@ fn choose_direction(outages: &[Outage], view: &ClusterView<'_>) -> Action {
         Ok(_) => &GIVE_UP_CONTROLLERS,
     };
     let controllers: Vec<&Outage> = outages.iter().filter(|outage| is_controller(outage)).collect();
-    for_outages(Action::new(remedy, &[], view), &controllers).explained_by(remedy.id)
+    let mut action = Action::new(remedy, &[], view);
+    let nodes: Vec<Subject> = controllers.iter().filter_map(|outage| outage.node).collect();
+    if !nodes.is_empty() && action.cautions.iter().any(|caution| caution.when == Some(When::Otherwise)) {
+        action.cautions.push(if_start_fails(&nodes, view).about(nodes));
+    }
+    for_outages(action, &controllers).explained_by(remedy.id)
 }

@@ -33,12 +33,12 @@ pub(crate) fn obstacles(nodes: &[Subject], mode: Option<Mode>, view: &ClusterVie
     // A broker that is down doesn't report its free space.
     let full_disk = Caution::background("check-free-space", "If it exits again, check whether its disk is full.");
     cautions.extend(may_be_full.then(|| full_disk.when(When::StartFails)));
-    cautions.insert(0, if_start_fails(nodes, view));
+
     cautions
 }
 
 /// A node that exits looks like one that was stopped. Only its host can tell them apart.
-fn if_start_fails(nodes: &[Subject], view: &ClusterView<'_>) -> Caution {
+pub(crate) fn if_start_fails(nodes: &[Subject], view: &ClusterView<'_>) -> Caution {
     let caution = if nodes.iter().all(|node| NextFile::of(view, *node).is_some()) {
         Caution::repair("read-log", "If the node doesn't come up, read the last error in its server.log.")
     } else {
@@ -97,7 +97,7 @@ fn last_replicas(nodes: &[Subject], copies: &[LastCopy<'_>]) -> Vec<Caution> {
     let partitions: Vec<String> = copies.iter().map(|copy| copy.partition.to_string()).collect();
     let template =
         "Don't start {nodes} with an empty disk, because the other brokers would delete their copies of {partitions}.";
-    let keep_disk = Caution::repair("keep-disk", template).with("partitions", join(&partitions));
+    let keep_disk = Caution::requirement("keep-disk", "disk-fits", template).with("partitions", join(&partitions));
     let keep_disk = keep_disk.about(holders.into_iter().map(Subject::Broker).collect());
     [Some(keep_disk), after_loss(&copies)].into_iter().flatten().collect()
 }
@@ -109,9 +109,9 @@ fn after_loss(copies: &[&LastCopy<'_>]) -> Option<Caution> {
     }
     let caution = if copies.iter().any(|copy| copy.rescue == Rescue::Later) {
         let template = "If a disk is lost, start the other brokers, wait a minute, and run {question} again.";
-        Caution::repair("start-others-first", template).refers_to(Question::status())
+        Caution::requirement("start-others-first", "disk-fits", template).refers_to(Question::status())
     } else {
-        Caution::repair(READ_LOST_DISK, "If the disk is lost, follow kraft-check explain lost-disk.")
+        Caution::requirement(READ_LOST_DISK, "disk-fits", "If the disk is lost, follow kraft-check explain lost-disk.")
     };
     Some(caution.when(When::DiskLost))
 }
@@ -122,7 +122,11 @@ fn unknown_replicas(nodes: &[Subject], copies: &[LastCopy<'_>], view: &ClusterVi
     let brokers = nodes.iter().filter(|node| matches!(node, Subject::Broker(_))).filter_map(|node| node.id());
     let others: Vec<NodeId> = brokers.filter(|id| !holders.contains(id)).collect();
     let is_unknown = !others.is_empty() && rule_out_unseen_copies(view, &others).is_err();
-    let caution = Caution::repair(READ_LOST_DISK, "If a disk was replaced, first read kraft-check explain lost-disk.");
+    let caution = Caution::requirement(
+        READ_LOST_DISK,
+        "disk-fits",
+        "If a disk was replaced, first read kraft-check explain lost-disk.",
+    );
     is_unknown.then(|| caution.when(When::DiskLost))
 }
 
@@ -138,7 +142,7 @@ fn new_disk(id: NodeId, view: &ClusterView<'_>) -> Option<Caution> {
         return None;
     }
     let is_only_broker = view.log().is_ok() && view.known_brokers.iter().all(|other| *other == id);
-    let format = Caution::repair("format-disk", "If a disk was replaced, first run {command}.");
+    let format = Caution::requirement("format-disk", "disk-fits", "If a disk was replaced, first run {command}.");
     let format = format.when(When::DiskLost).command(format_storage(view, "FILE").arg("--ignore-formatted"));
     (is_only_broker || held_by(view, id).is_ok()).then_some(format)
 }
