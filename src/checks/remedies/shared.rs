@@ -155,7 +155,7 @@ pub(crate) const RESTART_IN_MIGRATION_MODE: Remedy =
     Remedy::new("restart-in-migration-mode", "Restart {nodes} in migration mode with {config}. {pace_in_sync}.")
         .config(enter_migration_mode)
         .stops(Pace::InTurn)
-        .cautions(|_, _| vec![Caution::repair("keep-topics-unchanged", KEEP_TOPICS_UNCHANGED)]);
+        .cautions(|_, _| vec![Caution::background("keep-topics-unchanged", KEEP_TOPICS_UNCHANGED)]);
 
 pub(crate) const PROVISION_CONTROLLERS: Remedy =
     Remedy::new("provision-controllers", "Set up the KRaft controllers ({question}).")
