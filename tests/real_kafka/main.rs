@@ -14,6 +14,7 @@ mod containers;
 mod content;
 mod controller_addresses;
 mod copy_blocked;
+mod diagnosis;
 mod emergencies;
 mod emptying;
 mod epochs;

@@ -286,7 +286,7 @@ impl Bench {
     /// Each mistake must be the first problem. If its repair has all values, the file must then be free of flaws.
     pub(crate) fn refuses(&self, gate: &str, id: i32, good: &str, mistakes: &[(&str, &str)]) {
         for (mistake, check) in mistakes {
-            let wrong = mistake.split(" + ").fold(good.to_owned(), |file, part| with_mistake(&file, part));
+            let wrong = with_mistakes(good, mistake);
             let answer = self.lab.eventually(|| {
                 let answer = self.ask_with(gate, id, &wrong);
                 if answer["server_properties"].is_null() { Err(format!("{answer:#}")) } else { Ok(answer) }
@@ -344,6 +344,11 @@ fn protocol(login: Login) -> &'static str {
         Login::PlainOverTls => "SASL_SSL",
         Login::Plain | Login::Scram | Login::Kerberos => "SASL_PLAINTEXT",
     }
+}
+
+/// A mistake is a line to add, or `-` and the beginning of lines to remove. ` + ` separates several.
+pub(crate) fn with_mistakes(file: &str, mistakes: &str) -> String {
+    mistakes.split(" + ").fold(file.to_owned(), |file, part| with_mistake(&file, part))
 }
 
 fn with_mistake(file: &str, mistake: &str) -> String {
