@@ -5,6 +5,7 @@ mod answers;
 mod content;
 mod cuts;
 mod disturbances;
+mod episodes;
 mod history;
 mod layouts;
 mod mistakes;
@@ -13,6 +14,7 @@ mod past;
 mod questions;
 mod referees;
 mod site;
+mod stories;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
@@ -31,39 +33,54 @@ use crate::harness::network;
 /// On ZooKeeper, the last in-sync replica loses its disk. On KRaft, a broker is killed during a reassignment.
 #[test]
 fn fixed_seeds_keep_the_promises() {
-    explore(Layout::choose, [596, 5], 1);
+    explore(|seed, steps, history| explore_cluster(Layout::choose, seed, steps, history), [596, 5], 1);
 }
 
 #[test]
 #[ignore = "takes five minutes for each seed, so only the release tier runs it"]
 fn random_seeds_keep_the_promises() {
-    explore_at_random(Layout::choose, 3);
+    explore_at_random(|seed, steps, history| explore_cluster(Layout::choose, seed, steps, history), 3);
 }
 
 #[test]
 #[ignore = "needs root, and takes ten minutes for each seed, so only the release tier runs it"]
 fn rough_migrations_keep_the_promises() {
-    network::isolated(&[KAFKA, past::KAFKA_2], || explore_at_random(Layout::choose_rough, 2));
+    network::isolated(&[KAFKA, past::KAFKA_2], || {
+        explore_at_random(|seed, steps, history| explore_cluster(Layout::choose_rough, seed, steps, history), 2)
+    });
 }
 
-fn explore_at_random(choose: fn(&mut Rng) -> Layout, clusters: u64) {
+#[test]
+#[ignore = "takes five minutes for each seed, so only the release tier runs it"]
+fn careless_operators_are_rescued() {
+    explore_at_random(stories::tell, 3);
+}
+
+/// Gets a seed, and a number of steps.
+type Run = fn(u64, u64, &mut History);
+
+fn explore_at_random(run: Run, clusters: u64) {
     let number = |variable, default| random::number(variable).unwrap_or(default);
     let seeds = (0..number("KRAFT_CHECK_TEST_CLUSTERS", clusters)).map(|index| random::seed() + index);
-    explore(choose, seeds, number("KRAFT_CHECK_TEST_STEPS", 8));
+    explore(run, seeds, number("KRAFT_CHECK_TEST_STEPS", 8));
 }
 
 /// A fault doesn't end the run, so that one run can find several kinds.
-fn explore(choose: fn(&mut Rng) -> Layout, seeds: impl IntoIterator<Item = u64>, steps: u64) {
-    let mut failures = Vec::new();
+fn explore(run: Run, seeds: impl IntoIterator<Item = u64>, steps: u64) {
+    let (mut failures, mut closed) = (Vec::new(), Vec::new());
     for seed in seeds {
         let mut history = History::begin(seed);
-        if let Err(panic) = catch_unwind(AssertUnwindSafe(|| explore_cluster(choose, seed, steps, &mut history))) {
+        if let Err(panic) = catch_unwind(AssertUnwindSafe(|| run(seed, steps, &mut history))) {
             history.fault(Fault::Harness, panic.downcast_ref::<String>().map_or("a panic", String::as_str));
             history.end_step(Outcome::Abandoned);
         }
         failures.extend(history.failures);
+        closed.extend(history.outcomes.into_iter().filter(|outcome| outcome.defies_gate()));
     }
     assert!(failures.is_empty(), "\n{}", failures.join("\n\n"));
+    // 5%, rounded up, because a short run has few closed gates.
+    let needless = closed.iter().filter(|outcome| **outcome == Outcome::NeedlesslyClosed).count();
+    assert!(needless <= closed.len().div_ceil(20), "too many gates were closed needlessly: {closed:?}");
 }
 
 fn explore_cluster(choose: fn(&mut Rng) -> Layout, seed: u64, mut steps: u64, history: &mut History) {

@@ -44,8 +44,12 @@ impl Answer {
         self.document.is_object() && matches!(self.code, OPEN..=DONE | DENIED | TIMEOUT)
     }
 
-    pub(super) fn names_limits(&self) -> bool {
-        !list(&self.document["not_tried"]).is_empty()
+    pub(super) fn not_tried(&self) -> Vec<String> {
+        strings(&self.document["not_tried"])
+    }
+
+    pub(super) fn refuses_file(&self) -> bool {
+        self.document["server_properties"]["fits"] == false
     }
 
     pub(super) fn actions(&self) -> Vec<Action> {

@@ -12,6 +12,7 @@ use super::disturbances::Disturbance;
 use super::layouts::Layout;
 use super::questions::Question;
 use super::site::{Site, join};
+use crate::explorer::episodes::Episode;
 
 const FOLDER: &str = concat!(env!("CARGO_TARGET_TMPDIR"), "/explorer");
 const EVENT_CHARACTERS_MAX: usize = 600;
@@ -46,6 +47,8 @@ pub(super) enum Outcome {
     Answered,
     Taken,
     RolledBack,
+    /// The advice has repaired an episode.
+    Rescued,
     Closed,
     /// The gate was closed, and the restart did harm.
     RightlyClosed,
@@ -63,6 +66,21 @@ pub(super) enum Outcome {
     Abandoned,
 }
 
+impl Outcome {
+    /// Whether the operator has restarted nodes behind a closed gate.
+    pub(super) fn defies_gate(self) -> bool {
+        matches!(
+            self,
+            Self::RightlyClosed
+                | Self::ClosedForCopies
+                | Self::ClosedUnread
+                | Self::ClosedForRollback
+                | Self::ClosedForRace
+                | Self::NeedlesslyClosed
+        )
+    }
+}
+
 pub(super) struct History {
     seed: u64,
     /// Has the snapshots and logs of the steps with a fault.
@@ -73,6 +91,7 @@ pub(super) struct History {
     earlier_steps: Vec<String>,
     /// One report for each step with a fault.
     pub(super) failures: Vec<String>,
+    pub(super) outcomes: Vec<Outcome>,
 }
 
 struct Step {
@@ -102,6 +121,7 @@ impl History {
             step: Step::new(0),
             earlier_steps: Vec::new(),
             failures: Vec::new(),
+            outcomes: Vec::new(),
         }
     }
 
@@ -117,6 +137,11 @@ impl History {
     pub(super) fn plan(&mut self, disturbances: &[Disturbance], question: &Question) {
         let then = question.emergency.map(|emergency| format!(", then {emergency:?}")).unwrap_or_default();
         self.step.plan = format!("{disturbances:?}\t{}{then}", question.words);
+        println!("seed {}, step {}: {}", self.seed, self.step.number, self.step.plan);
+    }
+
+    pub(super) fn plan_episode(&mut self, episode: Episode) {
+        self.step.plan = format!("{episode:?}\tstatus");
         println!("seed {}, step {}: {}", self.seed, self.step.number, self.step.plan);
     }
 
@@ -163,6 +188,7 @@ impl History {
         let log = OpenOptions::new().create(true).append(true).open(Path::new(FOLDER).join("steps.tsv"));
         log.and_then(|mut log| log.write_all(format!("{line}\n").as_bytes())).expect("a line in the log");
         self.earlier_steps.push(line);
+        self.outcomes.push(outcome);
         if faults.is_empty() {
             fs::remove_dir_all(&folder).expect("the snapshots can be deleted");
             // Fails if an earlier step had a fault.

@@ -115,6 +115,17 @@ impl Layout {
         }
     }
 
+    /// A cluster with ACLs, whose migration meets episodes.
+    pub(super) fn choose_careless(random: &mut Rng) -> Self {
+        Self {
+            brokers: vec![1, 2, 3],
+            acls: true,
+            past: Past::default(),
+            is_rough: false,
+            ..Self::choose_rough(random)
+        }
+    }
+
     pub(super) fn release(&self) -> &'static str {
         match self.origin {
             Origin::Zookeeper { .. } => KAFKA,

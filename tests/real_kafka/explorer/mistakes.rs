@@ -6,6 +6,7 @@ use serde_json::json;
 use super::site::Site;
 
 const PROTOCOLS: &str = "listener.security.protocol.map";
+const AUTHORIZER: &str = "authorizer.class.name";
 const VOTERS: &str = "controller.quorum.voters";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -19,6 +20,8 @@ pub(super) enum Mistake {
     OtherVoters,
     OtherChroot,
     MissingListenerName,
+    MissingAuthorizer,
+    OldProtocol,
 }
 
 /// A line of a file that has a mistake.
@@ -44,21 +47,18 @@ impl Mistake {
         all[random.usize(..all.len())]
     }
 
-    /// Kafka doesn't report the present value, and a login can be in a JAAS file that only the JVM knows.
-    pub(super) fn is_hidden(self) -> bool {
-        matches!(self, Self::MissingPermission | Self::MissingLogin)
-    }
-
     /// `None` if the file has no such line.
     pub(super) fn make(self, site: &Site, node: i32) -> Option<WrongLine> {
         let name = match self {
             Self::OtherProtocol | Self::MissingLogin => PROTOCOLS,
             Self::MissingPermission => "super.users",
             Self::OtherVoters => VOTERS,
+            Self::MissingAuthorizer => AUTHORIZER,
+            Self::OldProtocol => "inter.broker.protocol.version",
             Self::OtherChroot => "zookeeper.connect",
             Self::MissingListenerName => "controller.listener.names",
         };
-        let right = site.property(node, name)?;
+        let right = site.property(node, name).or_else(|| (self == Self::OldProtocol).then(|| "3.9".to_owned()))?;
         let of_peers = if site.brokers().contains(&node) { "CONTROLLER" } else { "PLAINTEXT" };
         let with_protocol =
             |protocol| right.replace(&format!("{of_peers}:PLAINTEXT"), &format!("{of_peers}:{protocol}"));
@@ -68,7 +68,8 @@ impl Mistake {
             Self::MissingPermission => "User:admin".to_owned(),
             Self::OtherVoters => right.replace("127.0.0.1", "127.0.0.9"),
             Self::OtherChroot => format!("{right}/staging"),
-            Self::MissingListenerName => String::new(),
+            Self::MissingListenerName | Self::MissingAuthorizer => String::new(),
+            Self::OldProtocol => "3.6".to_owned(),
         };
         let line = (wrong != right).then_some(WrongLine { node, name, wrong, right })?;
         line.set(site, &line.wrong);
@@ -86,6 +87,10 @@ impl WrongLine {
     pub(super) fn isolates_broker(&self, site: &Site) -> bool {
         let needs_controllers = site.brokers().contains(&self.node) && !site.is_before_migration(self.node);
         needs_controllers && self.exists(site) && [PROTOCOLS, VOTERS].contains(&self.name)
+    }
+
+    pub(super) fn disables_acls(&self, site: &Site) -> bool {
+        self.name == AUTHORIZER && self.exists(site)
     }
 
     pub(super) fn correct(&self, site: &Site) {

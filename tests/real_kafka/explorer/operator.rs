@@ -4,6 +4,7 @@
 mod actions;
 mod emergency;
 mod files;
+mod rescue;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::thread::{scope, sleep};
@@ -34,8 +35,8 @@ pub(super) struct Operator<'a> {
     gate: String,
     /// The node whose next file has passed the gate.
     tried: Option<i32>,
-    /// Whether the open gate has named what it didn't try.
-    names_limits: bool,
+    /// What the open gate has named as not tried.
+    not_tried: Vec<String>,
     has_failed_start: bool,
     rollbacks: usize,
     /// The disturbances that no person has repaired yet.
@@ -59,7 +60,7 @@ impl<'a> Operator<'a> {
             intent: Intent::Advance,
             gate: String::new(),
             tried: None,
-            names_limits: false,
+            not_tried: Vec::new(),
             has_failed_start: false,
             rollbacks: 0,
             trouble: Vec::new(),

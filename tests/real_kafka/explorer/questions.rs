@@ -50,7 +50,7 @@ pub(super) struct Monitor {
 }
 
 impl Question {
-    fn new(words: impl Into<String>, intent: Intent) -> Self {
+    pub(super) fn new(words: impl Into<String>, intent: Intent) -> Self {
         Self { words: words.into(), intent, monitors: Vec::new(), emergency: None }
     }
 

@@ -104,6 +104,8 @@ impl Referees {
             Err(format!("the nodes {down:?} are down"))
         } else if let Some(line) = site.wrong_line.as_ref().filter(|line| line.isolates_broker(site)) {
             Err(format!("broker {} can't connect to the controllers", line.node))
+        } else if let Some(line) = site.wrong_line.as_ref().filter(|line| line.disables_acls(site)) {
+            Err(format!("controller {} ignores the ACLs", line.node))
         } else if site.lacks_zookeeper() {
             Err("ZooKeeper has no majority".to_owned())
         } else {

@@ -66,6 +66,9 @@ impl Operator<'_> {
         }
         let answers: Vec<&Answer> = permission.iter().chain([answer]).filter(|it| it.code == OPEN).collect();
         let nodes = action.nodes();
+        if let Some(result) = self.take_after_episode(action) {
+            return result;
+        }
         match (action.id(), nodes.first().copied()) {
             // The log of the node names the wrong line.
             ("start-node", _) if self.site.wrong_line.as_ref().is_some_and(|line| nodes.contains(&line.node)) => {
@@ -88,6 +91,7 @@ impl Operator<'_> {
                 }
                 return self.start_as_advised(action);
             }
+            ("start-cluster", _) => return Ok(self.start_intact(&self.site.nodes())),
             ("start-zookeeper", _) => return Ok(self.start_zookeeper(action.when() == Some("hanging"))),
             ("choose-direction", _) if self.site.controllers().is_empty() && action.when() == Some("rolled-back") => {
                 let actions = self.ask("gate rollback").actions();
@@ -122,7 +126,7 @@ impl Operator<'_> {
                 self.run_commands(action)?;
             }
             ("provision-controllers", Some(id)) if action.config().is_some() => {
-                self.names_limits = answer.names_limits();
+                self.not_tried = answer.not_tried();
                 self.provision(id, action)?;
             }
             ("start-observer" | "format-again", Some(id)) => self.start_with_new_disk(id, action)?,
@@ -138,7 +142,7 @@ impl Operator<'_> {
 
     /// The answers name what is interrupted. Without an open gate, nothing was promised.
     pub(super) fn stop(&mut self, nodes: &[i32], answers: &[&Answer]) {
-        self.names_limits = answers.iter().any(|answer| answer.names_limits());
+        self.not_tried = answers.iter().flat_map(|answer| answer.not_tried()).collect();
         let before = self.referees.write(self.site);
         self.history.note(&format!("stop {nodes:?}"));
         self.site.stop(nodes);
@@ -288,7 +292,7 @@ impl Operator<'_> {
     }
 
     /// Fills in what Kafka hides from the file of a broker, as the advice says.
-    fn configure(&mut self, id: i32, action: &Action) {
+    pub(super) fn configure(&mut self, id: i32, action: &Action) {
         let Some(mut config) = action.config().cloned() else { return };
         for (name, value) in config["set"].as_object_mut().expect("properties") {
             if value.as_str().is_some_and(|value| value == "<empty directory>") {

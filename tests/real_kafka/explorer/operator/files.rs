@@ -37,16 +37,16 @@ impl Operator<'_> {
         is_open
     }
 
-    /// An open gate names the files and connections that it didn't try, and promises nothing about them.
+    /// Harm is only excused if the open gate has named its very cause as not tried.
     pub(super) fn is_beyond_promise(&self) -> bool {
-        let is_untried = |disturbance: &Disturbance| match disturbance {
-            Disturbance::Cut(cut) => cut.can_hide(self.tried),
-            Disturbance::WrongFile(mistake) => {
-                self.site.wrong_line.is_some() && (self.tried.is_none() || mistake.is_hidden())
+        let names = |words: &str| self.not_tried.iter().any(|part| part.contains(words));
+        self.trouble.iter().any(|disturbance| match disturbance {
+            Disturbance::Cut(cut) => cut.can_hide(self.tried) && names("connections"),
+            Disturbance::WrongFile(_) => {
+                self.site.wrong_line.is_some() && self.tried.is_none() && names("the next file")
             }
             _ => false,
-        };
-        self.names_limits && self.trouble.iter().any(is_untried)
+        })
     }
 
     pub(super) fn report_harm(&mut self, fault: Fault, harm: &str) {

@@ -1,0 +1,57 @@
+//! The operator arrives after an episode, and knows nothing about it. No person helps.
+
+use super::{Operator, Stuck};
+use crate::explorer::answers::Action;
+use crate::explorer::episodes::Episode;
+use crate::explorer::history::{Fault, Outcome};
+
+impl Operator<'_> {
+    /// `topic` is a name that the cluster doesn't have yet.
+    pub(in crate::explorer) fn rescue(mut self, episode: Episode, topic: String) -> Outcome {
+        self.history.plan_episode(episode);
+        self.referees.write(self.site);
+        let topic = episode.happen(self.site, topic);
+        let answer = self.ask("status");
+        self.history.first_answer(&answer);
+        let result = self.recover();
+        if let Some(topic) = topic.filter(|topic| {
+            self.site.lab.partitions(topic).is_empty() || result.is_ok() && self.site.lab.records(topic) == 0
+        }) {
+            self.history.fault(Fault::RecordsLost, &format!("the topic {topic} is gone"));
+        }
+        if result.is_err() || self.site.wrong_line.take().is_some_and(|line| line.exists(self.site)) {
+            self.history.fault(Fault::DeadEnd, "the advice hasn't repaired the mistake");
+            return Outcome::Abandoned;
+        }
+        self.referees.check_content(self.site, self.history);
+        Outcome::Rescued
+    }
+
+    /// `None` if the action needs no other treatment than after a disturbance.
+    pub(super) fn take_after_episode(&mut self, action: &Action) -> Option<Result<bool, Stuck>> {
+        if !self.trouble.is_empty() {
+            return None;
+        }
+        if action.id() == "give-up-controllers" && self.site.can_roll_back() {
+            return Some(self.roll_back(false).map(|_| true));
+        }
+        self.site.wrong_line.as_ref().filter(|line| line.exists(self.site))?;
+        let hosts = match action.caution("check-file") {
+            Some(caution) => [caution.nodes(), action.nodes()].concat(),
+            None if action.id() == "register-broker" => action.nodes(),
+            None => return None,
+        };
+        Some(Ok(hosts.into_iter().any(|id| self.repair_file(id))))
+    }
+
+    /// Returns whether `status` has found a flaw in the file of this node.
+    fn repair_file(&mut self, id: i32) -> bool {
+        let answer = self.ask(&format!("status --server-properties={}", self.site.lab.file(id).display()));
+        let Some(repair) = answer.actions().into_iter().next().filter(|_| answer.refuses_file()) else { return false };
+        self.site.stop(&[id]);
+        self.configure(id, &repair);
+        // The next answer deals with a node that doesn't start.
+        _ = self.start(&[id]);
+        true
+    }
+}
