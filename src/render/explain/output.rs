@@ -163,7 +163,10 @@ fn configuration(text: &mut String, config: Option<&ConfigChange>) {
     let Some(change @ ConfigChange { set, rename, remove, .. }) = config else { return };
     text.push_str("\nConfiguration\n");
     for (key, value) in set.iter() {
-        let _ = writeln!(text, "  set     {key}={}", value.as_deref().unwrap_or("..."));
+        let value = value.as_deref().unwrap_or("...");
+        // In a properties file, a backslash continues the line.
+        let separator = if key.len() + value.len() < 70 { "" } else { "\\\n            " };
+        let _ = writeln!(text, "  set     {key}={separator}{value}");
     }
     for (from, to) in rename {
         let _ = writeln!(text, "  rename  {from} to {to}");
