@@ -1,5 +1,6 @@
 //! The settings of a simulated node.
 
+use crate::kafka::server_properties::settings::{ACL_AUTHORIZER, STANDARD_AUTHORIZER};
 use crate::probe::snapshot::{NodeId, Role};
 use crate::simulator::cluster::Cluster;
 use crate::simulator::fault::Fault;
@@ -49,13 +50,19 @@ pub(super) fn settings(cluster: &Cluster, id: NodeId, role: Role) -> impl Fn(&st
         Role::KraftBroker => "broker",
         Role::ZookeeperBroker => "",
     };
-    let hides_topics =
-        [Fault::TopicsHidden, Fault::SomeTopicsHidden].iter().any(|fault| cluster.faults.has(id, *fault));
+    let hides_topics = |id: &NodeId| {
+        [Fault::TopicsHidden, Fault::SomeTopicsHidden].iter().any(|fault| cluster.faults.has(*id, *fault))
+    };
+    let authorizer = match role {
+        _ if !cluster.brokers.keys().any(hides_topics) => "",
+        Role::ZookeeperBroker => ACL_AUTHORIZER,
+        Role::KraftBroker | Role::Controller => STANDARD_AUTHORIZER,
+    };
     move |name: &str| match name {
         "node.id" => Some(Some(id.to_string())),
         "controller.quorum.voters" if knows_quorum && has_list => Some(Some(voters.clone())),
-        "authorizer.class.name" if hides_topics => Some(Some("kafka.security.authorizer.AclAuthorizer".to_owned())),
-        "controller.quorum.voters" | "authorizer.class.name" => Some(Some(String::new())),
+        "authorizer.class.name" => Some(Some(authorizer.to_owned())),
+        "controller.quorum.voters" => Some(Some(String::new())),
         "controller.listener.names" => Some(knows_quorum.then(|| "CONTROLLER".to_owned())),
         "listener.security.protocol.map" if knows_quorum => {
             Some(Some("PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT".to_owned()))

@@ -94,6 +94,7 @@ mod verdicts {
         mod sidecars;
         mod slow_stage_recorded;
         mod slow_stages;
+        mod spans;
         mod versions;
     }
     mod operator;

@@ -242,7 +242,7 @@ fn finding_status(report: &Report, id: &str) -> FindingStatus {
 fn baseline_is_healthy_and_every_check_has_a_case() {
     assert_eq!(after(|_| ()).verdict, Verdict::Complete);
     // `leader-stays` never fails or is hidden without `leader-unchanged`. `verdicts::emergencies` has its recording.
-    // The next four need a migration, which `verdicts::migration` has.
+    // The next five need a migration, which `verdicts::migration` has.
     // `verdicts::networks` has the last two.
     let elsewhere = [
         "leader-stays",
@@ -250,6 +250,7 @@ fn baseline_is_healthy_and_every_check_has_a_case() {
         "stray-directories-renamed",
         "controller-has-mechanism",
         "broker-lists-topics",
+        "controller-has-authorizer",
         "broker-gets-metadata",
         "broker-address-works",
     ];

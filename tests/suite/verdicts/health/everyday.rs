@@ -172,7 +172,11 @@ async fn advice_names_what_keeps_a_kraft_node_from_starting() {
     assert!(controller.ends_with("follow kraft-check gate replace-controller 3003."), "{controller}");
     let upgrading = advice("kafka-4-installed", 2).await;
     assert!(upgrading.contains("format") && !upgrading.contains("metadata.version"), "{upgrading}");
-    assert_eq!(advice("broker-1-on-kraft", 3).await, "Start broker 3 before you restart another node.");
+    assert_eq!(
+        advice("broker-1-on-kraft", 3).await,
+        "Start broker 3 before you restart another node. If a node doesn't come up, run kraft-check status \
+         --server-properties FILE on its host, and read the last error in its server.log."
+    );
 }
 
 #[tokio::test(start_paused = true)]

@@ -6,6 +6,7 @@ use kraft_check::facts::subject::Subject;
 use kraft_check::kafka::ErrorKind;
 use kraft_check::kafka::model::DEFAULT_CONFIG;
 use kraft_check::kafka::model::topics::PartitionDirectory;
+use kraft_check::kafka::server_properties::settings::STANDARD_AUTHORIZER;
 use kraft_check::probe::snapshot::content::{Contents, Item, Items, Value, ZookeeperContent};
 use kraft_check::probe::snapshot::{
     ApiVersions, ControllerRegistration, Error, Expected, Gauge, MigrationZnode, MinIsr, Node, NodeId, NodeKind,
@@ -145,6 +146,7 @@ type Change = fn(&mut Snapshot);
 const CASES: [(usize, &str, Change); 20] = [
     (2, "authorizer-fits", |it| {
         nodes(it, NodeKind::Broker).for_each(|node| set(node, "authorizer.class.name", "example.SiteAuthorizer"));
+        nodes(it, NodeKind::Controller).for_each(|node| set(node, "authorizer.class.name", STANDARD_AUTHORIZER));
     }),
     (1, "listener-names-fit", |it| {
         nodes(it, NodeKind::Controller).for_each(|node| set(node, "controller.listener.names", "PLAINTEXT"));
@@ -238,8 +240,9 @@ async fn each_failed_requirement_closes_its_gate() {
         assert_eq!(report.problems.iter().map(|problem| problem.id).collect::<Vec<_>>(), [id]);
         matches_schema(&report, STAGES[index].id);
     }
-    // `verdicts/broker_settings.rs` has the case of the third gate.
-    let tried: BTreeSet<&str> = CASES.iter().map(|(_, id, _)| *id).chain(["dynamic-settings-kept"]).collect();
+    // `verdicts/broker_settings.rs` has the case of the third gate, and `spans.rs` that of the secret.
+    let tried: BTreeSet<&str> =
+        CASES.iter().map(|(_, id, _)| *id).chain(["dynamic-settings-kept", "controller-has-secret"]).collect();
     assert_eq!(
         tried,
         STAGES.iter().flat_map(|stage| &stage.milestone).flat_map(|it| it.step.checks).map(|check| check.id).collect()

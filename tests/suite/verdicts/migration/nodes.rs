@@ -40,7 +40,8 @@ fn only_flag_evaluates_node_checks_and_all_guards() {
             let whole = evaluate(stage, snapshot);
             for node in NODES {
                 let alone = evaluate_with(stage, Options { only: Some(node), with_health: false }, snapshot);
-                let of_node = |finding: &Finding| finding.subject == node || is_guard(finding);
+                let of_stage = |finding: &Finding| stage.checks.iter().any(|check| check.id == finding.id);
+                let of_node = |finding: &Finding| finding.subject == node && of_stage(finding) || is_guard(finding);
                 let expected = comparable_findings(&whole.findings, of_node);
                 let known = whole.findings.iter().any(|finding| finding.subject == node && !is_guard(finding));
                 if known {

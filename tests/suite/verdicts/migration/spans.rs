@@ -1,0 +1,82 @@
+//! What a gate would have prevented, `status` names afterward.
+
+use kraft_check::kafka::model::{DYNAMIC_BROKER_CONFIG, STATIC_BROKER_CONFIG};
+use kraft_check::kafka::server_properties::settings::{AUTHORIZER, STANDARD_AUTHORIZER, VOTERS};
+use kraft_check::probe::snapshot::{NodeId, Snapshot};
+use kraft_check::questions::health::cluster::health;
+use kraft_check::questions::migration::stages::STAGES;
+use kraft_check::questions::migration::status::status;
+use kraft_check::report::{Report, Verdict};
+
+use crate::harness::gates::gate;
+use crate::simulator::rehearsed::HeldRehearsal;
+use crate::verdicts::migration::gates::snapshot;
+use crate::verdicts::upgrade::to_kafka_4::set;
+
+fn configure(snapshot: &mut Snapshot, ids: &[NodeId], (name, value): (&str, &str), source: i8) {
+    for node in snapshot.probes.iter_mut().flat_map(|probe| &mut probe.nodes) {
+        if node.configs.result.as_ref().is_ok_and(|configs| ids.contains(&configs.id)) {
+            set(node, name, value, source);
+        }
+    }
+}
+
+fn cause(report: &Report) -> Option<&str> {
+    report.problems.first().map(|problem| problem.id)
+}
+
+#[tokio::test(start_paused = true)]
+async fn controller_without_the_authorizer_is_damage_once_it_has_the_metadata() {
+    for (phase, is_damage) in [("quorum-up", false), ("broker-3-on-kraft", true), ("finalized", true)] {
+        let mut cluster = snapshot(phase).await;
+        configure(&mut cluster, &[1, 2, 3, 3001, 3002], (AUTHORIZER, STANDARD_AUTHORIZER), STATIC_BROKER_CONFIG);
+        assert_eq!(cause(&status(&cluster, None)), Some("controller-has-authorizer"), "{phase}");
+        assert_eq!(cause(&health(&cluster)), is_damage.then_some("controller-has-authorizer"), "{phase}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn difference_that_can_be_intended_is_a_warning_for_health() {
+    let mut cluster = snapshot("broker-3-on-kraft").await;
+    configure(&mut cluster, &[1, 2, 3001, 3002, 3003], (AUTHORIZER, STANDARD_AUTHORIZER), STATIC_BROKER_CONFIG);
+    assert_eq!(cause(&status(&cluster, None)), Some("brokers-have-authorizer"));
+    let report = health(&cluster);
+    assert_eq!(report.verdict, Verdict::Complete);
+    assert!(report.warnings.iter().any(|warning| warning.id == "brokers-have-authorizer"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn controllers_only_need_the_secret_for_dynamic_passwords() {
+    let mut cluster = snapshot("quorum-up").await;
+    configure(&mut cluster, &[1], ("password.encoder.secret", ""), STATIC_BROKER_CONFIG);
+    assert_eq!(cause(&status(&cluster, None)), None);
+    configure(&mut cluster, &[1], ("listener.name.secured.ssl.key.password", ""), DYNAMIC_BROKER_CONFIG);
+    let configs =
+        cluster.probes.iter_mut().flat_map(|probe| &mut probe.nodes).flat_map(|node| &mut node.configs.result);
+    for (_, value) in configs.flat_map(|it| &mut it.properties).filter(|(name, _)| name.contains("password")) {
+        *value = None;
+    }
+    for report in [status(&cluster, None), gate(STAGES[1], None, &cluster)] {
+        assert_eq!(cause(&report), Some("controller-has-secret"));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn wrong_id_in_the_voters_of_a_broker_is_the_fault_of_that_broker() {
+    let mut cluster = snapshot("broker-1-in-migration-mode").await;
+    let mut configs = cluster.probes[0].nodes.iter().flat_map(|node| &node.configs.result);
+    let voters = configs.find_map(|it| it.value(VOTERS)).expect("voters").replace("3001@", "3009@");
+    configure(&mut cluster, &[1], (VOTERS, &voters), STATIC_BROKER_CONFIG);
+    assert_eq!(cause(&status(&cluster, None)), Some("broker-has-voters"));
+}
+
+#[test]
+fn file_of_a_node_that_exits_names_the_cause() {
+    let held = HeldRehearsal::at("broker-1-on-kraft", "--brokers 3 --files nodes --fault 1=down");
+    assert_eq!(held.ask("status")["next_actions"][0]["cautions"][0]["id"], "check-file");
+    let path = held.host.path("work/nodes/1.properties");
+    let file = std::fs::read_to_string(&path).expect("a file");
+    std::fs::write(path, file + "\nnum.io.threads=0\n").expect("a file");
+    let answer = held.ask("status --server-properties nodes/1.properties");
+    assert!(answer["exit_code"] == 2 && answer["problems"][0]["id"] == "file-is-valid", "{answer:#}");
+}
