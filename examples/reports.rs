@@ -16,8 +16,8 @@ use kraft_check::probe::snapshot::{Endpoint, NodeId, Snapshot, Timestamp, Waiver
 use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::health::node::node_health;
 use kraft_check::questions::migration::complete::{Options, evaluate, evaluate_with};
-use kraft_check::questions::migration::plan::{Times, plan};
 use kraft_check::questions::migration::status::status;
+use kraft_check::questions::plan::{Times, plan};
 use kraft_check::questions::{GATES, ask, every_stage};
 use kraft_check::render::{Format, Style, render};
 use kraft_check::report::{Report, exit};

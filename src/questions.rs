@@ -4,6 +4,7 @@ pub mod doctor;
 pub mod health;
 pub mod membership;
 pub mod migration;
+pub mod plan;
 pub mod restart;
 pub mod rollback;
 pub mod rolling_restart;

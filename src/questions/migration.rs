@@ -10,7 +10,6 @@ pub mod driver;
 pub mod gates;
 pub mod next_step;
 pub mod notices;
-pub mod plan;
 pub mod position;
 pub(crate) mod prerequisites;
 pub(crate) mod roadmap;

@@ -45,7 +45,7 @@ const FINALIZE_PLANNED: Remedy = Remedy {
     ..CONTROLLER_FLAG_OFF.remedy
 };
 
-pub(super) struct Planner<'a> {
+pub(crate) struct Planner<'a> {
     snapshot: &'a Snapshot,
     view: ClusterView<'a>,
     brokers: Vec<Subject>,
@@ -56,7 +56,7 @@ pub(super) struct Planner<'a> {
 }
 
 impl<'a> Planner<'a> {
-    pub(super) fn new(snapshot: &'a Snapshot) -> Self {
+    pub(crate) fn new(snapshot: &'a Snapshot) -> Self {
         let mut view = ClusterView::latest(snapshot);
         let brokers = ExpectedBrokers.resolve(&view);
         let is_new = matches!(view.phase(), Phase::OnZookeeper | Phase::GoingBack);
@@ -73,7 +73,7 @@ impl<'a> Planner<'a> {
     }
 
     /// Once one step remains, all later ones do.
-    pub(super) fn steps(&mut self) -> Vec<PlannedStep> {
+    pub(crate) fn steps(&mut self) -> Vec<PlannedStep> {
         if !self.view.any_response() {
             return Vec::new();
         }
@@ -206,7 +206,7 @@ impl<'a> Planner<'a> {
     }
 
     /// Those that no node has used before the metadata migration.
-    pub(super) fn connections(&self) -> Vec<NeededConnection> {
+    pub(crate) fn connections(&self) -> Vec<NeededConnection> {
         let (controller, broker) = (self.controller(), broker_configs(&self.view).ok());
         let of_broker = |name| broker.and_then(|configs| configs.value(name));
         let permission = of_broker(AUTHORIZER).map(|_| "super.users of the controllers");

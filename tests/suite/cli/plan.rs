@@ -4,8 +4,8 @@ use std::fs;
 
 use kraft_check::engine::gate::Arguments;
 use kraft_check::probe::snapshot::Depth;
-use kraft_check::questions::migration::plan::{Times, plan};
 use kraft_check::questions::migration::status::status;
+use kraft_check::questions::plan::{Times, plan};
 use kraft_check::questions::{GATES, ask};
 use kraft_check::report::Verdict;
 use serde_json::Value;
