@@ -296,6 +296,8 @@ pub struct NodeStatus {
     pub endpoint: Option<Endpoint>,
     pub reachable: bool,
     pub presence: Presence,
+    /// A controller that the settings name before its first start.
+    pub is_planned: bool,
     /// `None` for controllers, and if unknown.
     pub mode: Option<BrokerMode>,
     /// `None` for brokers without the controller role, and if unknown.

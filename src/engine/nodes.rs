@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::facts::cluster::kafka_versions;
 use crate::facts::mode::BROKER_MODE;
 use crate::facts::node::Life;
+use crate::facts::outages::is_planned;
 use crate::facts::roles::roles;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
@@ -29,6 +30,7 @@ pub(crate) fn nodes(view: &ClusterView<'_>) -> Vec<NodeStatus> {
             endpoint: node.map(|node| node.endpoint.clone()),
             reachable: node.is_some_and(Node::responds),
             presence: presence(view, subject),
+            is_planned: false,
             mode: BROKER_MODE.read(view, subject).ok().filter(|mode| mode.upper.is_none()).map(|mode| mode.value),
             role: if roles(view, *id).is_combined() { role(view, *id) } else { None },
             kafka_version: version(subject),
@@ -42,6 +44,7 @@ pub(crate) fn nodes(view: &ClusterView<'_>) -> Vec<NodeStatus> {
             endpoint: node.map(|node| node.endpoint.clone()),
             reachable: node.is_some_and(Node::responds),
             presence: presence(view, Subject::Controller(id)),
+            is_planned: node.is_some_and(|node| is_planned(node, view)),
             mode: None,
             role: role(view, id),
             kafka_version: version(Subject::Controller(id)),
@@ -53,6 +56,7 @@ pub(crate) fn nodes(view: &ClusterView<'_>) -> Vec<NodeStatus> {
         endpoint: Some(node.endpoint.clone()),
         reachable: node.responds(),
         presence: Presence::of(Life::without_witness(Contact::of(node))),
+        is_planned: is_planned(node, view),
         mode: None,
         role: None,
         kafka_version: None,

@@ -7,7 +7,7 @@ use crate::facts::subject::Subject;
 use crate::facts::values::Phase;
 use crate::facts::view::ClusterView;
 use crate::probe::contact::Contact;
-use crate::probe::snapshot::{Endpoint, Error, ErrorKind, NodeId, NodeKind};
+use crate::probe::snapshot::{Endpoint, Error, ErrorKind, Node, NodeId, NodeKind};
 
 /// A node that can't be queried.
 #[derive(Debug, Clone)]
@@ -141,4 +141,11 @@ fn controller_outage(view: &ClusterView<'_>, id: NodeId) -> Option<Outage> {
     let has_lost = view.live_leader().is_ok_and(|leader| leader.has_lost(id));
     let error = Error::new(ErrorKind::NoAddress, "it no longer fetches from the leader");
     has_lost.then_some(Outage::new(node, kind, None, error))
+}
+
+/// The config file can name the controllers before their first start.
+pub(crate) fn is_planned(node: &Node, view: &ClusterView<'_>) -> bool {
+    let is_absent =
+        node.api_versions.result.as_ref().is_err_and(|error| Contact::after(error.kind).is_network_failure());
+    node.node_kind == NodeKind::Controller && is_absent && view.phase() == Phase::OnZookeeper
 }

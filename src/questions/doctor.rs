@@ -12,7 +12,7 @@ use crate::checks::notice::Occasion;
 use crate::engine::coverage::find_warnings;
 use crate::facts::identity::node_error;
 use crate::facts::migration_state::state_is_exact;
-use crate::facts::outages::outages;
+use crate::facts::outages::{is_planned, outages};
 use crate::facts::subject::Subject;
 use crate::facts::values::Phase;
 use crate::facts::view::ClusterView;
@@ -89,13 +89,6 @@ pub fn examine(snapshot: &Snapshot, access: &ClientSecurity) -> Diagnosis {
         }
     }
     diagnosis
-}
-
-/// The config file can name the controllers before their first start.
-fn is_planned(node: &Node, view: &ClusterView<'_>) -> bool {
-    let is_absent =
-        node.api_versions.result.as_ref().is_err_and(|error| Contact::after(error.kind).is_network_failure());
-    node.node_kind == NodeKind::Controller && is_absent && view.phase() == Phase::OnZookeeper
 }
 
 fn connection_hops(node: &Node, security: &Security) -> Vec<Hop> {

@@ -2,6 +2,7 @@
 
 pub mod changes;
 pub mod checks;
+pub(crate) mod clean_up;
 pub(crate) mod comparison;
 pub mod complete;
 pub mod conditions;

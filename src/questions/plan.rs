@@ -21,14 +21,17 @@ use crate::facts::outages::outages;
 use crate::facts::values::Phase;
 use crate::probe::snapshot::Snapshot;
 use crate::questions::health::cluster::health_coverage;
+use crate::questions::migration::clean_up::CLEAN_UP;
 use crate::questions::migration::roadmap::Planner;
 use crate::questions::migration::stages::STAGES;
 use crate::questions::migration::stages::brokers_in_migration::ENTER_MIGRATION;
 use crate::questions::migration::stages::quorum_provisioned::PROVISION_QUORUM;
+use crate::questions::rollback::advice::OUTLINE;
 use crate::report::action::Action;
 use crate::report::roadmap::Roadmap;
 use crate::report::summary::{Clause, Label, Summary};
 use crate::report::{FindingStatus, Report, Verdict};
+use crate::signals::reversibility::rollback;
 
 /// What only the operator knows.
 #[derive(Debug, Clone, Copy, Default)]
@@ -45,7 +48,11 @@ pub fn plan(snapshot: &Snapshot, times: Times) -> Report {
     let is_over = steps.is_empty() && view.phase().is_without_zookeeper();
     let connections =
         if steps.is_empty() || is_migrated(view).is_proven() { Vec::new() } else { planner.connections() };
-    let roadmap = Roadmap { steps, connections, soak: times.soak, restart_time: times.restart };
+    let can_go_back = !steps.is_empty() && rollback(view) != Some(Rollback::Impossible);
+    let back_out = if can_go_back { OUTLINE.iter().map(|remedy| planner.undo(remedy)).collect() } else { Vec::new() };
+    let has_migrated = matches!(view.phase(), Phase::Finalized | Phase::Upgrading { has_migrated: true });
+    let clean_up = if has_migrated || !steps.is_empty() { CLEAN_UP } else { &[] };
+    let roadmap = Roadmap { steps, connections, back_out, clean_up, soak: times.soak, restart_time: times.restart };
 
     let stages = STAGES.iter().filter(|stage| roadmap.steps.iter().any(|step| step.id == stage.id));
     let mut remaining: Vec<&'static Step> = stages.filter_map(|stage| Some(stage.milestone.as_ref()?.step)).collect();
@@ -107,6 +114,9 @@ impl Inquiry for PlanInquiry {
     fn summarize(&self, case: &Case<'_>, judgement: &Judgement) -> Summary {
         let ready = |text| Summary::new(Some(Label::Verdict("Ready")), Clause::new(text));
         match judgement.verdict {
+            _ if self.is_over && !self.roadmap.clean_up.is_empty() => {
+                Summary::new(None, Clause::new("the migration is finalized"))
+            }
             _ if self.is_over => {
                 Summary::new(None, Clause::new("nothing remains, because this cluster runs KRaft without ZooKeeper"))
             }

@@ -31,7 +31,7 @@ use crate::signals::reversibility::Rollback;
 
 use crate::render::human::actions::next;
 
-pub(crate) use crate::render::human::actions::{all_instructions, instructions};
+pub(crate) use crate::render::human::actions::instructions;
 pub use crate::render::human::event::event;
 pub(crate) use crate::render::human::event::wait_failure;
 

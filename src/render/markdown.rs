@@ -1,7 +1,8 @@
 //! A report for a change ticket, which is also readable as text.
 
+mod actions;
 pub(crate) mod report;
-mod roadmap;
+mod ticket;
 
 use serde_json::Value;
 
@@ -29,6 +30,11 @@ pub(crate) fn document(document: &dyn Document, command: &[String]) -> String {
 pub struct Page(String);
 
 impl Page {
+    /// Precedes all that the page has so far.
+    pub(crate) fn title(&mut self, text: &str) {
+        self.0.insert_str(0, &format!("# {}\n\n", plain(text)));
+    }
+
     pub(crate) fn heading(&mut self, level: usize, text: &str) {
         self.0.extend(["\n", &"#".repeat(level), " ", &plain(text), "\n"]);
     }
@@ -40,16 +46,32 @@ impl Page {
 
     /// `lines` contain no control character but the line feed.
     pub(crate) fn code(&mut self, lines: &str) {
+        self.block("text", lines);
+    }
+
+    /// Writes nothing without a line.
+    fn listing(&mut self, language: &str, lines: impl IntoIterator<Item = String>) {
+        let lines: String = lines.into_iter().flat_map(|line| [escape(&line), "\n".to_owned()]).collect();
+        if !lines.is_empty() {
+            self.block(language, &lines);
+        }
+    }
+
+    fn block(&mut self, language: &str, lines: &str) {
         let fence = "`".repeat(longest_backticks(lines).max(2) + 1);
-        self.0.extend(["\n", &fence, "text\n", lines, &fence, "\n"]);
+        self.0.extend(["\n", &fence, language, "\n", lines, &fence, "\n"]);
     }
 
     /// Each task has a text, and can have a command.
-    pub(crate) fn tasks(&mut self, tasks: impl IntoIterator<Item = (String, Option<String>)>) {
-        self.0.push('\n');
-        for (text, command) in tasks {
+    fn tasks(&mut self, tasks: impl IntoIterator<Item = (String, Option<String>)>) {
+        self.list("- [ ] ", tasks.into_iter().collect());
+    }
+
+    fn list(&mut self, marker: &str, items: Vec<(String, Option<String>)>) {
+        self.0.extend(items.first().map(|_| '\n'));
+        for (text, command) in items {
             let command = command.map_or_else(String::new, |command| format!(" {}", code_span(&command)));
-            self.0.extend(["- [ ] ", &plain(&text), &command, "\n"]);
+            self.0.extend([marker, &plain(&text), &command, "\n"]);
         }
     }
 

@@ -65,6 +65,12 @@ pub struct Names {
 }
 
 impl Action {
+    /// To word several alike actions as one.
+    pub(crate) fn for_nodes_of(&self, actions: &[Self]) -> Self {
+        let nodes: Vec<Subject> = actions.iter().flat_map(|action| action.nodes.clone()).collect();
+        Self { names: Names { roles: nodes.clone(), ..self.names.clone() }, nodes, ..self.clone() }
+    }
+
     /// For a remedy that needs nothing from the cluster.
     pub(crate) fn plain(remedy: &Remedy) -> Self {
         Self {

@@ -14,6 +14,10 @@ pub struct Roadmap {
     /// Empty if the migration is finalized, or if the cluster can't be read.
     pub steps: Vec<PlannedStep>,
     pub connections: Vec<NeededConnection>,
+    /// The actions for each step of the rollback from the soak period. Empty if no step remains, or if it is too late.
+    pub back_out: Vec<Vec<Action>>,
+    /// Empty if no migration remains, and none is known to have happened.
+    pub clean_up: &'static [&'static str],
     /// Set if the settings require a soak period.
     pub soak: Option<Duration>,
     /// From `--restart-time`.

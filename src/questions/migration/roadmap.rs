@@ -16,7 +16,7 @@ use crate::facts::subject::Subject;
 use crate::facts::values::Phase;
 use crate::facts::view::ClusterView;
 use crate::kafka::server_properties::settings::{
-    AUTHORIZER, Mode, PROTOCOL_MAP, ZOOKEEPER, ZOOKEEPER_ACLS, ZOOKEEPER_TLS,
+    AUTHORIZER, Mode, PROTOCOL_MAP, PROTOCOL_VERSION, ZOOKEEPER, ZOOKEEPER_ACLS, ZOOKEEPER_TLS,
 };
 use crate::probe::certificates::{address, entry, inter_broker_listener};
 use crate::probe::snapshot::{Configs, Snapshot};
@@ -158,6 +158,21 @@ impl<'a> Planner<'a> {
         PlannedStep { title: "Finalize the migration", actions, restarts, rounds: restarts, ..step }
     }
 
+    /// A step of the rollback, once all brokers run KRaft.
+    pub(crate) fn undo(&self, remedy: &Remedy) -> Vec<Action> {
+        let Some(change) = remedy.config else {
+            return vec![Action::plain(remedy).with("controllers", "all controllers").with("them", "them")];
+        };
+        self.actions(remedy, &self.brokers, |view, broker| {
+            let mut change = change(view, broker);
+            // The brokers still report their version from before the planned upgrade.
+            if let Some(release) = view.proposal.upgrade_to.filter(|_| change.set.get(PROTOCOL_VERSION).is_some()) {
+                change.set.insert(PROTOCOL_VERSION, Some(release.to_string()));
+            }
+            change
+        })
+    }
+
     /// A rolling restart of these brokers. The others have taken the step.
     fn roll(&mut self, gate: &'static Gate, brokers: &[Subject], mode: Option<Mode>) -> PlannedStep {
         self.view.proposal.mode = mode;
@@ -259,7 +274,11 @@ fn unplanned(gate: &'static Gate, nodes: Vec<Subject>) -> PlannedStep {
         nodes,
         actions: Vec::new(),
         before,
-        after: if is_rolling_stage { Question { with_health: true, ..after.about_any("NODE") } } else { after },
+        after: if is_rolling_stage {
+            Question { with_health: true, ..after.about_any("NODE") }
+        } else {
+            Question { with_health: gate.stage.is_some(), ..after }
+        },
         restarts: 0,
         rounds: 0,
         schedule: Vec::new(),

@@ -25,6 +25,7 @@ use crate::facts::values::{BrokerMode, Control, Phase, ZkMigrationState};
 use crate::facts::view::ClusterView;
 use crate::probe::snapshot::{Depth, Snapshot};
 use crate::questions::health::cluster::health_coverage;
+use crate::questions::migration::clean_up::STOP_ZOOKEEPER;
 use crate::questions::migration::direction::{forward_or_back, way_out};
 use crate::questions::migration::next_step::{steps_towards, with_stages};
 use crate::questions::migration::position::{last_started, stage_status, stage_status_from};
@@ -43,11 +44,6 @@ pub(crate) const CONTINUE_FINALIZING: Remedy =
     Remedy::new("continue-finalizing", "If you are finalizing the migration, continue with {question}.")
         .refers_to(|_| Question::gate("finalized"))
         .when(When::Finalizing);
-
-pub(crate) const STOP_ZOOKEEPER: Remedy = Remedy::new(
-    "stop-zookeeper",
-    "Check what else uses ZooKeeper, such as Cruise Control or scripts with --zookeeper. Then stop ZooKeeper.",
-);
 
 /// Includes the health checks if the snapshot is deep enough.
 pub fn status(snapshot: &Snapshot, slow_after: Option<Duration>) -> Report {

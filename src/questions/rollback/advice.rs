@@ -24,13 +24,24 @@ use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::{needs_broker_settings, znodes};
 use crate::probe::snapshot::{ErrorKind, NodeId, Partition, Waiver};
 use crate::questions::rollback::changes::{commands_to_leave_controllers, start_in_rollback};
-use crate::questions::rollback::checks::{ALL_CONTROLLERS_STOPPED, ZNODES_DELETED};
+use crate::questions::rollback::checks::{
+    ALL_CONTROLLERS_STOPPED, BROKER_LEFT_KRAFT, BROKER_LEFT_MIGRATION, ZNODES_DELETED,
+};
 use crate::questions::rollback::signals::{asks_about_start, is_given_up, queue_to_go_back};
 use crate::report::Verdict;
 use crate::report::action::Action;
 use crate::signals::turn::Progress;
 
 const NAME: &str = "rollback";
+
+/// The usual steps, for a plan that is written before the rollback is needed.
+pub(crate) static OUTLINE: [Remedy; 5] = [
+    BROKER_LEFT_KRAFT.remedy,
+    ALL_CONTROLLERS_STOPPED.remedy,
+    ZNODES_DELETED.remedy,
+    BROKER_LEFT_MIGRATION.remedy,
+    REMOVE_CONTROLLERS,
+];
 
 /// For an open gate.
 pub(super) fn actions(query: &GateQuery<'_>) -> Vec<Action> {

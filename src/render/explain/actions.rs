@@ -23,9 +23,10 @@ use crate::engine::problems::add_new;
 use crate::questions::every_check;
 use crate::questions::membership::controllers::FORMAT_AGAIN;
 use crate::questions::membership::remove_broker::STOP;
+use crate::questions::migration::clean_up::STOP_ZOOKEEPER;
 use crate::questions::migration::direction::FORWARD_OR_BACK;
 use crate::questions::migration::stages::STAGES;
-use crate::questions::migration::status::{CONTINUE_FINALIZING, STOP_ZOOKEEPER};
+use crate::questions::migration::status::CONTINUE_FINALIZING;
 use crate::questions::rollback::advice::{
     NAME_ZOOKEEPER, READ_ZOOKEEPER, REMOVE_CONTROLLERS, RESTART_ANYWAY, RESTART_LEADERS,
 };

@@ -99,9 +99,7 @@ fn new_file(action: &Action) -> Option<&NewFile> {
 
 /// The lines that all new nodes share, then those of each node.
 fn new_files(text: &mut Text, label: &str, first: &Action, actions: &[Action], wording: Wording<'_>) {
-    let nodes: Vec<Subject> = actions.iter().flat_map(|action| action.nodes.clone()).collect();
-    let names = Names { roles: nodes.clone(), ..first.names.clone() };
-    advice(text, label, &wording.paragraphs(&Action { nodes, names, ..first.clone() }));
+    advice(text, label, &wording.paragraphs(&first.for_nodes_of(actions)));
     let files = || actions.iter().filter_map(new_file);
     let lines = |text: &mut Text, file: &NewFile, shared: bool| {
         let is_shared = |line: &(&String, &Option<String>)| files().all(|file| file.get(line.0) == Some(line.1));

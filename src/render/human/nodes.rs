@@ -118,6 +118,7 @@ pub(crate) fn table(nodes: &[NodeStatus]) -> String {
 
 fn state(node: &NodeStatus) -> &'static str {
     match (node.presence, node.mode, node.role) {
+        _ if node.is_planned => "planned",
         (Presence::Down, ..) => DOWN,
         (Presence::Hangs, ..) => "hangs",
         (Presence::Fenced, Some(BrokerMode::Kraft), _) => "KRaft, fenced",

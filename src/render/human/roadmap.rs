@@ -30,7 +30,7 @@ pub(super) fn obstacles(text: &mut Text, report: &Report, problems: Vec<&Problem
 
 pub(super) fn steps(text: &mut Text, roadmap: &Roadmap, wording: Wording<'_>, style: Style) {
     if roadmap.steps.is_empty() {
-        return;
+        return clean_up(text, roadmap, "Clean up, unless you have done so:");
     }
     text.text.push('\n');
     for (number, step) in (1..).zip(&roadmap.steps) {
@@ -65,5 +65,17 @@ pub(super) fn steps(text: &mut Text, roadmap: &Roadmap, wording: Wording<'_>, st
         }
         text.line("", MOVE_ALERTS);
     }
-    text.line("", "-o markdown prints a change ticket with all files and commands.");
+    if style.times {
+        clean_up(text, roadmap, "Clean up after the last step:");
+    }
+    text.line("", "-o markdown prints a change ticket, with the back-out and the clean-up.");
+}
+
+fn clean_up(text: &mut Text, roadmap: &Roadmap, heading: &str) {
+    if !roadmap.clean_up.is_empty() {
+        text.line("", heading);
+    }
+    for (number, task) in (1..).zip(roadmap.clean_up) {
+        text.line(&format!("{number}. "), task);
+    }
 }

@@ -15,6 +15,7 @@ pub(super) fn roadmap<'a>(roadmap: &'a Roadmap, wording: Wording<'a>) -> impl Se
         soak_seconds: roadmap.soak.map(|soak| soak.as_secs()),
         steps: roadmap.steps.iter().map(|it| step(it, wording)).collect::<Vec<_>>(),
         connections: &roadmap.connections,
+        clean_up: roadmap.clean_up,
     }
 }
 

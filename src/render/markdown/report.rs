@@ -2,13 +2,13 @@
 
 use crate::facts::subject::Subject;
 use crate::render::human::{self, nodes};
-use crate::render::markdown::{Page, roadmap};
+use crate::render::markdown::{Page, ticket};
 use crate::render::{Style, roadmap::nodes as name_nodes};
 use crate::report::{Finding, FindingStatus, Report};
 
 pub(crate) fn write(page: &mut Page, report: &Report) {
     match &report.roadmap {
-        Some(plan) => roadmap::write(page, plan, report),
+        Some(plan) => ticket::write(page, plan, report),
         None => page.code(&human::report(report, Style::default())),
     }
     if !report.warnings.is_empty() {
@@ -20,8 +20,8 @@ pub(crate) fn write(page: &mut Page, report: &Report) {
         let groups = nodes::groups(&report.nodes, nodes::DOWN).into_iter();
         page.table(["state", "nodes"], groups.map(|(state, members)| [state, members]));
     }
-    // Without a response, the answer names the only cause.
-    if report.any_response && !report.findings.is_empty() {
+    // Without a response, the answer names the only cause. A ticket has the failed checks as obstacles.
+    if report.any_response && report.roadmap.is_none() && !report.findings.is_empty() {
         page.heading(2, "Checks");
         page.table(["check", "result", "nodes", "details"], checks(&report.findings));
     }

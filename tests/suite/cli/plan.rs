@@ -61,10 +61,22 @@ fn ticket_keeps_the_text_of_a_cluster_as_text() {
     fs::write(file, hostile).expect("a file");
     let ticket = held.host.run(&[], "plan --from plan.json -o markdown").stdout;
     assert!(ticket.contains(r"# Migration of a\|b\\u{a}\# \[c\](http\://d) \<e\> \`\`\` to KRaft"), "{ticket}");
-    for part in
-        ["\n## Step 4: Finalize the migration\n", "\n- [ ] Before each node", "\n| from | to |", "\n| check | result |"]
-    {
+}
+
+#[test]
+fn ticket_has_the_outline_of_a_change_and_the_back_out_of_the_gate() {
+    let ticket = HeldRehearsal::at("nothing-begun", "--brokers 2").host.run(&[], "plan -o markdown").stdout;
+    let headings: Vec<&str> = ticket.lines().filter_map(|line| line.strip_prefix("## ")).take(6).collect();
+    assert_eq!(headings, ["Impact", "Preparation", "Steps", "Verification", "Back-out", "Follow-up"]);
+    assert!(ticket.starts_with("# Migration of") && !ticket.contains("| check |"), "{ticket}");
+    assert_eq!(ticket.matches("- [ ] broker 2\n").count(), 4, "{ticket}");
+    for part in ["3001 (planned)", "gate finalized --since soak.json --soak 72h`", "- [ ] Take a last backup"] {
         assert!(ticket.contains(part), "{part}: {ticket}");
+    }
+    let (_, back_out) = ticket.split_once("### Back-out step 1").expect("a back-out");
+    let gate = HeldRehearsal::at("broker-2-on-kraft", "--brokers 2").ask("gate rollback");
+    for name in gate["next_actions"][0]["config"]["set"].as_object().expect("changes").keys() {
+        assert!(back_out.contains(&format!("\n+ {name}=")), "{name}: {back_out}");
     }
 }
 

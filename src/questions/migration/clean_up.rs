@@ -1,0 +1,19 @@
+//! What remains after the finalization. No node knows ZooKeeper any more, so no check can tell whether it is done.
+
+use crate::checks::question::{Question, Topic};
+use crate::checks::remedies::Remedy;
+
+/// In this order.
+pub(crate) const CLEAN_UP: &[&str] = &[
+    "Find what else uses ZooKeeper, such as other clusters, Cruise Control or scripts with --zookeeper.",
+    "Take a last backup of ZooKeeper's data. It is only a record, and can't undo the finalization.",
+    "Stop ZooKeeper if nothing else uses it, and remove its alerts and the dependency of Kafka's service on it.",
+    "Remove the firewall rules from the brokers and the controllers to ZooKeeper.",
+    "Remove leftover settings such as zookeeper.connection.timeout.ms from all files and templates. That needs no restart.",
+];
+
+pub(crate) const STOP_ZOOKEEPER: Remedy = Remedy::new(
+    "stop-zookeeper",
+    "If ZooKeeper still runs, check what else uses it, and then stop it. Run {question} for the whole clean-up.",
+)
+.refers_to(|_| Question::new(Topic::Plan));

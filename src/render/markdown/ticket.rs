@@ -1,0 +1,218 @@
+//! `plan` as a change ticket.
+
+use crate::checks::question::Question;
+use crate::questions::migration::next_step::MOVE_ALERTS;
+use crate::render::advice::Wording;
+use crate::render::human::Text;
+use crate::render::markdown::{Page, actions};
+use crate::render::roadmap::{POINT_OF_NO_RETURN, interruptions, nodes, rollback, soak, total};
+use crate::report::Report;
+use crate::report::action::Action;
+use crate::report::roadmap::{PlannedStep, Roadmap};
+use crate::text::shell;
+
+const BEFORE: &str = "before.json";
+const SOAK: &str = "soak.json";
+const WRITE_FILE: [&str; 5] = ["--server-properties", "FILE", "-o", "properties=NEW_FILE", "--wait"];
+
+pub(super) fn write(page: &mut Page, roadmap: &Roadmap, report: &Report) {
+    let wording = Wording::of(report).with_background(false);
+    let name = report.cluster_name.as_ref().or(report.cluster_id.as_ref());
+    page.title(&name.map_or_else(|| "Migration to KRaft".to_owned(), |name| format!("Migration of {name} to KRaft")));
+    page.paragraph(&report.summary.answer());
+    if report.faults().next().is_some() {
+        page.heading(2, "Obstacles");
+        page.tasks(
+            report.faults().map(|problem| (format!("Repair: {}", problem.message), Some(problem.id.to_owned()))),
+        );
+        actions::write(page, &report.actions, wording);
+    }
+    if !roadmap.steps.is_empty() {
+        impact(page, roadmap);
+        preparation(page, roadmap, wording);
+        steps(page, roadmap, wording);
+        verification(page, wording);
+        back_out(page, roadmap, wording);
+    }
+    if !roadmap.clean_up.is_empty() {
+        page.heading(2, "Follow-up");
+        page.tasks(roadmap.clean_up.iter().map(|task| ((*task).to_owned(), None)));
+    }
+}
+
+fn impact(page: &mut Page, roadmap: &Roadmap) {
+    page.heading(2, "Impact");
+    page.paragraph("The metadata of the cluster moves from ZooKeeper to KRaft controllers. The records stay on the brokers. During each \
+         restart of a broker, its clients switch to other brokers. The last step can't be undone.");
+    let row = |(number, step): (usize, &PlannedStep)| {
+        [
+            format!("{number}. {}", step.title),
+            nodes(&step.nodes),
+            step.restarts.to_string(),
+            step.rounds.to_string(),
+            interruptions(step, usize::MAX).unwrap_or_else(|| "none".to_owned()),
+            rollback(step),
+        ]
+    };
+    page.table(
+        ["step", "nodes", "restarts", "rounds", "interrupted topics", "back-out after this step"],
+        (1..).zip(&roadmap.steps).map(row),
+    );
+    page.paragraph(&total(roadmap));
+}
+
+fn preparation(page: &mut Page, roadmap: &Roadmap, wording: Wording<'_>) {
+    page.heading(2, "Preparation");
+    let mut tasks = vec![
+        ask(
+            "Save the topics, settings, ACLs and quotas for a later comparison:",
+            &Question::status(),
+            &["--snapshot", BEFORE],
+            wording,
+        ),
+        ("Install kraft-check on every host, and keep a copy of each properties file.".to_owned(), None),
+    ];
+    if roadmap.connections.is_empty() {
+        return page.tasks(tasks);
+    }
+    tasks.extend([MOVE_ALERTS, "Allow these connections and logins:"].map(|task| (task.to_owned(), None)));
+    page.tasks(tasks);
+    let or_unknown = |value: &Option<String>| value.clone().unwrap_or_else(|| "unknown".to_owned());
+    let rows = roadmap.connections.iter().map(|it| {
+        [
+            it.from.to_owned(),
+            it.to.to_owned(),
+            or_unknown(&it.address),
+            or_unknown(&it.protocol),
+            it.permission.unwrap_or_default().to_owned(),
+        ]
+    });
+    page.table(["from", "to", "address", "protocol", "permission"], rows);
+}
+
+fn steps(page: &mut Page, roadmap: &Roadmap, wording: Wording<'_>) {
+    page.heading(2, "Steps");
+    page.paragraph("NODE is the id of a node, and FILE is its properties file. Continue only after exit code 0. Exit code 4 means that \
+         this part is already done.");
+    let period = roadmap.soak.map_or_else(|| "72h".to_owned(), |soak| format_duration(soak).replace(' ', ""));
+    let after_soak = ["--since", SOAK, "--soak", &period];
+    for (number, step) in (1..).zip(&roadmap.steps) {
+        let is_final = step.rollback_restarts.is_none();
+        let needs_soak = is_final && !roadmap.back_out.is_empty();
+        if needs_soak {
+            page.heading(3, "Soak period");
+            page.tasks([
+                ask("Record its start:", &Question::status(), &["--snapshot", SOAK], wording),
+                ask(
+                    &format!("Let the cluster run for {period}, while you can still back out. Then confirm that:"),
+                    &of_cluster(&step.before),
+                    &after_soak,
+                    wording,
+                ),
+            ]);
+        }
+        page.heading(3, &format!("Step {number}: {}", step.title));
+        if is_final {
+            page.paragraph(POINT_OF_NO_RETURN);
+        }
+        write_step(page, step, if needs_soak { &after_soak } else { &[] }, wording);
+    }
+}
+
+fn write_step(page: &mut Page, step: &PlannedStep, flags: &[&str], wording: Wording<'_>) {
+    actions::write(page, &step.actions, wording);
+    if !step.schedule.is_empty() {
+        page.table(
+            ["round", "nodes"],
+            (1_usize..).zip(&step.schedule).map(|(number, round)| [number.to_string(), nodes(round)]),
+        );
+    }
+    page.paragraph("For each node:");
+    let routine = if step.restarts == 0 {
+        vec![
+            ("Save its file as NEW_FILE, and format its disk with the command above.".to_owned(), None),
+            ask("On its host, check the file:", &step.before, &["--server-properties", "NEW_FILE"], wording),
+            ("Start the node.".to_owned(), None),
+        ]
+    } else {
+        vec![
+            ask(
+                "Ask which node is next:",
+                &of_cluster(&step.before),
+                &[flags, &["-o", "next", "--wait"]].concat(),
+                wording,
+            ),
+            ask("On its host, write and check the new file:", &step.before, &WRITE_FILE, wording),
+            ("Replace FILE by NEW_FILE, and restart the node.".to_owned(), None),
+            ask("Confirm the restart:", &step.after, &["--wait"], wording),
+        ]
+    };
+    page.list("1. ", routine);
+    page.tasks([ask(
+        "After the last node, wait until Kafka has completed the step:",
+        &of_cluster(&step.after),
+        &["--wait"],
+        wording,
+    )]);
+}
+
+fn verification(page: &mut Page, wording: Wording<'_>) {
+    page.heading(2, "Verification");
+    page.tasks([
+        ask(
+            "The migration is finalized, and the cluster is healthy:",
+            &Question::stage("finalized"),
+            &["--health"],
+            wording,
+        ),
+        ask(
+            "Read which topics, settings, ACLs and quotas have changed:",
+            &Question::status(),
+            &["--since", BEFORE],
+            wording,
+        ),
+        ("The applications can write and read.".to_owned(), None),
+    ]);
+}
+
+fn back_out(page: &mut Page, roadmap: &Roadmap, wording: Wording<'_>) {
+    page.heading(2, "Back-out");
+    if roadmap.back_out.is_empty() {
+        return page.paragraph("The cluster can't go back to ZooKeeper any more.");
+    }
+    page.paragraph("The cluster can go back to ZooKeeper until the last step begins, also if it isn't healthy. These are the steps from \
+         the soak period. Earlier, fewer are needed. The gate names the one that is due, and has the last word.");
+    let gate = Question::gate("rollback");
+    page.list(
+        "- ",
+        vec![
+            ask(
+                "Before each step and each restart, this must return 0. At the end, it returns 4:",
+                &gate,
+                &["--wait"],
+                wording,
+            ),
+            ask(
+                "On the host of a broker, this writes and checks its file:",
+                &gate.about_any("NODE"),
+                &WRITE_FILE,
+                wording,
+            ),
+        ],
+    );
+    for (number, step) in (1..).zip(&roadmap.back_out) {
+        page.heading(3, &format!("Back-out step {number}"));
+        actions::write(page, step, wording);
+    }
+}
+
+fn of_cluster(question: &Question) -> Question {
+    Question { nodes: Vec::new(), ..question.clone() }
+}
+
+/// A task with its command.
+fn ask(text: &str, question: &Question, flags: &[&str], wording: Wording<'_>) -> (String, Option<String>) {
+    let mut words = wording.tools.ask(question);
+    words.extend(flags.iter().map(ToString::to_string));
+    (text.to_owned(), Some(shell::command(&words)))
+}
