@@ -7,6 +7,7 @@ pub mod comparison;
 pub mod connection;
 pub mod diagnosis;
 pub mod exit;
+pub mod metadata_state;
 pub mod roadmap;
 pub mod settings;
 pub mod summary;
@@ -354,6 +355,8 @@ pub struct Report {
     pub stage: Option<StageStatus>,
     /// Whether the cluster can roll back to ZooKeeper. `None` if unknown, or before the migration.
     pub rollback: Option<Rollback>,
+    /// `None` if unknown, and outside a migration.
+    pub metadata_state: Option<metadata_state::MetadataState>,
     /// `None` if unknown.
     pub upgrade_limit: Option<UpgradeLimit>,
     /// The verdict of every stage that was evaluated.

@@ -14,6 +14,7 @@ use crate::engine::coverage::Coverage;
 use crate::engine::evaluator::Evaluator;
 use crate::engine::failed_requests::{cluster_id, latencies};
 use crate::engine::lasting;
+use crate::engine::metadata_state::metadata_state;
 use crate::engine::nodes::nodes;
 use crate::engine::problems::{add_new, find_problems, finding_problem};
 use crate::engine::summary::{progress, summarize};
@@ -217,6 +218,7 @@ fn report(case: Case<'_>, inquiry: &impl Inquiry, conclusion: Conclusion, addend
         stage: case.coverage.stage,
         stages: case.coverage.stage_verdicts(),
         rollback: rollback(view),
+        metadata_state: metadata_state(view),
         upgrade_limit: upgrade_limit(view),
         only: case.nodes.first().copied().filter(|_| case.question.nodes.len() == 1),
         interrupted: permit.interrupted,

@@ -156,12 +156,14 @@ fn describe(problem: &Problem) -> String {
 }
 
 fn nodes(text: &mut Text, report: &Report, style: Style) {
-    if style.times && report.nodes.len() <= nodes::NODES_MAX {
+    let mut groups = if style.times && report.nodes.len() <= nodes::NODES_MAX {
         text.text += &nodes::table(&report.nodes);
-        return;
-    }
-    let down = if style.coloured { format!("{RED}{}{NO_COLOUR}", nodes::DOWN) } else { nodes::DOWN.to_owned() };
-    let groups = nodes::groups(&report.nodes, &down);
+        Vec::new()
+    } else {
+        let down = if style.coloured { format!("{RED}{}{NO_COLOUR}", nodes::DOWN) } else { nodes::DOWN.to_owned() };
+        nodes::groups(&report.nodes, &down)
+    };
+    groups.extend(report.metadata_state.map(|state| ("metadata".to_owned(), state.words().to_owned())));
     let width = groups.iter().map(|(state, _)| visible_width(state)).max().unwrap_or(0);
     for (state, members) in groups {
         let padding = " ".repeat(width - visible_width(&state));

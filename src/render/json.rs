@@ -114,6 +114,7 @@ pub(crate) fn report(report: &Report, exit: &Exit, with_findings: bool) -> impl 
         comparisons: &report.comparisons,
         stage: report.stage.map(stage),
         rollback: report.rollback.map(<&str>::from),
+        metadata_state: report.metadata_state.map(<&str>::from),
         problems: report.problems.iter().map(|it| problem(it, report)).collect::<Vec<_>>(),
         nodes: report.nodes.iter().map(node).collect::<Vec<_>>(),
         stages: report.stages.iter().map(|(id, verdict)| object! { id, verdict: verdict.word() }).collect::<Vec<_>>(),

@@ -9,6 +9,7 @@ use crate::engine::check_result::{CheckResult, evaluate_node};
 use crate::engine::conclusion::{Case, Inquiry, Judgement, conclude};
 use crate::engine::coverage::Coverage;
 use crate::engine::evaluator::Evaluator;
+use crate::engine::metadata_state::metadata_state;
 use crate::engine::summary::{failing_clause, first_clause, no_response, stage_clause, summarize, summarize_node};
 use crate::facts::migration_state::MIGRATION_STATE;
 use crate::facts::outages::outages;
@@ -19,7 +20,10 @@ use crate::probe::snapshot::Snapshot;
 use crate::questions::health::cluster::health_coverage;
 use crate::questions::migration::position::stage_status_from;
 use crate::questions::migration::stages::STAGES;
+use crate::questions::migration::stages::brokers_in_migration::BROKERS_IN_MIGRATION;
+use crate::questions::migration::stages::finalized::FINALIZED;
 use crate::report::action::Action;
+use crate::report::metadata_state::MetadataState;
 use crate::report::summary::{Clause, Summary};
 use crate::report::{Problem, Report, Verdict};
 
@@ -97,7 +101,9 @@ fn describe(
     let clause = match verdict {
         // Such brokers can belong to another cluster than the one that is being migrated.
         Verdict::Complete if never_used_zookeeper(view) => Some(Clause::new("this cluster has never used ZooKeeper")),
-        Verdict::Complete | Verdict::Done => stage_clause(stage.checks, verdict, results),
+        Verdict::Complete | Verdict::Done => {
+            stage_clause(stage.checks, verdict, results).map(|it| with_state(it, stage, view))
+        }
         Verdict::NotYet => failing_clause(stage.checks, results).or_else(|| first_clause(problems)),
         Verdict::Blocked | Verdict::Unknown => first_clause(problems),
     };
@@ -107,4 +113,13 @@ fn describe(
 fn never_used_zookeeper(view: &ClusterView<'_>) -> bool {
     let state = MIGRATION_STATE.read(view, Subject::Quorum);
     state.is_ok_and(|state| state.upper.is_none() && state.value == ZkMigrationState::BornInKraft)
+}
+
+/// The count of nodes doesn't say whether Kafka has done its part of the stage.
+fn with_state(clause: Clause, stage: &Stage, view: &ClusterView<'_>) -> Clause {
+    let moves_metadata = [BROKERS_IN_MIGRATION.id, FINALIZED.id].contains(&stage.id);
+    match metadata_state(view).and_then(MetadataState::sentence).filter(|_| moves_metadata) {
+        Some(state) => Clause::new(format!("{}. {state}", clause.text)),
+        None => clause,
+    }
 }

@@ -80,3 +80,18 @@ fn file_of_a_node_that_exits_names_the_cause() {
     let answer = held.ask("status --server-properties nodes/1.properties");
     assert!(answer["exit_code"] == 2 && answer["problems"][0]["id"] == "file-is-valid", "{answer:#}");
 }
+
+#[test]
+fn status_says_the_state_of_the_metadata() {
+    for (phase, fault, state) in [
+        ("quorum-up", "", "not_migrated"),
+        ("metadata-copied", "", "dual_write_works"),
+        ("broker-2-on-kraft", "--fault 3001=zookeeper-down", "dual_write_unknown"),
+        ("finalized", "", "finalized"),
+    ] {
+        assert_eq!(
+            HeldRehearsal::at(phase, format!("--brokers 2 {fault}").trim()).ask("status")["metadata_state"],
+            state
+        );
+    }
+}

@@ -1,0 +1,36 @@
+//! Where the metadata of a migration is, and whether ZooKeeper still gets a copy.
+
+use crate::checks::zookeeper::obstacles::{ZOOKEEPER_CAN_STORE, ZOOKEEPER_HAS_PARTITIONS};
+use crate::engine::check_result::fails;
+use crate::facts::migration_state::migration_state;
+use crate::facts::subject::Subject;
+use crate::facts::values::{Phase, ZkMigrationState};
+use crate::facts::view::ClusterView;
+use crate::facts::zookeeper::DUAL_WRITE_ACTIVE;
+use crate::report::metadata_state::MetadataState;
+
+/// `None` if unknown, and outside a migration.
+pub(crate) fn metadata_state(view: &ClusterView<'_>) -> Option<MetadataState> {
+    let state = migration_state(view).ok().filter(|state| state.value == state.upper_bound())?;
+    match (view.phase(), state.value) {
+        (Phase::Migrating, ZkMigrationState::PreMigration) => Some(MetadataState::NotMigrated),
+        (Phase::Migrating, ZkMigrationState::Migration) => Some(dual_write(view)),
+        (Phase::Migrating | Phase::Finalized, ZkMigrationState::PostMigration) => Some(MetadataState::Finalized),
+        _ => None,
+    }
+}
+
+/// Kafka drops a change that ZooKeeper refuses, and `/migration` still advances.
+fn dual_write(view: &ClusterView<'_>) -> MetadataState {
+    let advances = DUAL_WRITE_ACTIVE.truth(view, Subject::Quorum);
+    let drops_changes = [&ZOOKEEPER_CAN_STORE, &ZOOKEEPER_HAS_PARTITIONS]
+        .into_iter()
+        .any(|check| check.scope.resolve(view).into_iter().any(|subject| fails(check, view, subject)));
+    if drops_changes || advances.is_ruled_out() {
+        MetadataState::DualWriteFails
+    } else if advances.is_proven() {
+        MetadataState::DualWriteWorks
+    } else {
+        MetadataState::DualWriteUnknown
+    }
+}
