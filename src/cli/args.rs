@@ -275,7 +275,7 @@ pub struct ProbeArgs {
     /// Waive the finding with this id, after you have checked it yourself. A report says if that is possible
     #[arg(long, value_name = "ID", value_delimiter = ',', help_heading = ADVANCED, hide_short_help = true, value_parser = waiver)]
     pub accept: Vec<Waiver>,
-    /// Waive damage by the migration, defects of a release, old clients, Java properties and advertised addresses at once
+    /// Waive several findings at once, such as the known defects of a release. Prefer --accept ID, which waives only one
     #[arg(long, help_heading = ADVANCED, hide_short_help = true)]
     pub accept_known_defects: bool,
     /// Let up to N brokers that share no partition restart at the same time. All hosts must use the same N

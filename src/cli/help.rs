@@ -23,17 +23,37 @@ const GROUPS: [(&str, &[&str]); 3] = [
     ("Other", &["rehearse", "mcp"]),
 ];
 
-/// Rare flags, and those with a twin. Only the help of `config` has them, because they are keys of the config file.
+/// Rare flags, and those with a twin. The help of `config` has them all, because they are keys of the config file.
 const RARE: [&str; 6] =
     ["findings", "accept-known-defects", "soak-proof", "samples", "blocked-samples", "probe-timeout"];
+
+/// A gate has the most flags, so its long help leaves these to other commands, with all flags for metrics and hooks.
+const RARE_FOR_GATE: [&str; 14] = [
+    "all",
+    "color",
+    "concurrency",
+    "expect-cluster-id",
+    "from",
+    "interval",
+    "metric",
+    "metrics-config",
+    "no-progress",
+    "page-timeout",
+    "property",
+    "request-timeout",
+    "slow-after",
+    "slow-repeat",
+];
+const MORE_FOR_GATE: &str =
+    "\nA gate also takes the rare flags in kraft-check stage --help: metrics, hooks, timeouts and others.";
 
 /// The flags that a command accepts, but that have no use there.
 fn useless_flags(command: &str) -> &'static [&'static str] {
     match command {
         "status" => &["at-once"],
         "stage" => &["soak", "at-once", "restarted-since"],
-        "gate" => &["restarted-since"],
-        "health" => &["soak", "at-once", "accept"],
+
+        "health" => &["health", "soak", "at-once", "accept"],
         "wait" => &["all", "from", "wait"],
         "clients" => &["soak", "at-once", "accept", "ignore-topic", "zookeeper", "metric", "color"],
         "doctor" => &["soak", "at-once", "accept", "ignore-topic", "all", "from", "color"],
@@ -76,15 +96,28 @@ pub(crate) fn for_command(command: Command) -> Command {
     let name = command.get_name().to_owned();
     let rare = if name == "config" { &[][..] } else { &RARE };
     let command = command.mut_args(|arg| match arg.get_long() {
+        Some("samples" | "blocked-samples" | "probe-timeout") if name == "wait" => arg,
         Some(flag) if rare.contains(&flag) || useless_flags(&name).contains(&flag) => arg.hide(true),
         Some("findings") => arg.hide(false),
+        Some(_) if name == "gate" => for_gate(arg),
         _ => arg,
     });
     let gates = if name == "gate" { format!("{}\n", gates()) } else { String::new() };
     let text = gates + examples(&name);
     let has_more = command.get_arguments().any(|arg| arg.is_hide_short_help_set() && !arg.is_hide_set());
-    let more = if has_more { format!("\nkraft-check {name} --help lists all flags.") } else { String::new() };
-    command.after_help(format!("{text}{more}").trim_start().to_owned()).after_long_help(text)
+    let (extent, footer) = if name == "gate" { ("more", MORE_FOR_GATE) } else { ("all", "") };
+    let more = if has_more { format!("\nkraft-check {name} --help lists {extent} flags.") } else { String::new() };
+    command.after_help(format!("{text}{more}").trim_start().to_owned()).after_long_help(text + footer)
+}
+
+/// A flag that other commands have too only gets its first sentence.
+fn for_gate(arg: Arg) -> Arg {
+    let is_rare = arg.get_long().is_some_and(|flag| RARE_FOR_GATE.contains(&flag));
+    match arg.get_help_heading() {
+        Some(heading) if is_rare || [METRICS, HOOKS].contains(&heading) => arg.hide_long_help(true),
+        Some(_) => arg.long_help(None),
+        None => arg,
+    }
 }
 
 /// One line for each gate.

@@ -303,6 +303,17 @@ fn short_help_names_the_way_to_all_flags() {
 }
 
 #[test]
+fn long_help_of_a_gate_is_short_and_names_the_way_to_the_rare_flags() {
+    let help = run("gate --help").stdout;
+    assert!(help.lines().count() <= 150 && help.contains("kraft-check stage --help"), "{help}");
+    let (of_stage, of_wait) = (run("stage --help").stdout, run("wait --help").stdout);
+    for flag in ["--on-slow", "--metrics", "--request-timeout", "--all"] {
+        assert!(!flags(&help).contains(&flag) && flags(&of_stage).contains(&flag), "{flag}");
+    }
+    assert!(flags(&help).contains(&"--restarted-since") && flags(&of_wait).contains(&"--blocked-samples"));
+}
+
+#[test]
 fn help_shows_only_flags_that_apply() {
     for (command, flag) in [
         ("health", "--soak"),
