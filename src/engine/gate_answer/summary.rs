@@ -30,7 +30,13 @@ fn reason(query: &GateQuery<'_>, case: &Case<'_>, judgement: &Judgement) -> Clau
 /// A stage can be incomplete after its step. For example, Kafka migrates the metadata after the last restart.
 pub(super) fn summarize_done(done: &str, query: &GateQuery<'_>, stage: Option<StageStatus>) -> Summary {
     let is_incomplete = query.nodes.is_empty() && stage.is_some_and(|stage| stage.verdict != Verdict::Complete);
-    let next = if is_incomplete { "The stage isn't complete yet (kraft-check status)" } else { "Skip this step" };
+    let next = if is_incomplete {
+        "The stage isn't complete yet (kraft-check status)"
+    } else if query.nodes.is_empty() && query.step.way_out.is_some() {
+        "No step remains"
+    } else {
+        "Skip this step"
+    };
     Summary::new(Some(Label::Verdict("Done")), Clause::new(format!("{done}. {next}")))
 }
 

@@ -32,7 +32,7 @@ impl AddressCheck {
         problems.extend(
             unknown_nodes(probe, snapshot, only)
                 .into_iter()
-                .map(|node| format!("{node} isn't in the cluster: it is down, or its id is wrong")),
+                .map(|node| format!("waiting for {node} to join the cluster")),
         );
         problems.retain(|problem| self.reported.len() < NAMES_MAX && self.reported.insert(problem.clone()));
         problems

@@ -335,10 +335,7 @@ fn wrong_addresses_and_ids_are_reported_once() {
     assert_eq!(check.after(&first, only), Vec::<String>::new());
     assert!(!check.are_unusable(Duration::from_secs(29)) && check.are_unusable(Duration::from_secs(30)));
     let second = snapshot(&[1, 9], &[], [probe([broker(1, ON_KRAFT, false)], [])]);
-    assert_eq!(
-        check.after(&second, only),
-        [7, 9].map(|id| { format!("broker {id} isn't in the cluster: it is down, or its id is wrong") })
-    );
+    assert_eq!(check.after(&second, only), [7, 9].map(|id| { format!("waiting for broker {id} to join the cluster") }));
     assert!(!check.are_unusable(Duration::from_hours(1)));
 }
 
