@@ -254,5 +254,5 @@ fn send_error(id: &Value, code: i32, message: &str) -> io::Result<()> {
 }
 
 fn send(message: &Value) -> io::Result<()> {
-    streams::write(&format!("{message}\n"))
+    streams::write(&(results::answer_first(message) + "\n"))
 }

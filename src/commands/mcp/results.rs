@@ -35,8 +35,18 @@ pub(super) fn tool_result(mut document: Map<String, Value>, call: &Call, tools: 
     }
     let document =
         if call.may_be_shortened { shortened(with_brief_steps(with_brief_clusters(document))) } else { document };
-    let text = Value::Object(document.clone()).to_string();
+    let text = answer_first(&Value::Object(document.clone()));
     json!({ "content": [{ "type": "text", "text": text }], "structuredContent": document })
+}
+
+/// JSON in which every object begins with its verdict and its summary, because a model reads it in order.
+pub(super) fn answer_first(value: &Value) -> String {
+    let Value::Object(fields) = value else { return value.to_string() };
+    let first = ["verdict", "summary"];
+    let others = fields.iter().filter(|(key, _)| !first.contains(&key.as_str()));
+    let ordered = first.iter().filter_map(|key| fields.get_key_value(*key)).chain(others);
+    let members: Vec<String> = ordered.map(|(key, value)| format!("{}:{}", json!(key), answer_first(value))).collect();
+    format!("{{{}}}", members.join(","))
 }
 
 /// For the documents without a verdict: that of `doctor`, and that of several clusters.

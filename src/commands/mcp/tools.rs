@@ -62,6 +62,11 @@ impl Tools {
     ) -> Option<Result<Call, String>> {
         self.definitions.iter().find(|definition| definition.get("name").is_some_and(|name| name == tool))?;
         arguments.retain(|_, value| !value.is_null());
+        for name in ["node", "only"] {
+            if let Some(id @ Value::Number(_)) = arguments.get_mut(name) {
+                *id = id.to_string().into();
+            }
+        }
         let checked = arguments.iter().try_for_each(|(name, value)| self.check_type(name, value));
         Some(checked.and_then(|()| self.command_line(tool, arguments, snapshots)))
     }
@@ -86,7 +91,13 @@ impl Tools {
         snapshots: &Snapshots,
     ) -> Result<Call, String> {
         let mut take = |name: &str| arguments.remove(name).unwrap_or_default();
-        let [check, id, only] = ["check", "id", "only"].map(|name| take(name).as_str().map(ToOwned::to_owned));
+        let [check, id, node, only] =
+            ["check", "id", "node", "only"].map(|name| take(name).as_str().map(ToOwned::to_owned));
+        let (spelling, only) = match (node, only) {
+            (Some(node), Some(only)) if node != only => return Err("node and only name different nodes".to_owned()),
+            (None, only) => ("only", only),
+            (node, _) => ("node", node),
+        };
         let (details, complete_lists) = (take("details") == true, take("complete_lists") == true);
         let wait_seconds = take("wait_seconds").as_u64().filter(|_| check.is_some()).unwrap_or_default();
         let (command, name) = match tool {
@@ -109,7 +120,7 @@ impl Tools {
             args.extend(flags(name, value, snapshots).map_err(|reason| format!("{name}: {reason}"))?);
         }
         if only.is_some() && !["gate", "stage", HEALTH].contains(&command) {
-            return Err("only doesn't apply to this check".to_owned());
+            return Err(format!("{spelling} doesn't apply to this check"));
         }
         args.extend(["--"].into_iter().chain(name).chain(only.as_deref()).map(ToOwned::to_owned));
         Ok(Call { args, wait_seconds, may_be_shortened: !details && !complete_lists && tool != EXPLAIN })
