@@ -15,10 +15,10 @@
     kraft_retries: 60
     kraft_delay: 15
   tasks:
-    # Fails unless the stage is complete. It only reads, so it also runs with --check.
+    # Fails unless the stage is complete and the cluster is healthy. It only reads, so it also runs with --check.
     - name: Gate
       kraft_check.migration.kraft_check:
-        command: stage {{ kraft_stage }}
+        command: stage {{ kraft_stage }} --health
         args: "{{ kraft_args }}"
       register: kraft
       until: not (kraft.retryable | default(false))

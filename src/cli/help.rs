@@ -134,7 +134,7 @@ fn examples(command: &str) -> &'static str {
 Examples:
   kraft-check status -b b1:9092
   kraft-check gate restart 2 -b b1:9092
-  kraft-check stage brokers-migrated --wait -b b1:9092
+  kraft-check stage brokers-migrated --health --wait -b b1:9092
 "
         }
         "plan" => {
@@ -187,7 +187,7 @@ Examples:
         "wait" => {
             "\
 Examples:
-  kraft-check wait brokers-migrated --timeout 2h -b b1:9092
+  kraft-check wait brokers-migrated --health --timeout 2h -b b1:9092
   kraft-check wait health 2 --restarted-since before.json -b b1:9092
 "
         }

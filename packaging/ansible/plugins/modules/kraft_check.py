@@ -36,7 +36,7 @@ options:
 EXAMPLES = r"""
 - name: Wait until all brokers run KRaft
   kraft_check.migration.kraft_check:
-    command: stage brokers-migrated
+    command: stage brokers-migrated --health
     args: [-b, "b1:9092"]
   register: kraft
   until: not (kraft.retryable | default(false))
