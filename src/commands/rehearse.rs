@@ -24,6 +24,7 @@ use crate::commands::observe::take_snapshot;
 use crate::commands::rehearse::restarts::Restarts;
 use crate::commands::runtime::block_on;
 use crate::commands::{RunResult, internal};
+use crate::facts::leader::FETCH_MAX;
 use crate::probe::Plan;
 use crate::probe::network::TcpNetwork;
 use crate::probe::pool::ConnectionPool;
@@ -144,6 +145,9 @@ async fn walk(args: &RehearseArgs, phases: &[Phase], hold_from: Option<usize>) -
                     cluster.stop(fault.node);
                 }
                 cluster.advance(SESSION_MS);
+                if faults.iter().any(|it| matches!(it.fault, Fault::Lagging | Fault::NotFetching)) {
+                    cluster.advance(FETCH_MAX.0);
+                }
             };
             rehearsal.act(stop).await.map_err(port_error)?;
             if let Some(folder) = &args.files {

@@ -162,3 +162,9 @@ fn confluent_server_gets_a_warning_instead_of_an_endless_retry() {
     let answer = held.ask("gate brokers-in-migration --from gate.json");
     assert!(answer["verdict"] == "open" && ids(&answer["warnings"]).contains(&"protocol-not-compared"), "{answer:#}");
 }
+
+#[test]
+fn simulated_lag_is_there_from_the_start() {
+    let ran = Host::new().run(&[], "rehearse --hold quorum-up --fault 3001=lagging stage quorum-provisioned");
+    assert_eq!(ran.code, 1, "{ran:?}");
+}
