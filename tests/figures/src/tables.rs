@@ -1,21 +1,23 @@
-//! Replaces the generated tables in `docs/performance.md` and keeps the text around them.
+//! Replaces the generated tables in the documents, and keeps the text around them.
 
 use std::fs;
 use std::process::Command;
 
-const DOCUMENT: &str = "docs/performance.md";
+const DOCUMENTS: [&str; 2] = ["docs/performance.md", "docs/developers/benchmarks.md"];
 
 /// Replaces the text between `<!-- NAME -->` and `<!-- /NAME -->` with the table of that name.
 pub(crate) fn write(tables: &[(&str, String)]) {
-    let mut text = fs::read_to_string(DOCUMENT).expect("the document");
     for (name, table) in tables {
         println!("{table}");
         let (begin, end) = (format!("<!-- {name} -->\n"), format!("<!-- /{name} -->"));
-        let (before, rest) = text.split_once(&begin).unwrap_or_else(|| panic!("no {begin}"));
-        let (_, after) = rest.split_once(&end).unwrap_or_else(|| panic!("no {end}"));
-        text = format!("{before}{begin}\n{table}\n{end}{after}");
+        let replace = |path| {
+            let text = fs::read_to_string(path).expect("the document");
+            let (before, rest) = text.split_once(&begin)?;
+            Some((path, format!("{before}{begin}\n{table}\n{end}{}", rest.split_once(&end)?.1)))
+        };
+        let (path, text) = DOCUMENTS.into_iter().find_map(replace).unwrap_or_else(|| panic!("no table {name}"));
+        fs::write(path, text).expect("the document can be written");
     }
-    fs::write(DOCUMENT, text).expect("the document can be written");
 }
 
 pub(crate) fn machine() -> String {
