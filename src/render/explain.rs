@@ -115,7 +115,7 @@ impl Kind {
     }
 }
 
-#[derive(Debug, Default, Serialize)]
+#[derive(Debug, Clone, Default, Serialize)]
 pub struct Topic {
     pub id: &'static str,
     pub topic: Kind,
@@ -143,7 +143,7 @@ pub struct Topic {
     pub see: Vec<SeeAlso>,
 }
 
-#[derive(Debug, Serialize)]
+#[derive(Debug, Clone, Serialize)]
 pub struct TopicCause {
     /// Set if the cause has a topic.
     pub id: Option<&'static str>,
@@ -152,7 +152,7 @@ pub struct TopicCause {
     pub identified_by: String,
 }
 
-#[derive(Debug, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct SeeAlso {
     pub id: &'static str,
     pub brief: String,

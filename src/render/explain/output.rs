@@ -57,7 +57,7 @@ impl Document for Topic {
     }
 
     fn json(&self, command: &[String], _: bool) -> String {
-        line(command, Some(self.exit()), "explanation", self)
+        line(command, Some(self.exit()), "explanation", Self { brief: headline(self), ..self.clone() })
     }
 }
 
@@ -115,7 +115,7 @@ fn topic(topic: &Topic) -> String {
         return topic.meaning.clone().unwrap_or_default();
     }
     let mut text = String::new();
-    wrapped(&mut text, "", &format!("{}: {}", name(topic.id), topic.brief));
+    wrapped(&mut text, "", &format!("{}: {}", name(topic.id), headline(topic)));
     section(&mut text, "Meaning", topic.meaning.as_slice());
     check(&mut text, topic);
     // The only advice of an action is its brief.
@@ -131,6 +131,12 @@ fn topic(topic: &Topic) -> String {
     section(&mut text, "Causes", &causes.collect::<Vec<_>>());
     more(&mut text, topic);
     text
+}
+
+/// A page must not read like a diagnosis of the cluster.
+fn headline(topic: &Topic) -> String {
+    let is_check = matches!(topic.topic, Kind::Check | Kind::SafetyCheck | Kind::Condition);
+    format!("{}{}", if is_check { "If this check fails: " } else { "" }, topic.brief)
 }
 
 fn section(text: &mut String, heading: &str, entries: &[String]) {

@@ -2,14 +2,14 @@
 
 use crate::checks::question::Topic;
 use crate::checks::remedies::{Assignments, ConfigChange, Pace};
-use crate::facts::subject::{Subject, list as list_nodes};
+use crate::facts::subject::list as list_nodes;
 use crate::questions::migration::stages::STAGES;
 use crate::questions::restart;
 use crate::render::Style;
 use crate::render::advice::{Medium, Paragraph, Wording};
 use crate::render::human::{LINES_MAX, Text, describe};
 use crate::render::layout::lowercase_first;
-use crate::report::action::{Action, Names};
+use crate::report::action::Action;
 use crate::report::{Problem, Report};
 use crate::text::shell;
 

@@ -3,11 +3,10 @@
 use crate::checks::question::Question;
 use crate::questions::migration::next_step::MOVE_ALERTS;
 use crate::render::advice::Wording;
-use crate::render::human::Text;
+use crate::render::layout::format_duration;
 use crate::render::markdown::{Page, actions};
-use crate::render::roadmap::{POINT_OF_NO_RETURN, interruptions, nodes, rollback, soak, total};
+use crate::render::roadmap::{POINT_OF_NO_RETURN, interruptions, nodes, rollback, total};
 use crate::report::Report;
-use crate::report::action::Action;
 use crate::report::roadmap::{PlannedStep, Roadmap};
 use crate::text::shell;
 
