@@ -14,7 +14,6 @@ use crate::facts::identity::node_error;
 use crate::facts::migration_state::state_is_exact;
 use crate::facts::outages::{is_planned, outages};
 use crate::facts::subject::Subject;
-use crate::facts::values::Phase;
 use crate::facts::view::ClusterView;
 use crate::kafka::security::{Login, Security};
 use crate::probe::contact::Contact;

@@ -31,7 +31,7 @@ use crate::report::action::Action;
 use crate::report::roadmap::Roadmap;
 use crate::report::summary::{Clause, Label, Summary};
 use crate::report::{FindingStatus, Report, Verdict};
-use crate::signals::reversibility::rollback;
+use crate::signals::reversibility::{Rollback, rollback};
 
 /// What only the operator knows.
 #[derive(Debug, Clone, Copy, Default)]

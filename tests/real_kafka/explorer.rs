@@ -46,7 +46,7 @@ fn random_seeds_keep_the_promises() {
 #[ignore = "needs root, and takes ten minutes for each seed, so only the release tier runs it"]
 fn rough_migrations_keep_the_promises() {
     network::isolated(&[KAFKA, past::KAFKA_2], || {
-        explore_at_random(|seed, steps, history| explore_cluster(Layout::choose_rough, seed, steps, history), 2)
+        explore_at_random(|seed, steps, history| explore_cluster(Layout::choose_rough, seed, steps, history), 2);
     });
 }
 

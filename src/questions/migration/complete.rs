@@ -119,7 +119,7 @@ fn never_used_zookeeper(view: &ClusterView<'_>) -> bool {
 fn with_state(clause: Clause, stage: &Stage, view: &ClusterView<'_>) -> Clause {
     let moves_metadata = [BROKERS_IN_MIGRATION.id, FINALIZED.id].contains(&stage.id);
     match metadata_state(view).and_then(MetadataState::sentence).filter(|_| moves_metadata) {
-        Some(state) => Clause::new(format!("{}. {state}", clause.text)),
+        Some(sentence) => Clause::new(format!("{}. {sentence}", clause.text)),
         None => clause,
     }
 }

@@ -193,7 +193,7 @@ fn mcp_errors_name_the_parameters_of_the_tool() {
         (json!({ "check": "health", "to": "4.4" }), "to doesn't apply to this check"),
         (json!({ "check": "doctor", "wait_seconds": 5 }), "wait_seconds doesn't apply to this check"),
         (json!({ "check": "health", "stable_for": "5s" }), "stable_for needs wait_seconds, with stage, gate or health"),
-        (json!({ "check": "health", "only": 2 }), "only must be a string"),
+        (json!({ "check": "health", "only": true }), "only must be a string"),
         (json!({ "check": "health", "on_change": "true" }), "unknown parameter 'on_change'"),
         (json!({ "check": "health", "snapshot": "../x" }), "snapshot: use a name without a directory, such as before"),
         (
@@ -231,5 +231,23 @@ fn every_kind_of_mcp_result_fits_the_schema() {
     }
     let stages = server.call("kraft_explain", &json!({ "id": "stages" }));
     assert_eq!(stages["structuredContent"]["stages"].as_array().map(Vec::len), Some(4));
+    server.end();
+}
+
+#[test]
+fn mcp_takes_a_node_in_every_spelling_and_begins_with_the_answer() {
+    let held = HeldRehearsal::at("finalized", "--brokers 3");
+    let config = std::fs::read_to_string(held.host.path("work/kraft-check.toml")).expect("a config file");
+    let mut server = Server::with(Host::with(&config), &[]);
+    for (name, node) in [("node", json!("2")), ("node", json!(2)), ("only", json!("broker/2"))] {
+        let result = server.call("kraft_check", &json!({ "check": "health", name: node }));
+        let text = result["content"][0]["text"].as_str().expect("a text");
+        assert!(
+            text.starts_with(r#"{"verdict":"complete","summary":"#)
+                && result["structuredContent"]["only"] == "broker/2",
+            "{text}"
+        );
+    }
+    assert_eq!(server.call("kraft_check", &json!({ "check": "health", "node": 1, "only": 2 }))["isError"], true);
     server.end();
 }

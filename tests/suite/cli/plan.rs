@@ -11,6 +11,7 @@ use kraft_check::report::Verdict;
 use serde_json::Value;
 use support::recordings::snapshots;
 
+use crate::harness::host::Host;
 use crate::harness::schema;
 use crate::simulator::rehearsed::HeldRehearsal;
 

@@ -84,13 +84,7 @@ impl Operator<'_> {
                     .expect("this broker has the stray directory");
                 self.start_again(&[id])?;
             }
-            ("start-node", _) => {
-                let has_flag = nodes.iter().any(|id| self.site.has_migration_flag(*id));
-                if has_flag && action.caution("needs-zookeeper").is_some() {
-                    self.start_zookeeper(true);
-                }
-                return self.start_as_advised(action);
-            }
+            ("start-node", _) => return self.start_after_zookeeper(action),
             ("start-cluster", _) => return Ok(self.start_intact(&self.site.nodes())),
             ("start-zookeeper", _) => return Ok(self.start_zookeeper(action.when() == Some("hanging"))),
             ("choose-direction", _) if self.site.controllers().is_empty() && action.when() == Some("rolled-back") => {
@@ -138,6 +132,14 @@ impl Operator<'_> {
             _ => return Ok(false),
         }
         Ok(true)
+    }
+
+    fn start_after_zookeeper(&mut self, action: &Action) -> Result<bool, Stuck> {
+        let has_flag = action.nodes().iter().any(|id| self.site.has_migration_flag(*id));
+        if has_flag && action.caution("needs-zookeeper").is_some() {
+            self.start_zookeeper(true);
+        }
+        self.start_as_advised(action)
     }
 
     /// The answers name what is interrupted. Without an open gate, nothing was promised.

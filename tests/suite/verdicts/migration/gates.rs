@@ -240,9 +240,12 @@ async fn each_failed_requirement_closes_its_gate() {
         assert_eq!(report.problems.iter().map(|problem| problem.id).collect::<Vec<_>>(), [id]);
         matches_schema(&report, STAGES[index].id);
     }
-    // `verdicts/broker_settings.rs` has the case of the third gate, and `spans.rs` that of the secret.
-    let tried: BTreeSet<&str> =
-        CASES.iter().map(|(_, id, _)| *id).chain(["dynamic-settings-kept", "controller-has-secret"]).collect();
+    // `verdicts/broker_settings.rs` has the case of the third gate, and `spans.rs` the other two.
+    let tried: BTreeSet<&str> = CASES
+        .iter()
+        .map(|(_, id, _)| *id)
+        .chain(["dynamic-settings-kept", "controller-has-secret", "broker-has-voters"])
+        .collect();
     assert_eq!(
         tried,
         STAGES.iter().flat_map(|stage| &stage.milestone).flat_map(|it| it.step.checks).map(|check| check.id).collect()
