@@ -10,6 +10,7 @@ use super::site::Site;
 use crate::KAFKA;
 use crate::harness::ask::admin::{self, Owner};
 use crate::harness::ask::{self, groups};
+use crate::harness::polling::require;
 
 pub(super) const OFFSETS_TOPIC: &str = "__consumer_offsets";
 pub(super) const LIMITED_CLIENT: &str = "batch job/7%";
@@ -93,6 +94,13 @@ impl Content {
         site.administer(|broker| groups::coordinator(broker, "any"));
         for (owner, name, value) in &self.settings {
             configure(site, owner, name, Some(value));
+            // A busy ZooKeeper broker would only see the last of two changes.
+            for id in brokers.iter().filter(|_| matches!(owner, Owner::AllBrokers)) {
+                site.lab.eventually(|| {
+                    let found = admin::setting(site.lab.broker(*id), &Owner::Broker(*id), name).ok().flatten();
+                    require(found.as_deref() == Some(*value), || format!("broker {id} has {name}={found:?}"))
+                });
+            }
         }
         site.layout.past.add_values(site, self);
         if self.has_quota {
