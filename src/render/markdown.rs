@@ -11,7 +11,12 @@ use crate::text::shell;
 
 /// `command` contains all flags.
 pub(crate) fn document(document: &dyn Document, command: &[String]) -> String {
-    let json: Value = serde_json::from_str(&document.json(command, false)).unwrap_or_default();
+    let json = document.json(command, false);
+    // `rehearse` has no document if it runs another command.
+    if json.is_empty() {
+        return json;
+    }
+    let json: Value = serde_json::from_str(&json).unwrap_or_default();
     let field = |name| json.get(name).and_then(Value::as_str);
     let time = field("probed_at").map_or_else(String::new, |time| format!("- Time: {time}\n"));
     let command = code_span(&format!("kraft-check {}", shell::command(command)));

@@ -180,7 +180,7 @@ fn back_out(page: &mut Page, roadmap: &Roadmap, wording: Wording<'_>) {
         return page.paragraph("The cluster can't go back to ZooKeeper any more.");
     }
     page.paragraph("The cluster can go back to ZooKeeper until the last step begins, also if it isn't healthy. These are the steps from \
-         the soak period. Earlier, fewer are needed. The gate names the one that is due, and has the last word.");
+         the soak period. Earlier, fewer are needed. Take the step that the gate prints.");
     let gate = Question::gate("rollback");
     page.list(
         "- ",
