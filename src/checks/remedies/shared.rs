@@ -34,9 +34,10 @@ pub(crate) const WAIT_FOR_REASSIGNMENT: Remedy = Remedy::new(
 
 pub(crate) const CHECK_BROKER: Remedy = Remedy::new(
     "check-broker",
-    "Check the log of {nodes} for errors, and the connection to the controllers. If you find no reason, {restart} \
-     without changing its configuration.",
+    "Check the log of {nodes} for errors. On its host, {question} checks its file and its connection to the \
+     controllers. If you find no reason, {restart} without changing its configuration.",
 )
+.refers_to(|_| Question::status_of_file())
 .stops(Pace::InTurn)
 .when(When::NoCauseFound);
 

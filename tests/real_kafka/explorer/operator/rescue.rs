@@ -39,6 +39,9 @@ impl Operator<'_> {
         let hosts = match action.caution("check-file") {
             Some(caution) => [caution.nodes(), action.nodes()].concat(),
             None if action.id() == "register-broker" => action.nodes(),
+            None if action.id() == "check-broker" && action.referral().is_some() => {
+                return action.nodes().into_iter().any(|id| self.repair_file(id)).then_some(Ok(true));
+            }
             None => return None,
         };
         Some(Ok(hosts.into_iter().any(|id| self.repair_file(id))))
