@@ -10,7 +10,13 @@ use serde_json::{Value, json};
 use support::programs::{ansible, example, on_path, python};
 use support::project;
 
-use crate::recorded::{BLOCKED, COMPLETE, NOT_YET, Ran, Recorded, UNKNOWN};
+use crate::recorded::{NO_RESPONSE, Ran, Recorded};
+
+// The examples have `--health`, so these recordings have the data for it.
+const COMPLETE: &str = "3.9.2/health/all-brokers-on-kraft";
+const NOT_YET: &str = "3.9.2/health/one-broker-on-kraft";
+const UNKNOWN: &str = NO_RESPONSE;
+const BLOCKED: &str = "3.9.2/emergencies/half-done-status";
 
 const SAFE: &str = "docs/recipes/ansible.yml";
 const UNSAFE: &str = "tests/consumers/unsafe.yml";

@@ -13,6 +13,8 @@ pub(crate) const NOT_YET: &str = "3.9.2/forward/09-one-broker-on-kraft";
 pub(crate) const UNKNOWN: &str = "3.9.2/forward/11-a-kraft-broker-stopped";
 pub(crate) const COMPLETE: &str = "3.9.2/forward/10-all-brokers-on-kraft";
 pub(crate) const BLOCKED: &str = "3.9.2/lost-flags/04-a-broker-without-its-flag";
+/// Recorded by the test itself, from a port that refuses connections.
+pub(crate) const NO_RESPONSE: &str = "no-response";
 
 /// Counts its runs in the file `looks` to choose the recording.
 const KRAFT_CHECK: &str = r#"#!/bin/sh
@@ -27,13 +29,23 @@ pub(crate) struct Recorded(PathBuf);
 impl Recorded {
     pub(crate) fn probes(recordings: &[&str]) -> Self {
         let recorded = Self::absent();
-        let paths: Vec<String> = recordings.iter().map(|name| recording(name).display().to_string()).collect();
+        let paths: Vec<String> = recordings.iter().map(|name| recorded.snapshot(name).display().to_string()).collect();
         fs::write(recorded.file("recordings"), paths.join("\n") + "\n").expect("a written file");
         std::os::unix::fs::symlink(env!("CARGO_BIN_EXE_kraft-check"), recorded.file("binary")).expect("a link");
         let program = recorded.file("kraft-check");
         fs::write(&program, KRAFT_CHECK).expect("a written file");
         fs::set_permissions(&program, fs::Permissions::from_mode(0o755)).expect("an executable");
         recorded
+    }
+
+    fn snapshot(&self, name: &str) -> PathBuf {
+        if name != NO_RESPONSE {
+            return recording(name);
+        }
+        let mut health = Command::new(env!("CARGO_BIN_EXE_kraft-check"));
+        health.args(["health", "-b", "127.0.0.1:1", "--snapshot"]).arg(self.file(name));
+        assert_eq!(health.output().expect("kraft-check starts").status.code(), Some(3));
+        self.file(name)
     }
 
     /// A folder without kraft-check.
