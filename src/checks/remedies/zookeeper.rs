@@ -96,7 +96,13 @@ pub(crate) const RESTORE_MIGRATION_ZNODES: Remedy = Remedy::new(
 .on(Targets::Nobody)
 .commands(restore_commands)
 .refers_to(|_| Question::status())
-.cautions(|view, _| Vec::from_iter(zookeeper_login(view)));
+.cautions(|view, _| {
+    [Caution::repair("ask-again", CONTROLLER_CHANGES)].into_iter().chain(zookeeper_login(view)).collect()
+});
+
+/// The `/controller` of a backup belongs to an old session, and disappears when that expires (observed on 3.9.2).
+const CONTROLLER_CHANGES: &str =
+    "If the first command fails, /controller has changed meanwhile. Then skip the others, and ask again.";
 
 /// `/controller` comes first, so that no broker is elected with the higher epoch. `/migration` comes last, because the
 /// advice ends with it.

@@ -361,7 +361,7 @@ impl Operator<'_> {
     }
 
     /// A command gets a second attempt, because an election can fail the first.
-    fn paste(&mut self, host: i32, command: &str) -> Result<(), Stuck> {
+    pub(super) fn paste(&mut self, host: i32, command: &str) -> Result<(), Stuck> {
         let mut command = command.to_owned();
         // The administrator needs no permission on the other listener.
         if self.trouble.iter().any(|it| matches!(it, Disturbance::Denied { .. })) {

@@ -32,6 +32,15 @@ impl Operator<'_> {
         if !self.trouble.is_empty() {
             return None;
         }
+        if let (Some(_), [first, others @ ..]) = (action.caution("ask-again"), action.commands().as_slice()) {
+            let host = self.site.brokers()[0];
+            self.history.note(&format!("$ {first}"));
+            // Advice that never works still ends as a dead end.
+            if self.site.lab.try_paste(host, first).is_err() {
+                return Some(Ok(false));
+            }
+            return Some(others.iter().try_for_each(|command| self.paste(host, command)).map(|()| true));
+        }
         if action.id() == "give-up-controllers" && self.site.can_roll_back() {
             return Some(self.roll_back(false).map(|_| true));
         }
