@@ -35,7 +35,10 @@ fn controllers_resign_again_and_again() {
     let status = site.until("status", "leader-stays");
     assert_eq!(ids(&status["problems"])[0], "leader-stays", "{status:#}");
     assert!(!ids(&status["problems"]).contains(&"broker-answers"), "the brokers are running: {status:#}");
-    assert_eq!(ids(&status["next_actions"]), ["read-controller-log", "roll-back"]);
+    // The space is only named if the probe has read the topics in ZooKeeper.
+    let repair = ids(&status["problems"]).contains(&"no-padded-value").then_some("set-values-again");
+    let expected: Vec<&str> = ["read-controller-log"].into_iter().chain(repair).chain(["roll-back"]).collect();
+    assert_eq!(ids(&status["next_actions"]), expected);
     assert!(site.log(CONTROLLER).contains("Renouncing leadership"));
 
     let outcome = site.roll_back();

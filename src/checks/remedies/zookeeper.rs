@@ -97,7 +97,7 @@ pub(crate) const RESTORE_MIGRATION_ZNODES: Remedy = Remedy::new(
 .commands(restore_commands)
 .refers_to(|_| Question::status())
 .cautions(|view, _| {
-    [Caution::repair("ask-again", CONTROLLER_CHANGES)].into_iter().chain(zookeeper_login(view)).collect()
+    [Caution::repair("stop-after-failure", CONTROLLER_CHANGES)].into_iter().chain(zookeeper_login(view)).collect()
 });
 
 /// The `/controller` of a backup belongs to an old session, and disappears when that expires (observed on 3.9.2).

@@ -32,7 +32,7 @@ impl Operator<'_> {
         if !self.trouble.is_empty() {
             return None;
         }
-        if let (Some(_), [first, others @ ..]) = (action.caution("ask-again"), action.commands().as_slice()) {
+        if let (Some(_), [first, others @ ..]) = (action.caution("stop-after-failure"), action.commands().as_slice()) {
             let host = self.site.brokers()[0];
             self.history.note(&format!("$ {first}"));
             // Advice that never works still ends as a dead end.
