@@ -97,6 +97,7 @@ fn broker_with_a_wrong_file_for_migration_mode() {
         &good,
         &[
             (&format!("{PROTOCOL}=3.6"), "another protocol version"),
+            (&format!("{VOTERS}={CONTROLLER}@127.0.0.1:1"), "127.0.0.1:1"),
             (&format!("{VOTERS}=3002@{controller}"), VOTERS),
             (&format!("-{VOTERS}"), "controller.quorum.voters is missing"),
             ("-controller.listener.names", "controller.listener.names is missing"),
@@ -110,8 +111,7 @@ fn broker_with_a_wrong_file_for_migration_mode() {
             (&format!("log.dirs={data},{data}2 + {PROTOCOL}=3.6"), PROTOCOL),
         ],
     );
-    // A firewall looks the same, so a person must decide.
-    rescuer.explains(1, &good, &[(&format!("{VOTERS}={CONTROLLER}@127.0.0.1:1"), "127.0.0.1:1")]);
+
     let lab = &mut rescuer.bench.lab;
     lab.kill(1);
     lab.start(1);

@@ -5,7 +5,7 @@ use crate::facts::mode::running_mode;
 use crate::facts::subject::Subject;
 use crate::kafka::server_properties::Obstacle;
 use crate::kafka::server_properties::settings::{
-    AUTHORIZER, BROKER_MECHANISM, CONTROLLER_MECHANISM, Mode, ZOOKEEPER, ZOOKEEPER_ACLS, of_listener,
+    AUTHORIZER, BROKER_MECHANISM, CONTROLLER_MECHANISM, Mode, VOTERS, ZOOKEEPER, ZOOKEEPER_ACLS, of_listener,
 };
 use crate::probe::contact::Contact;
 use crate::probe::snapshot::trial::{Attempt, Directory, DirectoryContent, Host, Outcome, Peer};
@@ -142,7 +142,9 @@ fn result(file: NextFile<'_, '_>, attempt: &Attempt) -> Result {
         _ if Contact::after(*kind).is_network_failure() && !must_respond(file, attempt) => {
             Result::NotTried(format!("{peer}, which doesn't respond"))
         }
-        _ if Contact::after(*kind).is_network_failure() => Result::Unreached(at_line),
+        _ if Contact::after(*kind).is_network_failure() => {
+            Result::Unreached(with_working_voters(at_line, file, attempt))
+        }
         ErrorKind::KdcUnreachable | ErrorKind::NoToken => Result::Unreached(flaw),
         ErrorKind::WrongTarget => Result::Refused(at_line),
         ErrorKind::SaslMechanism => {
@@ -160,6 +162,19 @@ fn result(file: NextFile<'_, '_>, attempt: &Attempt) -> Result {
             Result::NotTried(format!("the permission at {peers}: {message}"))
         }
         _ => Result::Refused(flaw),
+    }
+}
+
+/// The list of the controllers is only the repair if this host has just reached the peer at its address there.
+fn with_working_voters(flaw: Flaw, file: NextFile<'_, '_>, attempt: &Attempt) -> Flaw {
+    let Peer::Controller(Some(id)) = attempt.peer else { return flaw };
+    let voters = file.view.controller(id).ok().filter(|node| node.endpoint != attempt.endpoint).and_then(|node| {
+        let configs = node.configs.result.as_ref().ok()?;
+        configs.value(VOTERS).filter(|_| configs.voters().any(|voter| voter == (id, node.endpoint.clone())))
+    });
+    match voters.filter(|_| file.settings.quorum_name() == VOTERS) {
+        Some(voters) => flaw.set(VOTERS, Some(voters.to_owned())),
+        None => flaw,
     }
 }
 

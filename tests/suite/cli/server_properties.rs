@@ -193,6 +193,7 @@ fn broker_that_is_down_must_not_start_with_a_file_that_has_closed_its_gate() {
         let answer = held.ask(&format!("gate {gate} 2 --server-properties next -o properties=new"));
         let actions: Vec<_> = answer["next_actions"].as_array().expect("actions").iter().map(|it| &it["id"]).collect();
         assert_eq!(actions, ["open-connection"], "{answer:#}");
+        assert!(answer["next_actions"][0]["config"]["set"]["controller.quorum.voters"].is_string(), "{answer:#}");
     }
 }
 
