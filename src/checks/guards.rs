@@ -157,7 +157,7 @@ const JOIN_FINALIZED_CONTROLLERS: Remedy = Remedy::new(
 .pace(Pace::Together)
 .when(When::Approved);
 
-/// A broker without the migration flag has no topics of its own, as long as no broker is the controller in ZooKeeper.
+/// A broker without the migration flag has no separate topics, as long as no broker is the controller in ZooKeeper.
 fn follow_finalized_controllers(view: &ClusterView<'_>) -> bool {
     let has_no_controller = |id: &NodeId| view.broker(*id).is_ok_and(|(node, _)| node.lists_no_broker());
     let mut without_flag = view.known_brokers.iter().filter(|id| view.mode(**id).is(BrokerMode::Zookeeper).is_proven());

@@ -142,7 +142,7 @@ async fn read_partitions<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut
     }
 }
 
-/// The znodes come after the log, because they must have what the log has. The session opens meanwhile.
+/// The znodes come after the log, because they must have what the log has. The session opens in parallel.
 async fn read_controllers<N: Network>(
     context: &Arc<ProbeContext<N>>,
     controllers: &mut Nodes,

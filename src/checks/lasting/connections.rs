@@ -103,7 +103,7 @@ static BEFORE_TAKEOVER: Condition =
         all([measured(is_controlled_by(view, Control::Broker).is_proven(), None), is_waiting])
     });
 
-/// A controller reads the znode once, but tries again as long as it is empty.
+/// A controller reads the znode once, but retries while the znode is empty.
 fn forget_znode(view: &ClusterView<'_>) -> Option<Caution> {
     znodes(view, "/migration").ok()?.0.written_offset().filter(|_| view.any_responds(NodeKind::Controller))?;
     let restart =

@@ -102,7 +102,7 @@ pub(crate) const RESTORE_MIGRATION_ZNODES: Remedy = Remedy::new(
 
 /// The `/controller` of a backup belongs to an old session, and disappears when that expires (observed on 3.9.2).
 const CONTROLLER_CHANGES: &str =
-    "If the first command fails, /controller has changed meanwhile. Then skip the others, and ask again.";
+    "If the first command fails, /controller has just changed. Then skip the others, and ask again.";
 
 /// `/controller` comes first, so that no broker is elected with the higher epoch. `/migration` comes last, because the
 /// advice ends with it.

@@ -7,7 +7,7 @@ use crate::checks::remedies::Remedy;
 pub(crate) const CLEAN_UP: &[&str] = &[
     "Find what else uses ZooKeeper, such as other clusters, Cruise Control or scripts with --zookeeper.",
     "Take a last backup of ZooKeeper's data. It is only a record, and can't undo the finalization.",
-    "Stop ZooKeeper if nothing else uses it, and remove its alerts and the dependency of Kafka's service on it.",
+    "Stop ZooKeeper if it has no other users, and remove its alerts and the dependency of Kafka's service on it.",
     "Remove the firewall rules from the brokers and the controllers to ZooKeeper.",
     "Remove leftover settings such as zookeeper.connection.timeout.ms from all files and templates. That needs no restart.",
 ];
