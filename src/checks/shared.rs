@@ -314,6 +314,9 @@ pub(crate) const ZOOKEEPER_RUNS: Check = check(Definition {
 .optional()
 .when(&BROKER_NEEDS_ZOOKEEPER);
 
+/// Also while no running broker uses ZooKeeper, as in a rollback or after a power failure.
+pub(crate) const ZOOKEEPER_NEEDED: Check = Check { when: None, ..ZOOKEEPER_RUNS };
+
 pub(crate) const NO_UNEXPECTED_BROKER: Check = check(Definition {
     id: "no-unexpected-broker",
     scope: KnownBrokers,

@@ -104,6 +104,10 @@ pub enum Phase {
 }
 
 impl Phase {
+    pub(crate) fn is_after_migration(self) -> bool {
+        matches!(self, Self::Finalized | Self::Upgrading { has_migrated: true })
+    }
+
     pub(crate) fn is_without_zookeeper(self) -> bool {
         matches!(self, Self::Finalized | Self::OnKraft | Self::Upgrading { .. })
     }

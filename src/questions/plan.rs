@@ -50,8 +50,7 @@ pub fn plan(snapshot: &Snapshot, times: Times) -> Report {
         if steps.is_empty() || is_migrated(view).is_proven() { Vec::new() } else { planner.connections() };
     let can_go_back = !steps.is_empty() && rollback(view) != Some(Rollback::Impossible);
     let back_out = if can_go_back { OUTLINE.iter().map(|remedy| planner.undo(remedy)).collect() } else { Vec::new() };
-    let has_migrated = matches!(view.phase(), Phase::Finalized | Phase::Upgrading { has_migrated: true });
-    let clean_up = if has_migrated || !steps.is_empty() { CLEAN_UP } else { &[] };
+    let clean_up = if view.phase().is_after_migration() || !steps.is_empty() { CLEAN_UP } else { &[] };
     let roadmap = Roadmap { steps, connections, back_out, clean_up, soak: times.soak, restart_time: times.restart };
 
     let stages = STAGES.iter().filter(|stage| roadmap.steps.iter().any(|step| step.id == stage.id));

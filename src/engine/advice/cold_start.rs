@@ -1,10 +1,10 @@
 //! The advice if no node responds, as after a power failure. ZooKeeper is the only witness then.
 
+use crate::checks::Severity;
 use crate::checks::remedies::Remedy;
 use crate::checks::remedies::caution::Caution;
 use crate::checks::remedies::shared::START_ZOOKEEPER;
-use crate::checks::shared::ZOOKEEPER_RUNS;
-use crate::checks::{Check, Severity};
+use crate::checks::shared::ZOOKEEPER_NEEDED;
 use crate::engine::check_result::evaluate_subject;
 use crate::engine::problems::finding_problem;
 use crate::facts::control::is_controlled_by;
@@ -38,9 +38,9 @@ pub(crate) fn advise(
     }
     let start =
         |remedy| Action { solves: problems.iter().map(|problem| problem.id).collect(), ..Action::plain(remedy) };
-    let zookeeper = evaluate_subject(&ZOOKEEPER_IS_UP, view, Subject::Cluster);
+    let zookeeper = evaluate_subject(&ZOOKEEPER_NEEDED, view, Subject::Cluster);
     if zookeeper.has_failed() {
-        let first = Action::plain(&START_ZOOKEEPER).solving(ZOOKEEPER_RUNS.id);
+        let first = Action::plain(&START_ZOOKEEPER).solving(ZOOKEEPER_NEEDED.id);
         *actions = vec![first.clone(), start(&START_AFTER_ZOOKEEPER)];
         problems.insert(0, finding_problem(&zookeeper, Severity::Critical, first));
     } else if let Some((znodes, _)) = znodes(view, "/controller").ok().filter(|(it, _)| it.cluster_id.is_some()) {
@@ -54,9 +54,6 @@ pub(crate) fn advise(
         action.cautions.push(Caution::repair("start-in-order", order));
     }
 }
-
-/// No broker can report whether it needs ZooKeeper, but the question has its address.
-const ZOOKEEPER_IS_UP: Check = Check { when: None, ..ZOOKEEPER_RUNS };
 
 fn sessions(znodes: &Znodes) -> Option<Caution> {
     let brokers: Vec<Subject> = znodes.other_brokers.keys().copied().map(Subject::Broker).collect();

@@ -354,7 +354,7 @@ fn describe_before_start(view: &ClusterView<'_>) -> String {
 }
 
 fn describe_after_end(view: &ClusterView<'_>) -> &'static str {
-    if matches!(view.phase(), Phase::Finalized | Phase::Upgrading { has_migrated: true }) {
+    if view.phase().is_after_migration() {
         "the migration is complete"
     } else {
         "this cluster runs KRaft and doesn't use ZooKeeper"

@@ -7,7 +7,7 @@ use crate::checks::guards::{
 };
 use crate::checks::health::Health;
 use crate::checks::scope::Scope::ExpectedBrokers;
-use crate::checks::shared::{BROKER_IN_EXPECTED_CLUSTER, BROKERS_KNOWN, NO_UNEXPECTED_BROKER, ZOOKEEPER_RUNS};
+use crate::checks::shared::{BROKER_IN_EXPECTED_CLUSTER, BROKERS_KNOWN, NO_UNEXPECTED_BROKER, ZOOKEEPER_NEEDED};
 use crate::checks::step::{Omission, Step, Turn, WayOut};
 use crate::checks::zookeeper::content::DELETED_COMES_BACK;
 use crate::checks::{Check, documentation};
@@ -92,9 +92,6 @@ const fn step(text: &'static str) -> Step {
         ..Step::new(text)
     }
 }
-
-/// Every step leads to ZooKeeper, also while no broker uses it.
-const ZOOKEEPER_NEEDED: Check = Check { when: None, ..ZOOKEEPER_RUNS };
 
 /// Never open, because its check is unknown.
 static UNKNOWN_STEP: Step = Step { checks: &[STEP_KNOWN], ..step("take the next step of the rollback") };
