@@ -3,6 +3,7 @@
 //! A failure is a problem for `status` and `plan`. Health and the gates warn, unless they list the check themselves.
 
 pub mod connections;
+pub mod joining;
 pub mod protocols;
 pub mod security;
 pub mod stored_values;
@@ -11,8 +12,9 @@ pub mod way_back;
 use crate::checks::Check;
 use crate::checks::controller_settings::CONTROLLER_HAS_CRITICAL_SETTINGS;
 use crate::checks::lasting::connections::{
-    BROKER_HAS_VOTERS, CONTROLLER_KNOWS_LISTENER, CONTROLLERS_REACH_ZOOKEEPER, MIGRATION_ZNODE_USABLE,
+    CONTROLLER_KNOWS_LISTENER, CONTROLLERS_REACH_ZOOKEEPER, MIGRATION_ZNODE_USABLE,
 };
+use crate::checks::lasting::joining::{BROKER_HAS_CONTROLLER_PROTOCOL, BROKER_HAS_VOTERS};
 use crate::checks::lasting::protocols::{PROTOCOL_FITS, PROTOCOL_FITS_CONTROLLERS};
 use crate::checks::lasting::security::{BROKERS_HAVE_AUTHORIZER, CONTROLLER_HAS_AUTHORIZER, CONTROLLER_HAS_SECRET};
 use crate::checks::lasting::stored_values::{NO_PADDED_VALUE, ZNODES_CAN_MIGRATE};
@@ -42,13 +44,14 @@ static WITH_NOTICE: &[Check] =
     &[ZOOKEEPER_CAN_STORE, ZOOKEEPER_GETS_CHANGES.when(&WAY_BACK_CHECKED), CONTROLLER_HAS_CRITICAL_SETTINGS];
 
 /// Why the controllers don't register a broker in migration mode.
-pub(crate) const REGISTRATION_OBSTACLES: &[Check] = OBSTACLES.split_at(3).0;
+pub(crate) const REGISTRATION_OBSTACLES: &[Check] = OBSTACLES.split_at(4).0;
 
-/// Why Kafka doesn't migrate the metadata. The first three concern the registration of the brokers.
+/// Why Kafka doesn't migrate the metadata. The first four concern the registration of the brokers.
 pub(crate) const OBSTACLES: &[Check] = &[
     PROTOCOL_FITS_CONTROLLERS.outside_gate(),
     CONTROLLER_KNOWS_LISTENER.outside_gate(),
     BROKER_HAS_VOTERS,
+    BROKER_HAS_CONTROLLER_PROTOCOL,
     MIGRATION_ZNODE_USABLE.outside_gate(),
     ZNODES_CAN_MIGRATE.outside_gate(),
 ];

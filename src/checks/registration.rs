@@ -8,12 +8,12 @@ use crate::checks::remedies::Remedy;
 use crate::checks::scope::Scope::ExpectedBrokers;
 use crate::checks::span::Span;
 use crate::checks::{Check, Definition, Failure, Severity, check};
+use crate::facts::leader::FETCH_MAX;
 use crate::facts::migration_state::MIGRATION_STATE;
 use crate::facts::mode::{BROKER_MODE, is_registered_in};
 use crate::facts::subject::Subject;
-use crate::facts::values::{BrokerMode, QuorumRole, ZkMigrationState};
+use crate::facts::values::{BrokerMode, ZkMigrationState};
 use crate::facts::{Measurement, Signal, broker_id, measured, signal};
-use crate::signals::quorum::role;
 
 pub(crate) const BROKER_REGISTERED: Check = check(Definition {
     id: "broker-registered",
@@ -39,12 +39,14 @@ pub(crate) const BROKER_REGISTERED: Check = check(Definition {
 .when(&AWAITS_METADATA)
 .symptom_of(REGISTRATION_OBSTACLES);
 
+/// Before the metadata migration, a registration outlives its process. So it only counts while the broker fetches.
 const IS_REGISTERED: Signal<bool> = signal("registration as a ZooKeeper broker", |view, subject| {
-    let (log, id) = (view.log()?, broker_id(subject)?);
-    let is_absent = role(view, id).is_ok_and(|role| role.upper_bound() == QuorumRole::Absent);
-    let is_registered = is_registered_in(view, id, BrokerMode::Migration).is_proven();
-    Ok(Measurement::new(is_registered, log.evidence("RegisterBrokerRecord"))
-        .with_examples(is_absent.then(|| "it isn't connected to them".to_owned())))
+    let (log, leader, id) = (view.log()?, view.live_leader()?, broker_id(subject)?);
+    if !leader.observed_within(id, FETCH_MAX) {
+        let reason = "it isn't connected to them".to_owned();
+        return Ok(Measurement::new(false, leader.evidence("Observers")).with_examples([reason]));
+    }
+    measured(is_registered_in(view, id, BrokerMode::Migration).is_proven(), log.evidence("RegisterBrokerRecord"))
 });
 
 /// Afterward, `no-fenced-broker` and `broker-follows-quorum` report the same.

@@ -243,9 +243,13 @@ impl<'a> Leader<'a> {
     }
 
     pub(crate) fn is_live_observer(&self, id: NodeId) -> bool {
+        self.observed_within(id, OBSERVER_FETCH_MAX)
+    }
+
+    pub(crate) fn observed_within(&self, id: NodeId, max: Millis) -> bool {
         self.observer(id)
             .and_then(|observer| observer.last_fetch)
-            .is_some_and(|last_fetch| self.ago(last_fetch).is_none_or(|ago| ago <= OBSERVER_FETCH_MAX))
+            .is_some_and(|last_fetch| self.ago(last_fetch).is_none_or(|ago| ago <= max))
     }
 
     /// Whether this broker has the metadata of this leader.

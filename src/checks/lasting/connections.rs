@@ -1,32 +1,27 @@
-//! The controllers find the brokers and ZooKeeper, and the brokers find the controllers.
+//! The controllers find the brokers and ZooKeeper.
 
 use crate::checks::conditions::{AWAITS_MIGRATION, CONFIGURATION_REPORTED, Condition, applies};
-use crate::checks::manual_steps::{
-    BROKER_CONFIGURATION, CONTROLLER_CONFIGURATION, MIGRATION_ZNODE, STATUS, ZOOKEEPER_LOG,
-};
+use crate::checks::manual_steps::{CONTROLLER_CONFIGURATION, MIGRATION_ZNODE, ZOOKEEPER_LOG};
 use crate::checks::remedies::caution::Caution;
 use crate::checks::remedies::config_changes::{protocol_map, with_entry};
 use crate::checks::remedies::zookeeper::{zookeeper_login, zookeeper_shell};
 use crate::checks::remedies::{ConfigChange, Pace, Remedy, Targets};
-use crate::checks::scope::Scope;
 use crate::checks::scope::Scope::{Controllers, Quorum};
 use crate::checks::span::Span;
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::facts::control::is_controlled_by;
+use crate::facts::measured;
 use crate::facts::migration_state::MIGRATION_STATE;
-use crate::facts::mode::running_mode;
 use crate::facts::period::Period;
 use crate::facts::subject::Subject;
 use crate::facts::truth::all;
 use crate::facts::values::{Control, ZkMigrationState};
 use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::{CONTROLLERS_USE_ZOOKEEPER, MIGRATION_ZNODE_LEFT, znodes};
-use crate::facts::{Known, Measurement, Signal, broker_id, measured, signal};
-use crate::kafka::server_properties::settings::{INTER_BROKER_LISTENER, INTER_BROKER_SECURITY, Mode, PROTOCOL_MAP};
+use crate::kafka::server_properties::settings::{INTER_BROKER_LISTENER, INTER_BROKER_SECURITY, PROTOCOL_MAP};
 use crate::probe::certificates::{inter_broker_listener, protocol};
-use crate::probe::snapshot::{Configs, NodeKind};
-use crate::signals::configuration::{INTER_BROKER_LISTENER_MATCHES, broker_configs, configs};
-use crate::signals::quorum::VOTERS;
+use crate::probe::snapshot::NodeKind;
+use crate::signals::configuration::{INTER_BROKER_LISTENER_MATCHES, broker_configs};
 
 pub(crate) const CONTROLLER_KNOWS_LISTENER: Check = check(Definition {
     id: "controller-knows-listener",
@@ -122,48 +117,4 @@ fn name_listener_of_brokers(view: &ClusterView<'_>, controller: Subject) -> Conf
         remove: vec![INTER_BROKER_SECURITY],
         ..ConfigChange::default()
     }
-}
-
-pub(crate) const BROKER_HAS_VOTERS: Check = check(Definition {
-    id: "broker-has-voters",
-    scope: Scope::ExpectedBrokers,
-    span: Span::Between(Period::Preparation, Period::DualWrite),
-    assertion: HAS_VOTERS.is(true),
-    failure: Failure::Problem(Severity::Error),
-    predicate: "have the voters of the quorum",
-    passed: "controller.quorum.voters of {node} fits the quorum",
-    failed: "controller.quorum.voters of {node} doesn't fit the quorum{examples}",
-    unknown: "can't read controller.quorum.voters of {node}",
-    because: "A broker only finds a leader that is in its list, with the right id and address.",
-    source: "KafkaRaftClient.java; observed on 3.9.2",
-    manual_steps: &[BROKER_CONFIGURATION, STATUS],
-    remedy: Remedy::new("correct-voters", "Restart {nodes} with {config}{in_turn}.")
-        .config(|view, _| {
-            let voters = leader_configs(view).ok().and_then(|it| it.value(VOTERS)).map(ToOwned::to_owned);
-            ConfigChange { set: [(VOTERS, voters)].into_iter().collect(), ..ConfigChange::default() }
-        })
-        .stops(Pace::InTurn),
-})
-.optional()
-.when(&JOINS_STATIC_QUORUM);
-
-static JOINS_STATIC_QUORUM: Condition =
-    applies("to brokers in migration mode, if the quorum is static", |view, subject| {
-        let is_static = view.live_leader().is_ok_and(|leader| !leader.quorum_info.is_dynamic());
-        measured(is_static && running_mode(view, subject) == Some(Mode::Migration), None)
-    });
-
-/// Another address can lead to the same controller, so it only counts if the broker doesn't reach the leader.
-const HAS_VOTERS: Signal<bool> = signal("controller.quorum.voters like that of the controllers", |view, subject| {
-    let ((own, evidence), leader) = (configs(view, subject)?, view.live_leader()?);
-    let Some(value) = own.value(VOTERS) else { return measured(true, evidence) };
-    let address = |configs: &Configs| configs.voters().find(|(id, _)| *id == leader.id());
-    let has_ids = view.voters.iter().all(|voter| own.voters().any(|(id, _)| id == *voter));
-    let fits =
-        has_ids && (leader.is_followed_by(broker_id(subject)?) || address(own) == address(leader_configs(view)?));
-    Ok(Measurement::new(fits, evidence).with_examples([value.to_owned()]))
-});
-
-fn leader_configs<'a>(view: &ClusterView<'a>) -> Known<&'a Configs> {
-    Ok(configs(view, Subject::Controller(view.live_leader()?.id()))?.0)
 }

@@ -4,8 +4,9 @@ use crate::checks::conditions::{DUAL_WRITE_CHECKED, NO_BROKER_IN_MIGRATION};
 use crate::checks::controller_settings::CONTROLLER_HAS_SETTINGS;
 use crate::checks::health::Health;
 use crate::checks::lasting::connections::{
-    BROKER_HAS_VOTERS, CONTROLLER_KNOWS_LISTENER, CONTROLLERS_REACH_ZOOKEEPER, MIGRATION_ZNODE_USABLE,
+    CONTROLLER_KNOWS_LISTENER, CONTROLLERS_REACH_ZOOKEEPER, MIGRATION_ZNODE_USABLE,
 };
+use crate::checks::lasting::joining::{BROKER_HAS_CONTROLLER_PROTOCOL, BROKER_HAS_VOTERS};
 use crate::checks::lasting::protocols::{PROTOCOL_FITS, PROTOCOL_FITS_CONTROLLERS};
 use crate::checks::lasting::security::{CONTROLLER_HAS_AUTHORIZER, CONTROLLER_HAS_SECRET};
 use crate::checks::lasting::stored_values::{NO_PADDED_VALUE, VALUES_NOT_CHECKED, ZNODES_CAN_MIGRATE};
@@ -76,6 +77,7 @@ pub static BROKERS_IN_MIGRATION: Stage = Stage {
             PROTOCOL_FITS_CONTROLLERS.outside_gate(),
             CONTROLLER_KNOWS_LISTENER.outside_gate(),
             BROKER_HAS_VOTERS,
+            BROKER_HAS_CONTROLLER_PROTOCOL,
             METADATA_MIGRATED,
         ]),
         ZOOKEEPER_NOT_RESTORED.when(&DUAL_WRITE_CHECKED),
@@ -108,6 +110,7 @@ pub static ENTER_MIGRATION: Step = Step {
         LISTENER_NAMES_FIT,
         CONTROLLER_HAS_SECRET,
         BROKER_HAS_VOTERS,
+        BROKER_HAS_CONTROLLER_PROTOCOL,
         MIGRATION_ZNODE_USABLE,
         CONTROLLERS_REACH_ZOOKEEPER,
         check(Definition {

@@ -1,7 +1,7 @@
 //! The brokers run KRaft.
 
 use crate::checks::dynamic_settings::{DYNAMIC_SETTINGS_KEPT_IN_KRAFT, DYNAMIC_SETTINGS_UNCONFIRMED};
-use crate::checks::lasting::connections::BROKER_HAS_VOTERS;
+use crate::checks::lasting::joining::{BROKER_HAS_CONTROLLER_PROTOCOL, BROKER_HAS_VOTERS};
 use crate::checks::next_start::{AUTHORIZER_FITS, LISTENER_NAMES_FIT};
 use crate::checks::scope::Scope::ExpectedBrokers;
 use crate::checks::shared::{
@@ -43,7 +43,13 @@ pub static BROKERS_MIGRATED: Stage = Stage {
 pub static RUN_KRAFT: Step = Step {
     after: Some(&BROKERS_IN_MIGRATION),
     done: &[BROKER_RUNS_KRAFT, NO_UNEXPECTED_BROKER, BROKER_LISTS_OTHERS, BROKERS_KNOWN, NO_BROKER_FORGOTTEN],
-    checks: &[DYNAMIC_SETTINGS_KEPT_IN_KRAFT, BROKER_HAS_VOTERS, LISTENER_NAMES_FIT, AUTHORIZER_FITS],
+    checks: &[
+        DYNAMIC_SETTINGS_KEPT_IN_KRAFT,
+        BROKER_HAS_VOTERS,
+        BROKER_HAS_CONTROLLER_PROTOCOL,
+        LISTENER_NAMES_FIT,
+        AUTHORIZER_FITS,
+    ],
     notices: &[MIGRATION_ZNODE_NOT_CHECKED, ONLY_IN_ZOOKEEPER, ZOOKEEPER_BROKERS_MISS, DYNAMIC_SETTINGS_UNCONFIRMED],
     turn: Some(Turn {
         done: IN_KRAFT_MODE,

@@ -240,11 +240,16 @@ async fn each_failed_requirement_closes_its_gate() {
         assert_eq!(report.problems.iter().map(|problem| problem.id).collect::<Vec<_>>(), [id]);
         matches_schema(&report, STAGES[index].id);
     }
-    // `verdicts/broker_settings.rs` has the case of the third gate, and `spans.rs` the other two.
+    // `verdicts/broker_settings.rs` has the case of the third gate, and `spans.rs` the others.
     let tried: BTreeSet<&str> = CASES
         .iter()
         .map(|(_, id, _)| *id)
-        .chain(["dynamic-settings-kept", "controller-has-secret", "broker-has-voters"])
+        .chain([
+            "dynamic-settings-kept",
+            "controller-has-secret",
+            "broker-has-voters",
+            "broker-has-controller-protocol",
+        ])
         .collect();
     assert_eq!(
         tried,

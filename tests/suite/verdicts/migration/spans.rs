@@ -1,8 +1,8 @@
 //! What a gate would have prevented, `status` names afterward.
 
 use kraft_check::kafka::model::{DYNAMIC_BROKER_CONFIG, STATIC_BROKER_CONFIG};
-use kraft_check::kafka::server_properties::settings::{AUTHORIZER, STANDARD_AUTHORIZER, VOTERS};
-use kraft_check::probe::snapshot::{NodeId, Snapshot};
+use kraft_check::kafka::server_properties::settings::{AUTHORIZER, PROTOCOL_MAP, STANDARD_AUTHORIZER, VOTERS};
+use kraft_check::probe::snapshot::{NodeId, Quorum, Snapshot};
 use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::status::status;
@@ -19,6 +19,11 @@ fn configure(snapshot: &mut Snapshot, ids: &[NodeId], (name, value): (&str, &str
             set(node, name, value, source);
         }
     }
+}
+
+fn voters(snapshot: &Snapshot) -> &str {
+    let mut configs = snapshot.probes[0].nodes.iter().flat_map(|node| &node.configs.result);
+    configs.find_map(|it| it.value(VOTERS)).expect("voters")
 }
 
 fn cause(report: &Report) -> Option<&str> {
@@ -64,10 +69,48 @@ async fn controllers_only_need_the_secret_for_dynamic_passwords() {
 #[tokio::test(start_paused = true)]
 async fn wrong_id_in_the_voters_of_a_broker_is_the_fault_of_that_broker() {
     let mut cluster = snapshot("broker-1-in-migration-mode").await;
-    let mut configs = cluster.probes[0].nodes.iter().flat_map(|node| &node.configs.result);
-    let voters = configs.find_map(|it| it.value(VOTERS)).expect("voters").replace("3001@", "3009@");
+    let voters = voters(&cluster).replace("3001@", "3009@");
     configure(&mut cluster, &[1], (VOTERS, &voters), STATIC_BROKER_CONFIG);
     assert_eq!(cause(&status(&cluster, None)), Some("broker-has-voters"));
+}
+
+fn age_fetches(snapshot: &mut Snapshot, millis: i64) {
+    for node in snapshot.probes.iter_mut().flat_map(|probe| &mut probe.nodes) {
+        if let Ok(Quorum::Leader(info)) = &mut node.quorum.result {
+            for fetch in info.observers.iter_mut().flat_map(|observer| &mut observer.last_fetch) {
+                *fetch -= millis;
+            }
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn registration_of_an_earlier_process_does_not_count() {
+    let mut cluster = snapshot("broker-1-in-migration-mode").await;
+    age_fetches(&mut cluster, 3_000);
+    assert_eq!(cause(&status(&cluster, None)), None, "a pause is no failure");
+    age_fetches(&mut cluster, 8_000);
+    for report in [status(&cluster, None), health(&cluster), gate(STAGES[1], None, &cluster)] {
+        assert_eq!(cause(&report), Some("broker-registered"));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn other_protocol_or_address_is_the_cause_once_the_broker_stops_fetching() {
+    let joined = snapshot("broker-1-in-migration-mode").await;
+    let moved = voters(&joined).replacen('@', "@other.", 2);
+    for (setting, id) in [
+        ((PROTOCOL_MAP, "PLAINTEXT:PLAINTEXT,CONTROLLER:SSL"), "broker-has-controller-protocol"),
+        ((VOTERS, moved.as_str()), "broker-has-voters"),
+    ] {
+        let mut cluster = joined.clone();
+        configure(&mut cluster, &[1], setting, STATIC_BROKER_CONFIG);
+        assert_eq!(cause(&status(&cluster, None)), None, "a proxy can make it work");
+        age_fetches(&mut cluster, 3_000);
+        for report in [status(&cluster, None), gate(STAGES[1], None, &cluster)] {
+            assert_eq!(cause(&report), Some(id));
+        }
+    }
 }
 
 #[test]
