@@ -13,9 +13,9 @@ pub(crate) fn add_causes(results: &mut Vec<CheckResult>, evaluator: &Evaluator<'
     let mut causes = evaluator.results(checks);
     causes.retain(is_fault);
     let of_causes = unique(causes.iter().flat_map(|it| it.check.symptom_of));
-    let mut deeper =
-        evaluator.results(of_causes.into_iter().filter(|check| causes.iter().all(|it| it.check.id != check.id)));
+    let mut deeper = evaluator.results(of_causes);
     deeper.retain(is_fault);
+    causes.retain(|cause| deeper.iter().all(|it| it.check.id != cause.check.id));
     causes.splice(0..0, deeper);
     // A gate can have the same check as a blocker.
     causes.retain(|cause| {
