@@ -22,7 +22,7 @@ use crate::probe::snapshot::{Depth, Expected, Probe, Snapshot, recording};
 use crate::probe::{ContentPlan, Plan, probe};
 use crate::questions::health::node::is_other_node;
 use crate::questions::second_probe::{
-    confirmation_delay, early_probe_delay, is_dual_write_settled, second_probe_delay,
+    confirmation_delay, early_probe_delay, is_dual_write_settled, lacks_cause_of_elections, second_probe_delay,
 };
 use crate::questions::wait::event::Listener;
 use crate::report::Warning;
@@ -202,6 +202,12 @@ pub(super) async fn take_snapshot<N: Network>(
     let needs_cause = early.is_some() && plan.depth >= Depth::Health;
     let content = if needs_cause { plan.content.max(ContentPlan::DuringDualWrite) } else { plan.content };
     snapshot.probes.push(probe(network, &Plan { content, ..plan.clone() }, deadline).await);
+    if lacks_cause_of_elections(&snapshot) {
+        let third = probe(network, &Plan { content: ContentPlan::DuringDualWrite, ..plan.clone() }, deadline).await;
+        if let Some(second) = snapshot.probes.last_mut() {
+            second.content = third.content.filter(|content| content.zookeeper.result.is_ok());
+        }
+    }
     snapshot
 }
 

@@ -16,7 +16,7 @@ use crate::facts::zookeeper::DUAL_WRITE_ACTIVE;
 use crate::probe::snapshot::{Depth, ErrorKind, Node, Snapshot};
 use crate::questions::rollback::signals::MIGRATION_ZNODE_UNCHANGED;
 use crate::report::Verdict;
-use crate::signals::elections::has_resigned;
+use crate::signals::elections::{REPEATED_ELECTIONS, has_resigned};
 
 /// Delay before the second probe, which confirms a guard.
 const CONFIRM_GUARD_AFTER: Duration = Duration::from_secs(2);
@@ -83,4 +83,12 @@ fn is_unconfirmed(signal: Signal<bool>, view: &ClusterView<'_>) -> bool {
 
 fn has_danger(view: &ClusterView<'_>) -> bool {
     GUARDS.iter().any(|guard| dangers::triggers_for_any(guard, view))
+}
+
+/// A migrated value can make every leader resign, and only ZooKeeper still shows that value.
+pub(crate) fn lacks_cause_of_elections(snapshot: &Snapshot) -> bool {
+    let can_read = snapshot.probes.last().is_some_and(|it| it.content.is_none() && it.zookeeper.result.is_ok());
+    can_read
+        && snapshot.depth >= Depth::Health
+        && REPEATED_ELECTIONS.truth(&ClusterView::latest(snapshot), Subject::Quorum).is_proven()
 }

@@ -22,10 +22,8 @@ fn action<'a>(answer: &'a Value, id: &str) -> &'a Value {
     actions.find(|action| action["id"] == id).unwrap_or_else(|| panic!("no action {id}: {answer:#}"))
 }
 
-#[test]
-#[ignore = "each emergency needs a cluster, so only the release tier runs it"]
-fn controllers_resign_again_and_again() {
-    let mut site = Site::on_zookeeper("resigning");
+fn with_resigning_controller(name: &'static str) -> (Site, Value) {
+    let mut site = Site::on_zookeeper(name);
     // ZooKeeper brokers trim the value, but the controllers throw an exception when they unfence a broker.
     set(site.lab.broker(1), TOPIC, "orders", "min.insync.replicas", "1 ");
     site.lab.is_verbose = true;
@@ -33,16 +31,26 @@ fn controllers_resign_again_and_again() {
     site.enter_migration_mode();
 
     let status = site.until("status", "leader-stays");
-    assert_eq!(ids(&status["problems"])[0], "leader-stays", "{status:#}");
+    assert_eq!(ids(&status["problems"])[0], "no-padded-value", "{status:#}");
     assert!(!ids(&status["problems"]).contains(&"broker-answers"), "the brokers are running: {status:#}");
-    // The space is only named if the probe has read the topics in ZooKeeper.
-    let repair = ids(&status["problems"]).contains(&"no-padded-value").then_some("set-values-again");
-    let expected: Vec<&str> = ["read-controller-log"].into_iter().chain(repair).chain(["roll-back"]).collect();
-    assert_eq!(ids(&status["next_actions"]), expected);
+    assert_eq!(ids(&status["next_actions"]), ["set-values-again", "roll-back"]);
     assert!(site.log(CONTROLLER).contains("Renouncing leadership"));
+    (site, status)
+}
 
-    let outcome = site.roll_back();
+#[test]
+#[ignore = "each emergency needs a cluster, so only the release tier runs it"]
+fn controllers_resign_again_and_again() {
+    let outcome = with_resigning_controller("resigning").0.roll_back();
     assert!(outcome.accepted.contains("zookeeper-compared"), "{outcome:?}");
+}
+
+#[test]
+#[ignore = "each emergency needs a cluster, so only the release tier runs it"]
+fn controllers_stop_resigning_after_the_printed_repair() {
+    let (site, status) = with_resigning_controller("padded");
+    script::run_commands(&site.lab, action(&status, "set-values-again"));
+    site.lab.until("stage brokers-in-migration --health", 0);
 }
 
 #[test]

@@ -25,12 +25,12 @@ use crate::signals::content::zookeeper_content;
 pub(crate) const NO_PADDED_VALUE: Check = check(Definition {
     id: "no-padded-value",
     scope: Cluster,
-    span: Span::Between(Period::Preparation, Period::Preparation),
-    assertion: PADDED_VALUES.at_most(0),
+    span: Span::Between(Period::Preparation, Period::DualWrite),
+ assertion: PADDED_VALUES.at_most(0),
     failure: Failure::Blocker(Severity::Critical),
     predicate: "has no value with blanks that the controllers misread",
     passed: "no value has blanks that the controllers would misread",
-    failed: "the controllers would misread values with blanks[: {value}]{examples}",
+    failed: "settings have blanks that the controllers misread[: {value}]{examples}",
     unknown: "can't tell whether a value in ZooKeeper has blanks",
     because: "With a blank in min.insync.replicas of one topic, every controller resigns, and the whole cluster stops. With \
         a blank in unclean.leader.election.enable, the controllers read true as false.",

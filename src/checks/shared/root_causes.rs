@@ -3,6 +3,7 @@
 use crate::checks::conditions::{BROKER_ANSWERS, Condition, MIGRATED_AND_ON_ZOOKEEPER, applies};
 use crate::checks::epochs::{CONTROLLER_IS_OBEYED, LEADER_OBEYS};
 use crate::checks::lasting::protocols::PROTOCOL_ACCEPTED;
+use crate::checks::lasting::stored_values::NO_PADDED_VALUE;
 use crate::checks::manual_steps::{ADVERTISED, CONTROLLER_ZNODE, ManualStep, STATUS, TO_BROKERS_LOG, TOPICS_LISTED};
 use crate::checks::question::Question;
 use crate::checks::remedies::caution::{Caution, When};
@@ -171,7 +172,8 @@ pub(crate) const LEADER_STAYS: Check = check(Definition {
     )
     .on(Targets::Nobody),
 })
-.optional();
+.optional()
+.symptom_of(&[NO_PADDED_VALUE.outside_gate()]);
 
 /// After a rollback that has only restored the files of the brokers.
 pub(crate) const CLUSTER_HAS_CONTROLLER: Check = check(Definition {

@@ -300,7 +300,7 @@ fn restart(lab: &mut Lab, brokers: &[i32]) -> bool {
     result == Ok(true)
 }
 
-fn run_commands(lab: &Lab, action: &Value) {
+pub(super) fn run_commands(lab: &Lab, action: &Value) {
     for command in list(&action["commands"]) {
         lab.paste(ZOOKEEPER_IDS[0], &text(command));
     }

@@ -39,7 +39,7 @@ pub(super) fn accepting(mut snapshot: Snapshot, waivers: impl IntoIterator<Item 
 #[test]
 fn status_begins_with_the_cause_and_names_the_way_out() {
     for (name, cause, last_step) in [
-        ("resigning-status", "leader-stays", "roll-back"),
+        ("resigning-status", "no-padded-value", "roll-back"),
         ("no-majority-status", "connection-refused", "roll-back"),
         ("no-commands-status", "broker-follows-quorum", "roll-back"),
         ("same-id-status", "controller-has-broker-id", "roll-back"),
