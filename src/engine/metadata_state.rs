@@ -8,6 +8,7 @@ use crate::facts::values::{Phase, ZkMigrationState};
 use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::DUAL_WRITE_ACTIVE;
 use crate::report::metadata_state::MetadataState;
+use crate::report::summary::Clause;
 
 /// `None` if unknown, and outside a migration.
 pub(crate) fn metadata_state(view: &ClusterView<'_>) -> Option<MetadataState> {
@@ -17,6 +18,14 @@ pub(crate) fn metadata_state(view: &ClusterView<'_>) -> Option<MetadataState> {
         (Phase::Migrating, ZkMigrationState::Migration) => Some(dual_write(view)),
         (Phase::Migrating | Phase::Finalized, ZkMigrationState::PostMigration) => Some(MetadataState::Finalized),
         _ => None,
+    }
+}
+
+/// A count of nodes doesn't say whether Kafka has done its part.
+pub(crate) fn with_state(clause: Clause, state: Option<MetadataState>) -> Clause {
+    match state.and_then(MetadataState::sentence) {
+        Some(sentence) => Clause::new(format!("{}. {sentence}", clause.text)),
+        None => clause,
     }
 }
 

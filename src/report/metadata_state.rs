@@ -24,7 +24,7 @@ impl MetadataState {
         }
     }
 
-    /// For the summary of a complete stage.
+    /// For the summary of a complete stage or a healthy cluster.
     pub(crate) fn sentence(self) -> Option<&'static str> {
         Some(match self {
             Self::NotMigrated => return None,

@@ -13,6 +13,7 @@ use crate::engine::advice::stage_order::advise_in_order;
 use crate::engine::conclusion::{Case, Inquiry, Judgement, conclude};
 use crate::engine::coverage::Coverage;
 use crate::engine::evaluator::Evaluator;
+use crate::engine::metadata_state::{metadata_state, with_state};
 use crate::engine::summary::{first_clause, no_response, summarize_health};
 use crate::facts::outages::outages;
 use crate::facts::values::Phase;
@@ -23,6 +24,7 @@ use crate::questions::health::quorum::{EVEN_VOTERS, QUORUM_STILL_STATIC, STATIC_
 use crate::questions::health::releases::{MIXED_VERSIONS, RELEASE_WITH_DEFECTS, UPGRADE_UNFINISHED, UPGRADES_LIMITED};
 use crate::questions::health::settings::{MIN_ISR_DIFFERS, SETTINGS_DIFFER, TOPICS_WITH_ONE_REPLICA};
 use crate::report::action::Action;
+use crate::report::metadata_state::MetadataState;
 use crate::report::summary::{Clause, Summary};
 use crate::report::{Report, Verdict};
 
@@ -84,7 +86,11 @@ struct ClusterHealth;
 impl Inquiry for ClusterHealth {
     fn summarize(&self, case: &Case<'_>, Judgement { verdict, problems }: &Judgement) -> Summary {
         let clause = match verdict {
-            Verdict::Complete => Clause::new(describe(case.view())),
+            Verdict::Complete => {
+                // A cluster stays finalized for the rest of its life.
+                let state = metadata_state(case.view()).filter(|state| *state != MetadataState::Finalized);
+                with_state(Clause::new(describe(case.view())), state)
+            }
             _ => first_clause(problems).unwrap_or_default(),
         };
         no_response(case.view()).unwrap_or_else(|| summarize_health(*verdict, clause))

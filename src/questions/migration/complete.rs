@@ -9,7 +9,7 @@ use crate::engine::check_result::{CheckResult, evaluate_node};
 use crate::engine::conclusion::{Case, Inquiry, Judgement, conclude};
 use crate::engine::coverage::Coverage;
 use crate::engine::evaluator::Evaluator;
-use crate::engine::metadata_state::metadata_state;
+use crate::engine::metadata_state::{metadata_state, with_state};
 use crate::engine::summary::{failing_clause, first_clause, no_response, stage_clause, summarize, summarize_node};
 use crate::facts::migration_state::MIGRATION_STATE;
 use crate::facts::outages::outages;
@@ -102,7 +102,7 @@ fn describe(
         // Such brokers can belong to another cluster than the one that is being migrated.
         Verdict::Complete if never_used_zookeeper(view) => Some(Clause::new("this cluster has never used ZooKeeper")),
         Verdict::Complete | Verdict::Done => {
-            stage_clause(stage.checks, verdict, results).map(|it| with_state(it, stage, view))
+            stage_clause(stage.checks, verdict, results).map(|it| with_state(it, changed_state(stage, view)))
         }
         Verdict::NotYet => failing_clause(stage.checks, results).or_else(|| first_clause(problems)),
         Verdict::Blocked | Verdict::Unknown => first_clause(problems),
@@ -115,11 +115,6 @@ fn never_used_zookeeper(view: &ClusterView<'_>) -> bool {
     state.is_ok_and(|state| state.upper.is_none() && state.value == ZkMigrationState::BornInKraft)
 }
 
-/// The count of nodes doesn't say whether Kafka has done its part of the stage.
-fn with_state(clause: Clause, stage: &Stage, view: &ClusterView<'_>) -> Clause {
-    let moves_metadata = [BROKERS_IN_MIGRATION.id, FINALIZED.id].contains(&stage.id);
-    match metadata_state(view).and_then(MetadataState::sentence).filter(|_| moves_metadata) {
-        Some(sentence) => Clause::new(format!("{}. {sentence}", clause.text)),
-        None => clause,
-    }
+fn changed_state(stage: &Stage, view: &ClusterView<'_>) -> Option<MetadataState> {
+    [BROKERS_IN_MIGRATION.id, FINALIZED.id].contains(&stage.id).then(|| metadata_state(view))?
 }

@@ -138,3 +138,11 @@ fn status_says_the_state_of_the_metadata() {
         );
     }
 }
+
+#[test]
+fn health_confirms_the_dual_write() {
+    for (phase, end) in [("metadata-copied", "the dual write works."), ("finalized", "every partition is in sync.")] {
+        let answer = HeldRehearsal::at(phase, "--brokers 2").ask("health");
+        assert!(answer["summary"].as_str().is_some_and(|summary| summary.ends_with(end)), "{answer:#}");
+    }
+}
