@@ -258,6 +258,8 @@ fn broker_leaves_once_the_others_run_kraft() {
     println!("{}", tools::log(&cluster));
     assert!(has_succeeded);
     until(&cluster, &first, |it| it["exit_code"] == 4);
+    // Until its session in ZooKeeper ends, broker 1 might still run.
+    cluster.await_deregistration(1);
 
     let question =
         ["gate", "remove-broker", "2", "-o", "json", "-b", &cluster.endpoint(3).to_string()].map(String::from);

@@ -48,7 +48,7 @@ impl Cluster {
     }
 
     /// ZooKeeper rejects a restarted broker until the old registration has expired.
-    pub(super) fn await_deregistration(&mut self, id: i32) {
+    pub(crate) fn await_deregistration(&mut self, id: i32) {
         if self.node(ZOOKEEPER).jvm.is_none() {
             return;
         }
