@@ -6,6 +6,7 @@ pub mod content;
 pub mod controller_settings;
 pub mod deltas;
 pub mod disks;
+pub mod dual_write;
 pub mod dynamic_settings;
 pub mod elections;
 pub mod inter_broker_protocol;

@@ -34,7 +34,8 @@ use crate::facts::leadership::LIVE_LEADER;
 use crate::facts::migration_state::MIGRATING_BROKERS;
 use crate::facts::values::{ClusterMatch, Control, QuorumRole};
 use crate::facts::view::ClusterView;
-use crate::facts::zookeeper::{DUAL_WRITE_ACTIVE, ZOOKEEPER_REFUSES};
+use crate::facts::zookeeper::ZOOKEEPER_REFUSES;
+use crate::signals::dual_write::WRITES_ADVANCE;
 use crate::signals::quorum::{ANSWERS_AS_CONTROLLER, HAS_NEW_DISK, QUORUM_ROLE, VOTER_LAG};
 use crate::signals::split_quorum::all_controllers_respond;
 use crate::signals::stop::harms::MAY_STOP;
@@ -278,7 +279,7 @@ pub(crate) const DUAL_WRITE_WORKS: Check = check(Definition {
     id: "dual-write-active",
     scope: Quorum,
     span: Span::Always,
-    assertion: DUAL_WRITE_ACTIVE.is(true),
+    assertion: WRITES_ADVANCE.is(true),
     failure: Failure::Blocker(Severity::Critical),
     predicate: "writes changes to ZooKeeper",
     passed: "the controllers write changes to ZooKeeper",

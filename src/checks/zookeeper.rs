@@ -21,10 +21,9 @@ use crate::facts::period::Period;
 use crate::facts::subject::Subject;
 use crate::facts::values::ZkMigrationState;
 use crate::facts::view::ClusterView;
-use crate::facts::zookeeper::{
-    CONTROLLERS_USE_ZOOKEEPER, DUAL_WRITE_ACTIVE, ZOOKEEPER_REFUSES, must_respond, needs_broker_settings,
-};
+use crate::facts::zookeeper::{CONTROLLERS_USE_ZOOKEEPER, ZOOKEEPER_REFUSES, must_respond, needs_broker_settings};
 use crate::probe::snapshot::{Error, ErrorKind};
+use crate::signals::dual_write::WRITES_ADVANCE;
 
 /// For a gate before the metadata migration.
 pub(crate) const MIGRATION_ZNODE_NOT_CHECKED: Notice =
@@ -116,14 +115,14 @@ fn optional_dual_write(view: &ClusterView<'_>) -> Option<SignalResult<bool>> {
     let is_dual_write = MIGRATION_STATE
         .satisfies(view, Subject::Quorum, |state| state.value == ZkMigrationState::Migration)
         .is_proven();
-    (is_dual_write && !must_respond(view)).then(|| DUAL_WRITE_ACTIVE.read(view, Subject::Quorum))
+    (is_dual_write && !must_respond(view)).then(|| WRITES_ADVANCE.read(view, Subject::Quorum))
 }
 
 pub(crate) const ZOOKEEPER_GETS_CHANGES: Check = check(Definition {
     id: "zookeeper-gets-changes",
     scope: Quorum,
     span: Span::Between(Period::DualWrite, Period::DualWrite),
-    assertion: DUAL_WRITE_ACTIVE.is(true),
+    assertion: WRITES_ADVANCE.is(true),
     failure: Failure::Problem(Severity::Error),
     predicate: "still writes changes to ZooKeeper",
     passed: "the controllers still write changes to ZooKeeper",

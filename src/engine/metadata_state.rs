@@ -6,9 +6,9 @@ use crate::facts::migration_state::migration_state;
 use crate::facts::subject::Subject;
 use crate::facts::values::{Phase, ZkMigrationState};
 use crate::facts::view::ClusterView;
-use crate::facts::zookeeper::DUAL_WRITE_ACTIVE;
 use crate::report::metadata_state::MetadataState;
 use crate::report::summary::Clause;
+use crate::signals::dual_write::WRITES_ADVANCE;
 
 /// `None` if unknown, and outside a migration.
 pub(crate) fn metadata_state(view: &ClusterView<'_>) -> Option<MetadataState> {
@@ -31,7 +31,7 @@ pub(crate) fn with_state(clause: Clause, state: Option<MetadataState>) -> Clause
 
 /// Kafka drops a change that ZooKeeper refuses, and `/migration` still advances.
 fn dual_write(view: &ClusterView<'_>) -> MetadataState {
-    let advances = DUAL_WRITE_ACTIVE.truth(view, Subject::Quorum);
+    let advances = WRITES_ADVANCE.truth(view, Subject::Quorum);
     let drops_changes = [&ZOOKEEPER_CAN_STORE, &ZOOKEEPER_HAS_PARTITIONS]
         .into_iter()
         .any(|check| check.scope.resolve(view).into_iter().any(|subject| fails(check, view, subject)));

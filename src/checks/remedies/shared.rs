@@ -4,7 +4,9 @@ use crate::checks::question::Question;
 use crate::checks::remedies::caution::{Caution, When};
 use crate::checks::remedies::commands::{format_storage, keep_min_isr};
 use crate::checks::remedies::config_changes::{enter_migration_mode, restore_migration_flag};
-use crate::checks::remedies::zookeeper::{WITH_MISSING_ZNODES, WITH_RESTORED_ZOOKEEPER, WITH_UNSTORABLE};
+use crate::checks::remedies::zookeeper::{
+    WITH_LARGE_CHANGE, WITH_MISSING_ZNODES, WITH_RESTORED_ZOOKEEPER, WITH_UNSTORABLE,
+};
 use crate::checks::remedies::{Alternative, Pace, Remedy, RemedyKind, Targets};
 use crate::facts::control::must_give_up_controllers;
 
@@ -77,7 +79,7 @@ pub(crate) const RESTART_LEADER: Remedy = Remedy::new(
 )
 .stops(Pace::InTurn)
 .on(Targets::Leader)
-.unless(&[WITH_USELESS_CONTROLLERS, WITH_RESTORED_ZOOKEEPER, WITH_UNSTORABLE, WITH_MISSING_ZNODES])
+.unless(&[WITH_USELESS_CONTROLLERS, WITH_RESTORED_ZOOKEEPER, WITH_UNSTORABLE, WITH_MISSING_ZNODES, WITH_LARGE_CHANGE])
 .cautions(|_, _| {
     vec![
         Caution::repair("ask-status", "After that restart, {question} shows whether it has helped.")

@@ -17,6 +17,7 @@ use crate::facts::zookeeper::{given_address, znodes};
 use crate::probe::snapshot::Configs;
 use crate::probe::snapshot::content::{Acl, Item};
 use crate::signals::content::{MissingZnodes, missing_znodes, unstorable};
+use crate::signals::dual_write::is_in_large_change;
 use crate::text::shell;
 
 /// People and agents run this command, so it contains no other text from the cluster than an address.
@@ -210,3 +211,14 @@ fn create_commands(view: &ClusterView<'_>, _: Subject) -> Vec<ToolCommand> {
     }
     commands
 }
+
+pub(crate) const WAIT_FOR_ZOOKEEPER: Remedy = Remedy::new(
+    "wait-for-zookeeper",
+    "Wait until ZooKeeper has all changes. If the number grows, check ZooKeeper, and then restart {leader} without \
+         changing its configuration.",
+)
+.on(Targets::Nobody);
+
+pub(super) const WITH_LARGE_CHANGE: Alternative = Alternative { only_where: is_in_large_change, remedy: WAIT_FOR_ZOOKEEPER.worded(
+"Wait, because {leader} is still writing one change, and a restart would begin again. If that takes many minutes, \
+         read its log.") };

@@ -5,6 +5,7 @@ use crate::checks::health::partitions::NO_REASSIGNMENT;
 use crate::checks::manual_steps::{CONTROLLER_ZNODE, MIGRATION_ZNODE, STATUS, TOPIC_ZNODES, TOPICS};
 use crate::checks::question::Question;
 use crate::checks::remedies::caution::When;
+use crate::checks::remedies::zookeeper::WAIT_FOR_ZOOKEEPER;
 use crate::checks::remedies::{Remedy, Targets};
 use crate::checks::risk::Risk;
 use crate::checks::scope::Scope::Quorum;
@@ -19,6 +20,7 @@ use crate::facts::mode::any_in_mode;
 use crate::facts::subject::Subject;
 use crate::facts::values::BrokerMode;
 use crate::facts::view::ClusterView;
+use crate::facts::zookeeper::DUAL_WRITE_ACTIVE;
 use crate::probe::snapshot::Waiver;
 use crate::questions::rollback::signals::{
     BOTH_SIDES_READ, MISSING_IN_ZOOKEEPER, are_changes_at_stake, is_zookeeper_current,
@@ -81,11 +83,13 @@ pub(super) const HAS_PARTITIONS: Check = Check { failure: BLOCKS, ..ZOOKEEPER_HA
     .when(&COMPARED)
     .acceptable(Risk::of_failure(Waiver::ZookeeperHasPartitions, "Partitions without a znode can lose their records."));
 
-pub(super) const DUAL_WRITE_CONTINUES: Check = Check { failure: BLOCKS, ..ZOOKEEPER_GETS_CHANGES }
-    .or_cheaper(must_give_up_controllers, SAVE_CHANGES)
-    .when(&COMPARED)
-    .optional()
-    .acceptable(Risk::of_failure(Waiver::ZookeeperGetsChanges, LATER_CHANGES_LOST));
+/// Also fails during a large change, because an unconfirmed result would skip this check.
+pub(super) const DUAL_WRITE_CONTINUES: Check =
+    Check { failure: BLOCKS, assertion: DUAL_WRITE_ACTIVE.is(true), ..ZOOKEEPER_GETS_CHANGES }
+        .or_cheaper(must_give_up_controllers, SAVE_CHANGES)
+        .when(&COMPARED)
+        .optional()
+        .acceptable(Risk::of_failure(Waiver::ZookeeperGetsChanges, LATER_CHANGES_LOST));
 
 pub(super) const ZOOKEEPER_HAS_CHANGES: Check = check(Definition {
     id: "zookeeper-has-changes",
@@ -100,12 +104,7 @@ pub(super) const ZOOKEEPER_HAS_CHANGES: Check = check(Definition {
     because: "Changes that ZooKeeper doesn't have are lost in a rollback, such as new topics.",
     source: "KRaftMigrationDriver.java; observed on 3.9.1",
     manual_steps: &[CONTROLLER_ZNODE, MIGRATION_ZNODE, STATUS],
-    remedy: Remedy::new(
-        "wait-for-zookeeper",
-        "Wait until ZooKeeper has all changes. If the number grows, check ZooKeeper, and then restart {leader} without \
-         changing its configuration.",
-    )
-    .on(Targets::Nobody),
+    remedy: WAIT_FOR_ZOOKEEPER,
 })
 .when(&WRITES_CONTINUE)
 .never("Don't stop the controllers before that, because new topics would be lost.");

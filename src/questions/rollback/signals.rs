@@ -22,6 +22,7 @@ use crate::facts::{Known, Measurement, Signal, broker_id, generation, measured, 
 use crate::kafka::model::Generation;
 use crate::probe::snapshot::{ErrorKind, NodeId, NodeKind, Waiver};
 use crate::signals::content::{have_writes_stopped, with_zookeeper};
+use crate::signals::dual_write::is_in_large_change;
 use crate::signals::elections::{REPEATED_ELECTIONS, stable_log};
 use crate::signals::old_metadata::MISSES_UPDATES;
 use crate::signals::turn::rounds::out_of_sync;
@@ -124,6 +125,8 @@ fn obstacle_to_rolling_restart(view: &ClusterView<'_>) -> Option<String> {
         "they have no leader"
     } else if view.log_shows(|log| log.records.awaits_migration()).is_proven() {
         "they have lost their metadata log"
+    } else if is_in_large_change(view) {
+        "they are still writing one change to ZooKeeper"
     } else if have_writes_stopped(view).is_proven() {
         "they no longer write to ZooKeeper"
     } else if running().all(|id| is_fenced(view, id).is_proven()) {

@@ -10,7 +10,7 @@ use kraft_check::facts::subject::Subject;
 use kraft_check::facts::truth::Truth;
 use kraft_check::facts::values::BrokerMode;
 use kraft_check::facts::view::ClusterView;
-use kraft_check::probe::snapshot::{NodeId, Snapshot};
+use kraft_check::probe::snapshot::{NodeId, Snapshot, Timestamp};
 use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::status::status;
 use kraft_check::report::{Report, Verdict};
@@ -243,4 +243,23 @@ async fn problem_lists_all_its_topics() {
     let problem = report.problems.iter().find(|it| it.id == "no-offline-partition").expect("a problem");
     assert!(!affected.is_empty());
     assert_eq!(problem.topics.iter().map(|topic| &**topic).collect::<BTreeSet<_>>(), affected);
+}
+
+#[tokio::test(start_paused = true)]
+async fn controller_in_the_middle_of_a_large_change_is_not_restarted() {
+    let restarts = |report: &Report| report.actions.iter().any(|it| it.id == "restart-leader");
+    for phase in ["metadata-copied", "broker-3-on-kraft"] {
+        let stopped = situation(phase, &CONTROLLERS.map(|id| (id, Fault::DualWriteStopped)), None).await;
+        assert!(restarts(&status(&stopped, None)), "{phase}");
+        let mut busy = stopped.clone();
+        for (time, probe) in (1..).zip(&mut busy.probes) {
+            probe.zookeeper.result.as_mut().expect("znodes").last_write = Some(Timestamp(time));
+        }
+        assert_eq!(status(&busy, None).verdict, Verdict::Unknown, "{phase}");
+        for question in questions() {
+            let (report, context) = ((question.ask)(&busy), format!("{phase}: {}", question.command));
+            assert!(!restarts(&report), "{context}");
+            assert!(!report.verdict.is_yes() || (question.ask)(&stopped).verdict.is_yes(), "{context}");
+        }
+    }
 }
