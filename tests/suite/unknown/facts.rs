@@ -263,3 +263,9 @@ async fn controller_in_the_middle_of_a_large_change_is_not_restarted() {
         }
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn start_in_a_rollback_names_the_check_of_the_file() {
+    let report = rollback(None, &situation("metadata-copied", &[(2, Fault::Down)], None).await);
+    assert!(report.actions[0].cautions.iter().any(|it| it.id == "check-file"), "{:#?}", report.actions);
+}

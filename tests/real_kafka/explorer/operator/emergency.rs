@@ -33,6 +33,9 @@ impl Operator<'_> {
         repairs.retain(|it| !it.involves_any(&controllers) && !it.is_wrong_file());
         while script.run(&mut self.site.lab, PATIENCE, |_, action| self.history.note(action)).is_err() {
             let answer = self.ask("gate rollback");
+            if self.may_repeat("check-file") && answer.actions().iter().any(|it| self.check_files(it) == Some(true)) {
+                continue;
+            }
             repairs.retain(|it| it.needs_person(self.site));
             let Some(disturbance) = repairs.pop() else {
                 return Err(self.fail(Fault::Irreversible, &format!("after {:?}: {}", script.outcome, answer.summary)));

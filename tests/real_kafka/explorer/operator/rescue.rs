@@ -44,16 +44,21 @@ impl Operator<'_> {
         if action.id() == "give-up-controllers" && self.site.can_roll_back() {
             return Some(self.roll_back(false).map(|_| true));
         }
+        self.check_files(action).map(Ok)
+    }
+
+    /// Returns whether a file was repaired. `None` unless the action sends the operator to the host of a node.
+    pub(super) fn check_files(&mut self, action: &Action) -> Option<bool> {
         self.site.wrong_line.as_ref().filter(|line| line.exists(self.site))?;
         let hosts = match action.caution("check-file") {
             Some(caution) => [caution.nodes(), action.nodes()].concat(),
             None if action.id() == "register-broker" => action.nodes(),
             None if action.id() == "check-broker" && action.referral().is_some() => {
-                return action.nodes().into_iter().any(|id| self.repair_file(id)).then_some(Ok(true));
+                return action.nodes().into_iter().any(|id| self.repair_file(id)).then_some(true);
             }
             None => return None,
         };
-        Some(Ok(hosts.into_iter().any(|id| self.repair_file(id))))
+        Some(hosts.into_iter().any(|id| self.repair_file(id)))
     }
 
     /// Returns whether `status` has found a flaw in the file of this node.
