@@ -16,11 +16,12 @@ use crate::report::text::sentence;
 use crate::report::{Assumption, Verdict};
 
 /// Every answer states the stops that it assumes. Only a yes to a step can rely on more, because `status` and `health`
-/// report what they can't read. `outages` are those that the answer reports.
+/// report what they can't read. A yes only reports some of its `outages`.
 pub(crate) fn assumptions(
     question: &Question,
     verdict: Verdict,
     outages: &[Outage],
+    is_reported: &dyn Fn(Subject) -> bool,
     view: &ClusterView<'_>,
 ) -> Vec<Assumption> {
     let allows_step = verdict.is_yes() && matches!(question.topic, Topic::Gate(_) | Topic::Stage(_));
@@ -35,7 +36,7 @@ pub(crate) fn assumptions(
     let (stopped, others): (Vec<_>, Vec<_>) = nodes.into_iter().partition(|node| match view.life(*node) {
         Life::SeemsStopped => true,
         life if life.is_stopped() == Truth::Unknown && is_given_up(*node) => true,
-        _ => !allows_step && is_host_silent(*node, outages),
+        _ => (!allows_step || is_reported(*node)) && is_host_silent(*node, outages),
     });
     let about = |premise, predicates, applies: &dyn Fn(Subject) -> bool| {
         about_nodes(premise, predicates, others.iter().copied().filter(|node| applies(*node)).collect())

@@ -4,6 +4,7 @@ use std::rc::Rc;
 
 use crate::checks::Severity;
 use crate::checks::question::{Question, Topic};
+use crate::checks::remedies::RemedyKind;
 use crate::engine::addendum::{Addendum, Objection, Weight};
 use crate::engine::advice::actions::pass_on_waivers;
 use crate::engine::advice::cold_start;
@@ -239,7 +240,13 @@ fn report(case: Case<'_>, inquiry: &impl Inquiry, conclusion: Conclusion, addend
         any_response: view.any_response(),
         latencies: latencies(view),
         metadata_lag: metadata_lags(view),
-        assumptions: assumptions(&case.question, verdict, &case.outages, view),
+        assumptions: assumptions(
+            &case.question,
+            verdict,
+            &case.outages,
+            &|node| reports_outage(node, &problems, &actions),
+            view,
+        ),
         warnings: [of_spans, case.coverage.warnings(&case.nodes, &faults, view), addendum.warnings].concat(),
         problems,
         actions,
@@ -264,4 +271,9 @@ fn findings(results: Vec<CheckResult>, objections: Vec<Objection>) -> Vec<Findin
         findings.insert(if weight == Weight::Overriding { 0 } else { after_worse }, finding);
     }
     findings
+}
+
+fn reports_outage(node: Subject, problems: &[Problem], actions: &[Action]) -> bool {
+    problems.iter().any(|it| it.nodes.contains(&node))
+        || actions.iter().any(|it| it.kind == RemedyKind::Start && it.nodes.contains(&node))
 }

@@ -269,3 +269,16 @@ async fn start_in_a_rollback_names_the_check_of_the_file() {
     let report = rollback(None, &situation("metadata-copied", &[(2, Fault::Down)], None).await);
     assert!(report.actions[0].cautions.iter().any(|it| it.id == "check-file"), "{:#?}", report.actions);
 }
+
+#[tokio::test(start_paused = true)]
+async fn complete_stage_states_the_stop_that_its_advice_assumes() {
+    let (_, mut cluster) = clusters().into_iter().find(|(id, _)| id == "broker-3-on-kraft").expect("a phase");
+    cluster = happen(&[(3, Fault::Down), (1, Fault::Silent)], &cluster);
+    cluster.faults.add(NodeFault { node: 2, fault: Fault::Cut });
+    cluster.advance(2_000);
+    let snapshot =
+        snapshot(&cluster, Addresses::All, Some(Hidden::Node(3, Failure::TimedOut))).await.expect("a snapshot");
+    for question in questions() {
+        assert_honest(&(question.ask)(&snapshot), &ClusterView::latest(&snapshot), &question.command);
+    }
+}
