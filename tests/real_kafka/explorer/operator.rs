@@ -157,11 +157,17 @@ impl<'a> Operator<'a> {
         let mut unavoidable = self.referees.content().fragile_topics();
         unavoidable.retain(|_| nodes.len() == 1 && !question.words.contains("--without-interruption"));
         let before = self.referees.write(self.site);
-        let takes_second_copy = self.referees.takes_second_copy(self.site, nodes);
+        // No client uses the topic of a reassignment.
+        let moving = self.trouble.iter().find_map(|it| match it {
+            Disturbance::Reassignment { topic, .. } => Some(topic.as_str()),
+            _ => None,
+        });
+        let takes_second_copy = self.referees.takes_second_copy(self.site, nodes, moving);
         // A rack whose brokers are all down looks like a mistyped name for a rack that is running.
         let is_rack_unknown = question.words.contains("rack/") && !nodes.iter().any(|id| self.site.is_up(*id));
+        let has_no_address = self.site.is_deserted() && !self.site.layout.lists_controllers;
         let is_blind = [UNKNOWN, DENIED, TIMEOUT].contains(&closed.code)
-            && (is_rack_unknown || self.trouble.iter().any(Disturbance::blinds));
+            && (is_rack_unknown || has_no_address || self.trouble.iter().any(Disturbance::blinds));
         let is_race = self.site.stops_broker_with_only_voter(nodes);
         let resembles_rollback = [UNKNOWN, TIMEOUT].contains(&closed.code) && self.site.resembles_rollback(nodes);
         self.site.stop(nodes);

@@ -78,9 +78,9 @@ impl Referees {
     }
 
     /// Whether the stop takes an in-sync replica from a partition that then lacks at least two replicas.
-    pub(super) fn takes_second_copy(&self, site: &Site, stopping: &[i32]) -> bool {
+    pub(super) fn takes_second_copy(&self, site: &Site, stopping: &[i32], moving: Option<&str>) -> bool {
         let partitions = self.clients.all();
-        let topics: BTreeSet<&str> = partitions.iter().map(|(topic, _)| topic.as_str()).collect();
+        let topics: BTreeSet<&str> = partitions.iter().map(|(topic, _)| topic.as_str()).chain(moving).collect();
         let brokers = site.live_brokers().into_values();
         brokers.flat_map(|broker| ask::metadata_of(broker, topics.iter().copied())).any(|metadata| {
             ask::partitions(&metadata).any(|partition| {
