@@ -35,9 +35,9 @@ impl Operator<'_> {
         if let (Some(_), [first, others @ ..]) = (action.caution("stop-after-failure"), action.commands().as_slice()) {
             let host = self.site.brokers()[0];
             self.history.note(&format!("$ {first}"));
-            // Advice that never works still ends as a dead end.
+            // The caution says to ask again. Advice that never works ends at the limit for repetitions.
             if self.site.lab.try_paste(host, first).is_err() {
-                return Some(Ok(false));
+                return Some(Ok(true));
             }
             return Some(others.iter().try_for_each(|command| self.paste(host, command)).map(|()| true));
         }
