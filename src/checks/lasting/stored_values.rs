@@ -26,7 +26,7 @@ pub(crate) const NO_PADDED_VALUE: Check = check(Definition {
     id: "no-padded-value",
     scope: Cluster,
     span: Span::Between(Period::Preparation, Period::DualWrite),
- assertion: PADDED_VALUES.at_most(0),
+    assertion: PADDED_VALUES.at_most(0),
     failure: Failure::Blocker(Severity::Critical),
     predicate: "has no value with blanks that the controllers misread",
     passed: "no value has blanks that the controllers would misread",

@@ -215,10 +215,14 @@ fn create_commands(view: &ClusterView<'_>, _: Subject) -> Vec<ToolCommand> {
 pub(crate) const WAIT_FOR_ZOOKEEPER: Remedy = Remedy::new(
     "wait-for-zookeeper",
     "Wait until ZooKeeper has all changes. If the number grows, check ZooKeeper, and then restart {leader} without \
-         changing its configuration.",
+     changing its configuration.",
 )
 .on(Targets::Nobody);
 
-pub(super) const WITH_LARGE_CHANGE: Alternative = Alternative { only_where: is_in_large_change, remedy: WAIT_FOR_ZOOKEEPER.worded(
-"Wait, because {leader} is still writing one change, and a restart would begin again. If that takes many minutes, \
-         read its log.") };
+pub(super) const WITH_LARGE_CHANGE: Alternative = Alternative {
+    only_where: is_in_large_change,
+    remedy: WAIT_FOR_ZOOKEEPER.worded(
+        "Wait, because {leader} is still writing one change, and a restart would begin again. If that takes many \
+         minutes, read its log.",
+    ),
+};
