@@ -56,7 +56,6 @@ pub(crate) fn start_brokers(outages: &[Outage], view: &ClusterView<'_>) -> Optio
 pub(crate) fn start_as(remedy: &Remedy, node: Subject, view: &ClusterView<'_>) -> Action {
     let action = Action::new(remedy.for_cluster(view), &[node], view);
     let when = need_their_disks(&[node], view).then_some(When::DiskIntact);
-    let action = action.with_cautions([if_start_fails(&[node], view)]);
     Action { when, ..action.with_cautions(obstacles(&[node], view.proposal.mode, view)) }
 }
 

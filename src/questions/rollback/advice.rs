@@ -14,6 +14,7 @@ use crate::engine::advice::actions::gate_for;
 use crate::engine::advice::gate::{actions_while_closed, remaining_actions, remaining_actions_as};
 use crate::engine::advice::plan::failures;
 use crate::engine::advice::recovery::{start_as, start_brokers};
+use crate::engine::advice::start_obstacles::if_start_fails;
 use crate::engine::gate::{GateQuery, Refusal};
 use crate::facts::course::{RollbackStep, Sign};
 use crate::facts::life::seems_out_of_service;
@@ -134,7 +135,8 @@ fn prescribed_starts(query: &GateQuery<'_>) -> Vec<Action> {
 
 fn start_behind_gate(id: NodeId, query: &GateQuery<'_>) -> Option<Action> {
     let broker = Subject::Broker(id);
-    Some(Action { only_if: Some(Question::gate(NAME).about(&[broker])), ..start_broker(broker, query)? })
+    let start = start_broker(broker, query)?.with_cautions([if_start_fails(&[broker], query.view())]);
+    Some(Action { only_if: Some(Question::gate(NAME).about(&[broker])), ..start })
 }
 
 fn start_broker(broker: Subject, query: &GateQuery<'_>) -> Option<Action> {
