@@ -54,7 +54,7 @@ pub(super) enum Outcome {
     RightlyClosed,
     /// Clients didn't notice the restart, but a partition lacked two of its replicas.
     ClosedForCopies,
-    /// Clients didn't notice the restart, but a firewall, an ACL or an unknown rack kept kraft-check from knowing that.
+    /// Clients didn't notice the restart, but a firewall, an ACL or stopped brokers kept kraft-check from knowing that.
     ClosedUnread,
     /// The start of a controller did no harm, but it would if a rollback had stopped the controller.
     ClosedForRollback,
