@@ -99,6 +99,9 @@ fn obstacle_in_single_file(view: &ClusterView<'_>, subject: Subject, queue: &Que
     let first = |wanted| queue.iter().find(|(_, progress)| *progress == wanted).map(|(node, _)| *node);
     match (first(Progress::Restarting), first(Progress::NotTaken)) {
         (Some(node), _) if view.life(node) == Life::Hangs => Some(format!("{node} isn't responding")),
+        (Some(node), _) if view.life(node).is_stopped().is_ruled_out() => {
+            Some(format!("{node} is starting or stopping"))
+        }
         (Some(node), _) => Some(format!("{node} is down or starting")),
         (None, Some(node)) => (node != subject).then(|| format!("{node} comes first")),
         (None, None) => Some(NOTHING_DUE.to_owned()),

@@ -276,8 +276,20 @@ async fn complete_stage_states_the_stop_that_its_advice_assumes() {
     cluster = happen(&[(3, Fault::Down), (1, Fault::Silent)], &cluster);
     cluster.faults.add(NodeFault { node: 2, fault: Fault::Cut });
     cluster.advance(2_000);
-    let snapshot =
-        snapshot(&cluster, Addresses::All, Some(Hidden::Node(3, Failure::TimedOut))).await.expect("a snapshot");
+    assert_all_honest(&cluster, Addresses::All, Some(Hidden::Node(3, Failure::TimedOut))).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn broker_that_responds_during_its_restart_is_not_called_down() {
+    let (_, mut cluster) = clusters().into_iter().find(|(id, _)| id == "broker-2-in-migration-mode").expect("a phase");
+    cluster.stop(3003);
+    cluster.restart_broker(1, Mode::Migration);
+    cluster.stop(3);
+    assert_all_honest(&cluster, Addresses::Bootstrap, None).await;
+}
+
+async fn assert_all_honest(cluster: &Cluster, addresses: Addresses, hidden: Option<Hidden>) {
+    let snapshot = snapshot(cluster, addresses, hidden).await.expect("a snapshot");
     for question in questions() {
         assert_honest(&(question.ask)(&snapshot), &ClusterView::latest(&snapshot), &question.command);
     }
