@@ -113,13 +113,13 @@ fn advice_followed_literally_goes_back_to_zookeeper() {
     assert!(String::from_utf8_lossy(&output.stdout).contains("broker 2 replaced"), "{output:?}");
 
     let mut steps = Vec::new();
-    while let Some(action) = next_step_back(&cluster) {
+    while let Some(action) = next_step_back(&kafka, &cluster) {
         let id = action["id"].as_str().expect("an id").to_owned();
         match id.as_str() {
             "stop-controllers" => {
                 let leader = cluster.leader();
                 ask::create_topic(cluster.endpoint(leader), "at-the-last-moment", 2, 2).expect("a topic");
-                assert_eq!(next_step_back(&cluster).expect("a step")["id"], "stop-controllers");
+                assert_eq!(next_step_back(&kafka, &cluster).expect("a step")["id"], "stop-controllers");
                 cluster.stop_controllers();
             }
             "delete-znodes" => run_commands(&kafka, &cluster, &action),
@@ -152,7 +152,7 @@ fn advice_rolls_back_before_the_metadata_migration() {
         cluster.restart_broker(id, BrokerMode::Migration);
     }
     let mut steps = Vec::new();
-    while let Some(action) = next_step_back(&cluster) {
+    while let Some(action) = next_step_back(&kafka, &cluster) {
         let id = action["id"].as_str().expect("an id").to_owned();
         if id == "stop-controllers" {
             cluster.stop_controllers();
@@ -217,7 +217,7 @@ pub(crate) fn allow_zookeeper(directory: &Path) {
 }
 
 /// Waits until the gate is open. None if every broker uses ZooKeeper again.
-pub(crate) fn next_step_back(cluster: &Cluster) -> Option<Value> {
+pub(crate) fn next_step_back(kafka: &Distribution, cluster: &Cluster) -> Option<Value> {
     let mut question = vec!["gate", "rollback", "-o", "json"];
     eventually(PATIENCE, || {
         let output = asked(cluster, &question);
@@ -229,6 +229,11 @@ pub(crate) fn next_step_back(cluster: &Cluster) -> Option<Value> {
                 assert!(!cluster.runs_controllers(), "{document:#}");
                 question.push("--controllers-stopped");
                 Err(format!("the stop isn't confirmed: {document:#}"))
+            }
+            // The epochs in ZooKeeper fall behind whenever the controller writes two changes at once.
+            Some(2) if document["next_actions"][0]["id"] == "rewrite-partition-states" => {
+                run_commands(kafka, cluster, &document["next_actions"][0]);
+                Err(format!("the repair doesn't open the gate: {document:#}"))
             }
             Some(1 | 3) => Err(format!("the gate stays closed: {document:#}")),
             code => panic!("{code:?}: {document:#}"),

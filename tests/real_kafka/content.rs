@@ -271,7 +271,7 @@ fn topics_that_an_outage_loses_are_repaired_before_the_rollback() {
     let has_old_setting = named.contains(&"extra setting retention.ms of topic jobs".to_owned());
     assert_eq!(named.len(), 1 + usize::from(has_old_setting), "{named:?}");
     let before = soak.listed();
-    while let Some(action) = next_step_back(&soak.cluster) {
+    while let Some(action) = next_step_back(&soak.kafka, &soak.cluster) {
         match action["id"].as_str() {
             Some("stop-controllers") => soak.cluster.stop_controllers(),
             Some("delete-znodes") => run_commands(&soak.kafka, &soak.cluster, &action),

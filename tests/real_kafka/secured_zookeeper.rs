@@ -66,7 +66,7 @@ fn there_and_back(kafka: &Distribution, cluster: &mut Cluster) -> Vec<String> {
         "No difference. Not compared: broker settings, user quotas and SCRAM users (ZooKeeper requires a login)";
     assert!(text.contains(if cluster.zookeeper_login().is_some() { hidden } else { "No difference" }), "{text}");
     let mut commands = Vec::new();
-    while let Some(action) = next_step_back(cluster) {
+    while let Some(action) = next_step_back(kafka, cluster) {
         if action["id"] == "stop-controllers" {
             cluster.stop_controllers();
             run_commands(kafka, cluster, &action);

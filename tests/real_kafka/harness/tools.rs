@@ -122,6 +122,15 @@ pub(crate) fn run(kafka: &Distribution, cluster: &Cluster, line: &str) {
     if line.starts_with("zookeeper-shell.sh") {
         return zookeeper_shell(kafka, cluster, line);
     }
+    if line.contains("| zookeeper-shell.sh") {
+        // It needs the file and the login of a broker.
+        let login = cluster.zookeeper_login().unwrap_or_default();
+        return run_in(
+            kafka,
+            cluster.folder(),
+            &format!("cd broker-1 && export JAVA_TOOL_OPTIONS='{login}' && {line}"),
+        );
+    }
     run_in(kafka, cluster.folder(), line);
 }
 
