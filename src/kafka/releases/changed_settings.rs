@@ -5,6 +5,7 @@
 use crate::kafka::TargetRelease;
 use crate::kafka::model::{Configs, DEFAULT_CONFIG};
 use crate::kafka::releases::{self, ADDED, Minor, REFUSED, REMOVED, REMOVED_CLASSES, Refused};
+use crate::kafka::server_properties::settings::split_prefix;
 
 /// Removed settings that had an effect, and what replaces them.
 static REPLACED: &[(&str, &[&str])] = &[
@@ -139,7 +140,7 @@ impl Change {
 pub fn changes(configs: &Configs, running: Minor, target: Minor) -> Vec<Change> {
     let mut changes = Vec::new();
     for (name, value) in set_properties(configs) {
-        let (prefix, base) = split(name);
+        let (prefix, base) = split_prefix(name);
         changes.extend(refusal(name, base, value, running, target));
         changes.extend(value.and_then(|value| removed_class(name, value, target)));
         if prefix.is_empty() {
@@ -171,14 +172,6 @@ fn set_properties(configs: &Configs) -> impl Iterator<Item = (&str, Option<&str>
 
 pub fn is_set(configs: &Configs, name: &str) -> bool {
     configs.source(name).is_some_and(|source| source != DEFAULT_CONFIG)
-}
-
-/// The prefix of a listener, and of its mechanism, and the name without them.
-fn split(name: &str) -> (&str, &str) {
-    let rest = name.strip_prefix("listener.name.").and_then(|rest| Some(rest.split_once('.')?.1)).unwrap_or(name);
-    let mechanisms = ["gssapi.", "plain.", "scram-sha-256.", "scram-sha-512.", "oauthbearer."];
-    let base = mechanisms.iter().find_map(|it| rest.strip_prefix(it)).filter(|_| rest.len() < name.len());
-    name.split_at(name.len() - base.unwrap_or(rest).len())
 }
 
 fn refusal(name: &str, base: &str, value: Option<&str>, running: Minor, target: Minor) -> Option<Change> {
@@ -338,7 +331,7 @@ pub fn plugins(configs: &Configs) -> impl Iterator<Item = &str> {
 
 /// The value of a setting with `class.path` is a list of files.
 pub(crate) fn has_classes(name: &str) -> bool {
-    names_classes(split(name).1) && !name.contains("class.path")
+    names_classes(split_prefix(name).1) && !name.contains("class.path")
 }
 
 /// An assignor can also be the name of a built-in one.
@@ -359,7 +352,7 @@ pub fn known_name(name: &str) -> Option<&'static str> {
 
 /// Whether a recording keeps the value. Values of other settings could be secrets of plugins.
 pub(crate) fn needs_value(name: &str) -> bool {
-    let (_, base) = split(name);
+    let (_, base) = split_prefix(name);
     names_classes(base) || known_name(base).is_some()
 }
 

@@ -88,6 +88,14 @@ pub(crate) fn without_listener(name: &str) -> Option<&str> {
     Some(name.strip_prefix("listener.name.")?.split_once('.')?.1)
 }
 
+/// The prefix of a listener, and of its mechanism, and the name without them.
+pub(crate) fn split_prefix(name: &str) -> (&str, &str) {
+    let rest = without_listener(name).unwrap_or(name);
+    let mechanisms = ["gssapi.", "plain.", "scram-sha-256.", "scram-sha-512.", "oauthbearer."];
+    let base = mechanisms.iter().find_map(|it| rest.strip_prefix(it)).filter(|_| rest.len() < name.len());
+    name.split_at(name.len() - base.unwrap_or(rest).len())
+}
+
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Settings {
