@@ -153,7 +153,13 @@ public class Releases {
             Properties file = new Properties();
             try (InputStream input = new FileInputStream(path)) {
                 file.load(input);
-                fromProps.invoke(null, file, false);
+                Object config = fromProps.invoke(null, file, false);
+                // A node parses the lines of a listener when it opens it, or connects to the controllers.
+                Method ofListener = config.getClass().getMethod("valuesWithPrefixOverride", String.class);
+                String controller = file.getProperty("controller.listener.names", "").split(",", -1)[0];
+                for (String listener : (file.getProperty("listeners", "") + "," + controller).split(",")) {
+                    ofListener.invoke(config, "listener.name." + listener.split(":", -1)[0].trim().toLowerCase() + ".");
+                }
                 return "accepted";
             } catch (InvocationTargetException e) {
                 return e.getCause().toString().replace('\n', ' ');

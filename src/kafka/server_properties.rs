@@ -19,7 +19,7 @@ use crate::kafka::releases;
 use crate::kafka::releases::changed_settings::has_classes;
 use crate::kafka::security::secret::{MASK, embeds_secret};
 use crate::kafka::server_properties::settings::{
-    ALLOW_EVERYONE, Line, OVERRIDE, SUPER_USERS, Settings, is_needed, place,
+    ALLOW_EVERYONE, Line, OVERRIDE, SUPER_USERS, Settings, is_needed, place, split_prefix,
 };
 use crate::kafka::server_properties::variables::Image;
 
@@ -153,14 +153,15 @@ impl ServerProperties {
 
 /// A name such as `password.encoder.iterations` only looks like that of a secret.
 fn is_number(name: &str) -> bool {
-    releases::limits(name, releases::newest()).is_some_and(|(kind, _)| releases::needed_type(kind, "").is_some())
+    let limits = releases::limits(split_prefix(name).1, releases::newest());
+    limits.is_some_and(|(kind, _)| releases::needed_type(kind, "").is_some())
 }
 
 /// Whether the value is a number, a fixed word or a class.
 fn is_known(name: &str) -> bool {
-    let newest = releases::newest();
-    releases::limits(name, newest).is_some()
-        || !releases::refused(name, newest).is_empty()
+    let (newest, (_, setting)) = (releases::newest(), split_prefix(name));
+    releases::limits(setting, newest).is_some()
+        || !releases::refused(setting, newest).is_empty()
         || is_name(name) && has_classes(name)
 }
 

@@ -19,6 +19,8 @@ const FILES: u32 = 3_000;
 
 const COMMON: &str = "log.dirs=/data/1,/data/2\nnum.io.threads=8\nlog.retention.hours=168\ncompression.type=producer\n\
     log.cleanup.policy=compact,delete\nreplica.fetch.wait.max.ms=9000\nmax.connections.per.ip.overrides=b2:100\n\
+    listener.name.out.ssl.client.auth=required\nlistener.name.controller.ssl.client.auth=none\n\
+    listener.name.in.num.network.threads=3\nlistener.name.in.plain.connections.max.reauth.ms=60000\n\
     listener.security.protocol.map=IN:PLAINTEXT,OUT:SSL,PLANE:PLAINTEXT,CONTROLLER:PLAINTEXT,SPARE:SSL\n";
 const BROKER: &str = "listeners=IN://b1:9092,OUT://:9094,PLANE://b1:9095\ninter.broker.listener.name=IN\n\
     advertised.listeners=IN://b1:9092,OUT://b1.example:9094,PLANE://b1:9095\nearly.start.listeners=IN,PLANE\n";

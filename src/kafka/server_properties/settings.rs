@@ -324,6 +324,14 @@ impl Settings {
         Some(of_listener(listener, name)).filter(|own| self.has(own)).unwrap_or_else(|| name.to_owned())
     }
 
+    /// Whether the name has the prefix of a listener that the node opens or connects to.
+    pub(crate) fn is_of_used_listener(&self, name: &str) -> bool {
+        let own = self.listeners().into_iter().map(|it| it.name);
+        let of_quorum = self.controller_listeners().into_iter().take(1);
+        let of_brokers = self.mode().uses_zookeeper().then(|| self.inter_broker_listener());
+        own.chain(of_quorum).chain(of_brokers).any(|listener| name.starts_with(&of_listener(&listener, "")))
+    }
+
     pub fn enabled_mechanisms(&self, listener: &str) -> Vec<&str> {
         let name = self.name_for(listener, MECHANISMS);
         if self.has(&name) { self.list(&name) } else { vec![DEFAULT_MECHANISM] }

@@ -4,7 +4,9 @@ use super::{Flaw, NextFile};
 use crate::kafka::releases::changed_settings::{correction, removed_class};
 use crate::kafka::releases::metadata_version::level;
 use crate::kafka::releases::{self, Minor, Order, Refused};
-use crate::kafka::server_properties::settings::{AUTHORIZER, Line, Mode, PROTOCOL_VERSION, items, without_listener};
+use crate::kafka::server_properties::settings::{
+    AUTHORIZER, Line, Mode, PROTOCOL_VERSION, items, split_prefix, without_listener,
+};
 use crate::signals::server_file::cluster::of_controllers;
 
 /// Kafka's parser accepts less, but the node then doesn't start or loses its connections (observed on 3.9.2).
@@ -36,23 +38,31 @@ type JudgeValue = fn(NextFile<'_, '_>, &str, &str) -> Option<Flaw>;
 const RULES: [JudgeValue; 8] = [kind, range, single_name, class, version, minimum, without_range, of_java];
 
 pub(super) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let lines = file
-        .settings
-        .lines
-        .iter()
-        .filter(|line| needs_proof(file, &line.name) && !releases::is_removed(&line.name, file.release()));
+    let lines = file.settings.lines.iter().filter(|line| {
+        needs_proof(file, &line.name) && !releases::is_removed(setting(file, &line.name), file.release())
+    });
     let judge = |line: &Line| RULES.iter().find_map(|rule| rule(file, &line.name, line.value.as_deref()?));
     let orders = releases::orders(file.release()).filter_map(|it| order(file, it));
     lines.filter_map(judge).chain(orders).chain(heartbeat(file)).collect()
 }
 
+/// The name in the tables. Kafka only parses the lines of a listener that it uses
+/// (`AbstractConfig.valuesWithPrefixOverride`).
+fn setting<'a>(file: NextFile<'_, '_>, name: &'a str) -> &'a str {
+    if file.settings.is_of_used_listener(name) { split_prefix(name).1 } else { name }
+}
+
+/// An old line of a listener has no proof, because the node might use that listener for the first time.
 fn needs_proof(file: NextFile<'_, '_>, name: &str) -> bool {
-    file.is_new(name).may_be() || file.view.proposal.upgrade_to.is_some() || file.trial.since_start.is_none()
+    file.is_new(name).may_be()
+        || file.settings.is_of_used_listener(name)
+        || file.view.proposal.upgrade_to.is_some()
+        || file.trial.since_start.is_none()
 }
 
 /// A node also reports the types of its vendor's settings.
 fn kind(file: NextFile<'_, '_>, name: &str, value: &str) -> Option<Flaw> {
-    let known = releases::limits(name, file.release()).map(|(kind, _)| kind);
+    let known = releases::limits(setting(file, name), file.release()).map(|(kind, _)| kind);
     let needed = releases::needed_type(known.or_else(|| Some(file.trial.reported(name)?.kind))?, value)?;
     Some(file.flaw(name, format!("must be {needed}")))
 }
@@ -60,10 +70,11 @@ fn kind(file: NextFile<'_, '_>, name: &str, value: &str) -> Option<Flaw> {
 /// Releases before 3.9 accept more, so only their new values are judged.
 fn range(file: NextFile<'_, '_>, name: &str, value: &str) -> Option<Flaw> {
     let release = file.release();
-    let limits = releases::limits(name, release)
+    let limits = releases::limits(setting(file, name), release)
         .map(|(_, refused)| refused)
         .filter(|_| release >= (3, 9) || file.is_new(name).is_proven());
-    let of_lists = releases::refused(name, release).iter().filter(|it| !matches!(it, Refused::Outside(_)));
+    let of_lists =
+        releases::refused(setting(file, name), release).iter().filter(|it| !matches!(it, Refused::Outside(_)));
     let refused = limits.into_iter().flatten().chain(of_lists).find(|refused| refused.contains(value))?;
     let (clause, nearest) = correction(*refused, value);
     Some(file.flaw(name, clause).set(name, nearest))
@@ -101,13 +112,14 @@ fn version(file: NextFile<'_, '_>, name: &str, value: &str) -> Option<Flaw> {
 
 fn minimum(file: NextFile<'_, '_>, name: &str, value: &str) -> Option<Flaw> {
     let is_used = file.settings.mode().uses_zookeeper() || !name.starts_with("zookeeper.");
-    let (_, minimum) = MINIMUMS.iter().find(|(known, _)| *known == name && is_used && file.is_new(name).may_be())?;
+    let is_judged = is_used && file.is_new(name).may_be();
+    let (_, minimum) = MINIMUMS.iter().find(|(known, _)| *known == setting(file, name) && is_judged)?;
     (value.parse::<i64>().ok()? < *minimum).then(|| file.flaw(name, format!("must be at least {minimum}")))
 }
 
 /// Kafka passes such a number on unchecked. For example, a negative buffer size fails in every new connection.
 fn without_range(file: NextFile<'_, '_>, name: &str, value: &str) -> Option<Flaw> {
-    let (number, (_, refused)) = (value.parse::<i64>().ok()?, releases::limits(name, file.release())?);
+    let (number, (_, refused)) = (value.parse::<i64>().ok()?, releases::limits(setting(file, name), file.release())?);
     // -1 usually means a default or no limit.
     let is_unusual = number < -1 || number == 0 && matches!(name.rsplit('.').next(), Some("bytes" | "size"));
     let is_unchecked = !refused.iter().any(|it| it.contains("-1000")) && !name.contains("retention");
