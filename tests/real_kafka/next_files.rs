@@ -106,6 +106,7 @@ fn enter_migration_mode(bench: &mut Bench) {
         (&format!("authorizer.class.name={STANDARD_AUTHORIZER}"), VALID),
         (&format!("controller.quorum.voters=2@{controller}"), VALID),
         ("num.io.threads=many", VALID),
+        ("offsets.commit.required.acks=-2", VALID),
         ("listener.name.controller.ssl.client.auth=requird", VALID),
         ("inter.broker.protocol.version=3.3", CLUSTER),
         (&format!("controller.quorum.voters=3002@{controller}"), CLUSTER),

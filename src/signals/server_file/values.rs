@@ -9,14 +9,15 @@ use crate::kafka::server_properties::settings::{
 };
 use crate::signals::server_file::cluster::of_controllers;
 
-/// Kafka's parser accepts less, but the node then doesn't start or loses its connections (observed on 3.9.2).
-const MINIMUMS: [(&str, i64); 6] = [
+/// The tables allow less, but the node then doesn't start or loses its connections (observed on 3.9.2).
+const MINIMUMS: [(&str, i64); 7] = [
     ("zookeeper.session.timeout.ms", 100),
     ("zookeeper.connection.timeout.ms", 100),
     ("initial.broker.registration.timeout.ms", 1_000),
     ("socket.request.max.bytes", 1_024),
     ("log.index.size.max.bytes", 12),
     ("max.connections", 1),
+    ("offsets.commit.required.acks", -1),
 ];
 
 /// Only Java parses these, when a listener opens. The words are values that every JVM has.
