@@ -285,12 +285,20 @@ const CAN_UNREGISTER: Check = check(Definition {
     .refers_to(|_| Question::status()),
 });
 
-/// Without its registration, the broker is removed or down.
+/// Without its registration, the broker is removed or down. Only its replicas show the difference.
+const IS_PRESENT: Signal<bool> = signal(IS_REGISTERED.label, |view, subject| {
+    let is_registered = IS_REGISTERED.read(view, subject)?;
+    if !is_registered.value {
+        HAS_REPLICAS.read(view, subject)?;
+    }
+    Ok(is_registered)
+});
+
 const EXISTS: Check = check(Definition {
     id: "broker-exists",
     scope: Scope::KnownBrokers,
     span: Span::Only(Moment::Progress),
-    assertion: IS_REGISTERED.is(true),
+    assertion: IS_PRESENT.is(true),
     failure: Failure::StepDue,
     predicate: "exist",
     passed: "{node} exists",

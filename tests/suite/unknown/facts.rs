@@ -16,7 +16,7 @@ use kraft_check::questions::migration::status::status;
 use kraft_check::report::{Report, Verdict};
 use kraft_check::simulator::{Cluster, Fault, Mode, NodeFault};
 use support::random::{cases, seed};
-use support::simulated::limited::{Failure, Hidden};
+use support::simulated::limited::{Failure, Hidden, Permission};
 use support::simulated::situations::{Addresses, BROKERS, CONTROLLERS, clusters, happen, hidden_things, snapshot};
 
 use crate::harness::gates::rollback;
@@ -293,4 +293,17 @@ async fn assert_all_honest(cluster: &Cluster, addresses: Addresses, hidden: Opti
     for question in questions() {
         assert_honest(&(question.ask)(&snapshot), &ClusterView::latest(&snapshot), &question.command);
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn removed_broker_is_not_started_because_its_topics_are_hidden() {
+    let (_, mut cluster) = clusters().into_iter().find(|(id, _)| id == "nothing-begun").expect("a phase");
+    cluster.stop(3);
+    cluster.advance(20_000);
+    let hidden = Some(Hidden::Permission(Permission::DescribeTopics));
+    let snapshot = snapshot(&cluster, Addresses::Bootstrap, hidden).await.expect("a snapshot");
+    let question = questions().into_iter().find(|it| it.command == "gate remove-broker 3").expect("a question");
+    let report = (question.ask)(&snapshot);
+    assert_eq!(report.verdict, Verdict::Unknown, "{}", report.summary);
+    assert!(report.actions.iter().all(|action| action.kind != RemedyKind::Start), "{:?}", report.actions);
 }
