@@ -130,11 +130,15 @@ impl Cluster {
     /// drivers of the others stop polling (KAFKA-16563). While one of them leads, no migration starts.
     fn stuck_drivers(&self) -> Vec<i32> {
         let running = self.running_controllers().map(|node| node.id);
-        running.filter(|id| self.last_driver_log_line(*id).contains("ZooKeeper error during event PollEvent")).collect()
+        // The second one is the message of Kafka 3.4.
+        let errors = ["ZooKeeper error during event PollEvent", "Had an exception in PollEvent"];
+        running.filter(|id| errors.iter().any(|error| self.last_driver_log_line(*id).contains(error))).collect()
     }
 
     pub(crate) fn last_driver_log_line(&self, id: i32) -> String {
-        self.last_line(id, |line| line.contains("[KRaftMigrationDriver id="))
+        self.last_line(id, |line| {
+            line.contains("[KRaftMigrationDriver id=") || line.ends_with(".KRaftMigrationDriver)")
+        })
     }
 
     fn last_driver_transition(&self, id: i32) -> String {
