@@ -40,9 +40,9 @@ fn rollback_after_a_stall_interrupts_writes_no_longer_than_any_other() {
     let outcome = stalled.roll_back();
     let refusal = stalled.longest_refusal;
     drop(stalled);
-    let position = |id: &str| outcome.steps.iter().position(|step| step == id).unwrap_or_else(|| panic!("{outcome:?}"));
-    assert!(position("rewrite-partition-states") < position("stop-controllers"), "{outcome:?}");
-    assert_eq!(outcome.steps[position("stop-controllers") + 1..], ["leave-migration-mode"; 2]);
+    assert!(outcome.has_repaired_epochs, "{outcome:?}");
+    let stop = outcome.steps.iter().position(|step| step == "stop-controllers").expect("the controllers have stopped");
+    assert_eq!(outcome.steps[stop + 1..], ["leave-migration-mode"; 2]);
     assert_eq!(Vec::from_iter(&outcome.accepted), NOTHING);
 
     let mut control = in_soak_period("no-stall");

@@ -8,6 +8,7 @@ use serde_json::{Map, Value, json};
 use support::programs::{ansible, example, on_path};
 use support::project;
 
+use crate::harness::partition_epochs::repair_until_open;
 use crate::loops::site::{BROKERS, CONTROLLERS, Site, name};
 
 const LEADER_LAST: [i32; 3] = [3001, 3003, 3002];
@@ -42,14 +43,7 @@ fn script_rolls_back_after_a_kill() {
     Site::with_producer(|site| {
         assert_eq!(site.run(&of_manual("## Migration")), (0, TWICE.into()));
         assert_eq!(site.run_with_kill(&of_manual("## Rollback")), (2, BROKERS.into()));
-        let by_hand = site.lab.eventually(|| {
-            let answer = site.ask("gate rollback");
-            // Busy controllers write two changes of a partition at once, which leaves its epoch in ZooKeeper behind.
-            if answer["next_actions"][0]["id"] == "rewrite-partition-states" {
-                site.lab.run_commands(1, &answer["next_actions"][0]);
-            }
-            if answer["exit_code"] == 0 { Ok(answer) } else { Err(format!("{answer:#}")) }
-        });
+        let by_hand = repair_until_open(&site.lab, &CONTROLLERS, || site.ask("gate rollback"));
         site.lab.stop(&CONTROLLERS);
         site.lab.run_commands(1, &by_hand["next_actions"][0]);
         let (code, mut restarted) = site.run_with_kill(&of_manual("## Rollback"));

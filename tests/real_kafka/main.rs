@@ -74,6 +74,7 @@ mod harness {
     pub(crate) mod lab;
     pub(crate) mod network;
     pub(crate) mod node;
+    pub(crate) mod partition_epochs;
     pub(crate) mod polling;
     pub(crate) mod ports;
     pub(crate) mod properties;

@@ -8,10 +8,10 @@ use serde_json::Value;
 
 use super::site::Site;
 use crate::everyday::ids;
-use crate::harness::ask;
 use crate::harness::binary::kraft_check;
 use crate::harness::lab::{Lab, ZOOKEEPER_IDS};
 use crate::harness::polling::within;
+use crate::harness::{ask, partition_epochs};
 use crate::record::Snapshot;
 
 /// For a gate that opens by itself, such as after a restart.
@@ -25,6 +25,8 @@ const PATIENCE: Duration = Duration::from_mins(3);
 pub(crate) struct Outcome {
     /// The ids of the actions that were taken, other than acceptances.
     pub(crate) steps: Vec<String>,
+    /// Whether `rewrite-partition-states` was needed and has worked. Only a needless or a further one is in `steps`.
+    pub(crate) has_repaired_epochs: bool,
     /// Without `may-restart`, because Kafka can leave a leader stuck in any rollback.
     pub(crate) accepted: BTreeSet<String>,
 }
@@ -211,7 +213,14 @@ impl Script {
             "confirm-stop" if self.has_stopped_controllers => {
                 self.question = command(&action["cautions"][0]["refers_to"]);
             }
-            "rewrite-partition-states" | "raise-controller-epoch" => return self.take(lab, action),
+            "rewrite-partition-states" => {
+                if partition_epochs::repair(lab, &self.controllers, action) && !self.outcome.has_repaired_epochs {
+                    self.outcome.has_repaired_epochs = true;
+                } else {
+                    self.outcome.steps.push(text(&action["id"]));
+                }
+            }
+            "raise-controller-epoch" => return self.take(lab, action),
             "replace-ignored-controller" if waited > BEFORE_ACCEPTING => return self.take(lab, action),
             "restart-ignoring-leader" | "renew-session" | "renew-sessions-together" if waited > BEFORE_ACCEPTING => {
                 return self.take(lab, action) && restart(lab, &due_nodes(action));

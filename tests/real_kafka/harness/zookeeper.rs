@@ -8,6 +8,7 @@ use std::time::Duration;
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 
 const DELETE: i32 = 2;
+const EXISTS: i32 = 3;
 const GET_DATA: i32 = 4;
 const GET_CHILDREN: i32 = 8;
 const NO_NODE: i32 = -101;
@@ -29,6 +30,15 @@ impl ZooKeeper {
             return Ok(None);
         };
         text(&mut answer).map(Some)
+    }
+
+    /// How often the data was changed. None if the znode doesn't exist.
+    pub(crate) fn version(self, path: &str) -> io::Result<Option<i32>> {
+        let Some(mut stat) = self.ask(EXISTS, path, |watch| watch.put_u8(0))? else {
+            return Ok(None);
+        };
+        stat.try_copy_to_slice(&mut [0; 32])?; // two transactions and two times
+        Ok(Some(stat.try_get_i32()?))
     }
 
     /// Empty if the znode doesn't exist.

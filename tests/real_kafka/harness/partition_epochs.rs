@@ -1,0 +1,74 @@
+//! Judges the action `rewrite-partition-states` without kraft-check. Any dual write can need it, because a controller
+//! that writes two changes of a partition at once raises the version of the znode only by one.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::time::Duration;
+
+use serde_json::Value;
+
+use crate::harness::lab::{Lab, ZOOKEEPER_IDS};
+use crate::harness::tools;
+use crate::harness::zookeeper::ZooKeeper;
+
+/// Runs the commands of the action. Returns whether ZooKeeper was behind before them, and isn't after them.
+pub(crate) fn repair(lab: &Lab, controllers: &[i32], action: &Value) -> bool {
+    let is_behind = || is_zookeeper_behind(lab, *controllers.iter().find(|id| lab.is_running(**id))?);
+    let before = is_behind();
+    lab.run_commands(ZOOKEEPER_IDS[0], action);
+    let after = is_behind();
+    println!("ZooKeeper is behind: {before:?} before the repair, {after:?} after it");
+    (before, after) == (Some(true), Some(false))
+}
+
+/// Returns the open answer to a question for `gate rollback`. Fails if the gate asks for a needless repair.
+pub(crate) fn repair_until_open(lab: &Lab, controllers: &[i32], ask: impl Fn() -> Value) -> Value {
+    lab.eventually(|| {
+        let answer = ask();
+        let action = &answer["next_actions"][0];
+        if action["id"] == "rewrite-partition-states" {
+            assert!(repair(lab, controllers, action), "{answer:#}");
+        }
+        if answer["exit_code"] == 0 { Ok(answer) } else { Err(format!("{answer:#}")) }
+    })
+}
+
+/// `None` if a side can't be read. That includes a ZooKeeper with several servers or a chroot.
+fn is_zookeeper_behind(lab: &Lab, controller: i32) -> Option<bool> {
+    let file = fs::read_to_string(lab.file(controller)).ok()?;
+    let server = file.lines().find_map(|line| line.strip_prefix("zookeeper.connect="))?.parse().ok()?;
+    let zookeeper = ZooKeeper { server, limit: Duration::from_secs(10) };
+    for (path, epoch) in epochs_by_znode(lab, controller)? {
+        if zookeeper.version(&path).ok()?.is_some_and(|version| i64::from(version) < epoch) {
+            return Some(true);
+        }
+    }
+    Some(false)
+}
+
+/// From the first segment of the metadata log.
+fn epochs_by_znode(lab: &Lab, controller: i32) -> Option<BTreeMap<String, i64>> {
+    let segment = "00000000000000000000.log";
+    // The decoder's output goes next to the file, and must stay out of the node's directory.
+    let folder = lab.folder().join("epochs");
+    fs::create_dir_all(&folder).expect("a folder");
+    fs::copy(lab.data(controller).join("__cluster_metadata-0").join(segment), folder.join(segment)).ok()?;
+    let records = tools::dump(lab.software(controller), &folder.join(segment));
+    fs::remove_dir_all(folder).expect("the folder can be deleted");
+
+    let (mut names, mut epochs) = (BTreeMap::new(), BTreeMap::new());
+    for (_, payload) in records.lines().filter_map(|line| line.split_once("payload: ")) {
+        let record: Value = serde_json::from_str(payload).ok()?;
+        let data = &record["data"];
+        let topic_id = data["topicId"].to_string();
+        let path =
+            names.get(&topic_id).map(|it| format!("/brokers/topics/{it}/partitions/{}/state", data["partitionId"]));
+        match record["type"].as_str()? {
+            "TOPIC_RECORD" => _ = names.insert(topic_id, data["name"].as_str()?.to_owned()),
+            "PARTITION_RECORD" => _ = epochs.insert(path?, data["partitionEpoch"].as_i64()?),
+            "PARTITION_CHANGE_RECORD" => *epochs.get_mut(&path?)? += 1,
+            _ => {}
+        }
+    }
+    Some(epochs)
+}
