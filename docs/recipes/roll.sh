@@ -8,7 +8,16 @@ set -euf
 stop() { echo "$2" >&2 && exit "$1"; }
 [ $# -ge 2 ] || stop 64 "Usage: roll.sh STEP COMMAND [FLAGS OF THE GATE]"
 export STEP="$1" && command=$2 state=${ROLL_STATE:-.roll-${1%% *}} idle=0 && shift 2
-[ ! -d "$state" ] || echo "Continuing the run in $state, once its commands have ended."
+# The directory can have other files. A run creates the file restarted first, and then these.
+own_files="answer json next"
+[ "$STEP" != restart ] || own_files="$own_files new start"
+if [ -e "$state/restarted" ]; then
+    echo "Continuing the run in $state, once its commands have ended."
+else
+    for name in $own_files; do
+        [ ! -e "$state/$name" ] || stop 64 "The loop would overwrite $state/$name. Set ROLL_STATE to another directory."
+    done
+fi
 mkdir -p "$state" && exec 9>>"$state/restarted" && flock 9 || exit
 if [ "$STEP" = restart ]; then
     if [ ! -e "$state/start" ]; then
@@ -30,4 +39,8 @@ while kraft-check gate $STEP "$@" --wait -o "next=$state/next" -o "json=$state/j
 done
 : >"$state/restarted" && cat "$state/answer" && [ "$code" = 4 ] || exit "$code"
 [ "$STEP" = rollback ] || kraft-check gate $STEP "$@" --wait --health >/dev/null || [ $? = 4 ] || stop 1 "The cluster isn't healthy yet."
-rm -r "$state"
+for name in $own_files restarted; do
+    rm -f -- "$state/$name"
+done
+# This fails if the directory has other files.
+rmdir -- "$state" 2>/dev/null || true

@@ -62,6 +62,23 @@ fn loop_stops_at_a_failure_and_resumes() {
 }
 
 #[test]
+#[ignore = "needs flock"]
+fn loop_keeps_the_other_files_of_its_directory() {
+    let held = HeldRehearsal::at("broker-3-on-kraft", "--brokers 3");
+    let roll = "ROLL_STATE=prod roll.sh brokers-migrated true";
+    fs::create_dir(held.host.path("work/prod")).expect("a directory");
+    for name in ["soak.json", "start", "json"] {
+        held.host.write(&format!("work/prod/{name}"), "mine");
+    }
+    let (code, _, errors) = shell(&held, roll);
+    assert!(code == Some(64) && errors.contains("would overwrite prod/json"), "{code:?} {errors}");
+
+    let (code, ..) = shell(&held, &format!("mv prod/json prod/other && {roll} && cat prod/* >kept"));
+    assert_eq!(code, Some(0));
+    assert_eq!(fs::read_to_string(held.host.path("work/kept")).expect("a file"), "mine".repeat(3));
+}
+
+#[test]
 fn only_an_open_gate_names_nodes() {
     let held = HeldRehearsal::at("metadata-copied", "--brokers 2");
     let asked_once = held.host.run(&[], "rehearse --hold finalized gate upgrade 4.4 -o next");
