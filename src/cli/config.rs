@@ -189,14 +189,15 @@ fn live(args: &ProbeArgs, depth: Depth, timeout: (&str, Duration), settings: &Se
     Ok(Live { plan, expected, timeout: probe_timeout, access, notices })
 }
 
-/// Lists credentials that would be sent to remote hosts without TLS. SCRAM never sends the password.
+/// Lists credentials that would be sent to remote hosts without TLS. SCRAM and Kerberos never send the password.
 fn unencrypted(access: &ClientSecurity, plan: &Plan) -> Vec<String> {
     let is_remote = |address: &Address| !is_local(&address.endpoint.host);
     let roles = [("brokers", &access.brokers, &plan.brokers), ("controllers", &access.controllers, &plan.controllers)];
     let mut warnings: Vec<String> = Vec::new();
     for (role, security, addresses) in roles {
         let mechanism = security.login.as_ref().map(|login| login.mechanism());
-        let mechanism = mechanism.filter(|mechanism| security.tls.is_none() && !mechanism.starts_with("SCRAM"));
+        let mechanism =
+            mechanism.filter(|mechanism| security.tls.is_none() && ["PLAIN", "OAUTHBEARER"].contains(mechanism));
         if let Some(mechanism) = mechanism.filter(|_| addresses.iter().any(is_remote)) {
             warnings.push(format!("{mechanism} sends credentials to the {role} without encryption. Use SASL_SSL"));
         }

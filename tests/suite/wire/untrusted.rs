@@ -175,6 +175,9 @@ fn unencrypted_credentials_give_a_warning() {
     assert_eq!(warnings(&plain, &["-b", "localhost:1", "--command-config", "FILE"]), 0);
     let scram = sasl("SCRAM-SHA-512", "ScramLoginModule");
     assert_eq!(warnings(&scram, &["-b", "b1.x:1", "--command-config", "FILE"]), 0);
+    let kerberos = "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=GSSAPI\nsasl.kerberos.service.name=kafka\n\
+        sasl.jaas.config=com.sun.security.auth.module.Krb5LoginModule required useTicketCache=true;\n";
+    assert_eq!(warnings(kerberos, &["-b", "b1.x:1", "--command-config", "FILE"]), 0);
     let basic = "basic.auth.user.info=me:hushhush\n";
     for (url, count) in [("http://m.x/", 1), ("https://m.x/", 0), ("http://127.0.0.1/", 0)] {
         let url = format!("1={url}");
