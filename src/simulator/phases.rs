@@ -2,6 +2,7 @@
 
 use crate::probe::snapshot::NodeId;
 use crate::simulator::cluster::Cluster;
+use crate::simulator::fault::Fault;
 use crate::simulator::types::Mode;
 
 /// Enough for the cluster to settle after a transition, unless a fault prevents it.
@@ -28,13 +29,26 @@ impl Phase {
             Mode::Migration => "restarted with zookeeper.metadata.migration.enable=true",
             Mode::Kraft => "restarted with process.roles=broker",
         };
-        Self::new(&format!("broker {id} {title}"), description, move |cluster| cluster.restart_broker(id, mode))
+        Self::new(&format!("broker {id} {title}"), description, move |cluster| {
+            cluster.restart_broker(id, mode);
+            restart_unexpected_brokers(cluster, mode);
+        })
     }
 
     /// Expects the cluster to be in the previous phase.
     pub fn enter(&self, cluster: &mut Cluster) {
         (self.transition)(cluster);
         cluster.advance(SETTLE_MS);
+    }
+}
+
+/// An unexpected broker has no phases of its own, but Kafka wouldn't migrate without it.
+fn restart_unexpected_brokers(cluster: &mut Cluster, mode: Mode) {
+    let unexpected: Vec<NodeId> = cluster.faults.with(Fault::Unexpected).collect();
+    for id in unexpected {
+        if cluster.brokers.get(&id).is_some_and(|broker| broker.mode != mode) {
+            cluster.restart_broker(id, mode);
+        }
     }
 }
 
