@@ -20,6 +20,7 @@ use crate::commands::server_file::ServerFile;
 use crate::commands::soak::{self, RequiredSoak};
 use crate::engine::addendum::Addendum;
 use crate::engine::gate::{Arguments, Gate, Parameter};
+use crate::facts::life::require_reached;
 use crate::facts::subject::{Subject, list};
 use crate::facts::view::ClusterView;
 use crate::kafka::server_properties::ServerProperties;
@@ -435,14 +436,18 @@ fn rack_members(rack: &str, snapshot: &Snapshot) -> Result<Vec<Subject>, CliErro
     let Some(view) = snapshot.probes.last().map(|probe| ClusterView::new(snapshot, probe)) else {
         return Ok(Vec::new());
     };
-    let brokers = brokers_in_rack(&view, rack)
-        .map_err(|failure| unreadable(&format!("rack/{rack}: can't read broker.rack"), &failure.error))?;
+    let cause = format!("rack/{rack}: can't read broker.rack");
+    let brokers = brokers_in_rack(&view, rack).map_err(|failure| unreadable(&cause, &failure.error))?;
     if !brokers.is_empty() || !view.any_response() {
         return Ok(brokers);
     }
     let message = format!("no running broker has broker.rack={rack}");
-    let down = view.known_brokers.iter().copied().filter(|id| view.broker(*id).is_err());
-    match down.map(Subject::Broker).collect::<Vec<_>>().as_slice() {
+    let brokers = view.known_brokers.iter().copied().map(Subject::Broker);
+    let silent: Vec<Subject> = brokers.filter(|broker| view.node(*broker).is_err()).collect();
+    for broker in &silent {
+        require_reached(&view, *broker).map_err(|failure| unreadable(&cause, &failure.error))?;
+    }
+    match silent.as_slice() {
         [] => Err(usage_error(message)),
         down => Err(CliError::new(&exit::UNKNOWN, format!("{message}. Start {} first", list(down)))),
     }

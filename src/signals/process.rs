@@ -1,5 +1,6 @@
 //! The process of a node: whether it has restarted, and its rack.
 
+use crate::facts::life::require_reached;
 use crate::facts::mode::{is_on_zookeeper, uses_plain_zookeeper};
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
@@ -18,9 +19,13 @@ pub(crate) fn incarnation(view: &ClusterView<'_>, id: NodeId) -> Known<Incarnati
     let of_broker =
         log.as_ref().filter(|_| view.knows_broker(id)).and_then(|log| Some(log.broker(id)?.incarnation.clone()));
     let in_log = of_broker.or_else(|| log?.controller(id)?.incarnation.clone());
-    let is_running = view.broker(id).is_ok() || view.controller(id).is_ok();
-    if in_zookeeper.is_some() || in_log.is_some() || !is_running {
+    if in_zookeeper.is_some() || in_log.is_some() {
         return Ok(Incarnation { in_zookeeper, in_log });
+    }
+    if view.broker(id).is_err() && view.controller(id).is_err() {
+        // Only a node that is down has no process. Otherwise, its old process would later look like a new one.
+        let node = if view.knows_broker(id) { Subject::Broker(id) } else { Subject::Controller(id) };
+        return require_reached(view, node).map(|()| Incarnation::default());
     }
     if is_on_zookeeper(view, id).is_proven() {
         znodes.map_err(as_zookeeper_error).or_else(|error| unavailable(error, None))?;

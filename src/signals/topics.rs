@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use crate::facts::brokers::any_on_zookeeper;
 use crate::facts::evidence::Evidence;
+use crate::facts::life::require_reached;
 use crate::facts::migration_state::migration_state;
 use crate::facts::mode::{all_without_flag, reports_kraft, uses_plain_zookeeper};
 use crate::facts::subject::{Subject, list};
@@ -310,7 +311,12 @@ pub const ABSENT_BROKERS_WITH_REPLICAS: Signal<u64> =
             Some(topic) => format!("broker {id}, which has replicas of {topic}"),
             None => format!("broker {id}"),
         };
-        let absent: Vec<String> = absent.map(describe).collect();
+        let (absent, unreached): (Vec<_>, Vec<_>) =
+            absent.partition(|(id, _)| !view.life(Subject::Broker(*id)).is_out_of_reach());
+        if let (true, Some((id, _))) = (absent.is_empty(), unreached.first()) {
+            require_reached(view, Subject::Broker(*id))?;
+        }
+        let absent: Vec<String> = absent.into_iter().map(describe).collect();
         Ok(Measurement::count(&absent, topics_evidence(node)))
     });
 

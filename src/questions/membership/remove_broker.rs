@@ -94,7 +94,7 @@ static REMOVE_NODE: Step = Step {
 
 /// A reassignment away from a stopped broker with the only replica never ends.
 static IS_DOWN: Condition =
-    applies("while the broker is down", |view, node| measured(view.broker(broker_id(node)?).is_err(), None));
+    applies("while the broker is down", |view, node| measured(view.life(node).may_have_failed(), None));
 
 /// The controllers must accept the commands.
 static NEEDS_QUORUM: Condition = applies("once a broker uses the controllers, if this host reaches them", |view, _| {
@@ -260,7 +260,7 @@ const IS_UNREGISTERING_POSSIBLE: Signal<bool> = signal("brokers that accept Unre
     let id = broker_id(subject)?;
 
     let is_accepted = other_kraft_broker(view, id).is_some()
-        && (view.broker(id).is_err() || !other_uses_zookeeper(view, id).is_proven());
+        && (view.life(subject).seems_stopped() || !other_uses_zookeeper(view, id).is_proven());
     any([measured(is_accepted || view.phase().is_without_zookeeper(), None), not(is_registered_in_kraft(view, id))])
 });
 
@@ -336,7 +336,8 @@ fn votes(view: &ClusterView<'_>, node: Subject) -> bool {
 fn steps(query: &GateQuery<'_>) -> Vec<Action> {
     let view = query.view();
     let Some(node @ Subject::Broker(id)) = query.node() else { return Vec::new() };
-    let stop = view.broker(id).is_ok().then_some(&STOP);
+    // A broker that this host can't query can still be running.
+    let stop = (!view.life(node).seems_stopped()).then_some(&STOP);
     let leave = votes(view, node).then_some(&REMOVE_VOTER);
     let is_registered = is_registered_in_kraft(view, id).is_ok_and(|it| it.value);
     let first = if is_one_of_two_voters(view, node) { [leave, stop] } else { [stop, leave] };

@@ -116,7 +116,7 @@ pub const ROLLING_RESTART_POSSIBLE: Signal<bool> =
     });
 
 fn obstacle_to_rolling_restart(view: &ClusterView<'_>) -> Option<String> {
-    let running = || view.known_brokers.iter().copied().filter(|id| view.broker(*id).is_ok());
+    let running = || view.known_brokers.iter().copied().filter(|id| !view.life(Subject::Broker(*id)).may_have_failed());
     let reason = if is_controlled_by(view, Control::Broker).is_proven() {
         "a broker is already the controller"
     } else if REPEATED_ELECTIONS.truth(view, Subject::Quorum).is_proven() {

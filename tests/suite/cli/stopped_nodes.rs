@@ -35,6 +35,32 @@ fn the_advice_for_an_unlisted_broker_covers_a_hang_unless_its_port_is_closed() {
 }
 
 #[test]
+fn broker_that_this_host_cannot_query_is_not_taken_for_stopped() {
+    for (fault, actions) in [("cut", &["stop-broker", "unregister-broker"][..]), ("down", &["unregister-broker"])] {
+        let answer =
+            run(&format!("rehearse --hold finalized --brokers 20 --fault 20={fault} gate remove-broker 20 --json"));
+        let answer = answer.json();
+        let ids: Vec<&Value> = answer["next_actions"].as_array().expect("a list").iter().map(|it| &it["id"]).collect();
+        assert_eq!(ids, actions, "{fault}");
+    }
+
+    let held = HeldRehearsal::at("nothing-begun", "--brokers 3 --fault 3=cut");
+    let plan = held.ask("plan").to_string();
+    assert!(!plan.contains("restore-or-reassign") && !plan.contains("aren't running:"), "{plan}");
+    let rack = held.host.run(&[], "gate restart rack/east");
+    assert!(rack.code == 3 && rack.stderr.contains("broker 3 can't be queried"), "{rack:?}");
+    held.host.run(&[], "status --snapshot start");
+    let restarted = held.host.run(&[], "health 3 --wait --restarted-since start --timeout 2s");
+    assert!(restarted.code == 64 && restarted.stderr.contains("the process of broker 3"), "{restarted:?}");
+}
+
+#[test]
+fn unexpected_broker_follows_the_phases_of_a_rehearsal() {
+    let status = run("rehearse --hold finalized --brokers 3 --fault 4=unexpected status --json").json();
+    assert_eq!(status["problems"][0]["id"], "no-unexpected-broker", "{status:#}");
+}
+
+#[test]
 fn broker_that_left_zookeeper_is_down() {
     let held = HeldRehearsal::at("nothing-begun", "--brokers 3 --fault 3=down");
     let problem = &ask(&held, "status")["problems"][0];

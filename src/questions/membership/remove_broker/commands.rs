@@ -26,7 +26,7 @@ const PLAN_BYTES_MAX: usize = 60_000;
 
 pub(super) fn move_replicas(view: &ClusterView<'_>, id: NodeId, plan: &Plan<'_>) -> (Vec<ToolCommand>, Vec<Caution>) {
     let server = other_bootstrap_server(view, id);
-    let is_running = view.broker(id).is_ok();
+    let responds = view.broker(id).is_ok();
     let mut length = 0;
     let moves = plan.moves.iter().filter(|it| it.is_safe_now).take_while(|it| {
         length += entry(it, id).to_string().len();
@@ -35,14 +35,14 @@ pub(super) fn move_replicas(view: &ClusterView<'_>, id: NodeId, plan: &Plan<'_>)
     let moves: Vec<&Move<'_>> = moves.collect();
     let entries: Vec<Value> = moves.iter().map(|it| entry(it, id)).collect();
     let mut commands = Vec::new();
-    if is_running && can_cordon(view) && cordon(view, id) != Some("*") {
+    if responds && can_cordon(view) && cordon(view, id) != Some("*") {
         let command = alter_broker(server.clone(), id).arg("--add-config");
         commands.push(command.arg(format!("{CORDONED_LOG_DIRS}=*")));
     }
     let execute = reassign(zookeeper_target(view).unwrap_or(server), &["--execute"], "plan.json", &entries);
     // The tool sends both settings to the broker itself, and fails if it is down (KAFKA-13392).
-    commands.push(if is_running { execute.args(["--throttle", &THROTTLE.to_string()]) } else { execute });
-    (commands, describe(plan, &moves, id, is_running))
+    commands.push(if responds { execute.args(["--throttle", &THROTTLE.to_string()]) } else { execute });
+    (commands, describe(plan, &moves, id, responds))
 }
 
 fn alter_broker(target: Target, id: NodeId) -> ToolCommand {
@@ -56,7 +56,7 @@ fn entry(Move { partition, to, .. }: &Move<'_>, id: NodeId) -> Value {
 }
 
 /// `moves` are those in the command.
-fn describe(plan: &Plan<'_>, moves: &[&Move<'_>], id: NodeId, is_running: bool) -> Vec<Caution> {
+fn describe(plan: &Plan<'_>, moves: &[&Move<'_>], id: NodeId, responds: bool) -> Vec<Caution> {
     let size = Size(moves.iter().fold(0, |sum, it| sum.saturating_add(it.bytes)));
     let targets: BTreeSet<NodeId> = moves.iter().map(|it| it.to).collect();
     let copies = Caution::repair("copies-data", "The plan copies {size} to {nodes}.");
@@ -66,7 +66,7 @@ fn describe(plan: &Plan<'_>, moves: &[&Move<'_>], id: NodeId, is_running: bool) 
             Caution::repair("partial-plan", "It covers {count} of {total} replicas, so ask again afterwards.");
         cautions.push(partial.with("count", moves.len().to_string()).with("total", plan.moves.len().to_string()));
     }
-    cautions.push(throttle(id, is_running));
+    cautions.push(throttle(id, responds));
     if !plan.is_space_checked {
         let template = "First check the free disk space, which brokers only report from Kafka 3.3 on.";
         cautions.push(Caution::repair("check-free-space", template));
@@ -84,12 +84,12 @@ fn describe(plan: &Plan<'_>, moves: &[&Move<'_>], id: NodeId, is_running: bool) 
     cautions
 }
 
-fn throttle(id: NodeId, is_running: bool) -> Caution {
-    if is_running {
+fn throttle(id: NodeId, responds: bool) -> Caution {
+    if responds {
         let template = "Raise --throttle if producers write more than {rate}/s to a broker.";
         return Caution::repair("raise-throttle", template).with("rate", Size(THROTTLE).to_string());
     }
-    let template = "It has no throttle, because Kafka's tool can't set one while {nodes} is down.";
+    let template = "It has no throttle, because Kafka's tool can't set one without a connection to {nodes}.";
     Caution::repair("no-throttle", template).about(vec![Subject::Broker(id)])
 }
 
