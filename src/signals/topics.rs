@@ -10,6 +10,7 @@ use crate::facts::evidence::Evidence;
 use crate::facts::life::require_reached;
 use crate::facts::migration_state::migration_state;
 use crate::facts::mode::{all_without_flag, reports_kraft, uses_plain_zookeeper};
+use crate::facts::standing::is_fenced;
 use crate::facts::subject::{Subject, list};
 use crate::facts::truth::{all, not};
 use crate::facts::unlisted::rule_out_unlisted_brokers;
@@ -46,6 +47,27 @@ pub const OFFLINE_PARTITIONS: Signal<u64> =
 pub const UNDER_REPLICATED: Signal<u64> = signal("number of under-replicated partitions", |view, _| {
     worst_response(view, |node, topics| Ok(under_replicated(node, topics)))
 });
+
+/// The in-sync replicas of these partitions can change at any moment.
+pub const CATCHING_UP: Signal<u64> = signal("number of partitions for which a running broker catches up", |view, _| {
+    worst_response(view, |node, topics| {
+        let (mut partitions, mut examples) = (Vec::new(), Vec::new());
+        for partition in topics.degraded.iter().filter(|partition| partition.leader >= 0) {
+            if let Some(broker) = partition.replicas.iter().find(|id| is_catching_up(view, partition, **id)) {
+                partitions.push(partition);
+                examples.push(format!("{partition} on broker {broker}"));
+            }
+        }
+        Ok(tally(node, topics, &partitions).with_examples(examples))
+    })
+});
+
+/// A replica on a failed disk is offline, and never catches up. So is every replica of a broker that has just started, until
+/// the controllers unfence that broker.
+fn is_catching_up(view: &ClusterView<'_>, partition: &Partition, broker: NodeId) -> bool {
+    let is_starting = view.broker(broker).is_ok() && is_fenced(view, broker).is_proven();
+    !partition.isr.contains(&broker) && (is_online(view, partition, broker) || is_starting)
+}
 
 pub const UNDER_MIN_ISR: Signal<u64> = signal("number of partitions under min.insync.replicas", |view, _| {
     worst_response(view, |node, topics| under_min_isr(view, node, topics))

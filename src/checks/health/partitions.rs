@@ -22,7 +22,7 @@ use crate::signals::topics::{
     TOPICS_TO_DELETE, UNDER_MIN_ISR, UNDER_REPLICATED,
 };
 
-const WAIT_FOR_REPLICAS: Remedy = Remedy::new("wait-for-replicas", "Wait until all replicas are in sync.").cautions(|_, _| {
+pub(crate) const WAIT_FOR_REPLICAS: Remedy = Remedy::new("wait-for-replicas", "Wait until all replicas are in sync.").cautions(|_, _| {
     let advice = "If the number of affected partitions doesn't fall, check for slow brokers, and whether the brokers reach each other.";
     vec![Caution::repair("check-connections", advice)]
 });

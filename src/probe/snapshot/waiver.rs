@@ -39,6 +39,7 @@ pub enum Waiver {
     ZookeeperHasEpochs,
     ZookeeperKnowsReplicas,
     NoReassignment,
+    ReplicasCaughtUp,
     BrokerAnswers,
     ControllersStopped,
     ControllersStoppedOnPurpose,

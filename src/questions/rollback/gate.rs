@@ -30,7 +30,7 @@ use crate::questions::rollback::losses::{
     CAN_STORE, DUAL_WRITE_CONTINUES, HAS_CONTENT, HAS_PARTITIONS, HAS_TOPICS, KNOWS_REPLICAS, NOT_RESTORED,
     NOTHING_IS_REASSIGNED, ZOOKEEPER_COMPARED, ZOOKEEPER_HAS_CHANGES,
 };
-use crate::questions::rollback::partition_states::HAS_EPOCHS;
+use crate::questions::rollback::partition_states::{HAS_EPOCHS, REPLICAS_CAUGHT_UP};
 use crate::questions::rollback::signals::{
     ON_PLAIN_ZOOKEEPER, asks_about_start, must_return_together, queue_to_go_back,
 };
@@ -178,6 +178,7 @@ static STOP_CONTROLLERS: Step = Step {
         HAS_CONTENT,
         HAS_TOPICS,
         HAS_EPOCHS,
+        REPLICAS_CAUGHT_UP,
         BROKER_CAN_TAKE_OVER,
         NOTHING_IS_REASSIGNED,
         NO_CONTROLLER_HIDDEN,

@@ -3,7 +3,8 @@
 use serde_json::json;
 
 use crate::checks::conditions::{Condition, applies};
-use crate::checks::manual_steps::PARTITION_STATE;
+use crate::checks::health::partitions::WAIT_FOR_REPLICAS;
+use crate::checks::manual_steps::{PARTITION_STATE, TOPICS};
 use crate::checks::question::Question;
 use crate::checks::remedies::tool_command::{Input, Rewrite, ToolCommand};
 use crate::checks::remedies::zookeeper::{zookeeper_login, zookeeper_shell};
@@ -17,9 +18,10 @@ use crate::facts::values::Control;
 use crate::facts::view::ClusterView;
 use crate::facts::{Measurement, Signal, measured, signal, unknown};
 use crate::probe::snapshot::content::{OutdatedState, PartitionState, StateZnode};
-use crate::probe::snapshot::{ErrorKind, Waiver};
+use crate::probe::snapshot::{ErrorKind, NodeKind, Waiver};
 use crate::questions::rollback::signals::MISSING_IN_ZOOKEEPER;
 use crate::signals::content::{have_writes_stopped, with_zookeeper, zookeeper_content};
+use crate::signals::topics::CATCHING_UP;
 
 pub(super) const HAS_EPOCHS: Check = check(Definition {
     id: "zookeeper-has-epochs",
@@ -51,6 +53,36 @@ pub(super) const HAS_EPOCHS: Check = check(Definition {
     "These partitions can refuse writes until all their brokers have restarted. An outdated replica can become the \
      leader, which loses records.",
 ));
+
+/// [`HAS_EPOCHS`] only describes one moment, so the states must not change between that moment and the stop.
+pub(super) const REPLICAS_CAUGHT_UP: Check = check(Definition {
+    id: "replicas-caught-up",
+    scope: Quorum,
+    span: Span::Only(Moment::Rollback),
+    assertion: CATCHING_UP.at_most(0),
+    failure: Failure::Problem(Severity::Error),
+    predicate: "has no running broker that catches up",
+    passed: "no running broker is catching up",
+    failed: "partitions for which a running broker is still catching up[: {value}]{examples}",
+    unknown: "can't tell whether a running broker is still catching up",
+    because: "The controllers change the state of a partition when a replica has caught up. If they stop before ZooKeeper \
+        has that change, the leader ignores the next controller.",
+    source: "Partition.scala: makeLeader; observed on 3.9.2: 95 of 100 partitions refused writes",
+    manual_steps: &[TOPICS],
+    remedy: WAIT_FOR_REPLICAS,
+})
+.when(&STATES_CAN_CHANGE)
+.never("Don't stop the controllers before that.")
+.acceptable(Risk::of_both(
+    Waiver::ReplicasCaughtUp,
+    "A partition that catches up while the controllers stop can refuse writes until its leader has restarted.",
+));
+
+static STATES_CAN_CHANGE: Condition =
+    applies("while the KRaft controllers have a leader, and a broker responds", |view, _| {
+        let are_in_charge = view.live_leader().is_ok() && !is_controlled_by(view, Control::Broker).is_proven();
+        measured(are_in_charge && view.any_responds(NodeKind::Broker), None)
+    });
 
 /// While the KRaft controllers hold `/controller`, no node reads the states, so it is safe to write them.
 static STATES_COMPARED: Condition =
