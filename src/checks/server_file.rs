@@ -256,7 +256,7 @@ fn repair_of_disk(file: NextFile<'_, '_>) -> Option<Caution> {
     })
 }
 
-pub(crate) const NOTICES: [&Notice; 3] = [&DIRECTORY_OF_ROOT, &FILE_DIFFERS, &DIRECTORY_FORMATTED];
+pub(crate) const NOTICES: [&Notice; 4] = [&DIRECTORY_OF_IMAGE, &DIRECTORY_OF_ROOT, &FILE_DIFFERS, &DIRECTORY_FORMATTED];
 
 const FILE_DIFFERS: Notice = Notice {
     id: "file-differs",
@@ -291,6 +291,22 @@ const DIRECTORY_FORMATTED: Notice = Notice {
     advice: "Before the last restart of a rollback, change version=1 to version=0 and node.id to broker.id in \
         meta.properties.",
     documentation: documentation::MIGRATION,
+};
+
+const DIRECTORY_OF_IMAGE: Notice = Notice {
+    id: "directory-of-image",
+    bearing: Bearing::Requirement("disk-fits"),
+    find: |view, occasion| {
+        if !occasion.problems.is_empty() || !NextFile::of_question(view).is_some_and(disks::relies_on_image) {
+            return Vec::new();
+        }
+        warn("the file has no KAFKA_LOG_DIRS, so the node loses its data if its image has another default")
+    },
+    meaning: "Without KAFKA_LOG_DIRS, the image chooses the log directory. Confluent's image uses /var/lib/kafka/data, and \
+        Apache's a directory in /tmp. Both format an empty directory without an error.",
+    manual_steps: &[META_PROPERTIES],
+    advice: "Set KAFKA_LOG_DIRS to the volume of the node. -o properties adds that variable.",
+    documentation: documentation::RESTARTS,
 };
 
 const DIRECTORY_OF_ROOT: Notice = Notice {

@@ -59,6 +59,7 @@ pub(crate) enum Cure {
     AllowReading { user: String, path: String },
     FreeSpace,
     MoveDirectory,
+    AcceptMove,
     RemoveDirectoryId,
     FormatAgain,
     ChangeOverride,

@@ -30,6 +30,12 @@ fn caution(cure: Cure) -> Caution {
         }
         Cure::FreeSpace => ("free-space", "Enlarge the disk, or remove files that aren't Kafka's."),
         Cure::MoveDirectory => ("move-directory", "Move that subdirectory out of the log directory."),
+        Cure::AcceptMove => (
+            "accept-move",
+            "If you move the data while the node is stopped, or give up a failed disk, add --accept directories-moved. \
+             Records that stay behind are lost unless another broker has them. If the node starts with --override, pass \
+             the same flags to kraft-check.",
+        ),
         Cure::RemoveDirectoryId => {
             ("remove-directory-id", "Remove the line directory.id from the meta.properties that you have copied.")
         }

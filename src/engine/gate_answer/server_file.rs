@@ -7,13 +7,13 @@ use crate::engine::check_result::{CheckResult, evaluate_subject};
 use crate::engine::gate::GateQuery;
 use crate::facts::view::ClusterView;
 use crate::kafka::server_properties::edit::Edit;
-use crate::kafka::server_properties::settings::{CLUSTER_ID, LISTENERS, Mode};
+use crate::kafka::server_properties::settings::{CLUSTER_ID, LISTENERS, LOG_DIRS, Mode};
 use crate::probe::certificates::{address, inter_broker_listener};
 use crate::report::action::Action;
 use crate::report::{FindingStatus, Reach, TriedFile};
 use crate::signals::server_file::cluster::id_for_image;
 use crate::signals::server_file::differences::not_compared;
-use crate::signals::server_file::{NextFile, host, logins};
+use crate::signals::server_file::{NextFile, disks, host, logins};
 
 /// Empty without a file.
 pub(crate) fn check_file(view: &ClusterView<'_>) -> Vec<CheckResult> {
@@ -56,6 +56,9 @@ pub(crate) fn edits_of_file(query: &GateQuery<'_>) -> Vec<Edit> {
     }
     if let Some(id) = query.view().proposal.mode.and_then(|mode| id_for_image(file, mode)) {
         change.set.insert(CLUSTER_ID, Some(id.to_owned()));
+    }
+    if disks::relies_on_image(file) && !change.set.contains_key(LOG_DIRS) {
+        change.set.insert(LOG_DIRS, disks::directories_for_image(file));
     }
     change.edits()
 }

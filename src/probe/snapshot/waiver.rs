@@ -17,6 +17,8 @@ pub enum Waiver {
     BrokerHasSession,
     AuthorizerFits,
     ListenerNamesFit,
+    /// The next file drops a directory of the running node on purpose.
+    DirectoriesMoved,
     // The doubts about a file.
     FileFitsStep,
     FileIsValid,

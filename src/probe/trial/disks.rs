@@ -11,12 +11,12 @@ use rustix::process::{FlockType, fcntl_getlk};
 
 const METADATA_LOG: &str = "__cluster_metadata-0";
 
-/// Only `meta.properties`.
+/// Only reads `meta.properties`, and resolves links.
 pub(super) fn identify(paths: &[&str]) -> Vec<Directory> {
     let read = |path: &&str| Directory {
         path: (*path).to_owned(),
         content: content(Path::new(path)),
-        usage: DiskUsage::default(),
+        usage: DiskUsage { real_path: real_path(Path::new(path)), ..DiskUsage::default() },
     };
     paths.iter().map(read).collect()
 }
@@ -56,12 +56,16 @@ pub(super) fn usage(directory: &Path, user: Option<&User>) -> DiskUsage {
         user.obstacle(existing, READ | WRITE | SEARCH).or_else(child)
     });
     DiskUsage {
-        real_path: fs::canonicalize(directory).ok().map(|it| it.display().to_string()),
+        real_path: real_path(directory),
         free_bytes: free_bytes(existing, user),
         metadata_bytes: log.is_dir().then(|| segments.flat_map(fs::metadata).map(|file| file.len()).sum()),
         denied: denied.or_else(|| (!existing.is_dir()).then(|| existing.display().to_string())),
         foreign: children.iter().filter(|it| it.is_dir()).map(|it| name(it)).find(|name| !is_of_kafka(name)),
     }
+}
+
+fn real_path(directory: &Path) -> Option<String> {
+    fs::canonicalize(directory).ok().map(|it| it.display().to_string())
 }
 
 fn entries(directory: &Path) -> Vec<PathBuf> {

@@ -7,19 +7,21 @@ use crate::facts::cluster::cluster_ids;
 use crate::facts::control::all_running_without_flag;
 use crate::facts::subject::Subject;
 use crate::facts::zookeeper::znodes;
-use crate::kafka::server_properties::settings::{METADATA_DIR, Mode};
+use crate::kafka::server_properties::settings::{FROM_IMAGE, LOG_DIRS, METADATA_DIR, Mode};
 use crate::kafka::server_properties::{Meta, Obstacle};
-use crate::probe::snapshot::NodeKind;
 use crate::probe::snapshot::trial::{Directory, DirectoryContent, DiskUsage, Host};
+use crate::probe::snapshot::{NodeKind, Waiver};
 
 /// A node needs some blocks for its checkpoints and the first records.
 const FREE_BYTES_MIN: u64 = 1024 * 1024;
 
 /// Wrong directories make the other rules pointless.
 pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let wrong = file.apply(&[(identities, &[DIRECTORIES])]);
-    if !wrong.is_empty() {
-        return wrong;
+    for rule in [lost_directories, identities] {
+        let wrong = file.apply(&[(rule, &[DIRECTORIES])]);
+        if !wrong.is_empty() {
+            return wrong;
+        }
     }
     file.apply(&[
         (usage, &[]),
@@ -55,20 +57,79 @@ pub(crate) fn awaits_format(file: NextFile<'_, '_>) -> bool {
         && directories(file).all(is_empty)
 }
 
+/// The node must keep each directory that it uses now. It reports them, so any host can check this. Kafka's own check doesn't
+/// protect a container, because the image formats an empty directory.
+fn lost_directories(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let Some(running) = running_directories(file).filter(|_| !is_move_accepted(file)) else {
+        return Vec::from_iter(unknown_default_of_image(file));
+    };
+    let needs_metadata = file.settings.mode().uses_quorum();
+    let (name, paths) = match running.metadata {
+        Some(path) if needs_metadata && !keeps_directory(file, &path) => (METADATA_DIR, path),
+        _ if running.logs.iter().all(|path| keeps_directory(file, path)) => return Vec::new(),
+        _ => (file.settings.directories_name(), running.logs.join(",")),
+    };
+    vec![file.must_be(name, paths, ", where the node has its data").cure(Cure::AcceptMove)]
+}
+
+struct RunningDirectories {
+    logs: Vec<String>,
+    /// `None` if the node keeps the metadata log in its first log directory, or has no such log.
+    metadata: Option<String>,
+}
+
+/// `None` if the node doesn't run, or doesn't report its settings.
+fn running_directories(file: NextFile<'_, '_>) -> Option<RunningDirectories> {
+    let Some(running) = file.running_settings() else {
+        // Without the permission for its settings, a broker still reports its log directories.
+        let disks = &file.view.node(file.node).ok()?.log_dirs.result.as_ref().ok()?.disks;
+        let logs: Vec<String> = disks.iter().map(|disk| disk.path.clone()).collect();
+        let are_comparable = file.settings.log_directories().iter().all(|path| Path::new(path).is_absolute());
+        return (are_comparable && !logs.is_empty()).then_some(RunningDirectories { logs, metadata: None });
+    };
+    Some(RunningDirectories {
+        logs: running.log_directories().into_iter().map(ToOwned::to_owned).collect(),
+        metadata: running.value(METADATA_DIR).filter(|_| running.mode().uses_quorum()).map(ToOwned::to_owned),
+    })
+}
+
+/// On the host of the node, a link can give the directory another name.
+fn keeps_directory(file: NextFile<'_, '_>, path: &str) -> bool {
+    let mut former = file.trial.host.iter().flat_map(|host| &host.former_directories);
+    let real_path = former.find(|it| it.path == path).and_then(|it| it.usage.real_path.as_ref());
+    let has_other_name = real_path.is_some() && directories(file).any(|it| it.usage.real_path.as_ref() == real_path);
+    has_other_name || file.settings.directories().into_iter().any(|kept| Path::new(kept) == Path::new(path))
+}
+
+/// The operator moves the data while the node is stopped, so the new directories can still be empty.
+fn is_move_accepted(file: NextFile<'_, '_>) -> bool {
+    file.trial.is_running && file.view.declared.accepts(Waiver::DirectoriesMoved)
+}
+
+/// Whether a file of variables leaves `log.dirs` to the image. Each image has another default.
+pub(crate) fn relies_on_image(file: NextFile<'_, '_>) -> bool {
+    file.settings.line(LOG_DIRS).is_some_and(|line| line.number == FROM_IMAGE)
+}
+
+/// The value of `log.dirs` for a written file that would rely on the image. `None` if nothing shows where the data is.
+pub(crate) fn directories_for_image(file: NextFile<'_, '_>) -> Option<String> {
+    if let Some(running) = running_directories(file) {
+        return Some(running.logs.join(","));
+    }
+    // A running broker stands in for a stopped node, and confirms the default that kraft-check assumes.
+    let (assumed, of_broker) = (file.settings.value(LOG_DIRS)?, file.trial.reported(LOG_DIRS)?);
+    (of_broker.in_file.as_deref() == Some(assumed)).then(|| assumed.to_owned())
+}
+
+/// A written file must name the directories, and a wrong guess would hide the data.
+fn unknown_default_of_image(file: NextFile<'_, '_>) -> Option<Flaw> {
+    let is_written = file.trial.changes.is_some();
+    let flaw = Flaw::new("KAFKA_LOG_DIRS must name the volume of the node, because each image has another default");
+    (is_written && relies_on_image(file)).then(|| flaw.set(LOG_DIRS, None))
+}
+
 fn identities(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let Some(host) = &file.trial.host else { return Vec::new() };
-    let former: Vec<&str> =
-        host.former_directories.iter().filter(|it| it.meta().is_some()).map(|it| &*it.path).collect();
-    if host.directories.iter().filter(|it| !is_empty(it)).count() < former.len() {
-        let of_metadata = file.running_settings().and_then(|it| it.value(METADATA_DIR).map(ToOwned::to_owned));
-        let lacks = |path: &String| file.settings.metadata_directory() != Some(path);
-        let (name, paths) = match (&of_metadata, file.running_settings()) {
-            (Some(path), _) if lacks(path) => (METADATA_DIR, path.clone()),
-            (_, Some(before)) => (file.settings.directories_name(), before.log_directories().join(",")),
-            _ => (file.settings.directories_name(), former.join(",")),
-        };
-        return vec![file.must_be(name, paths, ", where the node has its data")];
-    }
     host.directories.iter().filter_map(|it| Some(flaw(file, it, &problem(file, host, it)?))).collect()
 }
 
@@ -80,7 +141,7 @@ fn problem(file: NextFile<'_, '_>, host: &Host, directory: &Directory) -> Option
             Some(format!("whose meta.properties is damaged: {reason}"))
         }
         DirectoryContent::Obstacle(Obstacle::NotTried(_)) => None,
-        _ if awaits_format(file) => None,
+        _ if awaits_format(file) || is_move_accepted(file) => None,
         _ if !mode.is_broker() && !file.trial.is_running => Some("which isn't formatted".to_owned()),
         // A ZooKeeper broker writes `meta.properties` into an additional directory when it starts.
         _ if !mode.is_kraft() && host.directories.iter().any(|other| other.meta().is_some()) => None,
