@@ -91,8 +91,9 @@ pub fn every_check() -> Vec<&'static Check> {
 /// Every notice, once.
 pub fn every_notice() -> Vec<&'static Notice> {
     let of_questions = health_coverage().notices.into_iter().chain(every_step().flat_map(|step| step.notices));
+    let of_snapshots = since::NOTICES.iter().chain([&migration::soak::ATTEMPT_NOT_CHECKED]);
     notice::unique(
-        NOTICES.iter().chain(of_questions).chain(STOP_NOTICES).chain(server_file::NOTICES).chain(since::NOTICES),
+        NOTICES.iter().chain(of_questions).chain(STOP_NOTICES).chain(server_file::NOTICES).chain(of_snapshots),
     )
 }
 

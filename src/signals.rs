@@ -1,5 +1,6 @@
 //! Signals that several subjects share. They build on the facts: the state of topics and settings, and what a step would do.
 
+pub mod attempt;
 pub mod certificates;
 pub mod configuration;
 pub mod content;

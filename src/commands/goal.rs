@@ -123,7 +123,7 @@ impl Goal {
         }
         let since = recorded(step.since.as_deref())?;
         let StepArgs { needs_next, controllers_stopped, without_interruption, .. } = *step;
-        let goal = goal.after(soak::required(probe, since.as_ref(), settings)?);
+        let goal = goal.after(soak::required(probe, step.since.as_deref().zip(since.as_ref()), settings)?);
         Ok(Self {
             since: since.map(Arc::new),
             file,

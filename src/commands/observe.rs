@@ -71,7 +71,6 @@ pub(super) fn observe_or_load(
     settings: &Settings,
     listener: &mut dyn Listener,
 ) -> Result<Observation, CliError> {
-    soak::refuse_replacement(args)?;
     let mut tried = None;
     let (mut snapshot, warnings, access) = match config::resolve(args, depth, settings)? {
         Input::Recorded(snapshot) => (snapshot, Vec::new(), None),
@@ -104,6 +103,7 @@ pub(super) fn observe_or_load(
             (snapshot, notices.all_warnings(), Some(access))
         }
     };
+    soak::refuse_replacement(args, Some(&snapshot))?;
     goal.inspect(|goal| goal.declare(&mut snapshot.expected));
     let recording = args.snapshot.clone().map(|file| (file, recording::write(&snapshot)));
     Ok(Observation { snapshot, recording, warnings, access, tried })

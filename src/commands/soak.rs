@@ -13,8 +13,13 @@ use crate::report::settings::{Origin, Settings};
 
 #[derive(Debug, Clone)]
 pub(crate) enum RequiredSoak {
-    /// With the name of the flag or key that names the recording.
-    Proved(SoakPeriod, &'static str),
+    Proved {
+        period: SoakPeriod,
+        /// The flag or key that names the recording.
+        name: &'static str,
+        /// Replaces the recording, if it turns out to be stale.
+        renewal: ToolCommand,
+    },
     /// The reason, and the command that creates the proof.
     Unproved(String, ToolCommand),
     /// `--soak 0`.
@@ -24,17 +29,16 @@ pub(crate) enum RequiredSoak {
 /// `None` if no soak period is required. `since` is the recording in `--since`, which takes precedence.
 pub(crate) fn required(
     args: &ProbeArgs,
-    since: Option<&Snapshot>,
+    since: Option<(&Path, &Snapshot)>,
     settings: &Settings,
 ) -> Result<Option<RequiredSoak>, CliError> {
     let Some(required) = args.soak else { return Ok(None) };
     if required.is_zero() {
         return Ok(Some(RequiredSoak::Waived));
     }
-    if let Some(recorded) = since {
-        let period =
-            SoakPeriod::since(recorded, required).map_err(|reason| CliError::from(Usage::invalid("since", reason)));
-        return period.map(|period| Some(RequiredSoak::Proved(period, "--since")));
+    if let Some((file, recorded)) = since {
+        let period = SoakPeriod::since(recorded, required).map_err(|reason| Usage::invalid("since", reason))?;
+        return Ok(Some(RequiredSoak::Proved { period, name: "--since", renewal: save_command(file, settings) }));
     }
     let origin = settings.origin("soak");
     let Some(file) = &args.soak_proof else {
@@ -44,13 +48,14 @@ pub(crate) fn required(
     };
     let proof = read(file).and_then(|recorded| SoakPeriod::since(&recorded, required));
     Ok(Some(match proof {
-        Ok(period) => RequiredSoak::Proved(period, "soak-proof"),
-        Err(reason) => {
-            let command =
-                ToolCommand::local(Tool::KraftCheck).args(["status", "--snapshot", &file.display().to_string()]);
-            RequiredSoak::Unproved(reason, command.args(settings.connection_args()))
-        }
+        Ok(period) => RequiredSoak::Proved { period, name: "soak-proof", renewal: save_command(file, settings) },
+        Err(reason) => RequiredSoak::Unproved(reason, save_command(file, settings)),
     }))
+}
+
+fn save_command(file: &Path, settings: &Settings) -> ToolCommand {
+    let command = ToolCommand::local(Tool::KraftCheck).args(["status", "--snapshot", &file.display().to_string()]);
+    command.args(settings.connection_args())
 }
 
 fn read(file: &Path) -> Result<Snapshot, String> {
@@ -60,9 +65,9 @@ fn read(file: &Path) -> Result<Snapshot, String> {
 impl RequiredSoak {
     pub(crate) fn addendum(&self, snapshot: &Snapshot) -> Result<Addendum, CliError> {
         match self {
-            Self::Proved(period, name) => {
+            Self::Proved { period, name, renewal } => {
                 let error = |reason| usage_error(format!("{name}: {reason}. Each cluster needs its own snapshot"));
-                period.addendum(snapshot).map_err(error)
+                period.addendum(snapshot, renewal).map_err(error)
             }
             Self::Waived => Ok(Addendum { soak: Some(SoakState::Over), ..Addendum::default() }),
             Self::Unproved(reason, command) => Ok(without_proof(reason, command.clone())),
@@ -70,13 +75,16 @@ impl RequiredSoak {
     }
 }
 
-/// The proof would be lost, and the soak period would begin again.
-pub(crate) fn refuse_replacement(args: &ProbeArgs) -> Result<(), CliError> {
+/// The proof would be lost, and the soak period would begin again. Only a proof that `current` shows to be stale may go.
+pub(crate) fn refuse_replacement(args: &ProbeArgs, current: Option<&Snapshot>) -> Result<(), CliError> {
     let (Some(file), Some(required)) = (&args.snapshot, args.soak) else { return Ok(()) };
     let is_proof = args.soak_proof.as_ref() == Some(file);
     let period = || read(file).and_then(|recorded| SoakPeriod::since(&recorded, required)).ok();
-    let Some(SoakPeriod { proof: (_, id), .. }) = is_proof.then(period).flatten() else { return Ok(()) };
-    let file = file.display();
+    let Some(period) = is_proof.then(period).flatten() else { return Ok(()) };
+    if current.is_some_and(|current| period.is_stale(current)) {
+        return Ok(());
+    }
+    let (file, id) = (file.display(), period.cluster_id);
     let message = "To restart its soak period, delete this file first. For another cluster, set another soak-proof";
     Err(CliError::from(Usage::invalid(
         "snapshot",

@@ -32,7 +32,7 @@ use crate::report::{Report, Verdict, exit};
 const TICK: Duration = Duration::from_millis(250);
 
 pub(crate) fn run(args: &WaitArgs, settings: &Settings, listener: &mut dyn Listener) -> RunResult {
-    soak::refuse_replacement(&args.probe)?;
+    soak::refuse_replacement(&args.probe, None)?;
     let (goal, former_processes) = Goal::of_wait(args, settings)?;
     let goal = goal.named(settings);
     let mut waiting = config::waiting(&args.probe, goal.depth(), &args.flags.waiting, settings)?;

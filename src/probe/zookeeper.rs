@@ -288,7 +288,7 @@ async fn read_server<N: Network>(
         (session, data) = open_first(context, server, connect(context, server, target).await?, target).await?;
     }
     let registrations: Vec<String> = target.brokers.iter().flatten().map(|id| format!("/brokers/ids/{id}")).collect();
-    let mut paths = vec!["/controller", "/migration", "/controller_epoch"];
+    let mut paths = vec!["/controller", "/migration", "/controller_epoch", "/brokers/ids"];
     paths.extend(target.has_reassignments.then_some("/admin/reassign_partitions"));
     let common = data.len() + paths.len();
     paths.extend(registrations.iter().map(String::as_str));
@@ -491,14 +491,16 @@ async fn open<N: Network>(
 
 /// `data` has the order of the paths in [`read_server`].
 fn znodes(server: Endpoint, data: Vec<Option<Stored>>) -> Result<Znodes, Error> {
-    let last_write = data.get(2).and_then(|migration| migration.as_ref()?.modified);
-    let mut data = data.into_iter().map(|stored| stored.map(|stored| stored.data));
-    let cluster_id = data.next().flatten().map(|data| parse::<ClusterIdData>(&data)).transpose()?;
-    let controller = data.next().flatten().map(|data| parse::<ControllerData>(&data)).transpose()?;
-    let migration = data.next().flatten().map(|data| if data.is_empty() { Ok(None) } else { parse(&data).map(Some) });
-    let controller_epoch = data.next().flatten().map(|data| parse::<i32>(&data)).transpose()?;
+    let mut data = data.into_iter();
+    let [cluster_id, controller, migration, controller_epoch, broker_ids] =
+        std::array::from_fn(|_| data.next().flatten());
+    let cluster_id = cluster_id.map(|it| parse::<ClusterIdData>(&it.data)).transpose()?;
+    let controller = controller.map(|it| parse::<ControllerData>(&it.data)).transpose()?;
+    let (migration_created, last_write) = migration.as_ref().map(|it| (it.created, it.modified)).unwrap_or_default();
+    let migration = migration.map(|it| if it.data.is_empty() { Ok(None) } else { parse(&it.data).map(Some) });
+    let controller_epoch = controller_epoch.map(|it| parse::<i32>(&it.data)).transpose()?;
     // Without a reassignment, there is no such znode.
-    let reassignments = data.next().map(|data| data.map_or_else(|| Ok(ReassignmentData::default()), |it| parse(&it)));
+    let reassignments = data.next().map(|it| it.map_or_else(|| Ok(ReassignmentData::default()), |it| parse(&it.data)));
     Ok(Znodes {
         server,
         cluster_id: cluster_id.map(|data| data.id.chars().take(CLUSTER_ID_MAX).collect()),
@@ -512,6 +514,8 @@ fn znodes(server: Endpoint, data: Vec<Option<Stored>>) -> Result<Znodes, Error> 
         brokers: None,
         other_brokers: BTreeMap::new(),
         last_write,
+        migration_created,
+        broker_sessions: broker_ids.map(|it| it.children_created),
         given_address: None,
         reassignments: reassignments.transpose()?.map(|it| it.partitions.into_iter().map(Reassignment::from).collect()),
     })

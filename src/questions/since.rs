@@ -24,6 +24,7 @@ use crate::report::FindingStatus;
 use crate::report::action::Action;
 use crate::report::comparison::{Comparison, Counterpart};
 use crate::report::text::format_age;
+use crate::signals::attempt::has_migrated_again;
 use crate::signals::content::with_recording;
 
 pub(crate) static NOTICES: &[Notice] = &[METADATA_LOST, DISK_WAS_ALMOST_FULL, NODES_NOT_COMPARED, NODES_CHANGED];
@@ -151,8 +152,8 @@ pub fn other_cluster(recorded: &Snapshot, current: &Snapshot) -> Option<String> 
     id(recorded).zip(id(current)).filter(|(recorded, current)| recorded != current).map(|(recorded, _)| recorded)
 }
 
-/// The metadata log never becomes shorter, and the epoch never falls, unless the controllers start with empty disks. On the
-/// way back to ZooKeeper, they do.
+/// The metadata log never becomes shorter, and the epoch never falls, unless the controllers start with empty disks. After a
+/// rollback, they do, and ZooKeeper has the metadata until they migrate it again.
 fn has_lost_metadata(recorded: &ClusterView<'_>, current: &ClusterView<'_>) -> bool {
     let quorum = |view: &ClusterView<'_>| {
         let leader = view.live_leader().ok().filter(|_| any_in_mode(view, BrokerMode::Kraft).is_proven())?;
@@ -160,6 +161,7 @@ fn has_lost_metadata(recorded: &ClusterView<'_>, current: &ClusterView<'_>) -> b
     };
     let quorums = quorum(recorded).zip(quorum(current)).filter(|_| cluster_id(recorded) == cluster_id(current));
     quorums.is_some_and(|(before, now)| now.0 < before.0 || now.1 < before.1)
+        && !has_migrated_again(recorded, current).is_proven()
 }
 
 /// What identifies the process and the disks of a node.

@@ -88,7 +88,7 @@ pub struct Rewrite {
 
 impl ToolCommand {
     /// For a tool that connects to no server.
-    pub(crate) fn local(tool: Tool) -> Self {
+    pub fn local(tool: Tool) -> Self {
         Self {
             tool,
             subcommand: None,

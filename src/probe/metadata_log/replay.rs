@@ -54,6 +54,8 @@ struct Image {
     features: BTreeMap<String, i16>,
     brokers: BTreeMap<NodeId, Registration>,
     controllers: BTreeMap<NodeId, ControllerRegistration>,
+    /// See [`MetadataLog::last_migrating_registration`].
+    last_migrating_registration: Option<i64>,
     topics: u32,
     /// Unless all content is replayed, only what ZooKeeper can't store.
     content: ContentImage,
@@ -99,6 +101,7 @@ impl Replay {
             controllers: image.controllers.values().cloned().collect(),
             topics: Some(image.topics),
             newest_registration: self.newest_registration,
+            last_migrating_registration: image.last_migrating_registration,
             unstorable: image.is_dual_write().then(|| image.content.unstorable()),
             ..MetadataLog::default()
         }
@@ -249,6 +252,9 @@ impl Image {
     }
 
     fn register_broker(&mut self, registration: Registration) {
+        if registration.migrating {
+            self.last_migrating_registration = Some(registration.at);
+        }
         self.memory_bytes += broker_bytes(&registration);
         let previous = self.brokers.insert(registration.id, registration);
         self.memory_bytes -= previous.as_ref().map_or(0, broker_bytes);

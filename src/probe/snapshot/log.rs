@@ -47,6 +47,10 @@ pub struct MetadataLog {
     /// of the oldest remaining one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub newest_registration: Option<i64>,
+    /// When a broker in migration mode last registered, even if it runs KRaft now. `None` if the records that were read have
+    /// no such registration, and in recordings of format 10 and older.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_migrating_registration: Option<i64>,
     /// The ACLs and subscriptions that ZooKeeper can't store. `None` unless the last state is [`MIGRATION`], and in
     /// older recordings.
     #[serde(default, skip_serializing_if = "Option::is_none")]

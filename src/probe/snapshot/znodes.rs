@@ -37,6 +37,12 @@ pub struct Znodes {
     /// When `/migration` was last written, by the clock of ZooKeeper. Also `None` in recordings of format 8 and older.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_write: Option<Timestamp>,
+    /// When `/migration` was created, by the same clock. Also `None` in recordings of format 10 and older.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub migration_created: Option<Timestamp>,
+    /// How often a broker has ever registered in `/brokers/ids`. Also `None` in recordings of format 10 and older.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub broker_sessions: Option<i64>,
     /// The value of `--zookeeper`, which is all there is if no node reports `zookeeper.connect`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub given_address: Option<String>,

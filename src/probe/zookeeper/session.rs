@@ -70,19 +70,33 @@ pub(crate) struct Stored {
     pub(crate) data: Bytes,
     /// The transaction that wrote it last.
     pub(crate) zxid: i64,
+    pub(crate) created: Option<Timestamp>,
     pub(crate) modified: Option<Timestamp>,
     /// How often the data was written again.
     pub(crate) version: i32,
+    /// How many children the znode has ever had.
+    pub(crate) children_created: i64,
 }
 
 impl Stored {
     fn read(mut body: Bytes) -> Result<Self, Error> {
         let data = buffer(&mut body)?;
-        let mut long = || body.try_get_i64().map_err(|_| malformed());
-        let (_created_by, zxid, _created, modified) = (long()?, long()?, long()?, long()?);
-        let modified = u64::try_from(modified).ok().filter(|time| *time > 0).map(Timestamp);
-        Ok(Self { data, zxid, modified, version: number(&mut body)? })
+        let stat = &mut body;
+        let (_created_by, zxid, created, modified) = (long(stat)?, long(stat)?, time(stat)?, time(stat)?);
+        let (version, child_changes, _acl_version) = (number(stat)?, number(stat)?, number(stat)?);
+        let (_owner, _length, children) = (long(stat)?, number(stat)?, number(stat)?);
+        // Each creation and each deletion of a child is one change.
+        let children_created = i64::midpoint(child_changes.into(), children.into());
+        Ok(Self { data, zxid, created, modified, version, children_created })
     }
+}
+
+fn long(body: &mut Bytes) -> Result<i64, Error> {
+    body.try_get_i64().map_err(|_| malformed())
+}
+
+fn time(body: &mut Bytes) -> Result<Option<Timestamp>, Error> {
+    Ok(u64::try_from(long(body)?).ok().filter(|time| *time > 0).map(Timestamp))
 }
 
 pub(crate) struct Session<S> {

@@ -1,26 +1,35 @@
 //! The soak period before the migration is finalized.
 
+use std::sync::Arc;
 use std::time::Duration;
 
-use crate::checks::Severity;
+use crate::checks::bearing::Bearing;
+use crate::checks::manual_steps::MIGRATION_ZNODE;
+use crate::checks::notice::{Notice, Occasion, warn};
 use crate::checks::remedies::tool_command::ToolCommand;
+use crate::checks::{Severity, documentation};
 use crate::engine::addendum::{Addendum, Objection, SoakState, Weight};
 use crate::engine::check_result::finding;
+use crate::engine::coverage::find_warnings;
 use crate::engine::failed_requests::cluster_id;
 use crate::facts::subject::Subject;
-use crate::facts::view::ClusterView;
+use crate::facts::truth::Truth;
+use crate::facts::view::{ClusterView, earlier};
 use crate::probe::snapshot::{Snapshot, Timestamp};
 use crate::questions::migration::complete::evaluate;
 use crate::questions::migration::stages::brokers_migrated::BROKERS_MIGRATED;
 use crate::report::text::{format_age, minute};
 use crate::report::{FindingStatus, Verdict};
+use crate::signals::attempt::has_broker_returned;
 
-/// The time before the migration is finalized. Restarts don't matter.
+/// The time before the migration is finalized. Restarts don't matter, but a return to ZooKeeper does.
 #[derive(Debug, Clone)]
 pub struct SoakPeriod {
-    pub required: Duration,
-    /// When all brokers ran KRaft, and the id of their cluster.
-    pub proof: (Timestamp, String),
+    required: Duration,
+    /// Shows that all brokers ran KRaft.
+    proof: Arc<Snapshot>,
+    began: Timestamp,
+    pub cluster_id: String,
 }
 
 impl SoakPeriod {
@@ -31,29 +40,62 @@ impl SoakPeriod {
         if baseline.verdict != Verdict::Complete {
             return Err(format!("{} wasn't complete at the time of this snapshot", BROKERS_MIGRATED.id));
         }
-        let id = baseline.cluster_id.ok_or("this snapshot doesn't contain the id of its cluster")?;
-        Ok(Self { required, proof: (baseline.ended, id) })
+        let cluster_id = baseline.cluster_id.ok_or("this snapshot doesn't contain the id of its cluster")?;
+        Ok(Self { required, proof: Arc::new(recorded.clone()), began: baseline.ended, cluster_id })
     }
 
-    /// Keeps an open gate closed until the soak period ends, and mentions its end in the advice to finalize.
+    /// Whether the proof belongs to an earlier attempt of this cluster.
+    pub fn is_stale(&self, snapshot: &Snapshot) -> bool {
+        let now = ClusterView::latest(snapshot);
+        cluster_id(&now).is_some_and(|id| id == self.cluster_id)
+            && has_broker_returned(&ClusterView::latest(&self.proof), &now).is_proven()
+    }
+
+    /// Keeps an open gate closed until the soak period ends, and mentions its end in the advice to finalize. `renewal`
+    /// replaces a stale proof.
     ///
     /// # Errors
     /// Returns the reason if the proof belongs to another cluster.
-    pub fn addendum(&self, snapshot: &Snapshot) -> Result<Addendum, String> {
-        let view = ClusterView::latest(snapshot);
-        let (began, id) = &self.proof;
-        if cluster_id(&view).is_some_and(|current| current != *id) {
-            return Err(format!("this is a snapshot of another cluster, {id}"));
+    pub fn addendum(&self, snapshot: &Snapshot, renewal: &ToolCommand) -> Result<Addendum, String> {
+        let view =
+            ClusterView { earlier: Some(Box::new(ClusterView::latest(&self.proof))), ..ClusterView::latest(snapshot) };
+        if cluster_id(&view).is_some_and(|current| current != self.cluster_id) {
+            return Err(format!("this is a snapshot of another cluster, {}", self.cluster_id));
+        }
+        if self.is_stale(snapshot) {
+            let reason = format!("a broker has used ZooKeeper since the snapshot of {}", minute(self.began));
+            return Ok(without_proof(&reason, renewal.clone()));
         }
         let required = u64::try_from(self.required.as_millis()).unwrap_or(u64::MAX);
-        let end = Timestamp(began.0.saturating_add(required));
-        let state = if view.probe.ended < end { SoakState::Until(end) } else { SoakState::Over };
-        let age = format_age(view.probe.ended.since(*began));
+        let end = Timestamp(self.began.0.saturating_add(required));
+        if view.probe.ended >= end {
+            let warnings = find_warnings([&ATTEMPT_NOT_CHECKED], Occasion::default(), &view);
+            return Ok(Addendum { soak: Some(SoakState::Over), warnings, ..Addendum::default() });
+        }
+        let age = format_age(view.probe.ended.since(self.began));
         let required = format_age(self.required);
         let reason = format!("all brokers have run KRaft for {age}, and --soak requires {required}");
-        Ok(addendum(state, format!("{reason}. Opens on {}", minute(end))))
+        Ok(addendum(SoakState::Until(end), format!("{reason}. Opens on {}", minute(end))))
     }
 }
+
+/// Gets a view whose earlier one is the proof.
+pub(crate) const ATTEMPT_NOT_CHECKED: Notice = Notice {
+    id: "soak-attempt-not-checked",
+    bearing: Bearing::Effect,
+    find: |view, _| {
+        let is_unknown = earlier(view).is_ok_and(|proof| has_broker_returned(proof, view) == Truth::Unknown);
+        if !is_unknown || !view.log_shows(|log| log.records.is_dual_write()).is_proven() {
+            return Vec::new();
+        }
+        warn("can't check whether a broker has returned to ZooKeeper during the soak period")
+    },
+    meaning: "The metadata log no longer reaches back to the proof of the soak period. ZooKeeper would show a rollback, but \
+        kraft-check can't read it now, or the proof lacks its data.",
+    manual_steps: &[MIGRATION_ZNODE],
+    advice: "If you have rolled back since you saved the proof, delete the proof, and save a new one.",
+    documentation: documentation::MIGRATION,
+};
 
 /// The id of the finding, and the topic for `explain`.
 pub(crate) const SOAK_PERIOD: &str = "soak-period";
@@ -63,7 +105,6 @@ pub fn without_proof(reason: &str, command: ToolCommand) -> Addendum {
     addendum(SoakState::Unproved(command), format!("nothing proves how long all brokers have run KRaft ({reason})"))
 }
 
-/// `reason` is only used while the period isn't over.
 fn addendum(state: SoakState, reason: String) -> Addendum {
     let objection = state.action().map(|action| {
         let finding = finding(SOAK_PERIOD, FindingStatus::NotYet, Subject::Cluster, reason);

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use kraft_check::checks::remedies::tool_command::{Tool, ToolCommand};
 use kraft_check::engine::addendum::Addendum;
 use kraft_check::engine::gate::Arguments;
 use kraft_check::probe::snapshot::log::MetadataLog;
@@ -32,8 +33,12 @@ fn finalize(addendum: Addendum, current: &Snapshot) -> Report {
     ask_with(&FINALIZED, &Arguments::default(), addendum, current)
 }
 
+fn renewal() -> ToolCommand {
+    ToolCommand::local(Tool::KraftCheck)
+}
+
 fn soak(current: &Snapshot, recorded: &Snapshot, required: Duration) -> Result<Report, String> {
-    Ok(finalize(SoakPeriod::since(recorded, required)?.addendum(current)?, current))
+    Ok(finalize(SoakPeriod::since(recorded, required)?.addendum(current, &renewal())?, current))
 }
 
 #[tokio::test(start_paused = true)]
@@ -58,9 +63,9 @@ async fn the_gate_opens_after_the_pause() {
 
     let too_early = snapshot("broker-2-on-kraft").await;
     assert!(soak(&current, &too_early, THREE_DAYS).expect_err("an earlier phase").contains("brokers-migrated"));
-    let proof = SoakPeriod::since(&recorded(73).await, THREE_DAYS).expect("a proof");
-    let elsewhere = SoakPeriod { proof: (proof.proof.0, "other".to_owned()), ..proof };
-    assert!(elsewhere.addendum(&current).expect_err("another cluster").contains("another cluster"));
+    let mut elsewhere = SoakPeriod::since(&recorded(73).await, THREE_DAYS).expect("a proof");
+    "other".clone_into(&mut elsewhere.cluster_id);
+    assert!(elsewhere.addendum(&current, &renewal()).expect_err("another cluster").contains("another cluster"));
 }
 
 fn since(recorded: &Snapshot, current: &Snapshot) -> Report {

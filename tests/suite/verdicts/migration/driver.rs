@@ -396,6 +396,8 @@ fn controllers_without_a_login_for_zookeeper_are_the_cause() {
                 controller_epoch,
                 reassignments,
                 last_write: None,
+                migration_created: None,
+                broker_sessions: None,
                 given_address: None,
             }));
         }
