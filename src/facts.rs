@@ -33,6 +33,7 @@ pub(crate) mod unlisted;
 pub mod values;
 pub mod view;
 pub mod zookeeper;
+pub(crate) mod zookeeper_identity;
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;

@@ -185,6 +185,11 @@ pub(crate) const CLUSTER_ID_OF_CONTROLLERS: &ManualStep = &manual_step(
 pub(crate) const CLUSTER_ID_ON_DISK: &ManualStep =
     &manual_step("grep cluster.id $DATA/meta.properties", "Shows the cluster id in the data directory of a node.");
 
+pub(crate) const CLUSTER_ID_IN_ZOOKEEPER: &ManualStep = &manual_step(
+    "zookeeper-shell.sh $ZOOKEEPER get /cluster/id",
+    "Shows the cluster id in ZooKeeper. A broker exits at its start if its disk has another one.",
+);
+
 pub(crate) const DIRECTORY_VERSION: &ManualStep = &manual_step(
     "grep -H '^version=1' $DATA/meta.properties",
     "Lists log directories that were formatted during the migration. Check every directory of log.dirs.",

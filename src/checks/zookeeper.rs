@@ -1,6 +1,7 @@
 //! Notices about ZooKeeper, and about the changes that the controllers write to it.
 
 pub mod content;
+pub mod identity;
 pub mod obstacles;
 pub mod sessions;
 

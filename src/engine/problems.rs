@@ -287,9 +287,11 @@ pub(crate) fn finding_problem(result: &CheckResult, severity: Severity, fix: Act
 }
 
 /// `None` if an outage explains why the value is unknown.
-fn unknown_problem(result: &CheckResult, outages: &[Outage], view: &ClusterView<'_>) -> Option<Problem> {
-    let has_own_cause =
-        matches!(result.error_kind(), Some(ErrorKind::Ambiguous | ErrorKind::Denied | ErrorKind::NotListed));
+pub(crate) fn unknown_problem(result: &CheckResult, outages: &[Outage], view: &ClusterView<'_>) -> Option<Problem> {
+    let has_own_cause = matches!(
+        result.error_kind(),
+        Some(ErrorKind::Ambiguous | ErrorKind::Denied | ErrorKind::NotListed | ErrorKind::WrongZookeeper)
+    );
     if !outages.is_empty() && !has_own_cause {
         return None;
     }

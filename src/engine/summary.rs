@@ -6,6 +6,7 @@ use crate::checks::{Check, Failure};
 use crate::engine::check_result::CheckResult;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
+use crate::facts::zookeeper::ZOOKEEPER_LOST_CLUSTER;
 use crate::probe::snapshot::{NodeId, NodeKind};
 use crate::report::summary::{Clause, Label, Summary};
 use crate::report::{FindingStatus, Problem, Progress, Verdict};
@@ -57,7 +58,9 @@ pub(crate) fn summarize_health(verdict: Verdict, clause: Clause) -> Summary {
 pub(crate) fn no_response(view: &ClusterView<'_>) -> Option<Summary> {
     let has_brokers = view.probe.nodes_of(NodeKind::Broker).next().is_some();
     let noun = if has_brokers { "broker" } else { "controller" };
-    (!view.any_response()).then(|| Summary::new(None, Clause::new(format!("can't reach any {noun}"))))
+    let is_lost = ZOOKEEPER_LOST_CLUSTER.truth(view, Subject::Cluster).is_proven();
+    let cause = if is_lost { ", and ZooKeeper has lost this cluster" } else { "" };
+    (!view.any_response()).then(|| Summary::new(None, Clause::new(format!("can't reach any {noun}{cause}"))))
 }
 
 fn decisive(verdict: Verdict) -> FindingStatus {

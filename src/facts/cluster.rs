@@ -217,7 +217,7 @@ fn self_reported_controllers(view: &ClusterView<'_>, leader: &Leader<'_>) -> Vec
 }
 
 /// `zookeeper.connect` has the form `host:port,host:port/chroot`. One common host means the same ensemble.
-fn is_other_zookeeper(one: &str, other: &str) -> bool {
+pub(super) fn is_other_zookeeper(one: &str, other: &str) -> bool {
     let parse = |text: &str| {
         let (hosts, chroot) = text.split_once('/').unwrap_or((text, ""));
         let host = |text: &str| {

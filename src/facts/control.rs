@@ -83,9 +83,7 @@ pub const MIGRATION_FORGOTTEN: Signal<bool> =
     signal("metadata migration that ZooKeeper doesn't know", |view, subject| {
         let is_dual_write = migration_state(view).is_ok_and(|state| state.value == ZkMigrationState::Migration);
         let Ok((znodes, evidence)) = znodes(view, "/migration") else { return measured(false, None) };
-        // An address in `--zookeeper` can be wrong, and another ZooKeeper has none of these znodes either.
-        let is_own = znodes.cluster_id.is_some() || znodes.migration.is_some() || znodes.given_address.is_none();
-        let lacks_offset = is_dual_write && is_own && znodes.written_offset().is_none();
+        let lacks_offset = is_dual_write && znodes.written_offset().is_none();
         measured(lacks_offset && DUAL_WRITE_ACTIVE.truth(view, subject).is_ruled_out(), evidence)
     });
 

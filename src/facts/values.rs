@@ -202,3 +202,17 @@ pub(crate) enum Control {
     /// As during an election among the brokers.
     Nobody,
 }
+
+/// Whether the ZooKeeper that this host has read is that of the cluster. Each text is a clause that says why not.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum ZookeeperIdentity {
+    Unread,
+    /// It has the id of the cluster. If no node reports an id, it has at least had a working cluster.
+    Own,
+    /// The nodes use this ZooKeeper, but it no longer has their cluster. No broker can start with it.
+    Lost(String),
+    /// `--zookeeper` doesn't lead to the cluster, and nothing shows that the nodes use this address.
+    WrongAddress(String),
+    /// It belongs to another cluster, and says nothing about the ZooKeeper of this one.
+    Unrelated(String),
+}

@@ -14,7 +14,9 @@ use crate::facts::node::{KnownMode, Life, Standing};
 use crate::facts::proposal::Proposal;
 use crate::facts::subject::Subject;
 use crate::facts::truth::Truth;
-use crate::facts::values::{BrokerSetting, ClusterIds, ClusterMatch, Control, MinIsrs, Phase, ZkMigrationState};
+use crate::facts::values::{
+    BrokerSetting, ClusterIds, ClusterMatch, Control, MinIsrs, Phase, ZkMigrationState, ZookeeperIdentity,
+};
 use crate::facts::{Known, SignalResult, api_versions_evidence, not_applicable, unavailable, unknown};
 use crate::kafka::releases::Minor;
 use crate::probe::contact::Contact;
@@ -60,6 +62,7 @@ pub(crate) struct Once<'a> {
     pub(super) rollback_step: OnceCell<Known<RollbackStep>>,
     pub(super) direction: OnceCell<Direction>,
     pub(super) phase: OnceCell<Phase>,
+    pub(super) zookeeper_identity: OnceCell<ZookeeperIdentity>,
     pub(crate) control: OnceCell<Known<Control>>,
     pub(crate) migration_state: OnceCell<SignalResult<ZkMigrationState>>,
     pub(crate) broker_on_zookeeper: OnceCell<SignalResult<bool>>,

@@ -1,11 +1,10 @@
 //! Signals from the znodes of the migration.
 
-use crate::facts::cluster::cluster_ids;
 use crate::facts::evidence::{Evidence, Source};
 use crate::facts::leader::is_same;
 use crate::facts::migration_state::MIGRATION_STATE;
 use crate::facts::subject::Subject;
-use crate::facts::values::ZkMigrationState;
+use crate::facts::values::{ZkMigrationState, ZookeeperIdentity};
 use crate::facts::view::{ClusterView, earlier};
 use crate::facts::{Known, Measurement, Signal, SignalResult, is_hidden, measured, signal, unavailable, unknown};
 use crate::probe::snapshot::{Error, ErrorKind, NodeId, Response, Znodes};
@@ -41,8 +40,23 @@ pub const ZOOKEEPER_REFUSES: Signal<bool> =
         }
         // No node needs ZooKeeper.
         Err(error) if error.kind == ErrorKind::NotAsked || must_respond(view) => unavailable(error.clone(), None),
+        _ if let ZookeeperIdentity::WrongAddress(reason) = view.zookeeper_identity() => wrong_address(reason, None),
         _ => measured(false, None),
     });
+
+fn wrong_address<T>(reason: &str, evidence: Option<Evidence>) -> Known<T> {
+    unknown(ErrorKind::WrongZookeeper, format!("--zookeeper {reason}"), evidence)
+}
+
+/// The example says what ZooKeeper has instead.
+pub(crate) const ZOOKEEPER_LOST_CLUSTER: Signal<bool> = signal("ZooKeeper without the cluster", |view, _| {
+    match view.zookeeper_identity() {
+        ZookeeperIdentity::Lost(reason) => Ok(Measurement::new(true, None).with_examples([reason.clone()])),
+        ZookeeperIdentity::Own => measured(false, znodes(view, "/cluster/id")?.1),
+        // `zookeeper-runs` reports why.
+        _ => unknown(ErrorKind::NotAsked, "the ZooKeeper of this cluster wasn't read", None),
+    }
+});
 
 /// In records. An idle quorum writes two per second, and ZooKeeper follows at once.
 pub(crate) const LAG_MAX: u64 = 10;
@@ -84,7 +98,8 @@ pub const DUAL_WRITE_ACTIVE: Signal<bool> = signal("changes that reach ZooKeeper
     Ok(Measurement::new(false, evidence).with_examples([example]))
 });
 
-/// ZooKeeper of another cluster counts as unknown.
+/// Unknown unless the znodes belong to this cluster. An empty ZooKeeper that the nodes use belongs to it, because the
+/// controllers can fill it again.
 pub(crate) fn znodes<'a>(view: &ClusterView<'a>, path: &'static str) -> Known<(&'a Znodes, Evidence)> {
     let Response { at, latency_us, result, .. } = &view.probe.zookeeper;
     let source = Source::Api { api: "ZooKeeper", version: 0, field: path };
@@ -95,10 +110,11 @@ pub(crate) fn znodes<'a>(view: &ClusterView<'a>, path: &'static str) -> Known<(&
         Err(error) if error.kind == ErrorKind::NoAddress => return unavailable(without_address(view, error), evidence),
         Err(error) => return unavailable(as_zookeeper_error(error), evidence),
     };
-    match &znodes.cluster_id {
-        Some(id) if cluster_ids(view).keys().any(|other| other != id) => {
-            let message = format!("{} is the ZooKeeper of another cluster ({id})", znodes.server);
-            unknown(ErrorKind::ZookeeperUnreachable, message, evidence)
+    match view.zookeeper_identity() {
+        ZookeeperIdentity::WrongAddress(reason) => wrong_address(reason, Some(evidence)),
+        ZookeeperIdentity::Unrelated(reason) => unknown(ErrorKind::ZookeeperUnreachable, reason.clone(), evidence),
+        ZookeeperIdentity::Lost(reason) if znodes.cluster_id.is_some() => {
+            unknown(ErrorKind::ZookeeperUnreachable, reason.clone(), evidence)
         }
         _ => Ok((znodes, evidence)),
     }

@@ -145,8 +145,7 @@ impl<N: Network> TopicConfigs<'_, N> {
             return Ok(None);
         }
         let znodes = self.znodes.result.as_ref().map_err(as_zookeeper_error)?;
-        let cluster_id = broker.metadata.result.as_ref().ok().and_then(|metadata| metadata.cluster_id.as_ref());
-        let is_own = znodes.cluster_id.is_some() && znodes.cluster_id.as_ref() == cluster_id;
+        let is_own = znodes.has_cluster_of(&broker.metadata);
         let (Some(target), Some(id), true) = (self.zookeeper, broker.own_id(), is_own) else {
             let message = format!("{} isn't the ZooKeeper of this cluster", znodes.server);
             return Err(Error::new(ErrorKind::ZookeeperUnreachable, message));

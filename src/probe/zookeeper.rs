@@ -261,7 +261,7 @@ pub(crate) async fn cluster_id_at(stream: impl ByteStream, chroot: &str) -> Resu
     let mut session = Session::open(stream).await?;
     let stored = session.get(&[format!("{chroot}/cluster/id")]).await?;
     session.close().await;
-    stored.into_iter().flatten().next().map(|it| Ok(parse::<ClusterIdData>(&it.data)?.id)).transpose()
+    stored.into_iter().flatten().next().map(|it| Ok(parse::<ClusterIdData>(&it.data)?.bounded_id())).transpose()
 }
 
 /// The server that connects first gets the first session.
@@ -503,7 +503,7 @@ fn znodes(server: Endpoint, data: Vec<Option<Stored>>) -> Result<Znodes, Error> 
     let reassignments = data.next().map(|it| it.map_or_else(|| Ok(ReassignmentData::default()), |it| parse(&it.data)));
     Ok(Znodes {
         server,
-        cluster_id: cluster_id.map(|data| data.id.chars().take(CLUSTER_ID_MAX).collect()),
+        cluster_id: cluster_id.map(|data| data.bounded_id()),
         controller: controller
             .map(|data| ControllerZnode { id: data.brokerid, kraft_epoch: data.kraft_controller_epoch.unwrap_or(-1) }),
         migration: migration.transpose()?.map(|data: Option<MigrationData>| MigrationZnode {
@@ -524,6 +524,12 @@ fn znodes(server: Endpoint, data: Vec<Option<Stored>>) -> Result<Znodes, Error> 
 #[derive(Deserialize)]
 struct ClusterIdData {
     id: String,
+}
+
+impl ClusterIdData {
+    fn bounded_id(&self) -> String {
+        self.id.chars().take(CLUSTER_ID_MAX).collect()
+    }
 }
 
 #[derive(Deserialize)]

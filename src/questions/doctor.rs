@@ -9,11 +9,13 @@ use std::str::FromStr;
 
 use crate::checks::certificates::CERTIFICATE_EXPIRES;
 use crate::checks::notice::Occasion;
+use crate::checks::zookeeper::identity::ZOOKEEPER_HAS_CLUSTER;
 use crate::engine::coverage::find_warnings;
 use crate::facts::identity::node_error;
 use crate::facts::migration_state::state_is_exact;
 use crate::facts::outages::{is_planned, outages};
 use crate::facts::subject::Subject;
+use crate::facts::values::ZookeeperIdentity;
 use crate::facts::view::ClusterView;
 use crate::kafka::security::{Login, Security};
 use crate::probe::contact::Contact;
@@ -30,6 +32,9 @@ pub const METRICS: &str = "metrics";
 pub const MEMBERSHIP: &str = "membership";
 /// The only hop of a controller that doesn't exist yet.
 pub const PLANNED: &str = "planned";
+
+/// The only hop of a ZooKeeper that doesn't have the cluster.
+pub const ZOOKEEPER: &str = "zookeeper";
 
 /// Ordered as a connection takes them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -87,7 +92,24 @@ pub fn examine(snapshot: &Snapshot, access: &ClientSecurity) -> Diagnosis {
             });
         }
     }
+    diagnosis.nodes.extend(zookeeper_without_cluster(&view));
     diagnosis
+}
+
+/// Most clusters close the port of ZooKeeper to other hosts, so only a response without the cluster is a failure.
+fn zookeeper_without_cluster(view: &ClusterView<'_>) -> Option<NodeDiagnosis> {
+    let hop = match view.zookeeper_identity() {
+        ZookeeperIdentity::WrongAddress(reason) => {
+            failure(ZOOKEEPER.to_owned(), &Error::new(ErrorKind::WrongZookeeper, format!("--zookeeper {reason}")))
+        }
+        ZookeeperIdentity::Lost(reason) => {
+            let message = format!("ZooKeeper has lost this cluster: {reason}");
+            Hop { id: Some(ZOOKEEPER_HAS_CLUSTER.id), ..hop(ZOOKEEPER.to_owned(), HopStatus::Failed, message) }
+        }
+        ZookeeperIdentity::Unread | ZookeeperIdentity::Own | ZookeeperIdentity::Unrelated(_) => return None,
+    };
+    let place = view.probe.zookeeper.result.as_ref().ok()?.server.to_string();
+    Some(NodeDiagnosis { subject: None, place, hops: vec![hop] })
 }
 
 fn connection_hops(node: &Node, security: &Security) -> Vec<Hop> {

@@ -14,6 +14,7 @@ use crate::checks::span::{Moment, Span};
 use crate::checks::step::{Omission, Step};
 use crate::checks::stop::{MAJORITY_REMAINS, NO_SHARED_PARTITION, REPLICAS_CAN_RETURN};
 use crate::checks::zookeeper::ZOOKEEPER_NOT_REACHED;
+use crate::checks::zookeeper::identity::{STARTS_WITH_ZOOKEEPER, ZOOKEEPER_HAS_CLUSTER};
 use crate::checks::zookeeper::obstacles::ZOOKEEPER_NOT_RESTORED;
 use crate::checks::{Check, documentation};
 use crate::engine::addendum::Addendum;
@@ -52,6 +53,7 @@ static RESTART: Step = Step {
     checks: &[
         CONTROLLERS_CURRENT,
         TOPICS_MIGRATED,
+        ZOOKEEPER_HAS_CLUSTER.when(&STARTS_WITH_ZOOKEEPER),
         MAY_RESTART,
         ZOOKEEPER_NOT_RESTORED.when(&LEADERS_MOVE_THROUGH_ZOOKEEPER),
         DUAL_WRITE_WORKS.when(&LEADERS_MOVE_THROUGH_ZOOKEEPER),

@@ -2,9 +2,10 @@
 
 use serde::Serialize;
 
+use crate::checks::zookeeper::identity::ZOOKEEPER_HAS_CLUSTER;
 use crate::facts::subject::{Subject, list};
 use crate::probe::snapshot::ErrorKind;
-use crate::questions::doctor::{MEMBERSHIP, METRICS, PLANNED};
+use crate::questions::doctor::{MEMBERSHIP, METRICS, PLANNED, ZOOKEEPER};
 use crate::render::human::Text;
 use crate::render::human::nodes::NODES_MAX;
 use crate::render::json::{line, notes, object, times};
@@ -112,7 +113,9 @@ fn next(text: &mut Text, diagnosis: &Diagnosis) {
 }
 
 fn fix(hop: &Hop) -> Option<&'static str> {
-    let kind = hop.error_kind?;
+    let Some(kind) = hop.error_kind else {
+        return (hop.name == ZOOKEEPER).then_some(ZOOKEEPER_HAS_CLUSTER.remedy.advice);
+    };
     Some(match kind {
         ErrorKind::Refused if hop.name == METRICS => "Start the exporter, or correct the URL in --metrics.",
         ErrorKind::Denied if hop.name == METRICS => "Correct the credentials in the file for --metrics-config.",
@@ -122,6 +125,9 @@ fn fix(hop: &Hop) -> Option<&'static str> {
 }
 
 fn summary(diagnosis: &Diagnosis) -> String {
+    if diagnosis.failed().any(|hop| hop.name == ZOOKEEPER) {
+        return "The ZooKeeper at this address doesn't have the cluster.".to_owned();
+    }
     let failed = diagnosis.nodes.iter().filter(|node| node.fails()).count();
     let is_down = |node: &&NodeDiagnosis| node.hops.iter().any(|hop| hop.name == MEMBERSHIP);
     let down: Vec<Subject> = diagnosis.nodes.iter().filter(is_down).filter_map(|node| node.subject).collect();

@@ -30,7 +30,7 @@ pub struct NodeDiagnosis {
 
 #[derive(Debug, Clone)]
 pub struct Hop {
-    /// `dns`, `tcp`, `tls`, `sasl`, `api-versions`, `metrics`, `membership`, `planned`, or a permission.
+    /// `dns`, `tcp`, `tls`, `sasl`, `api-versions`, `metrics`, `membership`, `planned`, `zookeeper`, or a permission.
     pub name: String,
     pub outcome: HopStatus,
     pub words: String,

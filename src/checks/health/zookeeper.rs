@@ -6,6 +6,7 @@ use crate::checks::remedies::Remedy;
 use crate::checks::scope::Scope::Quorum;
 use crate::checks::shared::{DUAL_WRITE_WORKS, ZOOKEEPER_RUNS};
 use crate::checks::span::Span;
+use crate::checks::zookeeper::identity::{BROKERS_DEPEND_ON_IT, ZOOKEEPER_HAS_CLUSTER};
 use crate::checks::zookeeper::obstacles::ZOOKEEPER_NOT_RESTORED;
 use crate::checks::zookeeper::sessions::BROKER_HAS_SESSION;
 use crate::checks::{Check, Definition, Failure, Severity, check};
@@ -23,7 +24,7 @@ const ZOOKEEPER_IS_BEHIND: &str = "Changes that are missing in ZooKeeper are los
 
 const KEEP_KRAFT: &str = "Don't roll back to ZooKeeper before ZkWriteBehindLag is 0.";
 
-pub(super) static ZOOKEEPER: &[Check] = &[ZOOKEEPER_RUNS];
+pub(super) static ZOOKEEPER: &[Check] = &[ZOOKEEPER_RUNS, ZOOKEEPER_HAS_CLUSTER.when(&BROKERS_DEPEND_ON_IT)];
 
 pub(super) static DUAL_WRITE: &[Check] = &[
     ZOOKEEPER_NOT_RESTORED.when(&DUAL_WRITE_CHECKED),

@@ -8,6 +8,7 @@ use crate::engine::check_result::CheckResult;
 use crate::engine::problems::add_new;
 use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::znodes;
+use crate::probe::snapshot::ErrorKind;
 use crate::report::FindingStatus;
 use crate::report::action::{Action, Instruction};
 use crate::report::text::time;
@@ -40,9 +41,10 @@ pub(crate) fn accept_risks(mut question: Question, results: &[CheckResult], view
     (!action.solves.is_empty()).then_some(action)
 }
 
-/// A blocker that no person can accept, such as a finalized migration.
+/// A blocker that no person can accept, such as a finalized migration. A wrong address is no reason to take a risk either.
 fn is_final(result: &CheckResult) -> bool {
     result.finding.status == FindingStatus::Blocked && result.risk().is_none()
+        || result.error_kind() == Some(ErrorKind::WrongZookeeper)
 }
 
 fn stake(risk: &Risk, view: &ClusterView<'_>) -> Caution {

@@ -5,17 +5,20 @@ use crate::checks::remedies::Remedy;
 use crate::checks::remedies::caution::Caution;
 use crate::checks::remedies::shared::START_ZOOKEEPER;
 use crate::checks::shared::ZOOKEEPER_NEEDED;
-use crate::engine::check_result::evaluate_subject;
-use crate::engine::problems::finding_problem;
+use crate::checks::zookeeper::identity::ZOOKEEPER_HAS_CLUSTER;
+use crate::engine::advice::last_resort::solve;
+use crate::engine::check_result::{CheckResult, evaluate_subject};
+use crate::engine::problems::{finding_problem, unknown_problem};
+use crate::engine::safe_remedy::fix;
 use crate::facts::control::is_controlled_by;
 use crate::facts::outages::Outage;
 use crate::facts::subject::Subject;
 use crate::facts::values::Control;
 use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::znodes;
-use crate::probe::snapshot::Znodes;
-use crate::report::Problem;
+use crate::probe::snapshot::{ErrorKind, Znodes};
 use crate::report::action::Action;
+use crate::report::{Fix, Problem};
 
 pub(crate) const START_CLUSTER: Remedy = Remedy::new(
     "start-cluster",
@@ -43,7 +46,14 @@ pub(crate) fn advise(
         let first = Action::plain(&START_ZOOKEEPER).solving(ZOOKEEPER_NEEDED.id);
         *actions = vec![first.clone(), start(&START_AFTER_ZOOKEEPER)];
         problems.insert(0, finding_problem(&zookeeper, Severity::Critical, first));
-    } else if let Some((znodes, _)) = znodes(view, "/controller").ok().filter(|(it, _)| it.cluster_id.is_some()) {
+    } else if let Some(problem) = without_cluster(&zookeeper, view) {
+        *actions = vec![match &problem.fix {
+            Fix::Advice(fix) => (**fix).clone().solving(problem.id),
+            Fix::Error(_) => solve(&problem),
+        }];
+        problems.retain(|other| other.id != problem.id);
+        problems.insert(0, problem);
+    } else if let Ok((znodes, _)) = znodes(view, "/controller") {
         let are_needed = is_controlled_by(view, Control::Controllers).is_proven()
             || znodes.migration.is_some() && znodes.written_offset().is_none();
         *actions =
@@ -53,6 +63,15 @@ pub(crate) fn advise(
                      rollback, leave the controllers stopped.";
         action.cautions.push(Caution::repair("start-in-order", order));
     }
+}
+
+/// The problem if ZooKeeper responds, but doesn't have the cluster. No broker could start then.
+fn without_cluster(runs: &CheckResult, view: &ClusterView<'_>) -> Option<Problem> {
+    let has_cluster = evaluate_subject(&ZOOKEEPER_HAS_CLUSTER, view, Subject::Cluster);
+    if has_cluster.closes_gate() {
+        return Some(finding_problem(&has_cluster, Severity::Critical, fix(&has_cluster, view)));
+    }
+    unknown_problem(runs, &[], view).filter(|_| runs.error_kind() == Some(ErrorKind::WrongZookeeper))
 }
 
 fn sessions(znodes: &Znodes) -> Option<Caution> {

@@ -10,7 +10,7 @@ use crate::kafka::security::expiry::Expiry;
 use crate::kafka::server_properties::edit::Difference;
 use crate::kafka::server_properties::settings::Settings;
 use crate::kafka::server_properties::{Meta, Obstacle};
-use crate::kafka::{Endpoint, Error, NodeId};
+use crate::kafka::{Endpoint, Error, ErrorKind, NodeId};
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -159,10 +159,26 @@ impl Trial {
     pub fn reported(&self, name: &str) -> Option<&ReportedSetting> {
         self.reported.result.iter().flatten().find(|setting| setting.name == name)
     }
+
+    pub(crate) fn cluster_id_on_disk(&self) -> Option<&str> {
+        cluster_id_of(&self.host.as_ref()?.directories)
+    }
+
+    /// The error, if the ZooKeeper in the file responds, but doesn't have the cluster.
+    pub(crate) fn wrong_zookeeper(&self) -> Option<&Error> {
+        self.host.as_ref()?.attempts.iter().find_map(|attempt| match &attempt.outcome {
+            Outcome::Failed(error) if error.kind == ErrorKind::WrongZookeeper => Some(error),
+            _ => None,
+        })
+    }
 }
 
 impl Directory {
     pub(crate) fn meta(&self) -> Option<&Meta> {
         if let DirectoryContent::Meta(meta) = &self.content { Some(meta) } else { None }
     }
+}
+
+pub(crate) fn cluster_id_of(directories: &[Directory]) -> Option<&str> {
+    directories.iter().find_map(|directory| directory.meta()?.cluster_id.as_deref())
 }

@@ -5,8 +5,9 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use crate::kafka::model::Metadata;
 use crate::kafka::model::topics::Reassignment;
-use crate::kafka::response::Timestamp;
+use crate::kafka::response::{Response, Timestamp};
 use crate::kafka::{Endpoint, NodeId};
 
 /// The znodes of the migration.
@@ -49,6 +50,11 @@ pub struct Znodes {
 }
 
 impl Znodes {
+    /// Whether ZooKeeper has the id that this broker reports. A probe only sends further requests to such a ZooKeeper.
+    pub(crate) fn has_cluster_of(&self, broker: &Response<Metadata>) -> bool {
+        self.cluster_id.is_some() && broker.result.as_ref().is_ok_and(|metadata| metadata.cluster_id == self.cluster_id)
+    }
+
     /// `None` if `/controller` doesn't exist, or belongs to the KRaft controllers.
     pub(crate) fn controlling_broker(&self) -> Option<NodeId> {
         self.controller.filter(|znode| znode.kraft_epoch < 0).map(|znode| znode.id)

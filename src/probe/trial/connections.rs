@@ -49,9 +49,9 @@ pub(super) async fn try_all(
     file: &ServerProperties,
     settings: &Settings,
     around: &Surroundings<'_>,
+    id_on_disk: Option<&str>,
     limits: Limits,
 ) -> Vec<Attempt> {
-    let cluster_id = || around.cluster_id.map(ToOwned::to_owned);
     let client = |listener: &str, mechanism: &str| {
         let (protocol, mechanism) = (settings.protocol(listener).unwrap_or_default(), settings.mechanism(mechanism));
         let is_static = require_static(settings, listener, around);
@@ -60,7 +60,7 @@ pub(super) async fn try_all(
         Client {
             transport: transport(tls),
             sasl: protocol.starts_with("SASL").then(|| Sasl { mechanism: mechanism.to_owned(), login: login() }),
-            cluster_id: cluster_id(),
+            cluster_id: around.cluster_id.map(ToOwned::to_owned),
             chroot: String::new(),
             limits,
         }
@@ -70,7 +70,9 @@ pub(super) async fn try_all(
     let to_brokers = client(&settings.inter_broker_listener(), BROKER_MECHANISM);
     let (servers, chroot) = zookeeper(settings);
     let tls = settings.is_true(ZOOKEEPER_TLS).then(|| file.zookeeper_tls());
-    let to_zookeeper = Client { transport: transport(tls), sasl: None, cluster_id: cluster_id(), chroot, limits };
+    // A broker compares the id in ZooKeeper with that on its disk, which is all there is while no node runs.
+    let cluster_id = around.cluster_id.or(id_on_disk).map(ToOwned::to_owned);
+    let to_zookeeper = Client { transport: transport(tls), sasl: None, cluster_id, chroot, limits };
     let (of_controllers, of_brokers, of_zookeeper) = tokio::join!(
         try_peers(to_controllers, other_controllers(settings, around.id), plan.concurrency),
         try_peers(to_brokers, other_brokers(settings, around), plan.concurrency),
@@ -146,10 +148,13 @@ impl Client {
         };
         let stream = self.within_limit("TLS handshake", tcp::secure(Box::new(tcp), endpoint, security)).await?;
         if peer == Peer::Zookeeper {
-            let id = self.within_limit("answer", cluster_id_at(stream, &self.chroot)).await?;
-            let is_other = id.is_none() || self.cluster_id.is_some() && id != self.cluster_id;
-            let other = || Error::new(ErrorKind::WrongTarget, "this path in ZooKeeper doesn't belong to the cluster");
-            return if is_other { Err(other()) } else { Ok(Outcome::Works) };
+            return match self.within_limit("answer", cluster_id_at(stream, &self.chroot)).await? {
+                None => Err(Error::new(ErrorKind::WrongZookeeper, "has no /cluster/id")),
+                Some(id) if self.cluster_id.as_ref().is_some_and(|own| *own != id) => {
+                    Err(Error::new(ErrorKind::WrongZookeeper, format!("has another cluster id, {id}")))
+                }
+                Some(_) => Ok(Outcome::Works),
+            };
         }
         let mut connection = Connection::new(stream, None, self.limits);
         let versions =

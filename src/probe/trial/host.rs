@@ -12,7 +12,7 @@ use crate::kafka::server_properties::ServerProperties;
 use crate::kafka::server_properties::settings::{LOG_DIRS, Listener, Settings, ZOOKEEPER_TLS, items};
 use crate::probe::Plan;
 use crate::probe::snapshot::Endpoint;
-use crate::probe::snapshot::trial::{Directory, DirectoryContent, Host, Trial};
+use crate::probe::snapshot::trial::{Directory, DirectoryContent, Host, Trial, cluster_id_of};
 
 impl Present {
     /// Adds nothing on another host, whose disks, keys and firewall prove nothing.
@@ -37,7 +37,7 @@ impl Present {
         let files = self.needed_files(file, trial);
         trial.host = Some(Host {
             listeners: listeners::open(file, settings, around, is_stopped, limits).await,
-            attempts: connections::try_all(plan, file, settings, around, limits).await,
+            attempts: connections::try_all(plan, file, settings, around, cluster_id_of(&directories), limits).await,
             unreadable: files.iter().filter_map(|path| user.as_ref()?.obstacle(path, READ)).collect(),
             likely_user: if user.is_none() && is_stopped { likely_user(trial, around) } else { None },
             user: user.as_ref().map(User::name),

@@ -10,6 +10,7 @@ use crate::checks::scope::Scope::ExpectedBrokers;
 use crate::checks::shared::{BROKER_IN_EXPECTED_CLUSTER, BROKERS_KNOWN, NO_UNEXPECTED_BROKER, ZOOKEEPER_NEEDED};
 use crate::checks::step::{Omission, Step, Turn, WayOut};
 use crate::checks::zookeeper::content::DELETED_COMES_BACK;
+use crate::checks::zookeeper::identity::ZOOKEEPER_HAS_CLUSTER;
 use crate::checks::{Check, documentation};
 use crate::engine::gate::{Gate, Parameter, Steps};
 use crate::facts::course::RollbackStep;
@@ -94,7 +95,8 @@ const fn step(text: &'static str) -> Step {
 }
 
 /// Never open, because its check is unknown.
-static UNKNOWN_STEP: Step = Step { checks: &[STEP_KNOWN], ..step("take the next step of the rollback") };
+static UNKNOWN_STEP: Step =
+    Step { checks: &[STEP_KNOWN, ZOOKEEPER_HAS_CLUSTER], ..step("take the next step of the rollback") };
 
 /// Never open either. Without a migration, the way back is the remedy of this check.
 static UNDO_MOVE: Step =
@@ -105,6 +107,7 @@ static LEAVE_KRAFT: Step = Step {
     checks: &[
         ROLLBACK_ALLOWED,
         ZOOKEEPER_NEEDED,
+        ZOOKEEPER_HAS_CLUSTER,
         CANDIDATE_KEEPS_FLAG,
         CONTROLLERS_WORK,
         ZOOKEEPER_COMPARED,
@@ -134,6 +137,7 @@ static LEAVE_KRAFT_TOGETHER: Step = Step {
     checks: &[
         ROLLBACK_ALLOWED,
         ZOOKEEPER_NEEDED,
+        ZOOKEEPER_HAS_CLUSTER,
         CONTROLLERS_WORK,
         ZOOKEEPER_COMPARED,
         NOT_RESTORED,
@@ -159,7 +163,7 @@ static LEAVE_KRAFT_TOGETHER: Step = Step {
 
 /// A broker that is down can't make anything worse.
 static START_BROKER: Step = Step {
-    checks: &[ROLLBACK_ALLOWED.when(&JOINS_CONTROLLERS), ZOOKEEPER_NEEDED],
+    checks: &[ROLLBACK_ALLOWED.when(&JOINS_CONTROLLERS), ZOOKEEPER_NEEDED, ZOOKEEPER_HAS_CLUSTER],
     turn: None,
     start: Some(&START_IN_ROLLBACK),
     ..step("start {node}")
@@ -169,6 +173,7 @@ static STOP_CONTROLLERS: Step = Step {
     done: &[ALL_CONTROLLERS_STOPPED],
     checks: &[
         ZOOKEEPER_NEEDED,
+        ZOOKEEPER_HAS_CLUSTER,
         ZOOKEEPER_COMPARED,
         NOT_RESTORED,
         CAN_STORE,
@@ -196,6 +201,7 @@ static DELETE_ZNODES: Step = Step {
         ALL_CONTROLLERS_STOPPED,
         STOPPED_ON_PURPOSE,
         ZOOKEEPER_IS_QUIET,
+        ZOOKEEPER_HAS_CLUSTER,
         HAS_TOPICS,
         NO_BROKER_HIDDEN,
         BROKER_IN_EXPECTED_CLUSTER,
@@ -207,6 +213,7 @@ static LEAVE_MIGRATION: Step = Step {
     done: &[BROKER_LEFT_MIGRATION],
     checks: &[
         ZOOKEEPER_NEEDED,
+        ZOOKEEPER_HAS_CLUSTER,
         CONTROLLER_EPOCH_FITS,
         CONTROLLER_IS_OBEYED,
         BROKER_CAN_TAKE_OVER,
@@ -226,6 +233,7 @@ static FINISH: Step = Step {
     done: &[BROKER_LEFT_MIGRATION, BROKERS_KNOWN, CONTROLLER_EPOCH_FITS, LEADER_OBEYS],
     checks: &[
         ZOOKEEPER_NEEDED,
+        ZOOKEEPER_HAS_CLUSTER,
         CONTROLLER_EPOCH_FITS,
         LEADER_OBEYS,
         NO_UNEXPECTED_BROKER,

@@ -8,6 +8,7 @@ use crate::facts::control::all_running_without_flag;
 use crate::facts::mode::running_mode;
 use crate::facts::releases::{has_confluent_level, metadata_version};
 use crate::facts::subject::Subject;
+use crate::facts::values::ZookeeperIdentity;
 use crate::kafka::NodeId;
 use crate::kafka::model::{DEFAULT_CONFIG, controller};
 use crate::kafka::releases::metadata_version::{level, name};
@@ -29,6 +30,7 @@ const RULES: &[Rule] = &[
     (voters, &[QUORUM]),
     (own_port, &[]),
     (zookeeper_path, &[]),
+    (zookeeper_cluster, &[]),
     (inter_broker, &[NAMES]),
     (protocols, &[NAMES]),
     (listener_names::flaws, &[NAMES]),
@@ -115,6 +117,16 @@ fn zookeeper_path(file: NextFile<'_, '_>) -> Vec<Flaw> {
     };
     let differs = ConnectString::parse(&running).is_some_and(|running| running.chroot != own.chroot);
     Vec::from_iter(differs.then(|| file.must_be(ZOOKEEPER, running, ", because the cluster has this path")))
+}
+
+/// If the nodes use that ZooKeeper too, it has lost the cluster, and the file is right.
+fn zookeeper_cluster(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let is_lost = matches!(file.view.zookeeper_identity(), ZookeeperIdentity::Lost(_));
+    let Some(refusal) = file.trial.wrong_zookeeper().filter(|_| !is_lost && zookeeper_path(file).is_empty()) else {
+        return Vec::new();
+    };
+    let flaw = file.flaw(ZOOKEEPER, format!("names a ZooKeeper that {}", refusal.message));
+    vec![flaw.set(ZOOKEEPER, of_other_nodes(file, ZOOKEEPER))]
 }
 
 fn inter_broker(file: NextFile<'_, '_>) -> Vec<Flaw> {

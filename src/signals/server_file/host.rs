@@ -125,6 +125,8 @@ fn result(file: NextFile<'_, '_>, attempt: &Attempt) -> Result {
     let peer = format!("{one} at {}", attempt.endpoint);
     let Error { kind, message } = match &attempt.outcome {
         Outcome::Works => return Result::Works,
+        // The connection works. `file-fits-cluster` or `zookeeper-has-cluster` reports what ZooKeeper lacks.
+        Outcome::Failed(error) if error.kind == ErrorKind::WrongZookeeper => return Result::Works,
         Outcome::Obstacle(Obstacle::Fault(reason)) => return Result::Refused(Flaw::new(reason.clone())),
         Outcome::Obstacle(Obstacle::NotTried(reason)) => {
             return untried(file, attempt, format!("the login at {peers}: {reason}"));
