@@ -53,12 +53,9 @@ pub(crate) fn find_problems(
             add(&mut problems, problem);
         }
     }
-    // A silent ZooKeeper prevents the repair of the other problems.
+    // Without ZooKeeper, the other problems can't be repaired.
     if !problems.is_empty() {
-        let of_zookeeper =
-            results.iter().filter(|it| it.check.remedy.kind == RemedyKind::StartZookeeper && it.closes_gate());
-        let silent = of_zookeeper.filter(|it| it.error_kind() == Some(ErrorKind::ZookeeperFailed));
-        for problem in silent.filter_map(|result| unknown_problem(result, &[], view)) {
+        for problem in results.iter().filter(|it| lacks_zookeeper(it)).filter_map(|it| unknown_problem(it, &[], view)) {
             add(&mut problems, problem);
         }
     }
@@ -68,6 +65,16 @@ pub(crate) fn find_problems(
     let dangers: BTreeSet<&str> = dangers(results).map(|danger| danger.finding.id).collect();
     problems.sort_by_key(|problem| std::cmp::Reverse((dangers.contains(problem.id), problem.severity)));
     problems
+}
+
+fn lacks_zookeeper(result: &CheckResult) -> bool {
+    match result.error_kind() {
+        Some(ErrorKind::WrongZookeeper) => true,
+        Some(ErrorKind::ZookeeperFailed) => {
+            result.check.remedy.kind == RemedyKind::StartZookeeper && result.closes_gate()
+        }
+        _ => false,
+    }
 }
 
 /// A cause is as severe as its worst symptom, so that it stays ahead of it.
