@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use crate::facts::brokers::REPORTED_CONTROLLER;
 use crate::facts::brokers::any_on_zookeeper;
 use crate::facts::evidence::Evidence;
 use crate::facts::life::require_reached;
@@ -14,6 +15,7 @@ use crate::facts::standing::is_fenced;
 use crate::facts::subject::{Subject, list};
 use crate::facts::truth::{all, not};
 use crate::facts::unlisted::rule_out_unlisted_brokers;
+use crate::facts::values::ReportedController;
 use crate::facts::values::{MinIsrs, Phase, ZkMigrationState};
 use crate::facts::view::{ClusterView, earlier};
 use crate::facts::zookeeper::znodes;
@@ -52,7 +54,7 @@ pub const UNDER_REPLICATED: Signal<u64> = signal("number of under-replicated par
 pub const CATCHING_UP: Signal<u64> = signal("number of partitions for which a running broker catches up", |view, _| {
     worst_response(view, |node, topics| {
         let (mut partitions, mut examples) = (Vec::new(), Vec::new());
-        for partition in topics.degraded.iter().filter(|partition| partition.leader >= 0) {
+        for partition in topics.degraded.iter().filter(|partition| has_commanded_leader(view, partition)) {
             if let Some(broker) = partition.replicas.iter().find(|id| is_catching_up(view, partition, **id)) {
                 partitions.push(partition);
                 examples.push(format!("{partition} on broker {broker}"));
@@ -61,6 +63,13 @@ pub const CATCHING_UP: Signal<u64> = signal("number of partitions for which a ru
         Ok(tally(node, topics, &partitions).with_examples(examples))
     })
 });
+
+/// If the KRaft controllers have never reached the leader, it changes no state through them, and waiting doesn't help.
+fn has_commanded_leader(view: &ClusterView<'_>, partition: &Partition) -> bool {
+    let follows_quorum =
+        REPORTED_CONTROLLER.is(ReportedController::AnyBroker).truth(view, Subject::Broker(partition.leader));
+    partition.leader >= 0 && follows_quorum.may_be()
+}
 
 /// A replica on a failed disk is offline, and never catches up. So is every replica of a broker that has just started, until
 /// the controllers unfence that broker.
