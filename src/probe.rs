@@ -32,6 +32,7 @@ pub(crate) mod silences;
 pub mod snapshot;
 pub mod throttles;
 pub mod topic_configs;
+mod topic_ids;
 pub mod topics;
 pub mod trial;
 pub mod upgrade;
@@ -74,6 +75,8 @@ pub struct Plan {
     /// reads the certificates of all brokers.
     pub interruptions: bool,
     pub content: ContentPlan,
+    /// At health depth, compares the ids of all topics with ZooKeeper and with the replicas.
+    pub topic_ids: bool,
     /// Reads the whole configuration of each broker, because any dynamic setting can be lost in a restart.
     pub all_settings: bool,
     /// Reads the partitions of this broker and their sizes, to plan its removal.

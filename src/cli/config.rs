@@ -160,6 +160,7 @@ fn live(args: &ProbeArgs, depth: Depth, timeout: (&str, Duration), settings: &Se
         interruptions: false,
         content: ContentPlan::Never,
         all_settings: false,
+        topic_ids: false,
         leaving: None,
         alone: false,
         clients: false,

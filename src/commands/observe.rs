@@ -45,6 +45,8 @@ pub(super) struct Needs<'a> {
     /// Whether it reads what the gates read before a restart.
     pub(super) plans_restarts: bool,
     pub(super) registration_time: bool,
+    /// For a command without a goal. Every gate compares the ids of the topics.
+    pub(super) topic_ids: bool,
     /// Whether the command repeats with `--watch`.
     pub(super) watches: bool,
     /// The file to try, for a command without a goal.
@@ -57,6 +59,7 @@ impl Needs<'_> {
             depth,
             content: ContentPlan::Never,
             registration_time: false,
+            topic_ids: false,
             watches: false,
             plans_restarts: false,
             file: None,
@@ -66,7 +69,7 @@ impl Needs<'_> {
 
 pub(super) fn observe_or_load(
     args: &ProbeArgs,
-    Needs { depth, content, registration_time, watches, plans_restarts, file }: Needs<'_>,
+    Needs { depth, content, registration_time, topic_ids, watches, plans_restarts, file }: Needs<'_>,
     goal: Option<&Goal>,
     settings: &Settings,
     listener: &mut dyn Listener,
@@ -78,6 +81,7 @@ pub(super) fn observe_or_load(
             remark(&notices, listener);
             let plan = Plan {
                 registration_time,
+                topic_ids,
                 content,
                 interruptions: plans_restarts,
                 all_settings: plans_restarts || file.is_some(),
@@ -160,6 +164,7 @@ pub(super) async fn snapshot_for<N: Network>(
     let plan = Plan {
         interruptions,
         all_settings: interruptions || goal.is_gate(),
+        topic_ids: goal.is_gate(),
         leaving: goal.leaving_broker(),
         ..plan.clone()
     };

@@ -18,7 +18,12 @@ use crate::report::diagnosis::Diagnosis;
 use crate::report::settings::Settings;
 
 pub(super) fn run_plan(args: &PlanArgs, settings: &Settings, listener: &mut dyn Listener) -> RunResult {
-    let needs = Needs { content: ContentPlan::BeforeMigration, plans_restarts: true, ..Needs::of(Depth::Health) };
+    let needs = Needs {
+        content: ContentPlan::BeforeMigration,
+        plans_restarts: true,
+        topic_ids: true,
+        ..Needs::of(Depth::Health)
+    };
     let observation = observe_or_load(&args.probe, needs, None, settings, listener)?;
     let times = Times { soak: args.probe.soak.filter(|soak| !soak.is_zero()), restart: args.restart_time };
     let mut report = plan(&observation.snapshot.without_ignored_topics(), times);
@@ -38,6 +43,7 @@ pub(super) fn run_status(args: &StatusArgs, settings: &Settings, listener: &mut 
         file: file.as_ref(),
         content,
         registration_time: args.slow_after.is_some(),
+        topic_ids: true,
         watches: args.watch,
         plans_restarts: false,
     };

@@ -116,6 +116,7 @@ impl ServerFile {
             id: self.id,
             node: view.node(node).ok(),
             brokers: brokers.collect(),
+            topics: view.probe.topic_ids.result.as_ref().map_or(&[], |ids| &ids.topics),
             cluster_id: cluster_ids(&view).keys().next().copied(),
         }
     }

@@ -8,7 +8,12 @@ use tokio::time::Instant;
 
 use crate::probe::rejections::Rejections;
 use crate::probe::silences::Silences;
-use crate::probe::snapshot::{Endpoint, MinIsr, NodeId, TopicSetting};
+use crate::probe::snapshot::topic_ids::TopicIds;
+use crate::probe::snapshot::{Endpoint, MinIsr, NodeId, Response, TopicSetting};
+
+/// The values of all topics are reused for this many times as long as they took to read. So a loop keeps a request
+/// thread busy for at most a twentieth of the time.
+pub(crate) const REUSE_FACTOR: u32 = 20;
 
 #[derive(Default)]
 pub(crate) struct History {
@@ -16,6 +21,7 @@ pub(crate) struct History {
     timed_out: Mutex<BTreeMap<Endpoint, Bytes>>,
     min_isr: Mutex<Option<(Instant, Vec<MinIsr>)>>,
     throttled_replicas: Mutex<Option<(Instant, Vec<TopicSetting>)>>,
+    topic_ids: Mutex<Option<(Instant, Response<TopicIds>)>>,
     silences: Mutex<Silences>,
     bootstrap_ids: Mutex<BTreeMap<Endpoint, NodeId>>,
 }
@@ -39,6 +45,11 @@ impl History {
     /// Like [`History::min_isr`].
     pub(crate) fn throttled_replicas(&self) -> MutexGuard<'_, Option<(Instant, Vec<TopicSetting>)>> {
         self.throttled_replicas.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// A comparison that has found no difference, and until when it is reused.
+    pub(crate) fn topic_ids(&self) -> MutexGuard<'_, Option<(Instant, Response<TopicIds>)>> {
+        self.topic_ids.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// `min.insync.replicas` of all topics, and until when the values are reused.

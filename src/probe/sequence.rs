@@ -16,7 +16,7 @@ use crate::probe::snapshot::{
 use crate::probe::topic_configs::TopicConfigs;
 use crate::probe::{
     Nodes, certificates, cluster_identity, content, controller_epochs, discovery, former_zookeeper, groups, has_leader,
-    leader_epochs, leaderless, leaving, mechanisms, metadata_log, reassignments, topics, upgrade, zookeeper,
+    leader_epochs, leaderless, leaving, mechanisms, metadata_log, reassignments, topic_ids, topics, upgrade, zookeeper,
 };
 
 /// A silent node delays the rest of the probe. ZooKeeper then seems to have more records than the leader, because an idle
@@ -56,7 +56,7 @@ pub(super) async fn run<N: Network>(context: &Arc<ProbeContext<N>>) -> Probe {
         topics::read_for_stage(context, &mut nodes).await;
     }
     let configs = TopicConfigs { context, zookeeper: target.iter().flatten().next(), znodes: &zookeeper };
-    let mut epochs = Response::default();
+    let (mut epochs, mut ids) = Default::default();
     if plan.depth >= Depth::Health {
         let partitions = controller_epochs::partitions(&nodes);
         let of_zookeeper = Box::pin(controller_epochs::read(context, partitions, configs.zookeeper, &zookeeper));
@@ -64,6 +64,7 @@ pub(super) async fn run<N: Network>(context: &Arc<ProbeContext<N>>) -> Probe {
         configs.read_min_isr(&mut nodes).await;
         configs.read_throttled_replicas(&mut nodes).await;
         leaderless::read(context, &mut nodes).await;
+        ids = Box::pin(topic_ids::read(context, &nodes, target.as_ref(), &zookeeper)).await;
     }
     if let Some(id) = plan.leaving {
         leaving::read(context, &mut nodes, id).await;
@@ -89,6 +90,7 @@ pub(super) async fn run<N: Network>(context: &Arc<ProbeContext<N>>) -> Probe {
         former_zookeeper,
         controller_epochs: epochs,
         content: both_sides,
+        topic_ids: ids,
         trial: None,
     }
 }

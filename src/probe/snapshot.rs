@@ -8,6 +8,7 @@ pub mod metrics;
 mod partial;
 pub mod recording;
 pub mod requests;
+pub mod topic_ids;
 pub mod trial;
 mod waiver;
 mod znodes;
@@ -135,6 +136,9 @@ pub struct Probe {
     /// Requested as [`crate::probe::ContentPlan`] says.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub content: Option<content::Contents>,
+    /// Requested while a node needs ZooKeeper, if [`crate::probe::Plan::topic_ids`] is set.
+    #[serde(default, skip_serializing_if = "Response::was_skipped")]
+    pub topic_ids: Response<topic_ids::TopicIds>,
     /// Only with `--server-properties`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trial: Option<Box<trial::Trial>>,

@@ -10,6 +10,7 @@ use tokio::time::Instant;
 
 use crate::kafka::connection::{ByteStream, Connection};
 use crate::kafka::protocol::{ApiRequest, TOPIC_AUTHORIZATION_FAILED};
+use crate::probe::history::REUSE_FACTOR;
 use crate::probe::network::Network;
 use crate::probe::pool::ProbeContext;
 use crate::probe::reassignments::has_reassignment;
@@ -20,9 +21,6 @@ use crate::probe::{NodeKey, Nodes, Stopwatch};
 
 /// A ZooKeeper broker needs one read for each topic. With the longest names, the response stays below its limit.
 const TOPICS_PER_REQUEST: usize = 250;
-/// The values of all topics are reused for this many times as long as they took to read. So a loop keeps a request
-/// thread busy for at most a twentieth of the time.
-const REUSE_FACTOR: u32 = 20;
 
 #[derive(Clone, Copy)]
 enum Request {

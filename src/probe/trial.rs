@@ -4,6 +4,7 @@ mod connections;
 mod disks;
 mod host;
 mod listeners;
+mod partitions;
 mod process;
 mod user;
 
@@ -16,6 +17,7 @@ use tokio::time::{Instant, timeout_at};
 
 use crate::kafka::client_properties::login::{has_jaas_file_of, has_zookeeper_section, jaas_file_from_env};
 use crate::kafka::connection::Limits;
+use crate::kafka::model::topics::IdentifiedTopic;
 use crate::kafka::model::{DYNAMIC_BROKER_CONFIG, DYNAMIC_DEFAULT_BROKER_CONFIG, ReportedSetting};
 use crate::kafka::server_properties::logins::is_in_jaas_file;
 use crate::kafka::server_properties::settings::{
@@ -38,6 +40,8 @@ pub struct Surroundings<'a> {
     /// The brokers that respond.
     pub brokers: Vec<(NodeId, &'a Node)>,
     pub cluster_id: Option<&'a str>,
+    /// Sorted by name. Empty unless the probe has compared their ids.
+    pub topics: &'a [IdentifiedTopic],
     /// Where the cluster or the command line has the node.
     pub addresses: Vec<&'a Endpoint>,
     /// Whether the cluster has lost the node. Its process can still hang.

@@ -21,9 +21,11 @@ use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use crate::kafka::connection::ByteStream;
 use crate::kafka::endpoint::is_local;
+use crate::kafka::model::topics::IdentifiedTopic;
 use crate::probe::network::{INNER_CONNECT_TIMEOUT, Network};
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::content::{StateZnode, ZookeeperContent};
+use crate::probe::snapshot::topic_ids::TopicZnode;
 use crate::probe::snapshot::{
     ApiVersions, ControllerEpochs, ControllerZnode, Depth, Endpoint, Error, ErrorKind, MigrationZnode, Node, NodeId,
     NodeKind, Reassignment, Response, Role, StateEpoch, Znodes,
@@ -219,6 +221,22 @@ pub(crate) async fn content<N: Network>(
     // If closing fails, the session expires.
     let _ = timeout_at(context.limits.request_deadline(), session.close()).await;
     Ok(stored)
+}
+
+/// `server` must have just responded. Returns the znodes of those topics that `is_wanted` selects by the id in the znode.
+pub(crate) async fn topic_znodes<N: Network>(
+    context: &ProbeContext<N>,
+    server: &Endpoint,
+    target: &Target,
+    topics: &[IdentifiedTopic],
+    is_wanted: impl Fn(&IdentifiedTopic, Option<&str>) -> bool,
+) -> Result<BTreeMap<Arc<str>, TopicZnode>, Error> {
+    let stream = connect(context, server, target).await?;
+    let (mut session, _) = open_first(context, server, stream, target).await?;
+    let znodes = content::topic_znodes(&mut session, &target.address.chroot, context.limits, topics, is_wanted).await?;
+    // If closing fails, the session expires.
+    let _ = timeout_at(context.limits.request_deadline(), session.close()).await;
+    Ok(znodes)
 }
 
 /// `server` must have just responded. In this order, an election between two reads doesn't look like a fault.

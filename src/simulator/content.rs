@@ -14,7 +14,7 @@ use crate::simulator::topics::Topic;
 /// The data of each znode by its path. A parent needn't exist to have children.
 pub type Znodes = BTreeMap<String, String>;
 
-fn topic_id(index: usize) -> [u8; 16] {
+pub(crate) fn topic_id(index: usize) -> [u8; 16] {
     (index as u128 + 2).to_be_bytes()
 }
 

@@ -4,7 +4,7 @@
 use std::cmp::Ordering;
 
 use bytes::Bytes;
-use kafka_protocol::messages::fetch_request::FetchPartition;
+use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use kafka_protocol::messages::fetch_response::{
     EpochEndOffset, FetchableTopicResponse, LeaderIdAndEpoch, PartitionData, SnapshotId as FetchedId,
 };
@@ -56,7 +56,7 @@ pub(crate) fn fetch(cluster: &Cluster, id: NodeId, role: Role, request: &FetchRe
     if request.cluster_id.as_ref().is_some_and(|requested| *requested != cluster.reported_cluster_id(id)) {
         return FetchResponse::default().with_error_code(protocol::INCONSISTENT_CLUSTER_ID);
     }
-    // Supports only requests for the metadata log, as `protocol::fetch_request` builds them.
+    // A request for the metadata log, as `protocol::fetch_request` builds it.
     if let [topic] = &request.topics[..]
         && let [partition] = &topic.partitions[..]
         && topic.topic_id == METADATA_TOPIC_ID
@@ -69,7 +69,17 @@ pub(crate) fn fetch(cluster: &Cluster, id: NodeId, role: Role, request: &FetchRe
         let topic = FetchableTopicResponse::default().with_topic_id(METADATA_TOPIC_ID).with_partitions(vec![data]);
         return FetchResponse::default().with_responses(vec![topic]);
     }
+    if role == Role::ZookeeperBroker {
+        return FetchResponse::default().with_responses(request.topics.iter().map(refuse_epochs).collect());
+    }
     FetchResponse::default().with_error_code(protocol::INVALID_REQUEST)
+}
+
+/// For the request of `protocol::replica_ids`. Each simulated replica has the id of its topic.
+fn refuse_epochs(topic: &FetchTopic) -> FetchableTopicResponse {
+    let refusal = PartitionData::default().with_error_code(protocol::UNKNOWN_LEADER_EPOCH).with_high_watermark(-1);
+    let partitions = topic.partitions.iter().map(|it| refusal.clone().with_partition_index(it.partition));
+    FetchableTopicResponse::default().with_topic_id(topic.topic_id).with_partitions(partitions.collect())
 }
 
 fn partition_data(cluster: &Cluster, id: NodeId, max_wait_ms: i32, requested: &FetchPartition) -> PartitionData {

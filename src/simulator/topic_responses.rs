@@ -19,11 +19,13 @@ use kafka_protocol::messages::{
     ListPartitionReassignmentsResponse, MetadataRequest, TopicName,
 };
 use kafka_protocol::protocol::StrBytes;
+use uuid::Uuid;
 
 use crate::kafka::model::TOPIC_CONFIG;
 use crate::kafka::protocol;
 use crate::probe::snapshot::NodeId;
 use crate::simulator::cluster::{Cluster, MetadataCache};
+use crate::simulator::content::topic_id;
 use crate::simulator::fault::Fault;
 use crate::simulator::topics::{Partition, Topic};
 use crate::simulator::types::{MetadataSource, Mode, NO_NODE};
@@ -84,6 +86,7 @@ pub(crate) fn metadata(
     let topic = |topic: &Topic| {
         MetadataResponseTopic::default()
             .with_name(Some(TopicName(topic.name.into())))
+            .with_topic_id(Uuid::from_bytes(topic_id(position(cache, topic.name).unwrap_or_default())))
             .with_is_internal(topic.name.starts_with("__"))
             .with_partitions(topic.partitions.iter().enumerate().map(partition).collect())
     };
@@ -99,11 +102,15 @@ pub(crate) fn metadata(
     visible.iter().filter(is_requested).map(topic).chain(errors).collect()
 }
 
+fn position(cache: &MetadataCache, topic: &str) -> Option<usize> {
+    let positions = cache.positions.get_or_init(|| cache.topics.iter().map(|topic| topic.name).zip(0..).collect());
+    positions.get(topic).copied()
+}
+
 /// The `min.insync.replicas` of a topic, or an error code.
 pub(crate) fn min_in_sync(cluster: &Cluster, id: NodeId, name: &str) -> Result<usize, i16> {
     let cache = cluster.metadata_cache(id).ok_or(protocol::UNKNOWN_TOPIC_OR_PARTITION)?;
-    let positions = cache.positions.get_or_init(|| cache.topics.iter().map(|topic| topic.name).zip(0..).collect());
-    let position = positions.get(name).ok_or(protocol::UNKNOWN_TOPIC_OR_PARTITION)?;
+    let position = position(cache, name).ok_or(protocol::UNKNOWN_TOPIC_OR_PARTITION)?;
     // The hidden topics come first.
     let visible = visible_topics(cluster, id, cache);
     let topic = (position + visible.len()).checked_sub(cache.topics.len()).and_then(|position| visible.get(position));

@@ -79,6 +79,7 @@ fn read(text: &str, metric_names: &[MetricName]) -> Vec<MetricsPage> {
         interruptions: false,
         content: ContentPlan::Never,
         all_settings: false,
+topic_ids: false,
         leaving: None,
         alone: false,
         clients: false,

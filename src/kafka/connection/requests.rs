@@ -17,14 +17,15 @@ use kafka_protocol::messages::{
 };
 use kafka_protocol::protocol::StrBytes;
 
-use crate::kafka::connection::{ByteStream, Connection, Pending};
+use crate::kafka::connection::{ByteStream, Connection, Pending, common_version};
 use crate::kafka::model::topics::{
-    HighestTimestamp, LeaderEpochs, LedPartitions, LogDirs, LogEnd, MinIsr, Partition, PartitionEpoch, Reassignment,
-    ReplicaSize, TopicSetting, Topics,
+    HighestTimestamp, IdentifiedTopic, LeaderEpochs, LedPartitions, LogDirs, LogEnd, MinIsr, Partition, PartitionEpoch,
+    Reassignment, ReplicaSize, TopicSetting, Topics,
 };
 use crate::kafka::model::{Cluster, Configs, GroupMember, Metadata, Quorum, ReportedSetting};
 use crate::kafka::protocol::partitions::{self, EligibleLeadersPage};
 use crate::kafka::protocol::records::content::TOPIC_RESOURCE;
+use crate::kafka::protocol::replica_ids::{self, PartitionId};
 use crate::kafka::protocol::{
     self, ApiRequest, FetchBody, FetchSnapshotBody, LastBrokers, Reader, decode, fetch, groups, log_dirs, metadata,
 };
@@ -202,6 +203,19 @@ impl<S: ByteStream> Connection<S> {
     /// Returns the partitions of all topics that this user is allowed to describe.
     pub async fn led_partitions(&mut self) -> Response<LedPartitions> {
         self.all_topics(metadata::led_partitions).await
+    }
+
+    /// Returns the topics that have an id, and that this user is allowed to describe.
+    pub async fn identified_topics(&mut self) -> Response<Vec<IdentifiedTopic>> {
+        self.all_topics(metadata::identified_topics).await
+    }
+
+    /// Returns those of the partitions whose replica on this broker has another topic id.
+    pub async fn refused_ids(&mut self, partitions: &[PartitionId]) -> Response<Vec<PartitionId>> {
+        let version = common_version::<FetchRequest>(&self.versions).unwrap_or_default();
+        let request = replica_ids::request(partitions, version);
+        self.send(&request, FetchRequest::MAX_RESPONSE_BYTES, |reader, _, frame| replica_ids::refused(reader, frame))
+            .await
     }
 
     async fn all_topics<T>(&mut self, read: impl FnOnce(&mut Reader<'_>, i16) -> Result<T, Error>) -> Response<T> {

@@ -254,6 +254,23 @@ impl fmt::Display for Reassignment {
 /// The partitions that each broker leads, each with its topic and index.
 pub type LedPartitions = BTreeMap<NodeId, Vec<(Arc<str>, i32)>>;
 
+/// A topic with the id that the brokers give to their clients (KIP-516).
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct IdentifiedTopic {
+    pub name: Arc<str>,
+    pub id: [u8; 16],
+    pub replicas: Box<[AssignedReplica]>,
+}
+
+/// One replica of a partition of some topic.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct AssignedReplica {
+    pub broker: NodeId,
+    pub index: i32,
+    pub is_in_sync: bool,
+}
+
 /// A setting that was changed for a single topic.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]

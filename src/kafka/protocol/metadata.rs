@@ -8,7 +8,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use kafka_protocol::messages::MetadataRequest;
 
-use crate::kafka::model::topics::{LeaderEpochs, LedPartitions, Partition, PartitionEpoch, Topics};
+use crate::kafka::model::topics::{
+    AssignedReplica, IdentifiedTopic, LeaderEpochs, LedPartitions, Partition, PartitionEpoch, Topics,
+};
 use crate::kafka::model::{BrokerList, Metadata};
 use crate::kafka::protocol::metadata::summary::Summary;
 use crate::kafka::protocol::reader::{Malformed, Reader};
@@ -25,6 +27,9 @@ pub const TOPICS_LIMIT: usize = 12 * 1024 * 1024;
 pub const DEGRADED_MAX: usize = 10_000;
 /// The version of Kafka 2.1 (KIP-320).
 const FIRST_WITH_EPOCH: i16 = 7;
+/// The version of Kafka 2.8 (KIP-516).
+pub(crate) const FIRST_WITH_TOPIC_ID: i16 = 10;
+const NO_TOPIC_ID: [u8; 16] = [0; 16];
 /// Bounds memory.
 const PARTITIONS_ON_BROKER_MAX: usize = 50_000;
 /// Maximum length of a topic name in bytes (`Topic.java`). Longer names are truncated.
@@ -136,6 +141,29 @@ pub fn partitions_of(reader: &mut Reader<'_>, version: i16, broker: NodeId) -> R
     Ok(partitions)
 }
 
+/// Reads the same response as [`topics`], sorted by name. Topics have no id before `inter.broker.protocol.version` 2.8.
+pub fn identified_topics(reader: &mut Reader<'_>, version: i16) -> Result<Vec<IdentifiedTopic>, Error> {
+    skip_to_topics(reader)?;
+    let mut topics = Vec::new();
+    each_topic(reader, version, |reader| {
+        let (_, name, id) = topic_start_with_id(reader, version)?;
+        let mut replicas = Vec::new();
+        for _ in 0..reader.count()? {
+            let Partition { index, replicas: brokers, isr, .. } = partition(reader, version)?;
+            for broker in brokers.into_iter().take(REPLICAS_MAX) {
+                let is_in_sync = isr.iter().take(REPLICAS_MAX).any(|id| *id == broker);
+                replicas.push(AssignedReplica { broker, index, is_in_sync });
+            }
+        }
+        if id != NO_TOPIC_ID {
+            topics.push(IdentifiedTopic { name: topic_name(name), id, replicas: replicas.into() });
+        }
+        Ok(())
+    })?;
+    topics.sort_unstable_by(|one, other| one.name.cmp(&other.name));
+    Ok(topics)
+}
+
 /// Of the requested topics, returns those that this user isn't allowed to describe. Kafka checks the permission first,
 /// so they might not exist.
 pub fn denied_topics(reader: &mut Reader<'_>, version: i16) -> Result<Vec<Arc<str>>, Error> {
@@ -241,12 +269,18 @@ fn each_topic<'a>(
 
 /// Returns the error code and the name.
 fn topic_start<'a>(reader: &mut Reader<'a>, version: i16) -> Result<(i16, Option<&'a [u8]>), Malformed> {
-    let start = (reader.short()?, reader.raw_text()?);
-    if version >= 10 {
-        reader.take(16)?; // TopicId
-    }
+    let (error_code, name, _) = topic_start_with_id(reader, version)?;
+    Ok((error_code, name))
+}
+
+/// The error code, the name and the id of a topic.
+type TopicStart<'a> = (i16, Option<&'a [u8]>, [u8; 16]);
+
+fn topic_start_with_id<'a>(reader: &mut Reader<'a>, version: i16) -> Result<TopicStart<'a>, Malformed> {
+    let (error_code, name) = (reader.short()?, reader.raw_text()?);
+    let id = if version >= FIRST_WITH_TOPIC_ID { reader.uuid()? } else { NO_TOPIC_ID };
     reader.take(1)?; // IsInternal
-    Ok(start)
+    Ok((error_code, name, id))
 }
 
 /// Truncated, because a malicious peer could send one huge name.

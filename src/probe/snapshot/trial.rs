@@ -1,10 +1,12 @@
 //! What was found out about the next `server.properties` of one node. It contains no secrets.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
 use crate::kafka::model::ReportedSetting;
+use crate::kafka::model::topics::AssignedReplica;
 use crate::kafka::response::Response;
 use crate::kafka::security::expiry::Expiry;
 use crate::kafka::server_properties::edit::Difference;
@@ -83,6 +85,34 @@ pub struct Host {
     /// The stores and other files that `user` can't read.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unreadable: Vec<String>,
+    /// The replicas of the broker whose `partition.metadata` has another id than their topic.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub foreign_replicas: Vec<ForeignReplica>,
+    /// The `*-stray` directories with records.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub strays: Vec<Stray>,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ForeignReplica {
+    pub topic: Arc<str>,
+    pub replica: AssignedReplica,
+    pub id_on_disk: String,
+    /// What the brokers return in `Metadata`.
+    pub id_of_topic: String,
+}
+
+/// A partition directory that Kafka has renamed, because the controllers don't know it.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Stray {
+    pub path: String,
+    pub topic: Arc<str>,
+    /// From its `partition.metadata`.
+    pub id: Option<String>,
+    /// The id in the directory that the same partition has now. `None` without such a directory.
+    pub id_of_successor: Option<String>,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]

@@ -17,6 +17,9 @@ pub enum Waiver {
     BrokerHasSession,
     AuthorizerFits,
     ListenerNamesFit,
+    ZookeeperHasTopicIds,
+    ReplicasHaveTopicId,
+    NoReplacedPartition,
     /// The next file drops a directory of the running node on purpose.
     DirectoriesMoved,
     // The doubts about a file.

@@ -50,7 +50,6 @@ pub(super) fn usage(directory: &Path, user: Option<&User>) -> DiskUsage {
         return DiskUsage::default();
     };
     let (children, log) = (entries(directory), directory.join(METADATA_LOG));
-    let segments = entries(&log).into_iter().filter(|it| it.extension().is_some_and(|end| end == "log"));
     let denied = user.and_then(|user| {
         let child = || children.iter().find(|it| user.lacks(it, needed_rights(it))).map(|it| it.display().to_string());
         user.obstacle(existing, READ | WRITE | SEARCH).or_else(child)
@@ -58,7 +57,7 @@ pub(super) fn usage(directory: &Path, user: Option<&User>) -> DiskUsage {
     DiskUsage {
         real_path: real_path(directory),
         free_bytes: free_bytes(existing, user),
-        metadata_bytes: log.is_dir().then(|| segments.flat_map(fs::metadata).map(|file| file.len()).sum()),
+        metadata_bytes: log.is_dir().then(|| segment_bytes(&log)),
         denied: denied.or_else(|| (!existing.is_dir()).then(|| existing.display().to_string())),
         foreign: children.iter().filter(|it| it.is_dir()).map(|it| name(it)).find(|name| !is_of_kafka(name)),
     }
@@ -68,11 +67,16 @@ fn real_path(directory: &Path) -> Option<String> {
     fs::canonicalize(directory).ok().map(|it| it.display().to_string())
 }
 
-fn entries(directory: &Path) -> Vec<PathBuf> {
+pub(super) fn segment_bytes(partition: &Path) -> u64 {
+    let segments = entries(partition).into_iter().filter(|it| it.extension().is_some_and(|end| end == "log"));
+    segments.flat_map(fs::metadata).map(|file| file.len()).sum()
+}
+
+pub(super) fn entries(directory: &Path) -> Vec<PathBuf> {
     fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.path()).collect()
 }
 
-fn name(path: &Path) -> String {
+pub(super) fn name(path: &Path) -> String {
     path.file_name().unwrap_or_default().to_string_lossy().into_owned()
 }
 

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use super::process::Process;
 use super::user::{READ, User, account_of_kafka};
-use super::{Present, Surroundings, connections, disks, is_here, is_own, limits, listeners};
+use super::{Present, Surroundings, connections, disks, is_here, is_own, limits, listeners, partitions};
 use crate::kafka::client_properties::login::jaas_file_from_env;
 use crate::kafka::connection::Limits;
 use crate::kafka::server_properties::ServerProperties;
@@ -35,7 +35,10 @@ impl Present {
         }
         let is_stopped = around.is_absent && !directories.iter().any(|it| disks::is_locked(&it.path));
         let files = self.needed_files(file, trial);
+        let log_dirs = settings.log_directories();
         trial.host = Some(Host {
+            foreign_replicas: partitions::foreign_replicas(&log_dirs, around.id, around.topics),
+            strays: partitions::strays(&log_dirs),
             listeners: listeners::open(file, settings, around, is_stopped, limits).await,
             attempts: connections::try_all(plan, file, settings, around, cluster_id_of(&directories), limits).await,
             unreadable: files.iter().filter_map(|path| user.as_ref()?.obstacle(path, READ)).collect(),

@@ -10,10 +10,12 @@ use tokio::time::timeout_at;
 
 use crate::kafka::connection::{ByteStream, Limits};
 use crate::kafka::content::{DEFAULT_ENTITY, OPERATIONS, PERMISSIONS, RESOURCE_TYPES, replicas_checksum};
+use crate::kafka::model::topics::IdentifiedTopic;
 use crate::probe::ContentPlan;
 use crate::probe::snapshot::content::{
     Acl, ByPartition, Item, Kind, PartitionState, StateZnode, Value, ZookeeperContent, check_size,
 };
+use crate::probe::snapshot::topic_ids::TopicZnode;
 use crate::probe::snapshot::{Error, ErrorKind, NodeId};
 use crate::probe::zookeeper::session::{Operation, REQUESTS_AT_ONCE, Session, Stored, Znode, malformed};
 
@@ -21,6 +23,8 @@ use crate::probe::zookeeper::session::{Operation, REQUESTS_AT_ONCE, Session, Sto
 const RESPONSE_MAX: usize = 16 * 1024 * 1024;
 /// For a name in memory, in addition to its bytes.
 const NAME_BYTES: usize = 48;
+/// The memory of a parsed assignment, for each character of its JSON.
+const BYTES_PER_CHARACTER: usize = 8;
 
 pub(crate) async fn read<S: ByteStream>(
     session: &mut Session<S>,
@@ -43,6 +47,38 @@ pub(crate) async fn read<S: ByteStream>(
     }
     let Found { items, denied, partition_znodes, states, .. } = reader.found;
     Ok(ZookeeperContent { items: items.into_iter().collect(), denied, partition_znodes, states })
+}
+
+/// See [`super::topic_znodes`].
+pub(crate) async fn topic_znodes<S: ByteStream>(
+    session: &mut Session<S>,
+    chroot: &str,
+    limits: Limits,
+    topics: &[IdentifiedTopic],
+    is_wanted: impl Fn(&IdentifiedTopic, Option<&str>) -> bool,
+) -> Result<BTreeMap<Arc<str>, TopicZnode>, Error> {
+    session.response_max = RESPONSE_MAX;
+    let mut reader = ContentReader { session, chroot, limits, found: Found::default() };
+    let mut znodes = BTreeMap::new();
+    let path = |topic: &IdentifiedTopic| format!("/brokers/topics/{}", topic.name);
+    let reading = reader.request_each(Operation::Data, topics, path, &[Kind::Topics], |found, topic, znode| {
+        let Some(Stored { data, version, .. }) = znode.stored()?.filter(|it| !it.data.is_empty()) else {
+            return Ok(());
+        };
+        let TopicIdData { topic_id } = serde_json::from_slice(&data).map_err(|_| malformed())?;
+        if is_wanted(topic, topic_id.as_deref()) {
+            found.count(data.len() * BYTES_PER_CHARACTER)?;
+            let data = serde_json::from_slice(&data).map_err(|_| malformed())?;
+            znodes.insert(Arc::clone(&topic.name), TopicZnode { version, data });
+        }
+        Ok(())
+    });
+    reading.await?;
+    if reader.found.denied.is_empty() {
+        Ok(znodes)
+    } else {
+        Err(Error::new(ErrorKind::Denied, "ZooKeeper requires a login for the topics"))
+    }
 }
 
 struct ContentReader<'a, S> {
@@ -310,6 +346,11 @@ struct TopicData {
     topic_id: Option<Arc<str>>,
     #[serde(default)]
     partitions: BTreeMap<i32, Vec<NodeId>>,
+}
+
+#[derive(Deserialize)]
+struct TopicIdData {
+    topic_id: Option<String>,
 }
 
 #[derive(Deserialize)]

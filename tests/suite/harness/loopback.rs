@@ -129,6 +129,7 @@ pub(crate) fn probe_at(url: &str, access: ClientSecurity) -> Probe {
         interruptions: false,
         content: ContentPlan::Never,
         all_settings: false,
+        topic_ids: false,
         leaving: None,
         alone: false,
         clients: false,

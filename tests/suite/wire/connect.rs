@@ -76,6 +76,7 @@ async fn probe_with_pool(network: &Arc<ConnectionPool<TcpNetwork>>, port: u16) -
         registration_time: false,
         interruptions: false,
         all_settings: false,
+        topic_ids: false,
         leaving: None,
         clients: false,
         zookeeper: None,

@@ -49,6 +49,7 @@ fn snapshot(page: &str) -> Snapshot {
         registration_time: false,
         interruptions: false,
         all_settings: false,
+        topic_ids: false,
         leaving: None,
         clients: false,
         zookeeper: None,

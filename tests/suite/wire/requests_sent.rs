@@ -122,6 +122,7 @@ fn probe_phase(case: &Case) -> (Probe, RequestCounts) {
         registration_time: false,
         interruptions: false,
         all_settings: false,
+        topic_ids: false,
         leaving: None,
         clients: false,
         zookeeper: None,

@@ -27,6 +27,7 @@ fn plan(brokers: Vec<Address>) -> Plan {
         interruptions: false,
         content: ContentPlan::Never,
         all_settings: false,
+        topic_ids: false,
         leaving: None,
         alone: false,
         clients: false,

@@ -44,6 +44,7 @@ async fn ask(settings: &TlsSettings, port: u16) -> [Response<ApiVersions>; 2] {
         registration_time: false,
         interruptions: false,
         all_settings: false,
+        topic_ids: false,
         leaving: None,
         clients: false,
         zookeeper: None,

@@ -209,6 +209,7 @@ pub fn plan(brokers: &BTreeSet<NodeId>, controllers: &BTreeSet<NodeId>, with_pag
         interruptions: false,
         content: ContentPlan::Never,
         all_settings: false,
+        topic_ids: false,
         leaving: None,
         alone: false,
         clients: false,
