@@ -29,6 +29,8 @@ pub mod span;
 pub mod step;
 pub mod stop;
 pub mod stray_directories;
+pub mod stray_records;
+pub mod topic_ids;
 pub mod zookeeper;
 
 use std::collections::BTreeSet;

@@ -24,6 +24,7 @@ use crate::checks::notice::{self, Notice};
 use crate::checks::shared::notices::NOTICES;
 use crate::checks::step::{STEP_RESTARTS, Stage, Step};
 use crate::checks::stop::{INTERRUPTIONS_CHECKED, NO_TOPIC_INTERRUPTED, STOP_NOTICES};
+use crate::checks::stray_records::NO_REPLACED_PARTITION;
 use crate::checks::{Check, server_file, unique};
 use crate::engine::addendum::Addendum;
 use crate::engine::coverage::Coverage;
@@ -81,7 +82,7 @@ pub fn every_check() -> Vec<&'static Check> {
     let of_steps = every_step()
         .flat_map(|step| step.done.iter().chain(step.checks).chain(step.turn.iter().flat_map(|turn| turn.next)));
     let others = [&RECORDED_TOPICS_KEPT, &NO_TOPIC_INTERRUPTED, &INTERRUPTIONS_CHECKED, &STEP_RESTARTS, &PATCH_KNOWN];
-    let others = others.into_iter().chain([&KNOWS_OTHER_CONTROLLER, &KNOWS_RUNNING_CONTROLLER]);
+    let others = others.into_iter().chain([&KNOWS_OTHER_CONTROLLER, &KNOWS_RUNNING_CONTROLLER, &NO_REPLACED_PARTITION]);
     let others = others.chain(server_file::GROUPS.into_iter().flatten());
     let all =
         of_stages.chain(NODE_CHECKS).chain(RESTARTED_CHECKS).chain(of_steps).chain(others).chain(lasting_checks());

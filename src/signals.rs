@@ -21,6 +21,7 @@ pub mod server_file;
 pub mod split_quorum;
 pub mod stop;
 pub mod throttles;
+pub mod topic_ids;
 pub mod topics;
 pub mod turn;
 pub mod unmigrated;

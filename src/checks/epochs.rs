@@ -9,6 +9,7 @@ use crate::checks::remedies::{Pace, Remedy, Targets};
 use crate::checks::scope::Scope::{Cluster, ExpectedBrokers};
 use crate::checks::span::Span;
 use crate::checks::stray_directories::STRAYS_RENAMED;
+use crate::checks::topic_ids::REPLICAS_HAVE_TOPIC_ID;
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::facts::brokers::REPORTED_CONTROLLER;
 use crate::facts::subject::Subject;
@@ -144,4 +145,4 @@ pub(crate) const LEADER_OBEYS: Check = check(Definition {
 })
 .optional()
 .when(&BROKER_ANSWERS)
-.symptom_of(&[STRAYS_RENAMED]);
+.symptom_of(&[STRAYS_RENAMED, REPLICAS_HAVE_TOPIC_ID.outside_gate()]);

@@ -22,6 +22,7 @@ use crate::checks::lasting::way_back::{
     CONTROLLER_KEEPS_FLAG, CONTROLLERS_HAVE_ZOOKEEPER, WAY_BACK_CHECKED, WAY_BACK_OPEN,
 };
 use crate::checks::next_start::LISTENER_NAMES_FIT;
+use crate::checks::topic_ids::{REPLICAS_HAVE_TOPIC_ID, ZOOKEEPER_HAS_TOPIC_IDS};
 use crate::checks::zookeeper::ZOOKEEPER_GETS_CHANGES;
 use crate::checks::zookeeper::obstacles::{ZOOKEEPER_CAN_STORE, ZOOKEEPER_HAS_PARTITIONS};
 use crate::facts::view::ClusterView;
@@ -37,6 +38,8 @@ static WITHOUT_NOTICE: &[Check] = &[
     NO_PADDED_VALUE.outside_gate(),
     CONTROLLERS_REACH_ZOOKEEPER,
     CONTROLLERS_HAVE_ZOOKEEPER,
+    ZOOKEEPER_HAS_TOPIC_IDS.outside_gate(),
+    REPLICAS_HAVE_TOPIC_ID.outside_gate(),
 ];
 
 /// A notice with its own id is their warning.

@@ -23,7 +23,7 @@ use crate::checks::remedies::tool_command::ToolCommand;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::kafka::server_properties::edit::Edit;
-use crate::probe::snapshot::Waiver;
+use crate::probe::snapshot::{NodeId, Waiver};
 
 /// What to do about a failed check or a danger. Scripts read the id, and the planner reads the kind.
 #[derive(Debug, Clone, Copy)]
@@ -217,15 +217,15 @@ pub struct Alternative {
 }
 
 /// The nodes that a remedy touches.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy)]
 pub enum Targets {
     /// The node of the finding. None if the finding is about the quorum or the cluster.
     Failing,
     Leader,
     /// With a new configuration, only the controllers that still have the migration flag.
     Controllers,
-    /// The brokers that have registered in KRaft mode.
-    MovedBrokers,
+    /// The brokers that this function finds.
+    Brokers(fn(&ClusterView<'_>) -> Vec<NodeId>),
     /// The advice names nodes, but doesn't touch them yet.
     Nobody,
 }

@@ -10,6 +10,7 @@ use crate::checks::remedies::{Alternative, ConfigChange, Remedy};
 use crate::checks::risk::Risk;
 use crate::checks::scope::Scope::Nodes;
 use crate::checks::span::{Moment, Span};
+use crate::checks::stray_records::STRAY_RECORDS;
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
 use crate::facts::subject::{Subject, join_first};
 use crate::facts::view::ClusterView;
@@ -256,7 +257,8 @@ fn repair_of_disk(file: NextFile<'_, '_>) -> Option<Caution> {
     })
 }
 
-pub(crate) const NOTICES: [&Notice; 4] = [&DIRECTORY_OF_IMAGE, &DIRECTORY_OF_ROOT, &FILE_DIFFERS, &DIRECTORY_FORMATTED];
+pub(crate) const NOTICES: [&Notice; 5] =
+    [&STRAY_RECORDS, &DIRECTORY_OF_IMAGE, &DIRECTORY_OF_ROOT, &FILE_DIFFERS, &DIRECTORY_FORMATTED];
 
 const FILE_DIFFERS: Notice = Notice {
     id: "file-differs",

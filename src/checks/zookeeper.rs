@@ -30,7 +30,7 @@ use crate::signals::dual_write::WRITES_ADVANCE;
 pub(crate) const MIGRATION_ZNODE_NOT_CHECKED: Notice =
     not_checked(|view, _| match CONTROLLERS_USE_ZOOKEEPER.read(view, Subject::Quorum) {
         Err(it) if !is_migrated(view).is_proven() && it.error.kind != ErrorKind::NotAsked => {
-            unread("can't check /migration and the values of settings in ZooKeeper", &it.error, view)
+            unread("can't check /migration, the ids of topics and the values of settings in ZooKeeper", &it.error, view)
         }
         _ => Vec::new(),
     });

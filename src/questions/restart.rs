@@ -13,6 +13,7 @@ use crate::checks::shared::{DUAL_WRITE_WORKS, MAY_RESTART, ZOOKEEPER_RUNS, are_i
 use crate::checks::span::{Moment, Span};
 use crate::checks::step::{Omission, Step};
 use crate::checks::stop::{MAJORITY_REMAINS, NO_SHARED_PARTITION, REPLICAS_CAN_RETURN};
+use crate::checks::topic_ids::{CONTROLLER_STOPS, REPLICAS_HAVE_TOPIC_ID, ZOOKEEPER_HAS_TOPIC_IDS};
 use crate::checks::zookeeper::ZOOKEEPER_NOT_REACHED;
 use crate::checks::zookeeper::identity::{STARTS_WITH_ZOOKEEPER, ZOOKEEPER_HAS_CLUSTER};
 use crate::checks::zookeeper::obstacles::ZOOKEEPER_NOT_RESTORED;
@@ -60,6 +61,8 @@ static RESTART: Step = Step {
         ZOOKEEPER_RUNS.when(&KRAFT_BROKER_HANDS_OVER),
         CONTROLLER_EPOCH_FITS.when(&LEADERS_MOVE),
         CONTROLLER_IS_OBEYED.when(&BROKERS_ELECT_LEADERS),
+        ZOOKEEPER_HAS_TOPIC_IDS.when(&CONTROLLER_STOPS),
+        REPLICAS_HAVE_TOPIC_ID.when(&BROKER_RUNS),
         REPLICAS_CAN_RETURN,
         DYNAMIC_SETTINGS_KEPT,
         NO_SHARED_PARTITION,
@@ -94,6 +97,11 @@ static CONTROLLER_STARTS: Condition = applies("to the restart of a controller", 
 
 static LEADERS_MOVE: Condition =
     applies("to the restart of a running broker", |view, _| measured(stopping_brokers(view).next().is_some(), None));
+
+/// A broker that is down has already lost what only its process knew.
+static BROKER_RUNS: Condition = applies("to a running broker", |view, node| {
+    measured(matches!(node, Subject::Broker(_)) && view.node(node).is_ok(), None)
+});
 
 static BROKERS_ELECT_LEADERS: Condition =
     applies("to the restart of a running broker, if no KRaft controller leads", |view, subject| {

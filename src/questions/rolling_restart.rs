@@ -11,6 +11,7 @@ use crate::checks::scope::Scope::{Cluster, Nodes};
 use crate::checks::shared::{MAY_RESTART, NO_BROKER_FORGOTTEN};
 use crate::checks::span::{Moment, Span};
 use crate::checks::step::{self, Omission, Step, Turn};
+use crate::checks::topic_ids::{REPLICAS_HAVE_TOPIC_ID, ZOOKEEPER_HAS_TOPIC_IDS};
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::engine::advice::rounds::Rounds;
 use crate::engine::gate::{Gate, GateQuery, Parameter, Steps};
@@ -34,7 +35,7 @@ pub static GATE: Gate = Gate {
 
 static ROLL: Step = Step {
     done: &[NODE_RESTARTED, NO_BROKER_FORGOTTEN],
-    checks: &[START_KNOWN, DYNAMIC_SETTINGS_KEPT, LEADERS_BACK],
+    checks: &[START_KNOWN, DYNAMIC_SETTINGS_KEPT, ZOOKEEPER_HAS_TOPIC_IDS, REPLICAS_HAVE_TOPIC_ID, LEADERS_BACK],
     notices: &[DYNAMIC_SETTINGS_UNCONFIRMED],
     omits: &[Omission { groups: &[Health::Authorizer], because: "this restart can add it" }],
     turn: Some(Turn { done: IS_FINISHED, queue: queue_to_restart, next: &[MAY_RESTART, TURN] }),

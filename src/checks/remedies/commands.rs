@@ -57,6 +57,21 @@ pub(crate) fn format_storage(view: &ClusterView<'_>, file: &str) -> ToolCommand 
     command.args(["-c", file])
 }
 
+/// For a command on the host of this broker. A placeholder if neither the broker nor its file names them.
+pub(crate) fn log_directories<'a>(view: &ClusterView<'a>, broker: NodeId) -> Vec<&'a str> {
+    let reported = view.broker(broker).ok().and_then(|(node, _)| node.log_dirs.result.as_ref().ok());
+    match (reported, view.probe.trial.as_deref()) {
+        (Some(log_dirs), _) if !log_dirs.disks.is_empty() => log_dirs.disks.iter().map(|disk| &*disk.path).collect(),
+        (_, Some(trial)) if trial.id == broker => trial.settings.log_directories(),
+        _ => vec!["<each directory of log.dirs>"],
+    }
+}
+
+/// `Topic.validate`. Any other character could start a command of its own, or lead to another directory.
+pub(crate) fn is_topic_name(name: &str) -> bool {
+    name.bytes().all(|it| it.is_ascii_alphanumeric() || b"._-".contains(&it))
+}
+
 pub(super) fn is_cluster_id(id: &str) -> bool {
     id.len() <= 64 && id.bytes().all(|it| it.is_ascii_alphanumeric() || b"-_".contains(&it))
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::checks::question::Question;
 use crate::checks::remedies::caution::{Caution, When};
+use crate::checks::remedies::commands::log_directories;
 use crate::checks::remedies::tool_command::{Tool, ToolCommand};
 use crate::checks::remedies::zookeeper_mode::{PROTOCOL_VERSION, return_to_migration_mode};
 use crate::checks::remedies::{ConfigChange, Pace, Remedy, Targets};
@@ -19,7 +20,7 @@ pub(crate) const RECOVER_STRAYS: Remedy = Remedy::new(
      *-stray directories back, and deletes nothing. Then start these brokers with their former files, or with {config}. \
      Ask {question} afterward.",
 )
-.on(Targets::MovedBrokers)
+.on(Targets::Brokers(|view| moved_brokers(view).into_iter().collect()))
 .pace(Pace::Together)
 .when(When::TopicsNeeded)
 .config(return_to_zookeeper)
@@ -42,11 +43,8 @@ const RENAME: &str = r#"set -e; aside() { if [ -e "$1" ]; then mv -T "$1" "$1.kr
 
 /// With the log directories of all these brokers, because the script skips those that its host doesn't have.
 fn rename_command(view: &ClusterView<'_>) -> ToolCommand {
-    let of_broker = |id| match view.broker(id).ok().and_then(|(node, _)| node.log_dirs.result.as_ref().ok()) {
-        Some(log_dirs) if !log_dirs.disks.is_empty() => log_dirs.disks.iter().map(|disk| disk.path.as_str()).collect(),
-        _ => vec!["<each directory of log.dirs>"],
-    };
-    let directories: BTreeSet<&str> = moved_brokers(view).into_iter().flat_map(of_broker).collect();
+    let directories: BTreeSet<&str> =
+        moved_brokers(view).into_iter().flat_map(|id| log_directories(view, id)).collect();
     ToolCommand::local(Tool::Shell).args(["-c", RENAME, "sh"]).args(directories)
 }
 

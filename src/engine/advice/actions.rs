@@ -6,7 +6,7 @@ use crate::checks::scope::Scope;
 use crate::engine::check_result::CheckResult;
 use crate::engine::problems::add_new;
 use crate::engine::safe_remedy::{ChosenRemedy, safe_remedy};
-use crate::facts::mode::{ZK_MIGRATION_READY, moved_brokers};
+use crate::facts::mode::ZK_MIGRATION_READY;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::probe::snapshot::Waiver;
@@ -79,7 +79,7 @@ fn targets(subject: Subject, remedy: &Remedy, view: &ClusterView<'_>) -> Vec<Sub
             let controllers = Scope::Controllers.resolve(view).into_iter();
             controllers.filter(|node| remedy.config.is_none() || has_flag(node)).collect()
         }
-        Targets::MovedBrokers => moved_brokers(view).into_iter().map(Subject::Broker).collect(),
+        Targets::Brokers(find) => find(view).into_iter().map(Subject::Broker).collect(),
         Targets::Nobody => Vec::new(),
     }
 }

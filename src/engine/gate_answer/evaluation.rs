@@ -169,15 +169,19 @@ fn evaluate_stop(query: &GateQuery<'_>) -> GateEvaluation {
     let known = [Scope::KnownBrokers, Scope::Controllers].map(|scope| scope.resolve(view)).concat();
     let mut results = Vec::new();
     for node in query.nodes.iter().copied() {
+        let of_node = of_each.iter().map(|check| evaluate_subject(check, view, node));
         if known.contains(&node) || names(node, view).len() > 1 {
-            results.extend(of_each.iter().map(|check| evaluate_subject(check, view, node)));
+            results.extend(of_node);
         } else {
+            // No node is known while the whole cluster is down, but a danger still forbids the start.
+            results.extend(of_node.filter(|it| it.finding.status == FindingStatus::Blocked));
             results.push(unknown_node(&MAY_RESTART, node));
         }
     }
     results.extend(of_set.into_iter().filter_map(|check| Some(evaluate_subject(check, view, query.node()?))));
     let of_cluster = step.requirements().into_iter().filter(|check| step.checks.iter().all(|own| own.id != check.id));
     results.extend(query.evaluator.results(of_cluster));
+    let accepted = waive_accepted(&mut results, view);
     if verdict(&results) == Verdict::Blocked {
         // What waiting would cure has the same cause, or doesn't matter yet.
         results.retain(|it| it.finding.status != FindingStatus::NotYet);
@@ -186,7 +190,7 @@ fn evaluate_stop(query: &GateQuery<'_>) -> GateEvaluation {
     // The state of the quorum is unknown because controllers are down.
     let lacks_quorum = is_about_controller && verdict(&results) == Verdict::Unknown && view.live_leader().is_err();
     let outages = if lacks_quorum { outages(view) } else { blind_spots(&results, view) };
-    GateEvaluation { results, outages, done: None, is_next: true, stopping: None, accepted: Vec::new() }
+    GateEvaluation { results, outages, done: None, is_next: true, stopping: None, accepted }
 }
 
 /// The nodes that this host can't reach, if the answer is unknown. Nodes that are down have their own checks.

@@ -16,6 +16,7 @@ use crate::checks::scope::Scope;
 use crate::checks::shared::{MAY_RESTART, QUORUM_HAS_LEADER, ZOOKEEPER_RUNS};
 use crate::checks::span::{Moment, Span};
 use crate::checks::step::Step;
+use crate::checks::topic_ids::{CONTROLLER_STOPS, ZOOKEEPER_HAS_TOPIC_IDS};
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
 use crate::engine::advice::gate::actions_while_closed;
 use crate::engine::gate::{Gate, GateQuery, Parameter, Refusal, Steps};
@@ -61,6 +62,7 @@ static REMOVE_BROKER: Step = Step {
         NOT_A_CONTROLLER,
         EXISTS,
         ZOOKEEPER_RUNS,
+        ZOOKEEPER_HAS_TOPIC_IDS.when(&CONTROLLER_STOPS),
         QUORUM_HAS_LEADER.when(&NEEDS_QUORUM),
         NO_ONLY_REPLICA.when(&IS_DOWN),
         CAN_UNREGISTER,

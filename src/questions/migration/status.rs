@@ -9,6 +9,7 @@ use crate::checks::question::Question;
 use crate::checks::remedies::Remedy;
 use crate::checks::remedies::caution::{Caution, When};
 use crate::checks::step::Stage;
+use crate::checks::stray_records::STRAY_RECORDS;
 use crate::engine::addendum::Addendum;
 use crate::engine::advice::stage_order::{advise_in_order, provision_hint};
 use crate::engine::check_result::{CheckResult, verdict, worst_first};
@@ -73,6 +74,7 @@ pub fn status_with_file(
     let lasting: Vec<&Check> = lasting_checks().filter(|check| is_in_force(check, view)).collect();
     besides.checks.retain(|check| lasting.iter().all(|other| other.id != check.id));
     besides.checks.extend(lasting);
+    besides.notices.push(&STRAY_RECORDS);
     let coverage = with_stages(current, &besides);
     let results = evaluator.evaluate(coverage.checks.clone());
     let stage = stage_status_from(current, &results, view).filter(|_| is_in_stage(place, view));

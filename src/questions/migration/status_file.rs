@@ -1,9 +1,10 @@
 //! What the file of a node adds to `status`: the reason why this node doesn't start or join.
 
 use crate::checks::guards::OTHER_CLUSTER;
+use crate::checks::stray_records::NO_REPLACED_PARTITION;
 use crate::engine::advice::acceptance::accept_risks;
 use crate::engine::advice::actions::merge_remedies;
-use crate::engine::check_result::{CheckResult, verdict};
+use crate::engine::check_result::{CheckResult, evaluate_subject, verdict};
 use crate::engine::conclusion::{Case, Judgement};
 use crate::engine::gate_answer::server_file::{check_file, reach_with_file, tried_file};
 use crate::engine::gate_answer::way_out::waive_accepted;
@@ -26,8 +27,10 @@ impl FileDiagnosis {
     pub(super) fn new(case: &Case<'_>) -> Self {
         let view = case.view();
         let mut results = check_file(view);
+        let file = NextFile::of_question(view);
+        results.extend(file.map(|file| evaluate_subject(&NO_REPLACED_PARTITION, view, file.node)));
         waive_accepted(&mut results, view);
-        if NextFile::of_question(view).is_some_and(|file| file.trial.is_running) {
+        if file.is_some_and(|file| file.trial.is_running) {
             // A doubt is about the next start, which a gate checks.
             results.iter_mut().filter(|it| it.finding.status == FindingStatus::Unknown).for_each(CheckResult::skip);
         }

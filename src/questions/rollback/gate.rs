@@ -9,6 +9,7 @@ use crate::checks::health::Health;
 use crate::checks::scope::Scope::ExpectedBrokers;
 use crate::checks::shared::{BROKER_IN_EXPECTED_CLUSTER, BROKERS_KNOWN, NO_UNEXPECTED_BROKER, ZOOKEEPER_NEEDED};
 use crate::checks::step::{Omission, Step, Turn, WayOut};
+use crate::checks::topic_ids::ZOOKEEPER_HAS_TOPIC_IDS;
 use crate::checks::zookeeper::content::DELETED_COMES_BACK;
 use crate::checks::zookeeper::identity::ZOOKEEPER_HAS_CLUSTER;
 use crate::checks::{Check, documentation};
@@ -107,17 +108,18 @@ static LEAVE_KRAFT: Step = Step {
     checks: &[
         ROLLBACK_ALLOWED,
         ZOOKEEPER_NEEDED,
-        ZOOKEEPER_HAS_CLUSTER,
         CANDIDATE_KEEPS_FLAG,
         CONTROLLERS_WORK,
         ZOOKEEPER_COMPARED,
         NOT_RESTORED,
+        ZOOKEEPER_HAS_CLUSTER,
         CAN_STORE,
         HAS_PARTITIONS,
         DUAL_WRITE_CONTINUES,
         ZOOKEEPER_HAS_CHANGES,
         HAS_CONTENT,
         HAS_TOPICS,
+        ZOOKEEPER_HAS_TOPIC_IDS,
         NOTHING_IS_REASSIGNED,
         NO_UNEXPECTED_BROKER,
         BROKER_IN_EXPECTED_CLUSTER,
@@ -137,15 +139,16 @@ static LEAVE_KRAFT_TOGETHER: Step = Step {
     checks: &[
         ROLLBACK_ALLOWED,
         ZOOKEEPER_NEEDED,
-        ZOOKEEPER_HAS_CLUSTER,
         CONTROLLERS_WORK,
         ZOOKEEPER_COMPARED,
         NOT_RESTORED,
+        ZOOKEEPER_HAS_CLUSTER,
         CAN_STORE,
         HAS_PARTITIONS,
         DUAL_WRITE_CONTINUES,
         HAS_CONTENT,
         HAS_TOPICS,
+        ZOOKEEPER_HAS_TOPIC_IDS,
         HAS_EPOCHS,
         KNOWS_REPLICAS,
         NO_CONTROLLER_HIDDEN,
@@ -173,15 +176,16 @@ static STOP_CONTROLLERS: Step = Step {
     done: &[ALL_CONTROLLERS_STOPPED],
     checks: &[
         ZOOKEEPER_NEEDED,
-        ZOOKEEPER_HAS_CLUSTER,
         ZOOKEEPER_COMPARED,
         NOT_RESTORED,
+        ZOOKEEPER_HAS_CLUSTER,
         CAN_STORE,
         HAS_PARTITIONS,
         DUAL_WRITE_CONTINUES,
         ZOOKEEPER_HAS_CHANGES,
         HAS_CONTENT,
         HAS_TOPICS,
+        ZOOKEEPER_HAS_TOPIC_IDS,
         HAS_EPOCHS,
         REPLICAS_CAUGHT_UP,
         BROKER_CAN_TAKE_OVER,
@@ -203,6 +207,7 @@ static DELETE_ZNODES: Step = Step {
         ZOOKEEPER_IS_QUIET,
         ZOOKEEPER_HAS_CLUSTER,
         HAS_TOPICS,
+        ZOOKEEPER_HAS_TOPIC_IDS,
         NO_BROKER_HIDDEN,
         BROKER_IN_EXPECTED_CLUSTER,
     ],
@@ -218,6 +223,7 @@ static LEAVE_MIGRATION: Step = Step {
         CONTROLLER_IS_OBEYED,
         BROKER_CAN_TAKE_OVER,
         HAS_TOPICS,
+        ZOOKEEPER_HAS_TOPIC_IDS,
         NO_UNEXPECTED_BROKER,
         BROKERS_KNOWN,
         BROKER_IN_EXPECTED_CLUSTER,

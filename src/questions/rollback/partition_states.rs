@@ -6,6 +6,7 @@ use crate::checks::conditions::{Condition, applies};
 use crate::checks::health::partitions::WAIT_FOR_REPLICAS;
 use crate::checks::manual_steps::{PARTITION_STATE, TOPICS};
 use crate::checks::question::Question;
+use crate::checks::remedies::commands::is_topic_name;
 use crate::checks::remedies::tool_command::{Input, Rewrite, ToolCommand};
 use crate::checks::remedies::zookeeper::{zookeeper_login, zookeeper_shell};
 use crate::checks::remedies::{Remedy, Targets};
@@ -123,11 +124,6 @@ fn rewrite_command(view: &ClusterView<'_>) -> ToolCommand {
     let question = Question { accepted: view.declared.accepted.clone(), ..Question::gate("rollback") };
     let rewrites = confirmed(view).into_iter().filter(|it| is_topic_name(&it.topic)).map(rewrite).collect();
     ToolCommand { input: Some(Box::new(Input { question, rewrites })), ..zookeeper_shell(view, &[]) }
-}
-
-/// `Topic.validate`. Any other character could start a command of its own.
-fn is_topic_name(name: &str) -> bool {
-    name.bytes().all(|it| it.is_ascii_alphanumeric() || b"._-".contains(&it))
 }
 
 /// Only a write raises the version of a znode, and only by one.

@@ -8,7 +8,7 @@ use crate::checks::guards::GUARDS;
 use crate::checks::health::health_checks;
 use crate::checks::lasting::lasting_checks;
 use crate::checks::question::Topic;
-use crate::checks::remedies::{Pace, Remedy};
+use crate::checks::remedies::{Pace, Remedy, Targets};
 use crate::checks::span::Span;
 use crate::questions::migration::stages::STAGES;
 use crate::questions::{GATES, every_check, every_notice, every_stage};
@@ -190,7 +190,8 @@ fn placeholders_are_known() {
         let Check { passed, failed, unknown, .. } = check;
         let texts = if check.is_guard() { vec![failed] } else { vec![passed, failed, unknown] };
         assert!(texts.iter().all(|text| !text.contains("{node}")), "{}", check.id);
-        assert!(!check.remedy.advice.contains("{nodes}"), "{}", check.id);
+        let finds_nodes = matches!(check.remedy.on, Targets::Brokers(_));
+        assert!(finds_nodes || !check.remedy.advice.contains("{nodes}"), "{}", check.id);
     }
 }
 

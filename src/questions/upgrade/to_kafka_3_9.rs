@@ -14,6 +14,7 @@ use crate::checks::scope::Scope::{KnownBrokers, Nodes};
 use crate::checks::shared::{MAY_RESTART, NO_BROKER_FORGOTTEN};
 use crate::checks::span::{Moment, Span};
 use crate::checks::step::{Omission, Step, Turn};
+use crate::checks::topic_ids::{REPLICAS_HAVE_TOPIC_ID, ZOOKEEPER_HAS_TOPIC_IDS};
 use crate::checks::{Check, Definition, Failure, check};
 use crate::facts::measured;
 use crate::facts::subject::Subject;
@@ -32,7 +33,7 @@ use crate::signals::inter_broker_protocol::{
 
 pub static UPGRADE_TO_3_9: Step = Step {
     done: &[RUNS_3_9, PROTOCOL_RAISED, NO_BROKER_FORGOTTEN],
-    checks: &[PROTOCOL_FITS, DYNAMIC_SETTINGS_KEPT],
+    checks: &[PROTOCOL_FITS, DYNAMIC_SETTINGS_KEPT, ZOOKEEPER_HAS_TOPIC_IDS, REPLICAS_HAVE_TOPIC_ID],
     notices: &[UPGRADES_LIMITED, METRICS_LOST, PLUGINS, OLD_ZOOKEEPER, DYNAMIC_SETTINGS_UNCONFIRMED],
     omits: &[Omission { groups: &[Health::DualWrite], because: "the newer release can be their repair" }],
     turn: Some(Turn { done: RUNS_TARGET, queue: queue_to_upgrade, next: &[MAY_RESTART, TURN] }),

@@ -12,6 +12,7 @@ use crate::checks::remedies::outages::{CHOOSE_DIRECTION, FINISH_REMOVAL};
 use crate::checks::remedies::rescue::{ELECT_ONLY_REPLICA, RESTORE_REPLICAS, SAVE_COPIES};
 use crate::checks::remedies::shared::{PROVISION_CONTROLLERS, ROLL_BACK};
 use crate::checks::scope::Scope;
+use crate::checks::topic_ids::{FIND_FORMER_ID, ID_ON_DISK};
 use crate::checks::zookeeper::sessions::RENEW_TOGETHER;
 use crate::engine::advice::acceptance::ACCEPT_RISK;
 use crate::engine::advice::cold_start::START_CLUSTER;
@@ -40,7 +41,7 @@ const ZOOKEEPER_CLIENTS: &ManualStep = &ManualStep {
 };
 
 /// Actions that no check or safety check advises: their nodes, a command that helps to decide, and their chapter.
-const SIMPLE_ACTIONS: [(Remedy, Scope, &ManualStep, Option<&str>); 26] = [
+const SIMPLE_ACTIONS: [(Remedy, Scope, &ManualStep, Option<&str>); 27] = [
     (FINISH_REMOVAL, Scope::KnownBrokers, BROKERS, BROKER_REMOVAL),
     (START_CLUSTER, Scope::Nodes, CONTROLLER_ZNODE, RESTARTS),
     (BEGIN_SOAK, Scope::Nodes, REGISTRATIONS, MIGRATION),
@@ -66,6 +67,7 @@ const SIMPLE_ACTIONS: [(Remedy, Scope, &ManualStep, Option<&str>); 26] = [
     (SAVE_COPIES, Scope::KnownBrokers, TOPIC_REPLICAS, LEADERS),
     (ELECT_ONLY_REPLICA, Scope::KnownBrokers, TOPIC_REPLICAS, LEADERS),
     (RESTORE_REPLICAS, Scope::KnownBrokers, TOPIC_REPLICAS, LEADERS),
+    (FIND_FORMER_ID, Scope::KnownBrokers, ID_ON_DISK, MIGRATION),
     (RESTART_IN_ROUNDS, Scope::Nodes, TOPIC_REPLICAS, RESTARTS),
 ];
 

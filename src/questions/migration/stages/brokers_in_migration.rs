@@ -23,6 +23,7 @@ use crate::checks::shared::{
 use crate::checks::span::{Moment, Span};
 use crate::checks::step::{Milestone, Omission, Stage, Step, Turn, turn};
 use crate::checks::stray_directories::NO_STRAY_DIRECTORY;
+use crate::checks::topic_ids::{REPLICAS_HAVE_TOPIC_ID, TOPIC_IDS_NOT_CHECKED, ZOOKEEPER_HAS_TOPIC_IDS};
 use crate::checks::zookeeper::MIGRATION_ZNODE_NOT_CHECKED;
 use crate::checks::zookeeper::obstacles::ZOOKEEPER_NOT_RESTORED;
 use crate::checks::{Check, Definition, Failure, Severity, check};
@@ -103,6 +104,8 @@ pub static ENTER_MIGRATION: Step = Step {
         NO_PADDED_VALUE,
         ZNODES_CAN_MIGRATE,
         NO_STRAY_DIRECTORY,
+        ZOOKEEPER_HAS_TOPIC_IDS,
+        REPLICAS_HAVE_TOPIC_ID,
         PROTOCOL_FITS_CONTROLLERS,
         CONTROLLER_KNOWS_LISTENER,
         CONTROLLER_HAS_AUTHORIZER,
@@ -139,6 +142,7 @@ pub static ENTER_MIGRATION: Step = Step {
         PROTOCOL_NOT_COMPARED,
         MIGRATION_ZNODE_NOT_CHECKED,
         VALUES_NOT_CHECKED,
+        TOPIC_IDS_NOT_CHECKED,
     ],
     omits: &[Omission { groups: &[Health::DualWrite], because: "these begin after the last restart of this step" }],
     turn: Some(Turn {

@@ -9,6 +9,7 @@ use crate::checks::shared::{
     NO_UNEXPECTED_BROKER, QUORUM_HAS_LEADER, SAME_CLUSTER,
 };
 use crate::checks::step::{Milestone, Stage, Step, Turn, turn};
+use crate::checks::topic_ids::REPLICAS_HAVE_TOPIC_ID;
 use crate::checks::zookeeper::MIGRATION_ZNODE_NOT_CHECKED;
 use crate::checks::zookeeper::content::{ONLY_IN_ZOOKEEPER, ZOOKEEPER_BROKERS_MISS};
 use crate::facts::values::{BrokerMode, ZkMigrationState};
@@ -49,6 +50,7 @@ pub static RUN_KRAFT: Step = Step {
         BROKER_HAS_CONTROLLER_PROTOCOL,
         LISTENER_NAMES_FIT,
         AUTHORIZER_FITS,
+        REPLICAS_HAVE_TOPIC_ID,
     ],
     notices: &[MIGRATION_ZNODE_NOT_CHECKED, ONLY_IN_ZOOKEEPER, ZOOKEEPER_BROKERS_MISS, DYNAMIC_SETTINGS_UNCONFIRMED],
     turn: Some(Turn {

@@ -15,6 +15,7 @@ use crate::checks::shared::{
 use crate::checks::span::{Moment, Span};
 use crate::checks::step::{Milestone, Omission, Stage, Step};
 use crate::checks::stray_directories::NO_STRAY_DIRECTORY;
+use crate::checks::topic_ids::{REPLICAS_HAVE_TOPIC_ID, TOPIC_IDS_NOT_CHECKED, ZOOKEEPER_HAS_TOPIC_IDS};
 use crate::checks::zookeeper::MIGRATION_ZNODE_NOT_CHECKED;
 use crate::checks::{Definition, Failure, Severity, check};
 use crate::facts::migration_state::MIGRATION_STATE;
@@ -112,6 +113,8 @@ pub static PROVISION_QUORUM: Step = Step {
         NO_PADDED_VALUE,
         ZNODES_CAN_MIGRATE,
         NO_STRAY_DIRECTORY,
+        ZOOKEEPER_HAS_TOPIC_IDS,
+        REPLICAS_HAVE_TOPIC_ID,
         check(Definition {
             id: "no-absent-broker-with-replicas",
             scope: Cluster,
@@ -149,7 +152,7 @@ pub static PROVISION_QUORUM: Step = Step {
         .when(&CONTROLLERS_CONFIGURED),
         NO_MIGRATION_ZNODE,
     ],
-    notices: &[BROKER_ID_GENERATED, MIGRATION_ZNODE_NOT_CHECKED, VALUES_NOT_CHECKED],
+    notices: &[BROKER_ID_GENERATED, MIGRATION_ZNODE_NOT_CHECKED, VALUES_NOT_CHECKED, TOPIC_IDS_NOT_CHECKED],
     omits: &[Omission { groups: Health::OF_CONTROLLERS, because: "the controllers don't exist yet" }],
     mode: |_| Some(Mode::MigratingController),
     ..Step::new("set up the controllers")
