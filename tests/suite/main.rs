@@ -104,6 +104,7 @@ mod verdicts {
         mod several_nodes;
     }
     mod epochs;
+    mod evidence;
     pub(crate) mod networks;
     mod next;
     mod rollback;

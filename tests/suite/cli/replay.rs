@@ -45,7 +45,7 @@ fn invalid_recordings_are_rejected_with_a_reason() {
         ("empty.json", String::new(), "not a kraft-check snapshot"),
         ("page.json", "kafka_controller_x 1.0\n".to_owned(), "not a kraft-check snapshot"),
         ("other.json", "{\"kind\":\"report\",\"schema_version\":\"0.1\"}".to_owned(), "format_version is missing"),
-        ("later.json", recorded.replace("\"format_version\":4", "\"format_version\":11"), "format 11"),
+        ("later.json", recorded.replace("\"format_version\":4", "\"format_version\":99"), "format 99"),
         ("cut.json", recorded[..recorded.len() / 2].to_owned(), "not a kraft-check snapshot"),
         ("more.json", recorded.replacen("\"looks\"", "\"extra\":1,\"looks\"", 1), "unknown field `extra`"),
         ("blind.json", recorded.replace("\"depth\":\"stage\"", "\"depth\":\"abyss\""), "abyss"),

@@ -21,6 +21,9 @@ const FILE: &[u8] = b"# Z\xfcrich\r\nbroker.id = 1\r\nlisteners=\\\r\n  PLAINTEX
     zookeeper.connect=old\r\nssl.key.password=hushhush\r\nhushhush\r\nbroker.rack=assl.key.password=hushhush\r\n\
     ! end\r\nzookeeper.connect=192.0.2.1:2181\r\nlog.dirs=/nowhere";
 
+/// The simulated brokers report a log directory that no file of a test names.
+const GATE_WITH_OWN_DATA: &str = "gate brokers-in-migration 1 --accept directories-moved";
+
 fn held(phase: &str) -> HeldRehearsal {
     let held = HeldRehearsal::at(phase, "--brokers 2");
     let file = held.host.path("work/server.properties");
@@ -34,7 +37,7 @@ fn next_file_keeps_all_other_bytes_and_the_mode() {
     let held = held("quorum-up");
     let ran = held.host.run(
         &[],
-        "gate brokers-in-migration 1 --server-properties server.properties -o properties=new --snapshot s.json",
+        &format!("{GATE_WITH_OWN_DATA} --server-properties server.properties -o properties=new --snapshot s.json"),
     );
     assert_eq!(ran.code, 0, "{ran:?}");
     let (new, old) = (held.host.path("work/new"), held.host.path("work/server.properties"));
@@ -50,7 +53,7 @@ fn next_file_keeps_all_other_bytes_and_the_mode() {
 
     let snapshot = fs::read_to_string(held.host.path("work/s.json")).expect("a snapshot");
     assert!(!snapshot.contains("hushhush") && !ran.stdout.contains("hushhush"));
-    let replayed = held.host.run(&[], "gate brokers-in-migration 1 --from s.json -o json").json();
+    let replayed = held.host.run(&[], &format!("{GATE_WITH_OWN_DATA} --from s.json -o json")).json();
     assert_eq!(replayed["server_properties"]["fits"], true, "{replayed:#}");
 }
 
@@ -105,7 +108,7 @@ fn host_with_the_data_of_the_node_tries_its_disk_and_connections() {
         let file = format!("broker.id=1\nlog.dirs={}\nzookeeper.connect=127.0.0.1:1\n", data.display());
         fs::write(data.join("next"), file + &lines.concat() + last_line).expect("a file");
         fs::write(data.join("meta.properties"), format!("cluster.id={cluster_id}\n{meta}")).expect("a file");
-        held.ask("gate brokers-in-migration 1 --server-properties next")
+        held.ask(&format!("{GATE_WITH_OWN_DATA} --server-properties next"))
     };
     let refused = ask("version=0\nbroker.id=1", "");
     assert_eq!(refused["problems"][0]["id"], "node-reaches-peers", "{refused:#}");
@@ -160,7 +163,7 @@ fn mechanism_and_login_of_a_jaas_file_are_tried_over_tls() {
         let jaas = jaas.replace("Plain", "org.apache.kafka.common.security.plain.Plain");
         held.host.write("work/jaas", jaas.replace("Scram", "org.apache.kafka.common.security.scram.Scram"));
         let options = [("KAFKA_OPTS", "-Djava.security.auth.login.config=jaas")];
-        let ran = held.host.run(&options, "gate brokers-in-migration 1 --server-properties next -o json");
+        let ran = held.host.run(&options, &format!("{GATE_WITH_OWN_DATA} --server-properties next -o json"));
         assert!(!ran.stdout.contains("hushhush") && !ran.stdout.contains("kafka-acls.sh"), "{}", ran.stdout);
         ran.json()["summary"].as_str().expect("text").to_owned()
     };

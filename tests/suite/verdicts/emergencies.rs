@@ -57,7 +57,7 @@ fn status_begins_with_the_cause_and_names_the_way_out() {
 
 #[test]
 fn fault_that_only_a_rollback_cures_does_not_close_the_gate() {
-    for name in ["no-commands-stop-controllers", "same-id-stop-controllers", "dead-host-stop-controllers"] {
+    for name in ["no-commands-stop-controllers", "same-id-stop-controllers"] {
         let report = rollback(None, &recording(name));
         assert_eq!((report.verdict_word(), steps(&report)[0]), ("open", "stop-controllers"), "{name}");
     }

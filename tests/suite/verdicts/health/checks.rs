@@ -254,13 +254,14 @@ fn baseline_is_healthy_and_every_check_has_a_case() {
         "broker-gets-metadata",
         "broker-address-works",
     ];
-    // `verdicts::epochs` and `verdicts::takeovers` have their recordings.
+    // `verdicts::epochs`, `verdicts::takeovers` and `verdicts::evidence` have these.
     let recorded = [
         "controller-epoch-fits",
         "controller-is-obeyed",
         "leader-obeys-controller",
         "broker-has-session",
         "zookeeper-knows-migration",
+        "zookeeper-has-cluster",
     ];
     let tried: BTreeSet<&str> = CASES.iter().map(|(id, ..)| *id).chain(elsewhere).chain(recorded).collect();
     assert_eq!(tried, health_checks().map(|check| check.id).collect());
@@ -445,5 +446,5 @@ fn health_does_not_require_expected_nodes() {
     let undeclared = after(|it| it.expected = Expected::default());
     assert_eq!(undeclared.verdict, Verdict::Complete, "{}", undeclared.summary);
     let whole = health_checks().filter(|check| check.scope == Scope::Cluster).count();
-    assert_eq!(whole, 17, "checks for the entire cluster");
+    assert_eq!(whole, 18, "checks for the entire cluster");
 }

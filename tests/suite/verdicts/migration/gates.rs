@@ -240,7 +240,8 @@ async fn each_failed_requirement_closes_its_gate() {
         assert_eq!(report.problems.iter().map(|problem| problem.id).collect::<Vec<_>>(), [id]);
         matches_schema(&report, STAGES[index].id);
     }
-    // `verdicts/broker_settings.rs` has the case of the third gate, and `spans.rs` the others.
+    // `verdicts/broker_settings.rs` has the case of the third gate, `verdicts/evidence.rs` those of the topic ids, and
+    // `spans.rs` the others.
     let tried: BTreeSet<&str> = CASES
         .iter()
         .map(|(_, id, _)| *id)
@@ -249,6 +250,8 @@ async fn each_failed_requirement_closes_its_gate() {
             "controller-has-secret",
             "broker-has-voters",
             "broker-has-controller-protocol",
+            "zookeeper-has-topic-ids",
+            "replicas-have-topic-id",
         ])
         .collect();
     assert_eq!(

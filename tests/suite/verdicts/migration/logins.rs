@@ -18,7 +18,8 @@ const MECHANISM: &str = "sasl.mechanism.controller.protocol";
 const AT_BROKERS: &str = "listener.name.plaintext.plain.sasl.jaas.config";
 const AT_CONTROLLERS: &str = "listener.name.controller.plain.sasl.jaas.config";
 const COMMON: &str = "listener.security.protocol.map=PLAINTEXT:SASL_SSL,CONTROLLER:SASL_SSL\n\
-    sasl.enabled.mechanisms=PLAIN\nsasl.mechanism.inter.broker.protocol=PLAIN\nzookeeper.connect=zk:2181\n";
+    sasl.enabled.mechanisms=PLAIN\nsasl.mechanism.inter.broker.protocol=PLAIN\nzookeeper.connect=zk:2181\n\
+    log.dirs=/var/lib/kafka\n";
 const QUORUM: &str = "zookeeper.metadata.migration.enable=true\ncontroller.listener.names=CONTROLLER\n\
     controller.quorum.voters=3001@c1:9093,3002@c2:9093,3003@c3:9093\nsasl.mechanism.controller.protocol=PLAIN\n";
 
