@@ -14,14 +14,18 @@ const BACK_UP: &str = "cp -r data backup";
 /// Of [`Site::advance_zookeeper`]: far more transactions than the test needs otherwise.
 const MANY_SESSIONS: usize = 1_500;
 
-fn create_filled_topic(site: &mut Site, topic: &str) {
+pub(crate) fn create_filled_topic(site: &mut Site, topic: &str) {
     site.create_topic(topic);
+    fill(site, topic);
+}
+
+pub(crate) fn fill(site: &Site, topic: &str) {
     for _ in 0..RECORDS {
         site.lab.eventually(|| require(site.lab.write(topic), || format!("{topic} refuses records")));
     }
 }
 
-fn has_records(site: &Site, topic: &str) -> bool {
+pub(crate) fn has_records(site: &Site, topic: &str) -> bool {
     site.lab.records(topic) >= RECORDS
 }
 
@@ -159,6 +163,8 @@ fn skipped_migration_is_blocked_and_the_records_come_back() {
     site.lab.await_brokers();
     // As an application would, which finds that its topic is gone.
     site.create_topic("audit");
+    let on_host = site.lab.ask(&format!("gate restart 1 --server-properties {}", site.lab.file(1).display()));
+    assert!(ids(&on_host["warnings"]).contains(&"stray-records"), "{on_host:#}");
     site.flags = format!("{} --zookeeper {}", site.flags, site.zookeeper);
 
     for question in ["status", "health", "stage finalized", "gate rollback", "gate restart 1"] {

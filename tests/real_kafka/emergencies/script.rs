@@ -1,6 +1,7 @@
 //! A script that rolls back by the fields of the answers. It repairs nothing, and accepts a risk only after waiting.
 
 use std::collections::BTreeSet;
+use std::fs;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
@@ -70,9 +71,19 @@ impl Site {
 
     /// Follows the first action of `status` until the cluster is healthy. Returns the ids of the actions that it took.
     pub(crate) fn follow_status(&mut self) -> Vec<String> {
+        self.follow("status")
+    }
+
+    /// Like [`Site::follow_status`], until the answer to this question is yes.
+    pub(crate) fn follow(&mut self, question: &str) -> Vec<String> {
         let (mut steps, mut acted_at) = (Vec::new(), Instant::now());
         loop {
-            let answer = self.lab.ask(&format!("status {}", self.flags));
+            let mut answer = self.lab.ask(&format!("{question} {}", self.flags));
+            if answer["next_actions"][0]["id"] == "find-topic-id" {
+                let file = self.lab.file(nodes(&answer["next_actions"][0])[0]);
+                answer = self.lab.ask(&format!("status --server-properties {} {}", file.display(), self.flags));
+                steps.push("find-topic-id".to_owned());
+            }
             if answer["exit_code"] == 0 {
                 return steps;
             }
@@ -80,7 +91,7 @@ impl Site {
             assert!(is_going_on, "{}: after {steps:?}: {answer:#}", self.lab.folder().display());
             let action = &answer["next_actions"][0];
             match action["id"].as_str().expect("an id") {
-                "restore-migration-znodes" => run_commands(&self.lab, action),
+                "restore-migration-znodes" | "restore-topic-ids" => run_commands(&self.lab, action),
                 "restart-leader" => {
                     self.lab.await_precondition(action);
                     self.restart(&nodes(action));
@@ -92,6 +103,15 @@ impl Site {
                     self.record_as("renew-session", "gate rollback", "broker-has-session");
                     self.lab.await_precondition(action);
                     assert!(restart(&mut self.lab, &due_nodes(action)));
+                }
+                "correct-topic-ids" | "restore-stray-records" => {
+                    let brokers = nodes(action);
+                    self.lab.stop(&brokers);
+                    for id in &brokers {
+                        self.lab.run_commands(*id, action);
+                    }
+                    assert!(restart(&mut self.lab, &brokers));
+                    self.lab.await_brokers();
                 }
                 "recover-stray-directories" => {
                     let brokers = nodes(action);
@@ -108,6 +128,32 @@ impl Site {
             }
             steps.push(text(&action["id"]));
             acted_at = Instant::now();
+        }
+    }
+
+    /// Restarts the nodes that the gate names, each with the file that the gate writes, until the step is done.
+    pub(crate) fn take_step(&mut self, step: &str) {
+        loop {
+            let gate = format!("gate {step} {}", self.flags);
+            let answer = self.lab.eventually(|| {
+                let answer = self.lab.ask(&gate);
+                if answer["exit_code"] == 0 || answer["exit_code"] == 4 {
+                    Ok(answer)
+                } else {
+                    Err(format!("{answer:#}"))
+                }
+            });
+            if answer["exit_code"] == 4 {
+                return;
+            }
+            let id = node_id(&answer["next"][0]["node"]);
+            let (file, next) = (self.lab.file(id), self.lab.file(id).with_extension("new"));
+            self.lab.until(
+                &format!("{gate} {id} --server-properties {} -o properties={}", file.display(), next.display()),
+                0,
+            );
+            fs::rename(next, file).expect("a written file");
+            self.restart(&[id]);
         }
     }
 
@@ -333,6 +379,9 @@ fn arguments(command: &Value) -> Vec<String> {
 }
 
 fn nodes(action: &Value) -> Vec<i32> {
-    let id = |node: &Value| text(node).split_once('/').and_then(|(_, id)| id.parse().ok()).expect("a node");
-    list(&action["nodes"]).iter().map(id).collect()
+    list(&action["nodes"]).iter().map(node_id).collect()
+}
+
+fn node_id(node: &Value) -> i32 {
+    text(node).split_once('/').and_then(|(_, id)| id.parse().ok()).expect("a node")
 }

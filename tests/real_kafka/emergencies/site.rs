@@ -90,6 +90,12 @@ impl Site {
         self.start_controllers(&ids.iter().map(|id| (*id, *id)).collect::<Vec<_>>(), extra);
     }
 
+    /// No broker knows the controller yet, so the questions get its address.
+    pub(crate) fn provision_for_gates(&mut self) {
+        self.provision(&[CONTROLLER], "");
+        self.flags = format!("{} -C {}", self.flags, self.voters);
+    }
+
     /// The only controller gets this node id.
     pub(crate) fn provision_as(&mut self, node_id: i32) {
         self.start_controllers(&[(CONTROLLER, node_id)], "");

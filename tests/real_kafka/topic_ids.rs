@@ -1,0 +1,237 @@
+//! CMAK and old tools write znodes in their own forms. No migration through open gates loses a record because of that.
+
+use std::fs;
+
+use serde_json::{Value, json};
+
+use crate::KAFKA;
+use crate::emergencies::site::{BROKERS, CONTROLLER, Site};
+use crate::everyday::ids;
+use crate::harness::ask;
+use crate::harness::polling::require;
+use crate::takeovers::{create_filled_topic, fill, has_records};
+
+const NOTHING: [&str; 0] = [];
+const PARCELS: &str = "parcels";
+
+fn write_znode(site: &Site, verb: &str, path: &str, data: &Value) {
+    site.lab.paste(1, &format!("zookeeper-shell.sh {} {verb} {path} '{data}'", site.zookeeper));
+}
+
+fn read_znode(site: &Site, path: &str) -> Option<Value> {
+    site.read_znode(path).map(|data| serde_json::from_str(&data).expect("JSON"))
+}
+
+/// As CMAK does it. Returns the id that the znode had.
+fn add_partition(site: &Site, topic: &str) -> Value {
+    let path = format!("/brokers/topics/{topic}");
+    let mut former = read_znode(site, &path).expect("a topic");
+    let count = former["partitions"].as_object().expect("partitions").len();
+    former["partitions"][count.to_string()] = former["partitions"]["0"].clone();
+    write_znode(site, "set", &path, &json!({ "version": 1, "partitions": former["partitions"] }));
+    site.lab.eventually(|| require(site.lab.partitions(topic).len() > count, || "no new partition".to_owned()));
+    former["topic_id"].take()
+}
+
+fn drop_id(site: &Site, topic: &str) {
+    let path = format!("/brokers/topics/{topic}");
+    let partitions = read_znode(site, &path).expect("a topic")["partitions"].take();
+    write_znode(site, "set", &path, &json!({ "version": 1, "partitions": partitions }));
+}
+
+fn id_in_zookeeper(site: &Site, topic: &str) -> Value {
+    read_znode(site, &format!("/brokers/topics/{topic}")).expect("a topic")["topic_id"].take()
+}
+
+/// The new controller invents an id for the topic.
+fn elect_controller(site: &Site, topic: &str) {
+    site.delete_znode("/controller");
+    site.lab.eventually(|| require(!id_in_zookeeper(site, topic).is_null(), || "no new id".to_owned()));
+}
+
+/// Reads `partition.metadata` without kraft-check.
+fn assert_one_id(site: &Site, topic: &str) {
+    let id = id_in_zookeeper(site, topic);
+    for partition in site.lab.partitions(topic) {
+        for broker in ask::ids(&partition.replica_nodes) {
+            let file = site.lab.data(broker).join(format!("{topic}-{}/partition.metadata", partition.partition_index));
+            let text = fs::read_to_string(&file).expect("a file");
+            assert!(text.ends_with(id.as_str().expect("an id")), "{}: {text}, but ZooKeeper has {id}", file.display());
+        }
+    }
+}
+
+fn on_host(site: &Site, broker: i32) -> String {
+    format!("--server-properties {}", site.lab.file(broker).display())
+}
+
+fn migrate_brokers(site: &mut Site) {
+    site.provision_for_gates();
+    site.take_step("brokers-in-migration");
+    site.take_step("brokers-migrated");
+}
+
+fn finalize(site: &mut Site, topics: &[&str]) {
+    site.take_step("finalized");
+    site.lab.until(&format!("stage finalized --health {}", site.flags), 0);
+    for topic in topics {
+        assert!(has_records(site, topic), "{topic}");
+    }
+    assert_eq!(Vec::from_iter(site.finish()), NOTHING);
+}
+
+#[test]
+fn topic_without_id_in_zookeeper_is_repaired_before_the_migration() {
+    let mut site = Site::on_zookeeper("id-dropped");
+    create_filled_topic(&mut site, PARCELS);
+    site.lab.until("plan", 0);
+    let id = add_partition(&site, PARCELS);
+
+    let controller = read_znode(&site, "/controller").expect("a controller")["brokerid"].as_i64().expect("an id");
+    for (question, code) in [("plan", 2), ("status", 1), (&format!("gate restart {controller}"), 2)] {
+        let answer = site.until(question, "zookeeper-has-topic-ids");
+        assert_eq!((&answer["exit_code"], ids(&answer["next_actions"])[0]), (&code.into(), "restore-topic-ids"));
+    }
+    let harmless = site.lab.until(&format!("gate restart {}", 3 - controller), 0);
+    assert!(ids(&harmless["warnings"]).contains(&"zookeeper-has-topic-ids"), "{harmless:#}");
+    assert_eq!(site.follow("plan"), ["restore-topic-ids"]);
+    assert_eq!(id_in_zookeeper(&site, PARCELS), id);
+    migrate_brokers(&mut site);
+
+    // In the soak period, only a rollback needs the id.
+    drop_id(&site, PARCELS);
+    assert_eq!(site.follow("gate rollback"), ["restore-topic-ids"]);
+    assert_one_id(&site, PARCELS);
+    finalize(&mut site, &[PARCELS]);
+}
+
+#[test]
+#[ignore = "needs a cluster, so only the release tier runs it"]
+fn id_that_changed_long_ago_is_found_from_any_host() {
+    let mut site = Site::on_zookeeper("id-changed");
+    // With one replica, nothing falls out of sync.
+    site.lab.create_topics(&[(PARCELS.to_owned(), vec![vec![1]], None)]);
+    fill(&site, PARCELS);
+    let id = add_partition(&site, PARCELS);
+    elect_controller(&site, PARCELS);
+    site.lab.until("health", 0);
+    for question in ["plan", "gate restart 1", "gate quorum-provisioned"] {
+        let answer = site.until(question, "replicas-have-topic-id");
+        assert_eq!((&answer["exit_code"], ids(&answer["next_actions"])[0]), (&2.into(), "find-topic-id"));
+    }
+    site.until(&format!("status {}", on_host(&site, 1)), "replicas-have-topic-id");
+    site.lab.until("gate restart 2", 0);
+    // A restart doesn't change the id on the disk.
+    site.restart(&[1]);
+    site.lab.await_brokers();
+    site.until("plan", "replicas-have-topic-id");
+    assert_eq!(site.follow_status(), ["find-topic-id", "restore-topic-ids"]);
+    assert_eq!(id_in_zookeeper(&site, PARCELS), id);
+
+    // Partitions that are added after the election have the new id, so the former id would break them.
+    create_filled_topic(&mut site, "mixed");
+    add_partition(&site, "mixed");
+    elect_controller(&site, "mixed");
+    site.lab.paste(
+        1,
+        &format!("kafka-topics.sh --bootstrap-server {} --alter --topic mixed --partitions 3", site.lab.broker(1)),
+    );
+    site.lab.eventually(|| require(site.lab.partitions("mixed").len() == 3, || "no new partition".to_owned()));
+    assert_eq!(site.follow_status(), ["correct-topic-ids"; 2]);
+    assert_one_id(&site, "mixed");
+
+    // The next KRaft controller fails on such a znode, so its restart alone would repair nothing.
+    migrate_brokers(&mut site);
+    drop_id(&site, "mixed");
+    site.restart(&[CONTROLLER]);
+    site.until("status", "zookeeper-gets-changes");
+    assert_eq!(site.follow_status()[0], "restore-topic-ids");
+    finalize(&mut site, &[PARCELS, "mixed"]);
+}
+
+#[test]
+#[ignore = "needs a cluster, so only the release tier runs it"]
+fn records_that_the_migration_has_put_aside_come_back() {
+    let mut site = Site::on_zookeeper("id-strays");
+    create_filled_topic(&mut site, PARCELS);
+    add_partition(&site, PARCELS);
+    elect_controller(&site, PARCELS);
+    site.provision(&[CONTROLLER], "");
+    site.enter_migration_mode();
+    site.await_migration();
+    site.lab.until("stage brokers-in-migration --health", 0);
+    assert_eq!(site.lab.records(PARCELS), 0);
+
+    let question = format!("status {}", on_host(&site, 1));
+    let answer = site.until(&question, "no-replaced-partition");
+    assert!(answer["problems"][0]["message"].as_str().is_some_and(|it| it.contains("/parcels-0.")), "{answer:#}");
+    assert_eq!(site.follow(&question), ["restore-stray-records"]);
+    site.lab.until(&format!("status {}", on_host(&site, 2)), 0);
+    assert_one_id(&site, PARCELS);
+    site.take_step("brokers-migrated");
+    finalize(&mut site, &[PARCELS]);
+}
+
+/// The forms are from `AdminUtils.scala` and `ZkUtils.scala` of CMAK, and from `ZkData.scala` of Kafka 2.7.
+#[test]
+#[ignore = "needs a cluster, so only the release tier runs it"]
+fn other_znodes_of_old_tools_migrate_without_an_alarm() {
+    let mut site = Site::on_zookeeper("old-forms");
+    let settings = json!({ "version": 1, "config": { "retention.ms": "86400000" } });
+    let replicas = json!({ "0": [1, 2] });
+    let partitions = json!([{ "topic": "of-cmak", "partition": 0, "replicas": [2, 1] }]);
+    let acl = json!({ "principal": "User:ops", "host": "*", "operation": "Read", "permissionType": "Allow" });
+    create_filled_topic(&mut site, "deleted");
+    for (path, data) in [
+        ("/config/topics/of-cmak", settings.clone()),
+        ("/brokers/topics/of-cmak", json!({ "version": 1, "partitions": replicas })),
+        ("/brokers/topics/without-settings", json!({ "version": 1, "partitions": replicas })),
+        (
+            "/brokers/topics/of-2.7",
+            json!({ "version": 2, "partitions": replicas, "adding_replicas": {}, "removing_replicas": {} }),
+        ),
+        // CMAK writes the settings first, so they remain if it fails to create the topic.
+        ("/config/topics/never-created", settings),
+        ("/config/brokers/1", json!({ "version": 1, "config": { "log.cleaner.threads": "2" } })),
+        (
+            "-s /config/changes/config_change_",
+            json!({ "version": 1, "entity_type": "topics", "entity_name": "of-cmak" }),
+        ),
+        ("-s /config/changes/config_change_", json!("of-cmak")),
+        ("/admin/reassign_partitions", json!({ "version": 1, "partitions": partitions })),
+        ("/admin/preferred_replica_election", json!({ "version": 1, "partitions": partitions })),
+        ("/admin/schedule_leader_election", json!({ "timeIntervalMinutes": 60 })),
+        ("/admin/delete_topics/deleted", json!("")),
+        ("/kafka-manager", json!({})),
+        ("/kafka-acl", json!("")),
+        ("/kafka-acl/Topic", json!("")),
+        ("/kafka-acl/Topic/of-cmak", json!({ "version": 1, "acls": [acl] })),
+    ] {
+        write_znode(&site, "create", path, &data);
+    }
+    site.await_deletion_in_zookeeper("deleted");
+    let topics = ["of-cmak", "without-settings", "of-2.7"];
+    for topic in topics {
+        fill(&site, topic);
+        assert_one_id(&site, topic);
+    }
+    for broker in BROKERS {
+        site.lab.until(&format!("status {}", on_host(&site, broker)), 0);
+    }
+    migrate_brokers(&mut site);
+    site.take_step("finalized");
+    assert!(topics.iter().all(|topic| has_records(&site, topic)));
+    assert_eq!(Vec::from_iter(site.finish()), ["deleted"]);
+}
+
+#[test]
+#[ignore = "needs a cluster, so only the release tier runs it"]
+fn topics_of_a_protocol_before_2_8_need_no_id() {
+    let mut site = Site::of_release("no-ids", KAFKA, "inter.broker.protocol.version=2.7");
+    create_filled_topic(&mut site, PARCELS);
+    assert_eq!(add_partition(&site, PARCELS), Value::Null);
+    for question in ["status".to_owned(), format!("status {}", on_host(&site, 1)), "gate restart 1".to_owned()] {
+        let answer = site.lab.until(&question, 0);
+        assert!(!answer["warnings"].to_string().contains("topic-id"), "{answer:#}");
+    }
+}
