@@ -5,7 +5,7 @@
 #   sh tests/figures/run.sh 10,100       the same with 10 and 100 brokers
 #   sh tests/figures/run.sh real         updates only the tables of real Kafka
 #   sh tests/figures/run.sh rounds       updates only the table of --at-once
-#   sh tests/figures/run.sh content      updates only the table of the comparison with ZooKeeper
+#   sh tests/figures/run.sh topics       updates only the tables of many topics
 #   sh tests/figures/run.sh next-file    updates only the table of --server-properties
 #   sh tests/figures/run.sh plan         updates only the table of plan
 #   sh tests/figures/run.sh round-trips  updates only the table of round trips

@@ -64,7 +64,7 @@ fn main() {
     let words: Vec<String> = env::args().skip(1).collect();
     let [program, scratch, sizes] = words.as_slice() else {
         panic!(
-            "kraft-check-figures PROGRAM SCRATCH smoke|real|rounds|content|next-file|plan|round-trips|BROKERS,BROKERS"
+            "kraft-check-figures PROGRAM SCRATCH smoke|real|rounds|topics|next-file|plan|round-trips|BROKERS,BROKERS"
         )
     };
     let places = Places { program: absolute(program), scratch: absolute(scratch) };
@@ -72,6 +72,7 @@ fn main() {
         println!("{}", brokers::table(&places, &[10], 1));
         println!("{}", topics::restart_table(&places, &[100], 1));
         println!("{}", topics::content_table(&places, &[100], 1));
+        println!("{}", topics::ids_table(&places, &[100], 1));
         println!("{}", rounds::table(&places, &[10], 1));
         println!("{}", plan::table(&places, &[10], 1));
         println!("{}", next_file::table(&places, 10, 1));
@@ -93,8 +94,12 @@ fn main() {
     if sizes == "rounds" {
         return tables::write(&[("rounds", rounds::table(&places, &FLEETS, 5))]);
     }
-    if sizes == "content" {
-        return tables::write(&[("content", topics::content_table(&places, &TOPICS, 5))]);
+    if sizes == "topics" {
+        return tables::write(&[
+            ("topics", topics::restart_table(&places, &TOPICS, 5)),
+            ("content", topics::content_table(&places, &TOPICS, 5)),
+            ("topic-ids", topics::ids_table(&places, &TOPICS, 5)),
+        ]);
     }
     let sizes: Vec<u16> = sizes.split(',').map(|size| size.parse().expect("a number of brokers")).collect();
     tables::write(&[
@@ -102,6 +107,7 @@ fn main() {
         ("one-address", kafka::one_address_tables(&places)),
         ("topics", topics::restart_table(&places, &TOPICS, 5)),
         ("content", topics::content_table(&places, &TOPICS, 5)),
+        ("topic-ids", topics::ids_table(&places, &TOPICS, 5)),
         ("rounds", rounds::table(&places, &FLEETS, 5)),
         ("next-file", next_file::table(&places, 50, 11)),
         ("plan", plan::table(&places, &FLEETS, 3)),
