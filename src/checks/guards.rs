@@ -34,95 +34,17 @@ use crate::signals::split_quorum::STANDALONE_LEADERS;
 use crate::signals::unmigrated::{UNMIGRATED_TOPICS, is_migration_skipped};
 
 pub static GUARDS: &[Check] = &[
-    guard(Danger {
-        id: "finalized-over-zookeeper",
-        scope: KnownBrokers,
-        conditions: &[LAST_KNOWN_BROKER_MODE.at_most(BrokerMode::Migration), POST_MIGRATION_OBSERVED.is(true)],
-        message: "{node} still uses ZooKeeper, but the migration is finalized, so it gets no more metadata",
-        because: "Kafka finalizes the migration without checking the brokers. The cluster is now split in two.",
-        source: "ActivationRecordsGenerator.java; observed on 3.9.1: no broker serves topics that are created \
-            afterwards",
-        manual_steps: &[STATE, BROKER_APIS],
-        remedy: Remedy::new(
-            "stop-automation",
-            "Stop all automation, and don't change the cluster: the migration can't be reversed. Compare the topics on \
-             {nodes} with the metadata of the controllers before you restart a broker.",
-        ).cautions(|_, _| {
-let join = "Copy the records of the topics that the controllers lack, because KRaft drops them. Then restart all \
-                        these brokers at the same time, each with a file like that of a KRaft broker.";
-vec![Caution::repair("join-after-comparison", join).when(When::Approved)] }),
-    })
-    .or_cheaper(follow_finalized_controllers, JOIN_FINALIZED_CONTROLLERS)
-    .never(
-        "Don't restart a broker in migration mode, create topics or set the migration flag again. None of this \
-         reconnects the two parts of the cluster.",
-    ),
+    FINALIZED_OVER_ZOOKEEPER,
     CONTROLLERS_OUTDATED,
     BROKER_LOST_MIGRATION_FLAG,
-    guard(Danger {
-        id: "voter-without-flag",
-        scope: PossibleVoters,
-        conditions: &[
-            REGISTERED_MIGRATION_FLAG.is(false),
-            MIGRATION_STATE.lower_bound_is(ZkMigrationState::Migration),
-            BROKER_ON_ZOOKEEPER.is(true),
-        ],
-        message: "{node} doesn't have the migration flag, so its election would finalize the migration while a broker \
-            uses ZooKeeper",
-        because: "The first elected controller without the migration flag finalizes the migration. Brokers aren't \
-            checked.",
-        source: "ActivationRecordsGenerator.java; observed on 3.9.1 within a second of the election",
-        manual_steps: &[CONTROLLER_FLAG, STATUS],
-        remedy: RESTART_WITH_FLAG,
-    })
-    .never("Don't stop or restart the active controller before that, because this causes an election."),
+    VOTER_WITHOUT_FLAG,
     MIGRATION_SKIPPED,
     QUORUM_WITHOUT_MIGRATION,
-    guard(Danger {
-        id: "two-leaders",
-        scope: Quorum,
-        conditions: &[TWO_LEADERS.is(true)],
-        message: "two controllers lead in the same epoch, so they belong to different quorums",
-        because: "A quorum has only one leader in an epoch, because a majority elects it.",
-        source: "KIP-595",
-        manual_steps: &[STATUS, CLUSTER_ID_OF_CONTROLLERS],
-        remedy: CHECK_ADDRESSES,
-    }),
+    TWO_LEADERS_IN_EPOCH,
     OTHER_CLUSTER,
     SEPARATE_QUORUMS,
-    guard(Danger {
-        id: "zookeeper-beside-kafka-4",
-        scope: KnownBrokers,
-        conditions: &[LAST_KNOWN_BROKER_MODE.at_most(BrokerMode::Migration), KAFKA_4_CONTROLLER.is(true)],
-        message: "{node} still uses ZooKeeper and gets no more metadata, because a controller runs Kafka 4",
-        because: "Kafka 4 doesn't support ZooKeeper brokers. Its controllers start without a warning, and ignore them.",
-        source: "KIP-896, Kafka 4.0 upgrade notes; observed on 4.0.2: no broker serves topics that are created \
-            afterwards",
-        manual_steps: &[KAFKA_VERSION, BROKER_APIS],
-        remedy: Remedy::new(
-            "reinstall-kafka-3",
-            "Stop all automation, and don't change any topic. Then install Kafka 3.9 on the controllers again, so that \
-             {nodes} can get metadata.",
-        ),
-    })
-    .never("Don't create, change or delete topics before that, because only a part of the cluster would know."),
-    guard(Danger {
-        id: "kafka-4-before-the-end",
-        scope: Controllers,
-        conditions: &[RUNS_KAFKA_4.is(true), UNFINISHED_MIGRATION_OBSERVED.is(true)],
-        message: "{node} runs Kafka 4, but the migration isn't finalized",
-        because: "If a controller with Kafka 4 is elected, the migration ends at once, even if brokers still use \
-            ZooKeeper.",
-        source: "ActivationRecordsGenerator.java of 4.0; observed on 4.0.2",
-        manual_steps: &[KAFKA_VERSION, STATE],
-        remedy: Remedy::new(
-            "downgrade-controllers",
-            "Install the previous release of Kafka 3 on {nodes} again{in_turn}. Finalize the \
-             migration before you upgrade to Kafka 4.",
-        )
-        .stops(Pace::InTurn),
-    })
-    .never("Don't upgrade another controller or restart the active controller before that."),
+    ZOOKEEPER_BESIDE_KAFKA_4,
+    KAFKA_4_BEFORE_THE_END,
     CONTROLLER_HAS_BROKER_ID,
 ];
 
@@ -292,3 +214,91 @@ pub(crate) const QUORUM_WITHOUT_MIGRATION: Check = guard(Danger {
 })
 .or_cheaper(|view| is_migration_skipped(view).is_proven(), RECOVER_STRAYS)
 .never(KEEP_CONTROLLER_DATA);
+
+const FINALIZED_OVER_ZOOKEEPER: Check = guard(Danger {
+    id: "finalized-over-zookeeper",
+    scope: KnownBrokers,
+    conditions: &[LAST_KNOWN_BROKER_MODE.at_most(BrokerMode::Migration), POST_MIGRATION_OBSERVED.is(true)],
+    message: "{node} still uses ZooKeeper, but the migration is finalized, so it gets no more metadata",
+    because: "Kafka finalizes the migration without checking the brokers. The cluster is now split in two.",
+    source: "ActivationRecordsGenerator.java; observed on 3.9.1: no broker serves topics that are created \
+        afterwards",
+    manual_steps: &[STATE, BROKER_APIS],
+    remedy: Remedy::new(
+        "stop-automation",
+        "Stop all automation, and don't change the cluster: the migration can't be reversed. Compare the topics on \
+         {nodes} with the metadata of the controllers before you restart a broker.",
+    ).cautions(|_, _| {
+let join = "Copy the records of the topics that the controllers lack, because KRaft drops them. Then restart all \
+                    these brokers at the same time, each with a file like that of a KRaft broker.";
+vec![Caution::repair("join-after-comparison", join).when(When::Approved)] }),
+})
+.or_cheaper(follow_finalized_controllers, JOIN_FINALIZED_CONTROLLERS)
+.never(
+    "Don't restart a broker in migration mode, create topics or set the migration flag again. None of this \
+     reconnects the two parts of the cluster.",
+);
+
+const VOTER_WITHOUT_FLAG: Check = guard(Danger {
+    id: "voter-without-flag",
+    scope: PossibleVoters,
+    conditions: &[
+        REGISTERED_MIGRATION_FLAG.is(false),
+        MIGRATION_STATE.lower_bound_is(ZkMigrationState::Migration),
+        BROKER_ON_ZOOKEEPER.is(true),
+    ],
+    message: "{node} doesn't have the migration flag, so its election would finalize the migration while a broker \
+        uses ZooKeeper",
+    because: "The first elected controller without the migration flag finalizes the migration. Brokers aren't \
+        checked.",
+    source: "ActivationRecordsGenerator.java; observed on 3.9.1 within a second of the election",
+    manual_steps: &[CONTROLLER_FLAG, STATUS],
+    remedy: RESTART_WITH_FLAG,
+})
+.never("Don't stop or restart the active controller before that, because this causes an election.");
+
+const TWO_LEADERS_IN_EPOCH: Check = guard(Danger {
+    id: "two-leaders",
+    scope: Quorum,
+    conditions: &[TWO_LEADERS.is(true)],
+    message: "two controllers lead in the same epoch, so they belong to different quorums",
+    because: "A quorum has only one leader in an epoch, because a majority elects it.",
+    source: "KIP-595",
+    manual_steps: &[STATUS, CLUSTER_ID_OF_CONTROLLERS],
+    remedy: CHECK_ADDRESSES,
+});
+
+const ZOOKEEPER_BESIDE_KAFKA_4: Check = guard(Danger {
+    id: "zookeeper-beside-kafka-4",
+    scope: KnownBrokers,
+    conditions: &[LAST_KNOWN_BROKER_MODE.at_most(BrokerMode::Migration), KAFKA_4_CONTROLLER.is(true)],
+    message: "{node} still uses ZooKeeper and gets no more metadata, because a controller runs Kafka 4",
+    because: "Kafka 4 doesn't support ZooKeeper brokers. Its controllers start without a warning, and ignore them.",
+    source: "KIP-896, Kafka 4.0 upgrade notes; observed on 4.0.2: no broker serves topics that are created \
+        afterwards",
+    manual_steps: &[KAFKA_VERSION, BROKER_APIS],
+    remedy: Remedy::new(
+        "reinstall-kafka-3",
+        "Stop all automation, and don't change any topic. Then install Kafka 3.9 on the controllers again, so that \
+         {nodes} can get metadata.",
+    ),
+})
+.never("Don't create, change or delete topics before that, because only a part of the cluster would know.");
+
+const KAFKA_4_BEFORE_THE_END: Check = guard(Danger {
+    id: "kafka-4-before-the-end",
+    scope: Controllers,
+    conditions: &[RUNS_KAFKA_4.is(true), UNFINISHED_MIGRATION_OBSERVED.is(true)],
+    message: "{node} runs Kafka 4, but the migration isn't finalized",
+    because: "If a controller with Kafka 4 is elected, the migration ends at once, even if brokers still use \
+        ZooKeeper.",
+    source: "ActivationRecordsGenerator.java of 4.0; observed on 4.0.2",
+    manual_steps: &[KAFKA_VERSION, STATE],
+    remedy: Remedy::new(
+        "downgrade-controllers",
+        "Install the previous release of Kafka 3 on {nodes} again{in_turn}. Finalize the \
+         migration before you upgrade to Kafka 4.",
+    )
+    .stops(Pace::InTurn),
+})
+.never("Don't upgrade another controller or restart the active controller before that.");

@@ -36,22 +36,7 @@ pub(super) static CHECKS: &[Check] = &[
     CONTROLLER_EPOCH_FITS,
     CONTROLLER_IS_OBEYED,
     BROKER_ADDRESS_WORKS,
-    check(Definition {
-        id: "broker-listed",
-        scope: ExpectedBrokers,
-        span: Span::Always,
-        assertion: LISTED_BY_ALL_BROKERS.is(true),
-        failure: Failure::Symptom(Severity::Error),
-        predicate: "are listed by every broker",
-        passed: "every broker lists {node}",
-        failed: "{node} isn't listed by every broker",
-        unknown: "can't tell whether every broker lists {node}",
-        because: "A broker that is missing in a list is fenced or not registered, or the network is split.",
-        source: "Metadata: Brokers; KRaftMetadataCache.scala lists brokers that are not fenced",
-        manual_steps: &[BROKERS],
-        remedy: CHECK_BROKER,
-    })
-    .symptom_of(BROKERS_NOT_COMMANDED),
+    BROKER_LISTED,
     BROKER_GETS_METADATA,
     LEADER_OBEYS,
     STRAYS_RENAMED,
@@ -61,3 +46,20 @@ pub(super) static CHECKS: &[Check] = &[
     BROKER_IN_EXPECTED_CLUSTER,
     CERTIFICATES_VALID,
 ];
+
+const BROKER_LISTED: Check = check(Definition {
+    id: "broker-listed",
+    scope: ExpectedBrokers,
+    span: Span::Always,
+    assertion: LISTED_BY_ALL_BROKERS.is(true),
+    failure: Failure::Symptom(Severity::Error),
+    predicate: "are listed by every broker",
+    passed: "every broker lists {node}",
+    failed: "{node} isn't listed by every broker",
+    unknown: "can't tell whether every broker lists {node}",
+    because: "A broker that is missing in a list is fenced or not registered, or the network is split.",
+    source: "Metadata: Brokers; KRaftMetadataCache.scala lists brokers that are not fenced",
+    manual_steps: &[BROKERS],
+    remedy: CHECK_BROKER,
+})
+.symptom_of(BROKERS_NOT_COMMANDED);

@@ -30,38 +30,42 @@ pub(super) static DUAL_WRITE: &[Check] = &[
     ZOOKEEPER_NOT_RESTORED.when(&DUAL_WRITE_CHECKED),
     DUAL_WRITE_WORKS,
     BROKER_HAS_SESSION,
-    check(Definition {
-        id: "zookeeper-keeps-up",
-        scope: Quorum,
-        span: Span::Always,
-        assertion: ZK_WRITE_BEHIND.at_most(WRITE_BEHIND_MAX),
-        failure: Failure::Problem(Severity::Error),
-        predicate: "keeps ZooKeeper up to date",
-        passed: "ZooKeeper is up to date",
-        failed: "ZooKeeper is {value} metadata records behind the controllers",
-        unknown: "can't tell whether ZooKeeper is up to date",
-        because: ZOOKEEPER_IS_BEHIND,
-        source: "QuorumControllerMetrics.java: ZkWriteBehindLag, Kafka 3.6 to 3.9, of a leader with the flag",
-        manual_steps: &[GAUGES],
-        remedy: Remedy::new("check-zookeeper", CHECK_ZOOKEEPER),
-    })
-    .optional()
-    .never(KEEP_KRAFT),
-    check(Definition {
-        id: "zookeeper-lag-steady",
-        scope: Quorum,
-        span: Span::Always,
-        assertion: ZK_WRITE_BEHIND_GROWS.is(false),
-        failure: Failure::Problem(Severity::Error),
-        predicate: "isn't falling behind with writes to ZooKeeper",
-        passed: "ZooKeeper isn't falling behind the controllers",
-        failed: "ZooKeeper is falling further behind the controllers{examples}",
-        unknown: "can't tell whether ZooKeeper is falling behind the controllers",
-        because: ZOOKEEPER_IS_BEHIND,
-        source: "QuorumControllerMetrics.java: ZkWriteBehindLag, Kafka 3.6 to 3.9, of a leader with the flag",
-        manual_steps: &[GAUGES],
-        remedy: Remedy::new("check-zookeeper", CHECK_ZOOKEEPER),
-    })
-    .optional()
-    .never(KEEP_KRAFT),
+    ZOOKEEPER_KEEPS_UP,
+    ZOOKEEPER_LAG_STEADY,
 ];
+
+const ZOOKEEPER_KEEPS_UP: Check = check(Definition {
+    id: "zookeeper-keeps-up",
+    scope: Quorum,
+    span: Span::Always,
+    assertion: ZK_WRITE_BEHIND.at_most(WRITE_BEHIND_MAX),
+    failure: Failure::Problem(Severity::Error),
+    predicate: "keeps ZooKeeper up to date",
+    passed: "ZooKeeper is up to date",
+    failed: "ZooKeeper is {value} metadata records behind the controllers",
+    unknown: "can't tell whether ZooKeeper is up to date",
+    because: ZOOKEEPER_IS_BEHIND,
+    source: "QuorumControllerMetrics.java: ZkWriteBehindLag, Kafka 3.6 to 3.9, of a leader with the flag",
+    manual_steps: &[GAUGES],
+    remedy: Remedy::new("check-zookeeper", CHECK_ZOOKEEPER),
+})
+.optional()
+.never(KEEP_KRAFT);
+
+const ZOOKEEPER_LAG_STEADY: Check = check(Definition {
+    id: "zookeeper-lag-steady",
+    scope: Quorum,
+    span: Span::Always,
+    assertion: ZK_WRITE_BEHIND_GROWS.is(false),
+    failure: Failure::Problem(Severity::Error),
+    predicate: "isn't falling behind with writes to ZooKeeper",
+    passed: "ZooKeeper isn't falling behind the controllers",
+    failed: "ZooKeeper is falling further behind the controllers{examples}",
+    unknown: "can't tell whether ZooKeeper is falling behind the controllers",
+    because: ZOOKEEPER_IS_BEHIND,
+    source: "QuorumControllerMetrics.java: ZkWriteBehindLag, Kafka 3.6 to 3.9, of a leader with the flag",
+    manual_steps: &[GAUGES],
+    remedy: Remedy::new("check-zookeeper", CHECK_ZOOKEEPER),
+})
+.optional()
+.never(KEEP_KRAFT);

@@ -70,7 +70,7 @@ fn rescues(results: &[CheckResult], view: &ClusterView<'_>) -> Vec<Action> {
     if dangers(results).any(|danger| danger.check.remedy.kind != RemedyKind::StartWithDisk) {
         return Vec::new();
     }
-    let solves = vec![NO_OFFLINE_PARTITION];
+    let solves = vec![NO_OFFLINE_PARTITION.id];
     let to_action = |(broker, remedy)| Action { solves: solves.clone(), ..Action::new(remedy, &[broker], view) };
     rescue::steps(view).into_iter().map(to_action).map(|action| action.explained_by(LOST_DISK)).collect()
 }
