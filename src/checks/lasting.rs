@@ -47,9 +47,14 @@ static WITH_NOTICE: &[Check] =
     &[ZOOKEEPER_CAN_STORE, ZOOKEEPER_GETS_CHANGES.when(&WAY_BACK_CHECKED), CONTROLLER_HAS_CRITICAL_SETTINGS];
 
 /// Why the controllers don't register a broker in migration mode.
-pub(crate) const REGISTRATION_OBSTACLES: &[Check] = OBSTACLES.split_at(4).0;
+pub(crate) const REGISTRATION_OBSTACLES: &[Check] = &[
+    PROTOCOL_FITS_CONTROLLERS.outside_gate(),
+    CONTROLLER_KNOWS_LISTENER.outside_gate(),
+    BROKER_HAS_VOTERS,
+    BROKER_HAS_CONTROLLER_PROTOCOL,
+];
 
-/// Why Kafka doesn't migrate the metadata. The first four concern the registration of the brokers.
+/// Why Kafka doesn't migrate the metadata. Kafka waits for all brokers, so these include the obstacles of a registration.
 pub(crate) const OBSTACLES: &[Check] = &[
     PROTOCOL_FITS_CONTROLLERS.outside_gate(),
     CONTROLLER_KNOWS_LISTENER.outside_gate(),
