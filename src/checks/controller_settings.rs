@@ -1,7 +1,7 @@
 //! Whether the controllers have the settings that they take over from the brokers.
 
 use crate::checks::conditions::{Condition, applies, reports_configuration};
-use crate::checks::manual_steps::CONTROLLER_SETTINGS;
+use crate::checks::manual_steps::CONTROLLER_SETTINGS_LISTED;
 use crate::checks::remedies::config_changes::add_settings;
 use crate::checks::remedies::{Pace, Remedy};
 use crate::checks::scope::Scope::Controllers;
@@ -34,7 +34,7 @@ const fn settings_check(assertion: Assertion, failure: Failure) -> Check {
         because: "Once the metadata has been migrated, the controllers' files decide, although the brokers still \
             report the old values. New topics can have a single replica, for example.",
         source: "KAFKA-18886, KAFKA-19655; ControllerServer.scala; observed on 3.9.1",
-        manual_steps: &[CONTROLLER_SETTINGS],
+        manual_steps: &[CONTROLLER_SETTINGS_LISTED],
         remedy: Remedy::new("add-settings", "Add {settings} to the properties file of {nodes}. Then {restart}.")
             .config(add_settings)
             .stops(Pace::LeaderLast),

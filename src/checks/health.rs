@@ -44,7 +44,9 @@ impl Health {
     /// The groups that a cluster without KRaft controllers can't pass.
     pub(crate) const OF_CONTROLLERS: &[Self] =
         &[Self::Metadata, Self::Controllers, Self::Quorum, Self::DualWrite, Self::Authorizer];
+}
 
+impl Health {
     pub(crate) fn checks(self) -> &'static [Check] {
         match self {
             Self::Brokers => brokers::CHECKS,

@@ -70,7 +70,7 @@ pub(crate) const CONTROLLER_LIST: &ManualStep = &manual_step(
     "Shows the controllers that the running broker knows.",
 );
 
-pub(crate) const CONTROLLER_SETTINGS: &ManualStep = &manual_step(
+pub(crate) const CONTROLLER_SETTINGS_LISTED: &ManualStep = &manual_step(
     "kafka-configs.sh --bootstrap-controller $CONTROLLER --describe --all \\\n  --entity-type brokers --entity-name $ID \
      | grep STATIC_BROKER_CONFIG",
     "Lists what the running controller has in its file. Compare it with the same list of a broker, from \

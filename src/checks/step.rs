@@ -118,7 +118,9 @@ impl Step {
             start: None,
         }
     }
+}
 
+impl Step {
     /// The checks of the stage in `after`, those of the step, and all health checks that the step doesn't omit.
     pub fn requirements(&self) -> Vec<&'static Check> {
         let omitted: Vec<Health> = self.omits.iter().flat_map(|omission| omission.groups).copied().collect();
@@ -127,7 +129,7 @@ impl Step {
     }
 }
 
-pub(crate) const fn turn(id: &'static str, scope: Scope, assertion: Assertion, failed: &'static str) -> Check {
+pub(crate) const fn turn_check(id: &'static str, scope: Scope, assertion: Assertion, failed: &'static str) -> Check {
     check(Definition {
         id,
         scope,

@@ -10,7 +10,7 @@ use crate::checks::remedies::{Pace, Remedy};
 use crate::checks::scope::Scope::{Cluster, Nodes};
 use crate::checks::shared::{MAY_RESTART, NO_BROKER_FORGOTTEN};
 use crate::checks::span::{Moment, Span};
-use crate::checks::step::{self, Omission, Step, Turn};
+use crate::checks::step::{Omission, Step, Turn, turn_check};
 use crate::checks::topic_ids::{REPLICAS_HAVE_TOPIC_ID, ZOOKEEPER_HAS_TOPIC_IDS};
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::engine::advice::rounds::Rounds;
@@ -91,7 +91,7 @@ const HAS_TURN: Signal<bool> = signal("turn to restart", |view, node| {
 });
 
 const TURN: Check =
-    step::turn("turn-to-restart", Nodes, HAS_TURN.is(true), "it isn't the turn of {node} yet{examples}");
+    turn_check("turn-to-restart", Nodes, HAS_TURN.is(true), "it isn't the turn of {node} yet{examples}");
 
 const NODE_RESTARTED: Check = check(Definition {
     id: "restart-finished",

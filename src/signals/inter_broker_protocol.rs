@@ -9,10 +9,9 @@ use crate::facts::view::ClusterView;
 use crate::facts::{Known, Measurement, Signal, SignalResult, measured, read_response, signal, unknown};
 use crate::kafka::releases::metadata_version::{level, level_name};
 use crate::kafka::releases::{self, Minor};
+use crate::kafka::server_properties::settings::PROTOCOL_VERSION;
 use crate::probe::snapshot::{ApiVersions, ErrorKind, NodeId, Release};
 use crate::signals::configuration::configs;
-
-pub(crate) const PROTOCOL_VERSION: &str = "inter.broker.protocol.version";
 
 /// The newest release with ZooKeeper.
 const LAST: Minor = (3, 9);

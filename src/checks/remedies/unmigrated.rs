@@ -6,12 +6,12 @@ use crate::checks::question::Question;
 use crate::checks::remedies::caution::{Caution, When};
 use crate::checks::remedies::commands::log_directories;
 use crate::checks::remedies::tool_command::{Tool, ToolCommand};
-use crate::checks::remedies::zookeeper_mode::{PROTOCOL_VERSION, return_to_migration_mode};
+use crate::checks::remedies::zookeeper_mode::return_to_migration_mode;
 use crate::checks::remedies::{ConfigChange, Pace, Remedy, Targets};
 use crate::facts::mode::moved_brokers;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
-use crate::kafka::server_properties::settings::{CONTROLLER_LISTENERS, MIGRATION_FLAG, ZOOKEEPER};
+use crate::kafka::server_properties::settings::{CONTROLLER_LISTENERS, MIGRATION_FLAG, PROTOCOL_VERSION, ZOOKEEPER};
 use crate::signals::quorum::{BOOTSTRAP_SERVERS, VOTERS};
 
 pub(crate) const RECOVER_STRAYS: Remedy = Remedy::new(

@@ -13,11 +13,9 @@ use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::given_address;
 use crate::kafka::releases::metadata_version::level_name;
 use crate::kafka::server_properties::settings::{
-    ACL_AUTHORIZER, AUTHORIZER, MIGRATION_FLAG, STANDARD_AUTHORIZER, ZOOKEEPER,
+    ACL_AUTHORIZER, AUTHORIZER, MIGRATION_FLAG, PROTOCOL_VERSION, STANDARD_AUTHORIZER, ZOOKEEPER,
 };
 use crate::signals::configuration::broker_configs;
-
-pub(super) const PROTOCOL_VERSION: &str = "inter.broker.protocol.version";
 
 /// For a KRaft broker in the rollback.
 pub(crate) fn return_to_migration_mode(view: &ClusterView<'_>, broker: Subject) -> ConfigChange {

@@ -99,7 +99,7 @@ pub(crate) static NO_VOTE: &[Cause] = &[
     Cause {
         text: "the controller was never added to the quorum",
         identified_by: "the leader lists the controller as an observer",
-        assess: |view, subject| match role(view, subject) {
+        assess: |view, subject| match quorum_role(view, subject) {
             Some(QuorumRole::Observer) => confirmed_for(subject, "was never added to the quorum"),
             Some(_) => CauseStatus::RuledOut("the controller isn't an observer"),
             None => CauseStatus::Possible,
@@ -109,7 +109,7 @@ pub(crate) static NO_VOTE: &[Cause] = &[
     Cause {
         text: "the controller can't reach the leader, or isn't in controller.quorum.voters",
         identified_by: "the leader lists the controller neither as a voter nor as an observer",
-        assess: |view, subject| match role(view, subject) {
+        assess: |view, subject| match quorum_role(view, subject) {
             Some(QuorumRole::Absent) => confirmed_for(subject, "doesn't fetch the metadata log"),
             Some(_) => CauseStatus::RuledOut("the controller fetches the metadata log"),
             None => CauseStatus::Possible,
@@ -142,7 +142,7 @@ fn controller_of(view: &ClusterView<'_>, subject: Subject) -> Option<ReportedCon
     REPORTED_CONTROLLER.read(view, subject).ok().map(|controller| controller.value)
 }
 
-pub(crate) fn role(view: &ClusterView<'_>, subject: Subject) -> Option<QuorumRole> {
+pub(crate) fn quorum_role(view: &ClusterView<'_>, subject: Subject) -> Option<QuorumRole> {
     QUORUM_ROLE.read(view, subject).ok().map(|role| role.value)
 }
 

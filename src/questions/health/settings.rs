@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::checks::bearing::Bearing;
 use crate::checks::controller_settings::CONTROLLER_HAS_SETTINGS;
 use crate::checks::documentation;
-use crate::checks::manual_steps::{CLUSTER_DEFAULTS, CONTROLLER_SETTINGS, TOPIC_REPLICAS};
+use crate::checks::manual_steps::{CLUSTER_DEFAULTS, CONTROLLER_SETTINGS_LISTED, TOPIC_REPLICAS};
 use crate::checks::notice::{Notice, warn};
 use crate::checks::scope::Scope::Controllers;
 use crate::facts::migration_state::is_migrated;
@@ -43,7 +43,7 @@ pub(crate) const SETTINGS_DIFFER: Notice = Notice {
     },
     meaning: "The controllers have other values of settings that they take over from the brokers. After the metadata \
         migration, the controllers' values apply.",
-    manual_steps: &[CONTROLLER_SETTINGS],
+    manual_steps: &[CONTROLLER_SETTINGS_LISTED],
     advice: "If you didn't choose these values, copy those of the brokers to the files of the controllers. Restart \
         one controller at a time, the active controller last.",
     documentation: documentation::MIGRATION,

@@ -10,10 +10,11 @@ use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::facts::measured;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
+use crate::kafka::server_properties::settings::PROTOCOL_VERSION;
 use crate::questions::migration::signals::{
     LOG_DIRS_ALLOW_MIGRATION, PROTOCOL_ALLOWS_MIGRATION, RELEASE_CAN_MIGRATE, RELEASE_KEEPS_METADATA,
 };
-use crate::signals::inter_broker_protocol::{HAS_HIGHEST_PROTOCOL, PROTOCOL_VERSION, highest_protocol, uses_zookeeper};
+use crate::signals::inter_broker_protocol::{HAS_HIGHEST_PROTOCOL, highest_protocol, uses_zookeeper};
 
 pub(crate) const RELEASE_MIGRATES: Check = check(Definition {
     id: "release-can-migrate",

@@ -17,7 +17,7 @@ use crate::checks::scope::Scope::{ExpectedBrokers, Quorum};
 use crate::checks::shared::MAY_RESTART;
 use crate::checks::shared::root_causes::LEADER_STAYS;
 use crate::checks::span::{Moment, Span};
-use crate::checks::step::turn;
+use crate::checks::step::turn_check;
 use crate::checks::zookeeper::sessions::{BROKER_HAS_SESSION, RENEW_TOGETHER};
 use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
 use crate::facts::control::{control, is_controlled_by, must_give_up_controllers};
@@ -161,7 +161,12 @@ const BROKER_IS_GONE: Risk = Risk::of_both(
 pub(super) const BROKER_IS_NEXT: Check = Check {
     remedy: Remedy::new("wait-for-turn", "Follow {question} until it is the turn of this node, and ask again.")
         .refers_to(|_| Question::gate("rollback")),
-    ..turn("turn-to-go-back", ExpectedBrokers, TURN_TO_GO_BACK.is(true), "{node} must not be restarted yet{examples}")
+    ..turn_check(
+        "turn-to-go-back",
+        ExpectedBrokers,
+        TURN_TO_GO_BACK.is(true),
+        "{node} must not be restarted yet{examples}",
+    )
 };
 
 pub(super) const DUE_BROKER_MAY_STOP: Check = MAY_RESTART.when(&RESTART_IS_DUE);

@@ -21,15 +21,14 @@ use crate::facts::subject::Subject;
 use crate::facts::values::Phase;
 use crate::facts::view::ClusterView;
 use crate::kafka::releases::changed_settings::is_set;
+use crate::kafka::server_properties::settings::PROTOCOL_VERSION;
 use crate::questions::health::releases::UPGRADES_LIMITED;
 use crate::questions::upgrade::changes::correct_settings;
 use crate::questions::upgrade::notices::{METRICS_LOST, OLD_ZOOKEEPER, PLUGINS};
 use crate::questions::upgrade::signals::{RUNS_TARGET, queue_to_upgrade};
 use crate::questions::upgrade::to_kafka_4::TURN;
 use crate::signals::configuration::configs;
-use crate::signals::inter_broker_protocol::{
-    PROTOCOL_VERSION, SPEAKS_3_9, all_run_3_9, common_protocol, uses_zookeeper,
-};
+use crate::signals::inter_broker_protocol::{SPEAKS_3_9, all_run_3_9, common_protocol, uses_zookeeper};
 
 pub static UPGRADE_TO_3_9: Step = Step {
     done: &[RUNS_3_9, PROTOCOL_RAISED, NO_BROKER_FORGOTTEN],

@@ -12,7 +12,7 @@ use crate::checks::remedies::{Pace, Remedy, RemedyKind};
 use crate::checks::scope::Scope::{Cluster, Nodes, Quorum};
 use crate::checks::shared::{MAY_RESTART, NO_BROKER_FORGOTTEN};
 use crate::checks::span::{Moment, Span};
-use crate::checks::step::{Step, Turn, turn};
+use crate::checks::step::{Step, Turn, turn_check};
 use crate::checks::stop::{MAJORITY_REMAINS, REPLICAS_CAN_RETURN};
 use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::facts::releases::{NEWEST_LEVEL_FINALIZED, SUPPORTS_NEWEST_LEVEL, target};
@@ -210,7 +210,8 @@ pub static UPGRADE_TO_4: Step = Step {
     ..Step::new("start the nodes with {release}")
 };
 
-pub(crate) const TURN: Check = turn("turn-to-upgrade", Nodes, TURN_TO_UPGRADE.is(true), "{node} isn't next{examples}");
+pub(crate) const TURN: Check =
+    turn_check("turn-to-upgrade", Nodes, TURN_TO_UPGRADE.is(true), "{node} isn't next{examples}");
 
 const NODE_UPGRADED: Check = check(Definition {
     id: "node-upgraded",

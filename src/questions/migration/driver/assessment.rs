@@ -2,7 +2,7 @@
 
 use crate::checks::cause::{CauseStatus, Proof};
 use crate::checks::remedies::zookeeper::requires_login;
-use crate::checks::shared::causes::{all_modes_known, brokers, brokers_that, role};
+use crate::checks::shared::causes::{all_modes_known, brokers, brokers_that, quorum_role};
 use crate::facts::migration_state::{MIGRATING_BROKERS, MIGRATION_STATE};
 use crate::facts::mode::{BROKER_MODE, ZK_MIGRATION_READY, is_registered_in, uses_plain_zookeeper};
 use crate::facts::releases;
@@ -144,7 +144,7 @@ fn unregistered(view: &ClusterView<'_>) -> Vec<NodeId> {
 }
 
 fn broker_role(view: &ClusterView<'_>, id: NodeId) -> Option<QuorumRole> {
-    role(view, Subject::Broker(id))
+    quorum_role(view, Subject::Broker(id))
 }
 
 /// Whether the leader lists every unregistered broker as an observer.

@@ -21,7 +21,7 @@ use crate::checks::shared::{
     NO_UNEXPECTED_BROKER, QUORUM_HAS_LEADER, SAME_CLUSTER,
 };
 use crate::checks::span::{Moment, Span};
-use crate::checks::step::{Milestone, Omission, Stage, Step, Turn, turn};
+use crate::checks::step::{Milestone, Omission, Stage, Step, Turn, turn_check};
 use crate::checks::stray_directories::NO_STRAY_DIRECTORY;
 use crate::checks::topic_ids::{REPLICAS_HAVE_TOPIC_ID, TOPIC_IDS_NOT_CHECKED, ZOOKEEPER_HAS_TOPIC_IDS};
 use crate::checks::zookeeper::MIGRATION_ZNODE_NOT_CHECKED;
@@ -148,7 +148,7 @@ pub static ENTER_MIGRATION: Step = Step {
     turn: Some(Turn {
         done: IN_MIGRATION_MODE,
         queue: queue_to_enter_migration,
-        next: &[turn(
+        next: &[turn_check(
             "turn-to-enter-migration",
             ExpectedBrokers,
             TURN_TO_ENTER_MIGRATION.is(true),

@@ -8,7 +8,7 @@ use crate::checks::shared::{
     BROKER_IN_EXPECTED_CLUSTER, BROKER_LISTS_OTHERS, BROKERS_KNOWN, NO_BROKER_FORGOTTEN, NO_REGISTRATION_LEFT,
     NO_UNEXPECTED_BROKER, QUORUM_HAS_LEADER, SAME_CLUSTER,
 };
-use crate::checks::step::{Milestone, Stage, Step, Turn, turn};
+use crate::checks::step::{Milestone, Stage, Step, Turn, turn_check};
 use crate::checks::topic_ids::REPLICAS_HAVE_TOPIC_ID;
 use crate::checks::zookeeper::MIGRATION_ZNODE_NOT_CHECKED;
 use crate::checks::zookeeper::content::{ONLY_IN_ZOOKEEPER, ZOOKEEPER_BROKERS_MISS};
@@ -56,7 +56,7 @@ pub static RUN_KRAFT: Step = Step {
     turn: Some(Turn {
         done: IN_KRAFT_MODE,
         queue: queue_to_run_kraft,
-        next: &[turn(
+        next: &[turn_check(
             "turn-to-run-kraft",
             ExpectedBrokers,
             TURN_TO_RUN_KRAFT.is(true),

@@ -13,7 +13,7 @@ use crate::checks::shared::{
     NO_REGISTRATION_LEFT, NO_UNEXPECTED_BROKER, QUORUM_HAS_LEADER, SAME_CLUSTER,
 };
 use crate::checks::span::Span;
-use crate::checks::step::{Milestone, Omission, Stage, Step, Turn, turn};
+use crate::checks::step::{Milestone, Omission, Stage, Step, Turn, turn_check};
 use crate::checks::zookeeper::MIGRATION_ZNODE_NOT_CHECKED;
 use crate::checks::zookeeper::content::ONLY_IN_ZOOKEEPER;
 use crate::checks::{Check, Definition, Failure, check, documentation};
@@ -138,7 +138,7 @@ pub static FINALIZE: Step = Step {
     turn: Some(Turn {
         done: WITHOUT_MIGRATION_FLAG,
         queue: queue_to_finalize,
-        next: &[turn(
+        next: &[turn_check(
             "turn-to-finalize",
             Voters,
             TURN_TO_FINALIZE.is(true),
