@@ -17,6 +17,7 @@ pub(crate) mod metadata_state;
 pub(crate) mod nodes;
 pub(crate) mod outages;
 pub mod placeholders;
+pub mod premises;
 pub(crate) mod problems;
 pub mod safe_remedy;
 pub mod summary;

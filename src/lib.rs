@@ -4,16 +4,16 @@
 
 #![cfg_attr(not(test), deny(clippy::unwrap_used, clippy::expect_used, clippy::panic, clippy::indexing_slicing))]
 
-pub mod checks;
 pub mod cli;
 pub mod commands;
 pub mod engine;
 pub mod facts;
+pub mod framework;
 pub mod kafka;
 pub mod probe;
 pub mod questions;
 pub mod render;
 pub mod report;
-pub mod signals;
+pub mod rules;
 pub mod simulator;
 pub mod text;

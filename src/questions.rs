@@ -16,20 +16,13 @@ mod tests;
 pub mod upgrade;
 pub mod wait;
 
-use crate::checks::controller_lists::{KNOWS_OTHER_CONTROLLER, KNOWS_RUNNING_CONTROLLER};
-use crate::checks::guards::GUARDS;
-use crate::checks::health::health_checks;
-use crate::checks::lasting::lasting_checks;
-use crate::checks::notice::{self, Notice};
-use crate::checks::shared::notices::NOTICES;
-use crate::checks::step::{STEP_RESTARTS, Stage, Step};
-use crate::checks::stop::{INTERRUPTIONS_CHECKED, NO_TOPIC_INTERRUPTED, STOP_NOTICES};
-use crate::checks::stray_records::NO_REPLACED_PARTITION;
-use crate::checks::{Check, server_file, unique};
 use crate::engine::addendum::Addendum;
 use crate::engine::coverage::Coverage;
 use crate::engine::gate::{Arguments, Gate, GateQuery};
 use crate::engine::gate_answer::answer;
+use crate::framework::check::{Check, unique};
+use crate::framework::notice::{self, Notice};
+use crate::framework::step::{Stage, Step};
 use crate::probe::snapshot::Snapshot;
 use crate::questions::health::cluster::health_coverage;
 use crate::questions::health::node::NODE_CHECKS;
@@ -40,6 +33,15 @@ use crate::questions::migration::stages::STAGES;
 use crate::questions::since::RECORDED_TOPICS_KEPT;
 use crate::questions::upgrade::patch::PATCH_KNOWN;
 use crate::report::Report;
+use crate::rules::brokers::controller_lists::{KNOWS_OTHER_CONTROLLER, KNOWS_RUNNING_CONTROLLER};
+use crate::rules::guards::GUARDS;
+use crate::rules::health::health_checks;
+use crate::rules::lasting::lasting_checks;
+use crate::rules::notices::NOTICES;
+use crate::rules::replicas::stray_records::NO_REPLACED_PARTITION;
+use crate::rules::restarts::interruptions::{INTERRUPTIONS_CHECKED, NO_TOPIC_INTERRUPTED, STOP_NOTICES};
+use crate::rules::restarts::turn::STEP_RESTARTS;
+use crate::rules::server_file::checks as server_file;
 
 /// In the order of the help.
 pub static GATES: &[&Gate] = &[

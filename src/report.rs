@@ -21,13 +21,13 @@ use std::sync::Arc;
 use serde::Serialize;
 use strum::IntoStaticStr;
 
-use crate::checks::Severity;
-use crate::checks::cause::{Cause, CauseStatus, DriverCondition};
-use crate::checks::question::{Question, Topic};
 use crate::facts::evidence::Evidence;
 use crate::facts::node::{Life, Witness};
 use crate::facts::subject::Subject;
 use crate::facts::values::{BrokerMode, Phase};
+use crate::framework::cause::{Cause, CauseStatus, DriverCondition};
+use crate::framework::question::{Question, Topic};
+use crate::framework::severity::Severity;
 use crate::kafka::model::SIMULATED_ID_PREFIX;
 use crate::kafka::server_properties::edit::Difference;
 use crate::probe::snapshot::{Endpoint, Error, ErrorKind, NodeId, Timestamp};
@@ -36,9 +36,9 @@ use crate::report::connection::Connection;
 use crate::report::roadmap::Roadmap;
 use crate::report::summary::{Clause, Summary};
 use crate::report::wait::WaitSummary;
-use crate::signals::quorum::UpgradeLimit;
-use crate::signals::reversibility::Rollback;
-use crate::signals::stop::interruptions::Interruptions;
+use crate::rules::migration::reversibility::Rollback;
+use crate::rules::quorum::releases::UpgradeLimit;
+use crate::rules::restarts::interruptions::Interruptions;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, IntoStaticStr)]
 #[strum(serialize_all = "snake_case")]

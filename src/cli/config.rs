@@ -13,13 +13,13 @@ use std::io::Read;
 use std::path::Path;
 use std::time::Duration;
 
-use crate::checks::step::Stage;
 use crate::cli::WAIT_TIMEOUT;
 use crate::cli::args::ProbeArgs;
 use crate::cli::args::wait_flags::WaitingArgs;
 use crate::cli::config::client::{Client, ConfigMessages, trust};
 use crate::cli::usage::Usage;
 use crate::cli::values::Argv;
+use crate::framework::step::Stage;
 use crate::kafka::client_properties::notes::PropertyWarning;
 use crate::kafka::endpoint::is_local;
 use crate::probe::security::ClientSecurity;

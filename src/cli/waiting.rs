@@ -3,12 +3,12 @@
 use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser};
 
-use crate::checks::health::HEALTH;
 use crate::cli::args::wait_flags::{WaitFlags, WaitingArgs};
 use crate::cli::args::{GateArgs, HealthArgs, ProbeArgs, StageArgs, StepArgs, gate_names, stage_names};
 use crate::cli::errors::{missing, unknown_value};
 use crate::cli::values::{GateArgument, gate_argument};
 use crate::questions::GATES;
+use crate::rules::health::HEALTH;
 
 const GATE: &str = "gate";
 const STAGE: &str = "stage";

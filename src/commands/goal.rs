@@ -7,8 +7,6 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
-use crate::checks::health::HEALTH;
-use crate::checks::step::Stage;
 use crate::cli::args::{ProbeArgs, StepArgs};
 use crate::cli::config::{self, CliError, usage_error};
 use crate::cli::usage::Usage;
@@ -23,6 +21,7 @@ use crate::engine::gate::{Arguments, Gate, Parameter};
 use crate::facts::life::require_reached;
 use crate::facts::subject::{Subject, list};
 use crate::facts::view::ClusterView;
+use crate::framework::step::Stage;
 use crate::kafka::server_properties::ServerProperties;
 use crate::probe::network::Network;
 use crate::probe::pool::ConnectionPool;
@@ -39,7 +38,8 @@ use crate::questions::since::{changes, other_cluster};
 use crate::questions::{GATES, ask_with, rolling_restart};
 use crate::report::settings::Settings;
 use crate::report::{Report, Verdict, exit};
-use crate::signals::process::brokers_in_rack;
+use crate::rules::health::HEALTH;
+use crate::rules::restarts::process::brokers_in_rack;
 
 #[derive(Debug, Clone)]
 #[expect(clippy::struct_excessive_bools, reason = "the flags are independent")]

@@ -2,11 +2,11 @@
 
 use std::path::Path;
 
-use crate::checks::remedies::tool_command::{Tool, ToolCommand};
 use crate::cli::args::ProbeArgs;
 use crate::cli::config::{self, CliError, error_at, usage_error};
 use crate::cli::usage::Usage;
 use crate::engine::addendum::{Addendum, SoakState};
+use crate::framework::tool_command::{Tool, ToolCommand};
 use crate::probe::snapshot::{Depth, Snapshot};
 use crate::questions::migration::soak::{SoakPeriod, without_proof};
 use crate::report::settings::{Origin, Settings};

@@ -1,8 +1,8 @@
 //! What doesn't come from the checks of a question: the soak period, `--since` and old clients.
 
-use crate::checks::Severity;
-use crate::checks::question::Topic;
-use crate::checks::remedies::tool_command::ToolCommand;
+use crate::framework::question::Topic;
+use crate::framework::severity::Severity;
+use crate::framework::tool_command::ToolCommand;
 use crate::probe::snapshot::Timestamp;
 use crate::report::action::Action;
 use crate::report::comparison::Comparison;

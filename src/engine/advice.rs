@@ -10,4 +10,3 @@ pub(crate) mod recovery;
 pub(crate) mod rounds;
 pub(crate) mod soak;
 pub mod stage_order;
-pub(crate) mod start_obstacles;

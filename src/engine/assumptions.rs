@@ -1,7 +1,6 @@
 //! States what an answer relies on without proof.
 
-use crate::checks::premises::{HANGING, LOG_HARMLESS, Premise, STOPPED, WORKING, ZOOKEEPER_WORKING};
-use crate::checks::question::{Operand, Question, Topic};
+use crate::engine::premises::{HANGING, LOG_HARMLESS, Premise, STOPPED, WORKING, ZOOKEEPER_WORKING};
 use crate::facts::direction::needs_no_controllers;
 use crate::facts::is_hidden;
 use crate::facts::node::Life;
@@ -11,6 +10,7 @@ use crate::facts::truth::Truth;
 use crate::facts::values::Phase;
 use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::{without_address, znodes};
+use crate::framework::question::{Operand, Question, Topic};
 use crate::probe::snapshot::{ErrorKind, Waiver};
 use crate::report::text::sentence;
 use crate::report::{Assumption, Verdict};

@@ -2,15 +2,15 @@
 
 use std::rc::Rc;
 
-use crate::checks::cause::{Cause, CauseStatus, Proof};
-use crate::checks::conditions::Condition;
-use crate::checks::risk::{Covers, Risk};
-use crate::checks::{Check, Failure};
 use crate::engine::compare::{Outcome, compare};
 use crate::engine::placeholders::fill_finding;
 use crate::facts::is_hidden;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
+use crate::framework::cause::{Cause, CauseStatus, Proof};
+use crate::framework::check::{Check, Failure};
+use crate::framework::condition::Condition;
+use crate::framework::risk::{Covers, Risk};
 use crate::probe::snapshot::{Error, ErrorKind};
 use crate::report::{Finding, FindingCause, FindingStatus, Verdict};
 

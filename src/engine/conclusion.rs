@@ -2,9 +2,6 @@
 
 use std::rc::Rc;
 
-use crate::checks::Severity;
-use crate::checks::question::{Question, Topic};
-use crate::checks::remedies::RemedyKind;
 use crate::engine::addendum::{Addendum, Objection, Weight};
 use crate::engine::advice::actions::pass_on_waivers;
 use crate::engine::advice::cold_start;
@@ -26,14 +23,17 @@ use crate::facts::leader::Leader;
 use crate::facts::outages::Outage;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
+use crate::framework::question::{Question, Topic};
+use crate::framework::remedy::RemedyKind;
+use crate::framework::severity::Severity;
 use crate::probe::snapshot::ErrorKind;
 use crate::report::action::Action;
 use crate::report::connection::Connection;
 use crate::report::roadmap::Roadmap;
 use crate::report::summary::Summary;
 use crate::report::{Finding, FindingStatus, InterruptedTopics, NodeStatus, Problem, Progress, Reach, Report, Verdict};
-use crate::signals::quorum::upgrade_limit;
-use crate::signals::reversibility::rollback;
+use crate::rules::migration::reversibility::rollback;
+use crate::rules::quorum::releases::upgrade_limit;
 
 /// A question, and the results of its checks.
 pub(crate) struct Case<'a> {

@@ -1,13 +1,13 @@
 //! What a report shows besides its verdict: the stage, the progress and the warnings.
 
-use crate::checks::notice::{self, Notice, Occasion, WarningText};
-use crate::checks::shared::notices::NOTICES;
-use crate::checks::{Check, unique};
 use crate::engine::failed_requests::{missing_metrics, request_warnings};
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
+use crate::framework::check::{Check, unique};
+use crate::framework::notice::{self, Notice, Occasion, WarningText};
 use crate::report::text::sentence;
 use crate::report::{Problem, StageStatus, Verdict, Warning};
+use crate::rules::notices::NOTICES;
 
 /// The stage, checks and notices that a report is about.
 #[derive(Clone, Default)]

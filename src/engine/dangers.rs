@@ -4,12 +4,12 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
-use crate::checks::Check;
 use crate::engine::check_result::{CheckResult, causes, finding, without_value};
 use crate::engine::compare::{Outcome, compare};
 use crate::engine::placeholders::fill_finding;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
+use crate::framework::check::Check;
 use crate::probe::snapshot::{Error, ErrorKind};
 use crate::report::{Finding, FindingStatus};
 

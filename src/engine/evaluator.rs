@@ -3,17 +3,18 @@
 use std::cell::{OnceCell, RefCell};
 use std::rc::Rc;
 
-use crate::checks::Check;
-use crate::checks::guards::GUARDS;
-use crate::checks::shared::{BROKERS_KNOWN, CONTROLLERS_KNOWN};
 use crate::engine::check_result::{CheckResult, evaluate_scope, verdict, without_value, worst_first};
 use crate::engine::dangers::find_danger;
 use crate::facts::direction::needs_no_controllers;
 use crate::facts::identity::wrong_id;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
+use crate::framework::check::Check;
 use crate::probe::snapshot::{NodeKind, Snapshot, Timestamp};
 use crate::report::{FindingStatus, Verdict};
+use crate::rules::brokers::members::BROKERS_KNOWN;
+use crate::rules::guards::GUARDS;
+use crate::rules::quorum::voters::CONTROLLERS_KNOWN;
 
 pub(crate) struct Evaluator<'a> {
     pub(crate) view: ClusterView<'a>,

@@ -2,11 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use crate::checks::question::Question;
-use crate::checks::remedies::ConfigChange;
-use crate::checks::scope::Scope;
-use crate::checks::step::{Stage, Step};
-use crate::checks::{Check, documentation};
 use crate::engine::addendum::Addendum;
 use crate::engine::check_result::{CheckResult, evaluate_subject};
 use crate::engine::evaluator::Evaluator;
@@ -15,12 +10,18 @@ use crate::facts::proposal::{Proposal, Stop};
 use crate::facts::roles::roles;
 use crate::facts::subject::{Member, Subject, dedup_nodes};
 use crate::facts::view::ClusterView;
+use crate::framework::check::Check;
+use crate::framework::config_change::ConfigChange;
+use crate::framework::question::Question;
+use crate::framework::scope::Scope;
+use crate::framework::step::{Stage, Step};
 use crate::kafka::TargetRelease;
 use crate::probe::ContentPlan;
 use crate::probe::snapshot::{Depth, NodeId, Snapshot};
 use crate::report::Verdict;
 use crate::report::action::Action;
-use crate::signals::turn::head;
+use crate::rules::documentation;
+use crate::rules::restarts::turn::head;
 use crate::text::template::{Details, fill};
 
 /// Answers whether a step may be taken now. `engine/gate_answer.rs` does everything that the fields don't describe.

@@ -6,10 +6,6 @@ pub(crate) mod server_file;
 mod summary;
 pub(crate) mod way_out;
 
-use crate::checks::question::Question;
-use crate::checks::remedies::Remedy;
-use crate::checks::server_file::NOTICES as FILE_NOTICES;
-use crate::checks::stop::STOP_NOTICES;
 use crate::engine::addendum::Addendum;
 use crate::engine::advice::acceptance::accept_risks;
 use crate::engine::advice::gate::actions_while_closed;
@@ -24,13 +20,16 @@ use crate::engine::gate_answer::summary::{summarize_closed, summarize_done, summ
 use crate::engine::nodes::nodes;
 use crate::engine::summary::progress;
 use crate::facts::subject::Subject;
+use crate::framework::question::Question;
+use crate::framework::remedy::Remedy;
 use crate::kafka::error::Error;
 use crate::probe::snapshot::{Endpoint, Snapshot};
 use crate::report::action::Action;
 use crate::report::summary::Summary;
 use crate::report::{InterruptedTopics, NodeStatus, Progress, Reach, Report, Verdict};
-use crate::signals::server_file::NextFile;
-use crate::signals::stop::interruptions::Interruptions;
+use crate::rules::restarts::interruptions::{Interruptions, STOP_NOTICES};
+use crate::rules::server_file::NextFile;
+use crate::rules::server_file::checks::NOTICES as FILE_NOTICES;
 
 /// A gate whose checks have been evaluated.
 struct GateInquiry<'a> {

@@ -2,15 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use crate::checks::Check;
-use crate::checks::lasting::{is_in_force, warning_checks};
-use crate::checks::span::Span;
 use crate::engine::check_result::{CheckResult, evaluate_subject, fails};
 use crate::facts::period::Period;
 use crate::facts::view::ClusterView;
+use crate::framework::check::Check;
+use crate::framework::span::Span;
 use crate::kafka::server_properties::settings::Mode;
 use crate::report::Warning;
 use crate::report::text::sentence;
+use crate::rules::lasting::{is_in_force, warning_checks};
 
 /// One warning for each check. `results` are those of the question.
 pub(super) fn warnings(results: &[CheckResult], view: &ClusterView<'_>) -> Vec<Warning> {

@@ -1,6 +1,5 @@
 //! Where the metadata of a migration is, and whether ZooKeeper still gets a copy.
 
-use crate::checks::zookeeper::obstacles::{ZOOKEEPER_CAN_STORE, ZOOKEEPER_HAS_PARTITIONS};
 use crate::engine::check_result::fails;
 use crate::facts::migration_state::migration_state;
 use crate::facts::subject::Subject;
@@ -8,7 +7,8 @@ use crate::facts::values::{Phase, ZkMigrationState};
 use crate::facts::view::ClusterView;
 use crate::report::metadata_state::MetadataState;
 use crate::report::summary::Clause;
-use crate::signals::dual_write::WRITES_ADVANCE;
+use crate::rules::zookeeper::dual_write::WRITES_ADVANCE;
+use crate::rules::zookeeper::obstacles::{ZOOKEEPER_CAN_STORE, ZOOKEEPER_HAS_PARTITIONS};
 
 /// `None` if unknown, and outside a migration.
 pub(crate) fn metadata_state(view: &ClusterView<'_>) -> Option<MetadataState> {

@@ -12,7 +12,7 @@ use crate::facts::view::ClusterView;
 use crate::probe::contact::Contact;
 use crate::probe::snapshot::{Node, NodeId, NodeKind};
 use crate::report::{ControllerRole, NodeStatus, Presence};
-use crate::signals::process::rack;
+use crate::rules::restarts::process::rack;
 
 /// Brokers come first, then controllers, then addresses without a known id. A combined node is one entry.
 pub(crate) fn nodes(view: &ClusterView<'_>) -> Vec<NodeStatus> {

@@ -1,15 +1,15 @@
 //! Relates the nodes that can't be queried to the checks that fail because of them.
 
-use crate::checks::health::brokers::BROKER_RESPONDS;
-use crate::checks::scope::Scope;
-use crate::checks::shared::CONTROLLER_ANSWERS;
-use crate::checks::{Check, Failure};
 use crate::facts::outages::Outage;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
+use crate::framework::check::{Check, Failure};
+use crate::framework::scope::Scope;
 use crate::probe::contact::Contact;
 use crate::probe::snapshot::{NodeId, NodeKind};
-use crate::signals::topics::brokers_without_replicas;
+use crate::rules::brokers::members::BROKER_RESPONDS;
+use crate::rules::quorum::voters::CONTROLLER_ANSWERS;
+use crate::rules::topics::reported::brokers_without_replicas;
 
 impl Outage {
     /// The check that the node fails by not responding.

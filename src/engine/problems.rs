@@ -2,15 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use crate::checks::Severity;
-use crate::checks::certificates::CERTIFICATES_VALID;
-use crate::checks::guards::{OTHER_CLUSTER, SEPARATE_QUORUMS};
-use crate::checks::remedies::RemedyKind;
-use crate::checks::remedies::outages::{
-    CHECK_METRICS_ENDPOINT, CHECK_START_OR_FIREWALL, CORRECT_ID_OF_ADDRESS, NAME_BROKER_ADDRESSES,
-    REACH_CONTROLLER_PORT, SEPARATE_ADDRESSES, START,
-};
-use crate::engine::advice::start_obstacles::if_start_fails;
 use crate::engine::check_result::CheckResult;
 use crate::engine::outages::outages_explain;
 use crate::engine::safe_remedy::fix;
@@ -21,13 +12,23 @@ use crate::facts::outages::Outage;
 use crate::facts::subject::{Subject, count_nodes, join, list, list_processes};
 use crate::facts::values::Phase;
 use crate::facts::view::ClusterView;
+use crate::framework::remedy::RemedyKind;
+use crate::framework::severity::Severity;
 use crate::probe::contact::Contact;
 use crate::probe::snapshot::{ErrorKind, NodeId, NodeKind};
 use crate::report::action::Action;
 use crate::report::summary::Clause;
 use crate::report::text::sentence;
 use crate::report::{FindingStatus, Fix, Presence, Problem, Verdict};
-use crate::signals::topics::brokers_without_replicas;
+use crate::rules::cluster_id::OTHER_CLUSTER;
+use crate::rules::quorum::split::SEPARATE_QUORUMS;
+use crate::rules::restarts::outages::{
+    CHECK_METRICS_ENDPOINT, CHECK_START_OR_FIREWALL, CORRECT_ID_OF_ADDRESS, NAME_BROKER_ADDRESSES,
+    REACH_CONTROLLER_PORT, SEPARATE_ADDRESSES, START,
+};
+use crate::rules::restarts::start_obstacles::if_start_fails;
+use crate::rules::security::certificates::CERTIFICATES_VALID;
+use crate::rules::topics::reported::brokers_without_replicas;
 use crate::text::shell;
 
 /// Dangers first, then by severity. The reasons for unknown values are only problems if `verdict` is unknown.

@@ -1,13 +1,13 @@
 //! Chooses the remedy of a failed check, and guards against deleting the data of another cluster.
 
-use crate::checks::remedies::Remedy;
-use crate::checks::shared::SAME_CLUSTER;
 use crate::engine::check_result::CheckResult;
 use crate::facts::cluster::is_one_cluster;
 use crate::facts::subject::Subject;
 use crate::facts::values::BrokerMode;
 use crate::facts::view::ClusterView;
+use crate::framework::remedy::Remedy;
 use crate::report::action::Action;
+use crate::rules::cluster_id::SAME_CLUSTER;
 
 pub(crate) struct ChosenRemedy {
     pub(crate) remedy: &'static Remedy,

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use crate::checks::{Check, Failure};
 use crate::engine::check_result::CheckResult;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::ZOOKEEPER_LOST_CLUSTER;
+use crate::framework::check::{Check, Failure};
 use crate::probe::snapshot::{NodeId, NodeKind};
 use crate::report::summary::{Clause, Label, Summary};
 use crate::report::{FindingStatus, Problem, Progress, Verdict};

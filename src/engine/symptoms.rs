@@ -1,8 +1,8 @@
 //! Puts the cause of a failure before its symptoms.
 
-use crate::checks::{Check, unique};
 use crate::engine::check_result::{CheckResult, worst_first};
 use crate::engine::evaluator::Evaluator;
+use crate::framework::check::{Check, unique};
 use crate::report::FindingStatus;
 
 /// Adds the causes that explain a failure, even if the question doesn't ask for them, and lists them first. The verdict

@@ -7,9 +7,6 @@ pub mod permissions;
 use std::net::IpAddr;
 use std::str::FromStr;
 
-use crate::checks::certificates::CERTIFICATE_EXPIRES;
-use crate::checks::notice::Occasion;
-use crate::checks::zookeeper::identity::ZOOKEEPER_HAS_CLUSTER;
 use crate::engine::coverage::find_warnings;
 use crate::facts::identity::node_error;
 use crate::facts::migration_state::state_is_exact;
@@ -17,13 +14,16 @@ use crate::facts::outages::{is_planned, outages};
 use crate::facts::subject::Subject;
 use crate::facts::values::ZookeeperIdentity;
 use crate::facts::view::ClusterView;
+use crate::framework::notice::Occasion;
 use crate::kafka::security::{Login, Security};
 use crate::probe::contact::Contact;
 use crate::probe::security::ClientSecurity;
 use crate::probe::snapshot::{Error, ErrorKind, Gauge, Generation, MetricsPage, Node, NodeKind, Snapshot};
 use crate::questions::doctor::permissions::{Attempt, LOG, METADATA, PERMISSIONS, Permission};
 use crate::report::diagnosis::{Diagnosis, Hop, HopStatus, NodeDiagnosis};
-use crate::signals::topics::{TOPICS_SHOWN, missing_topics};
+use crate::rules::security::certificates::CERTIFICATE_EXPIRES;
+use crate::rules::topics::visibility::{TOPICS_SHOWN, missing_topics};
+use crate::rules::zookeeper::identity::ZOOKEEPER_HAS_CLUSTER;
 use crate::text::shell;
 
 /// The name of the hop to a metrics endpoint.

@@ -2,10 +2,6 @@
 
 use std::time::Duration;
 
-use crate::checks::lasting::{is_in_force, lasting_checks};
-use crate::checks::question::{Question, Topic};
-use crate::checks::step::Step;
-use crate::checks::{Failure, unique};
 use crate::engine::addendum::Addendum;
 use crate::engine::advice::acceptance::accept_risks;
 use crate::engine::advice::actions::{gate_restart, merge_remedies};
@@ -19,6 +15,9 @@ use crate::engine::summary::{first_clause, no_response, summarize};
 use crate::facts::migration_state::is_migrated;
 use crate::facts::outages::outages;
 use crate::facts::values::Phase;
+use crate::framework::check::{Failure, unique};
+use crate::framework::question::{Question, Topic};
+use crate::framework::step::Step;
 use crate::probe::snapshot::Snapshot;
 use crate::questions::health::cluster::health_coverage;
 use crate::questions::migration::clean_up::CLEAN_UP;
@@ -31,7 +30,8 @@ use crate::report::action::Action;
 use crate::report::roadmap::Roadmap;
 use crate::report::summary::{Clause, Label, Summary};
 use crate::report::{FindingStatus, Report, Verdict};
-use crate::signals::reversibility::{Rollback, rollback};
+use crate::rules::lasting::{is_in_force, lasting_checks};
+use crate::rules::migration::reversibility::{Rollback, rollback};
 
 /// What only the operator knows.
 #[derive(Debug, Clone, Copy, Default)]

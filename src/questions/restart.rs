@@ -1,23 +1,5 @@
 //! Whether a node may restart now, whatever the restart is for. A danger that the restart cures doesn't matter.
 
-use crate::checks::bearing::Bearing;
-use crate::checks::conditions::{Condition, DUAL_WRITE_CHECKED, applies};
-use crate::checks::dynamic_settings::{DYNAMIC_SETTINGS_KEPT, DYNAMIC_SETTINGS_UNCONFIRMED};
-use crate::checks::epochs::{CONTROLLER_EPOCH_FITS, CONTROLLER_IS_OBEYED, WITHOUT_QUORUM};
-use crate::checks::guards::{CONTROLLERS_OUTDATED, TOPICS_MIGRATED};
-use crate::checks::health::Health;
-use crate::checks::manual_steps::{CONTROLLER_ZNODE, ManualStep, REPLICATION, TOPIC_REPLICAS};
-use crate::checks::notice::{Notice, WarningText, warn};
-use crate::checks::scope::Scope::Voters;
-use crate::checks::shared::{DUAL_WRITE_WORKS, MAY_RESTART, ZOOKEEPER_RUNS, are_in_charge};
-use crate::checks::span::{Moment, Span};
-use crate::checks::step::{Omission, Step};
-use crate::checks::stop::{MAJORITY_REMAINS, NO_SHARED_PARTITION, REPLICAS_CAN_RETURN};
-use crate::checks::topic_ids::{CONTROLLER_STOPS, REPLICAS_HAVE_TOPIC_ID, ZOOKEEPER_HAS_TOPIC_IDS};
-use crate::checks::zookeeper::ZOOKEEPER_NOT_REACHED;
-use crate::checks::zookeeper::identity::{STARTS_WITH_ZOOKEEPER, ZOOKEEPER_HAS_CLUSTER};
-use crate::checks::zookeeper::obstacles::ZOOKEEPER_NOT_RESTORED;
-use crate::checks::{Check, documentation};
 use crate::engine::addendum::Addendum;
 use crate::engine::advice::rounds::Rounds;
 use crate::engine::gate::{Arguments, Gate, GateQuery, Parameter, Steps};
@@ -32,8 +14,30 @@ use crate::facts::truth::all;
 use crate::facts::values::BrokerMode;
 use crate::facts::view::ClusterView;
 use crate::facts::{Known, measured};
+use crate::framework::bearing::Bearing;
+use crate::framework::check::Check;
+use crate::framework::condition::{Condition, applies};
+use crate::framework::manual_step::ManualStep;
+use crate::framework::notice::{Notice, WarningText, warn};
+use crate::framework::scope::Scope::Voters;
+use crate::framework::span::{Moment, Span};
+use crate::framework::step::{Health, Omission, Step};
 use crate::probe::snapshot::{NodeId, Snapshot};
 use crate::report::Report;
+use crate::rules::brokers::epochs::{CONTROLLER_EPOCH_FITS, CONTROLLER_IS_OBEYED, WITHOUT_QUORUM};
+use crate::rules::documentation;
+use crate::rules::manual_steps::{CONTROLLER_ZNODE, REPLICATION, TOPIC_REPLICAS};
+use crate::rules::migration::skipped::TOPICS_MIGRATED;
+use crate::rules::migration::takeover::CONTROLLERS_OUTDATED;
+use crate::rules::restarts::interruptions::NO_SHARED_PARTITION;
+use crate::rules::restarts::majority::MAJORITY_REMAINS;
+use crate::rules::restarts::permission::{MAY_RESTART, REPLICAS_CAN_RETURN};
+use crate::rules::settings::dynamic::{DYNAMIC_SETTINGS_KEPT, DYNAMIC_SETTINGS_UNCONFIRMED};
+use crate::rules::topics::ids::{CONTROLLER_STOPS, REPLICAS_HAVE_TOPIC_ID, ZOOKEEPER_HAS_TOPIC_IDS};
+use crate::rules::zookeeper::availability::ZOOKEEPER_RUNS;
+use crate::rules::zookeeper::dual_write::{DUAL_WRITE_CHECKED, DUAL_WRITE_WORKS, ZOOKEEPER_NOT_REACHED, are_in_charge};
+use crate::rules::zookeeper::identity::{STARTS_WITH_ZOOKEEPER, ZOOKEEPER_HAS_CLUSTER};
+use crate::rules::zookeeper::obstacles::ZOOKEEPER_NOT_RESTORED;
 
 /// The operator knows what the restart is for, so an open gate has no actions.
 pub static GATE: Gate = Gate {

@@ -2,17 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use crate::checks::conditions::{Condition, applies};
-use crate::checks::dynamic_settings::{DYNAMIC_SETTINGS_KEPT, DYNAMIC_SETTINGS_UNCONFIRMED};
-use crate::checks::health::Health;
-use crate::checks::manual_steps::REPLICATION;
-use crate::checks::remedies::{Pace, Remedy};
-use crate::checks::scope::Scope::{Cluster, Nodes};
-use crate::checks::shared::{MAY_RESTART, NO_BROKER_FORGOTTEN};
-use crate::checks::span::{Moment, Span};
-use crate::checks::step::{Omission, Step, Turn, turn_check};
-use crate::checks::topic_ids::{REPLICAS_HAVE_TOPIC_ID, ZOOKEEPER_HAS_TOPIC_IDS};
-use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::engine::advice::rounds::Rounds;
 use crate::engine::gate::{Gate, GateQuery, Parameter, Steps};
 use crate::facts::brokers::zookeeper_controller;
@@ -20,11 +9,23 @@ use crate::facts::subject::Subject;
 use crate::facts::values::Phase;
 use crate::facts::view::ClusterView;
 use crate::facts::{Known, Measurement, Signal, measured, signal};
+use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::condition::{Condition, applies};
+use crate::framework::remedy::{Pace, Remedy};
+use crate::framework::scope::Scope::{Cluster, Nodes};
+use crate::framework::severity::Severity;
+use crate::framework::span::{Moment, Span};
+use crate::framework::step::{Health, Omission, Queue, Step, Turn};
 use crate::probe::snapshot::{Incarnation, NodeId, Snapshot};
 use crate::questions::restart::{self, ELECT_PREFERRED};
 use crate::report::action::Action;
-use crate::signals::process::{has_restarted, incarnation};
-use crate::signals::turn::{Queue, all_nodes, head, node_progress, queue, turn};
+use crate::rules::brokers::members::NO_BROKER_FORGOTTEN;
+use crate::rules::manual_steps::REPLICATION;
+use crate::rules::restarts::permission::MAY_RESTART;
+use crate::rules::restarts::process::{has_restarted, incarnation};
+use crate::rules::restarts::turn::{all_nodes, head, node_progress, queue, turn, turn_check};
+use crate::rules::settings::dynamic::{DYNAMIC_SETTINGS_KEPT, DYNAMIC_SETTINGS_UNCONFIRMED};
+use crate::rules::topics::ids::{REPLICAS_HAVE_TOPIC_ID, ZOOKEEPER_HAS_TOPIC_IDS};
 
 /// `gate restart` with `--restarted-since`. This restart repairs nothing, so it needs a healthy cluster.
 pub static GATE: Gate = Gate {

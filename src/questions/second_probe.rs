@@ -2,8 +2,6 @@
 
 use std::time::Duration;
 
-use crate::checks::guards::GUARDS;
-use crate::checks::health::health_checks;
 use crate::engine::check_result::verdict;
 use crate::engine::dangers;
 use crate::engine::evaluator::Evaluator;
@@ -16,7 +14,9 @@ use crate::facts::zookeeper::DUAL_WRITE_ACTIVE;
 use crate::probe::snapshot::{Depth, ErrorKind, Node, Snapshot};
 use crate::questions::rollback::signals::MIGRATION_ZNODE_UNCHANGED;
 use crate::report::Verdict;
-use crate::signals::elections::{REPEATED_ELECTIONS, has_resigned};
+use crate::rules::guards::GUARDS;
+use crate::rules::health::health_checks;
+use crate::rules::quorum::elections::{REPEATED_ELECTIONS, has_resigned};
 
 /// Delay before the second probe, which confirms a guard.
 const CONFIRM_GUARD_AFTER: Duration = Duration::from_secs(2);

@@ -2,14 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::checks::bearing::Bearing;
-use crate::checks::catching_up::DISK_WAS_ALMOST_FULL;
-use crate::checks::manual_steps::{REPLICATION, TOPICS_LISTED};
-use crate::checks::notice::{Notice, Occasion, warn};
-use crate::checks::remedies::shared::RESTORE_METADATA;
-use crate::checks::scope::Scope;
-use crate::checks::span::{Moment, Span};
-use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
 use crate::engine::addendum::{Addendum, Objection, Weight};
 use crate::engine::check_result::evaluate_subject;
 use crate::engine::coverage::find_warnings;
@@ -19,13 +11,23 @@ use crate::facts::subject::{Subject, list};
 use crate::facts::values::{BrokerMode, Phase};
 use crate::facts::view::{ClusterView, earlier};
 use crate::facts::{Signal, Unavailable, measured, signal};
+use crate::framework::bearing::Bearing;
+use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::notice::{Notice, Occasion, warn};
+use crate::framework::scope::Scope;
+use crate::framework::severity::Severity;
+use crate::framework::span::{Moment, Span};
 use crate::probe::snapshot::Snapshot;
 use crate::report::FindingStatus;
 use crate::report::action::Action;
 use crate::report::comparison::{Comparison, Counterpart};
 use crate::report::text::format_age;
-use crate::signals::attempt::has_migrated_again;
-use crate::signals::content::with_recording;
+use crate::rules::content::with_recording;
+use crate::rules::documentation;
+use crate::rules::manual_steps::{REPLICATION, TOPICS_LISTED};
+use crate::rules::migration::attempt::has_migrated_again;
+use crate::rules::quorum::metadata_log::RESTORE_METADATA;
+use crate::rules::replicas::disks::DISK_WAS_ALMOST_FULL;
 
 pub(crate) static NOTICES: &[Notice] = &[METADATA_LOST, DISK_WAS_ALMOST_FULL, NODES_NOT_COMPARED, NODES_CHANGED];
 

@@ -2,11 +2,11 @@
 
 pub mod command_lines;
 
-use crate::checks::bearing::Bearing;
-use crate::checks::question::Question;
-use crate::checks::remedies::Pace;
-use crate::checks::remedies::caution::{Caution, Phrase};
 use crate::facts::subject::{Subject, join, list};
+use crate::framework::bearing::Bearing;
+use crate::framework::caution::{Caution, Phrase};
+use crate::framework::question::Question;
+use crate::framework::remedy::Pace;
 use crate::render::advice::command_lines::{Tools, question_words};
 use crate::render::explain::errors;
 use crate::render::layout::lowercase_first;

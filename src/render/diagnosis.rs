@@ -2,7 +2,6 @@
 
 use serde::Serialize;
 
-use crate::checks::zookeeper::identity::ZOOKEEPER_HAS_CLUSTER;
 use crate::facts::subject::{Subject, list};
 use crate::probe::snapshot::ErrorKind;
 use crate::questions::doctor::{MEMBERSHIP, METRICS, PLANNED, ZOOKEEPER};
@@ -15,6 +14,7 @@ use crate::render::{Document, Style, explain, sanitize};
 use crate::report::diagnosis::{Diagnosis, Hop, HopStatus, NodeDiagnosis};
 use crate::report::exit::{self, Exit};
 use crate::report::text::sentence;
+use crate::rules::zookeeper::identity::ZOOKEEPER_HAS_CLUSTER;
 
 impl Document for Diagnosis {
     fn exit(&self) -> &'static Exit {

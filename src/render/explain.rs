@@ -13,28 +13,20 @@ pub mod warnings;
 use serde::Serialize;
 use strum::EnumIter;
 
-use crate::checks::cause::{Cause, DriverCondition};
-use crate::checks::documentation::{MIGRATION, MONITORING};
-use crate::checks::guards::GUARDS;
-use crate::checks::health::{HEALTH, Health, health_checks};
-use crate::checks::known_defects::driver_bug_lines;
-use crate::checks::manual_steps::{
-    BROKER_APIS, BROKER_FLAG, BROKERS, CONTROLLER_FLAG, DRIVER_LOG, MIGRATION_ZNODE, ManualStep, REPLICATION, STATE,
-    STATE_RECORDS, STATUS, ZOOKEEPER_BROKERS,
-};
-use crate::checks::notice::Notice;
-use crate::checks::premises::PREMISES;
-use crate::checks::premises::Premise;
-use crate::checks::remedies::ConfigChange;
-use crate::checks::scope::Scope;
-use crate::checks::step::{Omission, Stage};
-use crate::checks::{Check, documentation, unique};
 use crate::engine::gate::{Gate, Steps};
 use crate::engine::gate_answer::way_out::RISK_ACCEPTED;
+use crate::engine::premises::{PREMISES, Premise};
 use crate::engine::problems::add_new;
 use crate::facts::Test;
 use crate::facts::assertion::Assertion;
 use crate::facts::subject::join;
+use crate::framework::cause::{Cause, DriverCondition};
+use crate::framework::check::{Check, unique};
+use crate::framework::config_change::ConfigChange;
+use crate::framework::manual_step::ManualStep;
+use crate::framework::notice::Notice;
+use crate::framework::scope::Scope;
+use crate::framework::step::{Health, Omission, Stage};
 use crate::probe::snapshot::ErrorKind;
 use crate::questions::health::cluster;
 use crate::questions::migration::driver::DRIVER_STALLED;
@@ -45,6 +37,14 @@ use crate::render::explain::errors::{LAST_LINES, OPEN_PORTS, Texts, texts};
 use crate::render::explain::sentences::{advice, configuration, one, sentence};
 use crate::report::exit::{self, EXITS, Exit};
 use crate::report::warning::SettingsWarning;
+use crate::rules::documentation::{self, MIGRATION, MONITORING};
+use crate::rules::guards::GUARDS;
+use crate::rules::health::{HEALTH, health_checks};
+use crate::rules::manual_steps::{
+    BROKER_APIS, BROKER_FLAG, BROKERS, CONTROLLER_FLAG, DRIVER_LOG, MIGRATION_ZNODE, REPLICATION, STATE, STATE_RECORDS,
+    STATUS, ZOOKEEPER_BROKERS,
+};
+use crate::rules::migration::known_defects::driver_bug_lines;
 use crate::text::template::uses;
 
 /// The number of suggestions for an unknown topic.

@@ -1,12 +1,12 @@
 //! The first line of a report: what is wrong, before the answer that follows from it.
 
-use crate::checks::guards::GUARDS;
 use crate::facts::subject::Subject;
 use crate::probe::snapshot::ErrorKind;
 use crate::render::layout::lowercase_first;
 use crate::report::summary::{Label, Summary};
 use crate::report::text::{capitalize, sentence};
 use crate::report::{Problem, Report, Verdict};
+use crate::rules::guards::GUARDS;
 
 pub(crate) struct Headline<'a> {
     /// Without the name of the cluster.

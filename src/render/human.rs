@@ -8,11 +8,10 @@ mod roadmap;
 
 use std::collections::BTreeSet;
 
-use crate::checks::bearing::Bearing;
-use crate::checks::question::Topic;
-use crate::facts::subject;
-use crate::facts::subject::{Subject, list as list_nodes};
+use crate::facts::subject::{self, Subject, list as list_nodes};
 use crate::facts::values::{BrokerMode, Phase};
+use crate::framework::bearing::Bearing;
+use crate::framework::question::Topic;
 use crate::kafka::releases::metadata_version::level_name;
 use crate::kafka::server_properties::edit::Difference;
 use crate::questions::every_notice;
@@ -26,8 +25,8 @@ use crate::report::text::sentence;
 use crate::report::{
     Assumption, Finding, FindingStatus, Fix, NodeLatency, NodeStatus, Problem, Report, TriedFile, Verdict, Warning,
 };
-use crate::signals::quorum::UpgradeLimit;
-use crate::signals::reversibility::Rollback;
+use crate::rules::migration::reversibility::Rollback;
+use crate::rules::quorum::releases::UpgradeLimit;
 
 use crate::render::human::actions::next;
 

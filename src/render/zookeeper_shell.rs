@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use crate::checks::remedies::tool_command::Rewrite;
+use crate::framework::tool_command::Rewrite;
 use crate::report::Report;
 
 /// The shell keeps every line in its history, and has 256 MB. The next answer has the remaining lines.

@@ -1,12 +1,13 @@
 //! What to do next. An action is a value: only `render/` turns it into sentences.
 
-use crate::checks::question::Question;
-use crate::checks::remedies::caution::{Caution, Phrase, When};
-use crate::checks::remedies::tool_command::ToolCommand;
-use crate::checks::remedies::{ConfigChange, Pace, Remedy, RemedyKind, Soak};
-use crate::checks::scope::Scope;
 use crate::facts::subject::{Subject, count_nodes, dedup_nodes};
 use crate::facts::view::ClusterView;
+use crate::framework::caution::{Caution, Phrase, When};
+use crate::framework::config_change::ConfigChange;
+use crate::framework::question::Question;
+use crate::framework::remedy::{Pace, Remedy, RemedyKind, Soak};
+use crate::framework::scope::Scope;
+use crate::framework::tool_command::ToolCommand;
 use crate::probe::snapshot::trial::Trial;
 use crate::probe::snapshot::{Endpoint, ErrorKind, Waiver};
 

@@ -6,7 +6,7 @@ use serde::Serialize;
 
 use crate::facts::{Known, subject};
 use crate::probe::snapshot::content::{Item, Kind, Value};
-use crate::signals::content::{self, State};
+use crate::rules::content::{self, State};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]

@@ -2,7 +2,7 @@
 //!
 //! Codes above 63 follow BSD's `sysexits.h` where it has an equivalent.
 
-use crate::checks::Severity;
+use crate::framework::severity::Severity;
 use crate::probe::contact::Contact;
 use crate::probe::snapshot::ErrorKind;
 use crate::report::diagnosis::Diagnosis;

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use serde::Serialize;
 
-use crate::checks::question::Question;
 use crate::facts::subject::Subject;
+use crate::framework::question::Question;
 use crate::report::InterruptedTopics;
 use crate::report::action::Action;
 

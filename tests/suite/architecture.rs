@@ -12,8 +12,8 @@ const FOLDERS: [&str; 13] = [
     "questions",
     "engine",
     "report",
-    "checks",
-    "signals",
+    "rules",
+    "framework",
     "facts",
     "simulator",
     "probe",
@@ -22,7 +22,7 @@ const FOLDERS: [&str; 13] = [
 ];
 /// The same for the folders of `questions`.
 const SUBJECTS: [&str; 5] = ["rollback", "migration", "upgrade", "membership", "health"];
-const WITHOUT_IO: [&str; 7] = ["render", "questions", "engine", "report", "checks", "signals", "facts"];
+const WITHOUT_IO: [&str; 7] = ["render", "questions", "engine", "report", "rules", "framework", "facts"];
 const IO: [&str; 8] =
     ["tokio", "std::net::Tcp", "std::fs", "std::env", "std::process", "reqwest", "::now(", "println!"];
 

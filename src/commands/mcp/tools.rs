@@ -2,9 +2,9 @@
 
 use serde_json::{Map, Value, json};
 
-use crate::checks::health::HEALTH;
 use crate::commands::mcp::snapshots::Snapshots;
 use crate::questions::{GATES, every_stage};
+use crate::rules::health::HEALTH;
 
 const TOOLS: &str = include_str!("tools.json");
 const REPORT: &str = include_str!("report.json");

@@ -1,13 +1,13 @@
 //! The action with which a person takes the risks that close a gate.
 
-use crate::checks::question::Question;
-use crate::checks::remedies::Remedy;
-use crate::checks::remedies::caution::{Caution, Phrase, When};
-use crate::checks::risk::Risk;
 use crate::engine::check_result::CheckResult;
 use crate::engine::problems::add_new;
 use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::znodes;
+use crate::framework::caution::{Caution, Phrase, When};
+use crate::framework::question::Question;
+use crate::framework::remedy::Remedy;
+use crate::framework::risk::Risk;
 use crate::probe::snapshot::ErrorKind;
 use crate::report::FindingStatus;
 use crate::report::action::{Action, Instruction};

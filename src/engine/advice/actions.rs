@@ -1,14 +1,15 @@
 //! Turns the remedies of failed checks into actions, and names the gates to ask first.
 
-use crate::checks::question::Question;
-use crate::checks::remedies::{ConfigChange, Remedy, RemedyKind, Targets};
-use crate::checks::scope::Scope;
 use crate::engine::check_result::CheckResult;
 use crate::engine::problems::add_new;
 use crate::engine::safe_remedy::{ChosenRemedy, safe_remedy};
 use crate::facts::mode::ZK_MIGRATION_READY;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
+use crate::framework::config_change::ConfigChange;
+use crate::framework::question::Question;
+use crate::framework::remedy::{Remedy, RemedyKind, Targets};
+use crate::framework::scope::Scope;
 use crate::probe::snapshot::Waiver;
 use crate::report::action::Action;
 

@@ -1,11 +1,5 @@
 //! The advice if no node responds, as after a power failure. ZooKeeper is the only witness then.
 
-use crate::checks::Severity;
-use crate::checks::remedies::Remedy;
-use crate::checks::remedies::caution::Caution;
-use crate::checks::remedies::shared::START_ZOOKEEPER;
-use crate::checks::shared::ZOOKEEPER_NEEDED;
-use crate::checks::zookeeper::identity::ZOOKEEPER_HAS_CLUSTER;
 use crate::engine::advice::last_resort::solve;
 use crate::engine::check_result::{CheckResult, evaluate_subject};
 use crate::engine::problems::{finding_problem, unknown_problem};
@@ -16,9 +10,14 @@ use crate::facts::subject::Subject;
 use crate::facts::values::Control;
 use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::znodes;
+use crate::framework::caution::Caution;
+use crate::framework::remedy::Remedy;
+use crate::framework::severity::Severity;
 use crate::probe::snapshot::{ErrorKind, Znodes};
 use crate::report::action::Action;
 use crate::report::{Fix, Problem};
+use crate::rules::zookeeper::availability::{START_ZOOKEEPER, ZOOKEEPER_NEEDED};
+use crate::rules::zookeeper::identity::ZOOKEEPER_HAS_CLUSTER;
 
 pub(crate) const START_CLUSTER: Remedy = Remedy::new(
     "start-cluster",

@@ -1,9 +1,5 @@
 //! The advice of a gate: the steps that remain, and what opens it.
 
-use crate::checks::remedies::{Remedy, RemedyKind};
-use crate::checks::shared::{MAY_RESTART, ZOOKEEPER_RUNS};
-use crate::checks::step::Stage;
-use crate::checks::{Check, Failure};
 use crate::engine::advice::actions::{ChooseRemedy, merge_chosen, merge_remedies};
 use crate::engine::advice::plan::{before_restart, failures, next_actions};
 use crate::engine::advice::recovery::{after_zookeeper, start_nodes};
@@ -15,8 +11,13 @@ use crate::facts::course::Sign;
 use crate::facts::outages::{Outage, outages};
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
+use crate::framework::check::{Check, Failure};
+use crate::framework::remedy::{Remedy, RemedyKind};
+use crate::framework::step::Stage;
 use crate::report::Verdict;
 use crate::report::action::Action;
+use crate::rules::restarts::permission::MAY_RESTART;
+use crate::rules::zookeeper::availability::ZOOKEEPER_RUNS;
 
 /// The remedies of the checks in `done` that still fail, for all nodes or only for the one in the question.
 pub(crate) fn remaining_actions(query: &GateQuery<'_>) -> Vec<Action> {

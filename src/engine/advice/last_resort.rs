@@ -1,10 +1,10 @@
 //! The next step of an answer for which the plan has none.
 
-use crate::checks::question::Question;
-use crate::checks::remedies::Remedy;
 use crate::engine::check_result::CheckResult;
 use crate::engine::safe_remedy::fix;
 use crate::facts::view::ClusterView;
+use crate::framework::question::Question;
+use crate::framework::remedy::Remedy;
 use crate::report::action::{Action, Instruction};
 use crate::report::{Fix, Problem};
 

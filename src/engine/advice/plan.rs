@@ -1,12 +1,5 @@
 //! Finds what to do next, from the remedies of the failed checks.
 
-use crate::checks::Severity;
-use crate::checks::cause::DriverCondition;
-use crate::checks::health::partitions::NO_OFFLINE_PARTITION;
-use crate::checks::question::Question;
-use crate::checks::remedies::caution::Caution;
-use crate::checks::remedies::shared::RESTART_WITH_FLAG;
-use crate::checks::remedies::{Pace, RemedyKind, rescue};
 use crate::engine::advice::actions::{ChooseRemedy, gate_restart, merge_chosen, merge_remedies};
 use crate::engine::advice::recovery::{after_zookeeper, start_nodes};
 use crate::engine::check_result::CheckResult;
@@ -17,9 +10,17 @@ use crate::facts::node::Life;
 use crate::facts::outages::Outage;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
+use crate::framework::cause::DriverCondition;
+use crate::framework::caution::Caution;
+use crate::framework::question::Question;
+use crate::framework::remedy::{Pace, RemedyKind};
+use crate::framework::severity::Severity;
 use crate::probe::snapshot::ErrorKind;
 use crate::report::action::Action;
-use crate::signals::stop::harms::{MAY_STOP, controllers_without_flag};
+use crate::rules::migration::flag::RESTART_WITH_FLAG;
+use crate::rules::replicas::leaders::NO_OFFLINE_PARTITION;
+use crate::rules::replicas::rescue;
+use crate::rules::restarts::harms::{MAY_STOP, controllers_without_flag};
 
 /// The topic of `explain`.
 const LOST_DISK: &str = "lost-disk";

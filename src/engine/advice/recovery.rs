@@ -1,14 +1,5 @@
 //! The advice for nodes that are down.
 
-use crate::checks::remedies::caution::{Caution, When};
-use crate::checks::remedies::outages::{
-    CHECK_SILENT_ZOOKEEPER, CHOOSE_DIRECTION, DIRECTION_AFTER_ROLLBACK, DIRECTION_WITHOUT_ZNODES, FINISH_REMOVAL,
-    RESTART_HANGING_NODE, RESTART_HANGING_NODES, START, START_ADDRESS, START_ADDRESSES, START_IN_MIGRATION_MODE,
-    START_OR_REMOVE,
-};
-use crate::checks::remedies::shared::{GIVE_UP_CONTROLLERS, START_ZOOKEEPER};
-use crate::checks::remedies::{Pace, Remedy, RemedyKind};
-use crate::engine::advice::start_obstacles::{if_start_fails, need_their_disks, obstacles, without_controllers};
 use crate::engine::check_result::CheckResult;
 use crate::engine::problems::add_new;
 use crate::facts::cluster::DECLARED;
@@ -23,11 +14,21 @@ use crate::facts::subject::{Subject, count_nodes};
 use crate::facts::values::{BrokerMode, Control, Phase, ZkMigrationState};
 use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::{ZOOKEEPER_REFUSES, znodes};
+use crate::framework::caution::{Caution, When};
+use crate::framework::remedy::{Pace, Remedy, RemedyKind};
 use crate::probe::snapshot::{Endpoint, ErrorKind, NodeKind};
 use crate::report::action::Action;
-use crate::signals::deltas::METADATA_EXISTS;
-use crate::signals::quorum::REGISTERED_MIGRATION_FLAG;
-use crate::signals::topics::HAS_REPLICAS;
+use crate::rules::migration::flag::REGISTERED_MIGRATION_FLAG;
+use crate::rules::migration::remedies::GIVE_UP_CONTROLLERS;
+use crate::rules::quorum::metadata_log::METADATA_EXISTS;
+use crate::rules::replicas::placement::HAS_REPLICAS;
+use crate::rules::restarts::outages::{
+    CHECK_SILENT_ZOOKEEPER, CHOOSE_DIRECTION, DIRECTION_AFTER_ROLLBACK, DIRECTION_WITHOUT_ZNODES, FINISH_REMOVAL,
+    RESTART_HANGING_NODE, RESTART_HANGING_NODES, START, START_ADDRESS, START_ADDRESSES, START_IN_MIGRATION_MODE,
+    START_OR_REMOVE,
+};
+use crate::rules::restarts::start_obstacles::{if_start_fails, need_their_disks, obstacles, without_controllers};
+use crate::rules::zookeeper::availability::START_ZOOKEEPER;
 
 pub(crate) fn start_nodes(outages: &[Outage], view: &ClusterView<'_>) -> Vec<Action> {
     let may_go_back = (view.direction().shows(Sign::ControllersGone) || has_broker_taken_over(view).is_proven())

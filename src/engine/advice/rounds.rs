@@ -2,16 +2,17 @@
 
 use std::collections::BTreeSet;
 
-use crate::checks::remedies::Pace;
-use crate::checks::scope::Scope;
 use crate::engine::gate::{GateQuery, Parameter};
 use crate::facts::Known;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
+use crate::framework::remedy::Pace;
+use crate::framework::scope::Scope;
+use crate::framework::step::{Progress, Queue};
 use crate::probe::snapshot::NodeId;
 use crate::report::action::Action;
-use crate::signals::turn::rounds::{Line, Place};
-use crate::signals::turn::{Progress, Queue, all_nodes};
+use crate::rules::restarts::turn::all_nodes;
+use crate::rules::restarts::turn::rounds::{Line, Place};
 
 /// At least one round.
 #[derive(Debug, Clone)]

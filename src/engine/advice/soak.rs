@@ -1,8 +1,8 @@
 //! What a required soak period changes in the advice to finalize the migration.
 
-use crate::checks::remedies::Remedy;
-use crate::checks::remedies::caution::Phrase;
 use crate::engine::addendum::SoakState;
+use crate::framework::caution::Phrase;
+use crate::framework::remedy::Remedy;
 use crate::probe::snapshot::Timestamp;
 use crate::report::action::{Action, Instruction};
 use crate::report::text::minute;

@@ -2,12 +2,6 @@
 //!
 //! A stage's advice is only safe once all earlier stages are complete: finalizing too early cuts off brokers.
 
-use crate::checks::health::{HEALTH, Health, health_checks, health_checks_except};
-use crate::checks::question::Question;
-use crate::checks::remedies::caution::Caution;
-use crate::checks::remedies::shared::{PROVISION_CONTROLLERS, UPGRADE_BROKERS};
-use crate::checks::remedies::{Remedy, RemedyKind};
-use crate::checks::step::Stage;
 use crate::engine::advice::actions::{gate_for, gate_restart};
 use crate::engine::advice::plan::{due_steps, urgent_actions};
 use crate::engine::check_result::{CheckResult, verdict};
@@ -16,10 +10,16 @@ use crate::facts::outages::Outage;
 use crate::facts::subject::join;
 use crate::facts::values::{BrokerMode, Phase};
 use crate::facts::view::ClusterView;
+use crate::framework::caution::Caution;
+use crate::framework::question::Question;
+use crate::framework::remedy::{Remedy, RemedyKind};
+use crate::framework::step::{Health, Stage};
 use crate::probe::snapshot::NodeKind;
 use crate::report::Verdict;
 use crate::report::action::Action;
-use crate::signals::inter_broker_protocol::release_to_replace;
+use crate::rules::brokers::protocol::release_to_replace;
+use crate::rules::health::{HEALTH, health_checks, health_checks_except};
+use crate::rules::migration::remedies::{PROVISION_CONTROLLERS, UPGRADE_BROKERS};
 
 /// The actions for the failed checks of this stage. If health or an earlier stage must come first, one action says so.
 /// `stage` is `None` outside the migration.

@@ -2,13 +2,6 @@
 
 use std::rc::Rc;
 
-use crate::checks::Check;
-use crate::checks::certificates::CERTIFICATES_VALID;
-use crate::checks::controller_lists::{KNOWS_OTHER_CONTROLLER, KNOWS_RUNNING_CONTROLLER};
-use crate::checks::scope::Scope;
-use crate::checks::shared::{MAY_RESTART, QUORUM_HAS_LEADER};
-use crate::checks::step::{STEP_RESTARTS, Stage, Step};
-use crate::checks::stop::{INTERRUPTIONS_CHECKED, MAJORITY_REMAINS, NO_SHARED_PARTITION, NO_TOPIC_INTERRUPTED};
 use crate::engine::check_result::{CheckResult, evaluate_subject, unknown_node, verdict, worst_first};
 use crate::engine::gate::{GateQuery, Parameter, Steps};
 use crate::engine::gate_answer::server_file::check_file;
@@ -19,11 +12,21 @@ use crate::facts::roles::roles;
 use crate::facts::subject::Subject;
 use crate::facts::values::Phase;
 use crate::facts::view::ClusterView;
+use crate::framework::check::Check;
+use crate::framework::scope::Scope;
+use crate::framework::step::{Stage, Step};
 use crate::probe::snapshot::NodeKind;
 use crate::report::{FindingStatus, Verdict, Warning};
-use crate::signals::stop::controller_lists::{dependent_brokers, stops_controller};
-use crate::signals::stop::stopping;
-use crate::signals::turn::{all_nodes, head};
+use crate::rules::brokers::controller_lists::{
+    KNOWS_OTHER_CONTROLLER, KNOWS_RUNNING_CONTROLLER, dependent_brokers, stops_controller,
+};
+use crate::rules::quorum::leader::QUORUM_HAS_LEADER;
+use crate::rules::restarts::interruptions::{INTERRUPTIONS_CHECKED, NO_SHARED_PARTITION, NO_TOPIC_INTERRUPTED};
+use crate::rules::restarts::majority::MAJORITY_REMAINS;
+use crate::rules::restarts::permission::MAY_RESTART;
+use crate::rules::restarts::stopping;
+use crate::rules::restarts::turn::{STEP_RESTARTS, all_nodes, head};
+use crate::rules::security::certificates::CERTIFICATES_VALID;
 
 pub(super) struct GateEvaluation {
     /// Worst result first.

@@ -4,7 +4,7 @@ use crate::engine::advice::rounds::Rounds;
 use crate::engine::gate::{GateQuery, Parameter};
 use crate::engine::gate_answer::evaluation::evaluate_turn;
 use crate::facts::subject::Subject;
-use crate::signals::turn::head;
+use crate::rules::restarts::turn::head;
 
 /// For an open gate. Empty if the step restarts no node, or if the order is unknown.
 pub(super) fn next_nodes(query: &GateQuery<'_>, rounds: Option<&Rounds>) -> Vec<Subject> {

@@ -1,7 +1,5 @@
 //! What a gate does with `--server-properties`, and what it says about the parts that it didn't try.
 
-use crate::checks::remedies::kraft_mode::add_lines;
-use crate::checks::server_file::{GROUPS, RULES_OF_LINES};
 use crate::engine::advice::actions::merge_remedies;
 use crate::engine::check_result::{CheckResult, evaluate_subject};
 use crate::engine::gate::GateQuery;
@@ -11,9 +9,11 @@ use crate::kafka::server_properties::settings::{CLUSTER_ID, LISTENERS, LOG_DIRS,
 use crate::probe::certificates::{address, inter_broker_listener};
 use crate::report::action::Action;
 use crate::report::{FindingStatus, Reach, TriedFile};
-use crate::signals::server_file::cluster::id_for_image;
-use crate::signals::server_file::differences::not_compared;
-use crate::signals::server_file::{NextFile, disks, host, logins};
+use crate::rules::server_file::checks::{GROUPS, RULES_OF_LINES};
+use crate::rules::server_file::cluster::id_for_image;
+use crate::rules::server_file::differences::not_compared;
+use crate::rules::server_file::{NextFile, disks, host, logins};
+use crate::rules::settings::dynamic::add_lines;
 
 /// Empty without a file.
 pub(crate) fn check_file(view: &ClusterView<'_>) -> Vec<CheckResult> {

@@ -8,7 +8,7 @@ use crate::engine::summary::{first_clause, no_response, stage_clause, summarize}
 use crate::facts::subject::list;
 use crate::report::summary::{Clause, Label, Summary};
 use crate::report::{StageStatus, Verdict};
-use crate::signals::stop::interruptions::Interruptions;
+use crate::rules::restarts::interruptions::Interruptions;
 use crate::text::template::{Details, fill, uses};
 
 pub(super) fn summarize_closed(query: &GateQuery<'_>, case: &Case<'_>, judgement: &Judgement) -> Summary {

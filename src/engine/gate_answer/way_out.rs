@@ -1,13 +1,13 @@
 //! What doesn't close a way out of a broken cluster: dangers that it cures, and risks that a person has accepted.
 
-use crate::checks::step::WayOut;
 use crate::engine::check_result::CheckResult;
 use crate::facts::outages::Outage;
 use crate::facts::view::ClusterView;
+use crate::framework::step::WayOut;
 use crate::probe::snapshot::NodeKind;
 use crate::report::Warning;
 use crate::report::text::sentence;
-use crate::signals::elections::stable_log;
+use crate::rules::quorum::elections::stable_log;
 
 /// The id of the warning that repeats an accepted finding.
 pub(crate) const RISK_ACCEPTED: &str = "risk-accepted";

@@ -2,18 +2,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::checks::bearing::Bearing;
-use crate::checks::documentation;
-use crate::checks::manual_steps::{ADVERTISED, REPLICATION_FACTORS};
-use crate::checks::notice::{Notice, warn};
 use crate::facts::migration_state::is_migrated;
 use crate::facts::subject::{Subject, list};
 use crate::facts::view::ClusterView;
+use crate::framework::bearing::Bearing;
+use crate::framework::notice::{Notice, warn};
 use crate::probe::controller_settings::REPLICATION_FACTOR;
 use crate::probe::internal_topics::{INTERNAL_TOPICS, InternalTopic, replicas};
 use crate::probe::node::ADVERTISED_LISTENERS;
 use crate::probe::snapshot::{Configs, Node, NodeId};
-use crate::signals::configuration::configs;
+use crate::rules::documentation;
+use crate::rules::manual_steps::{ADVERTISED, REPLICATION_FACTORS};
+use crate::rules::settings::reported::configs;
 
 /// Only a warning, because a new cluster starts one broker at a time.
 pub(crate) const TOO_FEW_BROKERS: Notice = Notice {

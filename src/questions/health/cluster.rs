@@ -2,12 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use crate::checks::Check;
-use crate::checks::controller_lists::CONTROLLER_LIST_OUTDATED;
-use crate::checks::health::health_checks;
-use crate::checks::notice::Notice;
-use crate::checks::question::Question;
-use crate::checks::zookeeper::ZOOKEEPER_NOT_REACHED;
 use crate::engine::addendum::Addendum;
 use crate::engine::advice::stage_order::advise_in_order;
 use crate::engine::conclusion::{Case, Inquiry, Judgement, conclude};
@@ -18,6 +12,9 @@ use crate::engine::summary::{first_clause, no_response, summarize_health};
 use crate::facts::outages::outages;
 use crate::facts::values::Phase;
 use crate::facts::view::ClusterView;
+use crate::framework::check::Check;
+use crate::framework::notice::Notice;
+use crate::framework::question::Question;
 use crate::probe::snapshot::Snapshot;
 use crate::questions::health::clients::{SAME_ADVERTISED_ADDRESS, TOO_FEW_BROKERS};
 use crate::questions::health::quorum::{EVEN_VOTERS, QUORUM_STILL_STATIC, STATIC_LIST_LEFT};
@@ -27,6 +24,9 @@ use crate::report::action::Action;
 use crate::report::metadata_state::MetadataState;
 use crate::report::summary::{Clause, Summary};
 use crate::report::{Report, Verdict};
+use crate::rules::brokers::controller_lists::CONTROLLER_LIST_OUTDATED;
+use crate::rules::health::health_checks;
+use crate::rules::zookeeper::dual_write::ZOOKEEPER_NOT_REACHED;
 
 pub const TITLE: &str = "Cluster healthy";
 /// Informal summary of the health checks.

@@ -1,14 +1,5 @@
 //! Whether a single node is healthy, from the responses of this node and its leader. For the health checks of containers.
 
-use crate::checks::health::brokers::BROKER_RESPONDS;
-use crate::checks::health::health_checks;
-use crate::checks::manual_steps::{BROKERS, STATUS};
-use crate::checks::question::Question;
-use crate::checks::remedies::shared::{CHECK_ADDRESSES, CHECK_BROKER, CHECK_QUORUM};
-use crate::checks::scope::Scope;
-use crate::checks::shared::CONTROLLER_ANSWERS;
-use crate::checks::span::{Moment, Span};
-use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::engine::addendum::Addendum;
 use crate::engine::advice::plan::next_actions;
 use crate::engine::check_result::evaluate_subject;
@@ -22,12 +13,23 @@ use crate::facts::outages::outages;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::facts::{Signal, measured, signal, unknown};
+use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::question::Question;
+use crate::framework::scope::Scope;
+use crate::framework::severity::Severity;
+use crate::framework::span::{Moment, Span};
 use crate::probe::snapshot::{ErrorKind, Snapshot};
 use crate::questions::health::clients::TOO_FEW_BROKERS;
 use crate::report::action::Action;
 use crate::report::summary::{Clause, Summary};
 use crate::report::{FindingStatus, Report, Verdict};
-use crate::signals::configuration::configs;
+use crate::rules::brokers::members::{BROKER_RESPONDS, CHECK_BROKER};
+use crate::rules::cluster_id::CHECK_ADDRESSES;
+use crate::rules::health::health_checks;
+use crate::rules::manual_steps::{BROKERS, STATUS};
+use crate::rules::quorum::leader::CHECK_QUORUM;
+use crate::rules::quorum::voters::CONTROLLER_ANSWERS;
+use crate::rules::settings::reported::configs;
 
 pub(crate) static NODE_CHECKS: &[Check] = &[
     check(Definition {

@@ -1,13 +1,13 @@
 //! Notices about the voters of a healthy quorum.
 
-use crate::checks::bearing::Bearing;
-use crate::checks::documentation;
-use crate::checks::manual_steps::{CONTROLLER_CONFIGURATION, STATUS};
-use crate::checks::notice::{Notice, warn};
-use crate::checks::scope::Scope::Nodes;
 use crate::facts::subject::{Subject, dedup_nodes};
-use crate::signals::configuration::HAS_STATIC_LIST;
-use crate::signals::quorum::{QUORUM_IS_DYNAMIC, VOTERS, is_dynamic};
+use crate::framework::bearing::Bearing;
+use crate::framework::notice::{Notice, warn};
+use crate::framework::scope::Scope::Nodes;
+use crate::rules::documentation;
+use crate::rules::manual_steps::{CONTROLLER_CONFIGURATION, STATUS};
+use crate::rules::quorum::dynamic::{HAS_STATIC_LIST, QUORUM_IS_DYNAMIC, is_dynamic};
+use crate::rules::settings::reported::VOTERS;
 
 /// The upgrade of `metadata.version` makes a quorum dynamic, but doesn't change the files.
 pub(crate) const STATIC_LIST_LEFT: Notice = Notice {

@@ -1,18 +1,18 @@
 //! Notices about the releases that the nodes run, and about the next one.
 
-use crate::checks::bearing::Bearing;
-use crate::checks::documentation;
-use crate::checks::known_defects::release_advice;
-use crate::checks::manual_steps::{FEATURES, KAFKA_VERSION, REPLICATION, STATUS};
-use crate::checks::notice::{Notice, WarningText, warn};
-use crate::checks::scope::Scope;
 use crate::facts::cluster::kafka_versions;
 use crate::facts::releases::{SUPPORTS_NEWEST_LEVEL, metadata_version, newest_level};
 use crate::facts::subject::{Subject, list};
 use crate::facts::values::Phase;
+use crate::framework::bearing::Bearing;
+use crate::framework::notice::{Notice, WarningText, warn};
+use crate::framework::scope::Scope;
 use crate::kafka::releases::metadata_version::level_name;
 use crate::probe::snapshot::Release;
-use crate::signals::quorum::replaced;
+use crate::rules::documentation;
+use crate::rules::manual_steps::{FEATURES, KAFKA_VERSION, REPLICATION, STATUS};
+use crate::rules::migration::known_defects::release_advice;
+use crate::rules::quorum::voters::replaced;
 
 /// No step of a migration should start during a rolling upgrade.
 pub(crate) const MIXED_VERSIONS: Notice = Notice {

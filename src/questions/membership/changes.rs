@@ -1,20 +1,20 @@
 //! Commands and configuration changes for the controllers of a dynamic quorum.
 
-use crate::checks::remedies::caution::Caution;
-use crate::checks::remedies::commands::{bootstrap_server, format_storage, other_bootstrap_server};
-use crate::checks::remedies::config_changes::{CONTROLLER_LISTENER, controller_listener, quorum_member};
-use crate::checks::remedies::tool_command::{Target, Tool, ToolCommand};
-use crate::checks::remedies::{Assignments, ConfigChange};
-use crate::checks::scope::Scope;
 use crate::facts::controller_id;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
+use crate::framework::caution::Caution;
+use crate::framework::config_change::{Assignments, ConfigChange};
+use crate::framework::scope::Scope;
+use crate::framework::tool_command::{Target, Tool, ToolCommand};
 use crate::probe::node::ADVERTISED_LISTENERS;
 use crate::probe::snapshot::{Endpoint, Listener, NodeId};
 use crate::questions::membership::signals::listed_address;
-use crate::signals::configuration::{HAS_STATIC_LIST, configs};
-use crate::signals::quorum::{BOOTSTRAP_SERVERS, VOTERS, is_dynamic};
-use crate::signals::stop::controller_lists::{Entry, complete_list, controller_list};
+use crate::rules::brokers::controller_lists::{Entry, complete_list, controller_list};
+use crate::rules::commands::{bootstrap_server, format_storage, other_bootstrap_server};
+use crate::rules::quorum::dynamic::{HAS_STATIC_LIST, is_dynamic};
+use crate::rules::settings::changes::{CONTROLLER_LISTENER, controller_listener, quorum_member};
+use crate::rules::settings::reported::{BOOTSTRAP_SERVERS, VOTERS, configs};
 
 pub(crate) fn make_dynamic(view: &ClusterView<'_>, _: Subject) -> Vec<ToolCommand> {
     vec![ToolCommand::new(Tool::Features, bootstrap_server(view)).args(["upgrade", "--feature", "kraft.version=1"])]

@@ -1,19 +1,5 @@
 //! Whether a controller may be added, removed or replaced now (KIP-853).
 
-use crate::checks::controller_lists::list_all_voters;
-use crate::checks::dynamic_settings::{DYNAMIC_SETTINGS_KEPT, DYNAMIC_SETTINGS_UNCONFIRMED};
-use crate::checks::health::Health;
-use crate::checks::manual_steps::{REPLICATION, STATUS, TOPICS};
-use crate::checks::question::Question;
-use crate::checks::remedies::caution::{Caution, When};
-use crate::checks::remedies::shared::KEEP_DISK;
-use crate::checks::remedies::{Pace, Remedy};
-use crate::checks::scope::Scope::Controllers;
-use crate::checks::shared::{MAY_RESTART, QUORUM_HAS_LEADER, VOTER_HAS_DISK};
-use crate::checks::span::{Moment, Span};
-use crate::checks::step::{Omission, Step};
-use crate::checks::stop::MAJORITY_REMAINS;
-use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
 use crate::engine::advice::actions::gate_restart;
 use crate::engine::gate::{Gate, GateQuery, Parameter, Steps};
 use crate::facts::Signal;
@@ -21,6 +7,14 @@ use crate::facts::leader::FETCH_MAX;
 use crate::facts::roles::roles;
 use crate::facts::subject::{Member, Subject};
 use crate::facts::view::ClusterView;
+use crate::framework::caution::{Caution, When};
+use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::question::Question;
+use crate::framework::remedy::{Pace, Remedy};
+use crate::framework::scope::Scope::Controllers;
+use crate::framework::severity::Severity;
+use crate::framework::span::{Moment, Span};
+use crate::framework::step::{Health, Omission, Step};
 use crate::questions::membership::changes::{
     add_voter, format_again, format_observer, lacks_other_controller, new_member,
 };
@@ -30,8 +24,18 @@ use crate::questions::membership::removal::{
 use crate::questions::membership::remove_broker;
 use crate::questions::membership::signals::{FETCHES, IS_KNOWN, IS_NO_BROKER, OBSERVES, VOTES};
 use crate::report::action::Action;
-use crate::signals::quorum::{VOTER_LAG, is_dynamic};
-use crate::signals::stop::last_copy::LAST_COPIES;
+use crate::rules::brokers::controller_lists::list_all_voters;
+use crate::rules::documentation;
+use crate::rules::manual_steps::{REPLICATION, STATUS, TOPICS};
+use crate::rules::quorum::dynamic::is_dynamic;
+use crate::rules::quorum::lag::VOTER_LAG;
+use crate::rules::quorum::leader::QUORUM_HAS_LEADER;
+use crate::rules::quorum::voters::VOTER_HAS_DISK;
+use crate::rules::replicas::last_copy::LAST_COPIES;
+use crate::rules::restarts::majority::MAJORITY_REMAINS;
+use crate::rules::restarts::outages::KEEP_DISK;
+use crate::rules::restarts::permission::MAY_RESTART;
+use crate::rules::settings::dynamic::{DYNAMIC_SETTINGS_KEPT, DYNAMIC_SETTINGS_UNCONFIRMED};
 
 pub static ADD: Gate = Gate {
     starts_controllers: true,

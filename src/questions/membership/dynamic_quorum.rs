@@ -1,23 +1,25 @@
 //! Commands can add and remove controllers (KIP-853).
 
-use crate::checks::conditions::{Condition, applies, reports_configuration};
-use crate::checks::manual_steps::{CONTROLLER_CONFIGURATION, STATUS};
-use crate::checks::next_start::CONTROLLERS_HAVE_NAME;
-use crate::checks::question::Question;
-use crate::checks::remedies::{Pace, Remedy};
-use crate::checks::scope::Scope::{Controllers, Nodes, Quorum};
-use crate::checks::shared::{CONTROLLER_VOTES, QUORUM_HAS_LEADER};
-use crate::checks::span::{Moment, Span};
-use crate::checks::step::Stage;
-use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::facts::measured;
 use crate::facts::subject::Subject;
 use crate::facts::truth::all;
+use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::condition::{Condition, applies};
+use crate::framework::question::Question;
+use crate::framework::remedy::{Pace, Remedy};
+use crate::framework::scope::Scope::{Controllers, Nodes, Quorum};
+use crate::framework::severity::Severity;
+use crate::framework::span::{Moment, Span};
+use crate::framework::step::Stage;
 use crate::probe::snapshot::Waiver;
 use crate::questions::membership::changes::{advertise_listed_address, make_dynamic, replace_static_list};
 use crate::questions::membership::signals::ADVERTISES_LISTED_ADDRESS;
-use crate::signals::configuration::HAS_STATIC_LIST;
-use crate::signals::quorum::{QUORUM_IS_DYNAMIC, can_become_dynamic, is_dynamic};
+use crate::rules::manual_steps::{CONTROLLER_CONFIGURATION, STATUS};
+use crate::rules::quorum::dynamic::{HAS_STATIC_LIST, QUORUM_IS_DYNAMIC, can_become_dynamic, is_dynamic};
+use crate::rules::quorum::leader::QUORUM_HAS_LEADER;
+use crate::rules::quorum::voters::CONTROLLER_VOTES;
+use crate::rules::restarts::next_start::CONTROLLERS_HAVE_NAME;
+use crate::rules::settings::reported::reports_configuration;
 
 pub static QUORUM_DYNAMIC: Stage = Stage {
     id: "quorum-dynamic",

@@ -1,21 +1,21 @@
 //! What the gates share that take a node out of the cluster.
 
-use crate::checks::conditions::{Condition, applies};
-use crate::checks::health::Health;
-use crate::checks::manual_steps::{STATUS, TOPICS};
-use crate::checks::question::Question;
-use crate::checks::remedies::Remedy;
-use crate::checks::remedies::caution::{Caution, When};
-use crate::checks::scope::Scope::{Controllers, Quorum};
-use crate::checks::span::{Moment, Span};
-use crate::checks::step::Omission;
-use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::facts::measured;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
+use crate::framework::caution::{Caution, When};
+use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::condition::{Condition, applies};
+use crate::framework::question::Question;
+use crate::framework::remedy::Remedy;
+use crate::framework::scope::Scope::{Controllers, Quorum};
+use crate::framework::severity::Severity;
+use crate::framework::span::{Moment, Span};
+use crate::framework::step::{Health, Omission};
 use crate::questions::membership::changes::remove_voter;
 use crate::questions::membership::signals::{ONLY_REPLICAS, OTHER_VOTERS, VOTES};
-use crate::signals::quorum::QUORUM_IS_DYNAMIC;
+use crate::rules::manual_steps::{STATUS, TOPICS};
+use crate::rules::quorum::dynamic::QUORUM_IS_DYNAMIC;
 
 /// One of two voters must leave the quorum while it runs, because the other one alone isn't a majority.
 pub(crate) fn is_one_of_two_voters(view: &ClusterView<'_>, node: Subject) -> bool {

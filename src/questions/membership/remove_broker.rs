@@ -4,20 +4,6 @@ mod commands;
 mod notices;
 mod plan;
 
-use crate::checks::catching_up::{FREE_SPACE, REMOVE_THROTTLE};
-use crate::checks::conditions::{Condition, applies};
-use crate::checks::manual_steps::{BROKER_APIS, REPLICATION, STATUS, TOPICS};
-use crate::checks::question::Question;
-use crate::checks::remedies::caution::Caution;
-use crate::checks::remedies::shared::{START_NODE, WAIT_FOR_REASSIGNMENT};
-use crate::checks::remedies::tool_command::ToolCommand;
-use crate::checks::remedies::{Alternative, Remedy};
-use crate::checks::scope::Scope;
-use crate::checks::shared::{MAY_RESTART, QUORUM_HAS_LEADER, ZOOKEEPER_RUNS};
-use crate::checks::span::{Moment, Span};
-use crate::checks::step::Step;
-use crate::checks::topic_ids::{CONTROLLER_STOPS, ZOOKEEPER_HAS_TOPIC_IDS};
-use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
 use crate::engine::advice::gate::actions_while_closed;
 use crate::engine::gate::{Gate, GateQuery, Parameter, Refusal, Steps};
 use crate::facts::control::any_broker_uses_quorum;
@@ -28,6 +14,16 @@ use crate::facts::truth::{Truth, all, any, not};
 use crate::facts::values::Phase;
 use crate::facts::view::ClusterView;
 use crate::facts::{Measurement, Signal, SignalResult, broker_id, measured, signal, unknown};
+use crate::framework::caution::Caution;
+use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::condition::{Condition, applies};
+use crate::framework::question::Question;
+use crate::framework::remedy::{Alternative, Remedy};
+use crate::framework::scope::Scope;
+use crate::framework::severity::Severity;
+use crate::framework::span::{Moment, Span};
+use crate::framework::step::Step;
+use crate::framework::tool_command::ToolCommand;
 use crate::probe::snapshot::{ErrorKind, NodeId};
 use crate::questions::membership::removal::{
     CAN_CHANGE, DEAD_NODES_MAY_LEAVE, LEFT_QUORUM, NO_ONLY_REPLICA, NOT_THE_ONLY_VOTER, REMOVE_VOTER, STOPS_FIRST,
@@ -39,7 +35,19 @@ use crate::questions::membership::remove_broker::plan::{
     Outcome, cordoned_brokers, is_reassigning, plan, remaining_brokers,
 };
 use crate::report::action::Action;
-use crate::signals::topics::{HAS_REPLICAS, IS_REGISTERED, REASSIGNMENTS, reported_topics};
+use crate::rules::brokers::members::IS_REGISTERED;
+use crate::rules::documentation;
+use crate::rules::manual_steps::{BROKER_APIS, REPLICATION, STATUS, TOPICS};
+use crate::rules::quorum::leader::QUORUM_HAS_LEADER;
+use crate::rules::replicas::disks::FREE_SPACE;
+use crate::rules::replicas::placement::HAS_REPLICAS;
+use crate::rules::replicas::reassignments::{REASSIGNMENTS, WAIT_FOR_REASSIGNMENT};
+use crate::rules::replicas::throttles::REMOVE_THROTTLE;
+use crate::rules::restarts::START_NODE;
+use crate::rules::restarts::permission::MAY_RESTART;
+use crate::rules::topics::ids::{CONTROLLER_STOPS, ZOOKEEPER_HAS_TOPIC_IDS};
+use crate::rules::topics::reported::reported_topics;
+use crate::rules::zookeeper::availability::ZOOKEEPER_RUNS;
 
 pub static GATE: Gate = Gate {
     parameter: Parameter::Broker,

@@ -8,7 +8,7 @@ use crate::facts::subject::{Subject, list};
 use crate::facts::view::{ClusterView, earlier};
 use crate::facts::{Measurement, Signal, controller_id, measured, node_id, response_evidence, signal, unknown};
 use crate::probe::snapshot::{Configs, Endpoint, ErrorKind, NodeId};
-use crate::signals::quorum::VOTERS;
+use crate::rules::settings::reported::VOTERS;
 
 /// Hosts often have the id of their broker.
 pub const IS_NO_BROKER: Signal<bool> = signal("id that no broker has", |view, subject| {

@@ -1,15 +1,10 @@
 //! What the steps of the migration change in the properties file of a node.
 
-use crate::checks::remedies::caution::Caution;
-use crate::checks::remedies::commands::format_storage;
-use crate::checks::remedies::config_changes::{
-    CONTROLLER_LISTENER, ENCODER_SECRET, EXIT_WITH_OTHER_SECRET, is_listener, mechanism_of_brokers, with_entry,
-    zookeeper_properties,
-};
-use crate::checks::remedies::tool_command::ToolCommand;
-use crate::checks::remedies::{Assignments, ConfigChange};
 use crate::facts::values::AS_ON_BROKERS;
 use crate::facts::view::ClusterView;
+use crate::framework::caution::Caution;
+use crate::framework::config_change::{Assignments, ConfigChange};
+use crate::framework::tool_command::ToolCommand;
 use crate::kafka::endpoint::is_local;
 use crate::kafka::releases::changed_settings;
 use crate::kafka::server_properties::settings::{
@@ -20,11 +15,15 @@ use crate::kafka::server_properties::settings::{
 };
 use crate::probe::certificates::inter_broker_listener;
 use crate::probe::snapshot::{Endpoint, NodeId, NodeKind};
-use crate::signals::configuration::broker_configs;
-use crate::signals::controller_settings::broker_settings;
-use crate::signals::mechanisms::Accepted;
-use crate::signals::quorum::VOTERS;
-use crate::signals::server_file::NextFile;
+use crate::rules::commands::format_storage;
+use crate::rules::security::sasl::Accepted;
+use crate::rules::server_file::NextFile;
+use crate::rules::settings::changes::{
+    CONTROLLER_LISTENER, ENCODER_SECRET, EXIT_WITH_OTHER_SECRET, is_listener, mechanism_of_brokers, with_entry,
+    zookeeper_properties,
+};
+use crate::rules::settings::controllers::broker_settings;
+use crate::rules::settings::reported::{VOTERS, broker_configs};
 
 /// The properties file of a new controller, with placeholders for values that no node reports. `controllers` are those
 /// with a known address.

@@ -1,21 +1,22 @@
 //! Checks that several stages of the migration share.
 
-use crate::checks::conditions::NO_BROKER_ON_ZOOKEEPER;
-use crate::checks::lasting::OBSTACLES;
-use crate::checks::manual_steps::{
-    BROKER_APIS, BROKER_FLAG, BROKERS, DRIVER_LOG, DYNAMIC_PASSWORDS, MIGRATION_ZNODE, NEW_CONFIGURATION, REPLICATION,
-    STATE, ZOOKEEPER_BROKERS,
-};
-use crate::checks::remedies::kraft_mode::{leave_zookeeper, move_to_kraft};
-use crate::checks::remedies::{Pace, Remedy, RemedyKind};
-use crate::checks::scope::Scope::{ExpectedBrokers, Quorum};
-use crate::checks::span::Span;
-use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::facts::migration_state::{ALL_BROKERS_KNOWN, MIGRATION_STATE};
 use crate::facts::mode::{BROKER_MODE, ZK_MIGRATION_READY};
 use crate::facts::values::{BrokerMode, ZkMigrationState};
+use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::remedy::{Pace, Remedy, RemedyKind};
+use crate::framework::scope::Scope::{ExpectedBrokers, Quorum};
+use crate::framework::severity::Severity;
+use crate::framework::span::Span;
 use crate::questions::migration::conditions::RUNS_KRAFT_AND_NOT_COMBINED;
 use crate::questions::migration::driver::METADATA_MIGRATION_BLOCKERS;
+use crate::rules::brokers::registration::NO_BROKER_ON_ZOOKEEPER;
+use crate::rules::lasting::OBSTACLES;
+use crate::rules::manual_steps::{
+    BROKER_APIS, BROKER_FLAG, BROKERS, DRIVER_LOG, DYNAMIC_PASSWORDS, MIGRATION_ZNODE, NEW_CONFIGURATION, REPLICATION,
+    STATE, ZOOKEEPER_BROKERS,
+};
+use crate::rules::settings::kraft_mode::{leave_zookeeper, move_to_kraft};
 
 pub(crate) const METADATA_MIGRATED: Check = check(Definition {
     id: "metadata-copied",

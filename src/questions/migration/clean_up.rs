@@ -1,7 +1,7 @@
 //! What remains after the finalization. No node knows ZooKeeper any more, so no check can tell whether it is done.
 
-use crate::checks::question::{Question, Topic};
-use crate::checks::remedies::Remedy;
+use crate::framework::question::{Question, Topic};
+use crate::framework::remedy::Remedy;
 
 /// In this order.
 pub(crate) const CLEAN_UP: &[&str] = &[

@@ -7,7 +7,7 @@ use crate::facts::subject::Subject;
 use crate::facts::values::ZkMigrationState;
 use crate::report::Verdict;
 use crate::report::comparison::{Comparison, Counterpart};
-use crate::signals::content::with_zookeeper;
+use crate::rules::content::with_zookeeper;
 
 /// Only an open gate says why it has compared nothing. A closed one has more urgent things to say.
 pub(crate) fn comparison_with_zookeeper(query: &GateQuery<'_>, verdict: Verdict) -> Addendum {

@@ -1,8 +1,5 @@
 //! Whether a stage is complete.
 
-use crate::checks::health::health_checks;
-use crate::checks::question::Question;
-use crate::checks::step::Stage;
 use crate::engine::addendum::Addendum;
 use crate::engine::advice::stage_order::advise_in_order;
 use crate::engine::check_result::{CheckResult, evaluate_node};
@@ -16,6 +13,8 @@ use crate::facts::outages::outages;
 use crate::facts::subject::Subject;
 use crate::facts::values::ZkMigrationState;
 use crate::facts::view::ClusterView;
+use crate::framework::question::Question;
+use crate::framework::step::Stage;
 use crate::probe::snapshot::Snapshot;
 use crate::questions::health::cluster::health_coverage;
 use crate::questions::migration::position::stage_status_from;
@@ -26,6 +25,7 @@ use crate::report::action::Action;
 use crate::report::metadata_state::MetadataState;
 use crate::report::summary::{Clause, Summary};
 use crate::report::{Problem, Report, Verdict};
+use crate::rules::health::health_checks;
 
 /// Evaluates the stage and all guards against the last probe. An earlier probe confirms guards and shows changes.
 pub fn evaluate(stage: &'static Stage, snapshot: &Snapshot) -> Report {

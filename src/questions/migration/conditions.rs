@@ -1,6 +1,5 @@
 //! Conditions under which the checks of the migration apply.
 
-use crate::checks::conditions::{Condition, applies};
 use crate::facts::brokers::BROKER_ON_ZOOKEEPER;
 use crate::facts::measured;
 use crate::facts::migration_state::MIGRATION_STATE;
@@ -9,6 +8,7 @@ use crate::facts::roles::roles;
 use crate::facts::subject::Subject;
 use crate::facts::truth::{all, not};
 use crate::facts::values::{BrokerMode, ZkMigrationState};
+use crate::framework::condition::{Condition, applies};
 
 /// Controllers only need the migration flag while there is something to migrate.
 pub(crate) static MIGRATION_UNFINISHED: Condition =

@@ -1,17 +1,18 @@
 //! When an answer about the migration points to the rollback.
 
-use crate::checks::question::{Question, Topic};
-use crate::checks::remedies::caution::{Caution, When};
-use crate::checks::remedies::shared::ROLL_BACK;
-use crate::checks::remedies::{Remedy, RemedyKind};
-use crate::checks::shared::root_causes::{BROKER_FOLLOWS_QUORUM, LEADER_STAYS};
 use crate::facts::course::Sign;
 use crate::facts::migration_state::may_be_migrating;
 use crate::facts::mode::any_in_mode;
 use crate::facts::values::{BrokerMode, Phase};
 use crate::facts::view::ClusterView;
+use crate::framework::caution::{Caution, When};
+use crate::framework::question::{Question, Topic};
+use crate::framework::remedy::{Remedy, RemedyKind};
 use crate::report::Problem;
 use crate::report::action::Action;
+use crate::rules::brokers::control::BROKER_FOLLOWS_QUORUM;
+use crate::rules::migration::remedies::ROLL_BACK;
+use crate::rules::quorum::leader::LEADER_STAYS;
 
 /// Only a person knows the direction.
 pub(crate) fn forward_or_back(actions: Vec<Action>, view: &ClusterView<'_>) -> Vec<Action> {

@@ -5,19 +5,18 @@
 pub mod assessment;
 pub mod signals;
 
-use crate::checks::Severity;
-use crate::checks::cause::{Cause, CauseStatus, DriverCondition};
-use crate::checks::lasting::connections::CONNECT_TO_ZOOKEEPER;
-use crate::checks::remedies::{Pace, Remedy};
-use crate::checks::shared::causes::confirmed_for;
 use crate::facts::brokers::BROKER_ON_ZOOKEEPER;
 use crate::facts::migration_state::MIGRATION_STATE;
 use crate::facts::subject::Subject;
 use crate::facts::values::ZkMigrationState;
+use crate::framework::cause::{Cause, CauseStatus, DriverCondition, confirmed_for};
+use crate::framework::remedy::{Pace, Remedy};
+use crate::framework::severity::Severity;
 use crate::questions::migration::driver::assessment::{
     a_broker_registered, assigned_registered, brokers_fetch, brokers_flagged, brokers_registered, confirmed,
     controllers_ready, copy_ends, driver_polls, driver_stalled, metadata_version, protocol_versions, zookeeper_login,
 };
+use crate::rules::migration::connections::CONNECT_TO_ZOOKEEPER;
 
 /// Id of the condition that known Kafka defects explain.
 pub const DRIVER_STALLED: &str = "driver-stalled";

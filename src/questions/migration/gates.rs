@@ -1,9 +1,5 @@
 //! The gates before the four stages of the migration.
 
-use crate::checks::documentation;
-use crate::checks::health::Health;
-use crate::checks::scope::Scope;
-use crate::checks::step::{Omission, Stage, Step};
 use crate::engine::advice::gate::remaining_actions;
 use crate::engine::check_result::CheckResult;
 use crate::engine::coverage::Coverage;
@@ -14,6 +10,8 @@ use crate::facts::course::Sign;
 use crate::facts::subject::Subject;
 use crate::facts::values::Phase;
 use crate::facts::view::ClusterView;
+use crate::framework::scope::Scope;
+use crate::framework::step::{Health, Omission, Stage, Step};
 use crate::probe::ContentPlan;
 use crate::probe::snapshot::Snapshot;
 use crate::questions::migration::comparison::comparison_with_zookeeper;
@@ -24,6 +22,7 @@ use crate::questions::migration::stages::brokers_migrated::{self, RUN_KRAFT};
 use crate::questions::migration::stages::finalized::{self, FINALIZE};
 use crate::questions::migration::stages::quorum_provisioned::{self, PROVISION_QUORUM};
 use crate::report::action::Action;
+use crate::rules::documentation;
 
 pub static QUORUM_PROVISIONED: Gate = Gate {
     stage: Some(&quorum_provisioned::QUORUM_PROVISIONED),

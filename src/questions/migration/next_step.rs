@@ -1,22 +1,22 @@
 //! The steps towards a stage.
 
-use crate::checks::remedies::caution::Caution;
-use crate::checks::remedies::shared::PROVISION_CONTROLLERS;
-use crate::checks::remedies::{Remedy, RemedyKind};
-use crate::checks::step::Stage;
 use crate::engine::advice::stage_order::advise_in_order;
 use crate::engine::coverage::Coverage;
 use crate::engine::evaluator::Evaluator;
 use crate::facts::outages::Outage;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
+use crate::framework::caution::Caution;
+use crate::framework::remedy::{Remedy, RemedyKind};
+use crate::framework::step::Stage;
 use crate::probe::snapshot::{Endpoint, NodeId, NodeKind};
 use crate::questions::migration::changes::{
     complete_controller, dynamic_quorum_option, format_command, new_controller,
 };
 use crate::report::action::Action;
-use crate::signals::server_file::NextFile;
-use crate::signals::server_file::disks::awaits_format;
+use crate::rules::migration::remedies::PROVISION_CONTROLLERS;
+use crate::rules::server_file::NextFile;
+use crate::rules::server_file::disks::awaits_format;
 
 /// The actions for this stage, or for an earlier one that is incomplete again, such as after a node was replaced.
 /// `besides` is what must be right in addition to the stages.

@@ -1,16 +1,16 @@
 //! What the open gates of the migration warn about.
 
-use crate::checks::bearing::Bearing;
-use crate::checks::documentation;
-use crate::checks::manual_steps::{BROKER_CONFIGURATION, CLUSTER_ID_ON_DISK};
-use crate::checks::notice::{Notice, warn};
-use crate::checks::remedies::config_changes::{ENCODER_SECRET, EXIT_WITH_OTHER_SECRET};
-use crate::checks::scope::Scope::{Controllers, KnownBrokers};
 use crate::facts::releases::has_confluent_level;
 use crate::facts::subject::{join, list};
+use crate::framework::bearing::Bearing;
+use crate::framework::notice::{Notice, warn};
+use crate::framework::scope::Scope::{Controllers, KnownBrokers};
 use crate::kafka::model::STATIC_BROKER_CONFIG;
-use crate::signals::configuration::{broker_configs, configs};
-use crate::signals::controller_settings::broker_settings;
+use crate::rules::documentation;
+use crate::rules::manual_steps::{BROKER_CONFIGURATION, CLUSTER_ID_ON_DISK};
+use crate::rules::settings::changes::{ENCODER_SECRET, EXIT_WITH_OTHER_SECRET};
+use crate::rules::settings::controllers::broker_settings;
+use crate::rules::settings::reported::{broker_configs, configs};
 
 pub(crate) const CONTROLLERS_NOT_CHECKED: Notice = Notice {
     id: "controllers-not-checked",

@@ -1,7 +1,5 @@
 //! Position of the cluster relative to a stage. Depends on broker modes and the migration state, never on a verdict.
 
-use crate::checks::scope::Scope;
-use crate::checks::step::{Milestone, Stage};
 use crate::engine::check_result::{CheckResult, verdict};
 use crate::engine::evaluator::Evaluator;
 use crate::facts::migration_state::MIGRATION_STATE;
@@ -9,9 +7,11 @@ use crate::facts::mode::BROKER_MODE;
 use crate::facts::subject::Subject;
 use crate::facts::values::{BrokerMode, ZkMigrationState};
 use crate::facts::view::ClusterView;
+use crate::framework::scope::Scope;
+use crate::framework::step::{Milestone, Stage};
 use crate::questions::migration::stages::{STAGES, next_stage};
 use crate::report::{Position, StageStatus, Verdict};
-use crate::signals::quorum::ANSWERS_AS_CONTROLLER;
+use crate::rules::quorum::voters::ANSWERS_AS_CONTROLLER;
 
 /// - `Past`: a subject is ahead of the stage's targets, and none is behind.
 /// - `Current`: the stage has started, and the next one hasn't.

@@ -2,12 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use crate::checks::Check;
-use crate::checks::question::{Question, Topic};
-use crate::checks::remedies::config_changes::{controller_listener, join_quorum, quorum_member};
-use crate::checks::remedies::kraft_mode::{leave_zookeeper, move_to_kraft, without_zookeeper};
-use crate::checks::remedies::{ConfigChange, Remedy};
-use crate::checks::scope::Scope::{Controllers, ExpectedBrokers};
 use crate::engine::advice::rounds::Rounds;
 use crate::engine::check_result::{CheckResult, evaluate_subject};
 use crate::engine::gate::{Arguments, Gate, GateQuery};
@@ -15,6 +9,12 @@ use crate::facts::proposal::Stop;
 use crate::facts::subject::Subject;
 use crate::facts::values::Phase;
 use crate::facts::view::ClusterView;
+use crate::framework::check::Check;
+use crate::framework::config_change::ConfigChange;
+use crate::framework::question::{Question, Topic};
+use crate::framework::remedy::Remedy;
+use crate::framework::scope::Scope::{Controllers, ExpectedBrokers};
+use crate::framework::step::{Progress, Queue};
 use crate::kafka::server_properties::settings::{
     AUTHORIZER, Mode, PROTOCOL_MAP, PROTOCOL_VERSION, ZOOKEEPER, ZOOKEEPER_ACLS, ZOOKEEPER_TLS,
 };
@@ -31,10 +31,10 @@ use crate::questions::upgrade::to_kafka_3_9::PROTOCOL_RAISED;
 use crate::report::action::Action;
 use crate::report::roadmap::{NeededConnection, PlannedStep};
 use crate::report::{FindingStatus, InterruptedTopics};
-use crate::signals::configuration::broker_configs;
-use crate::signals::quorum::{BOOTSTRAP_SERVERS, VOTERS};
-use crate::signals::stop::interruptions::Interruptions;
-use crate::signals::turn::{Progress, Queue};
+use crate::rules::restarts::interruptions::Interruptions;
+use crate::rules::settings::changes::{controller_listener, join_quorum, quorum_member};
+use crate::rules::settings::kraft_mode::{leave_zookeeper, move_to_kraft, without_zookeeper};
+use crate::rules::settings::reported::{BOOTSTRAP_SERVERS, VOTERS, broker_configs};
 
 /// For the count of restarts, until `-C` names the controllers.
 const USUAL_CONTROLLERS: usize = 3;

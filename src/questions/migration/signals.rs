@@ -7,14 +7,13 @@ use crate::facts::view::ClusterView;
 use crate::facts::{
     Known, Measurement, Signal, SignalResult, broker_id, controller_id, measured, response_evidence, signal,
 };
+use crate::framework::step::{Progress, Queue};
 use crate::kafka::releases::metadata_version::level;
 use crate::probe::snapshot::{ApiVersions, NodeId, Waiver};
-use crate::signals::configuration::configs;
-use crate::signals::inter_broker_protocol::protocol_version;
-use crate::signals::quorum::is_caught_up;
-use crate::signals::turn::{
-    HasTaken, Progress, Queue, broker_progress, declared_brokers, queue, registered_brokers, turn,
-};
+use crate::rules::brokers::protocol::protocol_version;
+use crate::rules::quorum::lag::is_caught_up;
+use crate::rules::restarts::turn::{HasTaken, broker_progress, declared_brokers, queue, registered_brokers, turn};
+use crate::rules::settings::reported::configs;
 
 /// Kafka 3.4 or later.
 pub const RELEASE_CAN_MIGRATE: Signal<bool> = signal("release that can migrate", |view, subject| {

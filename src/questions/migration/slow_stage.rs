@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use crate::checks::Severity;
-use crate::checks::remedies::Remedy;
 use crate::facts::mode::BROKER_MODE;
 use crate::facts::subject::Subject;
 use crate::facts::values::BrokerMode;
 use crate::facts::view::ClusterView;
+use crate::framework::remedy::Remedy;
+use crate::framework::severity::Severity;
 use crate::probe::snapshot::NodeId;
 use crate::questions::migration::stages::STAGES;
 use crate::report::action::Action;

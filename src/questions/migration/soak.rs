@@ -3,11 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::checks::bearing::Bearing;
-use crate::checks::manual_steps::MIGRATION_ZNODE;
-use crate::checks::notice::{Notice, Occasion, warn};
-use crate::checks::remedies::tool_command::ToolCommand;
-use crate::checks::{Severity, documentation};
 use crate::engine::addendum::{Addendum, Objection, SoakState, Weight};
 use crate::engine::check_result::finding;
 use crate::engine::coverage::find_warnings;
@@ -15,12 +10,18 @@ use crate::engine::failed_requests::cluster_id;
 use crate::facts::subject::Subject;
 use crate::facts::truth::Truth;
 use crate::facts::view::{ClusterView, earlier};
+use crate::framework::bearing::Bearing;
+use crate::framework::notice::{Notice, Occasion, warn};
+use crate::framework::severity::Severity;
+use crate::framework::tool_command::ToolCommand;
 use crate::probe::snapshot::{Snapshot, Timestamp};
 use crate::questions::migration::complete::evaluate;
 use crate::questions::migration::stages::brokers_migrated::BROKERS_MIGRATED;
 use crate::report::text::{format_age, minute};
 use crate::report::{FindingStatus, Verdict};
-use crate::signals::attempt::has_broker_returned;
+use crate::rules::documentation;
+use crate::rules::manual_steps::MIGRATION_ZNODE;
+use crate::rules::migration::attempt::has_broker_returned;
 
 /// The time before the migration is finalized. Restarts don't matter, but a return to ZooKeeper does.
 #[derive(Debug, Clone)]

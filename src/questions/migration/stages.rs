@@ -7,7 +7,7 @@ pub mod brokers_migrated;
 pub mod finalized;
 pub mod quorum_provisioned;
 
-use crate::checks::step::Stage;
+use crate::framework::step::Stage;
 use crate::questions::migration::stages::brokers_in_migration::BROKERS_IN_MIGRATION;
 use crate::questions::migration::stages::brokers_migrated::BROKERS_MIGRATED;
 use crate::questions::migration::stages::finalized::FINALIZED;

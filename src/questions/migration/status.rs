@@ -2,14 +2,6 @@
 
 use std::time::Duration;
 
-use crate::checks::Check;
-use crate::checks::lasting::way_back::CONTROLLER_KEEPS_FLAG;
-use crate::checks::lasting::{is_in_force, lasting_checks};
-use crate::checks::question::Question;
-use crate::checks::remedies::Remedy;
-use crate::checks::remedies::caution::{Caution, When};
-use crate::checks::step::Stage;
-use crate::checks::stray_records::STRAY_RECORDS;
 use crate::engine::addendum::Addendum;
 use crate::engine::advice::stage_order::{advise_in_order, provision_hint};
 use crate::engine::check_result::{CheckResult, verdict, worst_first};
@@ -24,6 +16,11 @@ use crate::facts::outages::{Outage, outages};
 use crate::facts::subject::Subject;
 use crate::facts::values::{BrokerMode, Control, Phase, ZkMigrationState};
 use crate::facts::view::ClusterView;
+use crate::framework::caution::{Caution, When};
+use crate::framework::check::Check;
+use crate::framework::question::Question;
+use crate::framework::remedy::Remedy;
+use crate::framework::step::Stage;
 use crate::probe::snapshot::{Depth, Snapshot};
 use crate::questions::health::cluster::health_coverage;
 use crate::questions::migration::clean_up::STOP_ZOOKEEPER;
@@ -38,8 +35,11 @@ use crate::questions::migration::status_file::FileDiagnosis;
 use crate::report::action::Action;
 use crate::report::summary::{Clause, Label, Summary};
 use crate::report::{FindingStatus, Position, Problem, Reach, Report, StageStatus, Verdict};
-use crate::signals::inter_broker_protocol::release_to_replace;
-use crate::signals::quorum::RUNS_KAFKA_4;
+use crate::rules::brokers::protocol::release_to_replace;
+use crate::rules::lasting::{is_in_force, lasting_checks};
+use crate::rules::migration::reversibility::CONTROLLER_KEEPS_FLAG;
+use crate::rules::quorum::releases::RUNS_KAFKA_4;
+use crate::rules::replicas::stray_records::STRAY_RECORDS;
 
 pub(crate) const CONTINUE_FINALIZING: Remedy =
     Remedy::new("continue-finalizing", "If you are finalizing the migration, continue with {question}.")

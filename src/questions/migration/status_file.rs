@@ -1,7 +1,5 @@
 //! What the file of a node adds to `status`: the reason why this node doesn't start or join.
 
-use crate::checks::guards::OTHER_CLUSTER;
-use crate::checks::stray_records::NO_REPLACED_PARTITION;
 use crate::engine::advice::acceptance::accept_risks;
 use crate::engine::advice::actions::merge_remedies;
 use crate::engine::check_result::{CheckResult, evaluate_subject, verdict};
@@ -14,7 +12,9 @@ use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::ZOOKEEPER_REFUSES;
 use crate::report::action::Action;
 use crate::report::{FindingStatus, Reach, Verdict};
-use crate::signals::server_file::NextFile;
+use crate::rules::cluster_id::OTHER_CLUSTER;
+use crate::rules::replicas::stray_records::NO_REPLACED_PARTITION;
+use crate::rules::server_file::NextFile;
 
 /// Empty without `--server-properties`.
 pub(super) struct FileDiagnosis {

@@ -2,19 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use crate::checks::Check;
-use crate::checks::health::brokers::BROKER_RESPONDS;
-use crate::checks::question::Question;
-use crate::checks::remedies::caution::{Caution, When};
-use crate::checks::remedies::shared::START_NODE;
-use crate::checks::remedies::zookeeper::{zookeeper_login, zookeeper_shell};
-use crate::checks::remedies::{Alternative, Pace, Remedy, RemedyKind};
-use crate::checks::shared::MAY_RESTART;
 use crate::engine::advice::actions::gate_for;
 use crate::engine::advice::gate::{actions_while_closed, remaining_actions, remaining_actions_as};
 use crate::engine::advice::plan::failures;
 use crate::engine::advice::recovery::{start_as, start_brokers};
-use crate::engine::advice::start_obstacles::if_start_fails;
 use crate::engine::gate::{GateQuery, Refusal};
 use crate::facts::course::{RollbackStep, Sign};
 use crate::facts::life::seems_out_of_service;
@@ -23,6 +14,11 @@ use crate::facts::rollback_step::{needs_migration_mode, rollback_step};
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::{needs_broker_settings, znodes};
+use crate::framework::caution::{Caution, When};
+use crate::framework::check::Check;
+use crate::framework::question::Question;
+use crate::framework::remedy::{Alternative, Pace, Remedy, RemedyKind};
+use crate::framework::step::Progress;
 use crate::probe::snapshot::{ErrorKind, NodeId, Partition, Waiver};
 use crate::questions::rollback::changes::{commands_to_leave_controllers, start_in_rollback};
 use crate::questions::rollback::checks::{
@@ -31,7 +27,11 @@ use crate::questions::rollback::checks::{
 use crate::questions::rollback::signals::{asks_about_start, is_given_up, queue_to_go_back};
 use crate::report::Verdict;
 use crate::report::action::Action;
-use crate::signals::turn::Progress;
+use crate::rules::brokers::members::BROKER_RESPONDS;
+use crate::rules::restarts::START_NODE;
+use crate::rules::restarts::permission::MAY_RESTART;
+use crate::rules::restarts::start_obstacles::if_start_fails;
+use crate::rules::zookeeper::commands::{zookeeper_login, zookeeper_shell};
 
 const NAME: &str = "rollback";
 

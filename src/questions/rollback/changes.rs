@@ -1,19 +1,19 @@
 //! What a rollback changes in the properties files and in ZooKeeper.
 
-use crate::checks::remedies::ConfigChange;
-use crate::checks::remedies::config_changes::{own_value, protocol_map, with_entry};
-use crate::checks::remedies::tool_command::ToolCommand;
-use crate::checks::remedies::zookeeper::{ELECTIONS_MAX, epoch_above, zookeeper_shell};
-use crate::checks::remedies::zookeeper_mode::return_to_migration_mode;
 use crate::facts::control::is_controlled_by;
 use crate::facts::rollback_step::{belongs_to_controllers, needs_migration_mode};
 use crate::facts::subject::Subject;
 use crate::facts::values::Control;
 use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::znodes;
+use crate::framework::config_change::ConfigChange;
+use crate::framework::tool_command::ToolCommand;
 use crate::kafka::server_properties::settings::{CONTROLLER_LISTENERS, MIGRATION_FLAG, PROTOCOL_MAP};
 use crate::probe::snapshot::{NodeId, Znodes};
-use crate::signals::quorum::{BOOTSTRAP_SERVERS, VOTERS};
+use crate::rules::settings::changes::{own_value, protocol_map, with_entry};
+use crate::rules::settings::reported::{BOOTSTRAP_SERVERS, VOTERS};
+use crate::rules::settings::zookeeper_mode::return_to_migration_mode;
+use crate::rules::zookeeper::commands::{ELECTIONS_MAX, epoch_above, zookeeper_shell};
 
 /// The default of `reserved.broker.max.id`. A ZooKeeper broker refuses a higher id while it could generate one.
 const RESERVED_ID_MAX: NodeId = 1_000;

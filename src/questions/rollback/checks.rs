@@ -1,25 +1,5 @@
 //! The steps of the rollback as checks, and what each needs from the nodes.
 
-use crate::checks::bearing::Bearing;
-use crate::checks::conditions::{BROKER_ANSWERS, Condition, applies};
-use crate::checks::health::brokers::BROKER_RESPONDS;
-use crate::checks::lasting::way_back::CONTROLLER_KEEPS_FLAG;
-use crate::checks::manual_steps::{
-    BROKER_APIS, BROKER_FLAG, CONTROLLER_ZNODE, DIRECTORY_VERSION, MIGRATION_ZNODE, STATE, STATUS,
-};
-use crate::checks::notice::{Notice, warn};
-use crate::checks::question::Question;
-use crate::checks::remedies::caution::{Caution, When};
-use crate::checks::remedies::zookeeper_mode::return_to_migration_mode;
-use crate::checks::remedies::{Pace, Remedy, Targets};
-use crate::checks::risk::Risk;
-use crate::checks::scope::Scope::{ExpectedBrokers, Quorum};
-use crate::checks::shared::MAY_RESTART;
-use crate::checks::shared::root_causes::LEADER_STAYS;
-use crate::checks::span::{Moment, Span};
-use crate::checks::step::turn_check;
-use crate::checks::zookeeper::sessions::{BROKER_HAS_SESSION, RENEW_TOGETHER};
-use crate::checks::{Check, Definition, Failure, Severity, check, documentation};
 use crate::facts::control::{control, is_controlled_by, must_give_up_controllers};
 use crate::facts::life::seems_out_of_service;
 use crate::facts::migration_state::POST_MIGRATION_OBSERVED;
@@ -30,6 +10,17 @@ use crate::facts::subject::Subject;
 use crate::facts::values::{BrokerMode, Control, ZkMigrationState};
 use crate::facts::view::ClusterView;
 use crate::facts::{broker_id, measured};
+use crate::framework::bearing::Bearing;
+use crate::framework::caution::{Caution, When};
+use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::condition::{Condition, applies};
+use crate::framework::notice::{Notice, warn};
+use crate::framework::question::Question;
+use crate::framework::remedy::{Pace, Remedy, Targets};
+use crate::framework::risk::Risk;
+use crate::framework::scope::Scope::{ExpectedBrokers, Quorum};
+use crate::framework::severity::Severity;
+use crate::framework::span::{Moment, Span};
 use crate::probe::snapshot::{NodeKind, Waiver};
 use crate::questions::rollback::changes::return_to_zookeeper;
 use crate::questions::rollback::losses::{LATER_CHANGES_LOST, SAVE_CHANGES};
@@ -38,7 +29,19 @@ use crate::questions::rollback::signals::{
     STATE_FOR_ROLLBACK, STOP_CONFIRMED, TURN_TO_GO_BACK, WITHOUT_KRAFT_CONTROLLER, are_kraft_brokers_stuck, is_forced,
     is_given_up,
 };
-use crate::signals::quorum::REGISTERED_MIGRATION_FLAG;
+use crate::rules::brokers::members::BROKER_RESPONDS;
+use crate::rules::conditions::BROKER_ANSWERS;
+use crate::rules::documentation;
+use crate::rules::manual_steps::{
+    BROKER_APIS, BROKER_FLAG, CONTROLLER_ZNODE, DIRECTORY_VERSION, MIGRATION_ZNODE, STATE, STATUS,
+};
+use crate::rules::migration::flag::REGISTERED_MIGRATION_FLAG;
+use crate::rules::migration::reversibility::CONTROLLER_KEEPS_FLAG;
+use crate::rules::quorum::leader::LEADER_STAYS;
+use crate::rules::restarts::permission::MAY_RESTART;
+use crate::rules::restarts::turn::turn_check;
+use crate::rules::settings::zookeeper_mode::return_to_migration_mode;
+use crate::rules::zookeeper::sessions::{BROKER_HAS_SESSION, RENEW_TOGETHER};
 
 /// For a cluster whose next step is unknown.
 pub(super) const STEP_KNOWN: Check = check(Definition {

@@ -1,23 +1,13 @@
 //! The rollback to ZooKeeper. It starts from a broken cluster, so only a harm of the step itself closes the gate.
 
-use crate::checks::epochs::{CONTROLLER_EPOCH_FITS, CONTROLLER_IS_OBEYED, LEADER_OBEYS};
-use crate::checks::guards::{
-    BROKER_LOST_MIGRATION_FLAG, CONTROLLER_HAS_BROKER_ID, CONTROLLERS_OUTDATED, QUORUM_WITHOUT_MIGRATION,
-    TOPICS_MIGRATED,
-};
-use crate::checks::health::Health;
-use crate::checks::scope::Scope::ExpectedBrokers;
-use crate::checks::shared::{BROKER_IN_EXPECTED_CLUSTER, BROKERS_KNOWN, NO_UNEXPECTED_BROKER, ZOOKEEPER_NEEDED};
-use crate::checks::step::{Omission, Step, Turn, WayOut};
-use crate::checks::topic_ids::ZOOKEEPER_HAS_TOPIC_IDS;
-use crate::checks::zookeeper::content::DELETED_COMES_BACK;
-use crate::checks::zookeeper::identity::ZOOKEEPER_HAS_CLUSTER;
-use crate::checks::{Check, documentation};
 use crate::engine::gate::{Gate, Parameter, Steps};
 use crate::facts::course::RollbackStep;
 use crate::facts::rollback_step::{needs_migration_mode, rollback_step};
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
+use crate::framework::check::Check;
+use crate::framework::scope::Scope::ExpectedBrokers;
+use crate::framework::step::{Health, Omission, Step, Turn, WayOut};
 use crate::kafka::server_properties::settings::Mode;
 use crate::probe::ContentPlan;
 use crate::questions::rollback::advice::{START_IN_ROLLBACK, actions, other_actions};
@@ -36,7 +26,17 @@ use crate::questions::rollback::partition_states::{HAS_EPOCHS, REPLICAS_CAUGHT_U
 use crate::questions::rollback::signals::{
     ON_PLAIN_ZOOKEEPER, asks_about_start, must_return_together, queue_to_go_back,
 };
-use crate::signals::unmigrated::is_migration_skipped;
+use crate::rules::brokers::epochs::{CONTROLLER_EPOCH_FITS, CONTROLLER_IS_OBEYED, LEADER_OBEYS};
+use crate::rules::brokers::members::{BROKERS_KNOWN, NO_UNEXPECTED_BROKER};
+use crate::rules::cluster_id::BROKER_IN_EXPECTED_CLUSTER;
+use crate::rules::documentation;
+use crate::rules::migration::flag::BROKER_LOST_MIGRATION_FLAG;
+use crate::rules::migration::skipped::{QUORUM_WITHOUT_MIGRATION, TOPICS_MIGRATED, is_migration_skipped};
+use crate::rules::migration::takeover::{CONTROLLER_HAS_BROKER_ID, CONTROLLERS_OUTDATED};
+use crate::rules::topics::ids::ZOOKEEPER_HAS_TOPIC_IDS;
+use crate::rules::zookeeper::availability::ZOOKEEPER_NEEDED;
+use crate::rules::zookeeper::differences::DELETED_COMES_BACK;
+use crate::rules::zookeeper::identity::ZOOKEEPER_HAS_CLUSTER;
 
 pub static GATE: Gate = Gate {
     parameter: Parameter::Turn(ExpectedBrokers),

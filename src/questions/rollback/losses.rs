@@ -1,19 +1,5 @@
 //! What a rollback would lose, because ZooKeeper doesn't have it.
 
-use crate::checks::conditions::{Condition, applies};
-use crate::checks::health::partitions::NO_REASSIGNMENT;
-use crate::checks::manual_steps::{CONTROLLER_ZNODE, MIGRATION_ZNODE, STATUS, TOPIC_ZNODES, TOPICS};
-use crate::checks::question::Question;
-use crate::checks::remedies::caution::When;
-use crate::checks::remedies::zookeeper::WAIT_FOR_ZOOKEEPER;
-use crate::checks::remedies::{Remedy, Targets};
-use crate::checks::risk::Risk;
-use crate::checks::scope::Scope::Quorum;
-use crate::checks::span::{Moment, Span};
-use crate::checks::zookeeper::ZOOKEEPER_GETS_CHANGES;
-use crate::checks::zookeeper::content::ZOOKEEPER_HAS_CONTENT;
-use crate::checks::zookeeper::obstacles::{ZOOKEEPER_CAN_STORE, ZOOKEEPER_HAS_PARTITIONS, ZOOKEEPER_NOT_RESTORED};
-use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::facts::control::{all_follow_quorum, must_give_up_controllers};
 use crate::facts::measured;
 use crate::facts::mode::any_in_mode;
@@ -21,12 +7,26 @@ use crate::facts::subject::Subject;
 use crate::facts::values::BrokerMode;
 use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::DUAL_WRITE_ACTIVE;
+use crate::framework::caution::When;
+use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::condition::{Condition, applies};
+use crate::framework::question::Question;
+use crate::framework::remedy::{Remedy, Targets};
+use crate::framework::risk::Risk;
+use crate::framework::scope::Scope::Quorum;
+use crate::framework::severity::Severity;
+use crate::framework::span::{Moment, Span};
 use crate::probe::snapshot::Waiver;
 use crate::questions::rollback::signals::{
     BOTH_SIDES_READ, MISSING_IN_ZOOKEEPER, are_changes_at_stake, is_zookeeper_current,
 };
-use crate::signals::content::{TOPICS_LACKING_IN_ZOOKEEPER, have_writes_stopped, served_topics, with_zookeeper};
-use crate::signals::topics::UNDER_REPLICATED;
+use crate::rules::content::{TOPICS_LACKING_IN_ZOOKEEPER, have_writes_stopped, served_topics, with_zookeeper};
+use crate::rules::manual_steps::{CONTROLLER_ZNODE, MIGRATION_ZNODE, STATUS, TOPIC_ZNODES, TOPICS};
+use crate::rules::replicas::in_sync::UNDER_REPLICATED;
+use crate::rules::replicas::reassignments::NO_REASSIGNMENT;
+use crate::rules::zookeeper::differences::ZOOKEEPER_HAS_CONTENT;
+use crate::rules::zookeeper::dual_write::{WAIT_FOR_ZOOKEEPER, ZOOKEEPER_GETS_CHANGES};
+use crate::rules::zookeeper::obstacles::{ZOOKEEPER_CAN_STORE, ZOOKEEPER_HAS_PARTITIONS, ZOOKEEPER_NOT_RESTORED};
 
 pub(super) const LATER_CHANGES_LOST: &str = "ZooKeeper got its last change at {since}. Later changes of topics, \
     settings, ACLs, quotas and partition leaders are lost.";

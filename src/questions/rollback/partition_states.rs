@@ -2,27 +2,27 @@
 
 use serde_json::json;
 
-use crate::checks::conditions::{Condition, applies};
-use crate::checks::health::partitions::WAIT_FOR_REPLICAS;
-use crate::checks::manual_steps::{PARTITION_STATE, TOPICS};
-use crate::checks::question::Question;
-use crate::checks::remedies::commands::is_topic_name;
-use crate::checks::remedies::tool_command::{Input, Rewrite, ToolCommand};
-use crate::checks::remedies::zookeeper::{zookeeper_login, zookeeper_shell};
-use crate::checks::remedies::{Remedy, Targets};
-use crate::checks::risk::Risk;
-use crate::checks::scope::Scope::Quorum;
-use crate::checks::span::{Moment, Span};
-use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::facts::control::is_controlled_by;
 use crate::facts::values::Control;
 use crate::facts::view::ClusterView;
 use crate::facts::{Measurement, Signal, measured, signal, unknown};
+use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::condition::{Condition, applies};
+use crate::framework::question::Question;
+use crate::framework::remedy::{Remedy, Targets};
+use crate::framework::risk::Risk;
+use crate::framework::scope::Scope::Quorum;
+use crate::framework::severity::Severity;
+use crate::framework::span::{Moment, Span};
+use crate::framework::tool_command::{Input, Rewrite, ToolCommand};
 use crate::probe::snapshot::content::{OutdatedState, PartitionState, StateZnode};
 use crate::probe::snapshot::{ErrorKind, NodeKind, Waiver};
 use crate::questions::rollback::signals::MISSING_IN_ZOOKEEPER;
-use crate::signals::content::{have_writes_stopped, with_zookeeper, zookeeper_content};
-use crate::signals::topics::CATCHING_UP;
+use crate::rules::commands::is_topic_name;
+use crate::rules::content::{have_writes_stopped, with_zookeeper, zookeeper_content};
+use crate::rules::manual_steps::{PARTITION_STATE, TOPICS};
+use crate::rules::replicas::in_sync::{CATCHING_UP, WAIT_FOR_REPLICAS};
+use crate::rules::zookeeper::commands::{zookeeper_login, zookeeper_shell};
 
 pub(super) const HAS_EPOCHS: Check = check(Definition {
     id: "zookeeper-has-epochs",

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use crate::checks::scope::Scope;
 use crate::facts::brokers::{self, ANSWERS_AS_BROKER, REPORTED_CONTROLLER};
 use crate::facts::control::is_controlled_by;
 use crate::facts::course::RollbackStep;
@@ -19,14 +18,16 @@ use crate::facts::values::{BrokerMode, Control, ReportedController, ZkMigrationS
 use crate::facts::view::{ClusterView, earlier};
 use crate::facts::zookeeper::{DUAL_WRITE_ACTIVE, LAG_MAX, MIGRATION_ZNODE_LEFT, znodes};
 use crate::facts::{Known, Measurement, Signal, broker_id, generation, measured, signal, unknown};
+use crate::framework::scope::Scope;
+use crate::framework::step::{Progress, Queue};
 use crate::kafka::model::Generation;
 use crate::probe::snapshot::{ErrorKind, NodeId, NodeKind, Waiver};
-use crate::signals::content::{have_writes_stopped, with_zookeeper};
-use crate::signals::dual_write::is_in_large_change;
-use crate::signals::elections::{REPEATED_ELECTIONS, stable_log};
-use crate::signals::old_metadata::MISSES_UPDATES;
-use crate::signals::turn::rounds::out_of_sync;
-use crate::signals::turn::{Progress, Queue, declared_brokers, queue, registered_brokers, turn};
+use crate::rules::brokers::old_metadata::MISSES_UPDATES;
+use crate::rules::content::{have_writes_stopped, with_zookeeper};
+use crate::rules::quorum::elections::{REPEATED_ELECTIONS, stable_log};
+use crate::rules::restarts::turn::rounds::out_of_sync;
+use crate::rules::restarts::turn::{declared_brokers, queue, registered_brokers, turn};
+use crate::rules::zookeeper::dual_write::is_in_large_change;
 
 pub const ROLLBACK_STEP_KNOWN: Signal<bool> = signal("next step in a rollback", |view, _| {
     rollback_step(view)?;

@@ -1,10 +1,10 @@
 //! Several tables contain some checks, whose results are shared.
 
-use crate::checks::Check;
-use crate::checks::health::health_checks;
-use crate::checks::lasting::lasting_checks;
 use crate::engine::evaluator::is_same;
+use crate::framework::check::Check;
 use crate::questions::{GATES, every_stage};
+use crate::rules::health::health_checks;
+use crate::rules::lasting::lasting_checks;
 
 #[test]
 fn checks_that_share_results_ask_the_same() {

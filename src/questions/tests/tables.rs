@@ -2,17 +2,17 @@
 
 use std::collections::BTreeSet;
 
-use crate::checks::Check;
-use crate::checks::cause::Cause;
-use crate::checks::guards::GUARDS;
-use crate::checks::health::health_checks;
-use crate::checks::lasting::lasting_checks;
-use crate::checks::question::Topic;
-use crate::checks::remedies::{Pace, Remedy, Targets};
-use crate::checks::span::Span;
+use crate::framework::cause::Cause;
+use crate::framework::check::Check;
+use crate::framework::question::Topic;
+use crate::framework::remedy::{Pace, Remedy, Targets};
+use crate::framework::span::Span;
 use crate::questions::migration::stages::STAGES;
 use crate::questions::{GATES, every_check, every_notice, every_stage};
 use crate::report::exit::EXITS;
+use crate::rules::guards::GUARDS;
+use crate::rules::health::health_checks;
+use crate::rules::lasting::lasting_checks;
 use crate::text::template::{Details, fill, uses};
 
 #[test]

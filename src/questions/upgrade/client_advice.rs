@@ -3,16 +3,15 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use crate::checks::remedies::Remedy;
-use crate::checks::remedies::caution::Caution;
-use crate::checks::remedies::commands::alter;
-use crate::checks::remedies::tool_command::{Target, Tool, ToolCommand};
 use crate::facts::subject::{Subject, join, list};
+use crate::framework::caution::Caution;
+use crate::framework::remedy::Remedy;
+use crate::framework::tool_command::{Target, Tool, ToolCommand};
 use crate::probe::snapshot::{Endpoint, ErrorKind, NodeId};
 use crate::questions::upgrade::clients::{ClientVerdict, OldClients, OldRequests, Sender};
 use crate::report::action::Action;
-use crate::report::text::format_age;
-use crate::report::text::sentence;
+use crate::report::text::{format_age, sentence};
+use crate::rules::commands::alter;
 
 /// The topic for `kraft-check explain`, and the id of the action.
 pub const OLD_CLIENTS: &str = "old-clients";

@@ -1,11 +1,10 @@
 //! The gates of an upgrade to a newer release of Kafka.
 
-use crate::checks::documentation;
-use crate::checks::question::Question;
-use crate::checks::remedies::RemedyKind;
-use crate::checks::remedies::caution::Caution;
 use crate::engine::advice::gate::remaining_actions;
 use crate::engine::gate::{Gate, GateQuery, Parameter, Steps};
+use crate::framework::caution::Caution;
+use crate::framework::question::Question;
+use crate::framework::remedy::RemedyKind;
 use crate::kafka::releases::changed_settings::defect;
 use crate::probe::snapshot::Depth;
 use crate::questions::upgrade::old_clients::old_clients;
@@ -13,6 +12,7 @@ use crate::questions::upgrade::patch::unread_patch;
 use crate::questions::upgrade::to_kafka_3_9::UPGRADE_TO_3_9;
 use crate::questions::upgrade::to_kafka_4::{RAISE_FEATURES, UPGRADE_TO_4};
 use crate::report::action::Action;
+use crate::rules::documentation;
 
 pub static UPGRADE: Gate = Gate {
     parameter: Parameter::Release,

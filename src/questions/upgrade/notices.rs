@@ -2,16 +2,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::checks::bearing::Bearing;
-use crate::checks::documentation;
-use crate::checks::manual_steps::{NODE_SETTINGS, ZOOKEEPER_RELEASE};
-use crate::checks::notice::{Notice, warn};
-use crate::checks::scope::Scope;
 use crate::facts::releases::{running, target};
 use crate::facts::subject::{Subject, list};
+use crate::framework::bearing::Bearing;
+use crate::framework::notice::{Notice, warn};
+use crate::framework::scope::Scope;
 use crate::kafka::releases::changed_settings::{METRIC_REPORTERS, plugins, reporters_with_jmx};
-use crate::signals::configuration::{configs, upgrade_responses};
-use crate::signals::inter_broker_protocol::uses_zookeeper;
+use crate::rules::brokers::protocol::uses_zookeeper;
+use crate::rules::documentation;
+use crate::rules::manual_steps::{NODE_SETTINGS, ZOOKEEPER_RELEASE};
+use crate::rules::settings::reported::{configs, upgrade_responses};
 
 pub(crate) const METRICS_LOST: Notice = Notice {
     id: "metrics-lost",

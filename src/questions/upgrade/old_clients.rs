@@ -1,12 +1,12 @@
 //! Hands in old clients to the answer of `gate upgrade`. They aren't a check of the gate, because a blocked check hides
 //! what else is missing, and an upgrade of clients can take weeks.
 
-use crate::checks::Severity;
 use crate::engine::addendum::{Addendum, Objection, Weight};
 use crate::engine::check_result::finding;
 use crate::engine::gate::GateQuery;
 use crate::facts::releases::running;
 use crate::facts::subject::Subject;
+use crate::framework::severity::Severity;
 use crate::probe::snapshot::Waiver;
 use crate::questions::upgrade::client_advice::{self, OLD_CLIENTS};
 use crate::questions::upgrade::clients::{ClientVerdict, OBSERVED, OldClients, find_old_clients};

@@ -2,22 +2,23 @@
 
 use std::rc::Rc;
 
-use crate::checks::manual_steps::KAFKA_VERSION;
-use crate::checks::question::Question;
-use crate::checks::remedies::Remedy;
-use crate::checks::scope::Scope;
-use crate::checks::span::{Moment, Span};
-use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::engine::addendum::{Addendum, Objection, Weight};
 use crate::engine::check_result::evaluate_subject;
 use crate::engine::gate::GateQuery;
 use crate::facts::releases::running;
 use crate::facts::subject::Subject;
 use crate::facts::{Signal, measured, signal};
+use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::question::Question;
+use crate::framework::remedy::Remedy;
+use crate::framework::scope::Scope;
+use crate::framework::severity::Severity;
+use crate::framework::span::{Moment, Span};
 use crate::kafka::TargetRelease;
 use crate::report::Verdict;
 use crate::report::action::Action;
-use crate::signals::turn::all_nodes;
+use crate::rules::manual_steps::KAFKA_VERSION;
+use crate::rules::restarts::turn::all_nodes;
 
 const IS_PROVABLE: Signal<bool> = signal("release that Kafka reports", |view, _| {
     let to = view.proposal.upgrade_to.filter(|to| to.patch.is_some_and(|patch| patch > 0));

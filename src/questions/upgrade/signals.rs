@@ -14,12 +14,14 @@ use crate::facts::{
     Known, Measurement, Signal, SignalResult, api_versions_evidence, measured, read_response, response_evidence,
     signal, unavailable, unknown,
 };
+use crate::framework::step::Queue;
 use crate::kafka::releases::changed_settings::{Change, Defect, Effect, changes, defect, is_set};
 use crate::kafka::releases::metadata_version::{level, level_name};
 use crate::probe::snapshot::{ApiVersions, ErrorKind, HighestTimestamp, Node, NodeId, TopicSetting, Waiver};
 use crate::probe::upgrade::{SEGMENT_BYTES, TIMESTAMP_AFTER_MAX, TIMESTAMP_TYPE};
-use crate::signals::configuration::{configs, min_isr_change, upgrade_responses};
-use crate::signals::turn::{Queue, all_nodes, node_progress, queue, turn};
+use crate::rules::restarts::turn::{all_nodes, node_progress, queue, turn};
+use crate::rules::settings::reported::{configs, upgrade_responses};
+use crate::rules::topics::min_isr::min_isr_change;
 
 /// The lowest value of `segment.bytes` with which Kafka 4.1 starts (KIP-1030).
 pub(crate) const SEGMENT_BYTES_MIN: i64 = 1024 * 1024;

@@ -3,23 +3,18 @@
 //! The changes to the files are printed, but don't close the gate, because a changed file can't be read before the node
 //! loads it.
 
-use crate::checks::conditions::{Condition, applies};
-use crate::checks::dynamic_settings::{DYNAMIC_SETTINGS_KEPT, DYNAMIC_SETTINGS_UNCONFIRMED};
-use crate::checks::health::Health;
-use crate::checks::lasting::protocols::{PROTOCOL_FITS, set_protocol};
-use crate::checks::manual_steps::{BROKER_CONFIGURATION, KAFKA_VERSION};
-use crate::checks::remedies::caution::When;
-use crate::checks::remedies::{ConfigChange, Pace, Remedy, RemedyKind};
-use crate::checks::scope::Scope::{KnownBrokers, Nodes};
-use crate::checks::shared::{MAY_RESTART, NO_BROKER_FORGOTTEN};
-use crate::checks::span::{Moment, Span};
-use crate::checks::step::{Omission, Step, Turn};
-use crate::checks::topic_ids::{REPLICAS_HAVE_TOPIC_ID, ZOOKEEPER_HAS_TOPIC_IDS};
-use crate::checks::{Check, Definition, Failure, check};
 use crate::facts::measured;
 use crate::facts::subject::Subject;
 use crate::facts::values::Phase;
 use crate::facts::view::ClusterView;
+use crate::framework::caution::When;
+use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::condition::{Condition, applies};
+use crate::framework::config_change::ConfigChange;
+use crate::framework::remedy::{Pace, Remedy, RemedyKind};
+use crate::framework::scope::Scope::{KnownBrokers, Nodes};
+use crate::framework::span::{Moment, Span};
+use crate::framework::step::{Health, Omission, Step, Turn};
 use crate::kafka::releases::changed_settings::is_set;
 use crate::kafka::server_properties::settings::PROTOCOL_VERSION;
 use crate::questions::health::releases::UPGRADES_LIMITED;
@@ -27,8 +22,15 @@ use crate::questions::upgrade::changes::correct_settings;
 use crate::questions::upgrade::notices::{METRICS_LOST, OLD_ZOOKEEPER, PLUGINS};
 use crate::questions::upgrade::signals::{RUNS_TARGET, queue_to_upgrade};
 use crate::questions::upgrade::to_kafka_4::TURN;
-use crate::signals::configuration::configs;
-use crate::signals::inter_broker_protocol::{SPEAKS_3_9, all_run_3_9, common_protocol, uses_zookeeper};
+use crate::rules::brokers::members::NO_BROKER_FORGOTTEN;
+use crate::rules::brokers::protocol::{
+    PROTOCOL_FITS, SPEAKS_3_9, all_run_3_9, common_protocol, set_protocol, uses_zookeeper,
+};
+use crate::rules::manual_steps::{BROKER_CONFIGURATION, KAFKA_VERSION};
+use crate::rules::restarts::permission::MAY_RESTART;
+use crate::rules::settings::dynamic::{DYNAMIC_SETTINGS_KEPT, DYNAMIC_SETTINGS_UNCONFIRMED};
+use crate::rules::settings::reported::configs;
+use crate::rules::topics::ids::{REPLICAS_HAVE_TOPIC_ID, ZOOKEEPER_HAS_TOPIC_IDS};
 
 pub static UPGRADE_TO_3_9: Step = Step {
     done: &[RUNS_3_9, PROTOCOL_RAISED, NO_BROKER_FORGOTTEN],

@@ -1,22 +1,16 @@
 //! What must be right before the first node gets Kafka 4, and before `metadata.version` is raised.
 
-use crate::checks::conditions::{Condition, applies};
-use crate::checks::dynamic_settings::{DYNAMIC_SETTINGS_KEPT, DYNAMIC_SETTINGS_UNCONFIRMED};
-use crate::checks::manual_steps::{
-    CLUSTER_DEFAULTS, FEATURES, JAVA_VERSION, KAFKA_VERSION, NODE_SETTINGS, STATE, TIMESTAMPS, TOPIC_SETTINGS,
-};
-use crate::checks::question::Question;
-use crate::checks::remedies::caution::When;
-use crate::checks::remedies::shared::KEEP_MIN_ISR;
-use crate::checks::remedies::{Pace, Remedy, RemedyKind};
-use crate::checks::scope::Scope::{Cluster, Nodes, Quorum};
-use crate::checks::shared::{MAY_RESTART, NO_BROKER_FORGOTTEN};
-use crate::checks::span::{Moment, Span};
-use crate::checks::step::{Step, Turn, turn_check};
-use crate::checks::stop::{MAJORITY_REMAINS, REPLICAS_CAN_RETURN};
-use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::facts::releases::{NEWEST_LEVEL_FINALIZED, SUPPORTS_NEWEST_LEVEL, target};
 use crate::facts::{measured, unknown};
+use crate::framework::caution::When;
+use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::condition::{Condition, applies};
+use crate::framework::question::Question;
+use crate::framework::remedy::{Pace, Remedy, RemedyKind};
+use crate::framework::scope::Scope::{Cluster, Nodes, Quorum};
+use crate::framework::severity::Severity;
+use crate::framework::span::{Moment, Span};
+use crate::framework::step::{Step, Turn};
 use crate::probe::snapshot::ErrorKind;
 use crate::questions::health::releases::UPGRADES_LIMITED;
 use crate::questions::membership::dynamic_quorum::{ADDRESS_ADVERTISED, NAME_KNOWN};
@@ -30,6 +24,15 @@ use crate::questions::upgrade::signals::{
     UNCONFIRMED_SETTINGS, can_unregister_controllers, queue_to_upgrade, runs_only_kafka_4, runs_release_before_3_6,
 };
 use crate::questions::upgrade::topic_settings::TOPIC_SETTINGS_KNOWN;
+use crate::rules::brokers::members::NO_BROKER_FORGOTTEN;
+use crate::rules::manual_steps::{
+    CLUSTER_DEFAULTS, FEATURES, JAVA_VERSION, KAFKA_VERSION, NODE_SETTINGS, STATE, TIMESTAMPS, TOPIC_SETTINGS,
+};
+use crate::rules::restarts::majority::MAJORITY_REMAINS;
+use crate::rules::restarts::permission::{MAY_RESTART, REPLICAS_CAN_RETURN};
+use crate::rules::restarts::turn::turn_check;
+use crate::rules::settings::dynamic::{DYNAMIC_SETTINGS_KEPT, DYNAMIC_SETTINGS_UNCONFIRMED};
+use crate::rules::topics::min_isr::KEEP_MIN_ISR;
 
 const CURE_FIRST: &str =
     "Don't start a node with the new release before that, because its repair can need the old one.";

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::checks::question::Topic;
 use crate::facts::view::ClusterView;
+use crate::framework::question::Topic;
 use crate::probe::Address;
 use crate::probe::snapshot::{Depth, Endpoint, NodeId, Snapshot};
 use crate::report::{Report, Verdict};

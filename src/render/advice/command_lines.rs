@@ -1,7 +1,7 @@
 //! Prints the commands in the advice, so that they reach the same cluster with the same login.
 
-use crate::checks::question::{Operand, Question, Topic};
-use crate::checks::remedies::tool_command::{Target, Tool, ToolCommand};
+use crate::framework::question::{Operand, Question, Topic};
+use crate::framework::tool_command::{Target, Tool, ToolCommand};
 use crate::report::action::Action;
 use crate::report::connection::{Connection, Login};
 use crate::text::shell;

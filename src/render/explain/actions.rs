@@ -1,19 +1,5 @@
 //! The explanations of the actions.
 
-use crate::checks::Check;
-use crate::checks::documentation::{BROKER_REMOVAL, CONTROLLER_CHANGES, LEADERS, MIGRATION, MONITORING, RESTARTS};
-use crate::checks::guards::GUARDS;
-use crate::checks::manual_steps::{
-    BROKER_FLAG, BROKERS, CONTROLLER_FLAG, CONTROLLER_ZNODE, ManualStep, NEW_CONFIGURATION, REPLICATION, STATUS,
-    TOPIC_REPLICAS, ZOOKEEPER_BROKERS,
-};
-use crate::checks::remedies::Remedy;
-use crate::checks::remedies::outages::{CHOOSE_DIRECTION, FINISH_REMOVAL};
-use crate::checks::remedies::rescue::{ELECT_ONLY_REPLICA, RESTORE_REPLICAS, SAVE_COPIES};
-use crate::checks::remedies::shared::{PROVISION_CONTROLLERS, ROLL_BACK};
-use crate::checks::scope::Scope;
-use crate::checks::topic_ids::{FIND_FORMER_ID, ID_ON_DISK};
-use crate::checks::zookeeper::sessions::RENEW_TOGETHER;
 use crate::engine::advice::acceptance::ACCEPT_RISK;
 use crate::engine::advice::cold_start::START_CLUSTER;
 use crate::engine::advice::last_resort::{ASK_STATUS, SOLVE_PROBLEM};
@@ -21,6 +7,10 @@ use crate::engine::advice::soak::{BEGIN_SOAK, WAIT_FOR_SOAK};
 use crate::engine::advice::stage_order::EARLIER_STAGE_FIRST;
 use crate::engine::gate_answer::RESTART_IN_ROUNDS;
 use crate::engine::problems::add_new;
+use crate::framework::check::Check;
+use crate::framework::manual_step::ManualStep;
+use crate::framework::remedy::Remedy;
+use crate::framework::scope::Scope;
 use crate::questions::every_check;
 use crate::questions::membership::controllers::FORMAT_AGAIN;
 use crate::questions::membership::remove_broker::STOP;
@@ -34,6 +24,17 @@ use crate::questions::rollback::advice::{
 use crate::questions::rollback::checks::RETURN_TOGETHER;
 use crate::render::explain::sentences::{advice, configuration, one, sentence};
 use crate::render::explain::{Checklist, Kind, REGISTRATIONS, SeeAlso, Topic, chapters, failure, new, steps_of};
+use crate::rules::documentation::{BROKER_REMOVAL, CONTROLLER_CHANGES, LEADERS, MIGRATION, MONITORING, RESTARTS};
+use crate::rules::guards::GUARDS;
+use crate::rules::manual_steps::{
+    BROKER_FLAG, BROKERS, CONTROLLER_FLAG, CONTROLLER_ZNODE, NEW_CONFIGURATION, REPLICATION, STATUS, TOPIC_REPLICAS,
+    ZOOKEEPER_BROKERS,
+};
+use crate::rules::migration::remedies::{PROVISION_CONTROLLERS, ROLL_BACK};
+use crate::rules::replicas::rescue::{ELECT_ONLY_REPLICA, RESTORE_REPLICAS, SAVE_COPIES};
+use crate::rules::restarts::outages::{CHOOSE_DIRECTION, FINISH_REMOVAL};
+use crate::rules::topics::ids::{FIND_FORMER_ID, ID_ON_DISK};
+use crate::rules::zookeeper::sessions::RENEW_TOGETHER;
 
 const ZOOKEEPER_CLIENTS: &ManualStep = &ManualStep {
     command: "echo srvr | nc HOST 2181 | grep Connections",

@@ -1,13 +1,14 @@
 //! The chapter of Kafka's documentation that a check belongs to.
 
-use crate::checks::Check;
-use crate::checks::documentation::{CONTROLLER_CHANGES, CONTROLLERS, MIGRATION, MONITORING, RESTARTS};
-use crate::checks::guards::{OTHER_CLUSTER, SEPARATE_QUORUMS};
-use crate::checks::health::{Health, health_checks_except};
-use crate::checks::lasting::lasting_checks;
-use crate::checks::step::Stage;
+use crate::framework::check::Check;
+use crate::framework::step::{Health, Stage};
 use crate::questions::health::node::NODE_CHECKS;
 use crate::questions::{GATES, every_stage, restart};
+use crate::rules::cluster_id::OTHER_CLUSTER;
+use crate::rules::documentation::{CONTROLLER_CHANGES, CONTROLLERS, MIGRATION, MONITORING, RESTARTS};
+use crate::rules::health::health_checks_except;
+use crate::rules::lasting::lasting_checks;
+use crate::rules::quorum::split::SEPARATE_QUORUMS;
 
 pub(super) fn of_stage(stage: &Stage) -> Option<&'static str> {
     if stage.milestone.is_some() { MIGRATION } else { CONTROLLER_CHANGES }

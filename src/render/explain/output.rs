@@ -5,14 +5,14 @@ use std::fmt::Write as _;
 use serde::Serialize;
 use strum::IntoEnumIterator;
 
-use crate::checks::guards::GUARDS;
-use crate::checks::remedies::ConfigChange;
+use crate::framework::config_change::ConfigChange;
 use crate::questions::migration::stages::STAGES;
 use crate::render::explain::sentences::cautions;
 use crate::render::explain::{Checklist, Kind, Topic, checklists, failure, requirement};
 use crate::render::human::wrapped;
 use crate::render::json::{line, object};
 use crate::render::{Document, Style};
+use crate::rules::guards::GUARDS;
 
 /// The output of `explain stages`.
 pub struct Stages;

@@ -1,9 +1,10 @@
 //! Words the templates of checks and remedies so that they fit every cluster.
 
-use crate::checks::remedies::{ConfigChange, Remedy};
-use crate::checks::scope::Scope;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
+use crate::framework::config_change::ConfigChange;
+use crate::framework::remedy::Remedy;
+use crate::framework::scope::Scope;
 use crate::probe::snapshot::{Depth, Expected, Probe, Snapshot};
 use crate::render::advice::{Medium, Wording};
 use crate::report::action::Action;

@@ -1,10 +1,10 @@
 //! The explanations of the warnings about settings.
 
-use crate::checks::documentation::{SASL, TLS};
-use crate::checks::manual_steps::ManualStep;
+use crate::framework::manual_step::ManualStep;
 use crate::kafka::client_properties::notes::PropertyWarning;
 use crate::render::explain::errors::{CERTIFICATE_NAMES, Texts, texts};
 use crate::report::warning::SettingsWarning;
+use crate::rules::documentation::{SASL, TLS};
 
 const VARIABLES: &ManualStep = &ManualStep {
     command: "env | grep ^KRAFT_CHECK_",

@@ -1,8 +1,9 @@
 //! The next actions as text, with their configuration, commands and preconditions.
 
-use crate::checks::question::Topic;
-use crate::checks::remedies::{Assignments, ConfigChange, Pace};
 use crate::facts::subject::list as list_nodes;
+use crate::framework::config_change::{Assignments, ConfigChange};
+use crate::framework::question::Topic;
+use crate::framework::remedy::Pace;
 use crate::questions::migration::stages::STAGES;
 use crate::questions::restart;
 use crate::render::Style;

@@ -3,7 +3,7 @@
 use crate::facts::subject::join;
 use crate::render::human::{LINES_MAX, Text};
 use crate::report::comparison::{Comparison, Counterpart};
-use crate::signals::content::State;
+use crate::rules::content::State;
 
 pub(super) fn write(text: &mut Text, Comparison { with, compared, not_compared, differences }: &Comparison) {
     let counterpart = if *with == Counterpart::Zookeeper { "ZooKeeper" } else { "the snapshot" };

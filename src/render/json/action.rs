@@ -2,9 +2,9 @@
 
 use serde::Serialize;
 
-use crate::checks::question::{Question, Topic};
-use crate::checks::remedies::caution::Caution;
-use crate::checks::remedies::tool_command::ToolCommand;
+use crate::framework::caution::Caution;
+use crate::framework::question::{Question, Topic};
+use crate::framework::tool_command::ToolCommand;
 use crate::render::advice::Wording;
 use crate::render::advice::command_lines::{Tools, operands};
 use crate::render::json::object;

@@ -1,6 +1,6 @@
 //! Actions for a ticket: the text, the changes as a diff, the commands, and a check box for each node.
 
-use crate::checks::remedies::ConfigChange;
+use crate::framework::config_change::ConfigChange;
 use crate::render::advice::Wording;
 use crate::render::markdown::Page;
 use crate::report::action::Action;

@@ -1,6 +1,6 @@
 //! `plan` as a change ticket.
 
-use crate::checks::question::Question;
+use crate::framework::question::Question;
 use crate::questions::migration::next_step::MOVE_ALERTS;
 use crate::render::advice::Wording;
 use crate::render::layout::format_duration;

@@ -1,8 +1,8 @@
 //! Asks each gate with its arguments.
 
-use kraft_check::checks::step::Stage;
 use kraft_check::engine::gate::{Arguments, Gate};
 use kraft_check::facts::subject::{Member, Subject};
+use kraft_check::framework::step::Stage;
 use kraft_check::kafka::TargetRelease;
 use kraft_check::probe::snapshot::Snapshot;
 use kraft_check::questions::{GATES, ask};

@@ -1,6 +1,6 @@
 //! The words of an action, as JSON has them for a cluster without a login.
 
-use kraft_check::checks::remedies::ConfigChange;
+use kraft_check::framework::config_change::ConfigChange;
 use kraft_check::render::advice::Wording;
 use kraft_check::report::action::Action;
 use kraft_check::report::connection::{Connection, Login};

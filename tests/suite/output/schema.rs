@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use kraft_check::checks::remedies::caution::When;
+use kraft_check::framework::caution::When;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::render::SCHEMA;
 use kraft_check::report::exit::{EXITS, HUNG_UP, INTERRUPTED, TERMINATED};

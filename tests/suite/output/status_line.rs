@@ -1,7 +1,7 @@
 use std::time::Duration;
 
-use kraft_check::checks::step::Stage;
 use kraft_check::facts::subject::Subject;
+use kraft_check::framework::step::Stage;
 use kraft_check::probe::snapshot::{NodeId, Timestamp};
 use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::complete::evaluate;

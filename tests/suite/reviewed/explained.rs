@@ -5,7 +5,6 @@ use std::fmt::Write as _;
 use std::fs;
 use std::path::PathBuf;
 
-use kraft_check::checks::guards::GUARDS;
 use kraft_check::engine::advice::stage_order::EARLIER_STAGE_FIRST;
 use kraft_check::probe::snapshot::{Depth, ErrorKind, Waiver};
 use kraft_check::questions::doctor::permissions::{PERMISSIONS, Permission};
@@ -17,6 +16,7 @@ use kraft_check::render::explain::{Kind, find, topics};
 use kraft_check::render::{Document, Format, Style, render};
 use kraft_check::report::exit::EXITS;
 use kraft_check::report::warning::SettingsWarning;
+use kraft_check::rules::guards::GUARDS;
 
 use crate::harness::binary::run;
 use crate::reviewed::hold;

@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::sync::OnceLock;
 
-use kraft_check::checks::guards::GUARDS;
 use kraft_check::probe::snapshot::Depth;
 use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::report::{Finding, FindingStatus, Position, Report, Verdict};
+use kraft_check::rules::guards::GUARDS;
 use support::recordings::accidents;
 
 use crate::harness::gates::gate;

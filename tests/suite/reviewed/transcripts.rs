@@ -7,11 +7,11 @@ use std::path::Path;
 use std::sync::Arc;
 use std::thread;
 
-use kraft_check::checks::guards::GUARDS;
 use kraft_check::probe::snapshot::{Endpoint, NodeId};
 use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::report::FindingStatus;
+use kraft_check::rules::guards::GUARDS;
 use kraft_check::simulator::{
     Cluster, Fault, MigrationState, NodeFault, Rehearsal, SharedCluster, Version, node_ids, phases,
 };

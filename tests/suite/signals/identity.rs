@@ -56,7 +56,7 @@ fn addresses_of_brokers_and_controllers_are_not_interchangeable() {
     broker_as_controller.api_versions = broker(1, ON_KRAFT, false).api_versions;
     let snapshot = snapshot(&[], &[3001], [probe([broker_as_controller], [])]);
     let view = ClusterView::new(&snapshot, &snapshot.probes[0]);
-    let result = kraft_check::signals::quorum::ANSWERS_AS_CONTROLLER.read(&view, Subject::Controller(3001));
+    let result = kraft_check::rules::quorum::voters::ANSWERS_AS_CONTROLLER.read(&view, Subject::Controller(3001));
     assert_eq!(result.expect_err("a broker").error.kind, ErrorKind::WrongTarget);
 }
 

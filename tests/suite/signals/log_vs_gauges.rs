@@ -19,7 +19,7 @@ use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::report::{FindingStatus, Report, Verdict, exit};
-use kraft_check::signals::topics::FENCED_BROKERS;
+use kraft_check::rules::brokers::members::FENCED_BROKERS;
 use support::answers::{
     ON_KRAFT, ON_ZOOKEEPER, broker, leader, leadership, lists, log, page, place, probe, probe_response, registered,
     snapshot, standby,

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use kraft_check::checks::remedies::RemedyKind;
-use kraft_check::checks::remedies::caution::When;
 use kraft_check::facts::course::{Leadership, Sign};
 use kraft_check::facts::node::{KnownMode, Life};
 use kraft_check::facts::subject::Subject;
 use kraft_check::facts::truth::Truth;
 use kraft_check::facts::values::BrokerMode;
 use kraft_check::facts::view::ClusterView;
+use kraft_check::framework::caution::When;
+use kraft_check::framework::remedy::RemedyKind;
 use kraft_check::probe::snapshot::{NodeId, Snapshot, Timestamp};
 use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::status::status;

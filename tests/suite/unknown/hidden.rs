@@ -9,10 +9,10 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 
 use kafka_protocol::messages::ApiKey;
-use kraft_check::checks::question::Topic;
-use kraft_check::checks::step::Stage;
 use kraft_check::engine::gate::{Arguments, Gate, Parameter};
 use kraft_check::facts::subject::{Member, Subject};
+use kraft_check::framework::question::Topic;
+use kraft_check::framework::step::Stage;
 use kraft_check::probe::snapshot::{NodeId, Snapshot};
 use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::complete::{Options, evaluate_with};

@@ -1,10 +1,8 @@
 //! Removes responses from snapshots of simulated clusters, in every phase and with every fault that `health` detects.
 //! Missing responses must never make a cluster healthy or unhealthy.
 
-use kraft_check::checks::Check;
-use kraft_check::checks::guards::GUARDS;
-use kraft_check::checks::health::{HEALTH, health_checks};
 use kraft_check::facts::subject::Subject;
+use kraft_check::framework::check::Check;
 use kraft_check::kafka::ErrorKind;
 use kraft_check::probe::snapshot::{Error, Response, Snapshot, recording};
 use kraft_check::questions::health::cluster;
@@ -12,6 +10,8 @@ use kraft_check::questions::migration::complete::{Options, evaluate, evaluate_wi
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::render::{Format, Style, render};
 use kraft_check::report::{FindingStatus, Report, Verdict};
+use kraft_check::rules::guards::GUARDS;
+use kraft_check::rules::health::{HEALTH, health_checks};
 use kraft_check::simulator::{NodeFault, SharedCluster, Version, phases};
 use std::sync::OnceLock;
 

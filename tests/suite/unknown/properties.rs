@@ -1,7 +1,6 @@
 //! Properties of every recording: missing responses never complete a stage, and node order doesn't matter. All formats
 //! agree, and damaged recordings cause no panic.
 
-use kraft_check::checks::guards::GUARDS;
 use kraft_check::kafka::ErrorKind;
 use kraft_check::probe::snapshot::{Error, NodeKind, Response, Snapshot, recording};
 use kraft_check::questions::migration::complete::evaluate;
@@ -11,6 +10,7 @@ use kraft_check::render::advice::fix_text;
 use kraft_check::render::{Format, Style, render};
 use kraft_check::report::exit::for_report;
 use kraft_check::report::{FindingStatus, Report, Verdict};
+use kraft_check::rules::guards::GUARDS;
 use proptest::prelude::*;
 use proptest::sample::Index;
 use serde_json::Value;

@@ -1,9 +1,9 @@
 //! What holds for the advice of every question about every recording.
 
-use kraft_check::checks::bearing::Bearing;
-use kraft_check::checks::remedies::caution::When;
-use kraft_check::checks::remedies::tool_command::Tool;
 use kraft_check::facts::subject::Subject;
+use kraft_check::framework::bearing::Bearing;
+use kraft_check::framework::caution::When;
+use kraft_check::framework::tool_command::Tool;
 use kraft_check::probe::snapshot::Snapshot;
 use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::health::node::node_health;

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use kraft_check::checks::remedies::caution::When;
 use kraft_check::facts::subject::Subject;
+use kraft_check::framework::caution::When;
 use kraft_check::probe::snapshot::{Error, ErrorKind, Snapshot, Waiver};
 use kraft_check::questions::migration::status::status;
 use kraft_check::report::{Report, Verdict};

@@ -1,8 +1,8 @@
 //! What holds for every gate, also for one that its author wrote without knowing the others.
 
-use kraft_check::checks::Failure;
-use kraft_check::checks::step::Step;
 use kraft_check::engine::gate::{Arguments, Gate, Steps};
+use kraft_check::framework::check::Failure;
+use kraft_check::framework::step::Step;
 use kraft_check::probe::snapshot::Snapshot;
 use kraft_check::questions::ask;
 use kraft_check::questions::health::cluster::health;

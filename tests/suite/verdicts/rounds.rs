@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use kraft_check::checks::remedies::Pace;
 use kraft_check::engine::addendum::Addendum;
 use kraft_check::facts::subject::Subject;
+use kraft_check::framework::remedy::Pace;
 use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Depth, Expected, NodeId, Snapshot, Waiver};

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use kraft_check::checks::remedies::tool_command::{Tool, ToolCommand};
 use kraft_check::engine::addendum::Addendum;
 use kraft_check::engine::gate::Arguments;
+use kraft_check::framework::tool_command::{Tool, ToolCommand};
 use kraft_check::probe::snapshot::log::MetadataLog;
 use kraft_check::probe::snapshot::{Node, Quorum, Snapshot, Timestamp};
 use kraft_check::questions::ask_with;

@@ -1,7 +1,7 @@
 //! ZooKeeper and the controllers disagree about the migration, in recordings of `tests/real_kafka/takeovers.rs`.
 
-use kraft_check::checks::remedies::caution::When;
 use kraft_check::facts::subject::Subject;
+use kraft_check::framework::caution::When;
 use kraft_check::probe::snapshot::{
     ControllerZnode, Error, ErrorKind, FormerZookeeper, MigrationZnode, Snapshot, Waiver,
 };

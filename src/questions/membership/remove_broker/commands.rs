@@ -4,20 +4,19 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
-use crate::checks::catching_up::{remove_throttle, zookeeper_target};
-use crate::checks::remedies::caution::Caution;
-use crate::checks::remedies::commands::{alter, other_bootstrap_server, reassign};
-use crate::checks::remedies::tool_command::{Target, Tool, ToolCommand};
 use crate::facts::releases::metadata_version;
 use crate::facts::subject::Subject;
 use crate::facts::values::BrokerMode;
 use crate::facts::view::ClusterView;
+use crate::framework::caution::Caution;
+use crate::framework::tool_command::{Target, Tool, ToolCommand};
 use crate::kafka::releases::metadata_version::level;
 use crate::probe::node::CORDONED_LOG_DIRS;
 use crate::probe::snapshot::NodeId;
 use crate::questions::membership::remove_broker::plan::{Move, Plan, cordon};
-use crate::signals::disks::Size;
-use crate::signals::throttles::Throttles;
+use crate::rules::commands::{alter, other_bootstrap_server, reassign};
+use crate::rules::replicas::disks::Size;
+use crate::rules::replicas::throttles::{Throttles, remove_throttle, zookeeper_target};
 
 /// In bytes per second for each broker, as in the example of Kafka's documentation.
 const THROTTLE: u64 = 50_000_000;

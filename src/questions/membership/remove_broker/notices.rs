@@ -2,15 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use crate::checks::bearing::Bearing;
-use crate::checks::documentation;
-use crate::checks::manual_steps::{NODE_SETTINGS, TOPIC_REPLICAS};
-use crate::checks::notice::{Notice, Occasion, WarningText, warn};
 use crate::facts::subject::join;
 use crate::facts::view::ClusterView;
+use crate::framework::bearing::Bearing;
+use crate::framework::notice::{Notice, Occasion, WarningText, warn};
 use crate::probe::controller_settings::REPLICATION_FACTOR;
 use crate::probe::internal_topics::INTERNAL_TOPICS;
 use crate::questions::membership::remove_broker::plan::{Outcome, plan, remaining_brokers};
+use crate::rules::documentation;
+use crate::rules::manual_steps::{NODE_SETTINGS, TOPIC_REPLICAS};
 
 pub(super) static NOTICES: &[Notice] = &[FEWER_RACKS, TOO_FEW_BROKERS_REMAIN];
 

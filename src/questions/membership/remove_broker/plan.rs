@@ -10,10 +10,11 @@ use crate::facts::view::ClusterView;
 use crate::facts::{Known, read_response, unknown};
 use crate::probe::node::CORDONED_LOG_DIRS;
 use crate::probe::snapshot::{Disk, ErrorKind, LeavingBroker, NodeId, Partition};
-use crate::signals::configuration::configs;
-use crate::signals::disks::{Size, free_space, reserve};
-use crate::signals::process::rack;
-use crate::signals::topics::{REASSIGNMENTS, assigned};
+use crate::rules::replicas::disks::{Size, free_space, reserve};
+use crate::rules::replicas::reassignments::REASSIGNMENTS;
+use crate::rules::restarts::process::rack;
+use crate::rules::settings::reported::configs;
+use crate::rules::topics::reported::assigned;
 
 pub(super) enum Outcome<'a> {
     Fits(Plan<'a>),

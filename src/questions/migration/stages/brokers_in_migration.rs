@@ -1,34 +1,12 @@
 //! The brokers run in migration mode, and Kafka migrates the metadata.
 
-use crate::checks::conditions::{DUAL_WRITE_CHECKED, NO_BROKER_IN_MIGRATION};
-use crate::checks::controller_settings::CONTROLLER_HAS_SETTINGS;
-use crate::checks::health::Health;
-use crate::checks::lasting::connections::{
-    CONTROLLER_KNOWS_LISTENER, CONTROLLERS_REACH_ZOOKEEPER, MIGRATION_ZNODE_USABLE,
-};
-use crate::checks::lasting::joining::{BROKER_HAS_CONTROLLER_PROTOCOL, BROKER_HAS_VOTERS};
-use crate::checks::lasting::protocols::{PROTOCOL_FITS, PROTOCOL_FITS_CONTROLLERS};
-use crate::checks::lasting::security::{CONTROLLER_HAS_AUTHORIZER, CONTROLLER_HAS_SECRET};
-use crate::checks::lasting::stored_values::{NO_PADDED_VALUE, VALUES_NOT_CHECKED, ZNODES_CAN_MIGRATE};
-use crate::checks::manual_steps::{BROKER_FLAG, NEW_CONFIGURATION, REPLICATION, STATUS};
-use crate::checks::next_start::LISTENER_NAMES_FIT;
-use crate::checks::registration::BROKER_REGISTERED;
-use crate::checks::remedies::shared::{FORMAT_CONTROLLERS, RESTART_IN_MIGRATION_MODE};
-use crate::checks::scope::Scope::{ExpectedBrokers, Quorum};
-use crate::checks::shared::root_causes::BROKER_FOLLOWS_QUORUM;
-use crate::checks::shared::{
-    BROKER_IN_EXPECTED_CLUSTER, BROKER_LISTS_OTHERS, BROKERS_KNOWN, DUAL_WRITE_WORKS, NO_BROKER_FORGOTTEN,
-    NO_UNEXPECTED_BROKER, QUORUM_HAS_LEADER, SAME_CLUSTER,
-};
-use crate::checks::span::{Moment, Span};
-use crate::checks::step::{Milestone, Omission, Stage, Step, Turn, turn_check};
-use crate::checks::stray_directories::NO_STRAY_DIRECTORY;
-use crate::checks::topic_ids::{REPLICAS_HAVE_TOPIC_ID, TOPIC_IDS_NOT_CHECKED, ZOOKEEPER_HAS_TOPIC_IDS};
-use crate::checks::zookeeper::MIGRATION_ZNODE_NOT_CHECKED;
-use crate::checks::zookeeper::obstacles::ZOOKEEPER_NOT_RESTORED;
-use crate::checks::{Check, Definition, Failure, Severity, check};
 use crate::facts::mode::BROKER_MODE;
 use crate::facts::values::{BrokerMode, ZkMigrationState};
+use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::scope::Scope::{ExpectedBrokers, Quorum};
+use crate::framework::severity::Severity;
+use crate::framework::span::{Moment, Span};
+use crate::framework::step::{Health, Milestone, Omission, Stage, Step, Turn};
 use crate::kafka::server_properties::settings::Mode;
 use crate::questions::migration::checks::METADATA_MIGRATED;
 use crate::questions::migration::conditions::BEFORE_FIRST_BROKER;
@@ -38,7 +16,30 @@ use crate::questions::migration::prerequisites::{
 };
 use crate::questions::migration::signals::{IN_MIGRATION_MODE, TURN_TO_ENTER_MIGRATION, queue_to_enter_migration};
 use crate::questions::migration::stages::quorum_provisioned::QUORUM_PROVISIONED;
-use crate::signals::quorum::REPLACED_CONTROLLERS;
+use crate::rules::brokers::control::BROKER_FOLLOWS_QUORUM;
+use crate::rules::brokers::listing::BROKER_LISTS_OTHERS;
+use crate::rules::brokers::members::{BROKERS_KNOWN, NO_BROKER_FORGOTTEN, NO_UNEXPECTED_BROKER};
+use crate::rules::brokers::protocol::{NO_BROKER_IN_MIGRATION, PROTOCOL_FITS, PROTOCOL_FITS_CONTROLLERS};
+use crate::rules::brokers::registration::BROKER_REGISTERED;
+use crate::rules::cluster_id::{BROKER_IN_EXPECTED_CLUSTER, SAME_CLUSTER};
+use crate::rules::manual_steps::{BROKER_FLAG, NEW_CONFIGURATION, REPLICATION, STATUS};
+use crate::rules::migration::connections::{
+    CONTROLLER_KNOWS_LISTENER, CONTROLLERS_REACH_ZOOKEEPER, MIGRATION_ZNODE_USABLE,
+};
+use crate::rules::migration::joining::{BROKER_HAS_CONTROLLER_PROTOCOL, BROKER_HAS_VOTERS};
+use crate::rules::migration::remedies::{FORMAT_CONTROLLERS, RESTART_IN_MIGRATION_MODE};
+use crate::rules::migration::stored_values::{NO_PADDED_VALUE, VALUES_NOT_CHECKED, ZNODES_CAN_MIGRATE};
+use crate::rules::quorum::leader::QUORUM_HAS_LEADER;
+use crate::rules::quorum::voters::REPLACED_CONTROLLERS;
+use crate::rules::replicas::stray_directories::NO_STRAY_DIRECTORY;
+use crate::rules::restarts::next_start::LISTENER_NAMES_FIT;
+use crate::rules::restarts::turn::turn_check;
+use crate::rules::security::authorizer::CONTROLLER_HAS_AUTHORIZER;
+use crate::rules::security::passwords::CONTROLLER_HAS_SECRET;
+use crate::rules::settings::controllers::CONTROLLER_HAS_SETTINGS;
+use crate::rules::topics::ids::{REPLICAS_HAVE_TOPIC_ID, TOPIC_IDS_NOT_CHECKED, ZOOKEEPER_HAS_TOPIC_IDS};
+use crate::rules::zookeeper::dual_write::{DUAL_WRITE_CHECKED, DUAL_WRITE_WORKS, MIGRATION_ZNODE_NOT_CHECKED};
+use crate::rules::zookeeper::obstacles::ZOOKEEPER_NOT_RESTORED;
 
 pub(crate) const BROKER_IN_MIGRATION: Check = check(Definition {
     id: "broker-in-migration",

@@ -1,22 +1,24 @@
 //! The brokers run KRaft.
 
-use crate::checks::dynamic_settings::{DYNAMIC_SETTINGS_KEPT_IN_KRAFT, DYNAMIC_SETTINGS_UNCONFIRMED};
-use crate::checks::lasting::joining::{BROKER_HAS_CONTROLLER_PROTOCOL, BROKER_HAS_VOTERS};
-use crate::checks::next_start::{AUTHORIZER_FITS, LISTENER_NAMES_FIT};
-use crate::checks::scope::Scope::ExpectedBrokers;
-use crate::checks::shared::{
-    BROKER_IN_EXPECTED_CLUSTER, BROKER_LISTS_OTHERS, BROKERS_KNOWN, NO_BROKER_FORGOTTEN, NO_REGISTRATION_LEFT,
-    NO_UNEXPECTED_BROKER, QUORUM_HAS_LEADER, SAME_CLUSTER,
-};
-use crate::checks::step::{Milestone, Stage, Step, Turn, turn_check};
-use crate::checks::topic_ids::REPLICAS_HAVE_TOPIC_ID;
-use crate::checks::zookeeper::MIGRATION_ZNODE_NOT_CHECKED;
-use crate::checks::zookeeper::content::{ONLY_IN_ZOOKEEPER, ZOOKEEPER_BROKERS_MISS};
 use crate::facts::values::{BrokerMode, ZkMigrationState};
+use crate::framework::scope::Scope::ExpectedBrokers;
+use crate::framework::step::{Milestone, Stage, Step, Turn};
 use crate::kafka::server_properties::settings::Mode;
 use crate::questions::migration::checks::{BROKER_FLAG_OFF, BROKER_RUNS_KRAFT, METADATA_MIGRATED, NO_BROKER_LEFT_OUT};
 use crate::questions::migration::signals::{IN_KRAFT_MODE, TURN_TO_RUN_KRAFT, queue_to_run_kraft};
 use crate::questions::migration::stages::brokers_in_migration::BROKERS_IN_MIGRATION;
+use crate::rules::brokers::listing::BROKER_LISTS_OTHERS;
+use crate::rules::brokers::members::{BROKERS_KNOWN, NO_BROKER_FORGOTTEN, NO_UNEXPECTED_BROKER};
+use crate::rules::brokers::registration::NO_REGISTRATION_LEFT;
+use crate::rules::cluster_id::{BROKER_IN_EXPECTED_CLUSTER, SAME_CLUSTER};
+use crate::rules::migration::joining::{BROKER_HAS_CONTROLLER_PROTOCOL, BROKER_HAS_VOTERS};
+use crate::rules::quorum::leader::QUORUM_HAS_LEADER;
+use crate::rules::restarts::next_start::{AUTHORIZER_FITS, LISTENER_NAMES_FIT};
+use crate::rules::restarts::turn::turn_check;
+use crate::rules::settings::dynamic::{DYNAMIC_SETTINGS_KEPT_IN_KRAFT, DYNAMIC_SETTINGS_UNCONFIRMED};
+use crate::rules::topics::ids::REPLICAS_HAVE_TOPIC_ID;
+use crate::rules::zookeeper::differences::{ONLY_IN_ZOOKEEPER, ZOOKEEPER_BROKERS_MISS};
+use crate::rules::zookeeper::dual_write::MIGRATION_ZNODE_NOT_CHECKED;
 
 pub static BROKERS_MIGRATED: Stage = Stage {
     id: "brokers-migrated",

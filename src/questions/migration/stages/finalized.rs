@@ -1,31 +1,34 @@
 //! The migration is finalized, which can't be undone.
 
-use crate::checks::bearing::Bearing;
-use crate::checks::health::Health;
-use crate::checks::manual_steps::{CONTROLLER_FLAG, NEW_CONFIGURATION, STATE, STATE_RECORDS, STATUS};
-use crate::checks::next_start::AUTHORIZER_FITS;
-use crate::checks::notice::{Notice, warn};
-use crate::checks::remedies::kraft_mode::leave_zookeeper;
-use crate::checks::remedies::{Alternative, Pace, Remedy, Soak, Targets};
-use crate::checks::scope::Scope::{Controllers, Quorum, Voters};
-use crate::checks::shared::{
-    BROKER_IN_EXPECTED_CLUSTER, BROKER_LISTS_OTHERS, BROKERS_KNOWN, CONTROLLERS_KNOWN, NO_BROKER_FORGOTTEN,
-    NO_REGISTRATION_LEFT, NO_UNEXPECTED_BROKER, QUORUM_HAS_LEADER, SAME_CLUSTER,
-};
-use crate::checks::span::Span;
-use crate::checks::step::{Milestone, Omission, Stage, Step, Turn, turn_check};
-use crate::checks::zookeeper::MIGRATION_ZNODE_NOT_CHECKED;
-use crate::checks::zookeeper::content::ONLY_IN_ZOOKEEPER;
-use crate::checks::{Check, Definition, Failure, check, documentation};
 use crate::facts::migration_state::MIGRATION_STATE;
 use crate::facts::mode::ZK_MIGRATION_READY;
 use crate::facts::values::{BrokerMode, ZkMigrationState};
 use crate::facts::view::ClusterView;
+use crate::framework::bearing::Bearing;
+use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::notice::{Notice, warn};
+use crate::framework::remedy::{Alternative, Pace, Remedy, Soak, Targets};
+use crate::framework::scope::Scope::{Controllers, Quorum, Voters};
+use crate::framework::span::Span;
+use crate::framework::step::{Health, Milestone, Omission, Stage, Step, Turn};
 use crate::kafka::server_properties::settings::Mode;
 use crate::questions::migration::checks::{BROKER_FLAG_OFF, BROKER_RUNS_KRAFT, NO_BROKER_LEFT_OUT};
 use crate::questions::migration::signals::{TURN_TO_FINALIZE, WITHOUT_MIGRATION_FLAG, queue_to_finalize};
 use crate::questions::migration::stages::brokers_migrated::BROKERS_MIGRATED;
 use crate::report::text::format_age;
+use crate::rules::brokers::listing::BROKER_LISTS_OTHERS;
+use crate::rules::brokers::members::{BROKERS_KNOWN, NO_BROKER_FORGOTTEN, NO_UNEXPECTED_BROKER};
+use crate::rules::brokers::registration::NO_REGISTRATION_LEFT;
+use crate::rules::cluster_id::{BROKER_IN_EXPECTED_CLUSTER, SAME_CLUSTER};
+use crate::rules::documentation;
+use crate::rules::manual_steps::{CONTROLLER_FLAG, NEW_CONFIGURATION, STATE, STATE_RECORDS, STATUS};
+use crate::rules::quorum::leader::QUORUM_HAS_LEADER;
+use crate::rules::quorum::voters::CONTROLLERS_KNOWN;
+use crate::rules::restarts::next_start::AUTHORIZER_FITS;
+use crate::rules::restarts::turn::turn_check;
+use crate::rules::settings::kraft_mode::leave_zookeeper;
+use crate::rules::zookeeper::differences::ONLY_IN_ZOOKEEPER;
+use crate::rules::zookeeper::dual_write::MIGRATION_ZNODE_NOT_CHECKED;
 
 /// A macro, because `concat!` accepts no constants.
 macro_rules! finalize {

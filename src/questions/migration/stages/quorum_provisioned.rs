@@ -1,26 +1,14 @@
 //! The controllers are set up.
 
-use crate::checks::health::Health;
-use crate::checks::lasting::connections::NO_MIGRATION_ZNODE;
-use crate::checks::lasting::protocols::PROTOCOL_FITS;
-use crate::checks::lasting::stored_values::{NO_PADDED_VALUE, VALUES_NOT_CHECKED, ZNODES_CAN_MIGRATE};
-use crate::checks::manual_steps::{CONTROLLER_FLAG, REPLICATION, STATE, STATE_RECORDS, TOPICS, ZOOKEEPER_BROKERS};
-use crate::checks::remedies::Remedy;
-use crate::checks::remedies::shared::{CHANGE_CONTROLLER_ID, FORMAT_CONTROLLERS, RESTART_WITH_FLAG};
-use crate::checks::scope::Scope::{Cluster, Controllers, Quorum};
-use crate::checks::shared::{
-    CONTROLLER_ANSWERS, CONTROLLER_VOTES, CONTROLLERS_KNOWN, KEEP_CONTROLLER_DATA, NO_UNEXPECTED_VOTER,
-    QUORUM_HAS_LEADER, SAME_CLUSTER, VOTER_CAUGHT_UP, VOTER_HAS_DISK,
-};
-use crate::checks::span::{Moment, Span};
-use crate::checks::step::{Milestone, Omission, Stage, Step};
-use crate::checks::stray_directories::NO_STRAY_DIRECTORY;
-use crate::checks::topic_ids::{REPLICAS_HAVE_TOPIC_ID, TOPIC_IDS_NOT_CHECKED, ZOOKEEPER_HAS_TOPIC_IDS};
-use crate::checks::zookeeper::MIGRATION_ZNODE_NOT_CHECKED;
-use crate::checks::{Definition, Failure, Severity, check};
 use crate::facts::migration_state::MIGRATION_STATE;
 use crate::facts::mode::ZK_MIGRATION_READY;
 use crate::facts::values::{BrokerMode, ZkMigrationState};
+use crate::framework::check::{Definition, Failure, check};
+use crate::framework::remedy::Remedy;
+use crate::framework::scope::Scope::{Cluster, Controllers, Quorum};
+use crate::framework::severity::Severity;
+use crate::framework::span::{Moment, Span};
+use crate::framework::step::{Health, Milestone, Omission, Stage, Step};
 use crate::kafka::server_properties::settings::Mode;
 use crate::questions::migration::conditions::{CONTROLLERS_CONFIGURED, MIGRATION_UNFINISHED};
 use crate::questions::migration::notices::BROKER_ID_GENERATED;
@@ -28,8 +16,23 @@ use crate::questions::migration::prerequisites::{
     LOG_DIRS_SUPPORTED, ONE_PROTOCOL, PROTOCOL_IS_NEW_ENOUGH, RELEASE_KEEPS_ALL, RELEASE_MIGRATES,
 };
 use crate::questions::migration::signals::ID_IS_FREE;
-use crate::signals::quorum::QUORUM_IS_WHOLE;
-use crate::signals::topics::ABSENT_BROKERS_WITH_REPLICAS;
+use crate::rules::brokers::members::ABSENT_BROKERS_WITH_REPLICAS;
+use crate::rules::brokers::protocol::PROTOCOL_FITS;
+use crate::rules::cluster_id::SAME_CLUSTER;
+use crate::rules::manual_steps::{CONTROLLER_FLAG, REPLICATION, STATE, STATE_RECORDS, TOPICS, ZOOKEEPER_BROKERS};
+use crate::rules::migration::connections::NO_MIGRATION_ZNODE;
+use crate::rules::migration::flag::RESTART_WITH_FLAG;
+use crate::rules::migration::remedies::{FORMAT_CONTROLLERS, KEEP_CONTROLLER_DATA};
+use crate::rules::migration::stored_values::{NO_PADDED_VALUE, VALUES_NOT_CHECKED, ZNODES_CAN_MIGRATE};
+use crate::rules::migration::takeover::CHANGE_CONTROLLER_ID;
+use crate::rules::quorum::lag::VOTER_CAUGHT_UP;
+use crate::rules::quorum::leader::QUORUM_HAS_LEADER;
+use crate::rules::quorum::voters::{
+    CONTROLLER_ANSWERS, CONTROLLER_VOTES, CONTROLLERS_KNOWN, NO_UNEXPECTED_VOTER, QUORUM_IS_WHOLE, VOTER_HAS_DISK,
+};
+use crate::rules::replicas::stray_directories::NO_STRAY_DIRECTORY;
+use crate::rules::topics::ids::{REPLICAS_HAVE_TOPIC_ID, TOPIC_IDS_NOT_CHECKED, ZOOKEEPER_HAS_TOPIC_IDS};
+use crate::rules::zookeeper::dual_write::MIGRATION_ZNODE_NOT_CHECKED;
 
 pub static QUORUM_PROVISIONED: Stage = Stage {
     id: "quorum-provisioned",

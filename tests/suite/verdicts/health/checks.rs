@@ -4,8 +4,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use kraft_check::checks::health::health_checks;
-use kraft_check::checks::scope::Scope;
+use kraft_check::framework::scope::Scope;
 use kraft_check::kafka::dynamic_settings::DynamicSetting;
 use kraft_check::probe::snapshot::{
     Configs, Depth, Expected, Expiry, InnerListener, LogDirs, MetricsPage, MinIsr, Node, PageOwner, Partition, Probe,
@@ -13,6 +12,7 @@ use kraft_check::probe::snapshot::{
 };
 use kraft_check::questions::health::cluster::health;
 use kraft_check::report::{FindingStatus, Report, Verdict};
+use kraft_check::rules::health::health_checks;
 use support::answers::{
     NOW, ON_KRAFT, broker, broker_at, leader, leadership, lists, page, probe, probe_response, silent, snapshot, standby,
 };

@@ -1,8 +1,8 @@
 //! Every stage check: one change to a complete cluster makes exactly this check fail.
 //! Covers the checks that never fail in the recordings of real migrations.
 
-use kraft_check::checks::scope::Scope;
 use kraft_check::facts::subject::Subject;
+use kraft_check::framework::scope::Scope;
 use kraft_check::kafka::ErrorKind;
 use kraft_check::probe::snapshot::{Error, Node, Probe, Sample};
 use kraft_check::questions::migration::complete::evaluate;

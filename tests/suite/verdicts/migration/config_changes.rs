@@ -1,13 +1,14 @@
 //! The exact change for each kind of restart.
 
-use kraft_check::checks::remedies::ConfigChange;
-use kraft_check::checks::remedies::config_changes::{add_settings, enter_migration_mode, restore_migration_flag};
-use kraft_check::checks::remedies::kraft_mode::{leave_zookeeper, move_to_kraft};
 use kraft_check::facts::subject::Subject;
 use kraft_check::facts::view::ClusterView;
+use kraft_check::framework::config_change::ConfigChange;
 use kraft_check::kafka::model::{DEFAULT_CONFIG, DYNAMIC_BROKER_CONFIG, STATIC_BROKER_CONFIG};
 use kraft_check::probe::snapshot::{Configs, Node};
 use kraft_check::questions::migration::changes::{format_command, new_controller};
+use kraft_check::rules::settings::changes::{enter_migration_mode, restore_migration_flag};
+use kraft_check::rules::settings::controllers::add_settings;
+use kraft_check::rules::settings::kraft_mode::{leave_zookeeper, move_to_kraft};
 use support::answers::{
     ON_KRAFT, ON_ZOOKEEPER, broker, leader, leadership, place, probe, probe_response, snapshot, standby,
 };

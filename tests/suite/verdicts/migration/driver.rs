@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use kraft_check::checks::cause::CauseStatus;
 use kraft_check::facts::subject::Subject;
+use kraft_check::framework::cause::CauseStatus;
 use kraft_check::probe::snapshot::{
     Configs, ControllerRegistration, Endpoint, MetadataLog, MigrationZnode, Node, NodeId, Probe, Registration, Replica,
     Response, Snapshot, StateRecord, Topics, Znodes,

@@ -19,7 +19,7 @@ use kraft_check::questions::migration::status::status;
 use kraft_check::questions::second_probe::{confirmation_delay, early_probe_delay, is_dual_write_settled};
 use kraft_check::render::{Format, Style, render};
 use kraft_check::report::{FindingStatus, Report, Verdict};
-use kraft_check::signals::quorum::UpgradeLimit;
+use kraft_check::rules::quorum::releases::UpgradeLimit;
 use kraft_check::simulator::{Cluster, SharedCluster, Version, phases};
 use support::recordings::snapshots;
 use support::simulated::{Fate, Simulated, cluster, content_plan, two_probes};

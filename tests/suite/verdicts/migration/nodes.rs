@@ -1,11 +1,11 @@
 //! Tests for `--only` with a single node, as used in a rolling restart, and for `status`.
 
-use kraft_check::checks::guards::GUARDS;
 use kraft_check::facts::subject::Subject;
 use kraft_check::questions::migration::complete::{Options, evaluate, evaluate_with};
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::report::exit::for_report;
 use kraft_check::report::{Finding, FindingStatus, Report, Verdict};
+use kraft_check::rules::guards::GUARDS;
 use serde_json::Value;
 use support::random::sample;
 use support::recordings::snapshots;

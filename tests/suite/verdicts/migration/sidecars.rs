@@ -9,8 +9,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
-use kraft_check::checks::step::Stage;
 use kraft_check::facts::subject::Subject;
+use kraft_check::framework::step::Stage;
 use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Depth, Expected, NodeId, Snapshot};

@@ -1,0 +1,201 @@
+//! A check is one requirement: what is compared, the sentence for each outcome, and what to do about a failure.
+
+use std::collections::BTreeSet;
+
+use crate::facts::assertion::Assertion;
+use crate::facts::view::ClusterView;
+use crate::framework::cause::Cause;
+use crate::framework::condition::Condition;
+use crate::framework::manual_step::ManualStep;
+use crate::framework::remedy::{Alternative, Remedy};
+use crate::framework::risk::Risk;
+use crate::framework::scope::Scope;
+use crate::framework::severity::Severity;
+use crate::framework::span::Span;
+
+/// What every check must state. [`check`] turns it into a [`Check`], whose methods add the optional parts.
+///
+/// `passed`, `failed` and `unknown` are sentences without the final period. `{node}` becomes a name such as `broker 2`,
+/// `{value}` the observed value, and `{examples}` the first few items behind that value. `explain` leaves out
+/// the text in square brackets.
+pub(crate) struct Definition {
+    /// Scripts use the id, so it never changes and is never reused.
+    pub(crate) id: &'static str,
+    pub(crate) scope: Scope,
+    pub(crate) span: Span,
+    pub(crate) assertion: Assertion,
+    pub(crate) failure: Failure,
+    /// Follows a count in summaries, such as `run KRaft` in `2 of 3 brokers run KRaft`.
+    pub(crate) predicate: &'static str,
+    pub(crate) passed: &'static str,
+    pub(crate) failed: &'static str,
+    /// The error that hides the value follows after a colon.
+    pub(crate) unknown: &'static str,
+    /// Why the check matters.
+    pub(crate) because: &'static str,
+    /// A KIP, JIRA number, Kafka source file or protocol field.
+    pub(crate) source: &'static str,
+    pub(crate) manual_steps: &'static [&'static ManualStep],
+    pub(crate) remedy: Remedy,
+}
+
+/// What every guard must state. A guard finds a state in which waiting doesn't help, and blocks every stage.
+#[derive(Clone, Copy)]
+pub(crate) struct Danger {
+    pub(crate) id: &'static str,
+    pub(crate) scope: Scope,
+    /// The danger exists if all of these hold for one subject, in two probes.
+    pub(crate) conditions: &'static [Assertion],
+    pub(crate) message: &'static str,
+    pub(crate) because: &'static str,
+    pub(crate) source: &'static str,
+    pub(crate) manual_steps: &'static [&'static ManualStep],
+    pub(crate) remedy: Remedy,
+}
+
+/// A requirement of a stage, a gate or health. `Definition` describes the fields that no method sets.
+#[derive(Debug)]
+pub struct Check {
+    pub id: &'static str,
+    pub scope: Scope,
+    pub span: Span,
+    pub assertion: Assertion,
+    pub failure: Failure,
+    pub predicate: &'static str,
+    pub passed: &'static str,
+    pub failed: &'static str,
+    pub unknown: &'static str,
+    pub because: &'static str,
+    pub source: &'static str,
+    pub manual_steps: &'static [&'static ManualStep],
+    pub remedy: Remedy,
+    pub is_optional: bool,
+    pub when: Option<&'static Condition>,
+    pub causes: &'static [Cause],
+    /// The checks whose failure can make this one fail.
+    pub symptom_of: &'static [Check],
+    pub cheaper: Option<Alternative>,
+    pub never: Option<&'static str>,
+    pub risk: Option<Risk>,
+}
+
+/// What it means if a check fails.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Failure {
+    /// Not yet, but nothing is wrong. The remedy is the next step.
+    StepDue,
+    /// Not yet, and reported as a problem.
+    Problem(Severity),
+    /// Like `Problem`, but not reported separately if a node that is down explains it.
+    Symptom(Severity),
+    /// Blocked, because waiting doesn't help. A person must apply the remedy first.
+    Blocker(Severity),
+}
+
+#[expect(clippy::needless_pass_by_value, reason = "runs at compile time")]
+pub(crate) const fn check(definition: Definition) -> Check {
+    Check {
+        id: definition.id,
+        scope: definition.scope,
+        span: definition.span,
+        assertion: definition.assertion,
+        failure: definition.failure,
+        predicate: definition.predicate,
+        passed: definition.passed,
+        failed: definition.failed,
+        unknown: definition.unknown,
+        because: definition.because,
+        source: definition.source,
+        manual_steps: definition.manual_steps,
+        remedy: definition.remedy,
+        is_optional: false,
+        when: None,
+        causes: &[],
+        symptom_of: &[],
+        cheaper: None,
+        never: None,
+        risk: None,
+    }
+}
+
+pub(crate) const fn guard(danger: Danger) -> Check {
+    check(Definition {
+        id: danger.id,
+        scope: danger.scope,
+        span: Span::Always,
+        assertion: Assertion::NotAll(danger.conditions),
+        failure: Failure::Blocker(Severity::Critical),
+        predicate: "aren't affected",
+        passed: "no node is affected",
+        failed: danger.message,
+        unknown: "can't complete the safety check for {node}",
+        because: danger.because,
+        source: danger.source,
+        manual_steps: danger.manual_steps,
+        remedy: danger.remedy,
+    })
+}
+
+impl Check {
+    /// Skips the check if its value can't exist in this setup. A lost response still makes the verdict unknown.
+    pub(crate) const fn optional(self) -> Self {
+        Self { is_optional: true, ..self }
+    }
+
+    /// Skips the check where the condition is false.
+    pub(crate) const fn when(self, condition: &'static Condition) -> Self {
+        Self { when: Some(condition), ..self }
+    }
+
+    /// Lists the possible causes of a failure, if there are several.
+    pub(crate) const fn causes(self, causes: &'static [Cause]) -> Self {
+        Self { causes, ..self }
+    }
+
+    /// If one of these checks also fails, every answer names it first, and advises nothing for this one.
+    pub(crate) const fn symptom_of(self, symptom_of: &'static [Self]) -> Self {
+        Self { symptom_of, ..self }
+    }
+
+    /// Advises another remedy where a fact is proven.
+    pub(crate) const fn or_cheaper(self, only_where: fn(&ClusterView<'_>) -> bool, remedy: Remedy) -> Self {
+        Self { cheaper: Some(Alternative { only_where, remedy }), ..self }
+    }
+
+    /// Names a tempting action that does harm.
+    pub(crate) const fn never(self, never: &'static str) -> Self {
+        Self { never: Some(never), ..self }
+    }
+
+    /// For a check that blocks a gate. In other questions, its failure is a problem that the printed step solves.
+    pub(crate) const fn outside_gate(self) -> Self {
+        Self { failure: Failure::Problem(Severity::Error), ..self.optional() }
+    }
+
+    /// Lets a person open the gate with `--accept`.
+    pub(crate) const fn acceptable(self, risk: Risk) -> Self {
+        Self { risk: Some(risk), ..self }
+    }
+
+    /// `None` if a failure only means that the next step is due.
+    pub fn severity(&self) -> Option<Severity> {
+        match self.failure {
+            Failure::StepDue => None,
+            Failure::Problem(severity) | Failure::Symptom(severity) | Failure::Blocker(severity) => Some(severity),
+        }
+    }
+
+    pub fn blocks(&self) -> bool {
+        matches!(self.failure, Failure::Blocker(_))
+    }
+
+    pub fn is_guard(&self) -> bool {
+        matches!(self.assertion, Assertion::NotAll(_))
+    }
+}
+
+/// Keeps the first check with each id, so a condition in a later list doesn't narrow it.
+pub(crate) fn unique(checks: impl IntoIterator<Item = &'static Check>) -> Vec<&'static Check> {
+    let mut ids = BTreeSet::new();
+    checks.into_iter().filter(|check| ids.insert(check.id)).collect()
+}

@@ -1,0 +1,79 @@
+//! What a remedy changes in the properties file of a node.
+
+use std::collections::BTreeMap;
+
+use serde::Serialize;
+
+use crate::framework::caution::Caution;
+use crate::kafka::server_properties::edit::Edit;
+
+/// Changes to the properties file of a node.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+pub struct ConfigChange {
+    pub set: Assignments,
+    /// From the old name to the new name. The value stays.
+    pub rename: BTreeMap<&'static str, &'static str>,
+    pub remove: Vec<&'static str>,
+    /// Whether `set` is a complete new file instead of changes to an existing one.
+    #[serde(skip)]
+    pub is_new_file: bool,
+    /// What no value can express, such as a third-party authorizer.
+    #[serde(skip)]
+    pub cautions: Vec<Caution>,
+}
+
+impl ConfigChange {
+    pub fn is_empty(&self) -> bool {
+        self.set.is_empty() && self.rename.is_empty() && self.remove.is_empty()
+    }
+
+    /// Leaves out unknown values and placeholders.
+    pub(crate) fn edits(&self) -> Vec<Edit> {
+        let known = self.set.iter().filter_map(|(name, value)| Some((name.clone(), value.clone()?)));
+        let assignments =
+            known.filter(|(_, value)| !value.contains('<')).map(|(name, value)| Edit::Set { name, value });
+        let renames = self.rename.iter().map(|(from, to)| Edit::Rename { from, to });
+        renames.chain(self.remove.iter().map(|name| Edit::Remove(name))).chain(assignments).collect()
+    }
+}
+
+/// Properties with their values. A value is `None` if it can't be read from a node.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+pub struct Assignments(BTreeMap<String, Option<String>>);
+
+impl Assignments {
+    pub(crate) fn insert(&mut self, name: impl Into<String>, value: Option<String>) {
+        self.0.insert(name.into(), value);
+    }
+
+    pub(crate) fn remove(&mut self, name: &str) {
+        self.0.remove(name);
+    }
+
+    pub(crate) fn extend<N: Into<String>>(&mut self, lines: impl IntoIterator<Item = (N, Option<String>)>) {
+        self.0.extend(lines.into_iter().map(|(name, value)| (name.into(), value)));
+    }
+}
+
+impl std::ops::Deref for Assignments {
+    type Target = BTreeMap<String, Option<String>>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.0
+    }
+}
+
+impl IntoIterator for Assignments {
+    type Item = (String, Option<String>);
+    type IntoIter = std::collections::btree_map::IntoIter<String, Option<String>>;
+
+    fn into_iter(self) -> Self::IntoIter {
+        self.0.into_iter()
+    }
+}
+
+impl<N: Into<String>> FromIterator<(N, Option<String>)> for Assignments {
+    fn from_iter<I: IntoIterator<Item = (N, Option<String>)>>(lines: I) -> Self {
+        Self(lines.into_iter().map(|(name, value)| (name.into(), value)).collect())
+    }
+}

@@ -1,0 +1,157 @@
+//! What a stage requires, and what must be right before a step.
+
+use strum::{Display, VariantArray};
+
+use crate::facts::subject::Subject;
+use crate::facts::values::{BrokerMode, ZkMigrationState};
+use crate::facts::view::ClusterView;
+use crate::facts::{Known, Signal};
+use crate::framework::check::Check;
+use crate::framework::notice::Notice;
+use crate::framework::remedy::Remedy;
+use crate::kafka::server_properties::settings::Mode;
+
+impl Health {
+    pub const ALL: &[Self] = Self::VARIANTS;
+    /// The groups that a cluster without KRaft controllers can't pass.
+    pub(crate) const OF_CONTROLLERS: &[Self] =
+        &[Self::Metadata, Self::Controllers, Self::Quorum, Self::DualWrite, Self::Authorizer];
+}
+
+/// The texts follow `doesn't check`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Display, VariantArray)]
+pub enum Health {
+    #[strum(to_string = "the brokers")]
+    Brokers,
+    #[strum(to_string = "reassignments")]
+    Reassignments,
+    #[strum(to_string = "the partitions")]
+    Partitions,
+    #[strum(to_string = "the metadata of the brokers")]
+    Metadata,
+    #[strum(to_string = "the controllers")]
+    Controllers,
+    #[strum(to_string = "the stability of the quorum")]
+    Quorum,
+    #[strum(to_string = "ZooKeeper")]
+    Zookeeper,
+    #[strum(to_string = "the writes to ZooKeeper")]
+    DualWrite,
+    #[strum(to_string = "the authorizer of the controllers")]
+    Authorizer,
+}
+
+impl Stage {
+    pub(crate) fn previous(&self) -> Option<&'static Self> {
+        self.milestone.as_ref()?.step.after
+    }
+
+    /// All stages that come before this one, the latest first.
+    pub(crate) fn earlier(&self) -> impl Iterator<Item = &'static Self> + use<> {
+        std::iter::successors(self.previous(), |stage| stage.previous())
+    }
+}
+
+/// A state that the cluster can reach, such as a stage of the migration.
+#[derive(Debug)]
+pub struct Stage {
+    /// Stable, because scripts use it.
+    pub id: &'static str,
+    pub title: &'static str,
+    /// Informal summary of `checks`.
+    pub complete_when: &'static str,
+    /// The first check with several subjects determines the progress in reports.
+    pub checks: &'static [Check],
+    /// `None` if the stage isn't part of the migration.
+    pub milestone: Option<Milestone>,
+}
+
+/// The place of a stage in the migration.
+#[derive(Debug)]
+pub struct Milestone {
+    /// The step that leads to the stage.
+    pub step: &'static Step,
+    /// The mode of the brokers and the state of the controllers once the stage is complete.
+    pub brokers: BrokerMode,
+    pub state: ZkMigrationState,
+}
+
+/// Something that an operator does to the cluster. [`Step::new`] has the safe value of each field.
+#[derive(Debug)]
+pub struct Step {
+    /// Follows `you can`. Contains `{node}` or `{release}` if that is the gate's argument. The text in square
+    /// brackets is left out if nodes restart in rounds.
+    pub text: &'static str,
+    /// The stage that must be complete first. While it isn't, the gate advises the steps towards it, in their order.
+    pub after: Option<&'static Stage>,
+    /// What must be right in addition to `after`, health and the guards.
+    pub checks: &'static [Check],
+    /// The step has been taken if there are such checks, and all pass. The first one counts the nodes.
+    pub done: &'static [Check],
+    /// What an open gate warns about.
+    pub notices: &'static [Notice],
+    pub omits: &'static [Omission],
+    /// Set if the step is a rolling restart.
+    pub turn: Option<Turn>,
+    /// Set if the step leads out of a broken cluster.
+    pub way_out: Option<WayOut>,
+    /// How the step starts a node. `None` if the node keeps its mode.
+    pub mode: fn(&ClusterView<'_>) -> Option<Mode>,
+    /// How a stopped node starts during the step. `None` if the step doesn't change its file.
+    pub start: Option<&'static Remedy>,
+}
+
+impl Step {
+    pub const fn new(text: &'static str) -> Self {
+        Self {
+            text,
+            after: None,
+            checks: &[],
+            done: &[],
+            notices: &[],
+            omits: &[],
+            turn: None,
+            way_out: None,
+            mode: |_| None,
+            start: None,
+        }
+    }
+}
+
+/// Health checks that don't close the gate. `explain` prints them with the reason.
+#[derive(Debug)]
+pub struct Omission {
+    pub groups: &'static [Health],
+    /// A clause that follows `because`.
+    pub because: &'static str,
+}
+
+/// For `--only`: one node after the other takes the step.
+#[derive(Debug, Clone, Copy)]
+pub struct Turn {
+    /// Whether the node has taken the step.
+    pub done: Signal<bool>,
+    /// Whether it is the turn of the node. The first check that fails decides.
+    pub next: &'static [Check],
+    pub queue: fn(&ClusterView<'_>) -> Known<Queue>,
+}
+
+/// The nodes of a rolling restart, in the order in which they restart one at a time.
+pub type Queue = Vec<(Subject, Progress)>;
+
+/// How far a node is with a step.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Progress {
+    NotTaken,
+    /// Stopping, down or starting.
+    Restarting,
+    Taken,
+}
+
+/// Only a harm of the step itself closes its gate. A node that is down only counts if a check needs it, and no
+/// action repairs the rest of the cluster.
+#[derive(Debug, Clone, Copy)]
+pub struct WayOut {
+    /// The guards whose danger the step ends.
+    pub cures: &'static [Check],
+}

@@ -1,0 +1,10 @@
+//! Rules about the brokers: which ones exist, whether they know each other, and whether a controller commands them.
+
+pub mod control;
+pub mod controller_lists;
+pub mod epochs;
+pub mod listing;
+pub mod members;
+pub mod old_metadata;
+pub mod protocol;
+pub mod registration;

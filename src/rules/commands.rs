@@ -1,0 +1,74 @@
+//! Commands for Kafka's own tools that remedies of several subjects print.
+
+use serde_json::{Value, json};
+
+use crate::facts::cluster::cluster_ids;
+use crate::facts::mode::reports_kraft;
+use crate::facts::view::ClusterView;
+use crate::framework::tool_command::{Target, Tool, ToolCommand};
+use crate::probe::snapshot::{Node, NodeId};
+
+/// The first broker that responds, in the order of their ids.
+pub(crate) fn bootstrap_server(view: &ClusterView<'_>) -> Target {
+    first_responding(view.index.brokers.values().flatten().copied())
+}
+
+/// For a command about what only KRaft has. Any broker, if none runs KRaft.
+pub(crate) fn kraft_bootstrap_server(view: &ClusterView<'_>) -> Target {
+    let brokers = view.index.brokers.values().flatten().copied();
+    let on_kraft = brokers.clone().filter(|node| reports_kraft(node).is_proven());
+    first_responding(on_kraft.chain(brokers))
+}
+
+/// For a command that runs after this node has stopped.
+pub(crate) fn other_bootstrap_server(view: &ClusterView<'_>, leaving: NodeId) -> Target {
+    let others = view.index.brokers.iter().filter(|(id, _)| **id != leaving);
+    first_responding(others.flat_map(|(_, nodes)| nodes).copied())
+}
+
+fn first_responding<'a>(mut brokers: impl Iterator<Item = &'a Node>) -> Target {
+    let broker = brokers.find(|node| node.metadata.result.is_ok());
+    Target::Broker(broker.map(|node| node.endpoint.clone()))
+}
+
+/// The start of a command that changes settings of this type of entity, such as `topics`.
+pub(crate) fn alter(target: Target, entity_type: &'static str) -> ToolCommand {
+    ToolCommand::new(Tool::Configs, target).args(["--alter", "--entity-type", entity_type])
+}
+
+/// `mode` is such as `--execute`.
+pub(crate) fn reassign(target: Target, mode: &[&'static str], file: &'static str, partitions: &[Value]) -> ToolCommand {
+    let content = json!({ "version": 1, "partitions": partitions });
+    let command = ToolCommand::new(Tool::ReassignPartitions, target).args(mode.iter().copied());
+    command.json_file("--reassignment-json-file", file, &content)
+}
+
+/// `file` is the placeholder for the properties file of the node.
+pub(crate) fn format_storage(view: &ClusterView<'_>, file: &str) -> ToolCommand {
+    let id = cluster_ids(view).keys().copied().next().filter(|id| is_cluster_id(id));
+    let id = id.unwrap_or("<cluster id of the brokers>");
+    let command = ToolCommand::local(Tool::Storage).subcommand("format");
+    // One generated id in 64 starts with a dash, and would otherwise be taken for an option.
+    let command =
+        if id.starts_with('-') { command.arg(format!("--cluster-id={id}")) } else { command.args(["-t", id]) };
+    command.args(["-c", file])
+}
+
+/// For a command on the host of this broker. A placeholder if neither the broker nor its file names them.
+pub(crate) fn log_directories<'a>(view: &ClusterView<'a>, broker: NodeId) -> Vec<&'a str> {
+    let reported = view.broker(broker).ok().and_then(|(node, _)| node.log_dirs.result.as_ref().ok());
+    match (reported, view.probe.trial.as_deref()) {
+        (Some(log_dirs), _) if !log_dirs.disks.is_empty() => log_dirs.disks.iter().map(|disk| &*disk.path).collect(),
+        (_, Some(trial)) if trial.id == broker => trial.settings.log_directories(),
+        _ => vec!["<each directory of log.dirs>"],
+    }
+}
+
+/// `Topic.validate`. Any other character could start a command of its own, or lead to another directory.
+pub(crate) fn is_topic_name(name: &str) -> bool {
+    name.bytes().all(|it| it.is_ascii_alphanumeric() || b"._-".contains(&it))
+}
+
+pub(crate) fn is_cluster_id(id: &str) -> bool {
+    id.len() <= 64 && id.bytes().all(|it| it.is_ascii_alphanumeric() || b"-_".contains(&it))
+}

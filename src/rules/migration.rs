@@ -1,0 +1,12 @@
+//! Rules about the migration itself: what keeps Kafka from migrating, and what endangers a migration that has begun.
+
+pub mod attempt;
+pub mod connections;
+pub mod flag;
+pub mod joining;
+pub mod known_defects;
+pub mod remedies;
+pub mod reversibility;
+pub mod skipped;
+pub mod stored_values;
+pub mod takeover;

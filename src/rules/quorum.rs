@@ -1,0 +1,10 @@
+//! Rules about the KRaft controllers: their voters, their leader and their metadata log.
+
+pub mod dynamic;
+pub mod elections;
+pub mod lag;
+pub mod leader;
+pub mod metadata_log;
+pub mod releases;
+pub mod split;
+pub mod voters;

@@ -1,0 +1,83 @@
+//! Guards against controllers of one cluster that run, but don't form one quorum.
+
+use std::collections::BTreeSet;
+
+use crate::facts::cluster::{cluster_ids_differ, nodes_in_other_cluster};
+use crate::facts::leader::{former_addresses, newest_claims, quorum_evidence};
+use crate::facts::subject::{Subject, list};
+use crate::facts::view::ClusterView;
+use crate::facts::{Measurement, Signal, SignalResult, measured, signal, unknown};
+use crate::framework::check::{Check, Danger, guard};
+use crate::framework::remedy::Remedy;
+use crate::framework::scope::Scope::Quorum;
+use crate::probe::snapshot::{Configs, ErrorKind, Node, NodeKind};
+use crate::rules::cluster_id::CHECK_ADDRESSES;
+use crate::rules::manual_steps::{CLUSTER_ID_OF_CONTROLLERS, STATUS};
+
+pub(crate) const SEPARATE_QUORUMS: Check = guard(Danger {
+    id: "separate-quorums",
+    scope: Quorum,
+    conditions: &[STANDALONE_LEADERS.is(true)],
+    message: "several controllers lead their own quorum{examples}, because more than one was formatted with --standalone",
+    because: "Each of them has its own topics, although the cluster id is the same. They never merge.",
+    source: "KIP-853; KAFKA-19489; observed on 4.4.0",
+    manual_steps: &[STATUS],
+    remedy: Remedy::new(
+        "keep-one-quorum",
+        "Stop the clients, and choose the controller whose topics you keep. Then set up the others again, as \
+         kraft-check explain controllers describes. Topics that only they have are lost.",
+    ),
+})
+.never("Don't format more than the first controller with --standalone.");
+
+/// Each is the only voter of its quorum, whatever the epochs are. One list must name them all, because a clone in `-C`
+/// also has the same cluster id.
+pub const STANDALONE_LEADERS: Signal<bool> = signal("controllers that each lead their own quorum", |view, _| {
+    let is_alone = |node: &Node| node.quorum_info().is_some_and(|it| it.is_dynamic() && it.voters.len() == 1);
+    let leaders = view.index.controllers.iter().filter(|(_, node)| node.quorum_info().is_some());
+    let (ids, nodes): (Vec<Subject>, Vec<&Node>) = leaders.map(|(id, node)| (Subject::Controller(*id), *node)).unzip();
+    if nodes.len() < 2 || !nodes.iter().any(|node| is_alone(node)) || share_a_voter(&nodes) {
+        return measured(false, None);
+    }
+    let names_two = |configs: &Configs| {
+        configs.controllers().filter(|(_, listed)| nodes.iter().any(|node| node.endpoint == *listed)).count() > 1
+    };
+    let are_meant_as_one = view.probe.nodes.iter().flat_map(|node| &node.configs.result).any(names_two);
+    let is_one_cluster = !cluster_ids_differ(view) && nodes_in_other_cluster(view).next().is_none();
+    Ok(Measurement::new(are_meant_as_one && is_one_cluster, None).with_examples([list(&ids)]))
+});
+
+/// A former leader can still claim to lead.
+fn share_a_voter(leaders: &[&Node]) -> bool {
+    let mut ids = BTreeSet::new();
+    !leaders.iter().filter_map(|node| node.quorum_info()).flat_map(|it| &it.voters).all(|voter| ids.insert(voter.id))
+}
+
+pub(crate) const TWO_LEADERS_IN_EPOCH: Check = guard(Danger {
+    id: "two-leaders",
+    scope: Quorum,
+    conditions: &[TWO_LEADERS.is(true)],
+    message: "two controllers lead in the same epoch, so they belong to different quorums",
+    because: "A quorum has only one leader in an epoch, because a majority elects it.",
+    source: "KIP-595",
+    manual_steps: &[STATUS, CLUSTER_ID_OF_CONTROLLERS],
+    remedy: CHECK_ADDRESSES,
+});
+
+/// Raft allows only one leader per epoch, so two leaders belong to two quorums.
+pub const TWO_LEADERS: Signal<bool> = signal("two leaders in one epoch", |view, _| two_leaders(view));
+
+pub(crate) fn two_leaders(view: &ClusterView<'_>) -> SignalResult<bool> {
+    match newest_claims(&view.index).as_slice() {
+        [] => unknown(ErrorKind::NotAsked, "no controller claims to be the leader", None),
+        [(_, node, _), others @ ..] => measured(!others.is_empty(), quorum_evidence(node, "LeaderId")),
+    }
+}
+
+/// Whether no controller is down, so that they only fail to reach each other.
+pub(crate) fn all_controllers_respond(view: &ClusterView<'_>) -> bool {
+    let controllers = || view.probe.nodes_of(NodeKind::Controller);
+    let responding = controllers().filter(|node| node.quorum.result.is_ok()).count();
+    let (total, former) = (controllers().count(), former_addresses(view.probe));
+    responding > 1 && responding >= (total - former).max(former).max(view.known_controllers.len())
+}

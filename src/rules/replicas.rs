@@ -1,0 +1,12 @@
+//! Rules about partitions and their replicas: leaders, in-sync replicas, placement and disks.
+
+pub mod disks;
+pub mod in_sync;
+pub mod last_copy;
+pub mod leaders;
+pub mod placement;
+pub mod reassignments;
+pub mod rescue;
+pub mod stray_directories;
+pub mod stray_records;
+pub mod throttles;

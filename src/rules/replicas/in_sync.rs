@@ -1,0 +1,140 @@
+//! All replicas are in sync, and every partition accepts writes with `acks=all`.
+
+use crate::facts::brokers::REPORTED_CONTROLLER;
+use crate::facts::standing::is_fenced;
+use crate::facts::subject::{Subject, list};
+use crate::facts::values::{MinIsrs, ReportedController};
+use crate::facts::view::ClusterView;
+use crate::facts::{Measurement, Signal, SignalResult, signal};
+use crate::framework::caution::Caution;
+use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::question::Question;
+use crate::framework::remedy::Remedy;
+use crate::framework::scope::Scope::Cluster;
+use crate::framework::severity::Severity;
+use crate::framework::span::Span;
+use crate::probe::snapshot::{Node, NodeId, Partition, Topics};
+use crate::rules::brokers::control::BROKERS_NOT_COMMANDED;
+use crate::rules::brokers::protocol::has_misunderstood_protocol;
+use crate::rules::manual_steps::TOPICS;
+use crate::rules::topics::reported::{is_online, tally, worst_response};
+
+pub(crate) const NO_UNDER_REPLICATED: Check = check(Definition {
+    id: "no-under-replicated",
+    scope: Cluster,
+    span: Span::Always,
+    assertion: UNDER_REPLICATED.at_most(0),
+    failure: Failure::Symptom(Severity::Error),
+    predicate: "has all replicas in sync",
+    passed: "all replicas are in sync",
+    failed: "under-replicated partitions[: {value}]{examples}",
+    unknown: "can't tell whether all replicas are in sync",
+    because: "Every restart takes another replica offline, so these partitions can lose their last one.",
+    source: "Metadata: ReplicaNodes, IsrNodes",
+    manual_steps: &[TOPICS],
+    remedy: WAIT_FOR_REPLICAS,
+})
+.symptom_of(BROKERS_NOT_COMMANDED)
+.or_cheaper(|view| has_misunderstood_protocol(view).is_proven(), CORRECT_PROTOCOL)
+.never("Don't restart another broker before all replicas are in sync.");
+
+pub const UNDER_REPLICATED: Signal<u64> = signal("number of under-replicated partitions", |view, _| {
+    worst_response(view, |node, topics| Ok(under_replicated(node, topics)))
+});
+
+/// The examples name the brokers whose replicas are out of sync.
+fn under_replicated(node: &Node, topics: &Topics) -> Measurement<u64> {
+    let partitions: Vec<&Partition> =
+        topics.degraded.iter().filter(|partition| is_under_replicated(partition)).collect();
+    let example = |partition: &&Partition| {
+        if partition.leader < 0 {
+            return format!("{partition} without a leader");
+        }
+        let missing = partition.replicas.iter().filter(|id| !partition.isr.contains(id));
+        let missing: Vec<Subject> = missing.map(|id| Subject::Broker(*id)).collect();
+        format!("{partition} without {}", list(&missing))
+    };
+    tally(node, topics, &partitions).with_examples(partitions.iter().map(example))
+}
+
+fn is_under_replicated(partition: &Partition) -> bool {
+    partition.isr.len() < partition.replicas.len()
+}
+
+pub(crate) const WAIT_FOR_REPLICAS: Remedy = Remedy::new("wait-for-replicas", "Wait until all replicas are in sync.").cautions(|_, _| {
+    let advice = "If the number of affected partitions doesn't fall, check for slow brokers, and whether the brokers reach each other.";
+    vec![Caution::repair("check-connections", advice)]
+});
+
+/// Waiting doesn't help then.
+const CORRECT_PROTOCOL: Remedy = Remedy::new(
+    "correct-protocol",
+    "Correct inter.broker.protocol.version, because some brokers don't understand the others, so that their replicas never \
+     catch up. {question} shows the change.",
+).refers_to(|_| Question::status());
+
+pub(crate) const NO_UNDER_MIN_ISR: Check = check(Definition {
+    id: "no-under-min-isr",
+    scope: Cluster,
+    span: Span::Always,
+    assertion: UNDER_MIN_ISR.at_most(0),
+    failure: Failure::Symptom(Severity::Error),
+    predicate: "has enough in-sync replicas of every partition",
+    passed: "every partition has enough in-sync replicas",
+    failed: "partitions below min.insync.replicas[: {value}]{examples}",
+    unknown: "can't tell whether every partition has enough in-sync replicas",
+    because: "Producers with acks=all can't write to a partition below min.insync.replicas.",
+    source: "Partition.scala: isUnderMinIsr; DescribeConfigs: min.insync.replicas",
+    manual_steps: &[TOPICS],
+    remedy: WAIT_FOR_REPLICAS,
+})
+.symptom_of(BROKERS_NOT_COMMANDED)
+.never("Don't lower min.insync.replicas to continue with the migration.");
+
+pub const UNDER_MIN_ISR: Signal<u64> = signal("number of partitions under min.insync.replicas", |view, _| {
+    worst_response(view, |node, topics| under_min_isr(view, node, topics))
+});
+
+/// Only partitions with an out-of-sync replica can be below `min.insync.replicas`.
+fn under_min_isr(view: &ClusterView<'_>, node: &Node, topics: &Topics) -> SignalResult<u64> {
+    let (mut under_min, mut failure) = (Vec::new(), None);
+    for partition in topics.degraded.iter().filter(|partition| is_under_replicated(partition)) {
+        match MinIsrs::of(view).required(partition.replica_set(), [partition.leader].into_iter()) {
+            Ok(required) if partition.isr.len() < required => under_min.push(partition),
+            Ok(_) => {}
+            Err(unread) => failure = failure.or(Some(unread)),
+        }
+    }
+    match failure {
+        Some(failure) if under_min.is_empty() => Err(failure),
+        _ => Ok(tally(node, topics, &under_min)),
+    }
+}
+
+/// The in-sync replicas of these partitions can change at any moment.
+pub const CATCHING_UP: Signal<u64> = signal("number of partitions for which a running broker catches up", |view, _| {
+    worst_response(view, |node, topics| {
+        let (mut partitions, mut examples) = (Vec::new(), Vec::new());
+        for partition in topics.degraded.iter().filter(|partition| has_commanded_leader(view, partition)) {
+            if let Some(broker) = partition.replicas.iter().find(|id| is_catching_up(view, partition, **id)) {
+                partitions.push(partition);
+                examples.push(format!("{partition} on broker {broker}"));
+            }
+        }
+        Ok(tally(node, topics, &partitions).with_examples(examples))
+    })
+});
+
+/// If the KRaft controllers have never reached the leader, it changes no state through them, and waiting doesn't help.
+fn has_commanded_leader(view: &ClusterView<'_>, partition: &Partition) -> bool {
+    let follows_quorum =
+        REPORTED_CONTROLLER.is(ReportedController::AnyBroker).truth(view, Subject::Broker(partition.leader));
+    partition.leader >= 0 && follows_quorum.may_be()
+}
+
+/// A replica on a failed disk is offline, and never catches up. So is every replica of a broker that has just started, until
+/// the controllers unfence that broker.
+fn is_catching_up(view: &ClusterView<'_>, partition: &Partition, broker: NodeId) -> bool {
+    let is_starting = view.broker(broker).is_ok() && is_fenced(view, broker).is_proven();
+    !partition.isr.contains(&broker) && (is_online(view, partition, broker) || is_starting)
+}

@@ -1,0 +1,86 @@
+//! No partition is being reassigned.
+
+use crate::facts::brokers::any_on_zookeeper;
+use crate::facts::evidence::Evidence;
+use crate::facts::migration_state::migration_state;
+use crate::facts::mode::all_without_flag;
+use crate::facts::values::ZkMigrationState;
+use crate::facts::view::ClusterView;
+use crate::facts::zookeeper::znodes;
+use crate::facts::{Measurement, Signal, SignalResult, read_response, signal, unknown};
+use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::remedy::Remedy;
+use crate::framework::scope::Scope::Cluster;
+use crate::framework::severity::Severity;
+use crate::framework::span::Span;
+use crate::probe::snapshot::{ErrorKind, Node, Reassignment};
+use crate::rules::manual_steps::REASSIGNMENTS_LISTED;
+use crate::rules::topics::reported::worse;
+
+pub(crate) const NO_REASSIGNMENT: Check = check(Definition {
+    id: "no-reassignment",
+    scope: Cluster,
+    span: Span::Always,
+    assertion: REASSIGNMENTS.at_most(0),
+    failure: Failure::Problem(Severity::Error),
+    predicate: "has no partition reassignment",
+    passed: "no partition is being reassigned",
+    failed: "partitions being reassigned[: {value}]{examples}",
+    unknown: "can't tell whether a partition is being reassigned",
+    because: "A reassignment during a step of the migration can leave stray replicas, and restarts delay it.",
+    source: "KIP-455: ListPartitionReassignments; KAFKA-16120",
+    manual_steps: &[REASSIGNMENTS_LISTED],
+    remedy: WAIT_FOR_REASSIGNMENT,
+})
+.never("Don't restart a broker that takes part in a reassignment.");
+
+pub const REASSIGNMENTS: Signal<u64> = signal("number of partitions being reassigned", |view, _| reassignments(view));
+
+/// Before the metadata migration, only the ZooKeeper controller knows the reassignments. Afterwards the KRaft
+/// controllers know them, and brokers forward the request. If the state is unknown, both must respond.
+fn reassignments(view: &ClusterView<'_>) -> SignalResult<u64> {
+    let read_leader = || count_reassignments(view.live_leader()?.node);
+    let read_brokers = || {
+        let mut result = unknown(ErrorKind::NotAsked, "no responding broker is the active controller", None);
+        for node in view.brokers().filter(|node| !node.reassignments.was_skipped()) {
+            result = count_reassignments(node);
+            if result.is_ok() {
+                return result;
+            }
+        }
+        let in_zookeeper = || {
+            let (znodes, evidence) = znodes(view, "/admin/reassign_partitions").ok()?;
+            Some(tally_reassignments(znodes.reassignments.as_ref()?, evidence))
+        };
+        in_zookeeper().map_or(result, Ok)
+    };
+    // The worse result counts, because a quorum left over from an earlier attempt reports no reassignments.
+    let read_either = || match (read_leader(), read_brokers()) {
+        (Ok(leader), Ok(broker)) => Ok(worse(leader, broker)),
+        (Ok(measurement), Err(_)) | (Err(_), Ok(measurement)) => Ok(measurement),
+        (Err(leader), Err(broker)) => Err(if broker.error.kind == ErrorKind::NotAsked { leader } else { broker }),
+    };
+    let has_no_zookeeper_broker = || any_on_zookeeper(view).is_ok_and(|observed| !observed.value);
+    match migration_state(view) {
+        Ok(state) if state.value >= ZkMigrationState::Migration => read_either(),
+        Ok(state) if state.upper_bound() < ZkMigrationState::Migration => read_brokers(),
+        Err(_) if !view.has_controllers() || all_without_flag(view).is_proven() => read_brokers(),
+        _ if has_no_zookeeper_broker() => read_either(),
+        _ => Ok(worse(read_leader()?, read_brokers()?)),
+    }
+}
+
+fn count_reassignments(node: &Node) -> SignalResult<u64> {
+    let (reassignments, evidence) = read_response(node, &node.reassignments, "ListPartitionReassignments", "Topics")?;
+    Ok(tally_reassignments(reassignments, evidence))
+}
+
+fn tally_reassignments(reassignments: &[Reassignment], evidence: Evidence) -> Measurement<u64> {
+    Measurement::count(reassignments, evidence).with_topics(reassignments.iter().map(|it| it.topic.clone()))
+}
+
+pub(crate) const WAIT_FOR_REASSIGNMENT: Remedy = Remedy::new(
+    "wait-for-reassignment",
+    "Wait until the reassignment has finished. To speed it up, raise its throttle. To stop it, use the \
+     option --cancel of kafka-reassign-partitions.sh.",
+);

@@ -1,0 +1,40 @@
+//! Rules about nodes that stop and start again.
+//!
+//! Every gate that stops a node, and all advice for a restart, uses this one model of a stop.
+
+pub mod harms;
+pub mod interruptions;
+pub mod majority;
+pub mod next_start;
+pub mod outages;
+pub mod permission;
+pub mod process;
+pub mod start_obstacles;
+pub mod turn;
+
+use std::collections::BTreeSet;
+
+use crate::facts::proposal::Stop;
+use crate::facts::subject::Subject;
+use crate::facts::view::ClusterView;
+use crate::facts::{Measurement, SignalResult};
+use crate::framework::remedy::{Remedy, RemedyKind};
+use crate::probe::snapshot::NodeId;
+
+pub(crate) const START_NODE: Remedy =
+    Remedy::new("start-node", "Bring {nodes} back before you restart another node.").kind(RemedyKind::Start);
+
+/// The node, and the others that the question stops at the same time. For the cluster, those that restart in turn.
+pub(crate) fn stopping(view: &ClusterView<'_>, node: Subject) -> BTreeSet<NodeId> {
+    match (&view.proposal.stop, node.id()) {
+        (Stop::InTurn(ids), None) => ids.clone(),
+        (Stop::Together(ids), id) if ids.len() > 1 => ids.iter().copied().chain(id).collect(),
+        (_, id) => BTreeSet::from_iter(id),
+    }
+}
+
+/// The result of a rule that finds a harm. The reason is its example.
+#[expect(clippy::unnecessary_wraps, reason = "one of several results")]
+fn harmful(reason: impl Into<String>) -> SignalResult<bool> {
+    Ok(Measurement::new(true, None).with_examples([reason.into()]))
+}

@@ -1,0 +1,350 @@
+//! Whether a node may stop now, judged as if it had already stopped. So two failed nodes don't wait for each other.
+
+use crate::facts::brokers::BROKER_ON_ZOOKEEPER;
+use crate::facts::cluster::CLUSTER_MATCH;
+use crate::facts::control::is_controlled_by;
+use crate::facts::course::{Leadership, Sign};
+use crate::facts::identity::node_error;
+use crate::facts::life::require_reached;
+use crate::facts::migration_state::{IN_DUAL_WRITE, MIGRATION_STATE, POST_MIGRATION_OBSERVED};
+use crate::facts::mode::{BROKER_MODE, LAST_KNOWN_BROKER_MODE, ZK_MIGRATION_READY, is_on_zookeeper};
+use crate::facts::node::Life;
+use crate::facts::roles::roles;
+use crate::facts::standing::{is_fenced, is_shutting_down, is_useless, unsettled_brokers};
+use crate::facts::subject::Subject;
+use crate::facts::truth::{all, any, not};
+use crate::facts::values::{BrokerMode, ClusterMatch, Control, MinIsrs, ZkMigrationState};
+use crate::facts::view::ClusterView;
+use crate::facts::zookeeper::ZOOKEEPER_REFUSES;
+use crate::facts::{Signal, SignalResult, generation, is_hidden, measured, signal, unavailable, unknown};
+use crate::probe::snapshot::{ErrorKind, Generation, NodeId, Partition, Waiver};
+use crate::rules::brokers::old_metadata::has_old_metadata;
+use crate::rules::content::unstorable;
+use crate::rules::migration::flag::REGISTERED_MIGRATION_FLAG;
+use crate::rules::quorum::elections::LEADER_UNCHANGED;
+use crate::rules::quorum::lag::VOTER_FETCHES;
+use crate::rules::quorum::metadata_log::{LOST_RECORDS, METADATA_EXISTS, TOPICS_ONLY_ON_BROKERS};
+use crate::rules::quorum::voters::KNOWS_VOTERS;
+use crate::rules::replicas::placement::{HAS_REPLICAS, on_removed_brokers};
+use crate::rules::restarts::harmful;
+use crate::rules::restarts::majority::{has_no_majority_to_lose, is_entry_of, majority_is_lost};
+use crate::rules::settings::reported::{VOTERS, configs};
+use crate::rules::topics::reported::reported_topics;
+use crate::rules::topics::visibility::ALL_TOPICS_SHOWN;
+
+/// A harm that can't be ruled out leaves the answer unknown.
+pub const MAY_STOP: Signal<bool> = signal("no harm by a restart", |view, subject| {
+    let (id, is_broker, is_controller) = match subject {
+        Subject::Broker(id) => (id, true, roles(view, id).is_controller),
+        Subject::Controller(id) => (id, view.known_brokers.contains(&id), true),
+        Subject::Quorum | Subject::Cluster => return unknown(ErrorKind::NotAsked, "only a node can restart", None),
+    };
+    // A combined node stops in both roles.
+    let of_broker = BROKER_HARMS.iter().filter(|_| is_broker && !is_useless(view, id).is_proven());
+    let of_controller = CONTROLLER_HARMS.iter().filter(|_| is_controller);
+    not(any(of_broker.chain(of_controller).map(|harm| harm(view, id))))
+});
+
+/// True with the reason as an example, if the restart of this node would do harm.
+type Harm = fn(&ClusterView<'_>, NodeId) -> SignalResult<bool>;
+
+const BROKER_HARMS: &[Harm] = &[
+    other_broker_is_down,
+    broker_needs_zookeeper,
+    broker_cant_register,
+    metadata_is_lost,
+    nobody_elects_leaders,
+    replicas_are_needed,
+    successor_has_old_metadata,
+];
+
+const CONTROLLER_HARMS: &[Harm] = &[
+    start_undoes_rollback,
+    controller_needs_zookeeper,
+    voters_are_missing,
+    election_finalizes,
+    election_stops_writes,
+    majority_is_lost,
+];
+
+/// If the fact is true, the restart does harm for this reason.
+fn harmful_if(fact: SignalResult<bool>, reason: &str) -> SignalResult<bool> {
+    if fact?.value { harmful(reason) } else { measured(false, None) }
+}
+
+/// Brokers that hang don't wait for each other. The controllers remove a fenced broker from all in-sync replicas, so its
+/// restart can only help.
+fn other_broker_is_down(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
+    if is_fenced(view, id).is_proven() {
+        return measured(false, None);
+    }
+    let hangs = |id: NodeId| view.life(Subject::Broker(id)) == Life::Hangs;
+    let others = unsettled_brokers(view).iter().copied().filter(|other| *other != id && !(hangs(id) && hangs(*other)));
+    any(others.map(|other| match view.broker(other) {
+        Ok(_) if is_shutting_down(view, other).is_proven() && !is_shutting_down(view, id).is_proven() => {
+            harmful(format!("broker {other} is shutting down"))
+        }
+        Ok(_) => measured(false, None),
+        Err(failure) if failure.error.kind.is_access_denied() => Err(failure),
+        // A person has given it up.
+        Err(_) if view.declared.accepts(Waiver::BrokerAnswers) => measured(false, None),
+        // It has been emptied to be removed.
+        Err(_) if HAS_REPLICAS.truth(view, Subject::Broker(other)).is_ruled_out() => measured(false, None),
+        Err(_) if hangs(other) => harmful(format!("broker {other} isn't responding")),
+        Err(_) => {
+            require_reached(view, Subject::Broker(other)).and_then(|()| harmful(format!("broker {other} is down")))
+        }
+    }))
+}
+
+/// The restart of such a broker can be the cure. A fenced broker takes over nothing.
+fn successor_has_old_metadata(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
+    if is_fenced(view, id).is_proven() || has_old_metadata(view, id).is_ok_and(|is_old| is_old) {
+        return measured(false, None);
+    }
+    let may_take_over =
+        |other: &NodeId| *other != id && view.broker(*other).is_ok() && !is_fenced(view, *other).is_proven();
+    any(view.known_brokers.iter().copied().filter(may_take_over).map(|other| {
+        if has_old_metadata(view, other)? && shares_partition(view, id, other) {
+            harmful(format!("broker {other} would take over, but has old metadata"))
+        } else {
+            measured(false, None)
+        }
+    }))
+}
+
+fn shares_partition(view: &ClusterView<'_>, one: NodeId, other: NodeId) -> bool {
+    let mut sets = reported_topics(view).0.into_iter().flat_map(|(_, topics)| topics.replica_sets());
+    sets.any(|set| set.in_sync.contains(&one) && set.in_sync.contains(&other))
+}
+
+const WITHOUT_ZOOKEEPER: &str = "it couldn't start again, because ZooKeeper refuses connections";
+
+/// ZooKeeper gets no request if no node needs it, or if only the leader knows its address.
+fn zookeeper_refuses(view: &ClusterView<'_>) -> SignalResult<bool> {
+    match ZOOKEEPER_REFUSES.read(view, Subject::Cluster) {
+        Err(failure) if failure.error.kind == ErrorKind::NotAsked && !view.is_leader_hidden() => measured(false, None),
+        refuses => refuses,
+    }
+}
+
+fn broker_needs_zookeeper(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
+    let uses_zookeeper = BROKER_MODE.at_most(BrokerMode::Migration).holds(view, Subject::Broker(id));
+    harmful_if(all([zookeeper_refuses(view), uses_zookeeper]), WITHOUT_ZOOKEEPER)
+}
+
+fn controller_needs_zookeeper(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
+    let has_flag = REGISTERED_MIGRATION_FLAG.read(view, Subject::Controller(id));
+    harmful_if(all([zookeeper_refuses(view), has_flag]), WITHOUT_ZOOKEEPER)
+}
+
+/// A broker registers with the leader, which it finds through its list of voters. Only a dynamic quorum needs no list.
+fn broker_cant_register(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
+    let broker = Subject::Broker(id);
+    let uses_quorum =
+        BROKER_MODE.satisfies(view, broker, |mode| mode.upper_bound() >= BrokerMode::Migration).is_proven();
+    let (Ok(leader), true) = (view.live_leader(), uses_quorum) else { return measured(false, None) };
+    if CLUSTER_MATCH.is(ClusterMatch::Other).truth(view, Subject::Quorum).is_proven() {
+        return harmful("it couldn't register again, because the controllers have another cluster id");
+    }
+    if leader.quorum_info.is_dynamic() {
+        return measured(false, None);
+    }
+    let (configs, evidence) = match configs(view, broker) {
+        Err(failure) if !is_hidden(failure.error.kind) => return measured(false, None),
+        configs => configs?,
+    };
+    if configs.value(VOTERS).is_none_or(|voters| voters.split(',').any(|voter| is_entry_of(leader.id(), voter))) {
+        return measured(false, evidence);
+    }
+    harmful(format!("its {VOTERS} lacks controller {}, which leads, so it couldn't register again", leader.id()))
+}
+
+/// A broker that starts drops the replicas of all topics that the controllers don't have.
+fn metadata_is_lost(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
+    if is_on_zookeeper(view, id).is_proven() || !view.live_leader().is_ok_and(|leader| !leader.is_followed_by(id)) {
+        return measured(false, None);
+    }
+    let reason = format!("the controllers have lost metadata, so it would {}", fate_of_stray_replicas(view, id));
+    if LOST_RECORDS.satisfies(view, Subject::Broker(id), |lost| lost.value > 0).is_proven() {
+        return harmful(reason);
+    }
+    let has_other_topics = TOPICS_ONLY_ON_BROKERS.at_least(1).holds(view, Subject::Quorum);
+    harmful_if(any([has_other_topics, not(METADATA_EXISTS.read(view, Subject::Quorum))]), &reason)
+}
+
+/// Up to Kafka 3.6, a broker deletes them after a minute. Later releases only rename them (KAFKA-14616).
+fn fate_of_stray_replicas(view: &ClusterView<'_>, id: NodeId) -> &'static str {
+    match view.broker(id).ok().and_then(|(node, _)| node.versions()?.releases()) {
+        Some((oldest, _)) if oldest.minor() >= (3, 7) => "rename its partition directories to *-stray",
+        Some((_, newest)) if newest.minor() < (3, 7) => "delete its replicas",
+        _ => "delete its replicas, or rename them to *-stray from Kafka 3.7 on",
+    }
+}
+
+/// Controllers that a rollback has stopped would take over the cluster again, with old metadata. Only a person knows
+/// whether a rollback or a failure has stopped them.
+fn start_undoes_rollback(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
+    let (Err(without_quorum), Err(_)) = (view.live_leader(), view.controller(id)) else { return measured(false, None) };
+    if matches!(view.leadership(), Leadership::Vacant(_)) {
+        return measured(false, None);
+    }
+    // Until the next step of the rollback, `/controller` still names the stopped controllers.
+    let are_all_stopped =
+        view.direction().shows(Sign::ControllersGone) && view.life(Subject::Controller(id)) != Life::Hangs;
+    if are_all_stopped || !is_controlled_by(view, Control::Controllers).is_proven() {
+        return Err(without_quorum);
+    }
+    measured(false, None)
+}
+
+/// The first controller that restarted without its list of voters shows what the others have in their files.
+fn voters_are_missing(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
+    if !view.live_leader().is_ok_and(|leader| !leader.quorum_info.is_dynamic()) {
+        return measured(false, None);
+    }
+    // A voter that hangs, but still fetches, has to stand in for one that stops. A closed port doesn't show a fault.
+    let stands_in = |other: NodeId| {
+        let other = Subject::Controller(other);
+        view.life(other) == Life::Hangs
+            && VOTER_FETCHES.truth(view, other).is_proven()
+            && !view.life(Subject::Controller(id)).seems_failed()
+    };
+    let counts = |other: &NodeId| *other != id && (view.controller(*other).is_ok() || stands_in(*other));
+    let others = view.known_controllers.iter().copied().filter(counts);
+    any(others.map(|other| match KNOWS_VOTERS.read(view, Subject::Controller(other)) {
+        Ok(knows) if !knows.value => {
+            harmful(format!("controller {other} has lost {VOTERS}, so correct the files of all controllers first"))
+        }
+        Err(failure) if is_hidden(failure.error.kind) => Err(failure),
+        // After a lost response, a node gets no further request.
+        Err(_) if let Some(error) = view.controller(other).ok().and_then(node_error) => unavailable(error, None),
+        _ => measured(false, None),
+    }))
+}
+
+const WITHOUT_LEADER: &str = "the controllers have no leader";
+
+/// The partitions of a broker that stops need new leaders. If the KRaft controllers elect these, the controllers need a
+/// stable leader themselves.
+fn nobody_elects_leaders(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
+    let (is_leaderless, reason) = match view.live_leader() {
+        Ok(_) if LEADER_UNCHANGED.truth(view, Subject::Quorum).is_ruled_out() => {
+            (measured(true, None), "the controllers have just elected another leader")
+        }
+        Ok(_) => return measured(false, None),
+        Err(_) if view.leadership().seems_lost() => (measured(true, None), WITHOUT_LEADER),
+        Err(failure) => (Err(failure), WITHOUT_LEADER),
+    };
+    harmful_if(all([waits_for_quorum(view, id), is_leaderless]), reason)
+}
+
+/// Whether this broker must not stop before the KRaft controllers have a leader.
+fn waits_for_quorum(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
+    match LAST_KNOWN_BROKER_MODE.read(view, Subject::Broker(id)) {
+        Ok(mode) if mode.upper_bound() == BrokerMode::Zookeeper => measured(false, None),
+        // The restart of a combined node can be what brings the leader back.
+        Ok(mode) if mode.value == BrokerMode::Kraft => measured(!roles(view, id).is_combined(), None),
+        // In migration mode, a broker is the active controller until Kafka migrates the metadata.
+        _ if is_controlled_by(view, Control::Broker).is_proven() => measured(false, None),
+        Ok(_) => measured(true, None),
+        Err(unknown_mode) => Err(unknown_mode),
+    }
+}
+
+/// A partition would lose its last in-sync replica, or fall below `min.insync.replicas`.
+fn replicas_are_needed(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
+    // A broker that has lost the controllers returns old metadata, so every response counts.
+    let (responses, failure) = reported_topics(view);
+    let harms = responses.into_iter().flat_map(|(_, topics)| {
+        let omitted = || unknown(ErrorKind::NotConfirmed, "only the first degraded partitions were recorded", None);
+        let partitions = topics.degraded.iter().map(move |partition| loses_replica(view, partition, id));
+        partitions.chain((topics.degraded_omitted > 0).then(omitted))
+    });
+    any(harms.chain(failure.map(Err)).chain([not(ALL_TOPICS_SHOWN.read(view, Subject::Cluster))]))
+}
+
+/// Topics that keep this broker from stopping for good, because a missing replica is on a broker that no longer exists.
+pub const NEEDED_FOR_GOOD: Signal<u64> = signal("topics that wait for a removed broker", |view, subject| {
+    let needs_broker = |partition: &Partition| {
+        subject.id().is_some_and(|id| loses_replica(view, partition, id).is_ok_and(|loses| loses.value))
+    };
+    // This only decides between waiting and acting. `MAY_STOP` keeps the gate closed if something is unknown.
+    on_removed_brokers(view, needs_broker).or_else(|_| measured(0, None))
+});
+
+/// A restart keeps the disk, so a partition without a leader has nothing to lose.
+fn loses_replica(view: &ClusterView<'_>, partition: &Partition, broker: NodeId) -> SignalResult<bool> {
+    let in_sync = partition.isr.len();
+    if partition.leader < 0 || !partition.isr.contains(&broker) {
+        return measured(false, None);
+    }
+    let reason = || harmful(format!("{partition} has too few other in-sync replicas"));
+    if in_sync == 1 {
+        return reason();
+    }
+    let others = partition.isr.iter().copied().filter(|id| *id != broker);
+    if MinIsrs::of(view).required(partition.replica_set(), others)? == in_sync {
+        reason()
+    } else {
+        measured(false, None)
+    }
+}
+
+/// The first elected controller without the migration flag finalizes the migration. So no stop may cause an election
+/// while another controller lacks the migration flag, or might lack it.
+fn election_finalizes(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
+    let without_flag = controllers_without_flag(view);
+    // The restart of such a controller is how it gets the migration flag back.
+    if without_flag.contains(&id) || !can_cause_election(view, id) {
+        return measured(false, None);
+    }
+    if let Some(other) = without_flag.first().filter(|_| may_be_in_dual_write(view)) {
+        return harmful(format!("the election of controller {other} would finalize the migration"));
+    }
+    let others = view.known_controllers.iter().filter(|other| **other != id && may_be_elected(view, **other));
+    let any_lacks_flag =
+        any(others.map(|other| not(REGISTERED_MIGRATION_FLAG.read(view, Subject::Controller(*other)))));
+    harmful_if(
+        all([IN_DUAL_WRITE.read(view, Subject::Quorum), any_lacks_flag]),
+        "an election would finalize the migration",
+    )
+}
+
+/// A controller that is down, in a quorum without a leader, only takes part in an election after its own start.
+fn may_be_elected(view: &ClusterView<'_>, id: NodeId) -> bool {
+    let is_down = view.life(Subject::Controller(id)).seems_stopped();
+    !(is_down && has_no_majority_to_lose(view, id))
+}
+
+/// Brokers that use ZooKeeper get no new partition leaders from a controller that can't write to ZooKeeper.
+fn election_stops_writes(view: &ClusterView<'_>, id: NodeId) -> SignalResult<bool> {
+    let Some([item, ..]) = unstorable(view).filter(|_| can_cause_election(view, id)) else {
+        return measured(false, None);
+    };
+    let reason = format!("the next active controller would write nothing to ZooKeeper, which can't store {item}");
+    harmful_if(BROKER_ON_ZOOKEEPER.read(view, Subject::Quorum), &reason)
+}
+
+/// Only the stop of the leader causes an election, but without a known leader any restart can decide one. A leader with
+/// Kafka 4 has finished the migration, so the election doesn't matter.
+fn can_cause_election(view: &ClusterView<'_>, id: NodeId) -> bool {
+    view.live_leader()
+        .map_or(true, |leader| leader.id() == id && generation(leader.node) != Some(Generation::KraftOnly))
+}
+
+fn may_be_in_dual_write(view: &ClusterView<'_>) -> bool {
+    let state = MIGRATION_STATE.read(view, Subject::Quorum);
+    state.map_or(true, |state| (state.value..=state.upper_bound()).contains(&ZkMigrationState::Migration))
+}
+
+/// Controllers that lack the migration flag, although others have it or a broker uses ZooKeeper. Until the migration is
+/// finalized, their election would do that.
+pub(crate) fn controllers_without_flag(view: &ClusterView<'_>) -> Vec<NodeId> {
+    let is_finalized = POST_MIGRATION_OBSERVED.truth(view, Subject::Quorum).is_proven();
+    let flag = |id: &NodeId| ZK_MIGRATION_READY.read(view, Subject::Controller(*id)).ok().map(|flag| flag.value);
+    let needs_flag = !is_finalized
+        && (BROKER_ON_ZOOKEEPER.truth(view, Subject::Quorum).is_proven()
+            || view.known_controllers.iter().any(|id| flag(id) == Some(true)));
+    view.known_controllers.iter().copied().filter(|id| needs_flag && flag(id) == Some(false)).collect()
+}

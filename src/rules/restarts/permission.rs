@@ -1,0 +1,51 @@
+//! Whether a node may stop now. `harms.rs` finds the reasons against it.
+
+use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::question::Question;
+use crate::framework::remedy::{Remedy, RemedyKind};
+use crate::framework::scope::Scope::{KnownBrokers, Nodes};
+use crate::framework::severity::Severity;
+use crate::framework::span::{Moment, Span};
+use crate::rules::brokers::control::{BROKER_FOLLOWS_QUORUM, BROKER_GETS_METADATA};
+use crate::rules::brokers::epochs::LEADER_OBEYS;
+use crate::rules::manual_steps::{REPLICATION, TOPICS};
+use crate::rules::replicas::placement::REPLACE_REMOVED_REPLICA;
+use crate::rules::restarts::harms::{MAY_STOP, NEEDED_FOR_GOOD};
+
+/// Also checked for controllers.
+pub(crate) const MAY_RESTART: Check = check(Definition {
+    id: "may-restart",
+    scope: KnownBrokers,
+    span: Span::Only(Moment::Stop),
+    assertion: MAY_STOP.is(true),
+    failure: Failure::Problem(Severity::Error),
+    predicate: "can stop without harm",
+    passed: "{node} can stop without harm",
+    failed: "{node} must not stop yet{examples}",
+    unknown: "can't tell whether {node} can stop",
+    because: "While a node is down, no partition may have too few in-sync replicas, the controllers need a majority, \
+        and no election may finalize the migration.",
+    source: "Metadata: IsrNodes; min.insync.replicas; DescribeQuorum",
+    manual_steps: &[TOPICS, REPLICATION],
+    remedy: Remedy::new("wait-to-restart", "Don't restart {nodes} yet. {question} shows what must be done first.")
+        .kind(RemedyKind::Wait)
+        .refers_to(|_| Question::status()),
+})
+.symptom_of(&[BROKER_FOLLOWS_QUORUM, BROKER_GETS_METADATA, LEADER_OBEYS]);
+
+pub(crate) const REPLICAS_CAN_RETURN: Check = check(Definition {
+    id: "replicas-can-return",
+    scope: Nodes,
+    span: Span::Only(Moment::Stop),
+    assertion: NEEDED_FOR_GOOD.at_most(0),
+    failure: Failure::Blocker(Severity::Error),
+    predicate: "aren't needed in place of a removed broker",
+    passed: "no topic needs {node} in place of a removed broker",
+    failed: "topics that need {node}, because another replica is on a broker that no longer exists[: \
+        {value}]{examples}",
+    unknown: "can't tell whether a topic needs {node} in place of a removed broker",
+    because: "A replica on an unregistered broker never returns, so waiting doesn't help.",
+    source: "Metadata: ReplicaNodes; UnregisterBrokerRecord",
+    manual_steps: &[TOPICS, REPLICATION],
+    remedy: REPLACE_REMOVED_REPLICA,
+});

@@ -1,0 +1,189 @@
+//! Whose turn it is in a rolling restart: the first node that has not taken the step, or with `--at-once` several.
+//!
+//! All nodes read the same registrations, so they agree without a coordinator.
+
+pub mod rounds;
+
+use std::collections::BTreeSet;
+
+use crate::facts::assertion::Assertion;
+use crate::facts::leader::Leader;
+use crate::facts::life::require_reached;
+use crate::facts::mode::{BROKER_MODE, is_registered_in};
+use crate::facts::node::Life;
+use crate::facts::subject::{Subject, ranges};
+use crate::facts::values::{BrokerMode, Phase};
+use crate::facts::view::ClusterView;
+use crate::facts::{Known, Measurement, Signal, SignalResult, measured, signal, unknown};
+use crate::framework::caution::Caution;
+use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::question::Question;
+use crate::framework::remedy::Remedy;
+use crate::framework::scope::Scope;
+use crate::framework::severity::Severity;
+use crate::framework::span::{Moment, Span};
+use crate::framework::step::{Progress, Queue};
+use crate::probe::snapshot::{ErrorKind, NodeId};
+use crate::rules::manual_steps::REPLICATION;
+use crate::rules::quorum::lag::is_caught_up;
+use crate::rules::restarts::turn::rounds::Line;
+
+const NOTHING_DUE: &str = "no restart is due";
+
+/// Only evaluated for `-o next`, if no node is due. Exit code 4 would tell a loop that the whole rollback is done.
+pub(crate) const STEP_RESTARTS: Check = check(Definition {
+    id: "step-restarts-nodes",
+    scope: Scope::Cluster,
+    span: Span::Only(Moment::Progress),
+    assertion: NODE_IS_DUE.is(true),
+    failure: Failure::Blocker(Severity::Error),
+    predicate: "has a node that a loop can restart",
+    passed: "the next step is a rolling restart",
+    failed: "the next step needs a person, so no node is next",
+    unknown: "can't tell whether the next step is a rolling restart",
+    because: "A loop only restarts nodes. It can't stop the controllers, delete znodes or end a soak period.",
+    source: "the step of the gate",
+    manual_steps: &[REPLICATION],
+    remedy: Remedy::new(
+        "take-step-by-hand",
+        "Run this gate without -o next, and take the step that it prints. Then run the loop again.",
+    ),
+});
+
+const NODE_IS_DUE: Signal<bool> = signal("node that is due", |_, _| measured(false, None));
+
+pub(crate) const fn turn_check(id: &'static str, scope: Scope, assertion: Assertion, failed: &'static str) -> Check {
+    check(Definition {
+        id,
+        scope,
+        span: Span::Only(Moment::Progress),
+        assertion,
+        failure: Failure::StepDue,
+        predicate: "are next",
+        passed: "it is the turn of {node}",
+        failed,
+        unknown: "can't tell whether it is the turn of {node}",
+        because: "Two nodes that are down at the same time can make partitions or the quorum unavailable.",
+        source: "registrations in the metadata log",
+        manual_steps: &[REPLICATION],
+        remedy: Remedy::new("wait-for-turn", "Wait until it is the turn of this node, and ask again.")
+            .cautions(|view, _| Vec::from_iter(if_node_stays_down(view))),
+    })
+}
+
+/// A node that has failed looks like a node that is restarting, but waiting does not bring it back.
+fn if_node_stays_down(view: &ClusterView<'_>) -> Option<Caution> {
+    let caution = Caution::repair("node-stays-down", "If a node stays down, run {question}.");
+    let has_failed = |node: Subject| view.life(node).seems_failed();
+    all_nodes(view).into_iter().any(has_failed).then(|| caution.refers_to(Question::status()))
+}
+
+/// The controllers before the brokers. The leader is the last of the controllers, so that there is a single election.
+pub(crate) fn all_nodes(view: &ClusterView<'_>) -> Vec<Subject> {
+    let leader = view.live_leader().ok().map(Leader::id);
+    // Before the migration, the addresses in `-C` can belong to controllers that don't exist yet.
+    let mut controllers: Vec<NodeId> =
+        view.known_controllers.iter().copied().filter(|_| view.phase() != Phase::OnZookeeper).collect();
+    controllers.sort_by_key(|id| (Some(*id) == leader, *id));
+    let brokers = view.known_brokers.iter().copied().filter(|id| !controllers.contains(id)).map(Subject::Broker);
+    controllers.iter().copied().map(Subject::Controller).chain(brokers).collect()
+}
+
+/// ZooKeeper brokers aren't registered with the controllers, so nothing shows a broker that is down.
+pub(crate) fn declared_brokers(view: &ClusterView<'_>) -> Known<Vec<Subject>> {
+    let Some(declared) = &view.declared.brokers else {
+        let message = format!(
+            "--expect-brokers is required, because a ZooKeeper broker that is down isn't listed (listed now: {})",
+            ranges(&view.known_brokers).join(",")
+        );
+        return unknown(ErrorKind::NoExpectation, message, None);
+    };
+    Ok(declared.iter().copied().map(Subject::Broker).collect())
+}
+
+pub(crate) fn registered_brokers(view: &ClusterView<'_>) -> Known<Vec<Subject>> {
+    let registered = view.log()?.records.brokers.iter().map(|broker| broker.id);
+    let brokers: BTreeSet<NodeId> = match &view.declared.brokers {
+        Some(declared) => declared.clone(),
+        None => registered.chain(view.known_brokers.iter().copied()).collect(),
+    };
+    Ok(brokers.into_iter().map(Subject::Broker).collect())
+}
+
+/// If it isn't the turn of the node, the reason is the example.
+pub(crate) fn turn(view: &ClusterView<'_>, subject: Subject, queue: &Queue) -> SignalResult<bool> {
+    if queue.iter().all(|(node, _)| *node != subject) {
+        return unknown(ErrorKind::NoExpectation, format!("{subject} isn't one of the expected nodes"), None);
+    }
+    queue.iter().try_for_each(|(node, _)| require_reached(view, *node))?;
+    let obstacle = match view.declared.at_once {
+        Some(at_once) => Line::new(view, queue, at_once)?.obstacle(view, subject)?,
+        None => obstacle_in_single_file(view, subject, queue),
+    };
+    Ok(Measurement::new(obstacle.is_none(), None).with_examples(obstacle))
+}
+
+/// `progress` only gets the nodes that respond. [`turn`] tells the others from nodes that only this host misses.
+pub(crate) fn queue(
+    view: &ClusterView<'_>,
+    nodes: impl IntoIterator<Item = Subject>,
+    progress: impl Fn(Subject) -> Known<Progress>,
+) -> Known<Queue> {
+    let of_node = |node| if view.node(node).is_ok() { progress(node) } else { Ok(Progress::Restarting) };
+    nodes.into_iter().map(|node| Ok((node, of_node(node)?))).collect()
+}
+
+fn obstacle_in_single_file(view: &ClusterView<'_>, subject: Subject, queue: &Queue) -> Option<String> {
+    let first = |wanted| queue.iter().find(|(_, progress)| *progress == wanted).map(|(node, _)| *node);
+    match (first(Progress::Restarting), first(Progress::NotTaken)) {
+        (Some(node), _) if view.life(node) == Life::Hangs => Some(format!("{node} isn't responding")),
+        (Some(node), _) if view.life(node).is_stopped().is_ruled_out() => {
+            Some(format!("{node} is starting or stopping"))
+        }
+        (Some(node), _) => Some(format!("{node} is down or starting")),
+        (None, Some(node)) => (node != subject).then(|| format!("{node} comes first")),
+        (None, None) => Some(NOTHING_DUE.to_owned()),
+    }
+}
+
+/// The first node that hasn't finished the step.
+pub(crate) fn head(view: &ClusterView<'_>, queue: &Queue) -> Option<Subject> {
+    let line = view.declared.at_once.and_then(|at_once| Line::new(view, queue, at_once).ok());
+    let in_line = line.and_then(|line| line.places.into_iter().find(|place| !place.is_restarting));
+    let first = |wanted| queue.iter().find(|(_, progress)| *progress == wanted).map(|(node, _)| *node);
+    in_line.map(|place| place.node).or_else(|| first(Progress::NotTaken)).or_else(|| first(Progress::Restarting))
+}
+
+/// A broker counts only with its current registration, because the controllers fence it until it has caught up.
+pub(crate) fn broker_progress(view: &ClusterView<'_>, id: NodeId, has_taken: HasTaken) -> Known<Progress> {
+    view.log()?;
+    let mode = BROKER_MODE.read(view, Subject::Broker(id))?;
+    if view.standing(Subject::Broker(id)).is_in_transit.may_be() {
+        return Ok(Progress::Restarting);
+    }
+    if !has_taken(mode.value) {
+        return Ok(Progress::NotTaken);
+    }
+    let is_current = is_registered_in(view, id, mode.value).is_proven();
+    Ok(if is_current { Progress::Taken } else { Progress::Restarting })
+}
+
+pub(crate) type HasTaken = fn(BrokerMode) -> bool;
+
+/// A node that responds after its restart must also have caught up.
+pub(crate) fn node_progress(view: &ClusterView<'_>, node: Subject, has_taken: bool) -> Progress {
+    if !has_taken {
+        return Progress::NotTaken;
+    }
+    let is_ready = match node {
+        Subject::Controller(id) if view.voters.contains(&id) => is_caught_up(view, id).is_proven(),
+        // Without the metadata log, the lists of the brokers show whether it is fenced.
+        Subject::Broker(_) => {
+            let standing = view.standing(node);
+            standing.is_in_transit.is_ruled_out()
+                || !standing.is_in_transit.is_proven() && standing.is_listed.is_proven()
+        }
+        _ => true,
+    };
+    if is_ready { Progress::Taken } else { Progress::Restarting }
+}

@@ -1,0 +1,171 @@
+//! Which brokers may restart at the same time (`--at-once N`).
+//!
+//! The unfinished nodes form a line: those that are restarting, and then the others by rack and id. A broker has its turn
+//! if it is among the first N, and shares no partition with one before it. Of two brokers with a common partition, the
+//! later one therefore waits until the earlier one has finished, however late that one acts on its answer. Filling a
+//! round with brokers from further back would need a lock.
+
+use std::collections::{BTreeSet, HashMap};
+
+use crate::facts::brokers::zookeeper_controller;
+use crate::facts::roles::roles;
+use crate::facts::subject::Subject;
+use crate::facts::view::ClusterView;
+use crate::facts::{Known, unavailable};
+use crate::framework::step::{Progress, Queue};
+use crate::kafka::server_properties::settings::Mode;
+use crate::probe::snapshot::NodeId;
+use crate::rules::restarts::interruptions::WITHOUT_PLACEMENT;
+use crate::rules::restarts::process::rack;
+use crate::rules::restarts::turn::NOTHING_DUE;
+use crate::rules::topics::reported::reported_topics;
+use crate::rules::topics::visibility::ALL_TOPICS_SHOWN;
+
+pub(crate) struct Line<'a> {
+    pub(crate) places: Vec<Place<'a>>,
+    at_once: usize,
+    /// Until then, a broker restarts alone, because a wrong file is the most frequent failure.
+    any_broker_has_finished: bool,
+}
+
+#[derive(Clone, Copy)]
+pub(crate) struct Place<'a> {
+    pub(crate) node: Subject,
+    pub(crate) rack: Option<&'a str>,
+    /// Stopping, down, starting, or not in sync yet.
+    pub(crate) is_restarting: bool,
+    /// A controller of KRaft or of ZooKeeper.
+    pub(crate) restarts_alone: bool,
+}
+
+impl<'a> Line<'a> {
+    pub(crate) fn new(view: &ClusterView<'a>, queue: &Queue, at_once: usize) -> Known<Self> {
+        // A plan is made earlier, but no broker is the controller once brokers move to KRaft.
+        let controller = zookeeper_controller(view).filter(|_| view.proposal.mode != Some(Mode::KraftBroker));
+        let out_of_sync = out_of_sync(view);
+        let mut line = Self { places: Vec::new(), at_once, any_broker_has_finished: false };
+        for &(node, progress) in queue {
+            let broker = if let Subject::Broker(id) = node { Some(id) } else { None };
+            let is_restarting = progress == Progress::Restarting || broker.is_some_and(|id| out_of_sync.contains(&id));
+            if progress == Progress::Taken && !is_restarting {
+                line.any_broker_has_finished |= broker.is_some();
+                continue;
+            }
+            let running = broker.filter(|id| !is_restarting && view.broker(*id).is_ok());
+            line.places.push(Place {
+                node,
+                rack: running.map(|id| rack(view, id)).transpose()?.flatten(),
+                is_restarting,
+                restarts_alone: broker.is_none_or(|id| roles(view, id).is_combined() || Some(id) == controller),
+            });
+        }
+        // The sort is stable, so the controllers keep their order, and the brokers of a rack stay sorted by id.
+        line.places.sort_by_key(|place| {
+            (!place.is_restarting, matches!(place.node, Subject::Broker(_)), place.restarts_alone, place.rack)
+        });
+        Ok(line)
+    }
+
+    /// Why this node must wait. The partitions are only needed if its place in the line doesn't decide.
+    pub(super) fn obstacle(&self, view: &ClusterView<'_>, node: Subject) -> Known<Option<String>> {
+        let position = self.places.iter().take_while(|place| place.node != node).count();
+        let Some(places @ [before @ .., own]) = self.places.get(..=position) else {
+            return Ok(Some(NOTHING_DUE.to_owned()));
+        };
+        let reason = match before {
+            _ if own.is_restarting => format!("{node} {}", own.state()),
+            [] => return Ok(None),
+            [first, ..] if own.restarts_alone || first.restarts_alone => format!("{} {}", first.node, first.state()),
+            [first, ..] if !self.any_broker_has_finished => {
+                format!("{} {}, and the first broker restarts alone", first.node, first.state())
+            }
+            _ if position >= self.window().len() => format!("{position} other nodes come first"),
+            _ => {
+                let neighbours = Neighbours::of(view, places)?;
+                let Some(other) = before.iter().find(|other| neighbours.are(node, other.node)) else { return Ok(None) };
+                format!("it shares partitions with {}, which {}", other.node, other.state())
+            }
+        };
+        Ok(Some(reason))
+    }
+
+    /// The nodes that can be down at the same time, as far as their places decide.
+    fn window(&self) -> &[Place<'a>] {
+        let together = self.places.iter().take(self.at_once).take_while(|place| !place.restarts_alone).count();
+        let length = if self.any_broker_has_finished { together.max(1) } else { 1 };
+        self.places.get(..length).unwrap_or_default()
+    }
+
+    /// The rounds that remain, if the nodes of each round finish together. Nodes that are restarting are listed too.
+    pub(crate) fn into_rounds(mut self, view: &ClusterView<'_>) -> Known<Vec<Vec<Place<'a>>>> {
+        let neighbours = Neighbours::of(view, &self.places)?;
+        let mut rounds = Vec::new();
+        while !self.places.is_empty() {
+            let window = self.window();
+            let has_turn = |(position, own): &(usize, &Place<'_>)| {
+                !window.iter().take(*position).any(|other| neighbours.are(own.node, other.node))
+            };
+            let round: Vec<Place<'a>> = window.iter().enumerate().filter(has_turn).map(|(_, place)| *place).collect();
+            self.places.retain(|place| round.iter().all(|other| other.node != place.node));
+            self.any_broker_has_finished |= round.iter().any(|place| matches!(place.node, Subject::Broker(_)));
+            rounds.push(round);
+        }
+        Ok(rounds)
+    }
+}
+
+impl Place<'_> {
+    fn state(self) -> &'static str {
+        if self.is_restarting { "is down, starting or catching up" } else { "comes first" }
+    }
+}
+
+pub(crate) fn out_of_sync(view: &ClusterView<'_>) -> BTreeSet<NodeId> {
+    let partitions = reported_topics(view).0.into_iter().flat_map(|(_, topics)| &topics.degraded);
+    partitions.flat_map(|it| it.replicas.iter().copied().filter(|id| !it.isr.contains(id))).collect()
+}
+
+/// Which brokers have a partition in common. Racks only set the order, because Kafka doesn't enforce them.
+struct Neighbours {
+    rows: HashMap<NodeId, usize>,
+    /// A square with one row and one column for each broker.
+    shares: Vec<bool>,
+}
+
+impl Neighbours {
+    fn of(view: &ClusterView<'_>, places: &[Place<'_>]) -> Known<Self> {
+        let brokers = places.iter().filter(|place| !place.restarts_alone).filter_map(|place| place.node.id());
+        let rows: HashMap<NodeId, usize> = brokers.zip(0..).collect();
+        let mut shares = vec![false; rows.len() * rows.len()];
+        if rows.len() < 2 {
+            return Ok(Self { rows, shares });
+        }
+        view.topics()?;
+        ALL_TOPICS_SHOWN.read(view, Subject::Cluster)?;
+        let (mut members, mut previous) = (Vec::new(), None);
+        for (_, topics) in reported_topics(view).0 {
+            if !topics.has_all_replicas() {
+                return unavailable(WITHOUT_PLACEMENT, None);
+            }
+            if previous.replace(topics) == Some(topics) {
+                continue;
+            }
+            for set in topics.replica_sets() {
+                members.clear();
+                members.extend(set.replicas.iter().filter_map(|id| rows.get(id).copied()));
+                for cell in members.iter().flat_map(|row| members.iter().map(|column| *row * rows.len() + column)) {
+                    if let Some(cell) = shares.get_mut(cell) {
+                        *cell = true;
+                    }
+                }
+            }
+        }
+        Ok(Self { rows, shares })
+    }
+
+    fn are(&self, one: Subject, other: Subject) -> bool {
+        let row = |node: Subject| self.rows.get(&node.id()?);
+        let cell = row(one).zip(row(other)).and_then(|(row, column)| self.shares.get(row * self.rows.len() + column));
+        cell != Some(&false)
+    }
+}

@@ -1,0 +1,7 @@
+//! Rules about certificates, SASL mechanisms, ACLs and passwords.
+
+pub mod authorizer;
+pub mod certificates;
+pub mod mechanisms;
+pub mod passwords;
+pub mod sasl;

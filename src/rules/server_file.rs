@@ -1,0 +1,253 @@
+//! What is wrong with the next `server.properties` of a node, and what couldn't be tried.
+
+pub mod access;
+pub mod checks;
+pub mod cluster;
+pub mod differences;
+pub mod disks;
+pub mod host;
+pub mod listener_names;
+pub mod logins;
+pub mod mode;
+pub mod other_nodes;
+pub mod plug_ins;
+pub mod repairs;
+pub mod validity;
+pub mod values;
+
+use std::fmt;
+
+use crate::facts::evidence::{Evidence, Source};
+use crate::facts::releases::{newest_level, running};
+use crate::facts::subject::Subject;
+use crate::facts::truth::Truth;
+use crate::facts::view::ClusterView;
+use crate::facts::{Measurement, SignalResult, unknown};
+use crate::kafka::releases::Minor;
+use crate::kafka::server_properties::settings::{
+    ADVERTISED_LISTENERS, BOOTSTRAP_SERVERS, BROKER_ID, BROKER_MECHANISM, CONTROL_PLANE_LISTENER, CONTROLLER_LISTENERS,
+    CONTROLLER_MECHANISM, ID_GENERATION, INTER_BROKER_LISTENER, INTER_BROKER_SECURITY, LISTENERS, LOG_DIR, LOG_DIRS,
+    MECHANISMS, METADATA_DIR, MIGRATION_FLAG, Mode, NODE_ID, OVERRIDE, PROTOCOL_MAP, RESERVED_ID_MAX, ROLES, Settings,
+    VOTERS, items, place, without_listener,
+};
+use crate::probe::snapshot::trial::{Trait, Trial};
+use crate::probe::snapshot::{ErrorKind, NodeId};
+
+/// The file of one node, next to its cluster.
+#[derive(Clone, Copy)]
+pub(crate) struct NextFile<'v, 'a> {
+    pub(crate) view: &'v ClusterView<'a>,
+    pub(crate) node: Subject,
+    pub(crate) trial: &'v Trial,
+    pub(crate) settings: &'v Settings,
+}
+
+/// A reason why the node wouldn't work, with the lines that correct it.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Flaw {
+    line: Option<usize>,
+    clause: String,
+    /// `None` if only the operator knows the value.
+    pub(crate) set: Vec<(String, Option<String>)>,
+    pub(crate) remove: Vec<&'static str>,
+    /// What no line can express.
+    pub(crate) cure: Option<Cure>,
+    /// Whether the node only might fail, because something new can't be tried.
+    pub(crate) is_doubt: bool,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Cure {
+    GiveDirectory { user: String, path: String },
+    AllowReading { user: String, path: String },
+    FreeSpace,
+    MoveDirectory,
+    AcceptMove,
+    RemoveDirectoryId,
+    FormatAgain,
+    ChangeOverride,
+    PassOverrides,
+    AskOnHost,
+    NameAddress,
+    RenameListener,
+}
+
+/// A rule, with the settings whose values it needs. Every rule needs [`MODE`].
+type Rule = (FindFlaws, &'static [&'static [&'static str]]);
+
+const MODE: &[&str] = &[ROLES, MIGRATION_FLAG];
+
+const IDS: &[&str] = &[NODE_ID, BROKER_ID, ID_GENERATION, RESERVED_ID_MAX];
+
+const QUORUM: &[&str] = &[VOTERS, BOOTSTRAP_SERVERS];
+
+const NAMES: &[&str] =
+    &[PROTOCOL_MAP, CONTROLLER_LISTENERS, CONTROL_PLANE_LISTENER, INTER_BROKER_LISTENER, INTER_BROKER_SECURITY];
+
+const ADDRESSES: &[&str] = &[LISTENERS, ADVERTISED_LISTENERS];
+
+const SASL: &[&str] = &[MECHANISMS, BROKER_MECHANISM, CONTROLLER_MECHANISM];
+
+const DIRECTORIES: &[&str] = &[LOG_DIRS, LOG_DIR, METADATA_DIR];
+
+pub(crate) type FindFlaws = fn(NextFile<'_, '_>) -> Vec<Flaw>;
+
+impl<'v, 'a> NextFile<'v, 'a> {
+    /// `None` unless the gate tries the file of this node.
+    pub(crate) fn of(view: &'v ClusterView<'a>, node: Subject) -> Option<Self> {
+        let trial = view
+            .probe
+            .trial
+            .as_deref()
+            .filter(|trial| Some(trial.id) == node.id() && view.proposal.file_of.is_some())?;
+        Some(Self { view, node, trial, settings: &trial.settings })
+    }
+
+    /// `None` unless the gate tries the file.
+    pub(crate) fn of_question(view: &'v ClusterView<'a>) -> Option<Self> {
+        Self::of(view, view.proposal.file_of?)
+    }
+
+    pub(crate) fn id(self) -> NodeId {
+        self.trial.id
+    }
+
+    /// Skips the rules that need a value which only the node can resolve. `validity` reports such a value.
+    fn apply(self, rules: &[Rule]) -> Vec<Flaw> {
+        let is_unresolved = |name: &&str| {
+            self.settings.unresolved().any(|line| without_listener(&line.name).unwrap_or(&line.name) == *name)
+        };
+        let applicable =
+            rules.iter().filter(|(_, needs)| !needs.iter().copied().flatten().chain(MODE).any(is_unresolved));
+        applicable.flat_map(|(rule, _)| rule(self)).collect()
+    }
+
+    /// Whether this host is known to be another one than that of the node.
+    pub(crate) fn is_elsewhere(self) -> bool {
+        self.trial.host.is_none() && !self.trial.is_host_unknown
+    }
+
+    pub(crate) fn is_of_container(self) -> bool {
+        self.trial.traits.contains(&Trait::Container)
+    }
+
+    pub(crate) fn is_new_controller(self) -> bool {
+        let is_no_voter = self.view.live_leader().is_ok() && !self.view.voters.contains(&self.id());
+        !self.trial.is_running && !self.settings.mode().is_broker() && (self.is_provisioning() || is_no_voter)
+    }
+
+    fn is_provisioning(self) -> bool {
+        self.view.proposal.mode == Some(Mode::MigratingController)
+    }
+
+    /// The file with which the node has started. Kafka reports the name of a line with a password, but not its value.
+    fn running_settings(self) -> Option<Settings> {
+        let reported = self.trial.reported.result.as_ref().ok().filter(|_| self.trial.is_running)?;
+        let in_file = reported.iter().filter(|it| it.is_in_file).map(|it| (it.name.as_str(), it.in_file.as_deref()));
+        Some(Settings::of_values(in_file)).filter(|settings| !settings.lines.is_empty())
+    }
+
+    /// Whether the setting is added, changed or gone. Another broker stands in for a stopped node.
+    fn is_new(self, name: &str) -> Truth {
+        if let Some(since_start) = &self.trial.since_start {
+            return since_start.changed.contains(name).into();
+        }
+        if self.is_new_controller() {
+            return self.settings.has(name).into();
+        }
+        if !self.trial.reported.result.iter().flatten().any(|it| it.is_in_file) {
+            return Truth::Unknown;
+        }
+        match (self.trial.reported(name).filter(|it| it.is_in_file), self.settings.line(name)) {
+            (Some(before), Some(line)) => {
+                let values = before.in_file.as_deref().zip(line.value.as_deref());
+                values.map_or(Truth::Unknown, |(before, after)| (items(before) != items(after)).into())
+            }
+            (before, line) => (before.is_some() || line.is_some()).into(),
+        }
+    }
+
+    /// Includes the settings that are gone.
+    fn has_new(self, is_relevant: impl Fn(&str) -> bool) -> bool {
+        let reported = self.trial.reported.result.iter().flatten().map(|it| &it.name);
+        let mut names = self.settings.lines.iter().map(|line| &line.name).chain(reported);
+        names.any(|name| is_relevant(name) && self.is_new(name).is_proven())
+    }
+
+    /// The release with which the node will start.
+    fn release(self) -> Minor {
+        let of_cluster =
+            || newest_level(self.view).map(|level| crate::probe::snapshot::Release::of_level(level).minor());
+        let own = || Some(running(self.view, self.node)).filter(|_| self.trial.is_running);
+        self.view
+            .proposal
+            .upgrade_to
+            .map(crate::kafka::TargetRelease::minor)
+            .or_else(own)
+            .or_else(of_cluster)
+            .unwrap_or((3, 9))
+    }
+
+    /// `rest` follows the name of the property.
+    fn flaw(self, name: &str, rest: impl fmt::Display) -> Flaw {
+        let line = self.settings.line(name).map(|line| line.number);
+        let cure = (line == Some(OVERRIDE)).then_some(Cure::ChangeOverride);
+        Flaw { line, cure, ..Flaw::new(format!("{name} {rest}")) }
+    }
+
+    /// `reason` follows the value.
+    fn must_be(self, name: &str, value: impl fmt::Display, reason: &str) -> Flaw {
+        self.flaw(name, format!("must be {value}{reason}")).set(name, Some(value.to_string()))
+    }
+
+    fn must_go(self, name: &'static str, reason: &str) -> Flaw {
+        Flaw { remove: vec![name], ..self.flaw(name, format!("must be removed{reason}")) }
+    }
+}
+
+impl Flaw {
+    fn new(clause: impl Into<String>) -> Self {
+        Self { clause: clause.into(), ..Self::default() }
+    }
+
+    fn doubt(self) -> Self {
+        Self { is_doubt: true, ..self }
+    }
+
+    fn cure(self, cure: Cure) -> Self {
+        Self { cure: Some(cure), ..self }
+    }
+
+    fn set(mut self, name: &str, value: Option<String>) -> Self {
+        self.set.push((name.to_owned(), value));
+        self
+    }
+}
+
+impl fmt::Display for Flaw {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.line.map_or(Ok(()), |line| write!(f, "{}: ", place(line)))?;
+        f.write_str(&self.clause)
+    }
+}
+
+/// The certain flaws, or else the doubts. Another host only checks the lines, so it has no doubts.
+pub(crate) fn flaws(view: &ClusterView<'_>, node: Subject, find: FindFlaws) -> Vec<Flaw> {
+    let Some(file) = NextFile::of(view, node) else { return Vec::new() };
+    let (doubts, certain): (Vec<Flaw>, Vec<Flaw>) = find(file).into_iter().partition(|flaw| flaw.is_doubt);
+    if certain.is_empty() && !file.is_elsewhere() { doubts } else { certain }
+}
+
+/// The first flaw is the example. The advice lists the others.
+pub(crate) fn count_flaws(view: &ClusterView<'_>, node: Subject, find: FindFlaws) -> SignalResult<u64> {
+    if NextFile::of(view, node).is_none() {
+        return unknown(ErrorKind::NotAsked, "--server-properties isn't set", None);
+    }
+    let source = Source::Derived("--server-properties");
+    let evidence = Evidence { source, endpoint: None, at: view.probe.ended, latency_us: 0 };
+    let flaws = flaws(view, node, find);
+    if let Some(doubt) = flaws.first().filter(|flaw| flaw.is_doubt) {
+        return unknown(ErrorKind::NotTried, doubt.to_string(), evidence);
+    }
+    Ok(Measurement::count(&flaws, evidence).with_examples(flaws.first().map(ToString::to_string)))
+}

@@ -1,0 +1,331 @@
+//! The node will work with the file in `--server-properties`.
+
+use crate::facts::subject::{Subject, join_first};
+use crate::facts::view::ClusterView;
+use crate::facts::{Signal, signal};
+use crate::framework::bearing::Bearing;
+use crate::framework::caution::{Caution, When};
+use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::config_change::ConfigChange;
+use crate::framework::manual_step::ManualStep;
+use crate::framework::notice::{Notice, WarningText, warn};
+use crate::framework::remedy::{Alternative, Remedy};
+use crate::framework::risk::Risk;
+use crate::framework::scope::Scope::Nodes;
+use crate::framework::severity::Severity;
+use crate::framework::span::{Moment, Span};
+use crate::kafka::server_properties::settings::Mode;
+use crate::probe::snapshot::Waiver;
+use crate::rules::documentation;
+use crate::rules::manual_steps::{DIRECTORY_VERSION, JAAS_FILE, NEW_CONFIGURATION};
+use crate::rules::replicas::stray_records::STRAY_RECORDS;
+use crate::rules::server_file::differences::differences;
+use crate::rules::server_file::repairs::repair_of;
+use crate::rules::server_file::{
+    FindFlaws, NextFile, access, cluster, count_flaws, disks, flaws, host, logins, mode, plug_ins, validity,
+};
+
+/// A later group means nothing while an earlier one fails.
+pub(crate) static GROUPS: [&[Check]; 6] = [
+    &[FITS_STEP],
+    &[IS_VALID],
+    &[FITS_CLUSTER, DISK_FITS, LISTENERS_OPEN],
+    &[LOGINS_WORK, PEERS_REACHED],
+    &[HAS_LOGINS],
+    &[PLUG_INS_LOAD, CLIENTS_KEEP_ACCESS],
+];
+
+/// The rules whose doubts another host can name.
+pub(crate) const RULES_OF_LINES: [FindFlaws; 5] =
+    [mode::flaws, validity::flaws, cluster::flaws, logins::flaws, plug_ins::flaws];
+
+const MIGHT_FAIL: &str = "If that part of the file is wrong, the node doesn't start or doesn't join.";
+
+/// A macro, because a constant signal or remedy can't capture the function that finds the flaws.
+macro_rules! rule {
+    ($find:path, $label:literal, $remedy:expr) => {{
+        const COUNT: Signal<u64> = signal($label, |view, node| count_flaws(view, node, $find));
+        let remedy = $remedy.config(|view, node| repair(view, node, $find));
+        (COUNT.at_most(0), remedy)
+    }};
+}
+
+const fn file_check(id: &'static str, (assertion, remedy): (crate::facts::assertion::Assertion, Remedy)) -> Definition {
+    Definition {
+        id,
+        scope: Nodes,
+        span: Span::Only(Moment::Start),
+        assertion,
+        failure: Failure::Blocker(Severity::Error),
+        predicate: "work with their next file",
+        passed: "",
+        failed: "",
+        unknown: "can't try the file of {node}",
+        because: "",
+        source: "",
+        manual_steps: &[NEW_CONFIGURATION],
+        remedy,
+    }
+}
+
+const CORRECT_FILE: Remedy =
+    Remedy::new("correct-file", "Correct the file of {nodes}, and ask again before the restart.");
+
+const FITS_STEP: Check = check(Definition {
+    passed: "the file starts {node} in the mode of this step",
+    failed: "the file doesn't start {node} as this step needs{examples}",
+    because: "A broker that starts in KRaft mode too early loses its replicas, and a controller without the migration flag \
+        can finalize the migration.",
+    source: "KIP-866",
+    ..file_check("file-fits-step", rule!(mode::flaws, "number of lines that don't fit the step", WRITE_FILE))
+}).acceptable(Risk::of_doubt(Waiver::FileFitsStep, MIGHT_FAIL));
+
+const WRITE_FILE: Remedy = Remedy::new(
+    "write-next-file",
+    "Ask again with -o properties=NEW_FILE, which writes a copy with all changes of this step. Or correct the file of \
+     {nodes}.",
+)
+.unless(&[Alternative {
+    only_where: |view| NextFile::of_question(view).is_some_and(|file| !mode::lacks_edits(file)),
+    remedy: CORRECT_FILE.config(|view, node| repair(view, node, mode::flaws)),
+}]);
+
+const IS_VALID: Check = check(Definition {
+    passed: "the settings in the file of {node} fit together",
+    failed: "{node} wouldn't start with this file{examples}",
+    because: "Kafka validates its file only at the start, when the old process has already stopped.",
+    source: "KafkaConfig.scala: validateValues; DescribeConfigs: ConfigType",
+    ..file_check("file-is-valid", rule!(validity::flaws, "number of lines that Kafka refuses", CORRECT_FILE))
+})
+.acceptable(Risk::of_doubt(Waiver::FileIsValid, MIGHT_FAIL));
+
+const FITS_CLUSTER: Check = check(Definition {
+    passed: "the file of {node} fits the other nodes",
+    failed: "the file of {node} doesn't fit this cluster{examples}",
+    because: "With such a file, the node starts, but never joins the cluster or changes its behavior.",
+    source: "ClusterControlManager.java; observed on 3.9.1",
+    ..file_check("file-fits-cluster", rule!(cluster::flaws, "number of lines that don't fit the cluster", CORRECT_FILE))
+})
+.acceptable(Risk::of_doubt(Waiver::FileFitsCluster, MIGHT_FAIL));
+
+const DISK_FITS: Check = check(Definition {
+    passed: "no log directory of {node} is known to be wrong",
+    failed: "the log directories of {node} don't fit{examples}",
+    because: "A broker with an empty directory loses the records that have no other replica. With the directory of another \
+        node, it doesn't start.",
+    source: "MetaPropertiesEnsemble.java",
+    manual_steps: &[META_PROPERTIES],
+    ..file_check("disk-fits", rule!(disks::flaws, "number of wrong log directories", CORRECT_DISK))
+})
+.never("Don't format a directory of a broker that has data elsewhere.").acceptable(Risk::of_doubt(Waiver::DiskFits, "With a wrong directory, the node exits, or loses the records that have no other replica."));
+
+const CORRECT_DISK: Remedy = Remedy::new(
+    "correct-directories",
+    "Correct the log directories of {nodes}, or mount the right disk. Then ask again.",
+)
+.cautions(|view, nodes| nodes.iter().filter_map(|node| repair_of_disk(NextFile::of(view, *node)?)).collect());
+
+const META_PROPERTIES: &ManualStep = &ManualStep {
+    command: "grep -H . $DATA/meta.properties",
+    shows: "Each log directory must have the id of the node and of the cluster.",
+};
+
+const LISTENERS_OPEN: Check = check(Definition {
+    passed: "no listener of {node} is known to fail",
+    failed: "{node} couldn't open a listener{examples}",
+    because: "A node reads its keystores only at the start, so a file that was moved or has expired stays unnoticed until \
+        then.",
+    source: "DefaultSslEngineFactory.java, JaasContext.java",
+    ..file_check("listeners-open", rule!(host::listener_flaws, "number of listeners that fail", CORRECT_FILE))
+}).acceptable(Risk::of_doubt(Waiver::ListenersOpen, MIGHT_FAIL));
+
+const LOGINS_WORK: Check = check(Definition {
+    passed: "no node has refused the login of {node}",
+    failed: "{node} couldn't log in with this file{examples}",
+    because: "If the controllers can't command the brokers after the metadata migration, the brokers get no metadata.",
+    source: "ChannelBuilders.java; DescribeCluster: ClusterAuthorizedOperations; observed on 3.9.2",
+    manual_steps: &[CLUSTER_ACLS],
+    ..file_check("node-login-works", rule!(host::refused, "number of refused logins", CORRECT_LOGIN))
+})
+.acceptable(Risk::of_doubt(Waiver::NodeLoginWorks, MIGHT_FAIL));
+
+const CORRECT_LOGIN: Remedy =
+    Remedy::new("correct-node-login", "Correct the ssl and sasl lines that {nodes} uses for this listener.")
+        .cautions(|view, nodes| nodes.iter().filter_map(|node| permit_user(NextFile::of(view, *node)?)).collect());
+
+fn permit_user(file: NextFile<'_, '_>) -> Option<Caution> {
+    let template = "If the user is the right one, allow it ClusterAction. For a controller, add the user to super.users of \
+        the controllers. For a broker, an ACL is enough: kafka-acls.sh --add --cluster --operation ClusterAction \
+        --allow-principal USER.";
+    host::lacks_permission(file).then(|| Caution::repair("allow-cluster-action", template))
+}
+
+const CLUSTER_ACLS: &ManualStep = &ManualStep {
+    command: "kafka-acls.sh --bootstrap-server $BROKER --list --cluster",
+    shows: "The user of each node needs ClusterAction, unless it is in super.users.",
+};
+
+/// It comes after the connections, because the name of the line depends on a mechanism that the other nodes enable.
+pub(crate) const HAS_LOGINS: Check = check(Definition {
+    passed: "{node} lacks no login that it newly needs",
+    failed: "the file of {node} lacks a login{examples}",
+    unknown: "can't find a login that {node} newly needs",
+    because: "A broker without a login for the controllers exits at its start. A controller without a login for the \
+        brokers runs, but sends them no metadata.",
+    source: "JaasContext.java: loadServerContext; observed on 3.9.2",
+    manual_steps: &[JAAS_FILE],
+    ..file_check("node-has-logins", (logins::MISSING_LOGINS.at_most(0), ADD_LOGIN))
+})
+.acceptable(Risk::of_doubt(Waiver::NodeHasLogins, MIGHT_FAIL));
+
+const ADD_LOGIN: Remedy = Remedy::new(
+    "add-node-login",
+    "Add the login to the file of {nodes}, with a user that the other nodes accept. Or ask again with the JAAS file of \
+     the node in KAFKA_OPTS=-Djava.security.auth.login.config=FILE.",
+)
+.config(|view, node| repair(view, node, logins::flaws));
+
+const PLUG_INS_LOAD: Check = check(Definition {
+    passed: "{node} loads no new plug-in",
+    failed: "{node} can't load a plug-in{examples}",
+    unknown: "can't tell whether {node} can load a new plug-in",
+    because: "A node exits if a class is missing or throws an exception. Only the JVM of the node can try a class.",
+    source: "AbstractConfig.java: getConfiguredInstance",
+    ..file_check("plug-ins-load", rule!(plug_ins::flaws, "number of plug-ins that fail", INSTALL_PLUG_IN))
+})
+.acceptable(Risk::of_doubt(
+    Waiver::PlugInsLoad,
+    "If the class is missing or doesn't support this mode, the node exits.",
+));
+
+const INSTALL_PLUG_IN: Remedy = Remedy::new(
+    "install-plug-in",
+    "Make sure that the class supports the mode of this file, and that the host of {nodes} has its JAR file.",
+);
+
+const CLIENTS_KEEP_ACCESS: Check = check(Definition {
+    passed: "{node} keeps its listeners and the rights of its clients",
+    failed: "the file of {node} changes what clients can do{examples}",
+    because: "A node without a listener or a right starts and looks healthy. A rolling restart then cuts off all its \
+        clients.",
+    source: "KafkaConfig.scala: dataPlaneListeners; StandardAuthorizer.java",
+    ..file_check("clients-keep-access", rule!(access::flaws, "number of changes for clients", CORRECT_FILE))
+})
+.acceptable(Risk::of_failure(Waiver::ClientsKeepAccess, "Clients and nodes that rely on the former setting fail."));
+
+const PEERS_REACHED: Check = check(Definition {
+    failure: Failure::Problem(Severity::Error),
+    passed: "no connection of {node} is known to fail",
+    failed: "the host of {node} can't open a connection that the node will need{examples}",
+    because: "The controllers connect to the brokers only once they take over, so a firewall stays unnoticed until then.",
+    source: "observed on 3.9.2",
+    manual_steps: &[OPEN_PORT],
+    ..file_check("node-reaches-peers", rule!(host::unreached, "number of failed connections", OPEN_CONNECTION))
+});
+
+const OPEN_CONNECTION: Remedy = Remedy::new(
+    "open-connection",
+    "Correct the address in the file of {nodes}, or allow the connection in the firewall. Then ask again.",
+);
+
+const OPEN_PORT: &ManualStep = &ManualStep {
+    command: "nc -vz HOST PORT",
+    shows: "Run it on the host of the node, with the address in the report.",
+};
+
+fn repair(view: &ClusterView<'_>, node: Subject, find: FindFlaws) -> ConfigChange {
+    repair_of(flaws(view, node, find))
+}
+
+fn repair_of_disk(file: NextFile<'_, '_>) -> Option<Caution> {
+    if disks::needs_old_format(file) {
+        let template = "Change version=1 to version=0 and node.id to broker.id in meta.properties of each directory that \
+            was formatted for KRaft. Keep the other lines.";
+        return Some(Caution::repair("restore-old-format", template));
+    }
+    if file.trial.is_running
+        || disks::flaws(file).iter().any(|flaw| flaw.cure.is_some() || flaw.is_doubt || !flaw.set.is_empty())
+    {
+        return None;
+    }
+    let is_new = file.settings.mode() == Mode::MigratingController && !file.view.voters.contains(&file.id());
+    Some(if is_new {
+        Caution::repair(
+            "format-controller",
+            "A new controller needs the format command that this gate prints without a file.",
+        )
+    } else {
+        let template = "If the disk is lost, read kraft-check explain lost-disk, and ask without --server-properties.";
+        Caution::repair("replace-disk", template).when(When::DiskLost)
+    })
+}
+
+pub(crate) const NOTICES: [&Notice; 5] =
+    [&STRAY_RECORDS, &DIRECTORY_OF_IMAGE, &DIRECTORY_OF_ROOT, &FILE_DIFFERS, &DIRECTORY_FORMATTED];
+
+const FILE_DIFFERS: Notice = Notice {
+    id: "file-differs",
+    bearing: Bearing::Effect,
+    find: |view, _| {
+        let describe = |file: NextFile<'_, '_>| {
+            let to_warning = |it| WarningText::new(Some(file.node), format!("not part of this step: {it}"));
+            differences(file).into_iter().map(to_warning).collect()
+        };
+        NextFile::of_question(view).map(describe).unwrap_or_default()
+    },
+    meaning: "The file differs from the one with which the node has started. No check objects to the difference.",
+    manual_steps: &[NEW_CONFIGURATION],
+    advice: "Undo the change unless you want it.",
+    documentation: documentation::RESTARTS,
+};
+
+const DIRECTORY_FORMATTED: Notice = Notice {
+    id: "directory-formatted",
+    bearing: Bearing::Effect,
+    find: |view, _| {
+        let describe = |file: NextFile<'_, '_>| {
+            let paths: Vec<String> = disks::formatted_directories(file).into_iter().map(ToOwned::to_owned).collect();
+            let clause =
+                format!("a rollback needs a manual change in {}, which was formatted for KRaft", join_first(&paths, 3));
+            (!paths.is_empty()).then(|| WarningText::new(Some(file.node), clause))
+        };
+        Vec::from_iter(NextFile::of_question(view).and_then(describe))
+    },
+    meaning: "A ZooKeeper broker without the migration flag refuses a log directory that kafka-storage.sh has formatted.",
+    manual_steps: &[DIRECTORY_VERSION],
+    advice: "Before the last restart of a rollback, change version=1 to version=0 and node.id to broker.id in \
+        meta.properties.",
+    documentation: documentation::MIGRATION,
+};
+
+const DIRECTORY_OF_IMAGE: Notice = Notice {
+    id: "directory-of-image",
+    bearing: Bearing::Requirement("disk-fits"),
+    find: |view, occasion| {
+        if !occasion.problems.is_empty() || !NextFile::of_question(view).is_some_and(disks::relies_on_image) {
+            return Vec::new();
+        }
+        warn("the file has no KAFKA_LOG_DIRS, so the node loses its data if its image has another default")
+    },
+    meaning: "Without KAFKA_LOG_DIRS, the image chooses the log directory. Confluent's image uses /var/lib/kafka/data, and \
+        Apache's a directory in /tmp. Both format an empty directory without an error.",
+    manual_steps: &[META_PROPERTIES],
+    advice: "Set KAFKA_LOG_DIRS to the volume of the node. -o properties adds that variable.",
+    documentation: documentation::RESTARTS,
+};
+
+const DIRECTORY_OF_ROOT: Notice = Notice {
+    id: "directory-of-root",
+    bearing: Bearing::Effect,
+    find: |view, occasion| {
+        let directory =
+            NextFile::of_question(view).and_then(disks::formatted_by_root).filter(|_| occasion.problems.is_empty());
+        directory.map_or_else(Vec::new, |it| {
+            warn(format!("{} belongs to root, so only root can start the controller", it.path))
+        })
+    },
+    meaning: "After sudo kafka-storage.sh format, the directory belongs to root. No other user of Kafka was found on this host.",
+    manual_steps: &[META_PROPERTIES],
+    advice: "If Kafka runs as another user, give the directory to that user with chown -R.",
+    documentation: documentation::CONTROLLERS,
+};

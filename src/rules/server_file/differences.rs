@@ -1,0 +1,80 @@
+//! How the file differs from the one with which the node has started, apart from the changes of the step.
+
+use crate::facts::mode::running_mode;
+use crate::facts::subject::join_first;
+use crate::facts::truth::Truth;
+use crate::kafka::model::ReportedSetting;
+use crate::kafka::server_properties::settings::{
+    BROKER_ID, CLUSTER_ID, FROM_IMAGE, Line, Mode, NODE_ID, items, of_listener, place,
+};
+use crate::probe::snapshot::trial::Trait;
+use crate::rules::server_file::NextFile;
+use crate::rules::server_file::access::other_values;
+
+/// Kafka reports both, whichever the file has.
+const SYNONYMS: [&str; 2] = [NODE_ID, BROKER_ID];
+
+/// Empty if the node hasn't reported its file.
+fn running<'a>(file: NextFile<'a, '_>) -> Vec<&'a ReportedSetting> {
+    let reported = file.trial.reported.result.iter().flatten();
+    reported.filter(|setting| file.trial.is_running && setting.is_in_file).collect()
+}
+
+/// Each text is a clause.
+pub(crate) fn differences(file: NextFile<'_, '_>) -> Vec<String> {
+    let running = running(file);
+    if running.is_empty() {
+        return other_values(file, false).iter().map(ToString::to_string).collect();
+    }
+    let describe = |Line { number, name, value, .. }: &Line| {
+        let before = running.iter().find(|setting| setting.name == *name).map(|setting| setting.in_file.as_deref());
+        let place = place(*number);
+        match (before, value.as_deref()) {
+            _ if name.is_empty() => None,
+            (None, Some(value)) => Some(format!("{place} adds {name}={value}")),
+            (None, None) => Some(format!("{place} adds {name}")),
+            (Some(Some(before)), Some(value)) if items(before) != items(value) => {
+                Some(format!("{place} changes {name} from {before} to {value}"))
+            }
+            (Some(None), _) | (_, None) if file.is_new(name).is_proven() => Some(format!("{place} changes {name}")),
+            (Some(_), _) => None,
+        }
+    };
+    let changed = file.settings.lines.iter().filter(|line| !is_of_step(file, &line.name)).filter_map(describe);
+    let removed = running.iter().filter(|it| !file.settings.has(&it.name) && !is_of_step(file, &it.name));
+    let hint =
+        if file.trial.traits.contains(&Trait::OverridesKnown) { "" } else { ", unless it comes from --override" };
+    let nameless = file.settings.lines.iter().filter(|line| line.name.is_empty());
+    changed
+        .chain(removed.map(|setting| format!("{} is gone{hint}", setting.name)))
+        .chain(nameless.map(|line| format!("line {} isn't a setting", line.number)))
+        .collect()
+}
+
+/// Only the operator can write the login at the controllers, so no edit has it.
+fn is_of_step(file: NextFile<'_, '_>, name: &str) -> bool {
+    let is_to_controllers = |listener: &String| name.starts_with(&of_listener(listener, ""));
+    let joins_quorum = running_mode(file.view, file.node) == Some(Mode::Zookeeper);
+    SYNONYMS.contains(&name)
+        || name == CLUSTER_ID
+        || file.view.proposal.edits.iter().any(|edit| edit.touches(name))
+        || file.trial.changes.iter().flatten().any(|change| change.name == name)
+        || joins_quorum && file.settings.controller_listeners().iter().any(is_to_controllers)
+        || name.starts_with("zookeeper.") && !file.settings.mode().uses_zookeeper()
+}
+
+/// What no comparison covers. The text follows `Not tried:`.
+pub(crate) fn not_compared(file: NextFile<'_, '_>) -> Option<String> {
+    let running = running(file);
+    if running.is_empty() {
+        return Some("a comparison with the former file, because the node doesn't report that file".to_owned());
+    }
+    let is_hidden = |line: &&Line| {
+        file.trial.changes.is_none() && line.number != FROM_IMAGE && file.is_new(&line.name) == Truth::Unknown
+    };
+    let numbers: Vec<String> =
+        file.settings.lines.iter().filter(is_hidden).map(|line| line.number.to_string()).collect();
+    let lines = if numbers.len() == 1 { "line" } else { "lines" };
+    (!numbers.is_empty())
+        .then(|| format!("changes in {lines} {}, whose values Kafka hides", join_first(&numbers, usize::MAX)))
+}

@@ -1,0 +1,314 @@
+//! Whether the node finds its data in its log directories, and can use them.
+
+use std::path::Path;
+
+use crate::facts::cluster::cluster_ids;
+use crate::facts::control::all_running_without_flag;
+use crate::facts::subject::Subject;
+use crate::facts::zookeeper::znodes;
+use crate::kafka::server_properties::settings::{FROM_IMAGE, LOG_DIRS, METADATA_DIR, Mode};
+use crate::kafka::server_properties::{Meta, Obstacle};
+use crate::probe::snapshot::trial::{Directory, DirectoryContent, DiskUsage, Host};
+use crate::probe::snapshot::{NodeKind, Waiver};
+use crate::rules::server_file::{Cure, DIRECTORIES, Flaw, NextFile};
+
+/// A node needs some blocks for its checkpoints and the first records.
+const FREE_BYTES_MIN: u64 = 1024 * 1024;
+
+/// Wrong directories make the other rules pointless.
+pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    for rule in [lost_directories, identities] {
+        let wrong = file.apply(&[(rule, &[DIRECTORIES])]);
+        if !wrong.is_empty() {
+            return wrong;
+        }
+    }
+    file.apply(&[
+        (usage, &[]),
+        (duplicates, &[]),
+        (metadata_log, &[DIRECTORIES]),
+        (earlier_attempt, &[]),
+        (unread, &[]),
+        (missing_data, &[DIRECTORIES]),
+        (owner, &[]),
+    ])
+}
+
+fn directories<'a>(file: NextFile<'a, '_>) -> impl Iterator<Item = &'a Directory> {
+    file.trial.host.iter().flat_map(|host| &host.directories)
+}
+
+/// `rest` follows the path.
+fn flaw(file: NextFile<'_, '_>, directory: &Directory, rest: &str) -> Flaw {
+    let is_of_logs = file.settings.log_directories().contains(&directory.path.as_str());
+    let name = if is_of_logs { file.settings.directories_name() } else { METADATA_DIR };
+    file.flaw(name, format!("names {}, {rest}", directory.path))
+}
+
+fn is_empty(directory: &Directory) -> bool {
+    matches!(directory.content, DirectoryContent::Missing | DirectoryContent::WithoutMeta)
+}
+
+/// The format command needs the written file, so it belongs to the step. A container runs it at its start.
+pub(crate) fn awaits_format(file: NextFile<'_, '_>) -> bool {
+    file.is_new_controller()
+        && file.is_provisioning()
+        && (file.is_of_container() || file.trial.changes.as_ref().is_some_and(|it| !it.is_empty()))
+        && directories(file).all(is_empty)
+}
+
+/// The node must keep each directory that it uses now. It reports them, so any host can check this. Kafka's own check doesn't
+/// protect a container, because the image formats an empty directory.
+fn lost_directories(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let Some(running) = running_directories(file).filter(|_| !is_move_accepted(file)) else {
+        return Vec::from_iter(unknown_default_of_image(file));
+    };
+    let needs_metadata = file.settings.mode().uses_quorum();
+    let (name, paths) = match running.metadata {
+        Some(path) if needs_metadata && !keeps_directory(file, &path) => (METADATA_DIR, path),
+        _ if running.logs.iter().all(|path| keeps_directory(file, path)) => return Vec::new(),
+        _ => (file.settings.directories_name(), running.logs.join(",")),
+    };
+    vec![file.must_be(name, paths, ", where the node has its data").cure(Cure::AcceptMove)]
+}
+
+struct RunningDirectories {
+    logs: Vec<String>,
+    /// `None` if the node keeps the metadata log in its first log directory, or has no such log.
+    metadata: Option<String>,
+}
+
+/// `None` if the node doesn't run, or doesn't report its settings.
+fn running_directories(file: NextFile<'_, '_>) -> Option<RunningDirectories> {
+    let Some(running) = file.running_settings() else {
+        // Without the permission for its settings, a broker still reports its log directories.
+        let disks = &file.view.node(file.node).ok()?.log_dirs.result.as_ref().ok()?.disks;
+        let logs: Vec<String> = disks.iter().map(|disk| disk.path.clone()).collect();
+        let are_comparable = file.settings.log_directories().iter().all(|path| Path::new(path).is_absolute());
+        return (are_comparable && !logs.is_empty()).then_some(RunningDirectories { logs, metadata: None });
+    };
+    Some(RunningDirectories {
+        logs: running.log_directories().into_iter().map(ToOwned::to_owned).collect(),
+        metadata: running.value(METADATA_DIR).filter(|_| running.mode().uses_quorum()).map(ToOwned::to_owned),
+    })
+}
+
+/// On the host of the node, a link can give the directory another name.
+fn keeps_directory(file: NextFile<'_, '_>, path: &str) -> bool {
+    let mut former = file.trial.host.iter().flat_map(|host| &host.former_directories);
+    let real_path = former.find(|it| it.path == path).and_then(|it| it.usage.real_path.as_ref());
+    let has_other_name = real_path.is_some() && directories(file).any(|it| it.usage.real_path.as_ref() == real_path);
+    has_other_name || file.settings.directories().into_iter().any(|kept| Path::new(kept) == Path::new(path))
+}
+
+/// The operator moves the data while the node is stopped, so the new directories can still be empty.
+fn is_move_accepted(file: NextFile<'_, '_>) -> bool {
+    file.trial.is_running && file.view.declared.accepts(Waiver::DirectoriesMoved)
+}
+
+/// Whether a file of variables leaves `log.dirs` to the image. Each image has another default.
+pub(crate) fn relies_on_image(file: NextFile<'_, '_>) -> bool {
+    file.settings.line(LOG_DIRS).is_some_and(|line| line.number == FROM_IMAGE)
+}
+
+/// The value of `log.dirs` for a written file that would rely on the image. `None` if nothing shows where the data is.
+pub(crate) fn directories_for_image(file: NextFile<'_, '_>) -> Option<String> {
+    if let Some(running) = running_directories(file) {
+        return Some(running.logs.join(","));
+    }
+    // A running broker stands in for a stopped node, and confirms the default that kraft-check assumes.
+    let (assumed, of_broker) = (file.settings.value(LOG_DIRS)?, file.trial.reported(LOG_DIRS)?);
+    (of_broker.in_file.as_deref() == Some(assumed)).then(|| assumed.to_owned())
+}
+
+/// A written file must name the directories, and a wrong guess would hide the data.
+fn unknown_default_of_image(file: NextFile<'_, '_>) -> Option<Flaw> {
+    let is_written = file.trial.changes.is_some();
+    let flaw = Flaw::new("KAFKA_LOG_DIRS must name the volume of the node, because each image has another default");
+    (is_written && relies_on_image(file)).then(|| flaw.set(LOG_DIRS, None))
+}
+
+fn identities(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let Some(host) = &file.trial.host else { return Vec::new() };
+    host.directories.iter().filter_map(|it| Some(flaw(file, it, &problem(file, host, it)?))).collect()
+}
+
+fn problem(file: NextFile<'_, '_>, host: &Host, directory: &Directory) -> Option<String> {
+    let mode = file.settings.mode();
+    match &directory.content {
+        DirectoryContent::Meta(meta) => problem_of_meta(file, meta),
+        DirectoryContent::Obstacle(Obstacle::Fault(reason)) => {
+            Some(format!("whose meta.properties is damaged: {reason}"))
+        }
+        DirectoryContent::Obstacle(Obstacle::NotTried(_)) => None,
+        _ if awaits_format(file) || is_move_accepted(file) => None,
+        _ if !mode.is_broker() && !file.trial.is_running => Some("which isn't formatted".to_owned()),
+        // A ZooKeeper broker writes `meta.properties` into an additional directory when it starts.
+        _ if !mode.is_kraft() && host.directories.iter().any(|other| other.meta().is_some()) => None,
+        _ => Some("which has no meta.properties, so it isn't the data of this node".to_owned()),
+    }
+}
+
+fn problem_of_meta(file: NextFile<'_, '_>, meta: &Meta) -> Option<String> {
+    let clusters = cluster_ids(file.view);
+    // The running node confirms any id that its disk has, so the brokers decide.
+    let of_brokers: Vec<&str> = clusters
+        .iter()
+        .filter(|(_, nodes)| nodes.iter().any(|it| matches!(it, Some(Subject::Broker(_)))))
+        .map(|it| *it.0)
+        .collect();
+    let known = if of_brokers.is_empty() { clusters.keys().copied().collect() } else { of_brokers };
+    if let Some(id) = meta.cluster_id.as_deref().filter(|id| !known.is_empty() && !known.contains(id)) {
+        return Some(format!("which belongs to the cluster {id}"));
+    }
+    if let Some(id) = meta.node_id.filter(|id| *id != file.id()) {
+        return Some(format!("which belongs to node {id}"));
+    }
+    is_refused_without_flag(file, meta).then(|| "which was formatted for KRaft".to_owned())
+}
+
+fn is_refused_without_flag(file: NextFile<'_, '_>, meta: &Meta) -> bool {
+    meta.version > 0 && file.settings.mode() == Mode::Zookeeper
+}
+
+/// Whether the broker only starts after a change of `meta.properties`.
+pub(crate) fn needs_old_format(file: NextFile<'_, '_>) -> bool {
+    directories(file).filter_map(Directory::meta).any(|meta| is_refused_without_flag(file, meta))
+}
+
+/// The directories that would stop the last restart of a rollback.
+pub(crate) fn formatted_directories<'a>(file: NextFile<'a, '_>) -> Vec<&'a str> {
+    let can_return = matches!(file.settings.mode(), Mode::Migration | Mode::KraftBroker)
+        && !file.view.phase().is_without_zookeeper();
+    let directories = directories(file).filter(|_| can_return);
+    directories.filter(|it| it.meta().is_some_and(|meta| meta.version > 0)).map(|it| it.path.as_str()).collect()
+}
+
+fn usage(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let user = file.trial.host.as_ref().and_then(|host| host.user.clone()).unwrap_or_else(|| "root".to_owned());
+    let judge = |directory: &Directory| {
+        let DiskUsage { denied, free_bytes, foreign, .. } = &directory.usage;
+        if let Some(path) = denied {
+            let cure = if path.starts_with(&directory.path) {
+                Cure::GiveDirectory { user: user.clone(), path: directory.path.clone() }
+            } else {
+                Cure::AllowReading { user: user.clone(), path: path.clone() }
+            };
+            return Some(flaw(file, directory, &format!("but the user {user} can't use {path}")).cure(cure));
+        }
+        if free_bytes.is_some_and(|bytes| bytes < FREE_BYTES_MIN) {
+            return Some(flaw(file, directory, "whose disk is full").cure(Cure::FreeSpace));
+        }
+        let has_partitions =
+            file.settings.mode().is_broker() && file.settings.log_directories().contains(&directory.path.as_str());
+        let name = foreign.as_ref().filter(|_| has_partitions)?;
+        Some(flaw(file, directory, &format!("whose subdirectory {name} isn't a partition")).cure(Cure::MoveDirectory))
+    };
+    directories(file).filter_map(judge).collect()
+}
+
+fn duplicates(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let id = |directory: &Directory| directory.meta()?.directory_id.clone();
+    let compare = |later: &Directory, earlier: &Directory| {
+        if later.usage.real_path.is_some() && later.usage.real_path == earlier.usage.real_path {
+            let is_same_name = Path::new(&later.path) == Path::new(&earlier.path);
+            return (!is_same_name)
+                .then(|| flaw(file, later, &format!("which is the same directory as {}", earlier.path)));
+        }
+        let copy = || {
+            flaw(file, later, &format!("which has the directory.id of {}", earlier.path)).cure(Cure::RemoveDirectoryId)
+        };
+        (id(later).is_some() && id(later) == id(earlier)).then(copy)
+    };
+    directories(file)
+        .enumerate()
+        .filter_map(|(index, later)| directories(file).take(index).find_map(|it| compare(later, it)))
+        .collect()
+}
+
+/// `KafkaRaftServer.initializeLogDirs` refuses the log in any other directory.
+fn metadata_log(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let Some(place) = file.settings.metadata_directory().filter(|_| file.settings.mode().is_kraft()) else {
+        return Vec::new();
+    };
+    let (right, wrong): (Vec<_>, Vec<_>) = directories(file)
+        .filter(|it| it.usage.metadata_bytes.is_some())
+        .partition(|it| Path::new(&it.path) == Path::new(place));
+    let describe = |it: &Directory| {
+        if right.is_empty() {
+            file.must_be(METADATA_DIR, &it.path, ", where the node has its metadata log")
+        } else {
+            flaw(file, it, "which has a second __cluster_metadata-0").cure(Cure::MoveDirectory)
+        }
+    };
+    wrong.into_iter().map(describe).collect()
+}
+
+/// A controller of the present attempt has registered, or has left `/migration` for its former leader.
+fn earlier_attempt(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let is_stranger = match file.view.log() {
+        Ok(log) => !log.records.controllers.is_empty() && log.controller(file.id()).is_none(),
+        Err(_) => {
+            file.view.live_leader().is_err()
+                && znodes(file.view, "/migration")
+                    .map_or(!file.view.any_responds(NodeKind::Controller), |(it, _)| it.migration.is_none())
+        }
+    };
+    let is_due = file.is_new_controller()
+        && file.is_provisioning()
+        && is_stranger
+        && all_running_without_flag(file.view).is_proven();
+    let used = directories(file).filter(|it| is_due && it.usage.metadata_bytes.is_some_and(|bytes| bytes > 0));
+    used.map(|it| flaw(file, it, "which has the metadata of an earlier attempt").cure(Cure::FormatAgain)).collect()
+}
+
+/// A directory that the running node uses needs no proof.
+fn unread(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    if file.trial.is_host_unknown && !awaits_format(file) {
+        let clause = format!("has no data of {} here, and nothing shows whether this is its host", file.node);
+        return vec![file.flaw(file.settings.directories_name(), clause).doubt().cure(Cure::NameAddress)];
+    }
+    let former = file.trial.host.iter().flat_map(|host| &host.former_directories);
+    let is_in_use = directories(file).map(|it| &it.path).eq(former.map(|it| &it.path));
+    let describe = |it: &Directory| match &it.content {
+        DirectoryContent::Obstacle(Obstacle::NotTried(reason)) if !is_in_use => {
+            Some(flaw(file, it, &format!("but {reason}")).doubt().cure(Cure::AskOnHost))
+        }
+        _ => None,
+    };
+    directories(file).filter_map(describe).collect()
+}
+
+/// A stopped broker doesn't report its directories. A failed disk looks like a typo, so a person decides.
+fn missing_data(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    if file.trial.is_running || file.trial.host.is_none() || !file.settings.mode().is_broker() {
+        return Vec::new();
+    }
+    let registered =
+        file.view.log().ok().and_then(|log| Some(log.broker(file.id())?.log_dirs.len())).unwrap_or_default();
+    let fewer = || {
+        file.flaw(
+            file.settings.directories_name(),
+            format!("has fewer than the {registered} directories of the last start"),
+        )
+    };
+    let empty = directories(file)
+        .find(|it| is_empty(it))
+        .map(|it| flaw(file, it, "which has no data, so it is new or misspelled"));
+    Vec::from_iter(empty.or_else(|| (file.settings.log_directories().len() < registered).then(fewer)).map(Flaw::doubt))
+}
+
+/// The directory of a new controller that only root can use, as after `sudo kafka-storage.sh format`.
+pub(crate) fn formatted_by_root<'a>(file: NextFile<'a, '_>) -> Option<&'a Directory> {
+    let is_of_root = file.is_new_controller() && file.trial.host.as_ref()?.user.is_none();
+    directories(file).find(|it| is_of_root && it.meta().is_some() && it.usage.real_path.is_some())
+}
+
+fn owner(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let user = file.trial.host.as_ref().and_then(|host| host.likely_user.clone());
+    let describe = |(directory, user): (&Directory, String)| {
+        let flaw = flaw(file, directory, &format!("which belongs to root, but Kafka might start as {user}")).doubt();
+        flaw.cure(Cure::GiveDirectory { user, path: directory.path.clone() })
+    };
+    Vec::from_iter(formatted_by_root(file).zip(user).map(describe))
+}

@@ -1,0 +1,229 @@
+//! What the host of the node shows: its listeners and its connections.
+
+use crate::facts::mode::running_mode;
+use crate::facts::subject::Subject;
+use crate::kafka::server_properties::Obstacle;
+use crate::kafka::server_properties::settings::{
+    AUTHORIZER, BROKER_MECHANISM, CONTROLLER_MECHANISM, Mode, VOTERS, ZOOKEEPER, ZOOKEEPER_ACLS, of_listener,
+};
+use crate::probe::contact::Contact;
+use crate::probe::snapshot::trial::{Attempt, Directory, DirectoryContent, Host, Outcome, Peer};
+use crate::probe::snapshot::{Error, ErrorKind};
+use crate::rules::server_file::other_nodes::of_other_nodes;
+use crate::rules::server_file::{Cure, Flaw, NAMES, NextFile, SASL};
+
+/// What became of a connection.
+enum Result {
+    Works,
+    /// Waiting can change it.
+    Unreached(Flaw),
+    Refused(Flaw),
+    /// The text follows `Not tried:`.
+    NotTried(String),
+}
+
+pub(crate) fn listener_flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    file.apply(&[(unreadable_files, &[]), (listeners, &[NAMES, SASL])])
+}
+
+fn unreadable_files(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let Some(Host { unreadable, user: Some(user), .. }) = &file.trial.host else { return Vec::new() };
+    let describe = |path: &String| {
+        Flaw::new(format!("the user {user} can't read {path}"))
+            .cure(Cure::AllowReading { user: user.clone(), path: path.clone() })
+    };
+    unreadable.iter().map(describe).collect()
+}
+
+/// Whether the node hasn't used this listener with these TLS settings and logins.
+fn has_new_login(file: NextFile<'_, '_>, listener: &str) -> bool {
+    let prefix = of_listener(listener, "");
+    let is_shared = |name: &str| name.starts_with("ssl.") || name.starts_with("sasl.") && name != CONTROLLER_MECHANISM;
+    (file.trial.is_running || file.is_new_controller())
+        && file.has_new(|name| name.starts_with(&prefix) || is_shared(name))
+}
+
+/// `node-has-logins` decides about a JAAS file that wasn't read.
+fn needs_jaas_file(file: NextFile<'_, '_>, listener: &str) -> bool {
+    let logins = file.settings.logins_without_line(file.settings.mode());
+    logins.iter().any(|login| login.listener == listener) && !file.trial.in_jaas_file.contains(listener)
+}
+
+fn is_new_listener(file: NextFile<'_, '_>, name: &str) -> bool {
+    let is_added = file.running_settings().is_some_and(|before| before.listeners().iter().all(|it| it.name != name));
+    (is_added || has_new_login(file, name)) && !needs_jaas_file(file, name)
+}
+
+fn is_new_connection(file: NextFile<'_, '_>, peer: Peer) -> bool {
+    let (listener, is_first) = match peer {
+        Peer::Zookeeper => {
+            return file.is_new_controller()
+                || file.trial.is_running && file.has_new(|name| name.starts_with("zookeeper.ssl."));
+        }
+        Peer::Broker(_) => (file.settings.inter_broker_listener(), false),
+        Peer::Controller(_) => (
+            file.settings.controller_listeners().into_iter().next().unwrap_or_default(),
+            running_mode(file.view, file.node) == Some(Mode::Zookeeper),
+        ),
+    };
+    (is_first || has_new_login(file, &listener)) && !needs_jaas_file(file, &listener)
+}
+
+fn listeners(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let mut flaws = Vec::new();
+    for listener in file.trial.host.iter().flat_map(|host| &host.listeners) {
+        let flaw = |reason: &str| Flaw::new(format!("listener {}: {reason}", listener.name));
+        match &listener.obstacle {
+            Some(Obstacle::Fault(reason)) => flaws.push(flaw(reason)),
+            Some(Obstacle::NotTried(reason)) if is_new_listener(file, &listener.name) => {
+                flaws.push(flaw(reason).doubt());
+            }
+            _ => {}
+        }
+        if listener.expiry.is_some_and(|expiry| expiry.within(0, file.view.probe.ended).is_some()) {
+            let name = file.settings.name_for(&listener.name, "ssl.keystore.location");
+            flaws.push(file.flaw(&name, format!("has an expired certificate for the listener {}", listener.name)));
+        }
+    }
+    flaws
+}
+
+pub(crate) fn unreached(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    results(file).filter_map(|result| if let Result::Unreached(flaw) = result { Some(flaw) } else { None }).collect()
+}
+
+pub(crate) fn refused(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    file.apply(&[(refusals, &[NAMES, SASL])])
+}
+
+fn refusals(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let all = results(file).filter_map(|result| if let Result::Refused(flaw) = result { Some(flaw) } else { None });
+    let mut flaws: Vec<Flaw> = all.collect();
+    flaws.dedup_by(|one, other| one.clause == other.clause);
+    flaws
+}
+
+/// Whether a node has accepted the login, but denied `ClusterAction`.
+pub(crate) fn lacks_permission(file: NextFile<'_, '_>) -> bool {
+    let mut attempts = file.trial.host.iter().flat_map(|host| &host.attempts).filter(|it| it.peer != Peer::Zookeeper);
+    attempts.any(|it| matches!(&it.outcome, Outcome::Failed(error) if error.kind == ErrorKind::Denied))
+}
+
+fn results(file: NextFile<'_, '_>) -> impl Iterator<Item = Result> {
+    let is_needed = move |it: &&Attempt| it.peer != Peer::Zookeeper || file.release() < (4, 0);
+    file.trial.host.iter().flat_map(|host| &host.attempts).filter(is_needed).map(move |attempt| result(file, attempt))
+}
+
+fn result(file: NextFile<'_, '_>, attempt: &Attempt) -> Result {
+    let (peers, one) = match attempt.peer {
+        Peer::Broker(id) => ("the brokers", Subject::Broker(id).to_string()),
+        Peer::Controller(Some(id)) => ("the controllers", Subject::Controller(id).to_string()),
+        Peer::Controller(None) => ("the controllers", "a controller".to_owned()),
+        Peer::Zookeeper => ("ZooKeeper", "ZooKeeper".to_owned()),
+    };
+    let peer = format!("{one} at {}", attempt.endpoint);
+    let Error { kind, message } = match &attempt.outcome {
+        Outcome::Works => return Result::Works,
+        // The connection works. `file-fits-cluster` or `zookeeper-has-cluster` reports what ZooKeeper lacks.
+        Outcome::Failed(error) if error.kind == ErrorKind::WrongZookeeper => return Result::Works,
+        Outcome::Obstacle(Obstacle::Fault(reason)) => return Result::Refused(Flaw::new(reason.clone())),
+        Outcome::Obstacle(Obstacle::NotTried(reason)) => {
+            return untried(file, attempt, format!("the login at {peers}: {reason}"));
+        }
+        Outcome::Failed(error) => error,
+    };
+    let line = match attempt.peer {
+        Peer::Controller(_) => file.settings.line(file.settings.quorum_name()),
+        Peer::Zookeeper => file.settings.line(ZOOKEEPER),
+        Peer::Broker(_) => None,
+    };
+    let flaw = Flaw::new(format!("{peer}: {message}"));
+    let at_line = Flaw { line: line.map(|line| line.number), ..flaw.clone() };
+    match kind {
+        _ if Contact::after(*kind).is_network_failure() && !must_respond(file, attempt) => {
+            Result::NotTried(format!("{peer}, which doesn't respond"))
+        }
+        _ if Contact::after(*kind).is_network_failure() => {
+            Result::Unreached(with_working_voters(at_line, file, attempt))
+        }
+        ErrorKind::KdcUnreachable | ErrorKind::NoToken => Result::Unreached(flaw),
+        ErrorKind::WrongTarget => Result::Refused(at_line),
+        ErrorKind::SaslMechanism => {
+            let name = if matches!(attempt.peer, Peer::Broker(_)) { BROKER_MECHANISM } else { CONTROLLER_MECHANISM };
+            Result::Refused(file.flaw(name, format!("must be a mechanism of {peers}: {message}")).set(name, None))
+        }
+        ErrorKind::Denied if attempt.peer == Peer::Zookeeper => Result::NotTried(ZOOKEEPER_LOGIN.to_owned()),
+        ErrorKind::TlsUnsupportedKey => untried(file, attempt, format!("the login at {peers}: {message}")),
+        ErrorKind::NotShown | ErrorKind::NotListed | ErrorKind::ErrorCode
+            if of_other_nodes(file, AUTHORIZER).is_some() =>
+        {
+            untried(file, attempt, format!("the permission at {peers}: {message}"))
+        }
+        ErrorKind::NotShown | ErrorKind::NotListed | ErrorKind::ErrorCode => {
+            Result::NotTried(format!("the permission at {peers}: {message}"))
+        }
+        _ => Result::Refused(flaw),
+    }
+}
+
+/// The list of the controllers is only the repair if this host has just reached the peer at its address there.
+fn with_working_voters(flaw: Flaw, file: NextFile<'_, '_>, attempt: &Attempt) -> Flaw {
+    let Peer::Controller(Some(id)) = attempt.peer else { return flaw };
+    let voters = file.view.controller(id).ok().filter(|node| node.endpoint != attempt.endpoint).and_then(|node| {
+        let configs = node.configs.result.as_ref().ok()?;
+        configs.value(VOTERS).filter(|_| configs.voters().any(|voter| voter == (id, node.endpoint.clone())))
+    });
+    match voters.filter(|_| file.settings.quorum_name() == VOTERS) {
+        Some(voters) => flaw.set(VOTERS, Some(voters.to_owned())),
+        None => flaw,
+    }
+}
+
+fn untried(file: NextFile<'_, '_>, attempt: &Attempt, part: String) -> Result {
+    if is_new_connection(file, attempt.peer) {
+        Result::Refused(Flaw::new(part).doubt())
+    } else {
+        Result::NotTried(part)
+    }
+}
+
+const ZOOKEEPER_LOGIN: &str = "the login at ZooKeeper, which is in a JAAS file of the JVM";
+
+/// A node that is down says nothing about the file. Of a list without ids, one address is enough.
+fn must_respond(file: NextFile<'_, '_>, attempt: &Attempt) -> bool {
+    let is_alternative = |it: &Attempt| {
+        it.peer == attempt.peer
+            && !matches!(&it.outcome, Outcome::Failed(error) if Contact::after(error.kind).is_network_failure())
+    };
+    let has_alternative = file.trial.host.iter().flat_map(|host| &host.attempts).any(is_alternative);
+    match attempt.peer {
+        Peer::Broker(_) => true,
+        Peer::Controller(Some(id)) => {
+            file.view.controller(id).is_ok() || file.view.live_leader().is_ok_and(|leader| leader.id() == id)
+        }
+        Peer::Controller(None) => !has_alternative && file.view.live_leader().is_ok(),
+        Peer::Zookeeper => !has_alternative,
+    }
+}
+
+/// What the node already does. Each text follows `Not tried:`.
+pub(crate) fn not_tried(file: NextFile<'_, '_>) -> Vec<String> {
+    let Some(host) = &file.trial.host else { return Vec::new() };
+    let mut parts = Vec::new();
+    for Directory { path, content, .. } in &host.directories {
+        if let DirectoryContent::Obstacle(Obstacle::NotTried(reason)) = content {
+            parts.push(format!("the directory {path}, because {reason}"));
+        }
+    }
+    for listener in &host.listeners {
+        if let Some(Obstacle::NotTried(reason)) = &listener.obstacle {
+            parts.push(format!("the listener {}: {reason}", listener.name));
+        }
+    }
+    parts.extend(results(file).filter_map(|result| if let Result::NotTried(it) = result { Some(it) } else { None }));
+    if file.settings.mode().uses_zookeeper() && file.settings.is_true(ZOOKEEPER_ACLS) {
+        parts.push(ZOOKEEPER_LOGIN.to_owned());
+    }
+    parts.dedup();
+    parts
+}

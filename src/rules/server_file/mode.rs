@@ -1,0 +1,115 @@
+//! Whether the file starts this node, in the mode and with the changes of the step.
+
+use crate::facts::migration_state::is_migrated;
+use crate::facts::mode::running_mode;
+use crate::facts::subject::Subject;
+use crate::facts::values::Phase;
+use crate::kafka::server_properties::edit::{Difference, Edit};
+use crate::kafka::server_properties::settings::{
+    BROKER_ID, DEFAULT_LISTENERS, LISTENERS, MIGRATION_FLAG, Mode, NODE_ID, ROLES,
+};
+use crate::probe::snapshot::trial::Trait;
+use crate::rules::server_file::{Cure, Flaw, NextFile};
+
+pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    file.apply(&[(|file| Vec::from_iter(other_id(file)), &[]), (step, &[]), (hidden_overrides, &[])])
+}
+
+fn step(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let (mode, allowed) = (file.settings.mode(), allowed_modes(file));
+    match (allowed.first(), file.view.proposal.mode) {
+        (Some(needed), _) if !allowed.contains(&mode) => vec![other_mode(file, *needed)],
+        (_, Some(Mode::KraftBroker)) if file.settings.is_true(MIGRATION_FLAG) => {
+            vec![file.must_go(MIGRATION_FLAG, " from the file of a KRaft broker")]
+        }
+        // The later checks know what a mode needs, and also accept other ways to write it.
+        (_, Some(_)) => Vec::new(),
+        (_, None) => file.view.proposal.edits.iter().filter_map(|edit| due(file, edit)).collect(),
+    }
+}
+
+/// Any new value counts for an edit. A line that Kafka ignores can stay.
+fn due(file: NextFile<'_, '_>, edit: &Edit) -> Option<Flaw> {
+    match edit {
+        Edit::Set { name, value } => {
+            let has_default = name == LISTENERS && !file.settings.has(name) && value == DEFAULT_LISTENERS;
+            let is_old = |own: &str| own != value && !file.is_new(name).is_proven();
+            let is_due = !file.settings.has(name) && !has_default || file.settings.value(name).is_some_and(is_old);
+            is_due.then(|| file.must_be(name, value, " in this step"))
+        }
+        Edit::Rename { from, to } => {
+            (!file.settings.has(to)).then(|| file.flaw(from, format!("must be renamed to {to}")))
+        }
+        Edit::Remove(_) => None,
+    }
+}
+
+/// Whether `-o properties` would repair the file.
+pub(crate) fn lacks_edits(file: NextFile<'_, '_>) -> bool {
+    let has_edits = !file.view.proposal.edits.is_empty() || file.is_provisioning();
+    has_edits && file.trial.changes.is_none() && (other_id(file).is_none() || file.is_provisioning())
+}
+
+/// An override would replace the line that the step has added.
+fn hidden_overrides(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let Some(running) = file.running_settings().filter(|_| !file.trial.traits.contains(&Trait::OverridesKnown)) else {
+        return Vec::new();
+    };
+    let is_other = |it: &&Difference| {
+        it.before.is_none() && running.has(&it.name) && running.value(&it.name) != it.after.as_deref()
+    };
+    let describe = |it: &Difference| Flaw::new(format!("the running node has {}, but its file doesn't", it.name));
+    file.trial
+        .changes
+        .iter()
+        .flatten()
+        .filter(is_other)
+        .map(|it| describe(it).doubt().cure(Cure::PassOverrides))
+        .collect()
+}
+
+fn other_id(file: NextFile<'_, '_>) -> Option<Flaw> {
+    let other = file.settings.id().filter(|id| *id != file.id())?;
+    let name = if file.settings.has(NODE_ID) { NODE_ID } else { BROKER_ID };
+    let flaw = file.must_be(name, file.id(), &format!(" instead of {other}, unless this is the file of another node"));
+    let may_be_overridden = !file.trial.traits.contains(&Trait::OverridesKnown) && !file.is_new_controller();
+    Some(if may_be_overridden { flaw.cure(Cure::PassOverrides) } else { flaw })
+}
+
+fn other_mode(file: NextFile<'_, '_>, needed: Mode) -> Flaw {
+    let mode = file.settings.mode();
+    let reason = format!(" for {needed}, but the file starts {mode}");
+    match needed.roles() {
+        Some(roles) if mode.roles() != Some(roles) => file.must_be(ROLES, roles, &reason),
+        None if mode.is_kraft() => file.must_go(ROLES, &reason),
+        _ if needed.has_flag() => file.must_be(MIGRATION_FLAG, "true", &reason),
+        _ => file.must_go(MIGRATION_FLAG, &reason),
+    }
+}
+
+/// A restart keeps the mode, unless this mode doesn't work in the cluster. Empty if the mode is unknown.
+fn allowed_modes(file: NextFile<'_, '_>) -> Vec<Mode> {
+    if let Some(mode) = file.view.proposal.mode {
+        return vec![mode];
+    }
+    let working = working_modes(file);
+    match running_mode(file.view, file.node) {
+        // After the finalization, the migration flag of a controller is only left over.
+        Some(Mode::MigratingController) if working.contains(&Mode::Controller) => working,
+        Some(mode) if working.is_empty() || working.contains(&mode) => vec![mode],
+        running => working.into_iter().chain(running).collect(),
+    }
+}
+
+fn working_modes(file: NextFile<'_, '_>) -> Vec<Mode> {
+    let is_broker = matches!(file.node, Subject::Broker(_));
+    match file.view.phase() {
+        Phase::Unknown => Vec::new(),
+        phase if phase.is_without_zookeeper() && is_broker => vec![Mode::KraftBroker, Mode::Combined],
+        phase if phase.is_without_zookeeper() => vec![Mode::Controller, Mode::MigratingController, Mode::Combined],
+        _ if !is_broker => vec![Mode::MigratingController],
+        Phase::OnZookeeper => vec![Mode::Zookeeper],
+        Phase::Migrating if is_migrated(file.view).is_proven() => vec![Mode::Migration, Mode::KraftBroker],
+        _ => vec![Mode::Zookeeper, Mode::Migration],
+    }
+}

@@ -1,0 +1,73 @@
+//! The repair of the flaws in the configuration of a node.
+
+use crate::framework::caution::Caution;
+use crate::framework::config_change::ConfigChange;
+use crate::rules::server_file::{Cure, Flaw};
+use crate::text::shell::quote;
+
+/// The finding names the first flaw, and the cautions the others.
+pub(crate) fn repair_of(flaws: Vec<Flaw>) -> ConfigChange {
+    let mut change = ConfigChange::default();
+    for (index, flaw) in flaws.into_iter().enumerate() {
+        if index > 0 {
+            change.cautions.push(Caution::repair("further-flaw", "Also: {flaw}.").with("flaw", flaw.to_string()));
+        }
+        let cure = flaw.cure.map(caution).filter(|cure| !change.cautions.contains(cure));
+        change.cautions.extend(cure);
+        change.set.extend(flaw.set);
+        change.remove.extend(flaw.remove);
+    }
+    change
+}
+
+fn caution(cure: Cure) -> Caution {
+    let (id, template) = match &cure {
+        Cure::GiveDirectory { .. } => {
+            ("give-directory", "Run chown -R {user} {path} as root, and give the owner all rights.")
+        }
+        Cure::AllowReading { .. } => {
+            ("allow-access", "Change the owner, group or mode of {path}, so that {user} has access.")
+        }
+        Cure::FreeSpace => ("free-space", "Enlarge the disk, or remove files that aren't Kafka's."),
+        Cure::MoveDirectory => ("move-directory", "Move that subdirectory out of the log directory."),
+        Cure::AcceptMove => (
+            "accept-move",
+            "If you move the data while the node is stopped, or give up a failed disk, add --accept directories-moved. \
+             Records that stay behind are lost unless another broker has them. If the node starts with --override, pass \
+             the same flags to kraft-check.",
+        ),
+        Cure::RemoveDirectoryId => {
+            ("remove-directory-id", "Remove the line directory.id from the meta.properties that you have copied.")
+        }
+        Cure::FormatAgain => (
+            "format-again",
+            "Move that directory away, and format an empty one. Its old metadata would replace that in ZooKeeper.",
+        ),
+        Cure::ChangeOverride => (
+            "change-override",
+            "The value comes from --override, so change the start command of the node. Then pass its new overrides to \
+             kraft-check, or --override none.",
+        ),
+        Cure::PassOverrides => {
+            ("pass-overrides", "If the node starts with --override, pass the same flags to kraft-check.")
+        }
+        Cure::AskOnHost => (
+            "ask-as-node",
+            "If the line is right, ask as root, with the working directory and the environment of the node.",
+        ),
+        Cure::NameAddress => {
+            ("name-address", "On another host, add the address of the node as ID@HOST:PORT to -b or -C.")
+        }
+        Cure::RenameListener => (
+            "rename-listener",
+            "Give the listener of the controllers a name that no broker has, such as KRAFT_CONTROLLER. Change it in \
+             listeners, controller.listener.names and listener.security.protocol.map of each controller.",
+        ),
+    };
+    match cure {
+        Cure::GiveDirectory { user, path } | Cure::AllowReading { user, path } => {
+            Caution::repair(id, template).with("user", quote(&user)).with("path", quote(&path))
+        }
+        _ => Caution::repair(id, template),
+    }
+}

@@ -1,0 +1,359 @@
+//! What Kafka refuses in a file, whatever the cluster is (`KafkaConfig.validateValues`, Kafka 3.9 to 4.4).
+
+use std::collections::BTreeSet;
+
+use crate::kafka::NodeId;
+use crate::kafka::dynamic_settings::READ_WITH_BLANKS;
+use crate::kafka::model::controller;
+use crate::kafka::releases::{Refused, is_removed};
+use crate::kafka::server_properties::Obstacle;
+use crate::kafka::server_properties::settings::{
+    ACL_AUTHORIZER, ADVERTISED_LISTENERS, AUTHORIZER, BOOTSTRAP_SERVERS, BROKER_ID, BROKER_MECHANISM,
+    CONTROL_PLANE_LISTENER, CONTROLLER_LISTENERS, CONTROLLER_MECHANISM, EARLY_LISTENERS, ID_GENERATION,
+    INTER_BROKER_LISTENER, INTER_BROKER_SECURITY, LISTENERS, Line, Listener, MECHANISMS, METADATA_DIR, MIGRATION_FLAG,
+    Mode, NODE_ID, PROTOCOL_MAP, PROTOCOL_VERSION, PROTOCOLS, RESERVED_ID_MAX, ROLES, STANDARD_AUTHORIZER, SUPER_USERS,
+    VOTERS, ZOOKEEPER, is_needed, of_listener,
+};
+use crate::probe::ConnectString;
+use crate::probe::snapshot::trial::Trait;
+use crate::rules::server_file::listener_names::clash;
+use crate::rules::server_file::other_nodes::{of_controllers, of_other_nodes, protocol_elsewhere};
+use crate::rules::server_file::{ADDRESSES, Cure, DIRECTORIES, Flaw, IDS, NAMES, NextFile, QUORUM, Rule, SASL, values};
+
+type IsValid = fn(&str) -> bool;
+
+/// A later group needs what the earlier ones check.
+const GROUPS: [&[Rule]; 3] = [
+    &[(values::flaws, &[]), (blanks, &[]), (roles, &[]), (lists, &[]), (empty_values, &[]), (spellings, &[])],
+    &[
+        (ids, &[IDS]),
+        (zookeeper, &[&[ZOOKEEPER]]),
+        (quorum, &[QUORUM]),
+        (controller_listeners, &[NAMES, &[LISTENERS]]),
+        (protocols, &[NAMES]),
+        (authorizer, &[]),
+        (directories, &[DIRECTORIES]),
+    ],
+    &[
+        (broker_listeners, &[NAMES, ADDRESSES]),
+        (early_listeners, &[NAMES, &[LISTENERS]]),
+        (wildcards, &[ADDRESSES]),
+        (mechanisms, &[NAMES, SASL]),
+    ],
+];
+
+pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let mut flaws = references(file);
+    for group in GROUPS {
+        if flaws.iter().all(|flaw| flaw.is_doubt) {
+            flaws.extend(file.apply(group));
+        }
+    }
+    flaws
+}
+
+/// A line that the running node has resolved needs no proof, unless a rule needs its value and it might have changed.
+fn references(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let judge = |line: &Line| {
+        let (is_new, is_missed) = (file.is_new(&line.name), is_needed(&line.name) && line.value.is_none());
+        let flaw = match file.trial.unresolved.get(&line.name) {
+            Some(Obstacle::Fault(reason)) if file.trial.host.is_some() => return Some(Flaw::new(reason)),
+            Some(Obstacle::Fault(reason) | Obstacle::NotTried(reason)) => Flaw::new(reason).cure(Cure::AskOnHost),
+            None if is_missed => file.flaw(&line.name, "has a value that can't be read"),
+            None => return None,
+        };
+        (is_new.is_proven() || is_missed && is_new.may_be()).then(|| flaw.doubt())
+    };
+    file.settings.lines.iter().filter_map(judge).collect()
+}
+
+fn empty_values(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let settings = file.settings;
+    let names = [CONTROL_PLANE_LISTENER, INTER_BROKER_LISTENER, PROTOCOL_VERSION]
+        .into_iter()
+        .chain(settings.mode().uses_quorum().then_some(METADATA_DIR))
+        .chain(settings.uses_sasl(&settings.inter_broker_listener()).then_some(BROKER_MECHANISM))
+        .chain(settings.controller_listeners().iter().any(|it| settings.uses_sasl(it)).then_some(CONTROLLER_MECHANISM));
+    let is_empty = |name: &&str| file.settings.line(name).is_some_and(|line| line.value.as_deref() == Some(""));
+    let refused = names.filter(is_empty).filter(|name| !is_removed(name, file.release()));
+    refused.map(|name| file.must_go(name, ", because an empty value isn't the default")).collect()
+}
+
+/// Kafka reads these lists more strictly than the others.
+fn spellings(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let (settings, mut flaws) = (file.settings, Vec::new());
+    for name in [ROLES, VOTERS, BOOTSTRAP_SERVERS] {
+        if settings.value(name).is_some_and(|value| Refused::EmptyEntry.contains(value)) {
+            flaws.push(file.must_be(name, settings.list(name).join(","), ", without an empty entry"));
+        }
+    }
+    if let Some(value) = settings.value(CONTROLLER_LISTENERS) {
+        let has_blank = value.contains(char::is_whitespace) && file.release() < (4, 2) && settings.mode().is_kraft();
+        if has_blank || value.contains(char::is_lowercase) || value.starts_with(',') {
+            flaws.push(file.must_be(CONTROLLER_LISTENERS, settings.controller_listeners().join(","), ""));
+        }
+    }
+    if !settings.mode().is_broker() && has_duplicate(distinct(file, settings.controller_listeners()).into_iter()) {
+        flaws.push(file.flaw(CONTROLLER_LISTENERS, "must name each listener once"));
+    }
+    let advertised = distinct(file, settings.list(ADVERTISED_LISTENERS)).into_iter().filter_map(Listener::parse);
+    if has_duplicate(advertised.map(|it| it.name)) {
+        flaws.push(file.flaw(ADVERTISED_LISTENERS, "must have another name for each listener"));
+    }
+    flaws
+}
+
+fn early_listeners(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let is_unknown = |name: &&str| file.settings.listeners().iter().all(|it| it.name != *name);
+    let unknown = file.settings.list(EARLY_LISTENERS).into_iter().filter(is_unknown);
+    unknown
+        .map(|name| file.flaw(EARLY_LISTENERS, format!("must not contain {name}, which isn't in listeners")))
+        .collect()
+}
+
+fn blanks(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let lines = READ_WITH_BLANKS.into_iter().filter_map(|name| file.settings.line(name));
+    let padded = lines.filter(|line| line.is_padded && file.settings.mode().is_controller());
+    let reason = "must not end with a blank, because a controller doesn't remove it";
+    padded.map(|line| file.flaw(&line.name, reason).set(&line.name, line.value.clone())).collect()
+}
+
+fn roles(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let roles = distinct(file, file.settings.list(ROLES));
+    let is_valid =
+        matches!(roles[..], [] | ["broker" | "controller"] | ["broker", "controller"] | ["controller", "broker"]);
+    Vec::from_iter((!is_valid).then(|| file.flaw(ROLES, "must be broker, controller or broker,controller")))
+}
+
+fn lists(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let is_protocol = |entry: &str| {
+        entry.rsplit_once(':').is_some_and(|(_, name)| PROTOCOLS.iter().any(|it| it.eq_ignore_ascii_case(name.trim())))
+    };
+    let is_listener = |entry: &str| Listener::parse(entry).is_some();
+    let forms: [(&str, &str, IsValid); 6] = [
+        ("max.connections.per.ip.overrides", "HOST:NUMBER", |entry| {
+            entry.rsplit_once(':').is_some_and(|(_, count)| count.trim().parse::<i32>().is_ok())
+        }),
+        (LISTENERS, "NAME://HOST:PORT", is_listener),
+        (ADVERTISED_LISTENERS, "NAME://HOST:PORT", is_listener),
+        (PROTOCOL_MAP, "NAME:PLAINTEXT, NAME:SSL, NAME:SASL_PLAINTEXT or NAME:SASL_SSL", is_protocol),
+        (VOTERS, "ID@HOST:PORT", |entry| matches!(controller(entry), Some((Some(_), _)))),
+        (BOOTSTRAP_SERVERS, "HOST:PORT", |entry| matches!(controller(entry), Some((None, _)))),
+    ];
+    let mut flaws = Vec::new();
+    for (name, form, is_valid) in forms {
+        let invalid = file.settings.list(name).into_iter().find(|entry| !is_valid(entry));
+        flaws.extend(invalid.map(|entry| file.flaw(name, format!("must have entries such as {form}, not {entry}"))));
+    }
+    let listeners = distinct(file, file.settings.listeners());
+    if listeners.is_empty() && flaws.is_empty() && file.settings.unresolved().all(|line| line.name != LISTENERS) {
+        flaws.push(file.flaw(LISTENERS, "must not be empty"));
+    }
+    // One IPv4 and one IPv6 address can share a port.
+    let ports = listeners.iter().filter(|it| it.port > 0).map(|it| (it.port, it.host.contains(':')));
+    if has_duplicate(listeners.iter().map(|it| &it.name)) || has_duplicate(ports) {
+        flaws.push(file.flaw(LISTENERS, "must have another name and another port for each listener"));
+    }
+    flaws
+}
+
+/// From Kafka 4.2 on, a list ignores an entry that it already has (KIP-1161).
+fn distinct<T: PartialEq>(file: NextFile<'_, '_>, entries: Vec<T>) -> Vec<T> {
+    let mut kept = Vec::new();
+    for entry in entries {
+        if file.release() < (4, 2) || !kept.contains(&entry) {
+            kept.push(entry);
+        }
+    }
+    kept
+}
+
+fn has_duplicate<T: Ord>(mut items: impl Iterator<Item = T>) -> bool {
+    let mut known = BTreeSet::new();
+    items.any(|item| !known.insert(item))
+}
+
+fn ids(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let (settings, id) = (file.settings, file.id());
+    let number = |name| settings.value(name).and_then(|value| value.parse::<NodeId>().ok());
+    if number(NODE_ID).zip(number(BROKER_ID)).is_some_and(|(node, broker)| node != broker) {
+        return vec![file.must_be(BROKER_ID, id, ", like node.id")];
+    }
+    let mode = settings.mode();
+    let generates = mode != Mode::KraftBroker && (!settings.has(ID_GENERATION) || settings.is_true(ID_GENERATION));
+    let mut flaws = Vec::new();
+    if settings.id().is_none() && !(mode == Mode::Zookeeper && generates) {
+        flaws.push(file.must_be(if mode.is_kraft() { NODE_ID } else { BROKER_ID }, id, ""));
+    }
+    let has_id = settings.id().is_some() || mode == Mode::Migration;
+    if !mode.is_kraft() && generates && has_id && id > number(RESERVED_ID_MAX).unwrap_or(1_000) {
+        flaws.push(file.must_be(ID_GENERATION, "false", ", because the id is above reserved.broker.max.id"));
+    }
+    flaws
+}
+
+fn zookeeper(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let mode = file.settings.mode();
+    let flaw = match file.settings.value(ZOOKEEPER) {
+        _ if file.release() >= (4, 0) => None,
+        None if mode.uses_zookeeper() => {
+            Some(file.flaw(ZOOKEEPER, "is missing").set(ZOOKEEPER, of_other_nodes(file, ZOOKEEPER)))
+        }
+        None if file.settings.is_true(MIGRATION_FLAG) => Some(file.must_go(MIGRATION_FLAG, " with zookeeper.connect")),
+        Some(address) if mode.uses_zookeeper() && ConnectString::parse(address).is_none() => {
+            Some(file.flaw(ZOOKEEPER, "must be such as zk1:2181,zk2:2181/kafka"))
+        }
+        _ => None,
+    };
+    Vec::from_iter(flaw)
+}
+
+fn quorum(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let (settings, mode) = (file.settings, file.settings.mode());
+    let voters: Vec<NodeId> = settings.list(VOTERS).into_iter().filter_map(|entry| controller(entry)?.0).collect();
+    let flaw = if !mode.uses_quorum() {
+        None
+    } else if settings.value(settings.quorum_name()).is_none() {
+        let name = if of_controllers(file, BOOTSTRAP_SERVERS).is_some() { BOOTSTRAP_SERVERS } else { VOTERS };
+        Some(file.flaw(name, "is missing").set(name, of_controllers(file, name)))
+    } else if !mode.is_controller() && voters.contains(&file.id()) {
+        let flaw = file.flaw(VOTERS, format!("must not contain {}, which is the id of this broker", file.id()));
+        Some(if file.view.known_controllers.contains(&file.id()) {
+            flaw
+        } else {
+            flaw.set(VOTERS, of_controllers(file, VOTERS))
+        })
+    } else if mode.is_controller() && !voters.is_empty() && !voters.contains(&file.id()) {
+        Some(file.flaw(VOTERS, format!("must contain {}, which is the id of this controller", file.id())))
+    } else {
+        None
+    };
+    Vec::from_iter(flaw)
+}
+
+fn controller_listeners(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let (settings, mode) = (file.settings, file.settings.mode());
+    let (names, listeners) = (settings.controller_listeners(), settings.listeners());
+    let is_own = |name: &String| listeners.iter().any(|listener| listener.name == *name);
+    let mut flaws = Vec::new();
+    if mode.is_kraft() && settings.has(CONTROL_PLANE_LISTENER) && file.release() < (4, 0) {
+        flaws.push(file.must_go(CONTROL_PLANE_LISTENER, ", because KRaft refuses it"));
+    }
+    if mode.uses_quorum() && names.is_empty() {
+        let of_controllers = of_controllers(file, CONTROLLER_LISTENERS);
+        flaws.push(file.flaw(CONTROLLER_LISTENERS, "is missing").set(CONTROLLER_LISTENERS, of_controllers));
+    } else if !mode.uses_quorum() && !names.is_empty() {
+        flaws.push(file.must_go(CONTROLLER_LISTENERS, " together with the migration flag"));
+    } else if mode == Mode::KraftBroker {
+        flaws.extend(clash(file));
+    } else if let Some(name) = names.iter().find(|name| !is_own(name)).filter(|_| mode.is_controller()) {
+        flaws.push(file.flaw(LISTENERS, format!("must contain {name}, which is in {CONTROLLER_LISTENERS}")));
+    } else if let Some(other) = listeners.iter().find(|it| !names.contains(&it.name)).filter(|_| !mode.is_broker()) {
+        flaws.push(file.flaw(LISTENERS, format!("must not contain {}, because the node isn't a broker", other.name)));
+    }
+    flaws
+}
+
+fn protocols(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let settings = file.settings;
+    if settings.has(INTER_BROKER_LISTENER) && settings.has(INTER_BROKER_SECURITY) {
+        return vec![file.must_go(INTER_BROKER_SECURITY, ", because inter.broker.listener.name is set")];
+    }
+    let listeners = [settings.listeners(), settings.advertised_listeners()].concat();
+    let mut names: BTreeSet<String> = listeners.into_iter().map(|listener| listener.name).collect();
+    // A broker in migration mode only reads the first name.
+    names.extend(settings.controller_listeners().into_iter().take(if settings.mode().is_kraft() {
+        usize::MAX
+    } else {
+        1
+    }));
+    names.extend(settings.has(INTER_BROKER_LISTENER).then(|| settings.inter_broker_listener()));
+    let missing: Vec<String> = names.into_iter().filter(|name| settings.protocol(name).is_none()).collect();
+    if missing.is_empty() {
+        return Vec::new();
+    }
+    let defaults = || PROTOCOLS.map(|protocol| format!("{protocol}:{protocol}")).join(",");
+    let map = settings.value(PROTOCOL_MAP).map_or_else(defaults, ToOwned::to_owned);
+    let with_entry = |map: String, name: &String| Some(format!("{map},{name}:{}", protocol_elsewhere(file, name)?));
+    let flaw = file.flaw(PROTOCOL_MAP, format!("needs an entry for {}", missing.join(" and ")));
+    vec![flaw.set(PROTOCOL_MAP, missing.iter().try_fold(map, with_entry))]
+}
+
+fn authorizer(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let is_kraft = file.settings.mode().is_kraft();
+    let has_zookeeper = file.settings.has(ZOOKEEPER) && file.release() < (4, 0);
+    match file.settings.value(AUTHORIZER) {
+        Some(ACL_AUTHORIZER) if is_kraft && !has_zookeeper => {
+            vec![file.must_be(AUTHORIZER, STANDARD_AUTHORIZER, " without ZooKeeper")]
+        }
+        Some(_) if file.trial.traits.contains(&Trait::SuperUserWithoutType) => {
+            vec![file.flaw(SUPER_USERS, "must have entries such as User:NAME, with semicolons between them")]
+        }
+        Some(STANDARD_AUTHORIZER) if !is_kraft => vec![file.must_be(AUTHORIZER, ACL_AUTHORIZER, " with ZooKeeper")],
+        _ => Vec::new(),
+    }
+}
+
+fn directories(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let directories = distinct(file, file.settings.log_directories());
+    let is_valid = !directories.is_empty() && !has_duplicate(directories.iter().map(|it| it.trim_end_matches('/')));
+    Vec::from_iter(
+        (!is_valid).then(|| file.flaw(file.settings.directories_name(), "must name each log directory once")),
+    )
+}
+
+fn broker_listeners(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let settings = file.settings;
+    let is_empty = settings.has(ADVERTISED_LISTENERS) && settings.value(ADVERTISED_LISTENERS).is_none();
+    if is_empty && (settings.mode().is_broker() || file.release() >= (4, 2)) {
+        return vec![file.must_go(ADVERTISED_LISTENERS, ", because Kafka refuses an empty value")];
+    }
+    if !settings.mode().is_broker() {
+        return Vec::new();
+    }
+    let (listeners, advertised) = (settings.listeners(), settings.advertised_listeners());
+    let name = if settings.has(ADVERTISED_LISTENERS) { ADVERTISED_LISTENERS } else { LISTENERS };
+    let control_plane = settings.value(CONTROL_PLANE_LISTENER).filter(|_| !settings.mode().is_kraft());
+    let needed = [settings.inter_broker_listener()].into_iter().chain(control_plane.map(str::to_ascii_uppercase));
+    let missing = needed.filter(|needed| advertised.iter().all(|listener| listener.name != *needed));
+    let mut flaws: Vec<Flaw> =
+        missing.map(|it| file.flaw(name, format!("must contain {it}, over which the nodes connect"))).collect();
+    for unknown in advertised.iter().filter(|it| listeners.iter().all(|listener| listener.name != it.name)) {
+        flaws.push(file.flaw(name, format!("must not contain {}, which isn't in listeners", unknown.name)));
+    }
+    flaws
+}
+
+/// Of the controllers, only Kafka 3.9.0 refuses the address in `listeners` (KAFKA-18281).
+fn wildcards(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let settings = file.settings;
+    let is_3_9_0 = file.view.proposal.upgrade_to.is_some_and(|to| to.minor() == (3, 9) && to.patch == Some(0));
+    let mut advertised: Vec<Listener> =
+        settings.list(ADVERTISED_LISTENERS).into_iter().filter_map(Listener::parse).collect();
+    advertised.extend(settings.advertised_listeners());
+    let of_controller = settings.listeners().into_iter().filter(|_| is_3_9_0 && settings.mode().is_controller());
+    let unadvertised: Vec<Listener> =
+        of_controller.filter(|it| advertised.iter().all(|own| own.name != it.name)).collect();
+    let wildcard = advertised.iter().chain(&unadvertised).find(|listener| listener.host == "0.0.0.0");
+    let needs_host =
+        |it: &Listener| file.flaw(ADVERTISED_LISTENERS, format!("needs a host for {}, not 0.0.0.0", it.name));
+    Vec::from_iter(wildcard.map(needs_host))
+}
+
+fn mechanisms(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let settings = file.settings;
+    let of_controller = settings.controller_listeners().into_iter().next().filter(|_| settings.mode().is_controller());
+    let of_brokers = [(settings.inter_broker_listener(), BROKER_MECHANISM)];
+    let mut flaws = Vec::new();
+    for (listener, name) in of_brokers.into_iter().chain(of_controller.map(|it| (it, CONTROLLER_MECHANISM))) {
+        let (mechanism, enabled) = (settings.mechanism(name), settings.enabled_mechanisms(&listener));
+        if !settings.protocol(&listener).is_some_and(|it| it.starts_with("SASL")) || enabled.contains(&mechanism) {
+            continue;
+        }
+        flaws.push(match enabled.first() {
+            Some(first) if !settings.has(name) => file.must_be(name, first, &format!(" for the listener {listener}")),
+            _ => file.must_be(&of_listener(&listener, MECHANISMS), mechanism, &format!(", like {name}")),
+        });
+    }
+    flaws
+}

@@ -1,0 +1,8 @@
+//! Rules about the settings that running nodes report, and the changes that a restart makes to them.
+
+pub mod changes;
+pub mod controllers;
+pub mod dynamic;
+pub mod kraft_mode;
+pub mod reported;
+pub mod zookeeper_mode;

@@ -1,0 +1,59 @@
+//! The changes that take a KRaft broker back to ZooKeeper.
+
+use std::collections::BTreeMap;
+
+use crate::facts::releases::metadata_version;
+use crate::facts::subject::Subject;
+use crate::facts::view::ClusterView;
+use crate::facts::zookeeper::given_address;
+use crate::framework::caution::Caution;
+use crate::framework::config_change::{Assignments, ConfigChange};
+use crate::kafka::releases::metadata_version::level_name;
+use crate::kafka::server_properties::settings::{
+    ACL_AUTHORIZER, AUTHORIZER, MIGRATION_FLAG, PROTOCOL_VERSION, STANDARD_AUTHORIZER, ZOOKEEPER,
+};
+use crate::rules::settings::changes::{configurations, own_value, replace_unknown_authorizer, restore_zookeeper_login};
+use crate::rules::settings::reported::broker_configs;
+
+/// For a KRaft broker in the rollback.
+pub(crate) fn return_to_migration_mode(view: &ClusterView<'_>, broker: Subject) -> ConfigChange {
+    let reported = configurations(view).find_map(|configs| configs.value(ZOOKEEPER));
+    let zookeeper = reported.or_else(|| given_address(view)).map(ToOwned::to_owned);
+    // The controllers reject a broker with another version.
+    let version = metadata_version(view).map(|level| level_name(level).split(' ').take(1).collect());
+    let version = version.or_else(|| Some(broker_configs(view).ok()?.value(PROTOCOL_VERSION)?.to_owned()));
+    let mut change = ConfigChange {
+        set: Assignments::from_iter([
+            (MIGRATION_FLAG, Some("true".to_owned())),
+            (ZOOKEEPER, zookeeper),
+            (PROTOCOL_VERSION, version),
+        ]),
+        rename: BTreeMap::from([("node.id", "broker.id")]),
+        remove: vec!["process.roles"],
+        ..ConfigChange::default()
+    };
+    if reported.is_none() {
+        let template = "No node reports zookeeper.connect, so compare it with a former properties file. Also restore \
+            the TLS settings and the login for ZooKeeper from there.";
+        change.cautions.push(Caution::requirement("restore-zookeeper-settings", "node-reaches-peers", template));
+    }
+    restore_zookeeper_login(&mut change, view, broker);
+    // A probe for stages doesn't read the configuration of KRaft brokers, but all nodes have the same authorizer.
+    let authorizer = own_value(view, broker, AUTHORIZER);
+    match authorizer.or_else(|| configurations(view).find_map(|configs| configs.reported(AUTHORIZER))) {
+        Some("") => {}
+        Some(ACL_AUTHORIZER | STANDARD_AUTHORIZER) => {
+            change.set.insert(AUTHORIZER, Some(ACL_AUTHORIZER.to_owned()));
+        }
+        Some(other) => {
+            let caution = Caution::requirement(
+                "replace-authorizer",
+                "plug-ins-load",
+                "Replace {class} by its version for ZooKeeper.",
+            );
+            change.cautions.push(caution.with("class", other));
+        }
+        None => replace_unknown_authorizer(&mut change, "StandardAuthorizer", "AclAuthorizer"),
+    }
+    change
+}

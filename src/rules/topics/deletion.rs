@@ -1,0 +1,49 @@
+//! No topic is waiting for its deletion.
+
+use crate::facts::{Signal, is_hidden, signal, unavailable};
+use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::remedy::Remedy;
+use crate::framework::scope::Scope::Cluster;
+use crate::framework::severity::Severity;
+use crate::framework::span::Span;
+use crate::probe::snapshot::{Error, ErrorKind, Gauge, NodeId};
+use crate::rules::manual_steps::GAUGES;
+use crate::rules::topics::reported::worse;
+
+pub(crate) const NO_TOPIC_DELETION: Check = check(Definition {
+    id: "no-topic-deletion",
+    scope: Cluster,
+    span: Span::Always,
+    assertion: TOPICS_TO_DELETE.at_most(0),
+    failure: Failure::Symptom(Severity::Error),
+    predicate: "has no topic that waits for deletion",
+    passed: "no topic is waiting for deletion",
+    failed: "topics waiting for deletion[: {value}]{examples}",
+    unknown: "can't tell whether a topic is waiting for deletion",
+    because: "Kafka doesn't migrate a topic whose deletion waits for a failed broker, and no longer lists it.",
+    source: "KafkaController.scala: TopicsToDeleteCount of ZooKeeper's controller; KAFKA-15605",
+    manual_steps: &[GAUGES],
+    remedy: Remedy::new(
+        "wait-for-deletion",
+        "Start the brokers that have replicas of these topics, and wait until the deletion has finished.",
+    ),
+})
+.optional();
+
+/// Only the ZooKeeper controller counts deletions, so the highest value of all brokers is used.
+pub const TOPICS_TO_DELETE: Signal<u64> = signal("TopicsToDeleteCount", |view, _| {
+    let responds = |id: &NodeId| view.broker(*id).is_ok();
+    let ids = view.known_brokers.iter().filter(|id| view.gauges.has_page(**id) && responds(id));
+    let counts = ids.map(|id| view.gauges.count(*id, Gauge::TopicsToDeleteCount));
+    let worst = counts.reduce(|one, other| match (one, other) {
+        (Ok(one), Ok(other)) => Ok(worse(one, other)),
+        // Only one broker counts deletions, and its response might be the lost one.
+        (Ok(count), Err(failure)) | (Err(failure), Ok(count)) if count.value == 0 && is_hidden(failure.error.kind) => {
+            Err(failure)
+        }
+        (Ok(count), Err(_)) | (Err(_), Ok(count)) => Ok(count),
+        (Err(one), Err(other)) => Err(if is_hidden(one.error.kind) { one } else { other }),
+    });
+    let no_page = || Error::new(ErrorKind::NoAddress, "no metrics endpoint of a broker is known (--broker-metrics)");
+    worst.unwrap_or_else(|| unavailable(no_page(), None))
+});

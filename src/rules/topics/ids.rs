@@ -1,0 +1,328 @@
+//! The topics whose id has changed, or will change at the next election.
+//!
+//! CMAK and Kafka's tools before 2.8 write the znode of a topic without its id. This has two stages:
+//!
+//! 1. The active controller still knows the id, so only ZooKeeper differs from the brokers. Everything works.
+//! 2. The next controller has invented an id. ZooKeeper and the brokers agree again, but the replicas keep the former id.
+//!    A broker drops such a replica at its next start, and the migration renames it to `*-stray`.
+
+use std::collections::BTreeMap;
+
+use serde_json::json;
+
+use crate::facts::control::is_controlled_by;
+use crate::facts::evidence::{Evidence, Source};
+use crate::facts::period::Period;
+use crate::facts::subject::{Subject, join, list};
+use crate::facts::values::Control;
+use crate::facts::view::ClusterView;
+use crate::facts::zookeeper::znodes;
+use crate::facts::{Known, Measurement, Signal, measured, signal, unavailable, unknown};
+use crate::framework::bearing::Bearing;
+use crate::framework::caution::Caution;
+use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::condition::{Condition, applies};
+use crate::framework::manual_step::ManualStep;
+use crate::framework::notice::{Notice, warn};
+use crate::framework::question::Question;
+use crate::framework::remedy::{Alternative, Pace, Remedy, RemedyKind, Targets};
+use crate::framework::risk::Risk;
+use crate::framework::scope::Scope::Cluster;
+use crate::framework::severity::Severity;
+use crate::framework::span::Span;
+use crate::framework::tool_command::{Tool, ToolCommand};
+use crate::kafka::model::topics::AssignedReplica;
+use crate::probe::snapshot::topic_ids::{SuspectTopic, TopicAssignment, TopicIds, TopicZnode};
+use crate::probe::snapshot::trial::ForeignReplica;
+use crate::probe::snapshot::{Error, ErrorKind, NodeId, Response, Waiver};
+use crate::probe::zookeeper::as_zookeeper_error;
+use crate::rules::commands::{is_topic_name, log_directories};
+use crate::rules::documentation;
+use crate::rules::zookeeper::commands::{zookeeper_login, zookeeper_shell};
+
+/// Gets the id, and then the directories. A replica is in only one log directory. The file keeps its owner.
+const WRITE_ID: &str = r#"id=$1; shift; for dir; do if [ -d "$dir" ]; then printf "version: 0\ntopic_id: %s" "$id" >"$dir/partition.metadata" || exit; fi; done"#;
+
+pub(crate) const ZOOKEEPER_HAS_TOPIC_IDS: Check = check(Definition {
+    id: "zookeeper-has-topic-ids",
+    scope: Cluster,
+    span: Span::Between(Period::Zookeeper, Period::DualWrite),
+    assertion: IDS_MISSING_IN_ZOOKEEPER.at_most(0),
+    failure: Failure::Blocker(Severity::Error),
+    predicate: "has the id of each topic in ZooKeeper",
+    passed: "ZooKeeper has the id of each topic",
+    failed: "topics that have lost their id in ZooKeeper[: {value}]{examples}",
+    unknown: "can't compare the ids of the topics with ZooKeeper",
+    because: "CMAK and tools before Kafka 2.8 drop the id when they add partitions. The next broker that becomes the \
+        controller invents one, and the migration then renames the replicas to *-stray. A new KRaft controller stops \
+        writing to ZooKeeper.",
+    source: "KAFKA-14190; KafkaController.scala: processTopicIds; observed on 3.9.2: consumers got no record",
+    manual_steps: &[ID_IN_ZOOKEEPER, ID_OF_BROKERS],
+    remedy: RESTORE_IDS,
+})
+.optional()
+.never("Don't restart the active controller before that.")
+.acceptable(Risk::of_both(Waiver::ZookeeperHasTopicIds, "Such a topic stops working after the next election."));
+
+pub(crate) const IDS_MISSING_IN_ZOOKEEPER: Signal<u64> =
+    signal("number of topics without their id in ZooKeeper", |view, _| {
+        let (ids, evidence) = comparison(view, "ZooKeeper", "/brokers/topics")?;
+        if let Some(error) = &ids.zookeeper_error {
+            return unread(&as_zookeeper_error(error), evidence);
+        }
+        let topics: Vec<&str> = wrong_znodes(view).map(|(topic, _)| &*topic.name).collect();
+        Ok(Measurement::count(&topics, evidence).with_topics(topics))
+    });
+
+fn comparison<'a>(view: &ClusterView<'a>, api: &'static str, field: &'static str) -> Known<(&'a TopicIds, Evidence)> {
+    let Response { at, latency_us, result, .. } = &view.probe.topic_ids;
+    let source = Source::Api { api, version: 0, field };
+    let evidence = Evidence { source, endpoint: None, at: *at, latency_us: *latency_us };
+    match result {
+        Ok(ids) => Ok((ids, evidence)),
+        Err(error) => unread(error, evidence),
+    }
+}
+
+/// Only a lost response closes a gate. Many users lack the permission, or can't reach ZooKeeper, and get a warning.
+fn unread<T>(error: &Error, evidence: Evidence) -> Known<T> {
+    if error.kind.is_lost() {
+        unavailable(error.clone(), evidence)
+    } else {
+        unknown(ErrorKind::NotAsked, error.message.clone(), None)
+    }
+}
+
+/// The topics whose znode must get the id that the brokers know. While the KRaft controllers are in charge, another id only
+/// means that they haven't written a new topic yet.
+pub(crate) fn wrong_znodes<'a>(view: &ClusterView<'a>) -> impl Iterator<Item = (&'a SuspectTopic, &'a TopicZnode)> {
+    let is_broker_in_charge = is_controlled_by(view, Control::Broker).is_proven();
+    let stored = suspects(view).iter().filter_map(|topic| Some((topic, topic.znode.as_ref()?)));
+    stored.filter(move |(topic, znode)| match &znode.data.topic_id {
+        // The id of the brokers is wrong as well.
+        _ if is_broker_in_charge && do_all_refuse(topic) => false,
+        Some(id) => is_broker_in_charge && *id != topic.id,
+        None => true,
+    })
+}
+
+fn suspects<'a>(view: &ClusterView<'a>) -> &'a [SuspectTopic] {
+    view.probe.topic_ids.result.as_ref().map_or(&[], |ids| &ids.suspects)
+}
+
+fn do_all_refuse(topic: &SuspectTopic) -> bool {
+    topic.asked > 0 && topic.refusing.len() == topic.asked
+}
+
+const ID_IN_ZOOKEEPER: &ManualStep = &ManualStep {
+    command: "zookeeper-shell.sh $ZOOKEEPER get /brokers/topics/TOPIC",
+    shows: "The data must have a topic_id, unless inter.broker.protocol.version is below 2.8.",
+};
+
+const ID_OF_BROKERS: &ManualStep = &ManualStep {
+    command: "kafka-topics.sh --bootstrap-server $BROKER --describe --topic TOPIC",
+    shows: "Shows the id that the brokers know, as TopicId.",
+};
+
+const RESTORE_IDS: Remedy =
+    Remedy::new("restore-topic-ids", "Write the ids back with {commands}, which clients don't notice. Then ask again.")
+        .kind(RemedyKind::Exclusive)
+        .on(Targets::Nobody)
+        .commands(|view, _| wrong_znodes(view).map(|(topic, znode)| write_id(view, topic, znode, &topic.id)).collect())
+        .cautions(cautions_of_znodes);
+
+/// The command fails if the znode has changed since the probe, so that it never undoes a reassignment.
+fn write_id(view: &ClusterView<'_>, topic: &SuspectTopic, znode: &TopicZnode, id: &str) -> ToolCommand {
+    let TopicAssignment { partitions, adding_replicas, removing_replicas, .. } = &znode.data;
+    let data = json!({
+        "version": 3, "topic_id": id, "partitions": partitions,
+        "adding_replicas": adding_replicas, "removing_replicas": removing_replicas
+    });
+    let path = format!("/brokers/topics/{}", topic.name);
+    zookeeper_shell(view, &["set", "-v", &znode.version.to_string(), &path, &data.to_string()])
+}
+
+fn cautions_of_znodes(view: &ClusterView<'_>, _: &[Subject]) -> Vec<Caution> {
+    let template = "Stop using CMAK and tools with --zookeeper for this cluster, or the id gets lost again.";
+    [Caution::repair("retire-old-tools", template)].into_iter().chain(zookeeper_login(view)).collect()
+}
+
+pub(crate) const REPLICAS_HAVE_TOPIC_ID: Check = check(Definition {
+    id: "replicas-have-topic-id",
+    scope: Cluster,
+    span: Span::Between(Period::Zookeeper, Period::DualWrite),
+    assertion: REPLICAS_WITH_OTHER_ID.at_most(0),
+    failure: Failure::Blocker(Severity::Error),
+    predicate: "has only replicas with the id of their topic",
+    passed: "no replica is known to have another id than its topic",
+    failed: "replicas that have another id than their topic[: {value}]{examples}",
+    unknown: "can't compare the ids of the replicas with those of their topics",
+    because: "A broker doesn't use such a replica after its next start. The migration renames it to *-stray, so that the \
+        partition is empty. Before Kafka 3.7, the first start in KRaft mode deletes it.",
+    source: "KAFKA-14190; LogManager.scala: findStrayReplicas; Fetch: INCONSISTENT_TOPIC_ID; observed on 3.9.2",
+    manual_steps: &[ID_ON_DISK, ID_OF_BROKERS],
+    remedy: CORRECT_REPLICAS,
+})
+.optional()
+.never("Don't delete these directories, because they can have the only copy of the records.")
+.acceptable(Risk::of_both(
+    Waiver::ReplicasHaveTopicId,
+    "Clients lose access to the records of such a replica, and the migration can delete them.",
+));
+
+/// For the replicas of one broker, or for all if the subject is the cluster.
+pub(crate) const REPLICAS_WITH_OTHER_ID: Signal<u64> =
+    signal("number of replicas with another topic id", |view, subject| {
+        let (ids, evidence) = comparison(view, "Fetch", "ErrorCode")?;
+        let is_included = |broker| subject.id().is_none_or(|id| id == broker);
+        let mut replicas = mismatches(view);
+        replicas.retain(|it| is_included(it.replica.broker));
+        if replicas.is_empty() {
+            let results = ids.brokers.iter().filter(|(broker, _)| is_included(**broker));
+            let errors = results.filter_map(|(_, result)| result.as_ref().err());
+            if let Some(error) = errors.max_by_key(|error| error.kind.is_lost()) {
+                return unread(error, evidence);
+            }
+        }
+        Ok(Measurement::count(&replicas, evidence).with_topics(replicas.iter().map(|it| it.topic)))
+    });
+
+/// What the brokers have reported, and what the disks of this host show.
+pub(crate) fn mismatches<'a>(view: &ClusterView<'a>) -> Vec<Mismatch<'a>> {
+    let mut all = BTreeMap::new();
+    for topic in suspects(view) {
+        for replica in &topic.refusing {
+            all.insert((&*topic.name, *replica), &*topic.id);
+        }
+    }
+    for found in on_disk(view) {
+        all.insert((&*found.topic, found.replica), &*found.id_of_topic);
+    }
+    all.into_iter().map(|((topic, replica), id_of_topic)| Mismatch { topic, id_of_topic, replica }).collect()
+}
+
+/// A replica whose directory has another id than its topic.
+pub(crate) struct Mismatch<'a> {
+    pub(crate) topic: &'a str,
+    pub(crate) id_of_topic: &'a str,
+    pub(crate) replica: AssignedReplica,
+}
+
+impl std::fmt::Display for Mismatch<'_> {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{}-{} on {}", self.topic, self.replica.index, Subject::Broker(self.replica.broker))
+    }
+}
+
+fn on_disk<'a>(view: &ClusterView<'a>) -> impl Iterator<Item = &'a ForeignReplica> + use<'a> {
+    view.probe.trial.iter().flat_map(|trial| &trial.host).flat_map(|host| &host.foreign_replicas)
+}
+
+pub(crate) const ID_ON_DISK: &ManualStep = &ManualStep {
+    command: "grep topic_id $DATA/TOPIC-*/partition.metadata",
+    shows: "Shows the id of each replica, on the host of a broker.",
+};
+
+/// If all replicas of a topic agree, the topic gets their id back, without any restart. Otherwise, the replicas get its id.
+const CORRECT_REPLICAS: Remedy = Remedy::new(
+    "correct-topic-ids",
+    "While all other brokers run, stop {nodes}, and run {commands} on its host. Then start it with the same configuration, \
+     and ask again. Partitions without another working replica are offline meanwhile.",
+)
+.on(Targets::Brokers(|view| Vec::from_iter(mismatches(view).first().map(|it| it.replica.broker))))
+.pace(Pace::InTurn)
+.commands(correct_replicas)
+.cautions(|view, brokers| brokers.iter().filter_map(|broker| move_outdated_replicas(view, *broker)).collect())
+.unless(&[
+    Alternative { only_where: |view| with_former_ids(view).next().is_some(), remedy: RESTORE_FORMER_IDS },
+    Alternative { only_where: |view| renumbered_topics(view).next().is_some(), remedy: FIND_FORMER_ID },
+]);
+
+fn correct_replicas(view: &ClusterView<'_>, broker: Subject) -> Vec<ToolCommand> {
+    let Some(broker) = broker.id() else { return Vec::new() };
+    let mut paths_by_id: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+    for Mismatch { topic, id_of_topic, replica } in replicas_on(view, broker).filter(|it| it.replica.is_in_sync) {
+        let paths = log_directories(view, broker).into_iter().map(|dir| format!("{dir}/{topic}-{}", replica.index));
+        paths_by_id.entry(id_of_topic).or_default().extend(paths);
+    }
+    let command = |(id, paths)| ToolCommand::local(Tool::Shell).args(["-c", WRITE_ID, "sh", id]).args::<String>(paths);
+    paths_by_id.into_iter().map(command).collect()
+}
+
+fn replicas_on<'a>(view: &ClusterView<'a>, broker: NodeId) -> impl Iterator<Item = Mismatch<'a>> {
+    mismatches(view).into_iter().filter(move |it| it.replica.broker == broker && is_topic_name(it.topic))
+}
+
+/// Such a replica can belong to a deleted topic with the same name. With the new id, it would keep the records of that topic.
+fn move_outdated_replicas(view: &ClusterView<'_>, broker: Subject) -> Option<Caution> {
+    let outdated = replicas_on(view, broker.id()?).filter(|it| !it.replica.is_in_sync);
+    let names: Vec<String> = outdated.map(|it| format!("{}-{}", it.topic, it.replica.index)).collect();
+    let template = "Before the start, move {names} out of the log directory, and keep the files. The broker then copies \
+        these partitions from their leaders.";
+    (!names.is_empty()).then(|| Caution::repair("move-outdated-replicas", template).with("names", join(&names)))
+}
+
+fn with_former_ids<'a>(view: &ClusterView<'a>) -> impl Iterator<Item = (&'a SuspectTopic, &'a TopicZnode, &'a str)> {
+    renumbered_topics(view).filter_map(|(topic, znode)| Some((topic, znode, former_id(view, &topic.name)?)))
+}
+
+/// The topics that can get their former id back. That breaks no replica, because none has the present id. Only a broker as
+/// the controller reads the id from ZooKeeper again.
+pub(crate) fn renumbered_topics<'a>(
+    view: &ClusterView<'a>,
+) -> impl Iterator<Item = (&'a SuspectTopic, &'a TopicZnode)> {
+    let is_broker_in_charge = is_controlled_by(view, Control::Broker).is_proven();
+    let topics = suspects(view).iter().filter(move |topic| is_broker_in_charge && do_all_refuse(topic));
+    topics.filter_map(|topic| Some((topic, topic.znode.as_ref()?)))
+}
+
+/// The id in the first directory of this topic on this host.
+pub(crate) fn former_id<'a>(view: &ClusterView<'a>, topic: &str) -> Option<&'a str> {
+    on_disk(view).find(|found| *found.topic == *topic).map(|found| &*found.id_on_disk)
+}
+
+const RESTORE_FORMER_IDS: Remedy = RESTORE_IDS
+    .worded(
+        "Write the former ids back with {commands}, in this order. The last one makes the brokers elect a controller, \
+         which reads these ids. Then ask again.",
+    )
+    .commands(|view, _| {
+        let writes = with_former_ids(view).map(|(topic, znode, id)| write_id(view, topic, znode, id));
+        writes.chain([zookeeper_shell(view, &["delete", "/controller"])]).collect()
+    });
+
+pub(crate) const FIND_FORMER_ID: Remedy = Remedy::new(
+    "find-topic-id",
+    "Run {question} on the host of {nodes}. It reads the former id from the disk, and prints the repair.",
+)
+.on(Targets::Brokers(|view| {
+    Vec::from_iter(renumbered_topics(view).find_map(|(topic, _)| Some(topic.refusing.first()?.broker)))
+}))
+.refers_to(|_| Question::status_of_file());
+
+/// Without ZooKeeper, `zookeeper-not-checked` warns.
+pub(crate) const TOPIC_IDS_NOT_CHECKED: Notice = Notice {
+    id: "topic-ids-not-checked",
+    bearing: Bearing::Requirement("replicas-have-topic-id"),
+    find: |view, _| {
+        let Ok(ids) = &view.probe.topic_ids.result else { return Vec::new() };
+        let on_host = view.probe.trial.as_ref().filter(|trial| trial.host.is_some()).map(|trial| trial.id);
+        let unread = ids.brokers.iter().filter(|(id, _)| Some(**id) != on_host);
+        let (brokers, errors): (Vec<_>, Vec<_>) =
+            unread.filter_map(|(id, result)| Some((Subject::Broker(*id), result.as_ref().err()?))).unzip();
+        let of_replicas = errors.first().map(|error| format!("on {}: {}", list(&brokers), error.message));
+        let denial = ids.zookeeper_error.as_ref().filter(|error| error.kind == ErrorKind::Denied);
+        let places = of_replicas.into_iter().chain(denial.map(|error| format!("in their znodes: {}", error.message)));
+        places.flat_map(|place| warn(format!("can't check the ids of the topics {place}"))).collect()
+    },
+    meaning: "If an old tool has dropped the id of a topic, the migration empties that topic. kraft-check can't rule that out.",
+    manual_steps: &[ID_IN_ZOOKEEPER, ID_ON_DISK],
+    advice: "Grant this user ClusterAction, or ask on each host with --server-properties. Check the znodes by hand if they \
+        require a login.",
+    documentation: documentation::MIGRATION,
+};
+
+pub(crate) static CONTROLLER_STOPS: Condition = applies("to the stop of the active controller", |view, _| {
+    let controller = znodes(view, "/controller").ok().and_then(|(znodes, _)| znodes.controller);
+    measured(controller.is_some_and(|controller| view.proposal.stop.includes(controller.id)), None)
+});

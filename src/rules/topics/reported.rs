@@ -1,0 +1,112 @@
+//! Reads the topics and partitions that the brokers report. If brokers disagree, the worst response counts.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use crate::facts::evidence::Evidence;
+use crate::facts::view::ClusterView;
+use crate::facts::{Known, Measurement, SignalResult, Unavailable, response_evidence};
+use crate::probe::snapshot::{Error, ErrorKind, Node, NodeId, Partition, Topics};
+
+/// The brokers whose replicas are missing: those that are out of sync, or the last ones of a partition without a leader.
+pub(crate) fn brokers_without_replicas(view: &ClusterView<'_>) -> impl Iterator<Item = NodeId> {
+    let degraded = reported_topics(view).0.into_iter().flat_map(|(_, topics)| &topics.degraded);
+    degraded.flat_map(|partition| {
+        let is_missing = |id: &&NodeId| !partition.isr.contains(id);
+        if partition.leader < 0 {
+            holders(view, partition)
+        } else {
+            partition.replicas.iter().filter(is_missing).copied().collect()
+        }
+    })
+}
+
+/// The brokers with all committed records. Up to Kafka 3.9, the last one stays in the ISR. With eligible leader
+/// replicas, the ISR can be empty (KIP-966). If those weren't read, any offline replica can be the last one.
+pub(crate) fn holders(view: &ClusterView<'_>, partition: &Partition) -> Vec<NodeId> {
+    if !partition.isr.is_empty() {
+        return partition.isr.clone();
+    }
+    let reported = view.brokers().flat_map(|node| &node.eligible_leaders.result).find_map(|partitions| {
+        let found = partitions.binary_search_by(|it| (&it.topic, it.index).cmp(&(&partition.topic, partition.index)));
+        partitions.get(found.ok()?)
+    });
+    let replicas = partition.replicas.iter().copied();
+    match reported {
+        Some(it) if !it.eligible.is_empty() || !it.last_known.is_empty() => {
+            replicas.filter(|id| it.eligible.contains(id) || it.last_known.contains(id)).collect()
+        }
+        _ => replicas.filter(|id| !is_online(view, partition, *id)).collect(),
+    }
+}
+
+pub(crate) fn is_online(view: &ClusterView<'_>, partition: &Partition, broker: NodeId) -> bool {
+    view.broker(broker).is_ok() && !partition.offline.contains(&broker)
+}
+
+/// One broker is enough to prove a problem. Zero problems must be confirmed by every queried broker.
+pub(crate) fn worst_response(
+    view: &ClusterView<'_>,
+    count: impl Fn(&Node, &Topics) -> SignalResult<u64>,
+) -> SignalResult<u64> {
+    let (responses, failure) = reported_topics(view);
+    let counts: Result<Vec<_>, _> = responses.into_iter().map(|(node, topics)| count(node, topics)).collect();
+    match (counts?.into_iter().reduce(worse), failure) {
+        (Some(worst), failure) if worst.value > 0 || failure.is_none() => Ok(worst),
+        (_, failure) => Err(failure.unwrap_or_else(no_broker_queried)),
+    }
+}
+
+/// The topics that each queried broker returned, and the error of one that returned none.
+pub(crate) fn reported_topics<'a>(view: &ClusterView<'a>) -> (Vec<(&'a Node, &'a Topics)>, Option<Box<Unavailable>>) {
+    let (mut responses, mut failure) = (Vec::new(), None);
+    for node in view.brokers().filter(|node| !node.topics.was_skipped()) {
+        match &node.topics.result {
+            Ok(topics) => responses.push((node, topics)),
+            Err(error) => {
+                failure = Some(Box::new(Unavailable { error: error.clone(), evidence: Some(topics_evidence(node)) }));
+            }
+        }
+    }
+    (responses, failure)
+}
+
+pub(crate) fn most_topics<'a>(view: &ClusterView<'a>) -> Known<(u32, &'a Node)> {
+    let (responses, failure) = reported_topics(view);
+    let counts = responses.into_iter().map(|(node, topics)| (topics.topics, node));
+    counts.max_by_key(|(count, _)| *count).ok_or_else(|| failure.unwrap_or_else(no_broker_queried))
+}
+
+/// A snapshot keeps only the first degraded partitions, so the omitted ones raise the upper bound.
+pub(crate) fn tally(node: &Node, topics: &Topics, partitions: &[&Partition]) -> Measurement<u64> {
+    let known =
+        Measurement::count(partitions, topics_evidence(node)).with_topics(partitions.iter().map(|it| it.topic.clone()));
+    let omitted = u64::from(topics.degraded_omitted);
+    let error = || Error::new(ErrorKind::TooLarge, "only the first degraded partitions were recorded");
+    Measurement { upper: (omitted > 0).then(|| (known.value + omitted, error())), ..known }
+}
+
+pub(crate) fn worse(one: Measurement<u64>, other: Measurement<u64>) -> Measurement<u64> {
+    if (one.value, one.upper_bound()) >= (other.value, other.upper_bound()) { one } else { other }
+}
+
+pub(crate) fn topics_evidence(node: &Node) -> Evidence {
+    response_evidence(node, &node.topics, "Metadata", "Topics")
+}
+
+pub(crate) fn no_broker_queried() -> Box<Unavailable> {
+    let error = Error::new(ErrorKind::NotAsked, "no broker responded");
+    Box::new(Unavailable { error, evidence: None })
+}
+
+/// Brokers that have replicas, with their topics. `None` if unknown, as in older recordings.
+pub(crate) fn assigned<'a>(view: &ClusterView<'a>) -> Option<BTreeMap<NodeId, Vec<&'a Arc<str>>>> {
+    let topic_lists: Vec<&Topics> = view.brokers().flat_map(|node| &node.topics.result).collect();
+    let lists = topic_lists.iter().map(|topics| topics.assigned.as_ref()).collect::<Option<Vec<_>>>()?;
+    let mut assigned: BTreeMap<NodeId, BTreeSet<&Arc<str>>> = BTreeMap::new();
+    for (id, topics) in lists.into_iter().flatten() {
+        assigned.entry(*id).or_default().extend(topics);
+    }
+    let collect_topics = || assigned.into_iter().map(|(id, topics)| (id, topics.into_iter().collect())).collect();
+    (!topic_lists.is_empty()).then(collect_topics)
+}

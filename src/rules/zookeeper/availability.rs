@@ -1,0 +1,50 @@
+//! ZooKeeper runs while a broker needs it.
+
+use crate::facts::brokers::BROKER_ON_ZOOKEEPER;
+use crate::facts::measured;
+use crate::facts::values::BrokerMode;
+use crate::facts::zookeeper::ZOOKEEPER_REFUSES;
+use crate::framework::check::{Check, Definition, Failure, check};
+use crate::framework::condition::{Condition, applies};
+use crate::framework::remedy::{Remedy, RemedyKind};
+use crate::framework::scope::Scope::Cluster;
+use crate::framework::severity::Severity;
+use crate::framework::span::Span;
+use crate::probe::snapshot::NodeId;
+use crate::rules::manual_steps::ZOOKEEPER_BROKERS;
+
+pub(crate) const ZOOKEEPER_RUNS: Check = check(Definition {
+    id: "zookeeper-runs",
+    scope: Cluster,
+    span: Span::Always,
+    assertion: ZOOKEEPER_REFUSES.is(false),
+    failure: Failure::Problem(Severity::Error),
+    predicate: "has a running ZooKeeper",
+    passed: "ZooKeeper doesn't refuse connections",
+    failed: "ZooKeeper is down{examples}",
+    unknown: "can't tell whether ZooKeeper is down",
+    because: "A broker that uses ZooKeeper can't stop or start without it. It also gets no new partition leaders from \
+        the controllers.",
+    source: "KRaftMigrationDriver.java; observed on 3.9.1: the broker hangs for a minute, and then can't start",
+    manual_steps: &[ZOOKEEPER_BROKERS],
+    remedy: START_ZOOKEEPER,
+})
+.optional()
+.when(&BROKER_NEEDS_ZOOKEEPER);
+
+pub(crate) const START_ZOOKEEPER: Remedy = Remedy::new(
+    "start-zookeeper",
+    "Start ZooKeeper before you restart a node. If ZooKeeper is running, set its address with --zookeeper.",
+)
+.kind(RemedyKind::StartZookeeper);
+
+/// A broker can't start without ZooKeeper, and gets no new partition leaders from the controllers.
+pub(crate) static BROKER_NEEDS_ZOOKEEPER: Condition = applies("while a broker uses ZooKeeper", |view, subject| {
+    // A broker that is down keeps its registration.
+    let used_it = |id: &NodeId| view.mode(*id).last() == Some(BrokerMode::Migration);
+    let uses_it = BROKER_ON_ZOOKEEPER.read(view, subject);
+    if uses_it.is_err() && view.known_brokers.iter().any(used_it) { measured(true, None) } else { uses_it }
+});
+
+/// Also while no running broker uses ZooKeeper, as in a rollback or after a power failure.
+pub(crate) const ZOOKEEPER_NEEDED: Check = Check { when: None, ..ZOOKEEPER_RUNS };
