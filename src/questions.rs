@@ -1,5 +1,6 @@
 //! What kraft-check answers, with a folder for each subject. The command line, its help, MCP and `explain` read [`GATES`].
 
+pub(crate) mod cold_start;
 pub mod doctor;
 pub mod health;
 pub mod membership;

@@ -15,6 +15,7 @@ pub mod lasting;
 pub mod manual_steps;
 pub mod migration;
 pub mod notices;
+pub mod purposes;
 pub mod quorum;
 pub mod replicas;
 pub mod restarts;

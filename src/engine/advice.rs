@@ -2,7 +2,6 @@
 
 pub(crate) mod acceptance;
 pub(crate) mod actions;
-pub(crate) mod cold_start;
 pub(crate) mod gate;
 pub(crate) mod last_resort;
 pub(crate) mod plan;

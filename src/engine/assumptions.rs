@@ -19,6 +19,7 @@ use crate::report::{Assumption, Verdict};
 /// report what they can't read. A yes only reports some of its `outages`.
 pub(crate) fn assumptions(
     question: &Question,
+    is_way_out: bool,
     verdict: Verdict,
     outages: &[Outage],
     is_reported: &dyn Fn(Subject) -> bool,
@@ -47,7 +48,7 @@ pub(crate) fn assumptions(
         found.push(about(&HANGING, NOT_RESPONDING, &|node| view.life(node) == Life::Hangs));
         found.push(about(&WORKING, NOT_READ, &|node| is_unread(node, view)));
         found.push(unread_log(view).filter(|_| !has_no_controllers));
-        found.push(unread_zookeeper(view).filter(|_| question.topic == Topic::Gate("rollback")));
+        found.push(unread_zookeeper(view).filter(|_| is_way_out));
     }
     found.into_iter().flatten().collect()
 }

@@ -4,7 +4,6 @@ use std::rc::Rc;
 
 use crate::engine::addendum::{Addendum, Objection, Weight};
 use crate::engine::advice::actions::pass_on_waivers;
-use crate::engine::advice::cold_start;
 use crate::engine::advice::last_resort::{await_step, solve};
 use crate::engine::assumptions::assumptions;
 use crate::engine::check_result::{CheckResult, verdict, worst_first};
@@ -65,6 +64,16 @@ pub(crate) trait Inquiry {
 
     fn advise(&self, case: &Case<'_>, judgement: &Judgement) -> Vec<Action>;
 
+    /// Set if the question also says how to start a cluster in which no node responds.
+    fn cold_start(&self) -> Option<ColdStart> {
+        None
+    }
+
+    /// Whether the question is about a step that leads out of a broken cluster.
+    fn is_way_out(&self) -> bool {
+        false
+    }
+
     /// Only called if the answer is yes.
     fn permit(&self) -> Permit {
         Permit::default()
@@ -87,6 +96,9 @@ pub(crate) trait Inquiry {
         progress(&case.coverage.checks, &case.results)
     }
 }
+
+/// Replaces the problems and the actions if no node responds. No check can see the cause then, so ZooKeeper must show it.
+pub(crate) type ColdStart = fn(&mut Vec<Problem>, &mut Vec<Action>, &[Outage], &ClusterView<'_>);
 
 /// What an open gate says about its step.
 #[derive(Default)]
@@ -124,6 +136,9 @@ pub(crate) fn conclude(mut case: Case<'_>, inquiry: &impl Inquiry, mut addendum:
     addendum.objections.retain(|objection| objection.counts(case.question.topic, judgement.verdict));
     let mut conclusion = weigh(&case, inquiry, judgement, &addendum);
     fill_gaps(&mut conclusion, &case);
+    if let Some(advise) = inquiry.cold_start() {
+        advise(&mut conclusion.problems, &mut conclusion.actions, &case.outages, case.view());
+    }
     for action in &mut conclusion.actions {
         pass_on_waivers(action, &case.question, case.view());
     }
@@ -170,9 +185,6 @@ fn fill_gaps(conclusion: &mut Conclusion, case: &Case<'_>) {
     }
     if actions.is_empty() {
         actions.extend(problems.first().map(solve));
-    }
-    if case.nodes.is_empty() && matches!(case.question.topic, Topic::Status | Topic::Health | Topic::Gate("rollback")) {
-        cold_start::advise(problems, actions, &case.outages, case.view());
     }
 }
 
@@ -242,6 +254,7 @@ fn report(case: Case<'_>, inquiry: &impl Inquiry, conclusion: Conclusion, addend
         metadata_lag: metadata_lags(view),
         assumptions: assumptions(
             &case.question,
+            inquiry.is_way_out(),
             verdict,
             &case.outages,
             &|node| reports_outage(node, &problems, &actions),

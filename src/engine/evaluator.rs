@@ -10,11 +10,10 @@ use crate::facts::identity::wrong_id;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::framework::check::Check;
-use crate::probe::snapshot::{NodeKind, Snapshot, Timestamp};
+use crate::probe::snapshot::{Snapshot, Timestamp};
 use crate::report::{FindingStatus, Verdict};
-use crate::rules::brokers::members::BROKERS_KNOWN;
 use crate::rules::guards::GUARDS;
-use crate::rules::quorum::voters::CONTROLLERS_KNOWN;
+use crate::rules::purposes;
 
 pub(crate) struct Evaluator<'a> {
     pub(crate) view: ClusterView<'a>,
@@ -91,7 +90,7 @@ pub(crate) fn is_same(one: &Check, other: &Check) -> bool {
 fn wrong_ids(view: &ClusterView<'_>) -> impl Iterator<Item = CheckResult> {
     view.index.unidentified.iter().filter_map(|(node, ids)| {
         let error = wrong_id(node, ids)?;
-        let check = if node.node_kind == NodeKind::Broker { &BROKERS_KNOWN } else { &CONTROLLERS_KNOWN };
+        let check = purposes::of_wrong_id(node.node_kind);
         let message = format!("{}: {}: {}", check.unknown, node.endpoint, error.message);
         let mut result = without_value(check, FindingStatus::Unknown, Subject::Cluster, &message);
         Rc::make_mut(&mut result.finding).names_doubt = true;

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::engine::addendum::Addendum;
 use crate::engine::check_result::{CheckResult, evaluate_subject};
+use crate::engine::conclusion::ColdStart;
 use crate::engine::evaluator::Evaluator;
 use crate::facts::outages::Outage;
 use crate::facts::proposal::{Proposal, Stop};
@@ -50,6 +51,8 @@ pub struct Gate {
     pub(crate) for_combined_node: Option<&'static Self>,
     /// Whether the step is the first start of controllers.
     pub(crate) starts_controllers: bool,
+    /// Set if the gate for the whole cluster also says how to start a cluster in which no node responds.
+    pub(crate) cold_start: Option<ColdStart>,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -133,6 +136,7 @@ impl Gate {
             warns_while: None,
             for_combined_node: None,
             starts_controllers: false,
+            cold_start: None,
         }
     }
 

@@ -11,7 +11,7 @@ use crate::engine::advice::acceptance::accept_risks;
 use crate::engine::advice::gate::actions_while_closed;
 use crate::engine::advice::rounds::{Rounds, restarting};
 use crate::engine::check_result::evaluate_subject;
-use crate::engine::conclusion::{Case, Inquiry, Judgement, Permit, conclude};
+use crate::engine::conclusion::{Case, ColdStart, Inquiry, Judgement, Permit, conclude};
 use crate::engine::coverage::Coverage;
 use crate::engine::gate::{Arguments, GateQuery, Refusal};
 use crate::engine::gate_answer::evaluation::GateEvaluation;
@@ -21,13 +21,13 @@ use crate::engine::nodes::nodes;
 use crate::engine::summary::progress;
 use crate::facts::subject::Subject;
 use crate::framework::question::Question;
-use crate::framework::remedy::Remedy;
 use crate::kafka::error::Error;
 use crate::probe::snapshot::{Endpoint, Snapshot};
 use crate::report::action::Action;
 use crate::report::summary::Summary;
 use crate::report::{InterruptedTopics, NodeStatus, Progress, Reach, Report, Verdict};
 use crate::rules::restarts::interruptions::{Interruptions, STOP_NOTICES};
+use crate::rules::restarts::permission::RESTART_IN_ROUNDS;
 use crate::rules::server_file::NextFile;
 use crate::rules::server_file::checks::NOTICES as FILE_NOTICES;
 
@@ -63,12 +63,6 @@ struct WholeCluster {
     nodes: Vec<NodeStatus>,
     progress: Option<Progress>,
 }
-
-pub(crate) const RESTART_IN_ROUNDS: Remedy = Remedy::new(
-    "restart-in-rounds",
-    "Before each round, ask for its nodes: {question}. After it, wait until the cluster is healthy.",
-)
-.refers_to(|_| Question::gate("restart").about_any("ID,ID"));
 
 /// `coverage` is what the report shows in addition to the gate, such as the stage that the step leads to.
 pub(crate) fn answer<'a>(
@@ -219,6 +213,14 @@ impl Inquiry for GateInquiry<'_> {
             actions.extend(accept_risks(case.question.clone(), &case.results, case.view()));
         }
         actions
+    }
+
+    fn cold_start(&self) -> Option<ColdStart> {
+        self.query.gate.cold_start.filter(|_| self.query.nodes.is_empty())
+    }
+
+    fn is_way_out(&self) -> bool {
+        self.query.step.way_out.is_some()
     }
 
     fn permit(&self) -> Permit {

@@ -7,8 +7,8 @@ use crate::facts::values::{Phase, ZkMigrationState};
 use crate::facts::view::ClusterView;
 use crate::report::metadata_state::MetadataState;
 use crate::report::summary::Clause;
+use crate::rules::purposes;
 use crate::rules::zookeeper::dual_write::WRITES_ADVANCE;
-use crate::rules::zookeeper::obstacles::{ZOOKEEPER_CAN_STORE, ZOOKEEPER_HAS_PARTITIONS};
 
 /// `None` if unknown, and outside a migration.
 pub(crate) fn metadata_state(view: &ClusterView<'_>) -> Option<MetadataState> {
@@ -29,11 +29,10 @@ pub(crate) fn with_state(clause: Clause, state: Option<MetadataState>) -> Clause
     }
 }
 
-/// Kafka drops a change that ZooKeeper refuses, and `/migration` still advances.
 fn dual_write(view: &ClusterView<'_>) -> MetadataState {
     let advances = WRITES_ADVANCE.truth(view, Subject::Quorum);
-    let drops_changes = [&ZOOKEEPER_CAN_STORE, &ZOOKEEPER_HAS_PARTITIONS]
-        .into_iter()
+    let drops_changes = purposes::OF_DROPPED_WRITES
+        .iter()
         .any(|check| check.scope.resolve(view).into_iter().any(|subject| fails(check, view, subject)));
     if drops_changes || advances.is_ruled_out() {
         MetadataState::DualWriteFails

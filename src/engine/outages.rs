@@ -7,14 +7,13 @@ use crate::framework::check::{Check, Failure};
 use crate::framework::scope::Scope;
 use crate::probe::contact::Contact;
 use crate::probe::snapshot::{NodeId, NodeKind};
-use crate::rules::brokers::members::BROKER_RESPONDS;
-use crate::rules::quorum::voters::CONTROLLER_ANSWERS;
+use crate::rules::purposes;
 use crate::rules::topics::reported::brokers_without_replicas;
 
 impl Outage {
     /// The check that the node fails by not responding.
     pub(crate) fn check(&self) -> &'static str {
-        if self.kind == NodeKind::Broker { BROKER_RESPONDS.id } else { CONTROLLER_ANSWERS.id }
+        purposes::of_silent_node(self.kind).id
     }
 
     /// The topic of `explain`. If the cluster has lost the node, its address isn't missing by mistake.

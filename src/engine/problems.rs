@@ -20,14 +20,12 @@ use crate::report::action::Action;
 use crate::report::summary::Clause;
 use crate::report::text::sentence;
 use crate::report::{FindingStatus, Fix, Presence, Problem, Verdict};
-use crate::rules::cluster_id::OTHER_CLUSTER;
-use crate::rules::quorum::split::SEPARATE_QUORUMS;
+use crate::rules::purposes::{self, MixUp};
 use crate::rules::restarts::outages::{
     CHECK_METRICS_ENDPOINT, CHECK_START_OR_FIREWALL, CORRECT_ID_OF_ADDRESS, NAME_BROKER_ADDRESSES,
     REACH_CONTROLLER_PORT, SEPARATE_ADDRESSES, START,
 };
 use crate::rules::restarts::start_obstacles::if_start_fails;
-use crate::rules::security::certificates::CERTIFICATES_VALID;
 use crate::rules::topics::reported::brokers_without_replicas;
 use crate::text::shell;
 
@@ -94,15 +92,12 @@ fn stands_for(outage: &Outage, result: &CheckResult) -> bool {
     outage.node == Some(result.finding.subject) || outage.is_unnamed_controller && outage.check() == result.check.id
 }
 
-/// Every other finding then mixes the facts of several clusters. The last one is the more precise cause.
-const MIXED_CLUSTERS: [&str; 2] = [OTHER_CLUSTER.id, SEPARATE_QUORUMS.id];
-
 fn keep_root_causes(problems: &mut Vec<Problem>) {
-    if problems.iter().any(|problem| problem.id == CERTIFICATES_VALID.id) {
+    if problems.iter().any(|problem| purposes::explains_expired_certificate(problem.id)) {
         let is_controller = |node: &Subject| matches!(node, Subject::Controller(_));
         problems.retain(|problem| problem.id != ErrorKind::TlsExpired.id() || !problem.nodes.iter().any(is_controller));
     }
-    if let Some(cause) = problems.iter().map(|problem| problem.id).find(|id| MIXED_CLUSTERS.contains(id)) {
+    if let Some(cause) = problems.iter().map(|problem| problem.id).find(|id| MixUp::of(id) != MixUp::None) {
         problems.retain(|problem| problem.id == cause);
     } else if problems.len() > 1 {
         // If no node responds, no node is expected either. That is a consequence of the other problem.
@@ -121,7 +116,7 @@ fn mention_other_nodes(problem: &mut Problem) {
 
 /// What blocks the next step. Guards outweigh checks, and nodes of two clusters outweigh every other danger.
 pub(crate) fn dangers(results: &[CheckResult]) -> impl Iterator<Item = &CheckResult> {
-    let weight = |it: &CheckResult| (MIXED_CLUSTERS.iter().position(|id| *id == it.finding.id), it.check.is_guard());
+    let weight = |it: &CheckResult| (MixUp::of(it.finding.id), it.check.is_guard());
     let blocked = || results.iter().filter(|it| it.finding.status == FindingStatus::Blocked);
     let heaviest = blocked().map(weight).max();
     blocked().filter(move |it| Some(weight(it)) == heaviest)

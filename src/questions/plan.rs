@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::engine::addendum::Addendum;
 use crate::engine::advice::acceptance::accept_risks;
-use crate::engine::advice::actions::{gate_restart, merge_remedies};
+use crate::engine::advice::actions::merge_remedies;
 use crate::engine::advice::plan::urgent_actions;
 use crate::engine::check_result::{CheckResult, verdict, worst_first};
 use crate::engine::conclusion::{Case, Inquiry, Judgement, conclude};
@@ -32,6 +32,7 @@ use crate::report::summary::{Clause, Label, Summary};
 use crate::report::{FindingStatus, Report, Verdict};
 use crate::rules::lasting::{is_in_force, lasting_checks};
 use crate::rules::migration::reversibility::{Rollback, rollback};
+use crate::rules::restarts::permission::gate_restart;
 
 /// What only the operator knows.
 #[derive(Debug, Clone, Copy, Default)]

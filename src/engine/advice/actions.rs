@@ -13,11 +13,6 @@ use crate::framework::scope::Scope;
 use crate::probe::snapshot::Waiver;
 use crate::report::action::Action;
 
-/// For the first node only, because a list would ask whether they may be down together.
-pub(crate) fn gate_restart(nodes: &[Subject]) -> Question {
-    Question::gate("restart").about(nodes.get(..1).unwrap_or_default())
-}
-
 /// Names the node if there is a single one, and if all nodes that must come first are known.
 pub(crate) fn gate_for(name: &'static str, nodes: &[Subject], are_others_known: bool) -> Question {
     let gate = Question::gate(name);

@@ -12,12 +12,12 @@ use crate::facts::outages::{Outage, outages};
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::framework::check::{Check, Failure};
-use crate::framework::remedy::{Remedy, RemedyKind};
+use crate::framework::remedy::RemedyKind;
 use crate::framework::step::Stage;
 use crate::report::Verdict;
 use crate::report::action::Action;
-use crate::rules::restarts::permission::MAY_RESTART;
-use crate::rules::zookeeper::availability::ZOOKEEPER_RUNS;
+use crate::rules::purposes;
+use crate::rules::restarts::permission::ASK_AGAIN;
 
 /// The remedies of the checks in `done` that still fail, for all nodes or only for the one in the question.
 pub(crate) fn remaining_actions(query: &GateQuery<'_>) -> Vec<Action> {
@@ -64,10 +64,6 @@ pub(crate) fn actions_while_closed(
     }
 }
 
-/// Replaces the referral to `status` once the earlier actions name the reason.
-const ASK_AGAIN: Remedy =
-    Remedy { refers_to: None, ..MAY_RESTART.remedy.worded("Ask again before you restart {nodes}.") };
-
 /// Other nodes that have stopped are the usual reason to wait with a restart.
 fn towards_restart(results: &[CheckResult], view: &ClusterView<'_>) -> Vec<Action> {
     let is_other =
@@ -84,8 +80,9 @@ fn towards_restart(results: &[CheckResult], view: &ClusterView<'_>) -> Vec<Actio
     }
     let actions =
         before_restart(results, &|usual| if usual.kind == RemedyKind::Wait { &ASK_AGAIN } else { usual }, view);
-    let zookeeper = evaluate_subject(&ZOOKEEPER_RUNS, view, Subject::Cluster);
-    [after_zookeeper(starts, &[zookeeper], view), actions].concat()
+    let prerequisites: Vec<CheckResult> =
+        purposes::BEFORE_START.iter().map(|check| evaluate_subject(check, view, Subject::Cluster)).collect();
+    [after_zookeeper(starts, &prerequisites, view), actions].concat()
 }
 
 /// A step that restarts nodes or can't be undone is only safe in the order of the stages. So a closed gate advises such

@@ -1,6 +1,6 @@
 //! Finds what to do next, from the remedies of the failed checks.
 
-use crate::engine::advice::actions::{ChooseRemedy, gate_restart, merge_chosen, merge_remedies};
+use crate::engine::advice::actions::{ChooseRemedy, merge_chosen, merge_remedies};
 use crate::engine::advice::recovery::{after_zookeeper, start_nodes};
 use crate::engine::check_result::CheckResult;
 use crate::engine::outages::outages_explain;
@@ -18,9 +18,10 @@ use crate::framework::severity::Severity;
 use crate::probe::snapshot::ErrorKind;
 use crate::report::action::Action;
 use crate::rules::migration::flag::RESTART_WITH_FLAG;
-use crate::rules::replicas::leaders::NO_OFFLINE_PARTITION;
+use crate::rules::purposes;
 use crate::rules::replicas::rescue;
 use crate::rules::restarts::harms::{MAY_STOP, controllers_without_flag};
+use crate::rules::restarts::permission::gate_restart;
 
 /// The topic of `explain`.
 const LOST_DISK: &str = "lost-disk";
@@ -71,7 +72,7 @@ fn rescues(results: &[CheckResult], view: &ClusterView<'_>) -> Vec<Action> {
     if dangers(results).any(|danger| danger.check.remedy.kind != RemedyKind::StartWithDisk) {
         return Vec::new();
     }
-    let solves = vec![NO_OFFLINE_PARTITION.id];
+    let solves: Vec<&str> = purposes::SOLVED_BY_RESCUE.iter().map(|check| check.id).collect();
     let to_action = |(broker, remedy)| Action { solves: solves.clone(), ..Action::new(remedy, &[broker], view) };
     rescue::steps(view).into_iter().map(to_action).map(|action| action.explained_by(LOST_DISK)).collect()
 }

@@ -2,7 +2,7 @@
 //!
 //! A stage's advice is only safe once all earlier stages are complete: finalizing too early cuts off brokers.
 
-use crate::engine::advice::actions::{gate_for, gate_restart};
+use crate::engine::advice::actions::gate_for;
 use crate::engine::advice::plan::{due_steps, urgent_actions};
 use crate::engine::check_result::{CheckResult, verdict};
 use crate::engine::evaluator::Evaluator;
@@ -20,6 +20,7 @@ use crate::report::action::Action;
 use crate::rules::brokers::protocol::release_to_replace;
 use crate::rules::health::{HEALTH, health_checks, health_checks_except};
 use crate::rules::migration::remedies::{PROVISION_CONTROLLERS, UPGRADE_BROKERS};
+use crate::rules::restarts::permission::gate_restart;
 
 /// The actions for the failed checks of this stage. If health or an earlier stage must come first, one action says so.
 /// `stage` is `None` outside the migration.

@@ -17,16 +17,8 @@ use crate::framework::scope::Scope;
 use crate::framework::step::{Stage, Step};
 use crate::probe::snapshot::NodeKind;
 use crate::report::{FindingStatus, Verdict, Warning};
-use crate::rules::brokers::controller_lists::{
-    KNOWS_OTHER_CONTROLLER, KNOWS_RUNNING_CONTROLLER, dependent_brokers, stops_controller,
-};
-use crate::rules::quorum::leader::QUORUM_HAS_LEADER;
-use crate::rules::restarts::interruptions::{INTERRUPTIONS_CHECKED, NO_SHARED_PARTITION, NO_TOPIC_INTERRUPTED};
-use crate::rules::restarts::majority::MAJORITY_REMAINS;
-use crate::rules::restarts::permission::MAY_RESTART;
-use crate::rules::restarts::stopping;
-use crate::rules::restarts::turn::{STEP_RESTARTS, all_nodes, head};
-use crate::rules::security::certificates::CERTIFICATES_VALID;
+use crate::rules::purposes;
+use crate::rules::restarts::turn::{all_nodes, head};
 
 pub(super) struct GateEvaluation {
     /// Worst result first.
@@ -58,7 +50,7 @@ impl GateEvaluation {
         evaluation.stopping = query
             .node()
             .or(view.proposal.stop.is_in_turn().then_some(Subject::Cluster))
-            .filter(|_| is_due && stops_node(query.step));
+            .filter(|_| is_due && purposes::stops_node(query.step));
         evaluation.results.extend(evaluation.stopping.into_iter().flat_map(|node| check_interruptions(node, view)));
         if let Some(node) = evaluation.stopping {
             let mut failures = check_connections(node, view);
@@ -145,7 +137,7 @@ fn evaluate_member(query: &GateQuery<'_>, node: Subject) -> GateEvaluation {
     results.retain(|it| !names.contains(&it.finding.subject));
     results.extend(of_node.into_iter().map(|check| evaluate_subject(check, view, node)));
     let kind = if matches!(node, Subject::Broker(_)) { NodeKind::Broker } else { NodeKind::Controller };
-    let needs_quorum = results.iter().any(|it| it.closes_gate() && it.check.id == QUORUM_HAS_LEADER.id);
+    let needs_quorum = results.iter().any(|it| it.closes_gate() && purposes::needs_quorum(it.check));
     outages.retain(|outage| {
         let closes_gate = results.iter().any(|it| it.closes_gate() && Some(it.finding.subject) == outage.node);
         let is_needed = outage.kind == kind || closes_gate || needs_quorum && outage.kind == NodeKind::Controller;
@@ -167,8 +159,7 @@ fn names(node: Subject, view: &ClusterView<'_>) -> Vec<Subject> {
 /// For nodes that stop together. Each must be able to stop alone, and the set must keep its partitions and the quorum.
 fn evaluate_stop(query: &GateQuery<'_>) -> GateEvaluation {
     let (step, view) = (query.step, query.view());
-    let (of_set, of_each): (Vec<_>, Vec<_>) =
-        step.checks.iter().partition(|check| [NO_SHARED_PARTITION.id, MAJORITY_REMAINS.id].contains(&check.id));
+    let (of_set, of_each): (Vec<_>, Vec<_>) = step.checks.iter().partition(|check| purposes::is_about_whole_set(check));
     let known = [Scope::KnownBrokers, Scope::Controllers].map(|scope| scope.resolve(view)).concat();
     let mut results = Vec::new();
     for node in query.nodes.iter().copied() {
@@ -178,7 +169,7 @@ fn evaluate_stop(query: &GateQuery<'_>) -> GateEvaluation {
         } else {
             // No node is known while the whole cluster is down, but a danger still forbids the start.
             results.extend(of_node.filter(|it| it.finding.status == FindingStatus::Blocked));
-            results.push(unknown_node(&MAY_RESTART, node));
+            results.push(unknown_node(purposes::of_unknown_node(), node));
         }
     }
     results.extend(of_set.into_iter().filter_map(|check| Some(evaluate_subject(check, view, query.node()?))));
@@ -221,7 +212,7 @@ fn require_next(step: &'static Step, view: &ClusterView<'_>) -> CheckResult {
         Err(_) => all_nodes(view).into_iter().find(|node| turn.next.iter().all(|it| it.scope.includes(*node))),
     });
     node.and_then(|node| evaluate_turn(step, node, view))
-        .unwrap_or_else(|| evaluate_subject(&STEP_RESTARTS, view, Subject::Cluster))
+        .unwrap_or_else(|| evaluate_subject(purposes::of_step_without_restart(), view, Subject::Cluster))
 }
 
 /// What the turn of a node requires, apart from the order. The cluster is healthy, so one broker stands for all.
@@ -274,27 +265,25 @@ fn unread_proofs(query: &GateQuery<'_>) -> Vec<CheckResult> {
     proofs
 }
 
-fn stops_node(step: &Step) -> bool {
-    step.turn.is_some() || step.checks.iter().any(|check| check.id == MAY_RESTART.id)
-}
-
-/// Every gate that stops a node must know the interrupted topics. With `--without-interruption`, there must be none.
+/// Returns the checks about interrupted topics that don't pass.
 fn check_interruptions(node: Subject, view: &ClusterView<'_>) -> Vec<CheckResult> {
-    let has_broker = stopping(view, node).iter().any(|id| view.knows_broker(*id));
-    let are_known = has_broker.then_some(&INTERRUPTIONS_CHECKED);
-    let are_absent = view.declared.without_interruption.then_some(&NO_TOPIC_INTERRUPTED);
-    let results = are_known.into_iter().chain(are_absent).map(|check| evaluate_subject(check, view, node));
-    results.filter(|it| !it.has_passed()).collect()
+    let checks = purposes::of_interruptions(node, view);
+    let results = checks.into_iter().map(|check| evaluate_subject(check, view, node));
+    results.filter(|result| !result.has_passed()).collect()
 }
 
 /// Every gate that stops a node must know that the nodes can connect again afterwards.
 fn check_connections(node: Subject, view: &ClusterView<'_>) -> Vec<CheckResult> {
-    let lists = [Some(&KNOWS_RUNNING_CONTROLLER), stops_controller(view).then_some(&KNOWS_OTHER_CONTROLLER)];
-    let of_brokers = dependent_brokers(view)
-        .into_iter()
-        .flat_map(|broker| lists.into_iter().flatten().map(move |check| evaluate_subject(check, view, broker)));
-    let mut certificates = evaluate_subject(&CERTIFICATES_VALID, view, node);
-    // The finding names the nodes with an expired certificate, which can be others than this one.
-    Rc::make_mut(&mut certificates.finding).subject = Subject::Cluster;
-    of_brokers.chain([certificates]).filter(CheckResult::closes_gate).collect()
+    let mut results = Vec::new();
+    for (check, broker) in purposes::of_controller_lists(view) {
+        results.push(evaluate_subject(check, view, broker));
+    }
+    for check in purposes::OF_NEW_CONNECTIONS {
+        let mut result = evaluate_subject(check, view, node);
+        // The message names the nodes that are at fault, which can be others than this one.
+        Rc::make_mut(&mut result.finding).subject = Subject::Cluster;
+        results.push(result);
+    }
+    results.retain(CheckResult::closes_gate);
+    results
 }

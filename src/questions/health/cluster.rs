@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::engine::addendum::Addendum;
 use crate::engine::advice::stage_order::advise_in_order;
-use crate::engine::conclusion::{Case, Inquiry, Judgement, conclude};
+use crate::engine::conclusion::{Case, ColdStart, Inquiry, Judgement, conclude};
 use crate::engine::coverage::Coverage;
 use crate::engine::evaluator::Evaluator;
 use crate::engine::metadata_state::{metadata_state, with_state};
@@ -16,6 +16,7 @@ use crate::framework::check::Check;
 use crate::framework::notice::Notice;
 use crate::framework::question::Question;
 use crate::probe::snapshot::Snapshot;
+use crate::questions::cold_start;
 use crate::questions::health::clients::{SAME_ADVERTISED_ADDRESS, TOO_FEW_BROKERS};
 use crate::questions::health::quorum::{EVEN_VOTERS, QUORUM_STILL_STATIC, STATIC_LIST_LEFT};
 use crate::questions::health::releases::{MIXED_VERSIONS, RELEASE_WITH_DEFECTS, UPGRADE_UNFINISHED, UPGRADES_LIMITED};
@@ -84,6 +85,10 @@ pub(crate) fn health_with(checks: &'static [Check], addendum: Addendum, snapshot
 struct ClusterHealth;
 
 impl Inquiry for ClusterHealth {
+    fn cold_start(&self) -> Option<ColdStart> {
+        Some(cold_start::advise)
+    }
+
     fn summarize(&self, case: &Case<'_>, Judgement { verdict, problems }: &Judgement) -> Summary {
         let clause = match verdict {
             Verdict::Complete => {

@@ -1,6 +1,5 @@
 //! Whether a controller may be added, removed or replaced now (KIP-853).
 
-use crate::engine::advice::actions::gate_restart;
 use crate::engine::gate::{Gate, GateQuery, Parameter, Steps};
 use crate::facts::Signal;
 use crate::facts::leader::FETCH_MAX;
@@ -35,6 +34,7 @@ use crate::rules::replicas::last_copy::LAST_COPIES;
 use crate::rules::restarts::majority::MAJORITY_REMAINS;
 use crate::rules::restarts::outages::KEEP_DISK;
 use crate::rules::restarts::permission::MAY_RESTART;
+use crate::rules::restarts::permission::gate_restart;
 use crate::rules::settings::dynamic::{DYNAMIC_SETTINGS_KEPT, DYNAMIC_SETTINGS_UNCONFIRMED};
 
 pub static ADD: Gate = Gate {

@@ -5,7 +5,7 @@ use std::time::Duration;
 use crate::engine::addendum::Addendum;
 use crate::engine::advice::stage_order::{advise_in_order, provision_hint};
 use crate::engine::check_result::{CheckResult, verdict, worst_first};
-use crate::engine::conclusion::{Case, Inquiry, Judgement, conclude};
+use crate::engine::conclusion::{Case, ColdStart, Inquiry, Judgement, conclude};
 use crate::engine::coverage::Coverage;
 use crate::engine::evaluator::Evaluator;
 use crate::engine::summary::{count, first_clause, no_response, stage_clause, summarize_health};
@@ -22,6 +22,7 @@ use crate::framework::question::Question;
 use crate::framework::remedy::Remedy;
 use crate::framework::step::Stage;
 use crate::probe::snapshot::{Depth, Snapshot};
+use crate::questions::cold_start;
 use crate::questions::health::cluster::health_coverage;
 use crate::questions::migration::clean_up::STOP_ZOOKEEPER;
 use crate::questions::migration::direction::{forward_or_back, way_out};
@@ -260,6 +261,10 @@ impl Status<'_> {
 }
 
 impl Inquiry for Status<'_> {
+    fn cold_start(&self) -> Option<ColdStart> {
+        Some(cold_start::advise)
+    }
+
     fn judge(&self, case: &Case<'_>) -> Judgement {
         let mut problems = match &self.source {
             ProblemSource::Results => self.problems_of_results(case),

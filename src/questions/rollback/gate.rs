@@ -10,6 +10,7 @@ use crate::framework::scope::Scope::ExpectedBrokers;
 use crate::framework::step::{Health, Omission, Step, Turn, WayOut};
 use crate::kafka::server_properties::settings::Mode;
 use crate::probe::ContentPlan;
+use crate::questions::cold_start;
 use crate::questions::rollback::advice::{START_IN_ROLLBACK, actions, other_actions};
 use crate::questions::rollback::checks::{
     ALL_CONTROLLERS_STOPPED, BROKER_CAN_TAKE_OVER, BROKER_IS_BACK, BROKER_IS_NEXT, BROKER_LEFT_KRAFT,
@@ -43,6 +44,7 @@ pub static GATE: Gate = Gate {
     content: ContentPlan::Rollback,
     addendum: comparison,
     other_actions: Some(other_actions),
+    cold_start: Some(cold_start::advise),
     documentation: documentation::MIGRATION,
     ..Gate::new(
         "gate:rollback",

@@ -1,16 +1,15 @@
 //! The explanations of the actions.
 
 use crate::engine::advice::acceptance::ACCEPT_RISK;
-use crate::engine::advice::cold_start::START_CLUSTER;
 use crate::engine::advice::last_resort::{ASK_STATUS, SOLVE_PROBLEM};
 use crate::engine::advice::soak::{BEGIN_SOAK, WAIT_FOR_SOAK};
 use crate::engine::advice::stage_order::EARLIER_STAGE_FIRST;
-use crate::engine::gate_answer::RESTART_IN_ROUNDS;
 use crate::engine::problems::add_new;
 use crate::framework::check::Check;
 use crate::framework::manual_step::ManualStep;
 use crate::framework::remedy::Remedy;
 use crate::framework::scope::Scope;
+use crate::questions::cold_start::START_CLUSTER;
 use crate::questions::every_check;
 use crate::questions::membership::controllers::FORMAT_AGAIN;
 use crate::questions::membership::remove_broker::STOP;
@@ -33,6 +32,7 @@ use crate::rules::manual_steps::{
 use crate::rules::migration::remedies::{PROVISION_CONTROLLERS, ROLL_BACK};
 use crate::rules::replicas::rescue::{ELECT_ONLY_REPLICA, RESTORE_REPLICAS, SAVE_COPIES};
 use crate::rules::restarts::outages::{CHOOSE_DIRECTION, FINISH_REMOVAL};
+use crate::rules::restarts::permission::RESTART_IN_ROUNDS;
 use crate::rules::topics::ids::{FIND_FORMER_ID, ID_ON_DISK};
 use crate::rules::zookeeper::sessions::RENEW_TOGETHER;
 

@@ -1,5 +1,6 @@
 //! Whether a node may stop now. `harms.rs` finds the reasons against it.
 
+use crate::facts::subject::Subject;
 use crate::framework::check::{Check, Definition, Failure, check};
 use crate::framework::question::Question;
 use crate::framework::remedy::{Remedy, RemedyKind};
@@ -33,6 +34,16 @@ pub(crate) const MAY_RESTART: Check = check(Definition {
 })
 .symptom_of(&[BROKER_FOLLOWS_QUORUM, BROKER_GETS_METADATA, LEADER_OBEYS]);
 
+/// Replaces the referral to `status` once the earlier actions name the reason.
+pub(crate) const ASK_AGAIN: Remedy =
+    Remedy { refers_to: None, ..MAY_RESTART.remedy.worded("Ask again before you restart {nodes}.") };
+
+/// The question to ask before a restart. It names only the first node, because a list would ask whether all these nodes may
+/// be down together.
+pub(crate) fn gate_restart(nodes: &[Subject]) -> Question {
+    Question::gate("restart").about(nodes.get(..1).unwrap_or_default())
+}
+
 pub(crate) const REPLICAS_CAN_RETURN: Check = check(Definition {
     id: "replicas-can-return",
     scope: Nodes,
@@ -49,3 +60,9 @@ pub(crate) const REPLICAS_CAN_RETURN: Check = check(Definition {
     manual_steps: &[TOPICS, REPLICATION],
     remedy: REPLACE_REMOVED_REPLICA,
 });
+
+pub(crate) const RESTART_IN_ROUNDS: Remedy = Remedy::new(
+    "restart-in-rounds",
+    "Before each round, ask for its nodes: {question}. After it, wait until the cluster is healthy.",
+)
+.refers_to(|_| Question::gate("restart").about_any("ID,ID"));

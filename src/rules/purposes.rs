@@ -1,0 +1,138 @@
+//! Chooses the checks that the engine needs for a purpose of its own, so that the engine names no check.
+//!
+//! Most checks only stand in a list of health, of a stage or of a step. Those here also play a part in the algorithm: they
+//! stand for a node that is down, or every gate gets them if it stops a node.
+
+use crate::facts::cluster::is_one_cluster;
+use crate::facts::subject::Subject;
+use crate::facts::values::BrokerMode;
+use crate::facts::view::ClusterView;
+use crate::framework::check::Check;
+use crate::framework::step::Step;
+use crate::probe::snapshot::NodeKind;
+use crate::rules::brokers::controller_lists::{
+    KNOWS_OTHER_CONTROLLER, KNOWS_RUNNING_CONTROLLER, dependent_brokers, stops_controller,
+};
+use crate::rules::brokers::members::{BROKER_RESPONDS, BROKERS_KNOWN};
+use crate::rules::cluster_id::{OTHER_CLUSTER, SAME_CLUSTER};
+use crate::rules::quorum::leader::QUORUM_HAS_LEADER;
+use crate::rules::quorum::split::SEPARATE_QUORUMS;
+use crate::rules::quorum::voters::{CONTROLLER_ANSWERS, CONTROLLERS_KNOWN};
+use crate::rules::replicas::leaders::NO_OFFLINE_PARTITION;
+use crate::rules::restarts::interruptions::{INTERRUPTIONS_CHECKED, NO_SHARED_PARTITION, NO_TOPIC_INTERRUPTED};
+use crate::rules::restarts::majority::MAJORITY_REMAINS;
+use crate::rules::restarts::permission::MAY_RESTART;
+use crate::rules::restarts::stopping;
+use crate::rules::restarts::turn::STEP_RESTARTS;
+use crate::rules::security::certificates::CERTIFICATES_VALID;
+use crate::rules::zookeeper::availability::ZOOKEEPER_RUNS;
+use crate::rules::zookeeper::obstacles::{ZOOKEEPER_CAN_STORE, ZOOKEEPER_HAS_PARTITIONS};
+
+/// The check that a node fails by not responding.
+pub(crate) fn of_silent_node(kind: NodeKind) -> &'static Check {
+    if kind == NodeKind::Broker { &BROKER_RESPONDS } else { &CONTROLLER_ANSWERS }
+}
+
+/// The check that becomes unknown if an address has the id of another node.
+pub(crate) fn of_wrong_id(kind: NodeKind) -> &'static Check {
+    if kind == NodeKind::Broker { &BROKERS_KNOWN } else { &CONTROLLERS_KNOWN }
+}
+
+/// Whether a failure of this check makes every controller that is down a part of the problem.
+pub(crate) fn needs_quorum(check: &Check) -> bool {
+    check.id == QUORUM_HAS_LEADER.id
+}
+
+/// Whether the problem with this id already explains why TLS connections fail with an expired certificate.
+pub(crate) fn explains_expired_certificate(problem: &str) -> bool {
+    problem == CERTIFICATES_VALID.id
+}
+
+/// How certain a finding with this id makes it that the nodes belong to several clusters. Every other finding then mixes
+/// the facts of these clusters.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum MixUp {
+    None,
+    OtherCluster,
+    /// The controllers disagree among themselves, which is the more precise cause.
+    SeparateQuorums,
+}
+
+impl MixUp {
+    pub(crate) fn of(finding: &str) -> Self {
+        if finding == SEPARATE_QUORUMS.id {
+            Self::SeparateQuorums
+        } else if finding == OTHER_CLUSTER.id {
+            Self::OtherCluster
+        } else {
+            Self::None
+        }
+    }
+}
+
+/// The check whose remedy replaces one that deletes data. `None` if the deletion is safe.
+///
+/// A mistyped `-C` would delete the data of another cluster. And a KRaft broker loses its replicas with the data of the
+/// controllers, also if that broker is down now.
+pub(crate) fn against_deletion(view: &ClusterView<'_>) -> Option<&'static Check> {
+    let has_kraft_broker = view.known_brokers.iter().any(|id| view.mode(*id).last() == Some(BrokerMode::Kraft));
+    let is_safe = !has_kraft_broker && is_one_cluster(view).is_proven();
+    if is_safe { None } else { Some(&SAME_CLUSTER) }
+}
+
+/// The rescue of a partition whose last copy is lost solves these checks.
+pub(crate) static SOLVED_BY_RESCUE: &[Check] = &[NO_OFFLINE_PARTITION];
+
+/// If one of these checks fails, Kafka drops the changes that ZooKeeper refuses, and `/migration` still advances.
+pub(crate) static OF_DROPPED_WRITES: &[Check] = &[ZOOKEEPER_CAN_STORE, ZOOKEEPER_HAS_PARTITIONS];
+
+/// The remedies of these checks come before the start of a node.
+pub(crate) static BEFORE_START: &[Check] = &[ZOOKEEPER_RUNS];
+
+/// The check that fails if `-o next` asks for the next node, but the step needs a person.
+pub(crate) fn of_step_without_restart() -> &'static Check {
+    &STEP_RESTARTS
+}
+
+/// Whether the step stops a node. Its gate then gets the checks of the functions below.
+pub(crate) fn stops_node(step: &Step) -> bool {
+    step.turn.is_some() || step.checks.iter().any(|check| check.id == MAY_RESTART.id)
+}
+
+/// The check that becomes unknown if the question names a node that the cluster doesn't know.
+pub(crate) fn of_unknown_node() -> &'static Check {
+    &MAY_RESTART
+}
+
+/// Whether the check is about all nodes that stop together, instead of each one.
+pub(crate) fn is_about_whole_set(check: &Check) -> bool {
+    [NO_SHARED_PARTITION.id, MAJORITY_REMAINS.id].contains(&check.id)
+}
+
+/// A gate must know the topics that the stop interrupts. With `--without-interruption`, there must be none.
+pub(crate) fn of_interruptions(node: Subject, view: &ClusterView<'_>) -> Vec<&'static Check> {
+    let mut checks = Vec::new();
+    if stopping(view, node).iter().any(|id| view.knows_broker(*id)) {
+        checks.push(&INTERRUPTIONS_CHECKED);
+    }
+    if view.declared.without_interruption {
+        checks.push(&NO_TOPIC_INTERRUPTED);
+    }
+    checks
+}
+
+/// Each broker that depends on its list of controllers must still find a running one after the stop.
+pub(crate) fn of_controller_lists(view: &ClusterView<'_>) -> Vec<(&'static Check, Subject)> {
+    let loses_controller = stops_controller(view);
+    let mut checks = Vec::new();
+    for broker in dependent_brokers(view) {
+        checks.push((&KNOWS_RUNNING_CONTROLLER, broker));
+        if loses_controller {
+            checks.push((&KNOWS_OTHER_CONTROLLER, broker));
+        }
+    }
+    checks
+}
+
+/// The node that stops needs these for its new connections. A failure can be the fault of any other node.
+pub(crate) static OF_NEW_CONNECTIONS: &[Check] = &[CERTIFICATES_VALID];
