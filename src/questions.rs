@@ -83,7 +83,7 @@ pub fn every_stage() -> impl Iterator<Item = &'static Stage> {
 pub fn every_check() -> Vec<&'static Check> {
     let of_stages = STAGES.iter().flat_map(|stage| stage.checks).chain(health_checks()).chain(QUORUM_DYNAMIC.checks);
     let of_steps = every_step()
-        .flat_map(|step| step.done.iter().chain(step.checks).chain(step.turn.iter().flat_map(|turn| turn.next)));
+        .flat_map(|step| step.done.iter().chain(step.checks).chain(step.turn.iter().flat_map(|turn| turn.checks())));
     let others = [&RECORDED_TOPICS_KEPT, &NO_TOPIC_INTERRUPTED, &INTERRUPTIONS_CHECKED, &STEP_RESTARTS, &PATCH_KNOWN];
     let others = others.into_iter().chain([&KNOWS_OTHER_CONTROLLER, &KNOWS_RUNNING_CONTROLLER, &NO_REPLACED_PARTITION]);
     let others = others.chain(server_file::GROUPS.into_iter().flatten());

@@ -100,7 +100,7 @@ fn beside_restarts(query: &GateQuery<'_>, evaluation: &GateEvaluation) -> Option
     let view = query.view();
     let node = query.node().filter(|_| matches!(evaluation.verdict(), Verdict::NotYet | Verdict::Unknown))?;
     let ids = restarting(query);
-    let order = query.step.turn?.next.last()?;
+    let order = query.step.turn?.order;
     if ids.is_empty() || !evaluate_subject(order, view, node).has_passed() {
         return None;
     }

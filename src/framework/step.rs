@@ -101,6 +101,12 @@ pub struct Step {
     pub start: Option<&'static Remedy>,
 }
 
+impl Turn {
+    pub(crate) fn checks(self) -> impl Iterator<Item = &'static Check> {
+        self.requires.iter().chain([self.order])
+    }
+}
+
 impl Step {
     pub const fn new(text: &'static str) -> Self {
         Self {
@@ -131,8 +137,10 @@ pub struct Omission {
 pub struct Turn {
     /// Whether the node has taken the step.
     pub done: Signal<bool>,
-    /// Whether it is the turn of the node. The first check that fails decides.
-    pub next: &'static [Check],
+    /// What must hold for the node before its turn counts. The first check that doesn't pass decides.
+    pub requires: &'static [Check],
+    /// Whether it is the turn of the node.
+    pub order: &'static Check,
     pub queue: fn(&ClusterView<'_>) -> Known<Queue>,
 }
 

@@ -39,7 +39,7 @@ static ROLL: Step = Step {
     checks: &[START_KNOWN, DYNAMIC_SETTINGS_KEPT, ZOOKEEPER_HAS_TOPIC_IDS, REPLICAS_HAVE_TOPIC_ID, LEADERS_BACK],
     notices: &[DYNAMIC_SETTINGS_UNCONFIRMED],
     omits: &[Omission { groups: &[Health::Authorizer], because: "this restart can add it" }],
-    turn: Some(Turn { done: IS_FINISHED, queue: queue_to_restart, next: &[MAY_RESTART, TURN] }),
+    turn: Some(Turn { done: IS_FINISHED, queue: queue_to_restart, requires: &[MAY_RESTART], order: &TURN }),
     ..Step::new("restart the remaining nodes[, one at a time]")
 };
 

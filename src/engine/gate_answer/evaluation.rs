@@ -194,22 +194,22 @@ fn blind_spots(results: &[CheckResult], view: &ClusterView<'_>) -> Vec<Outage> {
     outages
 }
 
-/// The first check of the turn that doesn't pass, or else the last one. `None` if the step isn't a rolling restart, or if
+/// The first requirement of the turn that doesn't pass, or else its order. `None` if the step isn't a rolling restart, or if
 /// the controllers that it builds on don't exist yet.
 pub(crate) fn evaluate_turn(step: &'static Step, node: Subject, view: &ClusterView<'_>) -> Option<CheckResult> {
     if step.after.is_some() && view.phase() == Phase::OnZookeeper {
         return None;
     }
-    let (last, others) = step.turn.as_ref()?.next.split_last()?;
-    let failed = others.iter().map(|check| evaluate_subject(check, view, node)).find(|it| !it.has_passed());
-    Some(failed.unwrap_or_else(|| evaluate_subject(last, view, node)))
+    let turn = step.turn?;
+    let failed = turn.requires.iter().map(|check| evaluate_subject(check, view, node)).find(|it| !it.has_passed());
+    Some(failed.unwrap_or_else(|| evaluate_subject(turn.order, view, node)))
 }
 
 /// For `-o next`: whether the first node has its turn. If the order is unknown, any node shows the reason.
 fn require_next(step: &'static Step, view: &ClusterView<'_>) -> CheckResult {
     let node = step.turn.and_then(|turn| match (turn.queue)(view) {
         Ok(queue) => head(view, &queue),
-        Err(_) => all_nodes(view).into_iter().find(|node| turn.next.iter().all(|it| it.scope.includes(*node))),
+        Err(_) => all_nodes(view).into_iter().find(|node| turn.checks().all(|it| it.scope.includes(*node))),
     });
     node.and_then(|node| evaluate_turn(step, node, view))
         .unwrap_or_else(|| evaluate_subject(purposes::of_step_without_restart(), view, Subject::Cluster))
@@ -217,7 +217,7 @@ fn require_next(step: &'static Step, view: &ClusterView<'_>) -> CheckResult {
 
 /// What the turn of a node requires, apart from the order. The cluster is healthy, so one broker stands for all.
 fn first_obstacle(step: &'static Step, view: &ClusterView<'_>) -> Option<CheckResult> {
-    let (_order, checks) = step.turn.as_ref()?.next.split_last()?;
+    let checks = step.turn?.requires;
     let due = all_nodes(view).into_iter().filter(|node| node.id().is_some_and(|id| view.proposal.stop.includes(id)));
     let nodes = due.take(view.known_controllers.len() + 1);
     let mut results = nodes.flat_map(|node| checks.iter().map(move |check| evaluate_subject(check, view, node)));

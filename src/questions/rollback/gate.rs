@@ -86,7 +86,8 @@ const fn step(text: &'static str) -> Step {
     const HEALTH: Omission = Omission { groups: Health::ALL, because: "a rollback starts from a broken cluster" };
     const CURES: &[Check] =
         &[BROKER_LOST_MIGRATION_FLAG, QUORUM_WITHOUT_MIGRATION, CONTROLLER_HAS_BROKER_ID, CONTROLLERS_OUTDATED];
-    const TURN: Turn = Turn { done: ON_PLAIN_ZOOKEEPER, queue: queue_to_go_back, next: &[BROKER_IS_NEXT] };
+    const TURN: Turn =
+        Turn { done: ON_PLAIN_ZOOKEEPER, queue: queue_to_go_back, requires: &[], order: &BROKER_IS_NEXT };
     Step {
         notices: &[FORMATTED_DIRECTORIES],
         omits: &[HEALTH],

@@ -37,7 +37,7 @@ pub static UPGRADE_TO_3_9: Step = Step {
     checks: &[PROTOCOL_FITS, DYNAMIC_SETTINGS_KEPT, ZOOKEEPER_HAS_TOPIC_IDS, REPLICAS_HAVE_TOPIC_ID],
     notices: &[UPGRADES_LIMITED, METRICS_LOST, PLUGINS, OLD_ZOOKEEPER, DYNAMIC_SETTINGS_UNCONFIRMED],
     omits: &[Omission { groups: &[Health::DualWrite], because: "the newer release can be their repair" }],
-    turn: Some(Turn { done: RUNS_TARGET, queue: queue_to_upgrade, next: &[MAY_RESTART, TURN] }),
+    turn: Some(Turn { done: RUNS_TARGET, queue: queue_to_upgrade, requires: &[MAY_RESTART], order: &TURN }),
     ..Step::new("start the nodes with {release}")
 };
 

@@ -208,7 +208,8 @@ pub static UPGRADE_TO_4: Step = Step {
     turn: Some(Turn {
         done: RUNS_TARGET,
         queue: queue_to_upgrade,
-        next: &[MAJORITY_REMAINS, REPLICAS_CAN_RETURN, MAY_RESTART, TURN],
+        requires: &[MAJORITY_REMAINS, REPLICAS_CAN_RETURN, MAY_RESTART],
+        order: &TURN,
     }),
     ..Step::new("start the nodes with {release}")
 };

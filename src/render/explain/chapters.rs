@@ -28,8 +28,11 @@ pub(super) fn of_check(check: &Check) -> Option<&'static str> {
     }
     let gates = [&restart::GATE].into_iter().chain(GATES.iter().copied());
     let mut steps = gates.flat_map(|gate| gate.steps.all().iter().map(move |step| (gate, step)));
-    let of_step =
-        steps.find(|(_, step)| has_it(step.checks) || has_it(step.done) || step.turn.is_some_and(|it| has_it(it.next)));
+    let of_step = steps.find(|(_, step)| {
+        has_it(step.checks)
+            || has_it(step.done)
+            || step.turn.is_some_and(|turn| turn.checks().any(|other| other.id == check.id))
+    });
     let is_of_migration = lasting_checks().chain(Health::DualWrite.checks()).any(|other| other.id == check.id);
     of_step.map_or(if is_of_migration { MIGRATION } else { RESTARTS }, |(gate, _)| gate.documentation)
 }

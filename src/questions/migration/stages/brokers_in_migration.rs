@@ -149,13 +149,14 @@ pub static ENTER_MIGRATION: Step = Step {
     turn: Some(Turn {
         done: IN_MIGRATION_MODE,
         queue: queue_to_enter_migration,
-        next: &[turn_check(
+        requires: &[],
+        order: &turn_check(
             "turn-to-enter-migration",
             ExpectedBrokers,
             TURN_TO_ENTER_MIGRATION.is(true),
             "{node} must not enter migration mode yet{examples}",
         )
-        .symptom_of(&[BROKER_REGISTERED])],
+        .symptom_of(&[BROKER_REGISTERED]),
     }),
     mode: |_| Some(Mode::Migration),
     ..Step::new("restart the brokers in migration mode[, one at a time]")

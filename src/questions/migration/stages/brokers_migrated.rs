@@ -58,12 +58,13 @@ pub static RUN_KRAFT: Step = Step {
     turn: Some(Turn {
         done: IN_KRAFT_MODE,
         queue: queue_to_run_kraft,
-        next: &[turn_check(
+        requires: &[],
+        order: &turn_check(
             "turn-to-run-kraft",
             ExpectedBrokers,
             TURN_TO_RUN_KRAFT.is(true),
             "{node} must not move to KRaft yet{examples}",
-        )],
+        ),
     }),
     mode: |_| Some(Mode::KraftBroker),
     ..Step::new("restart the brokers in KRaft mode[, one at a time]")

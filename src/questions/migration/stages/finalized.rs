@@ -141,12 +141,13 @@ pub static FINALIZE: Step = Step {
     turn: Some(Turn {
         done: WITHOUT_MIGRATION_FLAG,
         queue: queue_to_finalize,
-        next: &[turn_check(
+        requires: &[],
+        order: &turn_check(
             "turn-to-finalize",
             Voters,
             TURN_TO_FINALIZE.is(true),
             "{node} must not leave migration mode yet{examples}",
-        )],
+        ),
     }),
     mode: |_| Some(Mode::Controller),
     ..Step::new("finalize the migration, which can't be undone")
