@@ -47,7 +47,7 @@ use tokio::time::Instant;
 use crate::kafka::connection::Limits;
 use crate::probe::network::Network;
 use crate::probe::pool::{ConnectionPool, ProbeContext};
-use crate::probe::snapshot::{Depth, Endpoint, MetricName, Node, NodeId, NodeKind, PageOwner, Probe};
+use crate::probe::snapshot::{Depth, Endpoint, MetricName, MetricsOwner, Node, NodeId, NodeKind, Probe};
 
 pub(crate) use crate::kafka::response::Stopwatch;
 pub use crate::probe::zookeeper::ConnectString;
@@ -60,11 +60,11 @@ pub struct Plan {
     pub brokers: Vec<Address>,
     pub controllers: Vec<Address>,
     /// Metrics endpoints with a configured URL.
-    pub pages: BTreeMap<PageOwner, String>,
+    pub scrapes: BTreeMap<MetricsOwner, String>,
     /// For all other brokers, at health depth only.
-    pub broker_pages: Option<PageTemplate>,
+    pub broker_metrics_url: Option<UrlTemplate>,
     /// For discovered controllers.
-    pub controller_pages: Option<PageTemplate>,
+    pub controller_metrics_url: Option<UrlTemplate>,
     pub metric_names: Vec<MetricName>,
     /// Sends `DescribeCluster` to every controller, even if other responses already identify the cluster.
     pub prove_cluster_id: bool,
@@ -134,8 +134,16 @@ impl Plan {
         let address = vec![Address { id: Some(id), endpoint: address.endpoint.clone() }];
         let is_broker = *kind == NodeKind::Broker;
         let (brokers, controllers) = if is_broker { (address, Vec::new()) } else { (Vec::new(), address) };
-        let (pages, broker_pages, controller_pages) = (BTreeMap::new(), None, None);
-        Some(Self { alone: true, brokers, controllers, pages, broker_pages, controller_pages, ..self.clone() })
+        let (scrapes, broker_metrics_url, controller_metrics_url) = (BTreeMap::new(), None, None);
+        Some(Self {
+            alone: true,
+            brokers,
+            controllers,
+            scrapes,
+            broker_metrics_url,
+            controller_metrics_url,
+            ..self.clone()
+        })
     }
 }
 
@@ -147,14 +155,14 @@ pub struct Address {
 
 /// A URL with the placeholders `{host}`, `{id}` and `{port}`.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct PageTemplate(pub String);
+pub struct UrlTemplate(pub String);
 
-impl PageTemplate {
+impl UrlTemplate {
     /// Without an id, `{id}` is left in place.
     pub fn of(&self, id: Option<NodeId>, endpoint: &Endpoint) -> String {
         let host = if endpoint.host.contains(':') { format!("[{}]", endpoint.host) } else { endpoint.host.clone() };
-        let page = self.0.replace("{host}", &host).replace("{port}", &endpoint.port.to_string());
-        id.map_or(page.clone(), |id| page.replace("{id}", &id.to_string()))
+        let scrape = self.0.replace("{host}", &host).replace("{port}", &endpoint.port.to_string());
+        id.map_or(scrape.clone(), |id| scrape.replace("{id}", &id.to_string()))
     }
 }
 

@@ -26,7 +26,7 @@ use crate::facts::node::{Life, Witness};
 use crate::facts::subject::Subject;
 use crate::facts::values::{BrokerMode, Phase};
 use crate::framework::cause::{Cause, CauseStatus, DriverCondition};
-use crate::framework::question::{Question, Topic};
+use crate::framework::question::{Question, QuestionKind};
 use crate::framework::severity::Severity;
 use crate::kafka::model::SIMULATED_ID_PREFIX;
 use crate::kafka::server_properties::edit::Difference;
@@ -455,20 +455,20 @@ impl Report {
 
     /// The words are a stable API.
     pub fn verdict_word(&self) -> &'static str {
-        match (self.question.topic, self.verdict) {
-            (Topic::Gate(_), Verdict::Complete) => "open",
-            (Topic::Status | Topic::Plan, Verdict::Complete) => "ok",
-            (Topic::Status | Topic::Plan, Verdict::NotYet) => "problem",
+        match (self.question.kind, self.verdict) {
+            (QuestionKind::Gate(_), Verdict::Complete) => "open",
+            (QuestionKind::Status | QuestionKind::Plan, Verdict::Complete) => "ok",
+            (QuestionKind::Status | QuestionKind::Plan, Verdict::NotYet) => "problem",
             (_, verdict) => verdict.word(),
         }
     }
 
     pub fn is_status(&self) -> bool {
-        self.question.topic == Topic::Status
+        self.question.kind == QuestionKind::Status
     }
 
     pub fn is_open_gate(&self) -> bool {
-        matches!(self.question.topic, Topic::Gate(_)) && self.verdict == Verdict::Complete
+        matches!(self.question.kind, QuestionKind::Gate(_)) && self.verdict == Verdict::Complete
     }
 
     /// For texts. A routine assumption only explains the table of nodes.
@@ -483,15 +483,15 @@ impl Report {
 
     /// The gate that prints the steps, if this only answers whether a stage is complete.
     pub(crate) fn gate_with_steps(&self) -> Option<&Question> {
-        let Topic::Stage(stage) = self.question.topic else { return None };
+        let QuestionKind::Stage(stage) = self.question.kind else { return None };
         let gate = self.actions.first()?.only_if.as_ref()?;
-        (gate.topic == Topic::Gate(stage) && self.faults().next().is_none()).then_some(gate)
+        (gate.kind == QuestionKind::Gate(stage) && self.faults().next().is_none()).then_some(gate)
     }
 
     /// The stage's id, or `health`.
     pub fn subject_id(&self) -> &'static str {
-        match self.question.topic {
-            Topic::Stage(id) => id,
+        match self.question.kind {
+            QuestionKind::Stage(id) => id,
             _ => self.stage.map_or("health", |stage| stage.id),
         }
     }

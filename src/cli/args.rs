@@ -20,7 +20,7 @@ use crate::cli::values::{
 };
 use crate::kafka::TargetRelease;
 use crate::probe::snapshot::{MetricName, NodeId, Waiver};
-use crate::probe::{ConnectString, PageTemplate};
+use crate::probe::{ConnectString, UrlTemplate};
 use crate::questions::{GATES, every_stage};
 
 const WATCH: &str = "Check again every 5 seconds until Ctrl+C, and print a line for each change";
@@ -258,7 +258,7 @@ pub struct ProbeArgs {
     ///
     /// The URL must contain {host}, {id} or {port}. --metrics ID=URL sets the URL of a single broker.
     #[arg(long, value_name = "URL", help_heading = METRICS, hide_short_help = true, value_parser = broker_template)]
-    pub broker_metrics: Option<PageTemplate>,
+    pub broker_metrics: Option<UrlTemplate>,
     /// Keep gate finalized closed until all brokers have run KRaft for this long, such as 72h (a number means seconds)
     ///
     /// The soak period starts with the snapshot in --since, or in soak-proof of the config file. Restarts don't matter. 0 waives it.

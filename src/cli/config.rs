@@ -145,14 +145,15 @@ fn live(args: &ProbeArgs, depth: Depth, timeout: (&str, Duration), settings: &Se
         first_response_timeout,
         probe_timeout,
         has_untrusted_hosts,
-        has_page_truststore,
+        has_metrics_truststore,
     } = client::read_all(args, timeout, settings)?;
     notices.warnings.extend_from_slice(&settings.warnings);
-    let (pages, controller_pages) = metrics_endpoints::pages(&args.metrics, &controllers, settings.origin("metrics"))?;
+    let (scrapes, controller_metrics_url) =
+        metrics_endpoints::scrapes(&args.metrics, &controllers, settings.origin("metrics"))?;
     let plan = Plan {
-        pages,
-        controller_pages,
-        broker_pages: args.broker_metrics.clone(),
+        scrapes,
+        controller_metrics_url,
+        broker_metrics_url: args.broker_metrics.clone(),
         depth,
         metric_names: args.metric_names.clone(),
         prove_cluster_id: args.expect_cluster_id.is_some(),
@@ -172,8 +173,8 @@ fn live(args: &ProbeArgs, depth: Depth, timeout: (&str, Duration), settings: &Se
         first_response_timeout,
         concurrency: usize::from(args.concurrency),
     };
-    trust::refuse_readers_of_pages(&plan, &access.pages, (has_untrusted_hosts, has_page_truststore), settings)?;
-    access.pages.hosts.0.extend(metrics_endpoints::hosts(&plan));
+    trust::refuse_readers_of_metrics(&plan, &access.scrapes, (has_untrusted_hosts, has_metrics_truststore), settings)?;
+    access.scrapes.hosts.0.extend(metrics_endpoints::hosts(&plan));
     for message in unencrypted(&access, &plan) {
         notices.warn(SettingsWarning::Properties(PropertyWarning::CredentialsUnencrypted), sentence(message));
     }
@@ -203,7 +204,7 @@ fn unencrypted(access: &ClientSecurity, plan: &Plan) -> Vec<String> {
             warnings.push(format!("{mechanism} sends credentials to the {role} without encryption. Use SASL_SSL"));
         }
     }
-    if access.pages.authorization.is_some() && metrics_endpoints::are_unencrypted(plan) {
+    if access.scrapes.authorization.is_some() && metrics_endpoints::are_unencrypted(plan) {
         warnings.push("credentials are sent to metrics endpoints without encryption. Use https://".to_owned());
     }
     warnings

@@ -201,8 +201,8 @@ pub(crate) fn property(text: &str) -> Result<(String, String), InvalidValue> {
 
 /// Kafka ignores the name of a listener, as in `PLAINTEXT://HOST:PORT`.
 fn is_listener(name: &str) -> bool {
-    let is_page = ["http", "https"].iter().any(|scheme| name.eq_ignore_ascii_case(scheme));
-    !is_page && !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || "_-.".contains(c))
+    let is_metrics_text = ["http", "https"].iter().any(|scheme| name.eq_ignore_ascii_case(scheme));
+    !is_metrics_text && !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || "_-.".contains(c))
 }
 
 /// As in `--initial-controllers` of `kafka-storage.sh`. No port has as many characters.

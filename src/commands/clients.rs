@@ -33,8 +33,9 @@ pub(crate) fn run(args: &ClientsArgs, settings: Settings, listener: &mut dyn Lis
         }
     };
     for (flag, snapshot) in [("--since", earlier.as_ref()), ("--from", is_recorded.then_some(&snapshot))] {
-        let mut pages = snapshot.iter().flat_map(|snapshot| &snapshot.probes).flat_map(|probe| &probe.pages);
-        let has_requests = pages.any(|page| page.page.result.as_ref().is_ok_and(|page| page.requests.is_some()));
+        let mut scrapes = snapshot.iter().flat_map(|snapshot| &snapshot.probes).flat_map(|probe| &probe.scrapes);
+        let has_requests =
+            scrapes.any(|scrape| scrape.metrics.result.as_ref().is_ok_and(|scrape| scrape.requests.is_some()));
         if snapshot.is_some() && !has_requests {
             let message = "this snapshot has no request metrics. Save one with kraft-check clients --snapshot FILE";
             return Err(CliError::new(&exit::CONFIG, format!("{flag}: {message}")));
@@ -58,7 +59,7 @@ pub(crate) fn run(args: &ClientsArgs, settings: Settings, listener: &mut dyn Lis
 }
 
 fn observe(Live { plan, expected, timeout, access, .. }: Live) -> Result<Snapshot, CliError> {
-    if plan.broker_pages.is_none() && plan.pages.is_empty() {
+    if plan.broker_metrics_url.is_none() && plan.scrapes.is_empty() {
         let message = "clients needs the metrics endpoints of the brokers. Set --broker-metrics URL";
         return Err(config::usage_error(message.to_owned()));
     }

@@ -235,13 +235,13 @@ fn settings(rehearsal: &Rehearsal) -> Vec<(&'static str, Vec<String>)> {
         (Some((first, _)), Some((last, _))) => format!("{first}-{last}"),
         _ => String::new(),
     };
-    let metrics_url = |(id, _, page): &(NodeId, SocketAddr, SocketAddr)| format!("{id}=http://{page}/metrics");
+    let metrics_url = |(id, _, scrape): &(NodeId, SocketAddr, SocketAddr)| format!("{id}=http://{scrape}/metrics");
     vec![
         // The second broker is needed if the first one has a fault.
         ("bootstrap-server", brokers.iter().take(2).map(|(_, address)| address.to_string()).collect()),
         ("bootstrap-controller", controllers.iter().map(|(id, address, _)| format!("{id}@{address}")).collect()),
         ("metrics", controllers.iter().map(metrics_url).collect()),
-        ("broker-metrics", vec![rehearsal.broker_pages()]),
+        ("broker-metrics", vec![rehearsal.broker_metrics_url()]),
         ("expect-brokers", vec![ids]),
         // Short timeouts are enough for loopback connections.
         ("request-timeout", vec!["1s".to_owned()]),

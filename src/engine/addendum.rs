@@ -1,6 +1,6 @@
 //! What doesn't come from the checks of a question: the soak period, `--since` and old clients.
 
-use crate::framework::question::Topic;
+use crate::framework::question::QuestionKind;
 use crate::framework::severity::Severity;
 use crate::framework::tool_command::ToolCommand;
 use crate::probe::snapshot::Timestamp;
@@ -55,9 +55,9 @@ impl Objection {
     }
 
     /// `verdict` is that of the checks.
-    pub(crate) fn counts(&self, topic: Topic, verdict: Verdict) -> bool {
+    pub(crate) fn counts(&self, topic: QuestionKind, verdict: Verdict) -> bool {
         match self.weight {
-            Weight::Last => matches!(topic, Topic::Gate(_)) && verdict == Verdict::Complete,
+            Weight::Last => matches!(topic, QuestionKind::Gate(_)) && verdict == Verdict::Complete,
             Weight::Equal => verdict != Verdict::Done,
             Weight::Overriding => true,
         }

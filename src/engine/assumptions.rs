@@ -10,7 +10,7 @@ use crate::facts::truth::Truth;
 use crate::facts::values::Phase;
 use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::{without_address, znodes};
-use crate::framework::question::{Operand, Question, Topic};
+use crate::framework::question::{Operand, Question, QuestionKind};
 use crate::probe::snapshot::{ErrorKind, Waiver};
 use crate::report::text::sentence;
 use crate::report::{Assumption, Verdict};
@@ -25,7 +25,7 @@ pub(crate) fn assumptions(
     is_reported: &dyn Fn(Subject) -> bool,
     view: &ClusterView<'_>,
 ) -> Vec<Assumption> {
-    let allows_step = verdict.is_yes() && matches!(question.topic, Topic::Gate(_) | Topic::Stage(_));
+    let allows_step = verdict.is_yes() && matches!(question.kind, QuestionKind::Gate(_) | QuestionKind::Stage(_));
     let is_planned = |node: &Subject| view.phase() == Phase::OnZookeeper && matches!(node, Subject::Controller(_));
     let (planned, nodes): (Vec<_>, Vec<_>) = relevant_nodes(question, view).into_iter().partition(is_planned);
     let has_no_controllers =
@@ -69,7 +69,7 @@ fn relevant_nodes(question: &Question, view: &ClusterView<'_>) -> Vec<Subject> {
     let controllers = view.known_controllers.iter().copied().map(Subject::Controller);
     let nodes = view.known_brokers.iter().copied().map(Subject::Broker).chain(controllers);
     // `health NODE` doesn't query the other nodes.
-    let is_about_one = question.topic == Topic::Health && !question.nodes.is_empty();
+    let is_about_one = question.kind == QuestionKind::Health && !question.nodes.is_empty();
     nodes.filter(|node| !is_about_one || question.nodes.contains(&Operand::Node(*node))).collect()
 }
 

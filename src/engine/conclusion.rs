@@ -22,7 +22,7 @@ use crate::facts::leader::Leader;
 use crate::facts::outages::Outage;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
-use crate::framework::question::{Question, Topic};
+use crate::framework::question::{Question, QuestionKind};
 use crate::framework::remedy::RemedyKind;
 use crate::framework::severity::Severity;
 use crate::probe::snapshot::ErrorKind;
@@ -133,7 +133,7 @@ pub(crate) fn conclude(mut case: Case<'_>, inquiry: &impl Inquiry, mut addendum:
     }
     add_causes(&mut case.results, case.evaluator);
     let judgement = inquiry.judge(&case);
-    addendum.objections.retain(|objection| objection.counts(case.question.topic, judgement.verdict));
+    addendum.objections.retain(|objection| objection.counts(case.question.kind, judgement.verdict));
     let mut conclusion = weigh(&case, inquiry, judgement, &addendum);
     fill_gaps(&mut conclusion, &case);
     if let Some(advise) = inquiry.cold_start() {
@@ -222,8 +222,8 @@ fn report(case: Case<'_>, inquiry: &impl Inquiry, conclusion: Conclusion, addend
     let permit = if verdict == Verdict::Complete { inquiry.permit() } else { Permit::default() };
     let is_denied = case.results.iter().any(|it| it.error_kind().is_some_and(ErrorKind::is_access_denied));
     let faults: Vec<Problem> = problems.iter().filter(|problem| problem.is_fault()).cloned().collect();
-    let covers_cluster = match case.question.topic {
-        Topic::Gate(_) => verdict == Verdict::Complete,
+    let covers_cluster = match case.question.kind {
+        QuestionKind::Gate(_) => verdict == Verdict::Complete,
         _ => case.coverage.has_health,
     };
     let of_spans = if covers_cluster { lasting::warnings(&case.results, view) } else { Vec::new() };

@@ -7,7 +7,7 @@ use crate::facts::outages::outages;
 use crate::facts::subject::{Subject, join, list};
 use crate::facts::values::Phase;
 use crate::facts::view::ClusterView;
-use crate::probe::snapshot::{Error, ErrorKind, Gauge, MetricsPage, Node};
+use crate::probe::snapshot::{Error, ErrorKind, Gauge, Node, Scrape};
 use crate::report::text::sentence;
 use crate::report::{NodeLatency, Problem, Warning};
 
@@ -49,30 +49,30 @@ pub(crate) fn request_warnings(problems: &[Problem], view: &ClusterView<'_>) -> 
     let is_down = |node: Option<Subject>| outages.iter().any(|outage| node.is_some() && outage.node == node);
     let has_problem = |error: &Error| problems.iter().any(|problem| problem.error.as_ref() == Some(error));
     notes.retain(|(node, _, error)| !is_down(*node) && !has_problem(error));
-    let mut pages = Vec::new();
-    for page in &view.probe.pages {
-        let owner = view.page_owner(page);
+    let mut scrapes = Vec::new();
+    for scrape in &view.probe.scrapes {
+        let owner = view.scrape_owner(scrape);
         let is_expected = matches!(owner, Some(Subject::Controller(_)) | None) && view.phase() == Phase::OnZookeeper;
         // A problem doesn't name the URL, so it doesn't replace this warning.
-        if let Some(error) = page.page.result.as_ref().err().filter(|_| !is_expected && !is_down(owner)) {
-            pages.push((owner, page.url.clone(), error));
+        if let Some(error) = scrape.metrics.result.as_ref().err().filter(|_| !is_expected && !is_down(owner)) {
+            scrapes.push((owner, scrape.url.clone(), error));
         }
     }
-    grouped(notes, "").chain(grouped(pages, "metrics endpoints of ")).collect()
+    grouped(notes, "").chain(grouped(scrapes, "metrics endpoints of ")).collect()
 }
 
 /// Controllers whose exporter drops the metrics of `KafkaController`, so nothing proves that they apply all metadata.
 pub(crate) fn missing_metrics(view: &ClusterView<'_>) -> Vec<Warning> {
     let mut failures = Vec::new();
-    for page in &view.probe.pages {
-        let Ok(metrics) = &page.page.result else { continue };
-        let Some(owner @ Subject::Controller(_)) = view.page_owner(page) else { continue };
+    for scrape in &view.probe.scrapes {
+        let Ok(metrics) = &scrape.metrics.result else { continue };
+        let Some(owner @ Subject::Controller(_)) = view.scrape_owner(scrape) else { continue };
         // Strimzi's agent has only this metric.
         let is_strimzi =
             matches!(&metrics.samples[..], [sample] if sample.name == Gauge::ZkMigrationState.object_name());
-        let error = view.gauges.error(page, Gauge::MetadataErrorCount);
+        let error = view.gauges.error(scrape, Gauge::MetadataErrorCount);
         if let Some(error) = error.filter(|it| it.kind == ErrorKind::WithoutMetric && !is_strimzi) {
-            failures.push((Some(owner), page.url.clone(), error));
+            failures.push((Some(owner), scrape.url.clone(), error));
         }
     }
     grouped(failures, "metrics endpoints of ").collect()
@@ -125,9 +125,9 @@ pub(crate) fn latencies(view: &ClusterView<'_>) -> Vec<NodeLatency> {
         let prefix = subject.map_or_else(String::new, |subject| format!("{subject} at "));
         NodeLatency { node: format!("{prefix}{}", node.endpoint), us }
     };
-    let page_latency = |page: &MetricsPage| NodeLatency { node: page.url.clone(), us: page.page.latency_us };
+    let scrape_latency = |scrape: &Scrape| NodeLatency { node: scrape.url.clone(), us: scrape.metrics.latency_us };
     let mut latencies: Vec<NodeLatency> =
-        view.nodes().map(node_latency).chain(view.probe.pages.iter().map(page_latency)).collect();
+        view.nodes().map(node_latency).chain(view.probe.scrapes.iter().map(scrape_latency)).collect();
     latencies.sort_by(|one, other| other.us.cmp(&one.us).then_with(|| one.node.cmp(&other.node)));
     latencies
 }

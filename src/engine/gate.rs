@@ -225,7 +225,7 @@ impl<'a> GateQuery<'a> {
         };
         dedup_nodes(&mut nodes);
         let stopping = match member {
-            Some(member) => Stop::Leaving(member.clone()),
+            Some(member) => Stop::Membership(member.clone()),
             None if nodes.is_empty() => Stop::Nobody,
             None => Stop::Together(nodes.iter().filter_map(|node| node.id()).collect()),
         };
@@ -282,7 +282,7 @@ impl<'a> GateQuery<'a> {
             ..Question::gate(self.gate.name())
         };
         match &view.proposal.stop {
-            Stop::Leaving(member) => gate.about_member(member.clone()),
+            Stop::Membership(member) => gate.about_member(member.clone()),
             _ => gate.about(&self.nodes),
         }
     }

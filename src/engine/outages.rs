@@ -24,7 +24,7 @@ impl Outage {
     /// A broker that is down doesn't explain why the controllers have a problem, and a controller doesn't explain why
     /// replicas are missing.
     fn explains(&self, check: &Check) -> bool {
-        matches!(check.failure, Failure::Symptom(_))
+        matches!(check.failure, Failure::UnlessOutage(_))
             && (self.kind == NodeKind::Controller) == check.scope.is_about_controllers()
     }
 }

@@ -302,7 +302,7 @@ pub(crate) fn unknown_problem(result: &CheckResult, outages: &[Outage], view: &C
     let Some(kind) = result.error_kind() else { return Some(problem) };
     let fix = match result.finding.evidence.as_ref().map(|evidence| &evidence.source) {
         // The text of the error is about Kafka's listeners.
-        Some(Source::Page { url, .. }) if Contact::after(kind).is_connection_failure() => {
+        Some(Source::Metrics { url, .. }) if Contact::after(kind).is_connection_failure() => {
             Action::plain(&CHECK_METRICS_ENDPOINT).with("url", url).into()
         }
         _ => Fix::Error(kind),

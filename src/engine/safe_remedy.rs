@@ -17,8 +17,8 @@ pub(crate) struct ChosenRemedy {
 /// Returns the remedy that fits this cluster. A remedy that deletes data needs proof that all nodes belong to one cluster.
 pub(crate) fn safe_remedy(result: &CheckResult, view: &ClusterView<'_>) -> ChosenRemedy {
     let CheckResult { finding, check, .. } = result;
-    let cheaper = check.cheaper.as_ref().filter(|cheaper| (cheaper.only_where)(view));
-    let remedy = cheaper.map_or(&check.remedy, |cheaper| &cheaper.remedy).for_cluster(view);
+    let alternative = check.alternative.as_ref().filter(|alternative| (alternative.only_where)(view));
+    let remedy = alternative.map_or(&check.remedy, |alternative| &alternative.remedy).for_cluster(view);
     if remedy.deletes_data
         && let Some(doubt) = purposes::against_deletion(view)
     {

@@ -21,7 +21,7 @@ pub enum Source {
     },
     /// Inferred from several fields, which the text describes.
     Derived(&'static str),
-    Page {
+    Metrics {
         url: String,
         /// Name as the endpoint spells it, or the bean's name if the metric is missing.
         metric: String,

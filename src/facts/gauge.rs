@@ -10,7 +10,7 @@ use crate::facts::{SignalResult, measured, unavailable, unknown};
 use crate::kafka::endpoint::is_local;
 use crate::probe::snapshot::log::{NONE, POST_MIGRATION};
 use crate::probe::snapshot::{
-    Error, ErrorKind, Gauge, MetricName, MetricsPage, NodeId, NodeKind, Page, Probe, QuorumInfo, Sample, Timestamp,
+    Error, ErrorKind, Gauge, MetricName, Metrics, NodeId, NodeKind, Probe, QuorumInfo, Sample, Scrape, Timestamp,
 };
 
 /// The gauges of all metrics endpoints. Read once per probe, because matching metric names is expensive.
@@ -25,7 +25,7 @@ pub(crate) struct Gauges<'a> {
 }
 
 struct Reading<'a> {
-    page: &'a MetricsPage,
+    scrape: &'a Scrape,
     gauge: Gauge,
     result: Result<(&'a Sample, f64), Error>,
 }
@@ -38,14 +38,14 @@ const APPLIED_A_SECOND_MAX: u64 = 20;
 impl<'a> Gauges<'a> {
     pub(crate) fn new(probe: &'a Probe, names: &[MetricName], index: &NodeIndex<'a>) -> Self {
         let (mut readings, mut first_of) = (Vec::new(), BTreeMap::new());
-        for page in &probe.pages {
-            if let Some(owner) = index.page_owner(page) {
+        for scrape in &probe.scrapes {
+            if let Some(owner) = index.scrape_owner(scrape) {
                 first_of.entry(owner).or_insert(readings.len());
             }
             readings.extend(Gauge::ALL.map(|gauge| {
                 let metric_name = names.iter().find(|metric_name| metric_name.gauge == gauge);
-                let samples = page.page.result.as_ref().map_err(Clone::clone);
-                Reading { page, gauge, result: samples.and_then(|page| find(page, gauge, metric_name)) }
+                let samples = scrape.metrics.result.as_ref().map_err(Clone::clone);
+                Reading { scrape, gauge, result: samples.and_then(|scrape| find(scrape, gauge, metric_name)) }
             }));
         }
         let controllers = probe.nodes_of(NodeKind::Controller);
@@ -55,14 +55,14 @@ impl<'a> Gauges<'a> {
         Self { readings, first_of, quorum, hosts }
     }
 
-    pub(crate) fn has_page(&self, id: NodeId) -> bool {
+    pub(crate) fn has_scrape(&self, id: NodeId) -> bool {
         self.first_of.contains_key(&id)
     }
 
     /// Why the metrics of this endpoint don't contain the gauge.
-    pub(crate) fn error(&self, page: &MetricsPage, gauge: Gauge) -> Option<&Error> {
+    pub(crate) fn error(&self, scrape: &Scrape, gauge: Gauge) -> Option<&Error> {
         let mut readings = self.readings.iter();
-        readings.find(|reading| std::ptr::eq(reading.page, page) && reading.gauge == gauge)?.result.as_ref().err()
+        readings.find(|reading| std::ptr::eq(reading.scrape, scrape) && reading.gauge == gauge)?.result.as_ref().err()
     }
 
     fn reading(&self, id: NodeId, gauge: Gauge) -> Option<&Reading<'a>> {
@@ -70,20 +70,20 @@ impl<'a> Gauges<'a> {
     }
 
     fn number(&self, id: NodeId, gauge: Gauge) -> SignalResult<f64> {
-        let Some(Reading { page, result, .. }) = self.reading(id, gauge) else {
+        let Some(Reading { scrape, result, .. }) = self.reading(id, gauge) else {
             let message = format!("no metrics endpoint is known for controller {id} (--metrics)");
             return unknown(ErrorKind::NoAddress, message, None);
         };
         let sample = result.as_ref().ok().map(|(sample, _)| *sample);
         let evidence = Evidence {
-            source: Source::Page {
-                url: page.url.clone(),
+            source: Source::Metrics {
+                url: scrape.url.clone(),
                 metric: sample.map_or(gauge.bean(), |sample| &sample.name).to_owned(),
                 labels: sample.map(|sample| sample.labels.clone()).unwrap_or_default(),
             },
             endpoint: None,
-            at: page.page.at,
-            latency_us: page.page.latency_us,
+            at: scrape.metrics.at,
+            latency_us: scrape.metrics.latency_us,
         };
         match (result, self.other_controller(id)) {
             (Err(error), _) => unavailable(error.clone(), evidence),
@@ -91,9 +91,9 @@ impl<'a> Gauges<'a> {
             // Without the metadata log, these gauges decide alone.
             (Ok(_), None)
                 if matches!(gauge, Gauge::ZkMigrationState | Gauge::MigratingZkBrokerCount)
-                    && !self.is_on_own_host(id, &page.url) =>
+                    && !self.is_on_own_host(id, &scrape.url) =>
             {
-                let message = format!("{} isn't on the host of controller {id}, so it proves nothing", page.url);
+                let message = format!("{} isn't on the host of controller {id}, so it proves nothing", scrape.url);
                 unknown(ErrorKind::NoAddress, message, evidence)
             }
             (Ok((_, value)), None) => measured(*value, evidence),
@@ -102,14 +102,14 @@ impl<'a> Gauges<'a> {
 
     /// Compares log offsets, because a URL doesn't prove which controller the metrics belong to.
     fn other_controller(&self, id: NodeId) -> Option<String> {
-        let Reading { page, result, .. } = self.reading(id, Gauge::LastAppliedRecordOffset)?;
+        let Reading { scrape, result, .. } = self.reading(id, Gauge::LastAppliedRecordOffset)?;
         let applied = to_integer(result.as_ref().ok()?.1)?;
         let (quorum_info, at) = self.quorum?;
         let fetched = quorum_info.voter(id)?.log_end_offset;
-        let seconds = page.page.at.0.abs_diff(at.0).div_ceil(1000);
+        let seconds = scrape.metrics.at.0.abs_diff(at.0).div_ceil(1000);
         let max_difference = seconds.saturating_mul(APPLIED_A_SECOND_MAX).saturating_add(APPLIED_APART_MAX);
         (fetched >= 0 && fetched.abs_diff(applied) > max_difference).then(|| {
-            format!("{} belongs to another controller (its log ends at {applied}, not at {fetched})", page.url)
+            format!("{} belongs to another controller (its log ends at {applied}, not at {fetched})", scrape.url)
         })
     }
 
@@ -156,12 +156,12 @@ fn to_integer(value: f64) -> Option<i64> {
     (value.fract() == 0.0 && value.abs() < EXACT_MAX).then_some(value as i64)
 }
 
-fn find<'a>(page: &'a Page, gauge: Gauge, metric_name: Option<&MetricName>) -> Result<(&'a Sample, f64), Error> {
+fn find<'a>(scrape: &'a Metrics, gauge: Gauge, metric_name: Option<&MetricName>) -> Result<(&'a Sample, f64), Error> {
     let bean = gauge.bean();
     let is_match =
         |sample: &&Sample| metric_name.map_or_else(|| gauge.matches(sample), |metric_name| metric_name.is_of(sample));
     let mut result: Option<(&Sample, f64)> = None;
-    for sample in page.samples.iter().filter(is_match) {
+    for sample in scrape.samples.iter().filter(is_match) {
         // `f64` also parses `NaN` and `+Inf` as Prometheus writes them.
         let Ok(value) = sample.value.parse::<f64>() else {
             return Err(Error::new(ErrorKind::Malformed, format!("{bean} is {}, which isn't a number", sample.value)));
@@ -175,12 +175,12 @@ fn find<'a>(page: &'a Page, gauge: Gauge, metric_name: Option<&MetricName>) -> R
         }
     }
     result.ok_or_else(|| {
-        if page.denied.contains(&gauge) {
+        if scrape.denied.contains(&gauge) {
             return Error::new(ErrorKind::Denied, format!("the Jolokia policy denies {bean}"));
         }
         let message = if let Some(metric_name) = metric_name {
             format!("the metrics endpoint has no {} with the labels from --metric", metric_name.name)
-        } else if page.samples.iter().any(Sample::is_of_controller) {
+        } else if scrape.samples.iter().any(Sample::is_of_controller) {
             format!("the metrics endpoint has KafkaController metrics but no {bean}")
         } else {
             "the exporter is still starting, or the metrics endpoint doesn't belong to a controller".to_owned()

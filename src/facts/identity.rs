@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::probe::snapshot::{
-    Configs, Endpoint, Error, ErrorKind, MetadataLog, MetricsPage, Node, NodeId, NodeKind, PageOwner, Peer, Probe, Role,
+    Configs, Endpoint, Error, ErrorKind, MetadataLog, MetricsOwner, Node, NodeId, NodeKind, Peer, Probe, Role, Scrape,
 };
 
 pub(crate) struct NodeIndex<'a> {
@@ -40,10 +40,10 @@ impl<'a> NodeIndex<'a> {
         index
     }
 
-    pub(crate) fn page_owner(&self, page: &MetricsPage) -> Option<NodeId> {
-        match &page.owner {
-            PageOwner::Id(id) => Some(*id),
-            PageOwner::Endpoint(endpoint) => {
+    pub(crate) fn scrape_owner(&self, scrape: &Scrape) -> Option<NodeId> {
+        match &scrape.owner {
+            MetricsOwner::Id(id) => Some(*id),
+            MetricsOwner::Endpoint(endpoint) => {
                 self.controllers.iter().find(|(_, node)| node.endpoint == *endpoint).map(|(id, _)| *id)
             }
         }

@@ -252,7 +252,7 @@ fn observed_anywhere(view: &ClusterView<'_>, states: &[i8]) -> SignalResult<bool
 
 fn any_gauge(view: &ClusterView<'_>, states: &[i8]) -> SignalResult<bool> {
     let mut result = unknown(ErrorKind::NoAddress, "no metrics endpoint of a controller is known (--metrics)", None);
-    for id in view.known_controllers.iter().filter(|id| view.gauges.has_page(**id)) {
+    for id in view.known_controllers.iter().filter(|id| view.gauges.has_scrape(**id)) {
         match view.gauges.state(*id) {
             Ok(gauge) if states.contains(&gauge.value) => return measured(true, gauge.evidence),
             Ok(gauge) => result = measured(false, gauge.evidence),

@@ -30,7 +30,7 @@ pub(crate) enum Stop {
     /// A rolling restart, with all nodes that are due.
     InTurn(BTreeSet<NodeId>),
     /// The node joins, leaves or is replaced.
-    Leaving(Member),
+    Membership(Member),
 }
 
 impl Stop {
@@ -38,7 +38,7 @@ impl Stop {
         match self {
             Self::Nobody => BTreeSet::new(),
             Self::Together(ids) | Self::InTurn(ids) => ids.clone(),
-            Self::Leaving(member) => BTreeSet::from([member.id]),
+            Self::Membership(member) => BTreeSet::from([member.id]),
         }
     }
 
@@ -51,7 +51,7 @@ impl Stop {
     }
 
     pub(crate) fn removes(&self, id: NodeId) -> bool {
-        matches!(self, Self::Leaving(member) if member.id == id)
+        matches!(self, Self::Membership(member) if member.id == id)
     }
 
     pub(crate) fn is_in_turn(&self) -> bool {
@@ -60,7 +60,7 @@ impl Stop {
 
     /// Of a controller that joins or moves.
     pub(crate) fn new_address(&self) -> Option<&Endpoint> {
-        let Self::Leaving(member) = self else { return None };
+        let Self::Membership(member) = self else { return None };
         member.endpoint.as_ref()
     }
 }

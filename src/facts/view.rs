@@ -21,8 +21,8 @@ use crate::facts::{Known, SignalResult, api_versions_evidence, not_applicable, u
 use crate::kafka::releases::Minor;
 use crate::probe::contact::Contact;
 use crate::probe::snapshot::{
-    ApiVersions, BrokerList, Error, ErrorKind, Expected, Gauge, LeaderEpochs, MetricsPage, Node, NodeId, NodeKind,
-    Probe, Role, Snapshot, Topics,
+    ApiVersions, BrokerList, Error, ErrorKind, Expected, Gauge, LeaderEpochs, Node, NodeId, NodeKind, Probe, Role,
+    Scrape, Snapshot, Topics,
 };
 
 pub struct ClusterView<'a> {
@@ -196,7 +196,7 @@ impl<'a> ClusterView<'a> {
 
     pub(crate) fn any_response(&self) -> bool {
         let node = self.probe.nodes.iter().any(Node::responds);
-        node || self.probe.pages.iter().any(|page| page.page.result.is_ok())
+        node || self.probe.scrapes.iter().any(|scrape| scrape.metrics.result.is_ok())
     }
 
     pub(crate) fn live_leader(&self) -> Known<&Leader<'a>> {
@@ -301,8 +301,8 @@ impl<'a> ClusterView<'a> {
         response.map_or_else(|| unknown(ErrorKind::NotAsked, "no broker has returned its topics", None), Ok)
     }
 
-    pub(crate) fn page_owner(&self, page: &MetricsPage) -> Option<Subject> {
-        let id = self.index.page_owner(page)?;
+    pub(crate) fn scrape_owner(&self, scrape: &Scrape) -> Option<Subject> {
+        let id = self.index.scrape_owner(scrape)?;
         let is_broker = self.known_brokers.contains(&id) && !self.known_controllers.contains(&id);
         Some(if is_broker { Subject::Broker(id) } else { Subject::Controller(id) })
     }

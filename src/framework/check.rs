@@ -74,7 +74,7 @@ pub struct Check {
     pub causes: &'static [Cause],
     /// The checks whose failure can make this one fail.
     pub symptom_of: &'static [Check],
-    pub cheaper: Option<Alternative>,
+    pub alternative: Option<Alternative>,
     pub never: Option<&'static str>,
     pub risk: Option<Risk>,
 }
@@ -87,7 +87,7 @@ pub enum Failure {
     /// Not yet, and reported as a problem.
     Problem(Severity),
     /// Like `Problem`, but not reported separately if a node that is down explains it.
-    Symptom(Severity),
+    UnlessOutage(Severity),
     /// Blocked, because waiting doesn't help. A person must apply the remedy first.
     Blocker(Severity),
 }
@@ -112,7 +112,7 @@ pub(crate) const fn check(definition: Definition) -> Check {
         when: None,
         causes: &[],
         symptom_of: &[],
-        cheaper: None,
+        alternative: None,
         never: None,
         risk: None,
     }
@@ -157,9 +157,10 @@ impl Check {
         Self { symptom_of, ..self }
     }
 
-    /// Advises another remedy where a fact is proven.
-    pub(crate) const fn or_cheaper(self, only_where: fn(&ClusterView<'_>) -> bool, remedy: Remedy) -> Self {
-        Self { cheaper: Some(Alternative { only_where, remedy }), ..self }
+    /// Advises another remedy in the clusters for which `only_where` holds. This comes before the alternatives in
+    /// [`Remedy::unless`], which apply to every check that shares the remedy.
+    pub(crate) const fn unless(self, only_where: fn(&ClusterView<'_>) -> bool, remedy: Remedy) -> Self {
+        Self { alternative: Some(Alternative { only_where, remedy }), ..self }
     }
 
     /// Names a tempting action that does harm.
@@ -181,7 +182,7 @@ impl Check {
     pub fn severity(&self) -> Option<Severity> {
         match self.failure {
             Failure::StepDue => None,
-            Failure::Problem(severity) | Failure::Symptom(severity) | Failure::Blocker(severity) => Some(severity),
+            Failure::Problem(severity) | Failure::UnlessOutage(severity) | Failure::Blocker(severity) => Some(severity),
         }
     }
 

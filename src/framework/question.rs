@@ -8,7 +8,7 @@ use crate::probe::snapshot::Waiver;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Question {
-    pub topic: Topic,
+    pub kind: QuestionKind,
     /// The target of an upgrade.
     pub release: Option<TargetRelease>,
     pub nodes: Vec<Operand>,
@@ -22,7 +22,7 @@ pub struct Question {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Topic {
+pub enum QuestionKind {
     /// Which stage is the cluster in, and what is wrong?
     Status,
     Health,
@@ -44,9 +44,9 @@ pub enum Operand {
 }
 
 impl Question {
-    pub(crate) fn new(topic: Topic) -> Self {
+    pub(crate) fn new(kind: QuestionKind) -> Self {
         Self {
-            topic,
+            kind,
             release: None,
             nodes: Vec::new(),
             with_health: false,
@@ -58,7 +58,7 @@ impl Question {
     }
 
     pub(crate) fn status() -> Self {
-        Self::new(Topic::Status)
+        Self::new(QuestionKind::Status)
     }
 
     pub(crate) fn status_of_file() -> Self {
@@ -66,15 +66,15 @@ impl Question {
     }
 
     pub(crate) fn health() -> Self {
-        Self::new(Topic::Health)
+        Self::new(QuestionKind::Health)
     }
 
     pub(crate) fn stage(id: &'static str) -> Self {
-        Self::new(Topic::Stage(id))
+        Self::new(QuestionKind::Stage(id))
     }
 
     pub(crate) fn gate(name: &'static str) -> Self {
-        Self::new(Topic::Gate(name))
+        Self::new(QuestionKind::Gate(name))
     }
 
     pub(crate) fn upgrade_to(release: &str) -> Self {

@@ -16,8 +16,8 @@ use crate::probe::node::probe_node;
 use crate::probe::pool::ProbeContext;
 use crate::probe::rejections::Audience;
 use crate::probe::snapshot::{
-    BrokerLists, Configs, Depth, DiscoveredVia, Endpoint, Error, ErrorKind, MetricsPage, Node, NodeId, NodeKind, Page,
-    PageOwner, Response,
+    BrokerLists, Configs, Depth, DiscoveredVia, Endpoint, Error, ErrorKind, Metrics, MetricsOwner, Node, NodeId,
+    NodeKind, Response, Scrape,
 };
 use crate::probe::{Address, NodeKey, Nodes, Stopwatch, discovery, has_leader};
 
@@ -29,12 +29,12 @@ const DISCOVERED_CONTROLLERS_MAX: usize = 50;
 #[derive(Debug, Clone)]
 pub(super) enum Target {
     Node(NodeKind, Address, Option<DiscoveredVia>),
-    Page(PageOwner, String),
+    Metrics(MetricsOwner, String),
 }
 
 enum TargetResult {
     Node(Box<Node>),
-    Page(MetricsPage),
+    Metrics(Scrape),
 }
 
 pub(super) struct Collector<'a, N: Network> {
@@ -42,7 +42,7 @@ pub(super) struct Collector<'a, N: Network> {
     waiting: VecDeque<Target>,
     running: JoinSet<TargetResult>,
     running_targets: HashMap<task::Id, Target>,
-    requested_pages: BTreeSet<PageOwner>,
+    requested_scrapes: BTreeSet<MetricsOwner>,
     requested_nodes: HashSet<NodeKey>,
     /// For these ids, the configured address takes precedence over the one that other nodes list.
     configured_ids: BTreeSet<NodeId>,
@@ -55,7 +55,7 @@ pub(super) struct Collector<'a, N: Network> {
     /// When the first controller responded.
     pub(super) first_controller: Option<Instant>,
     pub(super) nodes: Nodes,
-    pub(super) pages: Vec<MetricsPage>,
+    pub(super) scrapes: Vec<Scrape>,
 }
 
 impl<'a, N: Network> Collector<'a, N> {
@@ -65,7 +65,7 @@ impl<'a, N: Network> Collector<'a, N> {
             waiting: VecDeque::new(),
             running: JoinSet::new(),
             running_targets: HashMap::new(),
-            requested_pages: BTreeSet::new(),
+            requested_scrapes: BTreeSet::new(),
             requested_nodes: HashSet::new(),
             configured_ids: context.plan.brokers.iter().filter_map(|address| address.id).collect(),
             ids: HashMap::new(),
@@ -75,7 +75,7 @@ impl<'a, N: Network> Collector<'a, N> {
             discovered_controllers: 0,
             first_controller: None,
             nodes: Nodes::new(),
-            pages: Vec::new(),
+            scrapes: Vec::new(),
         }
     }
 
@@ -89,11 +89,11 @@ impl<'a, N: Network> Collector<'a, N> {
     }
 
     pub(super) fn add_broker(&mut self, id: NodeId, endpoint: Endpoint, discovered_via: DiscoveredVia) {
-        if let Some(template) = self.context.plan.broker_pages.as_ref()
+        if let Some(template) = self.context.plan.broker_metrics_url.as_ref()
             && (self.context.plan.depth >= Depth::Health || self.context.plan.clients)
-            && self.requested_pages.len() < LISTED_BROKERS_MAX
+            && self.requested_scrapes.len() < LISTED_BROKERS_MAX
         {
-            self.add_page(PageOwner::Id(id), template.of(Some(id), &endpoint));
+            self.add_scrape(MetricsOwner::Id(id), template.of(Some(id), &endpoint));
         }
         self.note_id(&endpoint, id);
         let is_new = || !self.requested_nodes.contains(&(NodeKind::Broker, endpoint.clone()));
@@ -113,10 +113,10 @@ impl<'a, N: Network> Collector<'a, N> {
         if let Some(id) = id {
             self.note_id(&endpoint, id);
         }
-        let url = self.context.plan.controller_pages.as_ref().map(|template| template.of(id, &endpoint));
+        let url = self.context.plan.controller_metrics_url.as_ref().map(|template| template.of(id, &endpoint));
         // Skip a URL whose `{id}` could not be replaced.
         if let Some(url) = url.filter(|url| !url.contains("{id}")) {
-            self.add_page(id.map_or_else(|| PageOwner::Endpoint(endpoint.clone()), PageOwner::Id), url);
+            self.add_scrape(id.map_or_else(|| MetricsOwner::Endpoint(endpoint.clone()), MetricsOwner::Id), url);
         }
         self.add(Target::Node(NodeKind::Controller, Address { id: None, endpoint }, Some(discovered_via)));
     }
@@ -127,9 +127,9 @@ impl<'a, N: Network> Collector<'a, N> {
         }
     }
 
-    pub(super) fn add_page(&mut self, owner: PageOwner, url: String) {
-        if self.requested_pages.insert(owner.clone()) {
-            self.add(Target::Page(owner, url));
+    pub(super) fn add_scrape(&mut self, owner: MetricsOwner, url: String) {
+        if self.requested_scrapes.insert(owner.clone()) {
+            self.add(Target::Metrics(owner, url));
         }
     }
 
@@ -149,7 +149,8 @@ impl<'a, N: Network> Collector<'a, N> {
                 self.start(target);
             }
             let plan = &self.context.plan;
-            if plan.first_response_timeout.is_some() && self.can_skip_pages() || plan.alone && has_leader(&self.nodes) {
+            if plan.first_response_timeout.is_some() && self.can_skip_scrapes() || plan.alone && has_leader(&self.nodes)
+            {
                 self.running.abort_all();
             }
             let Some(result) = self.running.join_next_with_id().await else { return };
@@ -174,11 +175,11 @@ impl<'a, N: Network> Collector<'a, N> {
     }
 
     /// Whether no node has responded, and only metrics endpoints are left. They decide nothing then, except for `clients`.
-    fn can_skip_pages(&self) -> bool {
+    fn can_skip_scrapes(&self) -> bool {
         let mut targets = self.waiting.iter().chain(self.running_targets.values());
         !self.context.plan.clients
             && self.nodes.values().all(|node| node.api_versions.result.is_err())
-            && targets.all(|target| matches!(target, Target::Page(..)))
+            && targets.all(|target| matches!(target, Target::Metrics(..)))
     }
 
     fn start(&mut self, target: Target) {
@@ -194,9 +195,9 @@ impl<'a, N: Network> Collector<'a, N> {
                     TargetResult::Node(Box::new(probe_unless_silent(&context, kind, address, discovered_via, id).await))
                 })
             }
-            Target::Page(owner, url) => self.running.spawn(async move {
-                let page = read_page(&context, &url).await;
-                TargetResult::Page(MetricsPage { owner, url: redact_url(&url), page })
+            Target::Metrics(owner, url) => self.running.spawn(async move {
+                let scrape = read_metrics(&context, &url).await;
+                TargetResult::Metrics(Scrape { owner, url: redact_url(&url), metrics: scrape })
             }),
         };
         self.running_targets.insert(handle.id(), target);
@@ -205,7 +206,7 @@ impl<'a, N: Network> Collector<'a, N> {
     fn store(&mut self, outcome: TargetResult) {
         let mut node = match outcome {
             TargetResult::Node(node) => *node,
-            TargetResult::Page(page) => return self.pages.push(page),
+            TargetResult::Metrics(scrape) => return self.scrapes.push(scrape),
         };
         // A node only counts as silent after a whole timeout, not if the deadline of the probe cut the request short.
         if let Err(error) = &node.api_versions.result
@@ -271,7 +272,7 @@ async fn probe_unless_silent<N: Network>(
     })
 }
 
-async fn read_page<N: Network>(context: &ProbeContext<N>, url: &str) -> Response<Page> {
+async fn read_metrics<N: Network>(context: &ProbeContext<N>, url: &str) -> Response<Metrics> {
     let ProbeContext { pool, plan, limits } = context;
     let requests = match plan.depth {
         _ if plan.clients => Requests::Required,
@@ -280,14 +281,15 @@ async fn read_page<N: Network>(context: &ProbeContext<N>, url: &str) -> Response
     };
     let stopwatch = Stopwatch::start();
     let limits = Limits { request_timeout: plan.page_timeout, ..*limits };
-    let page = Box::pin(async {
-        let page = metrics::read(&pool.network, url, &plan.metric_names, requests);
+    let scrape = Box::pin(async {
+        let scrape = metrics::read(&pool.network, url, &plan.metric_names, requests);
         let timed_out = |_| Err(Error::new(ErrorKind::TimedOut, limits.timeout_reason("answer")));
-        timeout_at(limits.request_deadline(), page).await.unwrap_or_else(timed_out)
+        timeout_at(limits.request_deadline(), scrape).await.unwrap_or_else(timed_out)
     });
-    let Some(credentials) = pool.network.page_credentials() else { return stopwatch.finish(0, page.await) };
+    let Some(credentials) = pool.network.metrics_credentials() else { return stopwatch.finish(0, scrape.await) };
     let (key, is_rejection) = ((Audience::MetricsEndpoints, credentials), |it: &Error| *it == metrics::unauthorized());
-    stopwatch.finish(0, pool.history.rejections.attempt(key, url, limits.request_deadline(), is_rejection, page).await)
+    stopwatch
+        .finish(0, pool.history.rejections.attempt(key, url, limits.request_deadline(), is_rejection, scrape).await)
 }
 
 /// Stores the nodes that these tasks return. If a task panics, its node stays unchanged.
@@ -316,9 +318,9 @@ fn skipped(target: Target, reason: &Error) -> TargetResult {
         Target::Node(kind, address, discovered_via) => {
             TargetResult::Node(Box::new(Node::skipped(kind, address, discovered_via, reason)))
         }
-        Target::Page(owner, url) => {
-            let page = Stopwatch::start().error(reason.clone());
-            TargetResult::Page(MetricsPage { owner, url: redact_url(&url), page })
+        Target::Metrics(owner, url) => {
+            let scrape = Stopwatch::start().error(reason.clone());
+            TargetResult::Metrics(Scrape { owner, url: redact_url(&url), metrics: scrape })
         }
     }
 }

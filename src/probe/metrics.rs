@@ -16,7 +16,7 @@ use serde_json::Value;
 
 pub(crate) use crate::probe::metrics::prometheus::Lines;
 use crate::probe::network::{HttpRequest, HttpResponse, Network};
-use crate::probe::snapshot::{Error, ErrorKind, Gauge, MetricName, Page, Sample, Timestamp};
+use crate::probe::snapshot::{Error, ErrorKind, Gauge, MetricName, Metrics, Sample, Timestamp};
 
 /// Older metrics are rejected, because the migration might have advanced since then.
 pub(crate) const AGE_MAX: Duration = Duration::from_mins(1);
@@ -42,13 +42,13 @@ pub(crate) async fn read<N: Network>(
     url: &str,
     names: &[MetricName],
     requests: Requests,
-) -> Result<Page, Error> {
+) -> Result<Metrics, Error> {
     if let Some(base) = jolokia::base(url) {
         return read_jolokia(network, &base, requests).await;
     }
     let with_requests = requests != Requests::No;
     let request = HttpRequest { metric_names: names.to_vec(), requests: with_requests, ..HttpRequest::get(url) };
-    let response = network.page(&request).await?;
+    let response = network.scrape(&request).await?;
     if let 300..=401 = response.code {
         ensure_ok_status(&response)?;
     }
@@ -75,23 +75,23 @@ pub(crate) async fn read<N: Network>(
     prometheus::read(&response.text, names, with_requests, Timestamp::now())
 }
 
-async fn read_jolokia<N: Network>(network: &N, base: &str, requests: Requests) -> Result<Page, Error> {
-    let page = jolokia::read_all(network, base).await?;
+async fn read_jolokia<N: Network>(network: &N, base: &str, requests: Requests) -> Result<Metrics, Error> {
+    let scrape = jolokia::read_all(network, base).await?;
     let requests = match requests {
         Requests::No => None,
         Requests::IfPossible => jolokia::request_metrics(network, base).await.ok(),
         Requests::Required => Some(jolokia::request_metrics(network, base).await?),
     };
-    Ok(Page { requests: requests.map(Box::new), ..page })
+    Ok(Metrics { requests: requests.map(Box::new), ..scrape })
 }
 
 /// Parses the response of Strimzi's agent to `/v1/kraft-migration/`, which is exactly `{"state":N}`.
-fn strimzi(object: &Value) -> Option<Page> {
+fn strimzi(object: &Value) -> Option<Metrics> {
     let object = object.as_object().filter(|object| object.len() == 1)?;
     let value = number(object.get("state")?)?;
     let labels = vec![("field".to_owned(), "state".to_owned())];
     let sample = Sample { name: Gauge::ZkMigrationState.object_name(), labels, value };
-    Some(Page { samples: vec![sample], ..Page::default() })
+    Some(Metrics { samples: vec![sample], ..Metrics::default() })
 }
 
 fn ensure_ok_status(response: &HttpResponse) -> Result<(), Error> {
@@ -116,7 +116,7 @@ pub(crate) fn unauthorized() -> Error {
 }
 
 fn not_metrics(message: impl Into<Cow<'static, str>>) -> Error {
-    Error::new(ErrorKind::NotAPage, message)
+    Error::new(ErrorKind::NotMetrics, message)
 }
 
 /// Checks only the first character.

@@ -63,11 +63,11 @@ pub trait Network: Send + Sync + 'static {
         std::future::ready(Err(Error::new(ErrorKind::Refused, "connection refused")))
     }
 
-    /// Returns responses with any HTTP status. The body has at most `PAGE_LIMIT` bytes.
-    fn page(&self, request: &HttpRequest) -> impl Future<Output = Result<HttpResponse, Error>> + Send;
+    /// Returns responses with any HTTP status. The body has at most `RESPONSE_LIMIT` bytes.
+    fn scrape(&self, request: &HttpRequest) -> impl Future<Output = Result<HttpResponse, Error>> + Send;
 
     /// What `page` sends as `Authorization`.
-    fn page_credentials(&self) -> Option<Fingerprint> {
+    fn metrics_credentials(&self) -> Option<Fingerprint> {
         None
     }
 
@@ -92,7 +92,7 @@ pub struct TcpNetwork {
 
 impl TcpNetwork {
     pub fn new(security: ClientSecurity) -> Self {
-        let http = Http::new(security.pages.clone());
+        let http = Http::new(security.scrapes.clone());
         Self { security, http }
     }
 }
@@ -152,11 +152,11 @@ impl Network for TcpNetwork {
         self.security.of(node_kind)
     }
 
-    fn page_credentials(&self) -> Option<Fingerprint> {
-        self.security.pages.authorization.as_ref().map(|secret| Fingerprint::of(secret.expose()))
+    fn metrics_credentials(&self) -> Option<Fingerprint> {
+        self.security.scrapes.authorization.as_ref().map(|secret| Fingerprint::of(secret.expose()))
     }
 
-    async fn page(&self, request: &HttpRequest) -> Result<HttpResponse, Error> {
+    async fn scrape(&self, request: &HttpRequest) -> Result<HttpResponse, Error> {
         self.http.send(request).await
     }
 }

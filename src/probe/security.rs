@@ -8,7 +8,7 @@ use crate::kafka::security::{Secret, Security};
 use crate::probe::snapshot::NodeKind;
 
 #[derive(Debug, Clone, Default)]
-pub struct PageSecurity {
+pub struct MetricsSecurity {
     /// For `https://`. `None` uses the default settings.
     pub tls: Option<Arc<ClientConfig>>,
     pub authorization: Option<Secret>,
@@ -45,7 +45,7 @@ pub struct ClientSecurity {
     pub brokers: Security,
     pub controllers: Security,
     pub zookeeper: ZookeeperSecurity,
-    pub pages: PageSecurity,
+    pub scrapes: MetricsSecurity,
 }
 
 impl ClientSecurity {

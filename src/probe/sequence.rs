@@ -35,8 +35,8 @@ pub(super) async fn run<N: Network>(context: &Arc<ProbeContext<N>>) -> Probe {
     for address in &plan.controllers {
         collector.add(Target::Node(NodeKind::Controller, address.clone(), None));
     }
-    for (owner, url) in &plan.pages {
-        collector.add_page(owner.clone(), url.clone());
+    for (owner, url) in &plan.scrapes {
+        collector.add_scrape(owner.clone(), url.clone());
     }
     collector.collect().await;
     if plan.alone {
@@ -50,7 +50,7 @@ pub(super) async fn run<N: Network>(context: &Arc<ProbeContext<N>>) -> Probe {
     let target = zookeeper::target(&collector.nodes, plan);
     let zookeeper = Box::pin(read_side_by_side(context, &mut collector.nodes, proof, target.as_ref())).await;
     probe_registered_brokers(&mut collector, &zookeeper).await;
-    let Collector { mut nodes, mut pages, .. } = collector;
+    let Collector { mut nodes, mut scrapes, .. } = collector;
     mechanisms::read(context, &mut nodes).await;
     if plan.depth == Depth::Stage {
         topics::read_for_stage(context, &mut nodes).await;
@@ -80,12 +80,12 @@ pub(super) async fn run<N: Network>(context: &Arc<ProbeContext<N>>) -> Probe {
     if plan.depth >= Depth::Health {
         certificates::read(context, &mut nodes).await;
     }
-    pages.sort_by(|a, b| a.owner.cmp(&b.owner));
+    scrapes.sort_by(|a, b| a.owner.cmp(&b.owner));
     Probe {
         began,
         ended: Timestamp::now(),
         nodes: nodes.into_values().collect(),
-        pages,
+        scrapes,
         zookeeper,
         former_zookeeper,
         controller_epochs: epochs,

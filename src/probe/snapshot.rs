@@ -30,7 +30,7 @@ pub use crate::kafka::response::{Response, Timestamp};
 pub use crate::kafka::security::expiry::Expiry;
 pub use crate::kafka::{Endpoint, Error, ErrorKind, NodeId};
 pub use crate::probe::snapshot::log::{ControllerRegistration, Listener, MetadataLog, Registration, StateRecord};
-pub use crate::probe::snapshot::metrics::{Gauge, MetricName, Page, Sample};
+pub use crate::probe::snapshot::metrics::{Gauge, MetricName, Metrics, Sample};
 pub use crate::probe::snapshot::requests::{RequestCount, RequestMetrics, Software};
 pub use crate::probe::snapshot::waiver::Waiver;
 pub use crate::probe::snapshot::znodes::{
@@ -123,7 +123,8 @@ pub struct Probe {
     pub began: Timestamp,
     pub ended: Timestamp,
     pub nodes: Vec<Node>,
-    pub pages: Vec<MetricsPage>,
+    #[serde(rename = "pages")]
+    pub scrapes: Vec<Scrape>,
     /// Requested while the controllers write to ZooKeeper, and before the migration at health depth.
     #[serde(default, skip_serializing_if = "Response::was_skipped")]
     pub zookeeper: Response<Znodes>,
@@ -359,7 +360,7 @@ pub enum DiscoveredVia {
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum PageOwner {
+pub enum MetricsOwner {
     Id(NodeId),
     /// A controller whose id is unknown.
     Endpoint(Endpoint),
@@ -367,8 +368,9 @@ pub enum PageOwner {
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct MetricsPage {
-    pub owner: PageOwner,
+pub struct Scrape {
+    pub owner: MetricsOwner,
     pub url: String,
-    pub page: Response<Page>,
+    #[serde(rename = "page")]
+    pub metrics: Response<Metrics>,
 }

@@ -14,7 +14,7 @@ use crate::probe::{ContentPlan, Nodes, Stopwatch, log_dirs};
 const TOPICS_PER_REQUEST: usize = 1_000;
 
 pub(crate) async fn read_for_stage<N: Network>(context: &Arc<ProbeContext<N>>, nodes: &mut Nodes) {
-    let has_metrics = !context.plan.pages.is_empty() || context.plan.controller_pages.is_some();
+    let has_metrics = !context.plan.scrapes.is_empty() || context.plan.controller_metrics_url.is_some();
     let broker = waiting_broker(nodes).or_else(|| witness(nodes).filter(|_| has_metrics));
     let task = broker.map(|node| read_node(Arc::clone(context), node.clone(), None));
     store_updates(context, nodes, task.into_iter().collect()).await;

@@ -18,7 +18,7 @@ use crate::framework::notice::Occasion;
 use crate::kafka::security::{Login, Security};
 use crate::probe::contact::Contact;
 use crate::probe::security::ClientSecurity;
-use crate::probe::snapshot::{Error, ErrorKind, Gauge, Generation, MetricsPage, Node, NodeKind, Snapshot};
+use crate::probe::snapshot::{Error, ErrorKind, Gauge, Generation, Node, NodeKind, Scrape, Snapshot};
 use crate::questions::doctor::permissions::{Attempt, LOG, METADATA, PERMISSIONS, Permission};
 use crate::report::diagnosis::{Diagnosis, Hop, HopStatus, NodeDiagnosis};
 use crate::rules::security::certificates::CERTIFICATE_EXPIRES;
@@ -72,8 +72,8 @@ pub fn examine(snapshot: &Snapshot, access: &ClientSecurity) -> Diagnosis {
         let security = access.of(node.node_kind);
         let mut hops = connection_hops(node, security);
         hops.extend(rights(node, security, &bootstrap_server, &missing));
-        let pages = probe.pages.iter().filter(|page| subject.is_some() && view.page_owner(page) == subject);
-        hops.extend(pages.map(|page| metrics(&view, page, must_export_state(node))));
+        let scrapes = probe.scrapes.iter().filter(|scrape| subject.is_some() && view.scrape_owner(scrape) == subject);
+        hops.extend(scrapes.map(|scrape| metrics(&view, scrape, must_export_state(node))));
         diagnosis.nodes.push(NodeDiagnosis { subject, place: node.endpoint.to_string(), hops });
     }
     for outage in outages(&view).iter().filter(|outage| outage.contact() == Contact::NoAddress) {
@@ -82,13 +82,13 @@ pub fn examine(snapshot: &Snapshot, access: &ClientSecurity) -> Diagnosis {
     }
     // Metrics endpoints of nodes that were not probed get a separate entry.
     let probed_subjects: Vec<Option<Subject>> = diagnosis.nodes.iter().map(|node| node.subject).collect();
-    for page in &probe.pages {
-        let owner = view.page_owner(page);
+    for scrape in &probe.scrapes {
+        let owner = view.scrape_owner(scrape);
         if owner.is_none() || !probed_subjects.contains(&owner) {
             diagnosis.nodes.push(NodeDiagnosis {
                 subject: owner,
-                place: page.url.clone(),
-                hops: vec![metrics(&view, page, false)],
+                place: scrape.url.clone(),
+                hops: vec![metrics(&view, scrape, false)],
             });
         }
     }
@@ -292,16 +292,16 @@ fn must_export_state(node: &Node) -> bool {
         && api_versions.is_ok_and(|api_versions| api_versions.generation() == Generation::Migrating)
 }
 
-fn metrics(view: &ClusterView<'_>, page: &MetricsPage, requires_state: bool) -> Hop {
-    let error = match &page.page.result {
-        Ok(_) if requires_state => view.gauges.error(page, Gauge::ZkMigrationState),
+fn metrics(view: &ClusterView<'_>, scrape: &Scrape, requires_state: bool) -> Hop {
+    let error = match &scrape.metrics.result {
+        Ok(_) if requires_state => view.gauges.error(scrape, Gauge::ZkMigrationState),
         Ok(_) => None,
         Err(error) => Some(error),
     };
     let name = METRICS.to_owned();
     match error {
-        None => hop(name, HopStatus::Passed, page.url.clone()),
-        Some(error) => Hop { words: format!("{}: {}", page.url, error.message), ..failure(name, error) },
+        None => hop(name, HopStatus::Passed, scrape.url.clone()),
+        Some(error) => Hop { words: format!("{}: {}", scrape.url, error.message), ..failure(name, error) },
     }
 }
 

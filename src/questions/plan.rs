@@ -16,7 +16,7 @@ use crate::facts::migration_state::is_migrated;
 use crate::facts::outages::outages;
 use crate::facts::values::Phase;
 use crate::framework::check::{Failure, unique};
-use crate::framework::question::{Question, Topic};
+use crate::framework::question::{Question, QuestionKind};
 use crate::framework::step::Step;
 use crate::probe::snapshot::Snapshot;
 use crate::questions::health::cluster::health_coverage;
@@ -69,7 +69,7 @@ pub fn plan(snapshot: &Snapshot, times: Times) -> Report {
     let warnings = waive_accepted(&mut results, view);
     worst_first(&mut results);
     let case = Case {
-        question: Question::new(Topic::Plan),
+        question: Question::new(QuestionKind::Plan),
         nodes: Vec::new(),
         coverage: Coverage { notices: notices.collect(), has_soak_period: times.soak.is_some(), ..Coverage::default() },
         results,

@@ -116,7 +116,7 @@ impl Kind {
 }
 
 #[derive(Debug, Clone, Default, Serialize)]
-pub struct Topic {
+pub struct Article {
     pub id: &'static str,
     pub topic: Kind,
     /// One sentence.
@@ -163,7 +163,7 @@ pub fn fix(kind: ErrorKind) -> &'static str {
 }
 
 /// Grouped by kind.
-pub fn topics() -> Vec<Topic> {
+pub fn topics() -> Vec<Article> {
     let checks = every_check();
     let causes = || checks.iter().flat_map(|check| check.causes.iter().map(move |cause| (*check, cause)));
     let stages = new("stages", Kind::Guide, "All stages with their checks.".to_owned());
@@ -196,7 +196,7 @@ fn uses_variable(command: &str, variable: &str) -> bool {
 
 /// Finds a topic by id, or by name or number of an exit code. Spaces, colons and underscores count as hyphens.
 /// Returns the most similar ids if there is no such topic.
-pub fn find(word: &str) -> Result<Topic, Vec<&'static str>> {
+pub fn find(word: &str) -> Result<Article, Vec<&'static str>> {
     let word = plain(word);
     let exit = EXITS.into_iter().find(|exit| exit.code.to_string() == word);
     let query = exit.map_or(word, |exit| plain(exit.name));
@@ -216,12 +216,12 @@ fn plain(word: &str) -> String {
     word.trim().to_lowercase().replace([' ', ':', '_'], "-")
 }
 
-fn exit_codes() -> Topic {
+fn exit_codes() -> Article {
     let see_also = |exit: &Exit| SeeAlso {
         id: exit.name,
         brief: format!("{}: {}", exit.code, sentence(exit.when, Scope::Cluster, "")),
     };
-    Topic {
+    Article {
         meaning: Some(sentence(exit::RULE, Scope::Cluster, "")),
         see: EXITS.into_iter().map(see_also).collect(),
         ..new("exit-codes", Kind::Guide, "All exit codes.".to_owned())
@@ -266,13 +266,13 @@ pub fn checklists() -> Vec<Checklist> {
     lists
 }
 
-fn of_checklist(list: Checklist) -> Topic {
+fn of_checklist(list: Checklist) -> Article {
     let kind = if list.id == HEALTH { Kind::Health } else { Kind::Stage };
     let mut meaning = format!("Complete when {}.", list.complete_when.trim_end_matches('.'));
     if STAGES.iter().any(|stage| stage.id == list.id) {
         meaning.extend([" kraft-check gate ", list.id, " prints the steps, with the new configuration."]);
     }
-    Topic {
+    Article {
         meaning: Some(meaning),
         documentation: list.documentation,
         see: requirements(list.checks),
@@ -280,7 +280,7 @@ fn of_checklist(list: Checklist) -> Topic {
     }
 }
 
-fn of_gate(gate: &Gate) -> Topic {
+fn of_gate(gate: &Gate) -> Article {
     let steps = gate.steps.all();
     let steps = if let Steps::Variants { .. } = gate.steps { steps.get(..1).unwrap_or_default() } else { steps };
     let mut meaning = vec![format!(
@@ -295,7 +295,7 @@ fn of_gate(gate: &Gate) -> Topic {
             format!("It doesn't check {names}, because {because}.")
         }),
     );
-    Topic {
+    Article {
         meaning: Some(meaning.join(" ")),
         documentation: gate.documentation,
         see: requirements(unique(steps.iter().flat_map(|step| step.requirements()))),
@@ -324,7 +324,7 @@ pub(crate) fn failure(check: &Check) -> String {
     sentence(check.failed, check.scope, &value)
 }
 
-fn of_check(check: &'static Check) -> Topic {
+fn of_check(check: &'static Check) -> Article {
     let mut meaning = sentence(check.because, check.scope, "");
     if let Some(when) = check.when {
         meaning.extend([" This check applies only ", when.text, "."]);
@@ -346,7 +346,7 @@ fn of_check(check: &'static Check) -> Topic {
         text: sentence(cause.text, of, ""),
         identified_by: sentence(cause.identified_by, of, ""),
     });
-    Topic {
+    Article {
         meaning: Some(meaning),
         manual_steps: steps_of(id).unwrap_or(check.manual_steps).to_vec(),
         fix: vec![advice(&check.remedy, &one("the", of), of)],
@@ -360,17 +360,17 @@ fn of_check(check: &'static Check) -> Topic {
     }
 }
 
-fn of_notice(notice: &Notice) -> Topic {
+fn of_notice(notice: &Notice) -> Article {
     of_texts(notice.id, Kind::Warning, texts(notice.meaning, notice.manual_steps, notice.advice, notice.documentation))
 }
 
-fn of_premise(premise: &Premise) -> Topic {
+fn of_premise(premise: &Premise) -> Article {
     of_texts(premise.id, Kind::Assumption, texts(premise.meaning, premise.manual_steps, premise.advice, MONITORING))
 }
 
-fn risk_accepted() -> Topic {
+fn risk_accepted() -> Article {
     let meaning = "This finding would close the gate, but a person has waived it with --accept.";
-    Topic {
+    Article {
         fix: vec!["If this isn't what that person has agreed to, stop, and ask again without --accept.".to_owned()],
         manual_steps: vec![STATUS],
         documentation: documentation::MIGRATION,
@@ -378,11 +378,11 @@ fn risk_accepted() -> Topic {
     }
 }
 
-fn slow_stage() -> Topic {
+fn slow_stage() -> Article {
     let meaning = "The stage isn't complete, and no broker has registered with the controllers for longer than \
                    --slow-after. Every restarted broker registers again. The flag has no effect if kraft-check isn't \
                    allowed to read the metadata log.";
-    Topic {
+    Article {
         meaning: Some(meaning.to_owned()),
         manual_steps: vec![REGISTRATIONS],
         fix: vec![RESUME_STAGE.advice.to_owned()],
@@ -392,13 +392,13 @@ fn slow_stage() -> Topic {
     }
 }
 
-fn of_condition(check: &'static Check, cause: &'static Cause) -> Option<Topic> {
+fn of_condition(check: &'static Check, cause: &'static Cause) -> Option<Article> {
     let DriverCondition { remedy, .. } = cause.driver_condition?;
     let id = remedy.id;
     let bugs = driver_bug_lines().filter(|_| id == DRIVER_STALLED);
     // The condition can concern other nodes than the check.
     let advice = advice(&remedy, "the nodes in the report", check.scope);
-    Some(Topic {
+    Some(Article {
         meaning: Some(format!("Sign: {}", sentence(cause.identified_by, check.scope, ""))),
         manual_steps: steps_of(id).unwrap_or(check.manual_steps).to_vec(),
         fix: [advice].into_iter().chain(bugs.map(crate::report::text::sentence)).collect(),
@@ -410,7 +410,7 @@ fn of_condition(check: &'static Check, cause: &'static Cause) -> Option<Topic> {
     })
 }
 
-fn of_exit(exit: &'static Exit) -> Topic {
+fn of_exit(exit: &'static Exit) -> Article {
     let (meaning, fix) = match exit.code {
         0 => (
             "This answers only the question of the command. It isn't permission for the next step.",
@@ -442,7 +442,7 @@ fn of_exit(exit: &'static Exit) -> Topic {
             "Fix the problems in the report, then wait again. If everything is fine but slow, increase --timeout.",
         ),
     };
-    Topic {
+    Article {
         meaning: Some(meaning.to_owned()),
         fix: vec![fix.to_owned()],
         ..new(
@@ -453,17 +453,17 @@ fn of_exit(exit: &'static Exit) -> Topic {
     }
 }
 
-fn new(id: &'static str, topic: Kind, brief: String) -> Topic {
-    Topic { id, topic, brief, ..Topic::default() }
+fn new(id: &'static str, topic: Kind, brief: String) -> Article {
+    Article { id, topic, brief, ..Article::default() }
 }
 
-fn of_texts(id: &'static str, kind: Kind, texts: Texts) -> Topic {
+fn of_texts(id: &'static str, kind: Kind, texts: Texts) -> Article {
     let causes = texts.causes.iter().map(|(text, identified_by)| TopicCause {
         id: None,
         text: (*text).to_owned(),
         identified_by: (*identified_by).to_owned(),
     });
-    Topic {
+    Article {
         manual_steps: texts.steps.to_vec(),
         fix: vec![texts.fix.to_owned()],
         never: texts.never.map(ToOwned::to_owned).into_iter().collect(),

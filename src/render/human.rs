@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 use crate::facts::subject::{self, Subject, list as list_nodes};
 use crate::facts::values::{BrokerMode, Phase};
 use crate::framework::bearing::Bearing;
-use crate::framework::question::Topic;
+use crate::framework::question::QuestionKind;
 use crate::kafka::releases::metadata_version::level_name;
 use crate::kafka::server_properties::edit::Difference;
 use crate::questions::every_notice;
@@ -282,10 +282,10 @@ fn rollback(text: &mut Text, report: &Report) {
 
 /// How far `metadata.version` can be upgraded, which matters from the last step on.
 fn upgrades(text: &mut Text, report: &Report) {
-    let is_last_step = report.stage.is_some_and(|stage| match report.question.topic {
-        Topic::Status => stage.verdict == Verdict::Complete && stage.number + 1 >= STAGES.len(),
-        Topic::Gate(_) => report.verdict.is_yes() && stage.number == STAGES.len(),
-        Topic::Stage(_) | Topic::Health | Topic::Plan => false,
+    let is_last_step = report.stage.is_some_and(|stage| match report.question.kind {
+        QuestionKind::Status => stage.verdict == Verdict::Complete && stage.number + 1 >= STAGES.len(),
+        QuestionKind::Gate(_) => report.verdict.is_yes() && stage.number == STAGES.len(),
+        QuestionKind::Stage(_) | QuestionKind::Health | QuestionKind::Plan => false,
     });
     // The warning says the same.
     let is_unfinished = report.warnings.iter().any(|warning| warning.id == UPGRADE_UNFINISHED.id);

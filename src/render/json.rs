@@ -198,14 +198,14 @@ fn finding(finding: &Finding) -> impl Serialize {
 enum JsonSource {
     Api { api: &'static str, version: i16, field: &'static str },
     Derived { derived: &'static str },
-    Page { endpoint: String, metric: String, labels: BTreeMap<String, String> },
+    Metrics { endpoint: String, metric: String, labels: BTreeMap<String, String> },
 }
 
 fn source(source: &Source) -> JsonSource {
     match source {
         Source::Api { api, version, field } => JsonSource::Api { api, version: *version, field },
         Source::Derived(basis) => JsonSource::Derived { derived: basis },
-        Source::Page { url, metric, labels } => JsonSource::Page {
+        Source::Metrics { url, metric, labels } => JsonSource::Metrics {
             endpoint: sanitize(url),
             metric: sanitize(metric),
             labels: labels.iter().map(|(name, value)| (sanitize(name), sanitize(value))).collect(),

@@ -187,9 +187,9 @@ const METRICS_NOT_PROVED: Notice = Notice {
     bearing: Bearing::Effect,
     find: |view, _| {
         let evidence = MIGRATION_STATE.read(view, Subject::Quorum).ok().and_then(|state| state.evidence);
-        let Some(Evidence { source: Source::Page { url, .. }, .. }) = evidence else { return Vec::new() };
-        let page = view.probe.pages.iter().find(|page| page.url == url);
-        if page.is_none_or(|page| view.gauges.error(page, Gauge::LastAppliedRecordOffset).is_none()) {
+        let Some(Evidence { source: Source::Metrics { url, .. }, .. }) = evidence else { return Vec::new() };
+        let scrape = view.probe.scrapes.iter().find(|scrape| scrape.url == url);
+        if scrape.is_none_or(|scrape| view.gauges.error(scrape, Gauge::LastAppliedRecordOffset).is_none()) {
             return Vec::new();
         }
         warn(format!("only {url} reports ZkMigrationState, and nothing proves that it belongs to this cluster"))

@@ -20,7 +20,7 @@ use crate::probe::snapshot::{Endpoint, NodeId};
 use crate::simulator::cluster::{Cluster, random_cluster_id};
 use crate::simulator::fault::{Fault, NodeFault};
 use crate::simulator::version::Version;
-use crate::simulator::{node, page, zookeeper};
+use crate::simulator::{metrics, node, zookeeper};
 
 /// Id of the first controller. The second value applies if a broker already has the first one.
 const FIRST_CONTROLLERS: [NodeId; 2] = [3001, 30_001];
@@ -137,9 +137,9 @@ fn corrupt(fault: Fault, response: Bytes) -> Bytes {
 pub struct Rehearsal {
     shared: SharedCluster,
     nodes: BTreeMap<NodeId, Listening>,
-    pages: BTreeMap<NodeId, Listening>,
+    scrapes: BTreeMap<NodeId, Listening>,
     /// Serves the metrics of all brokers at one address. The path starts with the broker id.
-    broker_pages: Listening,
+    broker_metrics_url: Listening,
     zookeeper: Listening,
 }
 
@@ -183,7 +183,7 @@ impl Rehearsal {
         brokers.extend(node_faults.iter().filter(|it| it.fault == Fault::Unexpected).map(|it| it.node));
         let mut reserve = |id: &NodeId| Ok((*id, next()?));
         let nodes: BTreeMap<_, _> = brokers.iter().chain(&controllers).map(&mut reserve).collect::<io::Result<_>>()?;
-        let pages = controllers.iter().map(&mut reserve).collect::<io::Result<_>>()?;
+        let scrapes = controllers.iter().map(&mut reserve).collect::<io::Result<_>>()?;
         let with_endpoint = |id: NodeId| {
             let port = nodes.get(&id).map_or(0, |node| node.address.port());
             (id, Endpoint { host: Ipv4Addr::LOCALHOST.to_string(), port })
@@ -199,12 +199,12 @@ impl Rehearsal {
             cluster.faults.add(*node_fault);
         }
         let shared = SharedCluster::new(cluster);
-        let mut broker_pages = next()?;
+        let mut broker_metrics_url = next()?;
         let cluster_handle = shared.clone();
-        broker_pages.set(true, move |stream| show_page(stream, cluster_handle.clone(), None)).await?;
+        broker_metrics_url.set(true, move |stream| show_scrape(stream, cluster_handle.clone(), None)).await?;
         let zookeeper = next()?;
         shared.with(|cluster| cluster.zookeeper_connect = zookeeper.address.to_string());
-        let mut rehearsal = Self { shared, nodes, pages, broker_pages, zookeeper };
+        let mut rehearsal = Self { shared, nodes, scrapes, broker_metrics_url, zookeeper };
         rehearsal.act(|_| ()).await?;
         Ok(rehearsal)
     }
@@ -216,8 +216,8 @@ impl Rehearsal {
         let is_up = shared.with(|cluster| cluster.faults.any(Fault::ZookeeperDown).is_none());
         self.zookeeper.set(is_up, move |stream| serve_zookeeper(stream, shared.clone())).await?;
         open_and_close(&mut self.nodes, &self.shared, Fault::Refuse, serve_connection).await?;
-        let show_page = |stream, shared, id| show_page(stream, shared, Some(id));
-        open_and_close(&mut self.pages, &self.shared, Fault::PageRefused, show_page).await
+        let show_scrape = |stream, shared, id| show_scrape(stream, shared, Some(id));
+        open_and_close(&mut self.scrapes, &self.shared, Fault::PageRefused, show_scrape).await
     }
 
     pub fn with<T>(&self, probe: impl FnOnce(&mut Cluster) -> T) -> T {
@@ -227,19 +227,19 @@ impl Rehearsal {
     /// Excludes brokers that are missing from `--expect-brokers`.
     pub fn brokers(&self) -> Vec<(NodeId, SocketAddr)> {
         let unexpected: Vec<NodeId> = self.with(|cluster| cluster.faults.with(Fault::Unexpected).collect());
-        let expected = self.nodes.iter().filter(|(id, _)| !self.pages.contains_key(id) && !unexpected.contains(id));
+        let expected = self.nodes.iter().filter(|(id, _)| !self.scrapes.contains_key(id) && !unexpected.contains(id));
         expected.map(|(id, node)| (*id, node.address)).collect()
     }
 
     /// URL template with `{id}` for the broker id. For a stopped broker, the connection closes without a response.
-    pub fn broker_pages(&self) -> String {
-        format!("http://{}/{{id}}/metrics", self.broker_pages.address)
+    pub fn broker_metrics_url(&self) -> String {
+        format!("http://{}/{{id}}/metrics", self.broker_metrics_url.address)
     }
 
     /// The id, Kafka address and metrics address of each controller.
     pub fn controllers(&self) -> Vec<(NodeId, SocketAddr, SocketAddr)> {
-        let addresses = |(id, page): (&NodeId, &Listening)| Some((*id, self.nodes.get(id)?.address, page.address));
-        self.pages.iter().filter_map(addresses).collect()
+        let addresses = |(id, scrape): (&NodeId, &Listening)| Some((*id, self.nodes.get(id)?.address, scrape.address));
+        self.scrapes.iter().filter_map(addresses).collect()
     }
 }
 
@@ -317,18 +317,18 @@ fn shared_socket() -> io::Result<TcpSocket> {
 }
 
 /// Without `id`, the path starts with the id of a broker.
-async fn show_page(mut stream: TcpStream, shared: SharedCluster, id: Option<NodeId>) -> io::Result<()> {
+async fn show_scrape(mut stream: TcpStream, shared: SharedCluster, id: Option<NodeId>) -> io::Result<()> {
     let mut request = Vec::new();
     while !request.ends_with(b"\r\n\r\n") && request.len() < REQUEST_LIMIT {
         request.push(stream.read_u8().await?);
     }
     let id_in_path = || String::from_utf8_lossy(&request).split('/').nth(1)?.parse().ok();
-    let page = shared.with(|cluster| {
+    let scrape = shared.with(|cluster| {
         let is_up = |id: &NodeId| cluster.brokers.get(id).is_some_and(|broker| broker.up);
         let id = id.or_else(|| id_in_path().filter(is_up))?;
-        Some((page::text(cluster, id), cluster.faults.of(id).to_vec()))
+        Some((metrics::text(cluster, id), cluster.faults.of(id).to_vec()))
     });
-    let Some((text, faults)) = page else { return Ok(()) };
+    let Some((text, faults)) = scrape else { return Ok(()) };
     if faults.contains(&Fault::PageEndless) {
         stream.write_all(b"HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nConnection: close\r\n\r\n").await?;
         let lines = format!("# {}\n", "x".repeat(1_000)).repeat(50);

@@ -16,7 +16,7 @@ use kraft_check::kafka::connection::Limits;
 use kraft_check::probe::network::{HttpRequest, HttpResponse, Network};
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{
-    Depth, Endpoint, Error, Gauge, MetricName, MetricsPage, NodeKind, PageOwner, Response, Snapshot, recording,
+    Depth, Endpoint, Error, Gauge, MetricName, Scrape, NodeKind, MetricsOwner, Response, Snapshot, recording,
 };
 use kraft_check::probe::{ContentPlan, Plan, probe};
 use libfuzzer_sys::{Corpus, fuzz_target};
@@ -43,7 +43,7 @@ impl Network for OnePage {
         Err(kafka::Error::new(kafka::ErrorKind::Refused, "connection refused"))
     }
 
-    async fn page(&self, _: &HttpRequest) -> Result<HttpResponse, Error> {
+    async fn scrape(&self, _: &HttpRequest) -> Result<HttpResponse, Error> {
         Ok(HttpResponse::ok(self.0.clone()))
     }
 }
@@ -64,15 +64,15 @@ fn snapshot() -> Snapshot {
 }
 
 /// Runs a probe that only reads the metrics endpoint.
-fn read(text: &str, metric_names: &[MetricName]) -> Vec<MetricsPage> {
+fn read(text: &str, metric_names: &[MetricName]) -> Vec<Scrape> {
     let url = if text.trim_start().starts_with('[') { AGENT } else { METRICS };
     let plan = Plan {
         depth: Depth::Stage,
-        broker_pages: None,
-        controller_pages: None,
+        broker_metrics_url: None,
+        controller_metrics_url: None,
         brokers: Vec::new(),
         controllers: Vec::new(),
-        pages: BTreeMap::from([(PageOwner::Id(LEADER), url.to_owned())]),
+        scrapes: BTreeMap::from([(MetricsOwner::Id(LEADER), url.to_owned())]),
         metric_names: metric_names.to_vec(),
         prove_cluster_id: false,
         registration_time: false,
@@ -90,20 +90,20 @@ topic_ids: false,
         concurrency: 1,
     };
     let network = Arc::new(ConnectionPool::new(OnePage(text.to_owned())));
-    RUNTIME.with(|runtime| runtime.block_on(async { probe(&network, &plan, Instant::now() + IN_TIME).await }).pages)
+    RUNTIME.with(|runtime| runtime.block_on(async { probe(&network, &plan, Instant::now() + IN_TIME).await }).scrapes)
 }
 
 fuzz_target!(|bytes: &[u8]| -> Corpus {
     // Responses that aren't UTF-8 are rejected earlier.
     let Ok(text) = from_utf8(bytes) else { return Corpus::Reject };
     SNAPSHOT.with_borrow_mut(|snapshot| {
-        let pages = read(text, &snapshot.metric_names);
-        let [MetricsPage { page: Response { result: Ok(page), .. }, .. }] = pages.as_slice() else { return };
-        for sample in &page.samples {
+        let scrapes = read(text, &snapshot.metric_names);
+        let [Scrape { metrics: Response { result: Ok(scrape), .. }, .. }] = scrapes.as_slice() else { return };
+        for sample in &scrape.samples {
             assert!(sample.value.parse::<f64>().is_ok(), "{sample:?} is no number");
         }
         if let Some(probe) = snapshot.probes.last_mut() {
-            probe.pages = pages;
+            probe.scrapes = scrapes;
         }
         evaluated::judge(snapshot);
     });

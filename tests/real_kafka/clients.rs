@@ -102,8 +102,8 @@ fn compile(folder: &Path) {
 }
 
 fn clients(cluster: &Cluster, more: &[&str]) -> Value {
-    let pages = cluster.broker_ids().map(|id| format!("{id}={}", cluster.page(id))).collect::<Vec<_>>().join(",");
-    let flags = ["-b", &cluster.bootstrap_servers(), "--metrics", &pages].map(ToOwned::to_owned);
+    let scrapes = cluster.broker_ids().map(|id| format!("{id}={}", cluster.scrape(id))).collect::<Vec<_>>().join(",");
+    let flags = ["-b", &cluster.bootstrap_servers(), "--metrics", &scrapes].map(ToOwned::to_owned);
     run(&[&["clients", "--to", "4.4"], more].concat(), &flags)
 }
 
@@ -124,8 +124,8 @@ fn logged(cluster: &Cluster) -> Vec<String> {
 #[ignore = "takes minutes and isn't about the migration, so only the release tier runs it"]
 fn clients_that_fail_on_kafka_4_are_found_before() {
     let kafka = Distribution::fetch(KAFKA);
-    let broker_pages = &[Flavour::CpAnsible, Flavour::Strimzi, Flavour::Ungated];
-    let cluster = Cluster::start(&kafka, Shape { brokers: 3, topics: true, broker_pages, ..SMALLEST });
+    let broker_metrics_url = &[Flavour::CpAnsible, Flavour::Strimzi, Flavour::Ungated];
+    let cluster = Cluster::start(&kafka, Shape { brokers: 3, topics: true, broker_metrics_url, ..SMALLEST });
     compile(cluster.folder());
 
     let current = start(&CURRENT, &cluster);
@@ -189,8 +189,8 @@ fn current_clients_cause_no_false_alarm_on_earlier_releases() {
         compile(cluster.folder());
         let current = start(&CURRENT, &cluster);
         assert!(current.iter().all(|client| client.outcome == [true; 3]), "{version}");
-        let page = cluster.page_text(1).expect("metrics");
-        assert_eq!(page.contains("name=\"DeprecatedRequestsPerSec\""), has_own_alarm, "{version}");
+        let scrape = cluster.page_text(1).expect("metrics");
+        assert_eq!(scrape.contains("name=\"DeprecatedRequestsPerSec\""), has_own_alarm, "{version}");
         let document = clients(&cluster, &["--observed", "1s"]);
         assert_eq!((&document["exit_code"], requests(&document)), (&json!(0), vec![]), "{version}: {document:#}");
     }

@@ -171,8 +171,8 @@ fn everything(cluster: &Cluster) -> Vec<String> {
 }
 
 fn with_pages(cluster: &Cluster) -> Vec<String> {
-    let brokers = cluster.broker_ids().map(|id| format!("{id}={}", cluster.page(id)));
-    let all: Vec<String> = brokers.chain([cluster.pages()]).collect();
+    let brokers = cluster.broker_ids().map(|id| format!("{id}={}", cluster.scrape(id)));
+    let all: Vec<String> = brokers.chain([cluster.scrapes()]).collect();
     ["--metrics".to_owned(), all.join(",")].into()
 }
 

@@ -47,13 +47,13 @@ fn nodes_of_two_clusters_block_every_stage() {
     walk.judge_with("its own cluster id", &declared(&one));
     walk.judge_with("another cluster id", &declared(&other));
 
-    let pages = ["--metrics".to_owned(), format!("{},{}", one.pages(), other.pages())];
-    let strange = [&brokers(&one)[..], &controllers(&other), &pages].concat();
+    let scrapes = ["--metrics".to_owned(), format!("{},{}", one.scrapes(), other.scrapes())];
+    let strange = [&brokers(&one)[..], &controllers(&other), &scrapes].concat();
     walk.judge_with("controllers of another cluster", &strange);
     assert_eq!(findings(&ask("finalized", &strange), "other-cluster"), ["quorum blocked"]);
 
     let both = ["-C".to_owned(), format!("{},{}", one.controllers(), other.controllers())];
-    let two = [&brokers(&one)[..], &both, &pages].concat();
+    let two = [&brokers(&one)[..], &both, &scrapes].concat();
     walk.judge_with("two leaders", &two);
     assert_eq!(findings(&ask("finalized", &two), "two-leaders"), ["quorum blocked"]);
     walk.end(2);
@@ -64,8 +64,8 @@ fn nodes_of_two_clusters_block_every_stage() {
 fn controllers_of_a_lookalike_cluster_are_detected() {
     let kafka = Distribution::fetch(KAFKA);
     let [one, other] = [(), ()].map(|()| Cluster::born_in_kraft(&kafka, SMALLEST));
-    let pages = ["--metrics".to_owned(), other.pages()];
-    let mixed = [&brokers(&one)[..], &controllers(&other), &pages].concat();
+    let scrapes = ["--metrics".to_owned(), other.scrapes()];
+    let mixed = [&brokers(&one)[..], &controllers(&other), &scrapes].concat();
     for stage in STAGES {
         assert_eq!(Verdict::of(&ask(stage, &whole(&one))), Complete, "{stage} with the cluster's own controllers");
         let document = ask(stage, &mixed);
@@ -104,13 +104,13 @@ const NAMES: &[Flavour] = &[
 #[ignore = "the suite covers its verdicts, so only the release tier runs it"]
 fn custom_metric_names_are_supported() {
     let mut walk = PhaseTable::along("own-names", OWN_NAMES, whole);
-    let shape = Shape { controllers: 7, first_controller: 4001, pages: NAMES, ..SMALLEST };
+    let shape = Shape { controllers: 7, first_controller: 4001, scrapes: NAMES, ..SMALLEST };
     let cluster = Cluster::migrating(&Distribution::fetch(KAFKA), shape);
     let page_of = |flavour: Flavour| {
         let place = NAMES.iter().position(|name| *name == flavour).expect("one of them");
         let id = cluster.controller_ids().nth(place).expect("a controller for each");
-        let page = vec!["--metrics".to_owned(), format!("{id}={}", cluster.page(id))];
-        [brokers(&cluster), controllers(&cluster), page].concat()
+        let scrape = vec!["--metrics".to_owned(), format!("{id}={}", cluster.scrape(id))];
+        [brokers(&cluster), controllers(&cluster), scrape].concat()
     };
     for flavour in &NAMES[..5] {
         assert_eq!(verdict_from_metrics_only(&page_of(*flavour)), Complete, "{flavour:?}");
@@ -171,7 +171,7 @@ const UNTIL_FENCED: Duration = Duration::from_secs(12);
 /// One broker address, and the controllers without their ids.
 fn addresses(cluster: &Cluster) -> Vec<String> {
     let plain: Vec<String> = cluster.controller_ids().map(|id| cluster.endpoint(id).to_string()).collect();
-    let flags = ["-b", &cluster.endpoint(1).to_string(), "-C", &plain.join(","), "--metrics", &cluster.pages()];
+    let flags = ["-b", &cluster.endpoint(1).to_string(), "-C", &plain.join(","), "--metrics", &cluster.scrapes()];
     flags.map(ToOwned::to_owned).to_vec()
 }
 

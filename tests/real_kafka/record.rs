@@ -156,8 +156,8 @@ impl Recordings {
             }
         }
         for id in cluster.controller_ids() {
-            if let Some(page) = cluster.page_text(id) {
-                fs::write(folder.join(format!("{id}.page")), page).expect("a written file");
+            if let Some(scrape) = cluster.page_text(id) {
+                fs::write(folder.join(format!("{id}.page")), scrape).expect("a written file");
             }
         }
     }

@@ -325,7 +325,7 @@ pub(crate) fn causes(document: &Value) -> Vec<Value> {
 pub(crate) fn whole(cluster: &Cluster) -> Vec<String> {
     let mut flags = brokers(cluster);
     flags.extend(controllers(cluster));
-    flags.extend(["--metrics".to_owned(), cluster.pages()]);
+    flags.extend(["--metrics".to_owned(), cluster.scrapes()]);
     flags
 }
 

@@ -74,9 +74,9 @@ fn forward(version: &'static str) {
 
 /// Controllers of another cluster block every stage. Metrics of another cluster change nothing.
 fn assert_only_foreign_controllers_block(own: &Cluster, other: &Cluster) {
-    let pages = ["--metrics".to_owned(), other.pages()];
-    let strange = [&brokers(own)[..], &controllers(other), &pages].concat();
-    let own_controllers = [&brokers(own)[..], &controllers(own), &pages].concat();
+    let scrapes = ["--metrics".to_owned(), other.scrapes()];
+    let strange = [&brokers(own)[..], &controllers(other), &scrapes].concat();
+    let own_controllers = [&brokers(own)[..], &controllers(own), &scrapes].concat();
     for stage in STAGES {
         assert_eq!(Verdict::of(&ask(stage, &strange)), Blocked, "{stage} with another cluster's controllers");
         let document = ask(stage, &own_controllers);

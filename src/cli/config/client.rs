@@ -97,7 +97,7 @@ pub(crate) struct Client {
     /// Whether only an untrusted file names some of the addresses.
     pub(crate) has_untrusted_hosts: bool,
     /// Whether the metrics endpoints need a certificate of the user's own CA.
-    pub(crate) has_page_truststore: bool,
+    pub(crate) has_metrics_truststore: bool,
 }
 
 /// `probe_timeout` is the flag that `default.api.timeout.ms` can replace, and its value.
@@ -118,8 +118,8 @@ pub(crate) fn read_all(
     let (controllers, controller_security) = controllers.unzip();
     let mut notes = std::mem::take(&mut logins.notes);
     let zookeeper = zookeeper::security(&brokers, &broker_security, &mut notes)?;
-    let pages = find(args.metrics_config.as_deref(), "metrics-config", settings)?;
-    let (pages, has_page_truststore) = metrics::security(pages, &mut notes)?;
+    let scrapes = find(args.metrics_config.as_deref(), "metrics-config", settings)?;
+    let (scrapes, has_metrics_truststore) = metrics::security(scrapes, &mut notes)?;
     let controllers = controllers.filter(|properties| properties.get(CONTROLLERS).is_some());
     let (controllers, file_flag) = match &controllers {
         Some(controllers) => (controllers, "controller-command-config"),
@@ -149,7 +149,7 @@ pub(crate) fn read_all(
             controllers: controller_security.unwrap_or_else(|| broker_security.clone()),
             brokers: broker_security,
             zookeeper,
-            pages,
+            scrapes,
         },
         brokers: broker_addresses,
         controllers: controller_addresses,
@@ -158,7 +158,7 @@ pub(crate) fn read_all(
         probe_timeout: timeout(&brokers, "default.api.timeout.ms", probe_timeout, settings)?,
         notices: logins.add_warning(notes.into()),
         has_untrusted_hosts,
-        has_page_truststore,
+        has_metrics_truststore,
     })
 }
 

@@ -95,11 +95,11 @@ fn leader(view: &ClusterView<'_>) -> Option<Subject> {
 /// Neither must the question that was `asked`, if the advice refers to it again.
 pub(crate) fn pass_on_waivers(action: &mut Action, asked: &Question, view: &ClusterView<'_>) {
     let of_cautions = action.cautions.iter_mut().filter_map(|caution| caution.refers_to.as_mut());
-    let referrals = action.refers_to.iter_mut().chain(of_cautions).filter(|question| question.topic == asked.topic);
+    let referrals = action.refers_to.iter_mut().chain(of_cautions).filter(|question| question.kind == asked.kind);
     let lasting = || view.declared.accepted.iter().filter(|waiver| is_lasting(**waiver, view));
     for question in referrals.chain(&mut action.only_if) {
         question.accepted.extend(lasting());
-        question.controllers_stopped |= asked.controllers_stopped && question.topic == asked.topic;
+        question.controllers_stopped |= asked.controllers_stopped && question.kind == asked.kind;
     }
     if let Some(question) = &mut action.only_if {
         question.accepted.extend(action.cures);

@@ -13,7 +13,7 @@ use crate::kafka::security::observed::Observations;
 use crate::kafka::security::tls::TlsSettings;
 use crate::kafka::security::{Secret, tls};
 use crate::probe::metrics::{AGE_MAX, JSON_LIMIT, Lines, is_json, json_too_large};
-use crate::probe::security::PageSecurity;
+use crate::probe::security::MetricsSecurity;
 use crate::probe::snapshot::{Error, ErrorKind, MetricName};
 use crate::text::encoding::BYTE_ORDER_MARK;
 
@@ -24,7 +24,7 @@ const ERROR_BODY_LIMIT: usize = 64 * 1024;
 const ACCEPTED_TYPES: &str = "text/plain; version=0.0.4, application/json; q=0.5";
 
 /// Maximum size of a response, in bytes. An unfiltered exporter on a broker with 20,000 partitions returns 8 MB.
-pub const PAGE_LIMIT: usize = 32 * 1024 * 1024;
+pub const RESPONSE_LIMIT: usize = 32 * 1024 * 1024;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct HttpRequest {
@@ -58,13 +58,13 @@ impl HttpResponse {
 
 /// Separate clients for `http://` and `https://`, so that plain HTTP loads no certificates.
 pub(crate) struct Http {
-    security: PageSecurity,
+    security: MetricsSecurity,
     plain: OnceLock<Result<Client, Error>>,
     tls: OnceLock<Result<Client, Error>>,
 }
 
 impl Http {
-    pub(crate) fn new(security: PageSecurity) -> Self {
+    pub(crate) fn new(security: MetricsSecurity) -> Self {
         Self { security, plain: OnceLock::new(), tls: OnceLock::new() }
     }
 
@@ -96,7 +96,7 @@ impl Http {
         }
         let age = response.headers().get(AGE).and_then(|age| age.to_str().ok()?.trim().parse().ok());
         if let Some(age) = age.filter(|age: &u64| *age > AGE_MAX.as_secs()) {
-            return Err(Error::new(ErrorKind::NotAPage, format!("a proxy returned metrics that are {age} s old")));
+            return Err(Error::new(ErrorKind::NotMetrics, format!("a proxy returned metrics that are {age} s old")));
         }
         let text = if code == 200 { read(response, request).await? } else { error_body(response).await };
         Ok(HttpResponse { code, text })
@@ -144,10 +144,10 @@ async fn read(mut response: Response, request: &HttpRequest) -> Result<String, E
         let mark = if received_bytes == 0 { BYTE_ORDER_MARK } else { &[] };
         let chunk = chunk.strip_prefix(mark).unwrap_or(&chunk);
         received_bytes += chunk.len();
-        if received_bytes > PAGE_LIMIT {
+        if received_bytes > RESPONSE_LIMIT {
             return Err(Error::new(
                 ErrorKind::TooLarge,
-                format!("the response is larger than {} MiB", PAGE_LIMIT >> 20),
+                format!("the response is larger than {} MiB", RESPONSE_LIMIT >> 20),
             ));
         }
         if !json.is_empty() || received_bytes == chunk.len() && is_json(chunk) {
@@ -162,7 +162,7 @@ async fn read(mut response: Response, request: &HttpRequest) -> Result<String, E
     if json.is_empty() {
         return Ok(lines.text());
     }
-    String::from_utf8(json).map_err(|_| Error::new(ErrorKind::NotAPage, "the response isn't text"))
+    String::from_utf8(json).map_err(|_| Error::new(ErrorKind::NotMetrics, "the response isn't text"))
 }
 
 async fn error_body(mut response: Response) -> String {

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use crate::probe::metrics::{ensure_ok_status, not_metrics, number};
 use crate::probe::network::{HttpRequest, HttpResponse, Network};
-use crate::probe::snapshot::{Error, ErrorKind, Gauge, Page, RequestMetrics, Sample, Timestamp};
+use crate::probe::snapshot::{Error, ErrorKind, Gauge, Metrics, RequestMetrics, Sample, Timestamp};
 
 /// Patterns of beans with the attribute to read, and the name of the metric without rules.
 const REQUEST_BEANS: [(&str, &str, &str); 4] = [
@@ -74,15 +74,15 @@ impl<'a> Reply<'a> {
     }
 
     /// Ignores unknown beans and beans that don't exist.
-    fn add_to(&self, page: &mut Page) -> Result<(), Error> {
+    fn add_to(&self, scrape: &mut Metrics) -> Result<(), Error> {
         let Some(gauge) = self.gauge() else { return Ok(()) };
         if self.denies() {
-            page.denied.push(gauge);
+            scrape.denied.push(gauge);
         } else if self.code == OK {
             let value = self.value();
             let not_a_number = || not_metrics(format!("the Jolokia value of {} isn't a number", gauge.bean()));
             let value = value.ok_or_else(not_a_number)?;
-            page.samples.push(Sample { name: gauge.object_name(), labels: Vec::new(), value });
+            scrape.samples.push(Sample { name: gauge.object_name(), labels: Vec::new(), value });
         }
         Ok(())
     }
@@ -97,37 +97,37 @@ fn keys(bean: &str) -> (&str, Vec<&str>) {
 }
 
 /// Evaluates the response to the read URL of a single bean.
-pub(crate) fn one(reply: &Reply<'_>) -> Result<Page, Error> {
+pub(crate) fn one(reply: &Reply<'_>) -> Result<Metrics, Error> {
     if reply.bean().is_some_and(|bean| bean.contains('*')) {
         return Err(not_metrics("the Jolokia URL has a wildcard. Use the URL of the agent, which ends with /jolokia"));
     }
     let Some(gauge) = reply.gauge() else {
         return Err(not_metrics("the Jolokia URL reads a bean that isn't in kafka.controller:type=KafkaController"));
     };
-    let mut page = Page::default();
-    reply.add_to(&mut page)?;
-    if !page.denied.is_empty() {
+    let mut scrape = Metrics::default();
+    reply.add_to(&mut scrape)?;
+    if !scrape.denied.is_empty() {
         return Err(Error::new(ErrorKind::Denied, format!("the Jolokia policy denies {}", gauge.bean())));
     }
-    if page.samples.is_empty() {
+    if scrape.samples.is_empty() {
         let message = format!("Jolokia has no {}, so the node is starting or has another role", gauge.bean());
         return Err(Error::new(ErrorKind::WithoutMetric, message));
     }
-    Ok(page)
+    Ok(scrape)
 }
 
 /// Reads all gauges with one POST. If the agent's policy denies POST, sends one GET per gauge.
-pub(crate) async fn read_all<N: Network>(network: &N, base: &str) -> Result<Page, Error> {
-    if let Some(page) = bulk_read(network, base).await? {
-        return Ok(page);
+pub(crate) async fn read_all<N: Network>(network: &N, base: &str) -> Result<Metrics, Error> {
+    if let Some(scrape) = bulk_read(network, base).await? {
+        return Ok(scrape);
     }
-    let mut page = Page::default();
+    let mut scrape = Metrics::default();
     for gauge in Gauge::ALL {
         let url = format!("{base}read/{}/Value", gauge.object_name());
-        let response = network.page(&HttpRequest::get(url)).await?;
+        let response = network.scrape(&HttpRequest::get(url)).await?;
         match reply_in(&response)? {
-            Some(reply) => Reply::of(&reply).map_or(Ok(()), |reply| reply.add_to(&mut page))?,
-            None if response.code == 403 => page.denied.push(gauge),
+            Some(reply) => Reply::of(&reply).map_or(Ok(()), |reply| reply.add_to(&mut scrape))?,
+            None if response.code == 403 => scrape.denied.push(gauge),
             None => {
                 return Err(ensure_ok_status(&response)
                     .err()
@@ -135,7 +135,7 @@ pub(crate) async fn read_all<N: Network>(network: &N, base: &str) -> Result<Page
             }
         }
     }
-    readable(page)
+    readable(scrape)
 }
 
 /// Reads the request metrics of a broker with one POST. Names and labels are those of an exporter without rules.
@@ -143,7 +143,7 @@ pub(crate) async fn request_metrics<N: Network>(network: &N, base: &str) -> Resu
     let reads =
         REQUEST_BEANS.map(|(bean, attribute, _)| json!({"type": "read", "mbean": bean, "attribute": attribute}));
     let request = HttpRequest { body: Some(Value::from(reads.to_vec()).to_string()), ..HttpRequest::get(base) };
-    let response = network.page(&request).await?;
+    let response = network.scrape(&request).await?;
     ensure_ok_status(&response)?;
     let Some(Value::Array(replies)) = crate::probe::metrics::json(&response.text)? else {
         return Err(not_metrics("the response to a bulk request isn't from Jolokia"));
@@ -171,14 +171,14 @@ pub(crate) async fn request_metrics<N: Network>(network: &N, base: &str) -> Resu
 }
 
 /// Returns `None` if the agent rejects the bulk request. Single requests might still work.
-async fn bulk_read<N: Network>(network: &N, base: &str) -> Result<Option<Page>, Error> {
+async fn bulk_read<N: Network>(network: &N, base: &str) -> Result<Option<Metrics>, Error> {
     let to_request = |gauge: Gauge| {
         // The response names its bean, even if the agent's default is includeRequest=false.
         let config = json!({"includeRequest": "true"});
         json!({"type": "read", "mbean": gauge.object_name(), "attribute": "Value", "config": config})
     };
     let body = Value::from(Gauge::ALL.map(to_request).to_vec()).to_string();
-    let response = network.page(&HttpRequest { body: Some(body), ..HttpRequest::get(base) }).await?;
+    let response = network.scrape(&HttpRequest { body: Some(body), ..HttpRequest::get(base) }).await?;
     if let 403..=405 = response.code {
         return Ok(None);
     }
@@ -189,12 +189,12 @@ async fn bulk_read<N: Network>(network: &N, base: &str) -> Result<Option<Page>, 
             None => Err(not_metrics("the response isn't from Jolokia")),
         };
     };
-    let mut page = Page::default();
+    let mut scrape = Metrics::default();
     for reply in replies.iter().filter_map(Reply::of) {
-        reply.add_to(&mut page)?;
+        reply.add_to(&mut scrape)?;
     }
     // A policy without POST denies every bean in the request, with HTTP 200.
-    Ok((!page.samples.is_empty() || page.denied.is_empty()).then_some(page))
+    Ok((!scrape.samples.is_empty() || scrape.denied.is_empty()).then_some(scrape))
 }
 
 fn reply_in(response: &HttpResponse) -> Result<Option<Value>, Error> {
@@ -202,9 +202,9 @@ fn reply_in(response: &HttpResponse) -> Result<Option<Value>, Error> {
 }
 
 /// Fails if the policy denies every gauge.
-fn readable(page: Page) -> Result<Page, Error> {
-    if page.samples.is_empty() && Gauge::ALL.iter().all(|gauge| page.denied.contains(gauge)) {
+fn readable(scrape: Metrics) -> Result<Metrics, Error> {
+    if scrape.samples.is_empty() && Gauge::ALL.iter().all(|gauge| scrape.denied.contains(gauge)) {
         return Err(Error::new(ErrorKind::Denied, "the Jolokia policy denies all beans of KafkaController"));
     }
-    Ok(page)
+    Ok(scrape)
 }

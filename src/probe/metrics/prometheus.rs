@@ -6,7 +6,7 @@ use std::io::BufRead;
 use std::time::Duration;
 
 use crate::probe::metrics::{AGE_MAX, not_metrics, requests};
-use crate::probe::snapshot::{Error, ErrorKind, Gauge, MetricName, Page, RequestMetrics, Sample, Timestamp};
+use crate::probe::snapshot::{Error, ErrorKind, Gauge, MetricName, Metrics, RequestMetrics, Sample, Timestamp};
 
 /// In bytes. Exporters write lines of a few hundred bytes.
 const LINE_MAX: usize = 64 * 1024;
@@ -17,7 +17,7 @@ const RELEVANT_BYTES_MAX: usize = 16 * 1024;
 const REQUEST_BYTES_MAX: usize = 512 * 1024;
 
 /// Returns the relevant samples. One outdated sample rejects the whole response.
-pub(crate) fn read(text: &str, names: &[MetricName], with_requests: bool, now: Timestamp) -> Result<Page, Error> {
+pub(crate) fn read(text: &str, names: &[MetricName], with_requests: bool, now: Timestamp) -> Result<Metrics, Error> {
     if !text.is_empty() && !text.ends_with('\n') {
         return Err(unreadable("the last line is incomplete"));
     }
@@ -38,7 +38,7 @@ pub(crate) fn read(text: &str, names: &[MetricName], with_requests: bool, now: T
             samples.push(sample);
         }
     }
-    Ok(Page { samples, denied: Vec::new(), requests })
+    Ok(Metrics { samples, denied: Vec::new(), requests })
 }
 
 /// Filters a response while it is received, because an exporter without rules sends 30 MB.

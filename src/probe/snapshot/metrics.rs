@@ -115,7 +115,7 @@ pub(crate) fn plain(name: &str) -> String {
 /// and Strimzi's agent have the JMX object name.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Page {
+pub struct Metrics {
     pub samples: Vec<Sample>,
     /// Gauges that Jolokia's policy denies.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
-use crate::probe::snapshot::{BrokerList, Endpoint, Node, NodeId, NodeKind, PageOwner, Partition, Probe, Snapshot};
+use crate::probe::snapshot::{BrokerList, Endpoint, MetricsOwner, Node, NodeId, NodeKind, Partition, Probe, Snapshot};
 
 impl Snapshot {
     /// The snapshot as if the partitions of the ignored topics didn't exist. A broker still counts them as its replicas.
@@ -36,7 +36,7 @@ impl Snapshot {
         }
         for probe in &mut snapshot.probes {
             probe.nodes.retain(|node| node.node_kind != NodeKind::Broker || !endpoints.contains(&&node.endpoint));
-            probe.pages.retain(|page| !matches!(&page.owner, PageOwner::Id(id) if ids.contains(id)));
+            probe.scrapes.retain(|scrape| !matches!(&scrape.owner, MetricsOwner::Id(id) if ids.contains(id)));
             unlist(probe, ids);
             probe.nodes.iter_mut().for_each(|node| forget(node, ids));
         }

@@ -19,7 +19,7 @@ pub(crate) static RESTARTED_CHECKS: &[Check] = &[check(Definition {
     scope: Scope::Cluster,
     span: Span::Only(Moment::Argument),
     assertion: NOT_RESTARTED.at_most(0),
-    failure: Failure::Symptom(Severity::Error),
+    failure: Failure::UnlessOutage(Severity::Error),
     predicate: "has restarted the nodes",
     passed: "the nodes have restarted",
     failed: "nodes that haven't restarted yet[: {value}]{examples}",

@@ -41,7 +41,7 @@ pub static QUORUM_DYNAMIC: Stage = Stage {
             manual_steps: &[STATUS],
             remedy: UPGRADE_FIRST,
         })
-        .or_cheaper(can_become_dynamic, MAKE_DYNAMIC),
+        .unless(can_become_dynamic, MAKE_DYNAMIC),
         QUORUM_HAS_LEADER,
         CONTROLLER_VOTES,
         ADDRESS_ADVERTISED,

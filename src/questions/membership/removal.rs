@@ -66,7 +66,7 @@ pub(crate) const NO_ONLY_REPLICA: Check = check(Definition {
         "First move these replicas to other brokers with kafka-reassign-partitions.sh.",
     ),
 })
-.or_cheaper(has_stopped_broker, GIVE_UP_TOPICS);
+.unless(has_stopped_broker, GIVE_UP_TOPICS);
 
 /// Replicas can't be moved away from a broker that is down.
 const CONFIRM_LOSS: &str = "If the disk is lost, so are their records. Then delete these topics, or confirm the loss \

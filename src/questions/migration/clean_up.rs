@@ -1,6 +1,6 @@
 //! What remains after the finalization. No node knows ZooKeeper any more, so no check can tell whether it is done.
 
-use crate::framework::question::{Question, Topic};
+use crate::framework::question::{Question, QuestionKind};
 use crate::framework::remedy::Remedy;
 
 /// In this order.
@@ -16,4 +16,4 @@ pub(crate) const STOP_ZOOKEEPER: Remedy = Remedy::new(
     "stop-zookeeper",
     "If ZooKeeper still runs, check what else uses it, and then stop it. Run {question} for the whole clean-up.",
 )
-.refers_to(|_| Question::new(Topic::Plan));
+.refers_to(|_| Question::new(QuestionKind::Plan));

@@ -6,7 +6,7 @@ use crate::facts::mode::any_in_mode;
 use crate::facts::values::{BrokerMode, Phase};
 use crate::facts::view::ClusterView;
 use crate::framework::caution::{Caution, When};
-use crate::framework::question::{Question, Topic};
+use crate::framework::question::{Question, QuestionKind};
 use crate::framework::remedy::{Remedy, RemedyKind};
 use crate::report::Problem;
 use crate::report::action::Action;
@@ -56,7 +56,7 @@ fn continue_forward() -> Caution {
 /// The rollback, if the controllers fail a cluster that still has ZooKeeper, and no other action refers to it.
 pub(crate) fn way_out(actions: &[Action], problems: &[Problem], view: &ClusterView<'_>) -> Option<Action> {
     let is_unfinished = matches!(view.phase(), Phase::Migrating | Phase::Unknown) && may_be_migrating(view);
-    let is_named = actions.iter().flat_map(|it| &it.refers_to).any(|it| it.topic == Topic::Gate("rollback"));
+    let is_named = actions.iter().flat_map(|it| &it.refers_to).any(|it| it.kind == QuestionKind::Gate("rollback"));
     let is_of_controllers = |problem: &Problem| [LEADER_STAYS.id, BROKER_FOLLOWS_QUORUM.id].contains(&problem.id);
     let has_failed = problems.iter().any(is_of_controllers) || !problems.is_empty() && view.leadership().seems_lost();
     let has_begun =

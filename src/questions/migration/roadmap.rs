@@ -11,7 +11,7 @@ use crate::facts::values::Phase;
 use crate::facts::view::ClusterView;
 use crate::framework::check::Check;
 use crate::framework::config_change::ConfigChange;
-use crate::framework::question::{Question, Topic};
+use crate::framework::question::{Question, QuestionKind};
 use crate::framework::remedy::Remedy;
 use crate::framework::scope::Scope::{Controllers, ExpectedBrokers};
 use crate::framework::step::{Progress, Queue};
@@ -265,7 +265,7 @@ impl<'a> Planner<'a> {
 
 /// A step without restarts.
 fn unplanned(gate: &'static Gate, nodes: Vec<Subject>) -> PlannedStep {
-    let confirmation = gate.stage.map_or(Topic::Health, |stage| Topic::Stage(stage.id));
+    let confirmation = gate.stage.map_or(QuestionKind::Health, |stage| QuestionKind::Stage(stage.id));
     let (before, after) = (Question::gate(gate.name()).about_any("NODE"), Question::new(confirmation));
     let is_rolling_stage = gate.stage.is_some() && !gate.starts_controllers;
     PlannedStep {

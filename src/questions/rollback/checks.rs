@@ -103,7 +103,7 @@ pub(super) const CONTROLLERS_WORK: Check = check(Definition {
         .refers_to(|_| Question::status()),
 })
 .symptom_of(&[LEADER_STAYS])
-.or_cheaper(must_give_up_controllers, SAVE_CHANGES)
+.unless(must_give_up_controllers, SAVE_CHANGES)
 .when(&KRAFT_BROKER_RUNS)
 .acceptable(Risk::of_both(
     Waiver::ControllersWork,
@@ -204,7 +204,7 @@ pub(super) const NO_CONTROLLER_HIDDEN: Check = ALL_CONTROLLERS_STOPPED.when(&NO_
 
 /// Without sessions, the cluster would stay without a controller.
 pub(super) const BROKER_CAN_TAKE_OVER: Check =
-    BROKER_HAS_SESSION.when(&NEEDS_SESSION).or_cheaper(lacks_working_controller, RENEW_TOGETHER);
+    BROKER_HAS_SESSION.when(&NEEDS_SESSION).unless(lacks_working_controller, RENEW_TOGETHER);
 
 fn lacks_working_controller(view: &ClusterView<'_>) -> bool {
     !ROLLING_RESTART_POSSIBLE.truth(view, Subject::Quorum).is_proven()

@@ -75,7 +75,7 @@ static BROKERS_FOLLOW_QUORUM: Condition =
     });
 
 pub(super) const CAN_STORE: Check = Check { failure: BLOCKS, ..ZOOKEEPER_CAN_STORE }
-    .or_cheaper(must_give_up_controllers, SAVE_CHANGES)
+    .unless(must_give_up_controllers, SAVE_CHANGES)
     .when(&ANY_COMPARISON)
     .acceptable(Risk::of_failure(Waiver::ZookeeperCanStore, "What ZooKeeper can't store is lost."));
 
@@ -86,7 +86,7 @@ pub(super) const HAS_PARTITIONS: Check = Check { failure: BLOCKS, ..ZOOKEEPER_HA
 /// Also fails during a large change, because an unconfirmed result would skip this check.
 pub(super) const DUAL_WRITE_CONTINUES: Check =
     Check { failure: BLOCKS, assertion: DUAL_WRITE_ACTIVE.is(true), ..ZOOKEEPER_GETS_CHANGES }
-        .or_cheaper(must_give_up_controllers, SAVE_CHANGES)
+        .unless(must_give_up_controllers, SAVE_CHANGES)
         .when(&COMPARED)
         .optional()
         .acceptable(Risk::of_failure(Waiver::ZookeeperGetsChanges, LATER_CHANGES_LOST));
@@ -110,7 +110,7 @@ pub(super) const ZOOKEEPER_HAS_CHANGES: Check = check(Definition {
 .never("Don't stop the controllers before that, because new topics would be lost.");
 
 pub(super) const HAS_CONTENT: Check = ZOOKEEPER_HAS_CONTENT
-    .or_cheaper(must_give_up_controllers, SAVE_CHANGES)
+    .unless(must_give_up_controllers, SAVE_CHANGES)
     .when(&CONTENT_COMPARED)
     .acceptable(Risk::of_failure(
         Waiver::ZookeeperHasContent,

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::framework::cause::Cause;
 use crate::framework::check::Check;
-use crate::framework::question::Topic;
+use crate::framework::question::QuestionKind;
 use crate::framework::remedy::{Pace, Remedy, Targets};
 use crate::framework::span::Span;
 use crate::questions::migration::stages::STAGES;
@@ -197,7 +197,7 @@ fn placeholders_are_known() {
 
 fn remedies() -> Vec<&'static Remedy> {
     let of_checks =
-        checks().flat_map(|check| [&check.remedy].into_iter().chain(check.cheaper.iter().map(|it| &it.remedy)));
+        checks().flat_map(|check| [&check.remedy].into_iter().chain(check.alternative.iter().map(|it| &it.remedy)));
     let of_driver = causes().filter_map(|(_, cause)| Some(&cause.driver_condition.as_ref()?.remedy));
     let with_alternatives =
         |remedy: &'static Remedy| [remedy].into_iter().chain(remedy.unless.iter().map(|it| &it.remedy));
@@ -222,10 +222,10 @@ fn what_advice_says_is_also_in_its_fields() {
 #[test]
 fn advice_refers_to_gates_that_exist() {
     for question in remedies().into_iter().filter_map(|remedy| Some((remedy.refers_to?)(None))) {
-        match question.topic {
-            Topic::Gate(name) => assert!(GATES.iter().any(|gate| gate.name() == name), "{name}"),
-            Topic::Stage(id) => assert!(every_stage().any(|stage| stage.id == id), "{id}"),
-            Topic::Status | Topic::Health | Topic::Plan => {}
+        match question.kind {
+            QuestionKind::Gate(name) => assert!(GATES.iter().any(|gate| gate.name() == name), "{name}"),
+            QuestionKind::Stage(id) => assert!(every_stage().any(|stage| stage.id == id), "{id}"),
+            QuestionKind::Status | QuestionKind::Health | QuestionKind::Plan => {}
         }
     }
 }

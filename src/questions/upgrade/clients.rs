@@ -6,8 +6,8 @@ use std::time::Duration;
 use crate::facts::is_hidden;
 use crate::kafka::TargetRelease;
 use crate::probe::snapshot::{
-    Endpoint, Error, ErrorKind, Generation, GroupMember, MetricsPage, Node, NodeId, NodeKind, PageOwner, Probe,
-    RequestMetrics, Snapshot, Software, Timestamp,
+    Endpoint, Error, ErrorKind, Generation, GroupMember, MetricsOwner, Node, NodeId, NodeKind, Probe, RequestMetrics,
+    Scrape, Snapshot, Software, Timestamp,
 };
 use crate::report::exit::{COMPLETE, DENIED, Exit, NOT_YET, UNKNOWN};
 
@@ -222,12 +222,12 @@ pub fn find_old_clients(
 /// The responses of one probe by broker.
 struct Responses<'a> {
     nodes: BTreeMap<NodeId, &'a Node>,
-    pages: BTreeMap<NodeId, &'a MetricsPage>,
+    scrapes: BTreeMap<NodeId, &'a Scrape>,
 }
 
 impl<'a> Responses<'a> {
     fn new(probe: &'a Probe) -> Self {
-        let (mut nodes, mut pages) = (BTreeMap::new(), BTreeMap::new());
+        let (mut nodes, mut scrapes) = (BTreeMap::new(), BTreeMap::new());
         for (id, node) in probe.brokers() {
             if let Some(id) = id {
                 nodes.entry(id).or_insert(node);
@@ -240,19 +240,19 @@ impl<'a> Responses<'a> {
                 nodes.entry(*id).or_insert(*node);
             }
         }
-        for page in &probe.pages {
-            if let PageOwner::Id(id) = page.owner {
-                pages.entry(id).or_insert(page);
+        for scrape in &probe.scrapes {
+            if let MetricsOwner::Id(id) = scrape.owner {
+                scrapes.entry(id).or_insert(scrape);
             }
         }
-        Self { nodes, pages }
+        Self { nodes, scrapes }
     }
 
     /// Returns the metrics with the time of the response.
     fn request_metrics(&self, id: NodeId) -> Result<(Timestamp, &'a RequestMetrics), Error> {
-        let page =
-            self.pages.get(&id).ok_or_else(|| Error::new(ErrorKind::NotAsked, "no metrics endpoint is known"))?;
-        let metrics = page.page.result.as_ref().map_err(Clone::clone)?.requests.as_deref();
+        let scrape =
+            self.scrapes.get(&id).ok_or_else(|| Error::new(ErrorKind::NotAsked, "no metrics endpoint is known"))?;
+        let metrics = scrape.metrics.result.as_ref().map_err(Clone::clone)?.requests.as_deref();
         let metrics =
             metrics.ok_or_else(|| Error::new(ErrorKind::NotShown, "the request metrics aren't in this snapshot"))?;
         if metrics.requests.is_empty() {
@@ -265,7 +265,7 @@ impl<'a> Responses<'a> {
             let message = "the metrics endpoint doesn't export the Count of RequestsPerSec for every request";
             return Err(Error::new(ErrorKind::NotShown, message));
         }
-        Ok((page.page.at, metrics))
+        Ok((scrape.metrics.at, metrics))
     }
 }
 

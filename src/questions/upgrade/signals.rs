@@ -202,8 +202,8 @@ pub const MIN_ISR_KEPT: Signal<bool> = signal("min.insync.replicas after the upg
 
 /// From `jvm_info` or `jvm_runtime_info`, which every Prometheus JMX exporter has.
 pub const HAS_JAVA_17: Signal<bool> = signal("Java 17 or later", |view, subject| {
-    let pages = view.probe.pages.iter().filter(|page| view.page_owner(page) == Some(subject));
-    let samples = pages.flat_map(|page| &page.page.result).flat_map(|page| &page.samples);
+    let scrapes = view.probe.scrapes.iter().filter(|scrape| view.scrape_owner(scrape) == Some(subject));
+    let samples = scrapes.flat_map(|scrape| &scrape.metrics.result).flat_map(|scrape| &scrape.samples);
     let mut labels = samples.filter(|sample| sample.is_java_version()).flat_map(|sample| &sample.labels);
     let version = labels.find(|(name, _)| name == "version").map(|(_, version)| version.as_str());
     let Some(version) = version else {

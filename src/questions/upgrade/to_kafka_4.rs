@@ -116,7 +116,7 @@ pub static UPGRADE_TO_4: Step = Step {
             .commands(accept_future_timestamps)
             .when(When::Intended),
         })
-        .or_cheaper(runs_release_before_3_6, UPGRADE_FOR_TIMESTAMPS),
+        .unless(runs_release_before_3_6, UPGRADE_FOR_TIMESTAMPS),
         check(Definition {
             id: "settings-accepted",
             scope: Nodes,
@@ -238,7 +238,7 @@ const NODE_UPGRADED: Check = check(Definition {
     .kind(RemedyKind::Install)
     .stops(Pace::ControllersFirst),
 })
-.or_cheaper(runs_only_kafka_4, INSTALL);
+.unless(runs_only_kafka_4, INSTALL);
 
 /// The action for nodes that already run Kafka 4, and so have Java 17.
 const INSTALL: Remedy = Remedy::new(
@@ -273,7 +273,7 @@ const METADATA_VERSION_NEWEST: Check = check(Definition {
     .irreversible()
     .when(When::Soaked),
 })
-.or_cheaper(runs_kafka_3, RAISE_METADATA_VERSION);
+.unless(runs_kafka_3, RAISE_METADATA_VERSION);
 
 /// Kafka 3 has no other features.
 const RAISE_METADATA_VERSION: Remedy =
@@ -321,7 +321,7 @@ pub static RAISE_FEATURES: Step = Step {
             ),
         })
         .optional()
-        .or_cheaper(can_unregister_controllers, UNREGISTER),
+        .unless(can_unregister_controllers, UNREGISTER),
         min_isr_check(),
         ADDRESS_ADVERTISED,
         NAME_KNOWN,

@@ -39,7 +39,7 @@ pub(crate) const TOPIC_SETTINGS_KNOWN: Check = check(Definition {
     .commands(remove_settings),
 })
 .when(&COMES_FROM_KAFKA_3)
-.or_cheaper(lacks_new_names, UPGRADE_FIRST);
+.unless(lacks_new_names, UPGRADE_FIRST);
 
 const UPGRADE_FIRST: Remedy = Remedy::new(
     "upgrade-for-topic-settings",

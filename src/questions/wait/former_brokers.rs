@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::facts::view::ClusterView;
-use crate::framework::question::Topic;
+use crate::framework::question::QuestionKind;
 use crate::probe::Address;
 use crate::probe::snapshot::{Depth, Endpoint, NodeId, Snapshot};
 use crate::report::{Report, Verdict};
@@ -21,7 +21,7 @@ impl FormerBrokers {
     /// The addresses for another probe, if no broker has responded, or if a stage counts too few brokers. A broker that
     /// has been removed for good never turns a yes into a no.
     pub fn complete(&self, configured: &[Address], report: &Report, snapshot: &Snapshot) -> Option<Vec<Address>> {
-        let counts_brokers = matches!(report.question.topic, Topic::Stage(_))
+        let counts_brokers = matches!(report.question.kind, QuestionKind::Stage(_))
             && report.verdict == Verdict::NotYet
             && snapshot.depth == Depth::Stage;
         if !(is_cut_off(snapshot) && report.verdict != Verdict::Complete || counts_brokers) {

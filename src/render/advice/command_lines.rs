@@ -1,6 +1,6 @@
 //! Prints the commands in the advice, so that they reach the same cluster with the same login.
 
-use crate::framework::question::{Operand, Question, Topic};
+use crate::framework::question::{Operand, Question, QuestionKind};
 use crate::framework::tool_command::{Target, Tool, ToolCommand};
 use crate::report::action::Action;
 use crate::report::connection::{Connection, Login};
@@ -155,12 +155,12 @@ fn has_one_option(release: &str) -> bool {
 
 /// Without the flags that connect to the cluster.
 pub(super) fn question_words(question: &Question) -> Vec<String> {
-    let command: &[&str] = match &question.topic {
-        Topic::Status => &["status"],
-        Topic::Health => &["health"],
-        Topic::Plan => &["plan"],
-        Topic::Stage(id) => &["stage", id],
-        Topic::Gate(name) => &["gate", name],
+    let command: &[&str] = match &question.kind {
+        QuestionKind::Status => &["status"],
+        QuestionKind::Health => &["health"],
+        QuestionKind::Plan => &["plan"],
+        QuestionKind::Stage(id) => &["stage", id],
+        QuestionKind::Gate(name) => &["gate", name],
     };
     let mut words: Vec<String> = ["kraft-check"].iter().chain(command).map(ToString::to_string).collect();
     words.extend(question.release.map(|release| release.to_string()));

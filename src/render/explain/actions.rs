@@ -22,7 +22,7 @@ use crate::questions::rollback::advice::{
 };
 use crate::questions::rollback::checks::RETURN_TOGETHER;
 use crate::render::explain::sentences::{advice, configuration, one, sentence};
-use crate::render::explain::{Checklist, Kind, REGISTRATIONS, SeeAlso, Topic, chapters, failure, new, steps_of};
+use crate::render::explain::{Article, Checklist, Kind, REGISTRATIONS, SeeAlso, chapters, failure, new, steps_of};
 use crate::rules::documentation::{BROKER_REMOVAL, CONTROLLER_CHANGES, LEADERS, MIGRATION, MONITORING, RESTARTS};
 use crate::rules::guards::GUARDS;
 use crate::rules::manual_steps::{
@@ -73,15 +73,20 @@ const SIMPLE_ACTIONS: [(Remedy, Scope, &ManualStep, Option<&str>); 27] = [
 ];
 
 /// One topic per action, linked to every check and guard that recommends the action.
-pub(super) fn actions() -> Vec<Topic> {
+pub(super) fn actions() -> Vec<Article> {
     let mut actions = vec![earlier_stage_first()];
     actions.extend(SIMPLE_ACTIONS.map(|(remedy, of, step, documentation)| {
         let text = advice(&remedy, &one("the", of), of);
-        Topic { manual_steps: vec![step], fix: vec![text.clone()], documentation, ..new(remedy.id, Kind::Action, text) }
+        Article {
+            manual_steps: vec![step],
+            fix: vec![text.clone()],
+            documentation,
+            ..new(remedy.id, Kind::Action, text)
+        }
     }));
     let remedies = |check: &'static Check| {
-        let cheaper = check.cheaper.as_ref().map(|cheaper| &cheaper.remedy);
-        [&check.remedy].into_iter().chain(cheaper).map(move |remedy| (check, remedy))
+        let alternative = check.alternative.as_ref().map(|alternative| &alternative.remedy);
+        [&check.remedy].into_iter().chain(alternative).map(move |remedy| (check, remedy))
     };
     let checks = every_check();
     for (check, remedy) in checks.iter().copied().chain(GUARDS).flat_map(remedies) {
@@ -90,7 +95,7 @@ pub(super) fn actions() -> Vec<Topic> {
         let nodes = if checks.iter().any(is_other) { Scope::Nodes } else { of };
         let advice = advice(remedy, &one("the", nodes), of);
         let index = actions.iter().position(|action| action.id == remedy.id).unwrap_or_else(|| {
-            actions.push(Topic {
+            actions.push(Article {
                 documentation: chapters::of_check(check),
                 ..new(remedy.id, Kind::Action, advice.clone())
             });
@@ -109,9 +114,9 @@ pub(super) fn actions() -> Vec<Topic> {
     actions
 }
 
-fn earlier_stage_first() -> Topic {
+fn earlier_stage_first() -> Article {
     let lists = STAGES.iter().map(|stage| Checklist::of_stage(stage)).chain([Checklist::of_health()]);
-    Topic {
+    Article {
         meaning: Some("The steps of a stage can do harm before the earlier stages are complete.".to_owned()),
         fix: vec!["Run kraft-check stage with the stage that the report names, and follow its advice.".to_owned()],
         documentation: MIGRATION,

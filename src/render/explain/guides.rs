@@ -1,6 +1,6 @@
 //! The pages of `explain` that have a text of their own.
 
-use crate::render::explain::{Kind, Topic, new};
+use crate::render::explain::{Article, Kind, new};
 
 macro_rules! with_texts {
     ($($id:literal: $brief:literal,)+) => { [$(($id, $brief, include_str!(concat!($id, ".md")))),+] };
@@ -25,7 +25,7 @@ const FOREIGN_TERMS: &[&str] = &[
     "kraft",
 ];
 
-pub(super) fn guides() -> impl Iterator<Item = Topic> {
+pub(super) fn guides() -> impl Iterator<Item = Article> {
     let guides = with_texts! {
         "agents": "Instructions for AI agents, for AGENTS.md.",
         "at-once": "How --at-once chooses the brokers of a round.",
@@ -49,7 +49,7 @@ pub(super) fn guides() -> impl Iterator<Item = Topic> {
         "terms": "What Kafka, Confluent and Strimzi call the stages.",
         "unknown-results": "Why an answer stays unknown.",
     };
-    let topic = |(id, brief, text): (&'static str, &str, &str)| Topic {
+    let topic = |(id, brief, text): (&'static str, &str, &str)| Article {
         meaning: Some(text.to_owned()),
         ..new(id, Kind::Guide, brief.to_owned())
     };

@@ -8,7 +8,7 @@ use strum::IntoEnumIterator;
 use crate::framework::config_change::ConfigChange;
 use crate::questions::migration::stages::STAGES;
 use crate::render::explain::sentences::cautions;
-use crate::render::explain::{Checklist, Kind, Topic, checklists, failure, requirement};
+use crate::render::explain::{Article, Checklist, Kind, checklists, failure, requirement};
 use crate::render::human::wrapped;
 use crate::render::json::{line, object};
 use crate::render::{Document, Style};
@@ -37,7 +37,7 @@ impl Document for Stages {
 }
 
 /// The output of `explain` without a topic.
-pub struct Topics(pub Vec<Topic>);
+pub struct Topics(pub Vec<Article>);
 
 impl Document for Topics {
     fn human(&self, style: Style) -> String {
@@ -51,7 +51,7 @@ impl Document for Topics {
     }
 }
 
-impl Document for Topic {
+impl Document for Article {
     fn human(&self, _: Style) -> String {
         topic(self)
     }
@@ -106,7 +106,7 @@ fn list(text: &mut String, entries: impl Iterator<Item = (&'static str, char, St
     }
 }
 
-fn topic(topic: &Topic) -> String {
+fn topic(topic: &Article) -> String {
     if topic.id == "stages" {
         return stages();
     }
@@ -134,7 +134,7 @@ fn topic(topic: &Topic) -> String {
 }
 
 /// A page must not read like a diagnosis of the cluster.
-fn headline(topic: &Topic) -> String {
+fn headline(topic: &Article) -> String {
     let is_check = matches!(topic.topic, Kind::Check | Kind::SafetyCheck | Kind::Condition);
     format!("{}{}", if is_check { "If this check fails: " } else { "" }, topic.brief)
 }
@@ -149,7 +149,7 @@ fn section(text: &mut String, heading: &str, entries: &[String]) {
     }
 }
 
-fn check(text: &mut String, topic: &Topic) {
+fn check(text: &mut String, topic: &Article) {
     if !topic.manual_steps.is_empty() {
         text.push_str("\nCheck\n");
     }
@@ -185,7 +185,7 @@ fn configuration(text: &mut String, config: Option<&ConfigChange>) {
     }
 }
 
-fn more(text: &mut String, topic: &Topic) {
+fn more(text: &mut String, topic: &Article) {
     let heading = match topic.topic {
         Kind::Stage | Kind::Health | Kind::Gate => "Checks",
         Kind::Action => "Recommended if",
@@ -208,7 +208,7 @@ fn more(text: &mut String, topic: &Topic) {
     }
 }
 
-fn topics(topics: &[Topic], with_all: bool) -> String {
+fn topics(topics: &[Article], with_all: bool) -> String {
     let mut text = "kraft-check explain ID shows what an id means, and how to check and fix it.\n".to_owned();
     let is_main =
         |kind: Kind| matches!(kind, Kind::Guide | Kind::Stage | Kind::Health | Kind::Gate | Kind::SafetyCheck);

@@ -2,7 +2,7 @@
 
 use crate::facts::subject::list as list_nodes;
 use crate::framework::config_change::{Assignments, ConfigChange};
-use crate::framework::question::Topic;
+use crate::framework::question::QuestionKind;
 use crate::framework::remedy::Pace;
 use crate::questions::migration::stages::STAGES;
 use crate::questions::restart;
@@ -80,7 +80,8 @@ pub(super) fn next(text: &mut Text, report: &Report, mut problems: Vec<&Problem>
 
 /// The gate of a stage prints the configuration and the cautions of its step, so `status` doesn't repeat them.
 fn is_left_to_gate(step: &Action, report: &Report) -> bool {
-    let has_gate = step.only_if.as_ref().is_some_and(|gate| STAGES.iter().any(|it| gate.topic == Topic::Gate(it.id)));
+    let has_gate =
+        step.only_if.as_ref().is_some_and(|gate| STAGES.iter().any(|it| gate.kind == QuestionKind::Gate(it.id)));
     has_gate && report.is_status() && report.faults().next().is_none() && step.commands.is_empty()
 }
 
@@ -152,7 +153,7 @@ fn precondition(text: &mut Text, action: &Action, report: &Report) {
         return text.line("      ", "Run this gate again before each round.");
     } else if !action.stops_nodes || action.nodes.len() < 2 {
         "Before that, this must return 0"
-    } else if question.topic == Topic::Gate(restart::GATE.name()) {
+    } else if question.kind == QuestionKind::Gate(restart::GATE.name()) {
         "Before each restart, this must return 0 for that node"
     } else if report.is_open_gate() {
         return text.line("      ", "Run this gate again before each restart.");

@@ -3,7 +3,7 @@
 use serde::Serialize;
 
 use crate::framework::caution::Caution;
-use crate::framework::question::{Question, Topic};
+use crate::framework::question::{Question, QuestionKind};
 use crate::framework::tool_command::ToolCommand;
 use crate::render::advice::Wording;
 use crate::render::advice::command_lines::{Tools, operands};
@@ -61,12 +61,12 @@ fn tool_commands<'a>(commands: &'a [ToolCommand], tools: Tools<'a>) -> impl Seri
 fn question<'a>(question: &'a Question, tools: Tools<'a>) -> impl Serialize {
     let flags = tools.connection.flags.iter().map(|flag| object! { key: flag.key, value: &flag.value });
     object! {
-        check: match question.topic {
-            Topic::Status => "status".to_owned(),
-            Topic::Health => "health".to_owned(),
-            Topic::Plan => "plan".to_owned(),
-            Topic::Stage(id) => id.to_owned(),
-            Topic::Gate(name) => format!("gate:{name}"),
+        check: match question.kind {
+            QuestionKind::Status => "status".to_owned(),
+            QuestionKind::Health => "health".to_owned(),
+            QuestionKind::Plan => "plan".to_owned(),
+            QuestionKind::Stage(id) => id.to_owned(),
+            QuestionKind::Gate(name) => format!("gate:{name}"),
         },
         only: operands(question),
         to: question.release.map(|release| release.to_string()),

@@ -159,7 +159,7 @@ pub(crate) const BROKER_FOLLOWS_QUORUM: Check = check(Definition {
 .when(&MIGRATED_AND_ON_ZOOKEEPER)
 .symptom_of(&[LEADER_STAYS, CONTROLLER_HAS_MECHANISM, PROTOCOL_ACCEPTED])
 .causes(BROKER_NOT_FOLLOWING)
-.or_cheaper(|view| any_broker_uses_quorum(view).is_proven(), CHECK_BROKER.cautions(needs_of_controllers))
+.unless(|view| any_broker_uses_quorum(view).is_proven(), CHECK_BROKER.cautions(needs_of_controllers))
 .never(
     "Don't restart the broker in KRaft mode, because topics that the KRaft controllers don't know would be \
      lost.",

@@ -23,7 +23,7 @@ pub(crate) const BROKER_LISTED: Check = check(Definition {
     scope: ExpectedBrokers,
     span: Span::Always,
     assertion: LISTED_BY_ALL_BROKERS.is(true),
-    failure: Failure::Symptom(Severity::Error),
+    failure: Failure::UnlessOutage(Severity::Error),
     predicate: "are listed by every broker",
     passed: "every broker lists {node}",
     failed: "{node} isn't listed by every broker",

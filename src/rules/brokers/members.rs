@@ -47,7 +47,7 @@ pub(crate) const NO_FENCED_BROKER: Check = check(Definition {
     scope: Cluster,
     span: Span::Always,
     assertion: FENCED_BROKERS.at_most(0),
-    failure: Failure::Symptom(Severity::Error),
+    failure: Failure::UnlessOutage(Severity::Error),
     predicate: "has no fenced broker",
     passed: "no broker is fenced",
     failed: "fenced brokers[: {value}]{examples}",

@@ -142,7 +142,7 @@ pub(crate) const PROTOCOL_FITS_CONTROLLERS: Check = check(Definition {
     .unless(&[Alternative { only_where: is_level_too_new, remedy: UPGRADE_BROKERS }]),
 })
 .when(&PROTOCOL_COMPARABLE)
-.or_cheaper(differ_from_most_brokers, FORMAT_FOR_RELEASE);
+.unless(differ_from_most_brokers, FORMAT_FOR_RELEASE);
 
 pub const PROTOCOL_MATCHES_CONTROLLERS: Signal<bool> =
     signal("inter.broker.protocol.version that matches metadata.version", |view, subject| {

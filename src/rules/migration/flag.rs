@@ -37,7 +37,7 @@ pub(crate) const BROKER_LOST_MIGRATION_FLAG: Check = guard(Danger {
     remedy: FLAG_OR_FORMAT,
 })
 .causes(BROKER_LOST_FLAG)
-.or_cheaper(|view| any_broker_uses_quorum(view).is_proven(), RESTART_IN_MIGRATION_MODE)
+.unless(|view| any_broker_uses_quorum(view).is_proven(), RESTART_IN_MIGRATION_MODE)
 .never(
     "Don't set the migration flag before you know the cause. With controllers of an earlier attempt, every check \
      would pass on outdated metadata. Don't delete data of controllers that a KRaft broker uses.",

@@ -133,7 +133,7 @@ pub(crate) const QUORUM_WITHOUT_MIGRATION: Check = guard(Danger {
     manual_steps: &[STATE, STATE_RECORDS],
     remedy: FORMAT_CONTROLLERS,
 })
-.or_cheaper(|view| is_migration_skipped(view).is_proven(), RECOVER_STRAYS)
+.unless(|view| is_migration_skipped(view).is_proven(), RECOVER_STRAYS)
 .never(KEEP_CONTROLLER_DATA);
 
 pub(crate) fn is_migration_skipped(view: &ClusterView<'_>) -> Truth {

@@ -27,7 +27,7 @@ pub(crate) const CONTROLLER_HAS_BROKER_ID: Check = guard(Danger {
     manual_steps: &[ZOOKEEPER_BROKERS],
     remedy: CHANGE_CONTROLLER_ID,
 })
-.or_cheaper(
+.unless(
     |view| any_in_mode(view, BrokerMode::Migration).is_proven(),
     Remedy::new(
         ROLL_BACK.id,
@@ -74,7 +74,7 @@ let join = "Copy the records of the topics that the controllers lack, because KR
                     these brokers at the same time, each with a file like that of a KRaft broker.";
 vec![Caution::repair("join-after-comparison", join).when(When::Approved)] }),
 })
-.or_cheaper(follow_finalized_controllers, JOIN_FINALIZED_CONTROLLERS)
+.unless(follow_finalized_controllers, JOIN_FINALIZED_CONTROLLERS)
 .never(
     "Don't restart a broker in migration mode, create topics or set the migration flag again. None of this \
      reconnects the two parts of the cluster.",

@@ -19,7 +19,7 @@ pub(crate) const LEADER_IS_STABLE: Check = check(Definition {
     scope: Quorum,
     span: Span::Always,
     assertion: LEADER_UNCHANGED.is(true),
-    failure: Failure::Symptom(Severity::Error),
+    failure: Failure::UnlessOutage(Severity::Error),
     predicate: "has a stable leader",
     passed: "the controller quorum has a stable leader",
     failed: "the leader of the controller quorum has changed{examples}",
@@ -65,7 +65,7 @@ pub(crate) const QUORUM_HAS_LEADER: Check = check(Definition {
     scope: Quorum,
     span: Span::Always,
     assertion: LIVE_LEADER.is(true),
-    failure: Failure::Symptom(Severity::Critical),
+    failure: Failure::UnlessOutage(Severity::Critical),
     predicate: "has a leader",
     passed: "the controller quorum has a leader",
     failed: "the controller quorum has no leader",
@@ -76,7 +76,7 @@ pub(crate) const QUORUM_HAS_LEADER: Check = check(Definition {
     remedy: CHECK_QUORUM,
 })
 .symptom_of(&[LEADER_STAYS])
-.or_cheaper(all_controllers_respond, CONNECT_CONTROLLERS)
+.unless(all_controllers_respond, CONNECT_CONTROLLERS)
 .never("Don't format a controller to repair the quorum, because the metadata can be lost.");
 
 pub(crate) const CHECK_QUORUM: Remedy = Remedy::new(

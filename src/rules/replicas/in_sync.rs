@@ -24,7 +24,7 @@ pub(crate) const NO_UNDER_REPLICATED: Check = check(Definition {
     scope: Cluster,
     span: Span::Always,
     assertion: UNDER_REPLICATED.at_most(0),
-    failure: Failure::Symptom(Severity::Error),
+    failure: Failure::UnlessOutage(Severity::Error),
     predicate: "has all replicas in sync",
     passed: "all replicas are in sync",
     failed: "under-replicated partitions[: {value}]{examples}",
@@ -35,7 +35,7 @@ pub(crate) const NO_UNDER_REPLICATED: Check = check(Definition {
     remedy: WAIT_FOR_REPLICAS,
 })
 .symptom_of(BROKERS_NOT_COMMANDED)
-.or_cheaper(|view| has_misunderstood_protocol(view).is_proven(), CORRECT_PROTOCOL)
+.unless(|view| has_misunderstood_protocol(view).is_proven(), CORRECT_PROTOCOL)
 .never("Don't restart another broker before all replicas are in sync.");
 
 pub const UNDER_REPLICATED: Signal<u64> = signal("number of under-replicated partitions", |view, _| {
@@ -78,7 +78,7 @@ pub(crate) const NO_UNDER_MIN_ISR: Check = check(Definition {
     scope: Cluster,
     span: Span::Always,
     assertion: UNDER_MIN_ISR.at_most(0),
-    failure: Failure::Symptom(Severity::Error),
+    failure: Failure::UnlessOutage(Severity::Error),
     predicate: "has enough in-sync replicas of every partition",
     passed: "every partition has enough in-sync replicas",
     failed: "partitions below min.insync.replicas[: {value}]{examples}",

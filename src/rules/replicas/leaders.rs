@@ -19,7 +19,7 @@ pub(crate) const NO_OFFLINE_PARTITION: Check = check(Definition {
     scope: Cluster,
     span: Span::Always,
     assertion: OFFLINE_PARTITIONS.at_most(0),
-    failure: Failure::Symptom(Severity::Critical),
+    failure: Failure::UnlessOutage(Severity::Critical),
     predicate: "has a leader for every partition",
     passed: "every partition has a leader",
     failed: "partitions without a leader[: {value}]{examples}",

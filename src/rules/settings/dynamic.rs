@@ -45,7 +45,7 @@ pub(crate) const DYNAMIC_SETTINGS_APPLIED: Check = check(Definition {
     .pace(Pace::InTurn),
 })
 .when(&SETTINGS_REPORTED)
-.or_cheaper(are_causes_known, RESTORE_SETTINGS);
+.unless(are_causes_known, RESTORE_SETTINGS);
 
 pub const DROPPED_SETTINGS: Signal<u64> = signal("number of dynamic settings that aren't in effect", |view, node| {
     let (configs, evidence) = broker_configs(view, node)?;

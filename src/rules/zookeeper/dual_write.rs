@@ -122,7 +122,7 @@ pub(crate) const DUAL_WRITE_WORKS: Check = check(Definition {
     remedy: GIVE_UP_CONTROLLERS,
 })
 .when(&DUAL_WRITE_CHECKED)
-.or_cheaper(are_in_charge, RESTART_LEADER)
+.unless(are_in_charge, RESTART_LEADER)
 .never("Don't roll back to ZooKeeper before that, because the missing changes would be lost.");
 
 /// Like [`DUAL_WRITE_ACTIVE`], but unknown in the middle of a large change. A restart would begin that work again.

@@ -33,7 +33,7 @@ pub(crate) const ZOOKEEPER_HAS_CLUSTER: Check = check(Definition {
     remedy: RESTORE_ZOOKEEPER,
 })
 .optional()
-.or_cheaper(can_refill_zookeeper, RESTORE_MIGRATION_ZNODES)
+.unless(can_refill_zookeeper, RESTORE_MIGRATION_ZNODES)
 .never("Don't delete or change meta.properties, because the brokers would then start without their topics.");
 
 const RESTORE_ZOOKEEPER: Remedy = Remedy::new(

@@ -55,7 +55,7 @@ pub(crate) const ZOOKEEPER_KNOWS_MIGRATION: Check = check(Definition {
     manual_steps: &[MIGRATION_ZNODE, TO_BROKERS_LOG],
     remedy: GIVE_UP_CONTROLLERS,
 })
-.or_cheaper(can_refill_zookeeper, RESTORE_MIGRATION_ZNODES)
+.unless(can_refill_zookeeper, RESTORE_MIGRATION_ZNODES)
 .never("Don't restart a broker before that, because it would take its topics from the old ZooKeeper.");
 
 pub(crate) const RESTORE_MIGRATION_ZNODES: Remedy = Remedy::new(

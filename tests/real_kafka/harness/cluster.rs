@@ -37,9 +37,9 @@ pub(crate) struct Shape {
     pub(crate) first_controller: i32,
     pub(crate) voters: Voters,
     /// Exporter configurations, assigned to the controllers in turn.
-    pub(crate) pages: &'static [Flavour],
+    pub(crate) scrapes: &'static [Flavour],
     /// Exporter configurations of the brokers. By default, those of `Flavour::USUAL`, and `Flavour::Ungated`.
-    pub(crate) broker_pages: &'static [Flavour],
+    pub(crate) broker_metrics_url: &'static [Flavour],
     /// Jolokia agents, assigned to the controllers in turn.
     pub(crate) jolokia: &'static [Jolokia],
     /// The controllers allow remote connections to JMX, at their second address.
@@ -62,8 +62,8 @@ pub(crate) const SMALLEST: Shape = Shape {
     racks: &[],
     first_controller: 3001,
     voters: Voters::Fixed,
-    pages: Flavour::USUAL,
-    broker_pages: &[],
+    scrapes: Flavour::USUAL,
+    broker_metrics_url: &[],
     jolokia: &[],
     jmx: false,
     authorizer: false,

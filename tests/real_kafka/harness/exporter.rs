@@ -114,7 +114,7 @@ fn rule(pattern: &str, name: &str) -> String {
     format!("- pattern: {pattern}\n  name: {name}\n")
 }
 
-pub(crate) fn page(exporter: SocketAddr) -> io::Result<String> {
+pub(crate) fn scrape(exporter: SocketAddr) -> io::Result<String> {
     let mut stream = TcpStream::connect_timeout(&exporter, LIMIT)?;
     stream.set_read_timeout(Some(LIMIT))?;
     stream.set_write_timeout(Some(LIMIT))?;
@@ -129,9 +129,9 @@ pub(crate) fn page(exporter: SocketAddr) -> io::Result<String> {
 }
 
 /// Finds a controller gauge such as `ZkMigrationState`, whatever the flavour.
-pub(crate) fn gauge(page: &str, name: &str) -> Option<f64> {
+pub(crate) fn gauge(scrape: &str, name: &str) -> Option<f64> {
     let wanted = name.to_lowercase();
-    let mut values = page.lines().filter_map(|line| {
+    let mut values = scrape.lines().filter_map(|line| {
         let (series, value) = line.rsplit_once(' ')?;
         let series = series.to_lowercase().replace('_', "");
         let series = series.strip_prefix("kafkacontroller").or_else(|| {

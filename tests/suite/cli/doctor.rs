@@ -124,12 +124,12 @@ fn missing_permission_is_reported_with_its_kafka_acls_command() {
 
 #[test]
 fn log_permission_is_required_only_without_metrics() {
-    let examined_without = |pages: bool| {
+    let examined_without = |scrapes: bool| {
         let (_, mut snapshot) =
             healthy().find(|(name, _)| name.contains("all-brokers-on-kraft")).expect("a recording on KRaft");
         for probe in &mut snapshot.probes {
-            if !pages {
-                probe.pages.clear();
+            if !scrapes {
+                probe.scrapes.clear();
             }
             let leads = |node: &&mut Node| {
                 node.node_kind == NodeKind::Controller && matches!(node.quorum.result, Ok(Quorum::Leader(_)))

@@ -6,7 +6,7 @@ use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::render::{Format, Style, render};
 use kraft_check::report::Report;
 use serde_json::{Value, json};
-use support::answers::{ON_KRAFT, broker, leader, lists, page, probe, silent, snapshot, standby};
+use support::answers::{ON_KRAFT, broker, leader, lists, probe, scrape, silent, snapshot, standby};
 
 use crate::harness::schema;
 
@@ -30,7 +30,7 @@ fn report() -> Report {
     ];
     nodes[4].api_versions = silent();
     nodes[0].api_versions.result.as_mut().expect("broker 1 responds").features.epoch = Some(7);
-    evaluate(STAGES[2], &snapshot(&[], &[], [probe(nodes, [page(3001, 1.0)])]))
+    evaluate(STAGES[2], &snapshot(&[], &[], [probe(nodes, [scrape(3001, 1.0)])]))
 }
 
 #[test]

@@ -8,14 +8,16 @@ use kraft_check::kafka;
 use kraft_check::kafka::connection::Limits;
 use kraft_check::probe::network::{HttpRequest, HttpResponse, Network};
 use kraft_check::probe::pool::ConnectionPool;
-use kraft_check::probe::snapshot::{Endpoint, Error, Expected, Gauge, NodeId, NodeKind, PageOwner, Snapshot};
+use kraft_check::probe::snapshot::{Endpoint, Error, Expected, Gauge, MetricsOwner, NodeId, NodeKind, Snapshot};
 use kraft_check::probe::{Address, Plan, probe};
 use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::second_probe::confirmation_delay;
 use kraft_check::report::{Report, Verdict};
-use kraft_check::simulator::{Cluster, Fault, Mode, NodeFault, SharedCluster, Version, page, phases, serve_connection};
+use kraft_check::simulator::{
+    Cluster, Fault, Mode, NodeFault, SharedCluster, Version, phases, scrape, serve_connection,
+};
 use support::random::sample;
 use support::simulated::limited::{Hidden, Limited, Permission};
 use support::simulated::{self, BEGIN_MS, Fate, Simulated, plan, refused, two_probes};
@@ -48,10 +50,10 @@ impl Network for Both {
         Ok(ours)
     }
 
-    async fn page(&self, request: &HttpRequest) -> Result<HttpResponse, Error> {
+    async fn scrape(&self, request: &HttpRequest) -> Result<HttpResponse, Error> {
         let (host, id) = request.url.trim_start_matches("http://").split_once('/').expect("a metrics URL with a path");
         let id = id.parse().expect("a controller id in the metrics URL");
-        Ok(HttpResponse::ok(self.cluster(host).with(|cluster| page(cluster, id))))
+        Ok(HttpResponse::ok(self.cluster(host).with(|cluster| scrape(cluster, id))))
     }
 }
 
@@ -71,13 +73,13 @@ fn cluster(version: Version, host: &str) -> Cluster {
 /// Indexes into `HOSTS` for brokers, controllers and metrics endpoints.
 type Mix = (usize, usize, usize);
 
-fn mixed((brokers, controllers, pages): Mix) -> Plan {
+fn mixed((brokers, controllers, scrapes): Mix) -> Plan {
     let ids = |ids: &[NodeId]| ids.iter().copied().collect::<BTreeSet<_>>();
     let mut plan = plan(&ids(&BROKERS), &ids(&CONTROLLERS), true);
     let at = |id, host: usize, of| Address { id, endpoint: endpoint(HOSTS[host], of) };
     plan.brokers = BROKERS.map(|id| at(None, brokers, id)).into();
     plan.controllers = CONTROLLERS.map(|id| at(Some(id), controllers, id)).into();
-    plan.pages = CONTROLLERS.map(|id| (PageOwner::Id(id), format!("http://{}/{id}", HOSTS[pages]))).into();
+    plan.scrapes = CONTROLLERS.map(|id| (MetricsOwner::Id(id), format!("http://{}/{id}", HOSTS[scrapes]))).into();
     plan
 }
 
@@ -157,8 +159,8 @@ async fn metrics_of_another_cluster_dont_hide_a_fenced_broker() {
     for (cluster, wait_ms, is_down) in [(running, 10_000, false), (stopped, 600_000, true)] {
         cluster.with(|cluster| cluster.advance(wait_ms));
         let mut mixed = without_log(&cluster).await;
-        let pages = mixed.probes.iter_mut().flat_map(|probe| &mut probe.pages);
-        for sample in pages.flat_map(|page| &mut page.page.result).flat_map(|page| &mut page.samples) {
+        let scrapes = mixed.probes.iter_mut().flat_map(|probe| &mut probe.scrapes);
+        for sample in scrapes.flat_map(|scrape| &mut scrape.metrics.result).flat_map(|scrape| &mut scrape.samples) {
             if [Gauge::FencedBrokerCount, Gauge::MigratingZkBrokerCount].iter().any(|gauge| gauge.matches(sample)) {
                 "0".clone_into(&mut sample.value);
             }

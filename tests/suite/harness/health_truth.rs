@@ -11,7 +11,7 @@ pub(crate) struct Watched {
     pub(crate) declared: bool,
     pub(crate) quorum: bool,
     /// True if metrics are read and none are lost.
-    pub(crate) pages: bool,
+    pub(crate) scrapes: bool,
 }
 
 /// Maximum lag of the dual write in a healthy cluster, in records.
@@ -47,7 +47,7 @@ pub(crate) fn healthy(cluster: &Cluster, watched: Watched) -> Vec<(String, bool)
     if watched.quorum || has_begun {
         of_quorum(cluster, &mut all);
     }
-    if watched.pages {
+    if watched.scrapes {
         add_metrics_conditions(cluster, watched, &mut all);
     }
     all

@@ -40,7 +40,7 @@ pub(crate) const SILENT_PAGE: &str = "silent";
 #[derive(Debug, Default)]
 pub(crate) struct Memory {
     pub(crate) nodes: BTreeMap<u16, Behavior>,
-    pub(crate) pages: BTreeMap<String, String>,
+    pub(crate) scrapes: BTreeMap<String, String>,
 }
 
 pub(crate) fn endpoint(port: u16) -> Endpoint {
@@ -62,10 +62,10 @@ impl Network for Memory {
         Ok(ours)
     }
 
-    async fn page(&self, request: &HttpRequest) -> Result<HttpResponse, Error> {
-        match self.pages.get(&request.url) {
-            Some(page) if page == SILENT_PAGE => std::future::pending().await,
-            page => page.map(HttpResponse::ok).ok_or_else(refused),
+    async fn scrape(&self, request: &HttpRequest) -> Result<HttpResponse, Error> {
+        match self.scrapes.get(&request.url) {
+            Some(scrape) if scrape == SILENT_PAGE => std::future::pending().await,
+            scrape => scrape.map(HttpResponse::ok).ok_or_else(refused),
         }
     }
 }

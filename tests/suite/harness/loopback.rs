@@ -14,7 +14,7 @@ use kraft_check::kafka::connection::Limits;
 use kraft_check::probe::network::TcpNetwork;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::security::ClientSecurity;
-use kraft_check::probe::snapshot::{Depth, Error, ErrorKind, Page, PageOwner, Probe, Snapshot};
+use kraft_check::probe::snapshot::{Depth, Error, ErrorKind, Metrics, MetricsOwner, Probe, Snapshot};
 use kraft_check::probe::{ContentPlan, Plan, probe};
 use kraft_check::report::Report;
 use rustls::{ServerConfig, ServerConnection, StreamOwned};
@@ -118,11 +118,11 @@ fn converse(stream: impl Read + Write, answer: impl Fn(ReceivedRequest) -> (u16,
 pub(crate) fn probe_at(url: &str, access: ClientSecurity) -> Probe {
     let plan = Plan {
         depth: Depth::Stage,
-        broker_pages: None,
-        controller_pages: None,
+        broker_metrics_url: None,
+        controller_metrics_url: None,
         brokers: Vec::new(),
         controllers: Vec::new(),
-        pages: BTreeMap::from([(PageOwner::Id(LEADER), url.to_owned())]),
+        scrapes: BTreeMap::from([(MetricsOwner::Id(LEADER), url.to_owned())]),
         metric_names: Vec::new(),
         prove_cluster_id: false,
         registration_time: false,
@@ -144,8 +144,8 @@ pub(crate) fn probe_at(url: &str, access: ClientSecurity) -> Probe {
     runtime.block_on(async { probe(&network, &plan, Instant::now() + Duration::from_secs(10)).await })
 }
 
-pub(crate) fn page(probe: &Probe) -> Result<&Page, &Error> {
-    probe.pages[0].page.result.as_ref()
+pub(crate) fn scrape(probe: &Probe) -> Result<&Metrics, &Error> {
+    probe.scrapes[0].metrics.result.as_ref()
 }
 
 /// The id and message of the problem or warning that names this URL.

@@ -11,7 +11,7 @@ use kraft_check::questions::migration::status::status;
 use kraft_check::render::{Format, Style, render};
 use kraft_check::report::{Report, Verdict, exit};
 use support::answers::{
-    ON_KRAFT, ON_ZOOKEEPER, broker, leader, page, probe, probe_response, silent, snapshot, standby,
+    ON_KRAFT, ON_ZOOKEEPER, broker, leader, probe, probe_response, scrape, silent, snapshot, standby,
 };
 use support::recordings::snapshots;
 
@@ -133,7 +133,7 @@ fn performance_data_matches_the_cluster() {
     nodes.extend([leader(11, &[(12, Some(0)), (13, Some(0))]), standby(12), standby(13)]);
     let behind = support::answers::leadership(&mut nodes[3]);
     behind.voters[1].log_end_offset = 2;
-    let seen = snapshot(&[1, 2, 3], &[11, 12, 13], [probe(nodes, [page(11, 1.0)])]);
+    let seen = snapshot(&[1, 2, 3], &[11, 12, 13], [probe(nodes, [scrape(11, 1.0)])]);
     let (_, data) = parse(&say(&evaluate(STAGES[2], &seen), Format::Nagios));
     let value = |label: &str| data.get(label).map(|datum: &Datum| (datum.value, datum.max));
     assert_eq!(value("brokers_migrated"), Some((1.0, Some(3.0))));
@@ -162,7 +162,7 @@ fn wide() -> Vec<(&'static str, usize, Snapshot)> {
         };
         let mut nodes: Vec<Node> = ids.iter().map(|id| of_brokers(make(*id))).collect();
         nodes.extend([leader(11, &[(12, Some(0)), (13, Some(0))]), standby(12), standby(13)]);
-        snapshot(&ids, &[11, 12, 13], [probe(nodes, [page(11, 1.0)])])
+        snapshot(&ids, &[11, 12, 13], [probe(nodes, [scrape(11, 1.0)])])
     };
     let quiet = |id| {
         let mut node = broker(id, ON_KRAFT, false);

@@ -37,8 +37,8 @@ fn values(snapshot: &Snapshot) -> Option<Vec<Vec<String>>> {
     let flags = nodes(NodeKind::Controller, |node| {
         Some(node.api_versions.result.as_ref().ok()?.zk_migration_ready?.to_string())
     });
-    let states = probe.pages.iter().map(|page| {
-        let samples = &page.page.result.as_ref().ok()?.samples;
+    let states = probe.scrapes.iter().map(|scrape| {
+        let samples = &scrape.metrics.result.as_ref().ok()?.samples;
         let state = samples.iter().find(|sample| Gauge::ZkMigrationState.matches(sample))?;
         Some(state.value.trim_end_matches(".0").to_owned())
     });

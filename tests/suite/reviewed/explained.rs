@@ -27,7 +27,7 @@ fn defined() -> BTreeSet<&'static str> {
     let mut ids: BTreeSet<&str> = STAGES.iter().map(|stage| stage.id).collect();
     for check in every_check().into_iter().chain(GUARDS) {
         ids.extend([check.id, check.remedy.id]);
-        ids.extend(check.cheaper.map(|cheaper| cheaper.remedy.id));
+        ids.extend(check.alternative.map(|cheaper| cheaper.remedy.id));
     }
     ids.extend(checks().flat_map(|check| check.causes).filter_map(|cause| Some(cause.driver_condition?.remedy.id)));
     ids.extend(ErrorKind::all().map(ErrorKind::id));

@@ -8,7 +8,7 @@ use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::status::status;
 use kraft_check::report::{Report, Warning};
-use support::answers::{ON_KRAFT, broker, broker_at, leader, page, probe, snapshot, standby};
+use support::answers::{ON_KRAFT, broker, broker_at, leader, probe, scrape, snapshot, standby};
 
 use crate::reviewed::hold;
 use crate::reviewed::recorded::{Recorded, recorded};
@@ -48,7 +48,7 @@ fn warnings(brokers: &[i32], change: impl FnOnce(&mut kraft_check::probe::snapsh
     // The broker forwards the request to the leader and returns the same response.
     let broker = Node { quorum: leader.quorum.clone(), ..broker(1, ON_KRAFT, false) };
     let nodes = [leader, standby(3002), broker];
-    let mut probe = probe(nodes, [page(3001, 1.0), page(3002, 1.0)]);
+    let mut probe = probe(nodes, [scrape(3001, 1.0), scrape(3002, 1.0)]);
     change(&mut probe);
     let report = evaluate(STAGES[0], &snapshot(brokers, &[3001, 3002], [probe]));
     // The controllers don't respond to every request.
@@ -59,7 +59,7 @@ fn warnings(brokers: &[i32], change: impl FnOnce(&mut kraft_check::probe::snapsh
 #[test]
 fn each_unusual_condition_gives_exactly_one_warning() {
     assert_eq!(warnings(&[1], |_| ()), Vec::<&str>::new());
-    assert_eq!(warnings(&[1], |probe| probe.pages[1] = page(3002, 2.0)), ["controller-state-differs"]);
+    assert_eq!(warnings(&[1], |probe| probe.scrapes[1] = scrape(3002, 2.0)), ["controller-state-differs"]);
     assert_eq!(warnings(&[1], |probe| probe.nodes.push(broker(3002, ON_KRAFT, true))), ["combined-node"]);
     assert_eq!(warnings(&[], |probe| probe.nodes.truncate(2)), ["brokers-not-asked"]);
     // An address without a node id only matters while a broker is missing.

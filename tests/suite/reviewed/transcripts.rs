@@ -970,7 +970,7 @@ fn values_of(prefix: &str, rehearsal: &Rehearsal) -> Vec<(String, String)> {
     for (id, address) in rehearsal.brokers() {
         add(format!("broker-{id}"), address.port());
     }
-    let pages = rehearsal.broker_pages();
+    let pages = rehearsal.broker_metrics_url();
     let port = pages.rsplit(':').next().and_then(|rest| rest.split('/').next());
     add("broker-metrics".to_owned(), port.and_then(|port| port.parse().ok()).expect("a port"));
     for (id, address, metrics) in rehearsal.controllers() {

@@ -10,7 +10,7 @@ use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::report::{Report, Verdict};
 use support::answers::{
-    ON_KRAFT, ON_ZOOKEEPER, broker, cluster_check, leadership, page, place, probe, probe_response, snapshot, standby,
+    ON_KRAFT, ON_ZOOKEEPER, broker, cluster_check, leadership, place, probe, probe_response, scrape, snapshot, standby,
 };
 
 /// The active controller without a response to `Fetch`, which would prove its cluster.
@@ -136,7 +136,7 @@ fn declared(id: &str, probes: [Probe; 2]) -> Report {
 
 #[test]
 fn every_broker_must_have_the_expected_cluster_id() {
-    let probe_at = |broker: Node| probe([support::answers::leader(3001, &[]), broker], [page(3001, 1.0)]);
+    let probe_at = |broker: Node| probe([support::answers::leader(3001, &[]), broker], [scrape(3001, 1.0)]);
     let twice = |broker: Node| [probe_at(broker.clone()), probe_at(broker)];
     let broker = || broker(1, ON_KRAFT, false);
     assert_eq!(declared("one", twice(of_cluster(broker(), "one"))).verdict, Verdict::Complete);
@@ -182,7 +182,7 @@ fn an_unidentified_controller_prevents_completion() {
     let unknown = Node { configured_id: None, ..standby(3002) };
     let leader = support::answers::leader;
     let broker = broker(1, ON_ZOOKEEPER, false);
-    let judge = |nodes: Vec<Node>| evaluate(STAGES[0], &snapshot(&[1], &[], [probe(nodes, [page(3001, 2.0)])]));
+    let judge = |nodes: Vec<Node>| evaluate(STAGES[0], &snapshot(&[1], &[], [probe(nodes, [scrape(3001, 2.0)])]));
     assert_eq!(judge(vec![leader(3001, &[]), broker.clone()]).verdict, Verdict::Complete);
     let report = judge(vec![leader(3001, &[]), unknown, broker]);
     assert_eq!(report.verdict, Verdict::Unknown);

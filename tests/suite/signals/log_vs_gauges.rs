@@ -12,8 +12,8 @@ use kraft_check::facts::subject::Subject;
 use kraft_check::facts::values::{ClusterMatch, ZkMigrationState};
 use kraft_check::facts::view::ClusterView;
 use kraft_check::probe::snapshot::{
-    ApiVersions, Configs, ControllerRegistration, Depth, Error, ErrorKind, Listener, MetadataLog, MetricsPage, Node,
-    NodeId, Probe, Response, Sample,
+    ApiVersions, Configs, ControllerRegistration, Depth, Error, ErrorKind, Listener, MetadataLog, Node, NodeId, Probe,
+    Response, Sample, Scrape,
 };
 use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::complete::evaluate;
@@ -21,7 +21,7 @@ use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::report::{FindingStatus, Report, Verdict, exit};
 use kraft_check::rules::brokers::members::FENCED_BROKERS;
 use support::answers::{
-    ON_KRAFT, ON_ZOOKEEPER, broker, leader, leadership, lists, log, page, place, probe, probe_response, registered,
+    ON_KRAFT, ON_ZOOKEEPER, broker, leader, leadership, lists, log, place, probe, probe_response, registered, scrape,
     snapshot, standby,
 };
 
@@ -29,8 +29,8 @@ const MIGRATED: usize = 2;
 const FINALIZED: usize = 3;
 
 /// A broker and the active controller with its log and its metrics.
-fn probe_with(log: Response<Box<MetadataLog>>, pages: impl Into<Vec<MetricsPage>>, broker: Node) -> Probe {
-    probe([Node { log, ..leader(3001, &[]) }, broker], pages)
+fn probe_with(log: Response<Box<MetadataLog>>, scrapes: impl Into<Vec<Scrape>>, broker: Node) -> Probe {
+    probe([Node { log, ..leader(3001, &[]) }, broker], scrapes)
 }
 
 fn denied() -> Response<Box<MetadataLog>> {
@@ -116,7 +116,7 @@ fn only_the_complete_log_of_the_live_leader_counts() {
 #[test]
 fn log_or_gauge_is_enough_and_a_gauge_is_never_ahead() {
     let kraft = || broker(1, ON_KRAFT, false);
-    let both = |gauge: f64, written: &[i8]| read(probe_with(log(written, []), [page(3001, gauge)], kraft()));
+    let both = |gauge: f64, written: &[i8]| read(probe_with(log(written, []), [scrape(3001, gauge)], kraft()));
     assert_eq!(both(1.0, &[2, 1]), Ok(exactly(ZkMigrationState::Migration)));
     for (gauge, written, state) in [
         (2.0, &[2, 1][..], ZkMigrationState::Migration),
@@ -129,14 +129,14 @@ fn log_or_gauge_is_enough_and_a_gauge_is_never_ahead() {
     for (gauge, written) in [(1.0, &[2][..]), (3.0, &[2]), (3.0, &[2, 1]), (0.0, &[2, 1]), (1.0, &[])] {
         assert_eq!(both(gauge, written), Err(ErrorKind::Ambiguous), "{gauge} before {written:?}");
     }
-    let gauge_alone = probe_with(denied(), [page(3001, 3.0)], kraft());
+    let gauge_alone = probe_with(denied(), [scrape(3001, 3.0)], kraft());
     assert_eq!(read(gauge_alone), Ok(exactly(ZkMigrationState::PostMigration)));
 }
 
 #[test]
 fn a_contradiction_is_unknown_and_a_lag_is_a_warning() {
     let report = |gauge: f64, written: &[i8]| {
-        judge(MIGRATED, probe_with(log(written, []), [page(3001, gauge)], broker(1, ON_KRAFT, false)))
+        judge(MIGRATED, probe_with(log(written, []), [scrape(3001, gauge)], broker(1, ON_KRAFT, false)))
     };
     let contradicted = report(3.0, &[2, 1]);
     assert_eq!((contradicted.verdict, code(&contradicted)), (Verdict::Unknown, 3));
@@ -216,14 +216,14 @@ fn counted(probe: Probe) -> (Option<u64>, Option<bool>) {
     (count, ALL_BROKERS_KNOWN.read(&view, Subject::Quorum).ok().map(|measurement| measurement.value))
 }
 
-fn with_count(id: NodeId, count: &str) -> MetricsPage {
-    let mut page = page(id, 1.0);
-    let samples = &mut page.page.result.as_mut().expect("a page").samples;
+fn with_count(id: NodeId, count: &str) -> Scrape {
+    let mut scrape = scrape(id, 1.0);
+    let samples = &mut scrape.metrics.result.as_mut().expect("a page").samples;
     for (gauge, value) in [("migratingzkbrokercount", count), ("fencedbrokercount", "0.0")] {
         let name = format!("kafka_controller_kafkacontroller_{gauge}");
         samples.push(Sample { name, labels: Vec::new(), value: value.to_owned() });
     }
-    page
+    scrape
 }
 
 #[test]
@@ -250,8 +250,8 @@ fn the_log_takes_precedence_over_the_gauge_for_registrations() {
 #[test]
 fn metrics_of_another_cluster_complete_no_stage() {
     let judge = |url: &str| {
-        let page = MetricsPage { url: url.to_owned(), ..with_count(3001, "0.0") };
-        let probe = probe_with(denied(), [page], broker(1, ON_KRAFT, false));
+        let scrape = Scrape { url: url.to_owned(), ..with_count(3001, "0.0") };
+        let probe = probe_with(denied(), [scrape], broker(1, ON_KRAFT, false));
         evaluate(STAGES[MIGRATED], &snapshot(&[], &[3001], [probe])).verdict
     };
     for own in ["http://node.example/3001", "https://node:7071/metrics", "http://localhost:7071/metrics"] {
@@ -316,7 +316,7 @@ fn without_flag(mut probe: Probe) -> Probe {
 #[test]
 fn a_missing_permission_matters_only_without_another_source() {
     let evaluated =
-        |pages: Vec<MetricsPage>, broker: Node| judge(FINALIZED, without_flag(probe_with(denied(), pages, broker)));
+        |scrapes: Vec<Scrape>, broker: Node| judge(FINALIZED, without_flag(probe_with(denied(), scrapes, broker)));
     let kraft = || broker(1, ON_KRAFT, false);
     // Without metrics, the permission matters once the metadata has been migrated.
     let report = evaluated(Vec::new(), kraft());
@@ -328,11 +328,11 @@ fn a_missing_permission_matters_only_without_another_source() {
     let before = judge(1, probe_with(denied(), [], broker(1, ON_ZOOKEEPER, true)));
     assert_eq!((before.verdict, code(&before)), (Verdict::Unknown, 77));
     // With metrics, the permission is not needed. Failed metrics are reported instead.
-    let with_metrics = judge(MIGRATED, probe_with(denied(), [page(3001, 1.0)], kraft()));
+    let with_metrics = judge(MIGRATED, probe_with(denied(), [scrape(3001, 1.0)], kraft()));
     let ids = reported_ids(&with_metrics);
     assert!(with_metrics.verdict == Verdict::Complete && !ids.contains(&"not-authorized"), "{ids:?}");
-    let mut silent = page(3001, 1.0);
-    silent.page = support::answers::silent();
+    let mut silent = scrape(3001, 1.0);
+    silent.metrics = support::answers::silent();
     let silent = evaluated(vec![silent], kraft());
     assert_eq!(code(&silent), 3, "the metrics endpoint might respond to the next probe");
     assert!(message(&silent, "migration-finalized").contains("ClusterAction"));

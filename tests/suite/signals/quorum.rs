@@ -5,12 +5,12 @@ use kraft_check::facts::migration_state::MIGRATION_STATE;
 use kraft_check::facts::subject::Subject;
 use kraft_check::facts::values::ZkMigrationState;
 use kraft_check::facts::view::ClusterView;
-use kraft_check::probe::snapshot::{Error, ErrorKind, MetricsPage, Node};
+use kraft_check::probe::snapshot::{Error, ErrorKind, Node, Scrape};
 use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::report::{FindingStatus, Verdict};
 use support::answers::{
-    ON_KRAFT, ON_ZOOKEEPER, broker, leader, leadership, page, probe, probe_response, silent, snapshot, standby,
+    ON_KRAFT, ON_ZOOKEEPER, broker, leader, leadership, probe, probe_response, scrape, silent, snapshot, standby,
 };
 
 const CONTROLLERS: &[i32] = &[3001, 3002, 3003];
@@ -91,9 +91,9 @@ fn a_leader_without_high_watermark_or_time_is_unknown() {
     assert!(live([without_voters, mute(3002), mute(3003)]).is_err());
 }
 
-fn state(voters: &[(i32, Option<i64>)], pages: impl Into<Vec<MetricsPage>>) -> Result<ZkMigrationState, ErrorKind> {
+fn state(voters: &[(i32, Option<i64>)], scrapes: impl Into<Vec<Scrape>>) -> Result<ZkMigrationState, ErrorKind> {
     let nodes = [leader(3001, voters), standby(3002), standby(3003), broker(1, ON_KRAFT, false)];
-    let snapshot = snapshot(&[1], CONTROLLERS, [probe(nodes, pages)]);
+    let snapshot = snapshot(&[1], CONTROLLERS, [probe(nodes, scrapes)]);
     let view = ClusterView::new(&snapshot, &snapshot.probes[0]);
     MIGRATION_STATE
         .read(&view, Subject::Quorum)
@@ -104,11 +104,14 @@ fn state(voters: &[(i32, Option<i64>)], pages: impl Into<Vec<MetricsPage>>) -> R
 #[test]
 fn the_state_comes_from_the_leader_or_a_caught_up_follower() {
     let both = &[(3002, FRESH), (3003, FRESH)];
-    assert_eq!(state(both, [page(3001, 1.0), page(3002, 2.0)]), Ok(ZkMigrationState::Migration));
-    assert_eq!(state(both, [page(3002, 2.0)]), Ok(ZkMigrationState::PreMigration));
-    assert_eq!(state(both, [page(3001, -1.0), page(3002, 2.0), page(3003, 1.0)]), Ok(ZkMigrationState::Migration));
-    assert_eq!(state(both, [page(3002, 0.0), page(3003, 1.0)]), Err(ErrorKind::Ambiguous));
-    assert_eq!(state(both, [page(3002, 0.0), page(3003, 0.0)]), Ok(ZkMigrationState::BornInKraft));
+    assert_eq!(state(both, [scrape(3001, 1.0), scrape(3002, 2.0)]), Ok(ZkMigrationState::Migration));
+    assert_eq!(state(both, [scrape(3002, 2.0)]), Ok(ZkMigrationState::PreMigration));
+    assert_eq!(
+        state(both, [scrape(3001, -1.0), scrape(3002, 2.0), scrape(3003, 1.0)]),
+        Ok(ZkMigrationState::Migration)
+    );
+    assert_eq!(state(both, [scrape(3002, 0.0), scrape(3003, 1.0)]), Err(ErrorKind::Ambiguous));
+    assert_eq!(state(both, [scrape(3002, 0.0), scrape(3003, 0.0)]), Ok(ZkMigrationState::BornInKraft));
     assert_eq!(
         state(both, []),
         Ok(ZkMigrationState::PreMigration),
@@ -116,7 +119,7 @@ fn the_state_comes_from_the_leader_or_a_caught_up_follower() {
     );
     let one = &[(3002, FRESH), (3003, Some(60_000))];
     assert_eq!(
-        state(one, [page(3003, 3.0)]),
+        state(one, [scrape(3003, 3.0)]),
         Ok(ZkMigrationState::PreMigration),
         "the gauge of a lagging follower is ignored"
     );
@@ -124,7 +127,7 @@ fn the_state_comes_from_the_leader_or_a_caught_up_follower() {
 
 #[test]
 fn none_without_zookeeper_brokers_means_born_in_kraft() {
-    assert_eq!(state(&[(3002, FRESH), (3003, FRESH)], [page(3001, 0.0)]), Ok(ZkMigrationState::BornInKraft));
+    assert_eq!(state(&[(3002, FRESH), (3003, FRESH)], [scrape(3001, 0.0)]), Ok(ZkMigrationState::BornInKraft));
 }
 
 #[test]
@@ -135,7 +138,7 @@ fn access_is_denied_only_once_controllers_have_acls() {
     };
     let report = |state: f64| {
         let nodes = [denied(3001), denied(3002), denied(3003), broker(1, ON_KRAFT, false)];
-        let probes = [probe(nodes, [page(3001, state)])];
+        let probes = [probe(nodes, [scrape(3001, state)])];
         evaluate(STAGES[2], &snapshot(&[1], CONTROLLERS, probes))
     };
     assert!(!report(2.0).access_denied, "controllers have no ACLs before the metadata migration");

@@ -14,7 +14,7 @@ use kafka_protocol::protocol::StrBytes;
 use kraft_check::kafka::protocol;
 use kraft_check::kafka::protocol::{ApiRequest, RawRequest, metadata};
 use kraft_check::probe::snapshot::{NodeId, Partition, Topics};
-use kraft_check::simulator::{Cluster, Fault, Mode, NodeFault, Version, answer, page, phases};
+use kraft_check::simulator::{Cluster, Fault, Mode, NodeFault, Version, answer, phases, scrape};
 use support::recordings::decode;
 use support::simulated::cluster;
 
@@ -99,7 +99,7 @@ pub(crate) fn min_in_sync(cluster: &mut Cluster, id: NodeId, topic: &'static str
 
 /// Gauges by bean name in lower case, independent of the exporter's format.
 pub(crate) fn gauges(cluster: &Cluster, id: NodeId) -> BTreeMap<String, i64> {
-    let lines = page(cluster, id).to_lowercase();
+    let lines = scrape(cluster, id).to_lowercase();
     let gauge = |line: &str| {
         let (name, value) = line.strip_prefix("kafka_controller_")?.rsplit_once(' ')?;
         let bean = match name.split_once("name=\"") {

@@ -289,7 +289,7 @@ async fn http_get(url: &str) -> String {
 #[tokio::test]
 async fn rehearsal_serves_broker_metrics() {
     let mut rehearsal = Rehearsal::start(Version::V3_9, 3, 1, &[]).await.expect("ports");
-    let page_of = |id: i32| rehearsal.broker_pages().replace("{id}", &id.to_string());
+    let page_of = |id: i32| rehearsal.broker_metrics_url().replace("{id}", &id.to_string());
     let second = page_of(2);
     for id in [1, 2, 3] {
         let page = http_get(&page_of(id)).await;

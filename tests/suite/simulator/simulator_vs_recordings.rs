@@ -12,8 +12,8 @@ use kraft_check::kafka::protocol;
 use kraft_check::kafka::protocol::RawRequest;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{
-    ApiVersions, Configs, Endpoint, Error, Gauge, Metadata, Node, NodeId, NodeKind, PageOwner, Probe, Quorum, Response,
-    Sample, Snapshot,
+    ApiVersions, Configs, Endpoint, Error, Gauge, Metadata, MetricsOwner, Node, NodeId, NodeKind, Probe, Quorum,
+    Response, Sample, Snapshot,
 };
 use kraft_check::simulator::{Cluster, Mode, SharedCluster, Version, answer};
 use support::recordings::{decode, recorded_frames, snapshots};
@@ -275,9 +275,9 @@ fn form(probe: &Probe) -> BTreeMap<String, String> {
             describe_response(&node.cluster, |cluster| format!("{} controllers", cluster.controllers.len())),
         );
     }
-    for page in &probe.pages {
-        let PageOwner::Id(id) = &page.owner else { panic!("metrics endpoints have controller ids") };
-        form.insert(format!("{id}: page"), describe_response(&page.page, |page| samples(&page.samples)));
+    for scrape in &probe.scrapes {
+        let MetricsOwner::Id(id) = &scrape.owner else { panic!("metrics endpoints have controller ids") };
+        form.insert(format!("{id}: page"), describe_response(&scrape.metrics, |scrape| samples(&scrape.samples)));
     }
     // The leaders may differ, so the other controllers can't be compared by id.
     form.into_iter().filter(|(what, _)| !what.starts_with("300") || what.ends_with("page")).collect()

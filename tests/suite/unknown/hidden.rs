@@ -11,7 +11,7 @@ use std::thread;
 use kafka_protocol::messages::ApiKey;
 use kraft_check::engine::gate::{Arguments, Gate, Parameter};
 use kraft_check::facts::subject::{Member, Subject};
-use kraft_check::framework::question::Topic;
+use kraft_check::framework::question::QuestionKind;
 use kraft_check::framework::step::Stage;
 use kraft_check::probe::snapshot::{NodeId, Snapshot};
 use kraft_check::questions::health::cluster::health;
@@ -129,7 +129,7 @@ impl Answer {
     pub(crate) fn of(report: &Report) -> Self {
         let dangerous = report.actions.iter().filter(|action| action.deletes_data || action.irreversible);
         // The answer of `health` is compared, too.
-        let needs_health = |action: &Action| action.only_if.as_ref().is_some_and(|it| it.topic == Topic::Health);
+        let needs_health = |action: &Action| action.only_if.as_ref().is_some_and(|it| it.kind == QuestionKind::Health);
         Self {
             assumptions: report.assumptions.clone(),
             code: for_report(report).code,

@@ -86,7 +86,7 @@ fn forget_where(snapshot: &mut Snapshot, mut forgotten: impl FnMut() -> bool) {
             ];
             answers.into_iter().filter(|_| forgotten()).for_each(|forget| forget());
         }
-        probe.pages.iter_mut().filter(|_| forgotten()).for_each(|page| forget(&mut page.page));
+        probe.scrapes.iter_mut().filter(|_| forgotten()).for_each(|scrape| forget(&mut scrape.metrics));
     }
 }
 

@@ -51,9 +51,9 @@ fn forget_where(snapshot: &mut Snapshot, mut forgotten: impl FnMut() -> bool) {
                 forget(&mut node.topics);
             }
         }
-        for page in &mut probe.pages {
+        for scrape in &mut probe.scrapes {
             if forgotten() {
-                forget(&mut page.page);
+                forget(&mut scrape.metrics);
             }
         }
     }
@@ -110,7 +110,7 @@ proptest! {
                 let count = probe.nodes.len();
                 probe.nodes.rotate_left(turn.index(count));
                 probe.nodes.swap(from.index(count), 0);
-                probe.pages.reverse();
+                probe.scrapes.reverse();
             }
             for stage in STAGES {
                 let said = |snapshot: &Snapshot| {
@@ -304,7 +304,11 @@ fn without_one_source(snapshot: &Snapshot) -> Vec<(&'static str, Snapshot)> {
     };
     vec![
         without("pages and log", &|snapshot| {
-            snapshot.probes.iter_mut().flat_map(|probe| &mut probe.pages).for_each(|page| forget(&mut page.page));
+            snapshot
+                .probes
+                .iter_mut()
+                .flat_map(|probe| &mut probe.scrapes)
+                .for_each(|scrape| forget(&mut scrape.metrics));
             snapshot.probes.iter_mut().flat_map(|probe| &mut probe.nodes).for_each(|node| forget(&mut node.log));
         }),
         without("quorum answers", &|snapshot| {

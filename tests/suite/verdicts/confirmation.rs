@@ -6,13 +6,13 @@ use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::second_probe::confirmation_delay;
 use kraft_check::report::{FindingStatus, Verdict};
-use support::answers::{ON_KRAFT, ON_ZOOKEEPER, broker, leader, leadership, page, probe, silent, snapshot};
+use support::answers::{ON_KRAFT, ON_ZOOKEEPER, broker, leader, leadership, probe, scrape, silent, snapshot};
 
 /// Two brokers on ZooKeeper, the first with the migration flag. `state` is the value of `ZkMigrationState`.
 fn probe_at(second_broker_flag: bool, state: f64) -> Probe {
     let brokers = [broker(1, ON_ZOOKEEPER, true), broker(2, ON_ZOOKEEPER, second_broker_flag)];
     let [one, two] = brokers;
-    probe([leader(3001, &[]), one, two], [page(3001, state)])
+    probe([leader(3001, &[]), one, two], [scrape(3001, state)])
 }
 
 fn lost_flag_probe() -> Probe {
@@ -90,7 +90,7 @@ fn each_guard_detects_only_its_own_condition() {
     let Ok(said) = &mut forgetful.nodes[0].api_versions.result else { panic!("controller 3001 doesn't respond") };
     said.zk_migration_ready = Some(false);
     assert_eq!(met_guards(&forgetful), [("voter-without-flag", Subject::Controller(3001))]);
-    forgetful.pages = vec![page(3001, 3.0)];
+    forgetful.scrapes = vec![scrape(3001, 3.0)];
     assert_eq!(
         met_guards(&forgetful),
         both("finalized-over-zookeeper"),
@@ -102,7 +102,7 @@ fn each_guard_detects_only_its_own_condition() {
 fn two_leaders_in_one_epoch_are_blocked() {
     let mut other = leader(3002, &[]);
     let meets = |other: &kraft_check::probe::snapshot::Node| {
-        let probe = probe([leader(3001, &[]), other.clone(), broker(1, ON_KRAFT, false)], [page(3001, 1.0)]);
+        let probe = probe([leader(3001, &[]), other.clone(), broker(1, ON_KRAFT, false)], [scrape(3001, 1.0)]);
         let report = evaluate(STAGES[0], &snapshot(&[1], &[3001, 3002], [probe.clone(), probe]));
         let blocked = report.findings.into_iter().filter(|finding| finding.status == FindingStatus::Blocked);
         blocked.map(|finding| finding.id).collect::<Vec<_>>()
@@ -119,11 +119,11 @@ fn wrong_protocol_version_is_suspected_only_if_brokers_fetch() {
         let mut leading = leader(3001, &[]);
         let replica = kraft_check::probe::snapshot::Replica { id: 1, ..leadership(&mut leading).voters[0] };
         leadership(&mut leading).observers = if observes { vec![replica] } else { Vec::new() };
-        let mut page = page(3001, 2.0);
-        let samples = &mut page.page.result.as_mut().expect("a page").samples;
+        let mut scrape = scrape(3001, 2.0);
+        let samples = &mut scrape.metrics.result.as_mut().expect("a page").samples;
         let name = "kafka_controller_kafkacontroller_migratingzkbrokercount".to_owned();
         samples.push(kraft_check::probe::snapshot::Sample { name, labels: Vec::new(), value: "0.0".to_owned() });
-        let probe = probe([leading, broker(1, ON_ZOOKEEPER, true)], [page]);
+        let probe = probe([leading, broker(1, ON_ZOOKEEPER, true)], [scrape]);
         let report = evaluate(STAGES[1], &snapshot(&[1], &[3001], [probe]));
         let copied = report.findings.into_iter().find(|finding| finding.id == "metadata-copied").expect("a finding");
         copied

@@ -361,30 +361,30 @@ fn config_shows_property_files_but_not_their_content() {
 #[test]
 fn metrics_endpoints_have_their_own_tls_and_credentials() {
     let host = Host::new();
-    let pages = |text: &str| {
+    let scrapes = |text: &str| {
         host.write("pages", text);
         let asked = live(&["-b", "b:1", "--metrics-config", &host.path("pages").display().to_string()]);
-        asked.map(|asked| asked.access.pages)
+        asked.map(|asked| asked.access.scrapes)
     };
     let authorization = |text: &str| {
-        let pages = pages(text).expect("properties");
-        assert!(!format!("{pages:?}").contains("hushhush"));
-        pages.authorization.map(|header| header.expose().to_owned())
+        let scrapes = scrapes(text).expect("properties");
+        assert!(!format!("{scrapes:?}").contains("hushhush"));
+        scrapes.authorization.map(|header| header.expose().to_owned())
     };
     assert_eq!(authorization("basic.auth.user.info=u:hushhush").as_deref(), Some("Basic dTpodXNoaHVzaA=="));
     assert_eq!(authorization("bearer.auth.token=hushhush.x").as_deref(), Some("Bearer hushhush.x"));
     assert_eq!(authorization("acks=all"), None);
-    assert!(pages("acks=all").expect("properties").tls.is_none());
+    assert!(scrapes("acks=all").expect("properties").tls.is_none());
     host.write("ca.pem", pem());
     let store = format!("ssl.truststore.type=PEM\nssl.truststore.location={}", host.path("ca.pem").display());
-    assert!(pages(&store).expect("properties").tls.is_some());
+    assert!(scrapes(&store).expect("properties").tls.is_some());
     for (text, words) in [
         ("basic.auth.user.info=hushhush", "USER:PASSWORD"),
         ("bearer.auth.token=hush hush", "without spaces"),
         ("bearer.auth.token=hushhush\nbasic.auth.user.info=u:hushhush", "can't be combined with bearer.auth.token"),
         ("ssl.keystore.location=/no/hay", "/no/hay"),
     ] {
-        let why = pages(text).expect_err("refused");
+        let why = scrapes(text).expect_err("refused");
         assert!(why.contains(words) && why.contains("pages: ") && !why.contains("hushhush"), "{why}");
     }
 }

@@ -66,11 +66,11 @@ async fn probe_with_pool(network: &Arc<ConnectionPool<TcpNetwork>>, port: u16) -
         content: ContentPlan::Never,
         alone: false,
         depth: Depth::Stage,
-        broker_pages: None,
-        controller_pages: None,
+        broker_metrics_url: None,
+        controller_metrics_url: None,
         brokers: vec![Address { id: Some(1), endpoint }],
         controllers: Vec::new(),
-        pages: BTreeMap::new(),
+        scrapes: BTreeMap::new(),
         metric_names: Vec::new(),
         prove_cluster_id: false,
         registration_time: false,
@@ -143,8 +143,8 @@ fn exporter() -> (String, UnboundedReceiver<AbortHandle>) {
             let serving = tokio::spawn(async move {
                 let mut request = [0; 1024];
                 while stream.read(&mut request).await.is_ok_and(|read| read > 0) {
-                    let page = b"HTTP/1.1 200 OK\r\nContent-Length: 6\r\n\r\n[1.0]\n";
-                    stream.write_all(page).await.expect("the client reads the response");
+                    let scrape = b"HTTP/1.1 200 OK\r\nContent-Length: 6\r\n\r\n[1.0]\n";
+                    stream.write_all(scrape).await.expect("the client reads the response");
                 }
             });
             sender.send(serving.abort_handle()).expect("the test counts the connections");
@@ -158,9 +158,9 @@ async fn metrics_connection_is_reused_until_the_exporter_restarts() {
     let (url, mut connections) = exporter();
     let network = network(None);
     for _ in 0..2 {
-        assert_eq!(network.page(&HttpRequest::get(&url)).await, Ok(HttpResponse::ok("[1.0]\n")));
+        assert_eq!(network.scrape(&HttpRequest::get(&url)).await, Ok(HttpResponse::ok("[1.0]\n")));
         let connection = connections.recv().await.expect("a connection");
-        assert_eq!(network.page(&HttpRequest::get(&url)).await, Ok(HttpResponse::ok("[1.0]\n")));
+        assert_eq!(network.scrape(&HttpRequest::get(&url)).await, Ok(HttpResponse::ok("[1.0]\n")));
         assert!(connections.try_recv().is_err(), "the second request reuses the connection");
         connection.abort();
         sleep(Duration::from_millis(50)).await;

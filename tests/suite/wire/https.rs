@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use kraft_check::kafka::security::Secret;
-use kraft_check::probe::security::{ClientSecurity, Hosts, PageSecurity};
+use kraft_check::probe::security::{ClientSecurity, Hosts, MetricsSecurity};
 use kraft_check::probe::snapshot::{ErrorKind, recording};
 use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
@@ -13,7 +13,7 @@ use rustls::crypto::{CryptoProvider, ring};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::{ClientConfig, RootCertStore, ServerConfig};
 
-use crate::harness::loopback::{ReceivedRequest, Server, error_of, page, probe_at, snapshot};
+use crate::harness::loopback::{ReceivedRequest, Server, error_of, probe_at, scrape, snapshot};
 
 const METRICS: &str = "kafka_controller_kafkacontroller_zkmigrationstate 1.0\n";
 const AGENT: &str = "{\"request\":{\"mbean\":\"kafka.controller:name=ZkMigrationState,type=KafkaController\",\
@@ -47,16 +47,19 @@ fn trusting(authority: CertificateDer<'static>) -> ClientSecurity {
     let config =
         ClientConfig::builder_with_provider(provider()).with_safe_default_protocol_versions().expect("versions");
     let tls = Arc::new(config.with_root_certificates(roots).with_no_client_auth());
-    ClientSecurity { pages: PageSecurity { tls: Some(tls), ..PageSecurity::default() }, ..ClientSecurity::default() }
+    ClientSecurity {
+        scrapes: MetricsSecurity { tls: Some(tls), ..MetricsSecurity::default() },
+        ..ClientSecurity::default()
+    }
 }
 
 fn with(access: ClientSecurity, authorization: &str) -> ClientSecurity {
-    let pages = PageSecurity {
+    let scrapes = MetricsSecurity {
         authorization: Some(Secret::new(authorization)),
         hosts: Hosts(vec!["127.0.0.1".to_owned()]),
-        ..access.pages
+        ..access.scrapes
     };
-    ClientSecurity { pages, ..access }
+    ClientSecurity { scrapes, ..access }
 }
 
 fn metrics(_: &ReceivedRequest) -> (u16, String) {
@@ -79,7 +82,7 @@ fn metrics_are_read_if_the_issuer_is_trusted() {
     let (authority, config) = authority("ours", "127.0.0.1");
     let server = Server::behind(Some(config), metrics);
     let probe = probe_at(&https(&server), trusting(authority));
-    assert_eq!(page(&probe).expect("a page").samples[0].value, "1.0");
+    assert_eq!(scrape(&probe).expect("a page").samples[0].value, "1.0");
 }
 
 #[test]
@@ -90,7 +93,7 @@ fn untrusted_issuers_and_wrong_hostnames_are_rejected() {
     let (id, message) = error(trusting(stranger), &https(&server));
     assert_eq!(id, "tls-unknown-issuer", "{message}");
     // Without a configured authority, only the operating system's root certificates are trusted.
-    assert!(page(&probe_at(&https(&server), ClientSecurity::default())).is_err());
+    assert!(scrape(&probe_at(&https(&server), ClientSecurity::default())).is_err());
 
     let (authority, config) = authority("ours", "another.example");
     let server = Server::behind(Some(config), metrics);
@@ -103,12 +106,12 @@ fn untrusted_issuers_and_wrong_hostnames_are_rejected() {
 fn http_urls_never_use_tls_and_https_urls_always_do() {
     let (authority, config) = authority("ours", "127.0.0.1");
     let plain = Server::new(metrics);
-    assert!(page(&probe_at(&plain.url("/metrics"), trusting(authority.clone()))).is_ok());
+    assert!(scrape(&probe_at(&plain.url("/metrics"), trusting(authority.clone()))).is_ok());
     let error = probe_at(&https(&plain), trusting(authority));
-    assert!(page(&error).is_err(), "the port doesn't use TLS");
+    assert!(scrape(&error).is_err(), "the port doesn't use TLS");
     let tls = Server::behind(Some(config), metrics);
     let error = probe_at(&tls.url("/metrics"), ClientSecurity::default());
-    assert!(page(&error).is_err(), "the port speaks TLS");
+    assert!(scrape(&error).is_err(), "the port speaks TLS");
 }
 
 #[test]
@@ -132,7 +135,7 @@ fn credentials_are_sent_but_never_printed() {
         assert!(message.contains("HTTP 401"), "{message}");
         let wrong = with(without.clone(), "Basic hushhush");
         let access = with(without, wanted);
-        assert!(page(&probe_at(&url, access.clone())).is_ok(), "{wanted} {path}");
+        assert!(scrape(&probe_at(&url, access.clone())).is_ok(), "{wanted} {path}");
         for access in [wrong, access] {
             let shown = format!("{access:?}");
             let snapshot = snapshot(probe_at(&url, access));
@@ -152,18 +155,18 @@ fn credentials_are_not_sent_to_redirect_targets() {
         _ => (200, METRICS.to_owned()),
     });
     let probe = probe_at(&server.url("/metrics"), with(ClientSecurity::default(), BASIC));
-    assert_eq!(page(&probe).expect_err("moved").kind, ErrorKind::NotAPage);
+    assert_eq!(scrape(&probe).expect_err("moved").kind, ErrorKind::NotMetrics);
     assert_eq!(server.questions(), ["GET /metrics"], "a redirect is not followed");
     let probe = probe_at(&server.url("/metrics"), with(ClientSecurity::default(), "Basic hush\nhush"));
-    let error = page(&probe).expect_err("no header");
+    let error = scrape(&probe).expect_err("no header");
     assert!(error.message.contains("HTTP headers don't allow") && !error.message.contains("hush"), "{}", error.message);
 }
 
 #[test]
 fn old_metrics_from_a_proxy_cache_are_rejected() {
     let server = Server::new(|_| (200, METRICS.to_owned()));
-    assert!(page(&probe_at(&server.url("/metrics"), ClientSecurity::default())).is_ok());
+    assert!(scrape(&probe_at(&server.url("/metrics"), ClientSecurity::default())).is_ok());
     let cached = probe_at(&server.url("/cached/metrics"), ClientSecurity::default());
-    let error = page(&cached).expect_err("outdated metrics");
-    assert_eq!((error.kind, &*error.message), (ErrorKind::NotAPage, "a proxy returned metrics that are 3600 s old"));
+    let error = scrape(&cached).expect_err("outdated metrics");
+    assert_eq!((error.kind, &*error.message), (ErrorKind::NotMetrics, "a proxy returned metrics that are 3600 s old"));
 }

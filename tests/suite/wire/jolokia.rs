@@ -18,7 +18,7 @@ use serde_json::{Value, json};
 use support::answers;
 use support::answers::leader;
 
-use crate::harness::loopback::{LEADER, ReceivedRequest, Server, error_of, page, probe_at, snapshot, state};
+use crate::harness::loopback::{LEADER, ReceivedRequest, Server, error_of, probe_at, scrape, snapshot, state};
 
 /// Jolokia returns a bean's name with sorted keys.
 fn echo(bean: &str) -> String {
@@ -100,11 +100,11 @@ fn jolokia_read_url_errors_have_specific_kinds() {
     let why = |agent: &Server, bean: &str| state(&agent.url(&format!("{url}{bean}"))).map_err(|error| error.kind);
     assert_eq!(why(&agent(in_migration), "FencedBrokerCount"), Err(ErrorKind::WithoutMetric));
     assert_eq!(why(&agent(only_state_is_allowed), "FencedBrokerCount"), Err(ErrorKind::Denied));
-    assert_eq!(why(&agent(|bean| read(bean, &json!(1))), "NoGaugeOfOurs"), Err(ErrorKind::NotAPage));
+    assert_eq!(why(&agent(|bean| read(bean, &json!(1))), "NoGaugeOfOurs"), Err(ErrorKind::NotMetrics));
     for value in [json!(null), json!([1]), json!(true), json!({"Count": 1}), json!("one")] {
         let told = value.to_string();
         let why = why(&agent(move |bean| read(bean, &value)), "ZkMigrationState");
-        assert_eq!(why, Err(ErrorKind::NotAPage), "{told}");
+        assert_eq!(why, Err(ErrorKind::NotMetrics), "{told}");
     }
     for value in [json!(99), json!(1.5), json!("1e300"), json!("NaN")] {
         let told = value.to_string();
@@ -118,7 +118,7 @@ fn jolokia_base_url_reads_all_gauges_in_one_request() {
     for path in ["/jolokia", "/jolokia/", "/jolokia/?ignoreErrors=true"] {
         let agent = agent(in_migration);
         let probe = probe_at(&agent.url(path), ClientSecurity::default());
-        let samples = &page(&probe).expect("a page").samples;
+        let samples = &scrape(&probe).expect("a page").samples;
         let names: Vec<&str> = samples.iter().map(|sample| sample.name.as_str()).collect();
         let whole = |gauge: Gauge| gauge.object_name();
         assert_eq!(names, [whole(Gauge::ZkMigrationState), whole(Gauge::MigratingZkBrokerCount)], "{path}");
@@ -128,7 +128,7 @@ fn jolokia_base_url_reads_all_gauges_in_one_request() {
         let view = ClusterView::new(&snapshot, &snapshot.probes[0]);
         let seen = MIGRATING_BROKERS.read(&view, Subject::Quorum).expect("a count");
         assert_eq!(seen.value, 3);
-        let Some(Source::Page { url, metric, .. }) = seen.evidence.map(|evidence| evidence.source) else {
+        let Some(Source::Metrics { url, metric, .. }) = seen.evidence.map(|evidence| evidence.source) else {
             panic!("the evidence is not a metrics endpoint");
         };
         let shown = agent.url(path).replace("=true", "=***");
@@ -180,7 +180,7 @@ fn jolokia_policy_for_one_mbean_denies_only_other_gauges() {
     let agent = agent(only_state_is_allowed);
     assert_eq!(state(&agent.url("/jolokia")), Ok(ZkMigrationState::PreMigration));
     let snapshot = snapshot(probe_at(&agent.url("/jolokia"), ClientSecurity::default()));
-    assert_eq!(page(&snapshot.probes[0]).expect("a page").denied.len(), Gauge::ALL.len() - 1);
+    assert_eq!(scrape(&snapshot.probes[0]).expect("a page").denied.len(), Gauge::ALL.len() - 1);
     let again = recording::read(&recording::write(&snapshot)).expect("a recording");
     let view = ClusterView::new(&again, &again.probes[0]);
     let unseen = MIGRATING_BROKERS.read(&view, Subject::Quorum).expect_err("denied");
@@ -230,7 +230,7 @@ fn denied_metrics_exit_77_only_if_the_verdict_needs_them() {
         wants.url("/metrics"),
     ] {
         let probe = probe_at(&url, ClientSecurity::default());
-        assert_eq!(page(&probe).expect_err("denied").kind, ErrorKind::Denied, "{url}");
+        assert_eq!(scrape(&probe).expect_err("denied").kind, ErrorKind::Denied, "{url}");
         // The verdict depends on the migration state, which only the metrics endpoint reports.
         let report = evaluate(STAGES[1], &snapshot(probe.clone()));
         assert_eq!(error_of(&url, &report).expect("an error").0, "not-authorized");
@@ -265,20 +265,20 @@ fn invalid_jolokia_responses_are_rejected() {
     let deep = "[".repeat(100_000);
     let wide = format!("[{}1]", "1,".repeat(200_000));
     for (text, reason) in [
-        ("<html></html>", ErrorKind::NotAPage),
-        ("{\"status\":200}", ErrorKind::NotAPage),
-        ("[{]", ErrorKind::NotAPage),
-        (&deep[..1000], ErrorKind::NotAPage),
-        (&deep, ErrorKind::NotAPage),
+        ("<html></html>", ErrorKind::NotMetrics),
+        ("{\"status\":200}", ErrorKind::NotMetrics),
+        ("[{]", ErrorKind::NotMetrics),
+        (&deep[..1000], ErrorKind::NotMetrics),
+        (&deep, ErrorKind::NotMetrics),
         (&wide, ErrorKind::TooLarge),
     ] {
         let begins = &text[..text.len().min(20)];
         assert_eq!(why(200, text, "/jolokia"), Err(reason), "{begins}");
         assert_eq!(why(200, text, "/metrics"), Err(reason), "{begins}");
     }
-    assert_eq!(why(404, "<h1>404 Not Found</h1>", "/jolokia"), Err(ErrorKind::NotAPage));
-    assert_eq!(why(500, "", "/jolokia"), Err(ErrorKind::NotAPage));
-    assert_eq!(why(302, "", "/jolokia"), Err(ErrorKind::NotAPage));
+    assert_eq!(why(404, "<h1>404 Not Found</h1>", "/jolokia"), Err(ErrorKind::NotMetrics));
+    assert_eq!(why(500, "", "/jolokia"), Err(ErrorKind::NotMetrics));
+    assert_eq!(why(302, "", "/jolokia"), Err(ErrorKind::NotMetrics));
 }
 
 #[test]
@@ -317,8 +317,8 @@ fn strimzi_agent_reports_the_migration_state() {
         "[{\"state\":1}]",
         "{\"state\":1e999}",
     ] {
-        assert_eq!(tell(200, text), Err(ErrorKind::NotAPage), "{text}");
+        assert_eq!(tell(200, text), Err(ErrorKind::NotMetrics), "{text}");
     }
     assert_eq!(tell(404, "ZooKeeper migration state metric not found"), Err(ErrorKind::WithoutMetric));
-    assert_eq!(tell(404, "{\"brokerState\":3}"), Err(ErrorKind::NotAPage));
+    assert_eq!(tell(404, "{\"brokerState\":3}"), Err(ErrorKind::NotMetrics));
 }

@@ -13,7 +13,7 @@ use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::report::Verdict;
 use kraft_check::report::exit::for_report;
-use kraft_check::simulator::{Fault, Mode, NodeFault, SharedCluster, Version, page, phases};
+use kraft_check::simulator::{Fault, Mode, NodeFault, SharedCluster, Version, phases, scrape};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
@@ -73,10 +73,10 @@ impl Network for Guarded {
         Ok(ours)
     }
 
-    async fn page(&self, request: &HttpRequest) -> Result<HttpResponse, Error> {
+    async fn scrape(&self, request: &HttpRequest) -> Result<HttpResponse, Error> {
         let id: NodeId = request.url.rsplit('/').next().and_then(|id| id.parse().ok()).expect("a node's page");
         self.cluster
-            .with(|cluster| cluster.is_listening(id).then(|| HttpResponse::ok(page(cluster, id))).ok_or_else(refused))
+            .with(|cluster| cluster.is_listening(id).then(|| HttpResponse::ok(scrape(cluster, id))).ok_or_else(refused))
     }
 
     fn security(&self, node_kind: NodeKind) -> &Security {

@@ -9,7 +9,7 @@ use kraft_check::facts::subject::Subject;
 use kraft_check::facts::values::ZkMigrationState;
 use kraft_check::facts::view::ClusterView;
 use kraft_check::probe::pool::ConnectionPool;
-use kraft_check::probe::snapshot::{Depth, Error, ErrorKind, PageOwner, Snapshot};
+use kraft_check::probe::snapshot::{Depth, Error, ErrorKind, MetricsOwner, Snapshot};
 use kraft_check::probe::{ContentPlan, Plan, probe};
 use support::answers;
 use support::answers::leader;
@@ -22,28 +22,28 @@ use crate::harness::loopback::Server;
 const URL: &str = "http://node.example/metrics";
 const LEADER: i32 = 3001;
 
-fn state(page: &str) -> Result<ZkMigrationState, Error> {
-    let snapshot = snapshot(page);
+fn state(scrape: &str) -> Result<ZkMigrationState, Error> {
+    let snapshot = snapshot(scrape);
     let view = ClusterView::new(&snapshot, &snapshot.probes[0]);
     MIGRATION_STATE.read(&view, Subject::Quorum).map(|seen| seen.value).map_err(|unseen| unseen.error)
 }
 
-fn why(page: &str) -> (ErrorKind, String) {
-    let error = state(page).expect_err("nothing to read");
+fn why(scrape: &str) -> (ErrorKind, String) {
+    let error = state(scrape).expect_err("nothing to read");
     (error.kind, error.message.into_owned())
 }
 
 /// A snapshot of a live leader whose metrics endpoint returns `page`.
-fn snapshot(page: &str) -> Snapshot {
+fn snapshot(scrape: &str) -> Snapshot {
     let plan = Plan {
         content: ContentPlan::Never,
         alone: false,
         depth: Depth::Stage,
-        broker_pages: None,
-        controller_pages: None,
+        broker_metrics_url: None,
+        controller_metrics_url: None,
         brokers: Vec::new(),
         controllers: Vec::new(),
-        pages: BTreeMap::from([(PageOwner::Id(LEADER), URL.to_owned())]),
+        scrapes: BTreeMap::from([(MetricsOwner::Id(LEADER), URL.to_owned())]),
         metric_names: Vec::new(),
         prove_cluster_id: false,
         registration_time: false,
@@ -58,14 +58,14 @@ fn snapshot(page: &str) -> Snapshot {
         first_response_timeout: None,
         concurrency: 1,
     };
-    let memory = Memory { nodes: BTreeMap::new(), pages: BTreeMap::from([(URL.to_owned(), page.to_owned())]) };
+    let memory = Memory { nodes: BTreeMap::new(), scrapes: BTreeMap::from([(URL.to_owned(), scrape.to_owned())]) };
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
     let network = Arc::new(ConnectionPool::new(memory));
     let mut probe = runtime.block_on(async { probe(&network, &plan, Instant::now() + plan.page_timeout).await });
     // With the migration flag off, only the metrics endpoint reports the state.
     let mut leader = leader(LEADER, &[]);
     leader.api_versions.result.as_mut().expect("it answers").zk_migration_ready = Some(false);
-    leader.quorum.at = probe.pages[0].page.at;
+    leader.quorum.at = probe.scrapes[0].metrics.at;
     probe.nodes.push(leader);
     answers::snapshot(&[], &[], [probe])
 }
@@ -74,7 +74,7 @@ fn snapshot(page: &str) -> Snapshot {
 fn migration_state_is_read_from_all_exporter_formats() {
     // Real controllers with JMX exporter 0.20.0 and 1.0.1: without rules, in lower case, and with the usual rule. The
     // remaining formats come from the rules of other projects.
-    for page in [
+    for scrape in [
         "kafka_controller_KafkaController_Value{name=\"ZkMigrationState\",} 1.0\n",
         "kafka_controller_kafkacontroller_value{name=\"ZkMigrationState\",} 1.0\n",
         "kafka_controller_KafkaController_Value{name=\"ZkMigrationState\"} 1.0\n",
@@ -87,35 +87,35 @@ fn migration_state_is_read_from_all_exporter_formats() {
         "kafka_controller_zk_migration_state 1.0\n",
         "kafka_controller_kafkacontroller_zkmigrationstate{instance=\"c1\",job=\"kafka\"} 1.0\n",
     ] {
-        assert_eq!(state(page), Ok(ZkMigrationState::Migration), "{page}");
+        assert_eq!(state(scrape), Ok(ZkMigrationState::Migration), "{scrape}");
     }
 }
 
 #[test]
 fn metric_values_map_to_migration_states() {
-    let page = |value: &str| format!("kafka_controller_kafkacontroller_zkmigrationstate {value}\n");
-    assert_eq!(state(&page("2.0")), Ok(ZkMigrationState::PreMigration));
-    assert_eq!(state(&page("1.0")), Ok(ZkMigrationState::Migration));
-    assert_eq!(state(&page("3.0")), Ok(ZkMigrationState::PostMigration));
-    assert_eq!(why(&page("-1.0")).0, ErrorKind::NotLoaded);
-    assert_eq!(why(&page("4.0")).0, ErrorKind::WrongTarget);
+    let scrape = |value: &str| format!("kafka_controller_kafkacontroller_zkmigrationstate {value}\n");
+    assert_eq!(state(&scrape("2.0")), Ok(ZkMigrationState::PreMigration));
+    assert_eq!(state(&scrape("1.0")), Ok(ZkMigrationState::Migration));
+    assert_eq!(state(&scrape("3.0")), Ok(ZkMigrationState::PostMigration));
+    assert_eq!(why(&scrape("-1.0")).0, ErrorKind::NotLoaded);
+    assert_eq!(why(&scrape("4.0")).0, ErrorKind::WrongTarget);
     for value in ["5.0", "1.5", "-2.0", "NaN", "+Inf", "1e300"] {
-        assert_eq!(why(&page(value)).0, ErrorKind::Malformed, "{value}");
+        assert_eq!(why(&scrape(value)).0, ErrorKind::Malformed, "{value}");
     }
     // NONE is ambiguous without the brokers. The cluster may run entirely on KRaft or be unable to migrate.
-    let (why, words) = why(&page("0.0"));
+    let (why, words) = why(&scrape("0.0"));
     assert_eq!(why, ErrorKind::NotAsked);
     assert!(words.contains("the mode of the brokers is unknown"), "{words}");
 }
 
 #[test]
 fn prometheus_and_openmetrics_syntax_is_parsed() {
-    let page = "# HELP x kafka.controller:name=GlobalPartitionCount,type=KafkaController\n\
+    let scrape = "# HELP x kafka.controller:name=GlobalPartitionCount,type=KafkaController\n\
                 # TYPE x untyped\n\
                 \n\
                 jvm_info{a=\"with \\\"quotes\\\", a comma, a } and a \\n\",b=\"\",} 1.0 1795196285279\n\
                 kafka_controller_KafkaController_Value { name = \"ZkMigrationState\" } 2.0\n";
-    assert_eq!(state(page), Ok(ZkMigrationState::PreMigration));
+    assert_eq!(state(scrape), Ok(ZkMigrationState::PreMigration));
     let open_metrics = "# TYPE kafka_controller_kafkacontroller_zkmigrationstate gauge\n\
                         kafka_controller_kafkacontroller_zkmigrationstate 2.0 # {trace_id=\"x\"} 1.0\n\
                         # EOF\n";
@@ -125,17 +125,17 @@ fn prometheus_and_openmetrics_syntax_is_parsed() {
 /// The metrics are filtered while they are received, so this needs HTTP.
 #[test]
 fn rules_that_drop_the_metric_are_reported() {
-    let serve = |page: &str| {
-        let page = page.to_owned();
-        Server::new(move |_| (200, page.clone()))
+    let serve = |scrape: &str| {
+        let scrape = scrape.to_owned();
+        Server::new(move |_| (200, scrape.clone()))
     };
     let others = "kafka_controller_kafkacontroller_activecontrollercount 1.0\n\
                   kafka_controller_kafkacontroller_offlinepartitionscount 0.0\n";
     let error = loopback::state(&serve(others).url("/metrics")).expect_err("no gauge");
     assert_eq!(error.message, "the metrics endpoint has KafkaController metrics but no ZkMigrationState");
     let gauge = "kafka_controller_kafkacontroller_zkmigrationstate 1.0";
-    for page in [format!("\u{feff}{gauge}\n"), format!("{others}{gauge}\r\n")] {
-        assert_eq!(loopback::state(&serve(&page).url("/metrics")), Ok(ZkMigrationState::Migration), "{page}");
+    for scrape in [format!("\u{feff}{gauge}\n"), format!("{others}{gauge}\r\n")] {
+        assert_eq!(loopback::state(&serve(&scrape).url("/metrics")), Ok(ZkMigrationState::Migration), "{scrape}");
     }
 }
 
@@ -166,7 +166,7 @@ fn old_metrics_are_refused() {
     }
     for old in [taken(format!("{}000", now - 300)), taken(format!("{}", now - 300))] {
         let (why, words) = why(&old);
-        assert!(why == ErrorKind::NotAPage && words.contains("zkmigrationstate is 30"), "{words}");
+        assert!(why == ErrorKind::NotMetrics && words.contains("zkmigrationstate is 30"), "{words}");
     }
 }
 
@@ -191,20 +191,20 @@ fn missing_metric_error_names_the_likely_cause() {
     assert_eq!(why_dropped, ErrorKind::WithoutMetric);
     assert!(words.contains("KafkaController metrics but no ZkMigrationState"), "{words}");
     // Similar metric names don't match.
-    for page in [
+    for scrape in [
         "kafka_controller_kafkacontroller_zkmigrationstate_count 1.0\n",
         "kafka_controller_kafkacontroller_zkmigrationstate_total 1.0\n",
         "kafka_server_broker_zkmigrationstate 1.0\n",
         "kafka_controller_kafkacontroller_zkmigrationstate{quantile=\"0.5\"} 1.0\n",
         "kafka_controller_KafkaController_Value{name=\"ActiveControllerCount\",bean=\"ZkMigrationState\"} 1.0\n",
     ] {
-        assert_eq!(why(page).0, ErrorKind::WithoutMetric, "{page}");
+        assert_eq!(why(scrape).0, ErrorKind::WithoutMetric, "{scrape}");
     }
 }
 
 #[test]
 fn malformed_metrics_responses_are_rejected() {
-    for page in [
+    for scrape in [
         "<html><body>It works</body></html>\n",
         "{\"status\":200}\n",
         "kafka_controller_kafkacontroller_zkmigrationstate 1.0",
@@ -215,14 +215,14 @@ fn malformed_metrics_responses_are_rejected() {
         "kafka_controller_kafkacontroller_zkmigrationstate 1.0 2 3\n",
         "kafka_controller_KafkaController_Value{name=\"ZkMigrationState\" x=\"y\"} 1.0\n",
     ] {
-        assert_eq!(why(page).0, ErrorKind::NotAPage, "{page}");
+        assert_eq!(why(scrape).0, ErrorKind::NotMetrics, "{scrape}");
     }
 }
 
 #[test]
 fn registered_zookeeper_brokers_are_read_from_metrics() {
-    let count = |page: &str| {
-        let snapshot = snapshot(page);
+    let count = |scrape: &str| {
+        let snapshot = snapshot(scrape);
         let view = ClusterView::new(&snapshot, &snapshot.probes[0]);
         MIGRATING_BROKERS.read(&view, Subject::Quorum).map(|seen| seen.value).map_err(|unseen| unseen.error.kind)
     };

@@ -56,7 +56,7 @@ impl Network for Recorded {
         Ok(ours)
     }
 
-    async fn page(&self, _: &HttpRequest) -> Result<HttpResponse, Error> {
+    async fn scrape(&self, _: &HttpRequest) -> Result<HttpResponse, Error> {
         Err(Error::new(ErrorKind::Refused, "connection refused"))
     }
 }
@@ -112,11 +112,11 @@ fn probe_phase(case: &Case) -> (Probe, RequestCounts) {
         content: ContentPlan::Never,
         alone: false,
         depth: Depth::Stage,
-        broker_pages: None,
-        controller_pages: None,
+        broker_metrics_url: None,
+        controller_metrics_url: None,
         brokers: ids(1..=1).map(|id| address(id, false)).collect(),
         controllers: ids(3001..=3003).map(|id| address(id, case.with_ids)).collect(),
-        pages: BTreeMap::new(),
+        scrapes: BTreeMap::new(),
         metric_names: Vec::new(),
         prove_cluster_id: case.prove_cluster_id,
         registration_time: false,
@@ -250,7 +250,7 @@ impl Network for Counting {
         Ok(ours)
     }
 
-    async fn page(&self, request: &HttpRequest) -> Result<HttpResponse, Error> {
+    async fn scrape(&self, request: &HttpRequest) -> Result<HttpResponse, Error> {
         let id = request
             .url
             .rsplit('/')
@@ -362,7 +362,7 @@ async fn broker_metrics_are_requested_only_by_health_if_configured() {
     let (brokers, controllers) = all();
     let given = count_requests(&content_plan(&brokers, &controllers, true), on_kraft(&[])).await;
     assert_eq!(of(&given, "page"), FIVE.into_iter().chain(QUORUM).collect::<Vec<_>>());
-    let not_given = Plan { broker_pages: None, ..content_plan(&brokers, &controllers, true) };
+    let not_given = Plan { broker_metrics_url: None, ..content_plan(&brokers, &controllers, true) };
     assert_eq!(of(&count_requests(&not_given, on_kraft(&[])).await, "page"), QUORUM);
     for cluster in [on_zookeeper(), migrated_metadata(&[]), on_kraft(&[(4, Fault::UnderReplicated)])] {
         let asked = count_requests(&plan(&brokers, &controllers, true), cluster).await;

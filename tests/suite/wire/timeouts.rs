@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kraft_check::probe::pool::ConnectionPool;
-use kraft_check::probe::snapshot::{Depth, ErrorKind, Node, PageOwner, Probe};
+use kraft_check::probe::snapshot::{Depth, ErrorKind, MetricsOwner, Node, Probe};
 use kraft_check::probe::{Address, ContentPlan, Plan, probe};
 use tokio::time::Instant;
 
@@ -16,11 +16,11 @@ const REQUEST: Duration = Duration::from_secs(5);
 fn plan(brokers: Vec<Address>) -> Plan {
     Plan {
         depth: Depth::Stage,
-        broker_pages: None,
-        controller_pages: None,
+        broker_metrics_url: None,
+        controller_metrics_url: None,
         brokers,
         controllers: Vec::new(),
-        pages: BTreeMap::new(),
+        scrapes: BTreeMap::new(),
         metric_names: Vec::new(),
         prove_cluster_id: false,
         registration_time: false,
@@ -52,8 +52,8 @@ async fn probe_with(
     plan: &Plan,
     within: Duration,
 ) -> (Probe, Duration) {
-    let pages = plan.pages.values().map(|url| (url.clone(), SILENT_PAGE.to_owned())).collect();
-    let memory = Memory { nodes: nodes.into_iter().collect(), pages };
+    let scrapes = plan.scrapes.values().map(|url| (url.clone(), SILENT_PAGE.to_owned())).collect();
+    let memory = Memory { nodes: nodes.into_iter().collect(), scrapes };
     let began = Instant::now();
     let probe = probe(&Arc::new(ConnectionPool::new(memory)), plan, began + within).await;
     (probe, began.elapsed())
@@ -90,8 +90,8 @@ async fn silent_node_times_out_without_affecting_others() {
 #[tokio::test(start_paused = true)]
 async fn only_the_first_response_has_a_shorter_timeout() {
     let first = Duration::from_secs(2);
-    let pages = BTreeMap::from([(PageOwner::Id(1), "http://node.example/metrics".to_owned())]);
-    let plan = Plan { first_response_timeout: Some(first), pages, ..plan(vec![address(1)]) };
+    let scrapes = BTreeMap::from([(MetricsOwner::Id(1), "http://node.example/metrics".to_owned())]);
+    let plan = Plan { first_response_timeout: Some(first), scrapes, ..plan(vec![address(1)]) };
     let (silent, took) = probe_with([(1, Behavior::Silent)], &plan, Duration::from_mins(1)).await;
     let error = node(&silent, 1).api_versions.result.as_ref().expect_err("no response");
     assert_eq!((&*error.message, took), ("no answer within 2 s", first), "nor does the probe wait for metrics");

@@ -93,7 +93,7 @@ impl Network for Outage {
         Ok(ours)
     }
 
-    async fn page(&self, _: &HttpRequest) -> Result<HttpResponse, Error> {
+    async fn scrape(&self, _: &HttpRequest) -> Result<HttpResponse, Error> {
         Err(Error::new(ErrorKind::Refused, "connection refused"))
     }
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 use kraft_check::kafka::security::Secret;
 use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;
-use kraft_check::probe::security::{ClientSecurity, Hosts, PageSecurity};
+use kraft_check::probe::security::{ClientSecurity, Hosts, MetricsSecurity};
 use kraft_check::probe::snapshot::{Configs, Endpoint, ErrorKind};
 use kraft_check::report::settings::{Origin, Setting, Settings, Value};
 use kraft_check::simulator::{SharedCluster, Version};
@@ -18,7 +18,7 @@ use support::simulated::{cluster, plan};
 use crate::harness::binary::{run, run_within};
 use crate::harness::host::{Host, setting};
 use crate::harness::loopback;
-use crate::harness::loopback::{Server, page};
+use crate::harness::loopback::{Server, scrape};
 use crate::harness::sasl_server::Guard;
 use crate::simulator::rehearsed::HeldRehearsal;
 use crate::wire::login::{Guarded, probe_at, scram};
@@ -49,7 +49,7 @@ fn unlimited_metrics_response_is_rejected() {
     for text in [endless, "x".repeat(100_000)] {
         let server = Server::new(move |_| (200, text.clone()));
         let probe = loopback::probe_at(&server.url("/metrics"), ClientSecurity::default());
-        assert_eq!(page(&probe).expect_err("too much").kind, ErrorKind::TooLarge);
+        assert_eq!(scrape(&probe).expect_err("too much").kind, ErrorKind::TooLarge);
     }
 }
 
@@ -61,12 +61,12 @@ fn metrics_credentials_are_sent_only_to_configured_hosts() {
     });
     let probe = |hosts: &[&str]| {
         let hosts = Hosts(hosts.iter().map(ToString::to_string).collect());
-        let pages = PageSecurity { tls: None, authorization: Some(Secret::new("Basic hushhush")), hosts };
-        loopback::probe_at(&server.url("/metrics"), ClientSecurity { pages, ..ClientSecurity::default() })
+        let scrapes = MetricsSecurity { tls: None, authorization: Some(Secret::new("Basic hushhush")), hosts };
+        loopback::probe_at(&server.url("/metrics"), ClientSecurity { scrapes, ..ClientSecurity::default() })
     };
-    assert!(page(&probe(&["127.0.0.1"])).is_ok());
+    assert!(scrape(&probe(&["127.0.0.1"])).is_ok());
     let stranger = probe(&["kafka-1.example", "*.example"]);
-    let error = page(&stranger).expect_err("no credentials");
+    let error = scrape(&stranger).expect_err("no credentials");
     assert!(error.kind == ErrorKind::Denied && error.message.contains("isn't in auth.hosts"), "{error:?}");
 
     let host = Host::new();
@@ -74,7 +74,7 @@ fn metrics_credentials_are_sent_only_to_configured_hosts() {
     let file = host.path("metrics.properties").display().to_string();
     let hosts = |more: &[&str]| {
         let args = ["-b", "b1.x:1", "-C", "1@c1.x:1", "--metrics", "7=http://m7.x/", "--metrics-config", &file];
-        live(&[&args, more].concat()).expect("settings").access.pages.hosts
+        live(&[&args, more].concat()).expect("settings").access.scrapes.hosts
     };
     let named = hosts(&["--broker-metrics", "http://{host}:7071/metrics"]);
     for host in ["b1.x", "c1.x", "m7.x", "a.prod.example", "EXPORTER"] {

@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use kraft_check::kafka::ErrorKind;
 use kraft_check::probe::snapshot::{
-    ApiVersions, ClusterCheck, Depth, Endpoint, Error, Expected, Features, Listener, Metadata, MetadataLog,
-    MetricsPage, Node, NodeId, NodeKind, Page, PageOwner, Probe, Quorum, QuorumInfo, Registration, Replica, Response,
-    Sample, Snapshot, StateRecord, Timestamp,
+    ApiVersions, ClusterCheck, Depth, Endpoint, Error, Expected, Features, Listener, Metadata, MetadataLog, Metrics,
+    MetricsOwner, Node, NodeId, NodeKind, Probe, Quorum, QuorumInfo, Registration, Replica, Response, Sample, Scrape,
+    Snapshot, StateRecord, Timestamp,
 };
 use kraft_check::questions::wait::Rules;
 use std::collections::{BTreeMap, BTreeSet};
@@ -127,7 +127,7 @@ pub fn leadership(node: &mut Node) -> &mut QuorumInfo {
 }
 
 /// `state` is the value of `ZkMigrationState`.
-pub fn page(id: NodeId, state: f64) -> MetricsPage {
+pub fn scrape(id: NodeId, state: f64) -> Scrape {
     let gauge = |name: &str, value: String| Sample {
         name: format!("kafka_controller_kafkacontroller_{name}"),
         labels: Vec::new(),
@@ -135,12 +135,16 @@ pub fn page(id: NodeId, state: f64) -> MetricsPage {
     };
     // The leader's log has nine records in these tests.
     let samples = vec![gauge("zkmigrationstate", state.to_string()), gauge("lastappliedrecordoffset", "8".to_owned())];
-    let page = Page { samples, ..Page::default() };
-    MetricsPage { owner: PageOwner::Id(id), url: format!("http://node.example/{id}"), page: probe_response(Ok(page)) }
+    let scrape = Metrics { samples, ..Metrics::default() };
+    Scrape {
+        owner: MetricsOwner::Id(id),
+        url: format!("http://node.example/{id}"),
+        metrics: probe_response(Ok(scrape)),
+    }
 }
 
-pub fn probe(nodes: impl Into<Vec<Node>>, pages: impl Into<Vec<MetricsPage>>) -> Probe {
-    Probe { nodes: nodes.into(), pages: pages.into(), ..Probe::default() }
+pub fn probe(nodes: impl Into<Vec<Node>>, scrapes: impl Into<Vec<Scrape>>) -> Probe {
+    Probe { nodes: nodes.into(), scrapes: scrapes.into(), ..Probe::default() }
 }
 
 pub fn snapshot(brokers: &[NodeId], controllers: &[NodeId], probes: impl Into<Vec<Probe>>) -> Snapshot {

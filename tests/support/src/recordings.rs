@@ -34,7 +34,7 @@ pub fn accidents() -> &'static [(String, Vec<Snapshot>)] {
 pub fn without_pages(snapshot: &Snapshot) -> Snapshot {
     let mut less = snapshot.clone();
     for probe in &mut less.probes {
-        probe.pages.clear();
+        probe.scrapes.clear();
     }
     less
 }

@@ -8,11 +8,11 @@ use kraft_check::kafka::{self, ErrorKind};
 use kraft_check::probe::network::{HttpRequest, HttpResponse, Network};
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{
-    Depth, Endpoint, Error, Expected, NodeId, NodeKind, PageOwner, Probe, Snapshot, Timestamp,
+    Depth, Endpoint, Error, Expected, MetricsOwner, NodeId, NodeKind, Probe, Snapshot, Timestamp,
 };
-use kraft_check::probe::{Address, ContentPlan, PageTemplate, Plan, probe};
+use kraft_check::probe::{Address, ContentPlan, Plan, UrlTemplate, probe};
 use kraft_check::questions::second_probe::confirmation_delay;
-use kraft_check::simulator::{Cluster, Fault, SharedCluster, Version, page, serve_connection, serve_zookeeper};
+use kraft_check::simulator::{Cluster, Fault, SharedCluster, Version, scrape, serve_connection, serve_zookeeper};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -131,7 +131,7 @@ impl Network for Simulated {
         Ok(ours)
     }
 
-    async fn page(&self, request: &HttpRequest) -> Result<HttpResponse, Error> {
+    async fn scrape(&self, request: &HttpRequest) -> Result<HttpResponse, Error> {
         let id: NodeId = request
             .url
             .rsplit('/')
@@ -147,7 +147,7 @@ impl Network for Simulated {
         self.cluster.with(|cluster| {
             let listens = cluster.is_listening(id);
             listens
-                .then(|| HttpResponse::ok(page(cluster, id)))
+                .then(|| HttpResponse::ok(scrape(cluster, id)))
                 .ok_or_else(|| Error::new(ErrorKind::Refused, "connection refused"))
         })
     }
@@ -195,14 +195,14 @@ async fn relay(client: DuplexStream, node: DuplexStream, fate: Fate, changes: Ar
 /// A plan that covers all given nodes. `with_pages` adds the controllers' metrics endpoints.
 pub fn plan(brokers: &BTreeSet<NodeId>, controllers: &BTreeSet<NodeId>, with_pages: bool) -> Plan {
     let address = |id: Option<NodeId>, at: NodeId| Address { id, endpoint: endpoint(at) };
-    let page = |id: &NodeId| (PageOwner::Id(*id), format!("http://simulated.example/{id}"));
+    let scrape = |id: &NodeId| (MetricsOwner::Id(*id), format!("http://simulated.example/{id}"));
     Plan {
         depth: Depth::Stage,
-        broker_pages: None,
-        controller_pages: None,
+        broker_metrics_url: None,
+        controller_metrics_url: None,
         brokers: brokers.iter().map(|id| address(None, *id)).collect(),
         controllers: controllers.iter().map(|id| address(Some(*id), *id)).collect(),
-        pages: controllers.iter().filter(|_| with_pages).map(page).collect::<BTreeMap<_, _>>(),
+        scrapes: controllers.iter().filter(|_| with_pages).map(scrape).collect::<BTreeMap<_, _>>(),
         metric_names: Vec::new(),
         prove_cluster_id: false,
         registration_time: false,
@@ -223,8 +223,8 @@ pub fn plan(brokers: &BTreeSet<NodeId>, controllers: &BTreeSet<NodeId>, with_pag
 
 /// The plan for `health`, which includes the brokers' metrics endpoints.
 pub fn content_plan(brokers: &BTreeSet<NodeId>, controllers: &BTreeSet<NodeId>, with_pages: bool) -> Plan {
-    let broker_pages = with_pages.then(|| PageTemplate("http://simulated.example/{id}".to_owned()));
-    Plan { depth: Depth::Health, broker_pages, ..plan(brokers, controllers, with_pages) }
+    let broker_metrics_url = with_pages.then(|| UrlTemplate("http://simulated.example/{id}".to_owned()));
+    Plan { depth: Depth::Health, broker_metrics_url, ..plan(brokers, controllers, with_pages) }
 }
 
 /// Two probes, 1 s apart, or longer to confirm a danger.

@@ -10,7 +10,7 @@ use crate::kafka::client_properties::config_providers::Scope;
 use crate::kafka::client_properties::notes::{PropertiesResult, PropertyNotes, PropertyWarning};
 use crate::kafka::client_properties::{ClientProperties, Overrides, stores};
 use crate::kafka::security::Secret;
-use crate::probe::security::{Hosts, PageSecurity};
+use crate::probe::security::{Hosts, MetricsSecurity};
 
 const BASIC: &str = "basic.auth.user.info";
 const BEARER: &str = "bearer.auth.token";
@@ -21,9 +21,9 @@ const HOSTS: &str = "auth.hosts";
 pub(crate) fn security(
     file: Option<(&Path, Scope)>,
     notices: &mut PropertyNotes,
-) -> PropertiesResult<(PageSecurity, bool)> {
+) -> PropertiesResult<(MetricsSecurity, bool)> {
     if file.is_none() {
-        return Ok((PageSecurity::default(), false));
+        return Ok((MetricsSecurity::default(), false));
     }
     let properties = ClientProperties::read(file, &Overrides::default(), notices)?;
     // Only Kafka's tools read such files as ISO-8859-1, and none of them reads this one.
@@ -57,5 +57,5 @@ pub(crate) fn security(
         Hosts(properties.list(HOSTS).unwrap_or_default().iter().map(|host| host.to_ascii_lowercase()).collect());
     let tls = if tls { Some(stores::tls(&properties, notices)?) } else { None };
     let has_truststore = TRUSTSTORES.iter().any(|key| properties.get(key).is_some());
-    Ok((PageSecurity { tls, authorization, hosts }, has_truststore))
+    Ok((MetricsSecurity { tls, authorization, hosts }, has_truststore))
 }

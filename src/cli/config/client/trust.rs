@@ -12,7 +12,7 @@ use crate::kafka::client_properties::notes::{PropertiesError, PropertiesResult, 
 use crate::kafka::client_properties::{self, ClientProperties, Overrides};
 use crate::kafka::security::Security;
 use crate::probe::Plan;
-use crate::probe::security::PageSecurity;
+use crate::probe::security::MetricsSecurity;
 use crate::report::settings::{PROPERTY, Settings};
 use crate::report::text::sentence;
 use crate::report::warning::SettingsWarning;
@@ -107,19 +107,19 @@ fn refusal(named: &str, login: &str, reader: &str) -> CliError {
 }
 
 /// The same for the login of metrics endpoints. `pages` has only the hosts that its own file names.
-pub(crate) fn refuse_readers_of_pages(
+pub(crate) fn refuse_readers_of_metrics(
     plan: &Plan,
-    pages: &PageSecurity,
+    scrapes: &MetricsSecurity,
     (has_untrusted_hosts, has_truststore): (bool, bool),
     settings: &Settings,
 ) -> Result<(), CliError> {
     let is_untrusted = |key: &str| scope(settings, key) == Scope::WorkingDirectory;
-    let has_template = plan.broker_pages.is_some() || plan.controller_pages.is_some();
+    let has_template = plan.broker_metrics_url.is_some() || plan.controller_metrics_url.is_some();
     let is_named_by_file =
         ["metrics", "broker-metrics"].into_iter().any(is_untrusted) || has_untrusted_hosts && has_template;
     let is_private = metrics_endpoints::are_all_encrypted(plan)
-        && (has_truststore || metrics_endpoints::hosts(plan).iter().all(|host| pages.hosts.include(host)));
-    if pages.authorization.is_none() || is_untrusted(METRICS_CONFIG) || !is_named_by_file || is_private {
+        && (has_truststore || metrics_endpoints::hosts(plan).iter().all(|host| scrapes.hosts.include(host)));
+    if scrapes.authorization.is_none() || is_untrusted(METRICS_CONFIG) || !is_named_by_file || is_private {
         return Ok(());
     }
     Err(refusal("the metrics endpoints", &settings.origin(METRICS_CONFIG).name(METRICS_CONFIG), "their hosts"))

@@ -108,7 +108,7 @@ fn config(rehearsal: &Rehearsal, brokers: u16) -> String {
     let _ = writeln!(text, "bootstrap-server = [{}]", quoted(servers));
     let _ = writeln!(text, "bootstrap-controller = [{}]", quoted(voters));
     let _ = writeln!(text, "metrics = [{}]", quoted(pages));
-    let _ = writeln!(text, "broker-metrics = \"{}\"", rehearsal.broker_pages());
+    let _ = writeln!(text, "broker-metrics = \"{}\"", rehearsal.broker_metrics_url());
     let _ = writeln!(text, "expect-brokers = \"1-{brokers}\"");
     let _ = writeln!(text, "# zookeeper = \"{}\"", rehearsal.with(|cluster| cluster.zookeeper_connect.clone()));
     // Long timeouts, so that a busy machine makes a run slow instead of ending the measurement.

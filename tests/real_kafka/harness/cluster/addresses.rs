@@ -75,8 +75,8 @@ impl Cluster {
     }
 
     /// Metrics endpoints of all controllers, in the format `3001=URL,3002=URL`.
-    pub(crate) fn pages(&self) -> String {
-        self.list(self.controller_ids(), |node| format!("{}={}", node.id, self.page(node.id)))
+    pub(crate) fn scrapes(&self) -> String {
+        self.list(self.controller_ids(), |node| format!("{}={}", node.id, self.scrape(node.id)))
     }
 
     /// The PLAINTEXT address that the test harness uses.
@@ -94,13 +94,13 @@ impl Cluster {
         self.nodes[&id].configuration()
     }
 
-    pub(crate) fn page(&self, id: i32) -> String {
+    pub(crate) fn scrape(&self, id: i32) -> String {
         format!("http://{}/metrics", self.nodes[&id].exporter)
     }
 
     /// None if the metrics endpoint doesn't respond.
     pub(crate) fn page_text(&self, id: i32) -> Option<String> {
-        exporter::page(self.nodes[&id].exporter).ok()
+        exporter::scrape(self.nodes[&id].exporter).ok()
     }
 
     /// None if the metrics endpoint doesn't respond or lacks the gauge.

@@ -45,12 +45,12 @@ impl Cluster {
             // The last broker exports every bean, as some exporters in production do.
             let flavour = if id == shape.brokers { Flavour::Ungated } else { *flavour };
             let index = usize::try_from(id - 1).expect("a positive id");
-            let flavour = shape.broker_pages.get(index).copied().unwrap_or(flavour);
+            let flavour = shape.broker_metrics_url.get(index).copied().unwrap_or(flavour);
             nodes.push(node(id, role, flavour, format!("broker-{id}")));
         }
         let count = usize::try_from(shape.controllers).expect("a number of controllers");
         let mut agents = shape.jolokia.iter().cycle();
-        for ((id, role), flavour) in controllers.zip(shape.pages.iter().cycle()).take(count) {
+        for ((id, role), flavour) in controllers.zip(shape.scrapes.iter().cycle()).take(count) {
             let controller = node(id, role, *flavour, format!("controller-{id}"));
             nodes.push(Node { jolokia: agents.next().copied(), ..controller });
         }

@@ -7,14 +7,15 @@ use std::sync::Arc;
 use kraft_check::framework::scope::Scope;
 use kraft_check::kafka::dynamic_settings::DynamicSetting;
 use kraft_check::probe::snapshot::{
-    Configs, Depth, Expected, Expiry, InnerListener, LogDirs, MetricsPage, MinIsr, Node, PageOwner, Partition, Probe,
-    Quorum, QuorumInfo, Reassignment, Replica, Response, Sample, Snapshot, Timestamp, Topics,
+    Configs, Depth, Expected, Expiry, InnerListener, LogDirs, MetricsOwner, MinIsr, Node, Partition, Probe, Quorum,
+    QuorumInfo, Reassignment, Replica, Response, Sample, Scrape, Snapshot, Timestamp, Topics,
 };
 use kraft_check::questions::health::cluster::health;
 use kraft_check::report::{FindingStatus, Report, Verdict};
 use kraft_check::rules::health::health_checks;
 use support::answers::{
-    NOW, ON_KRAFT, broker, broker_at, leader, leadership, lists, page, probe, probe_response, silent, snapshot, standby,
+    NOW, ON_KRAFT, broker, broker_at, leader, leadership, lists, probe, probe_response, scrape, silent, snapshot,
+    standby,
 };
 
 const LEADER: usize = 0;
@@ -34,8 +35,8 @@ fn healthy_probe(second: bool) -> Probe {
     let mut leader = leader(3001, &[(3002, Some(400))]);
     leader.reassignments = probe_response(Ok(Vec::new()));
     let [one, two] = brokers;
-    let pages = [page(3001, 1.0), page(3002, 1.0), MetricsPage { owner: PageOwner::Id(1), ..page(1, 4.0) }];
-    let mut probe = probe([leader, standby(3002), one, two], pages);
+    let scrapes = [scrape(3001, 1.0), scrape(3002, 1.0), Scrape { owner: MetricsOwner::Id(1), ..scrape(1, 4.0) }];
+    let mut probe = probe([leader, standby(3002), one, two], scrapes);
     for node in &mut probe.nodes {
         node.configs = Response::default();
     }
@@ -66,9 +67,9 @@ fn shows(not_whole: Vec<Partition>) -> Response<Topics> {
     probe_response(Ok(Topics { topics: 4, partitions: 12, degraded: not_whole, ..Topics::default() }))
 }
 
-fn export(probe: &mut Probe, page: usize, bean: &str, value: &str) {
+fn export(probe: &mut Probe, scrape: usize, bean: &str, value: &str) {
     let name = format!("kafka_controller_kafkacontroller_{}", bean.to_lowercase());
-    let samples = &mut probe.pages[page].page.result.as_mut().expect("a page").samples;
+    let samples = &mut probe.scrapes[scrape].metrics.result.as_mut().expect("a page").samples;
     samples.retain(|sample| sample.name != name);
     samples.push(Sample { name, labels: Vec::new(), value: value.to_owned() });
 }
@@ -86,12 +87,12 @@ fn quorum(snapshot: &mut Snapshot, change: impl Fn(&mut QuorumInfo)) {
     both(snapshot, |probe| change(leadership(&mut probe.nodes[LEADER])));
 }
 
-fn gauge(snapshot: &mut Snapshot, page: usize, bean: &str, value: &str) {
-    both(snapshot, |probe| export(probe, page, bean, value));
+fn gauge(snapshot: &mut Snapshot, scrape: usize, bean: &str, value: &str) {
+    both(snapshot, |probe| export(probe, scrape, bean, value));
 }
 
 fn no_pages(snapshot: &mut Snapshot) {
-    both(snapshot, |probe| probe.pages.clear());
+    both(snapshot, |probe| probe.scrapes.clear());
 }
 
 fn no_quorum(snapshot: &mut Snapshot) {
@@ -310,7 +311,7 @@ fn checks_without_data_are_unknown_or_skipped() {
 fn silent_cluster_has_unknown_health() {
     let blind = |it: &mut Snapshot| {
         both(it, |probe| {
-            probe.pages.clear();
+            probe.scrapes.clear();
             for node in &mut probe.nodes {
                 (node.api_versions, node.metadata, node.quorum) = (silent(), silent(), silent());
                 (node.topics, node.reassignments) = (silent(), silent());

@@ -47,7 +47,7 @@ async fn an_outage_is_not_taken_for_a_migration() {
 async fn old_metadata_version_rules_out_a_migration() {
     let mut snapshot = snapshot("finalized", &[]).await;
     for probe in &mut snapshot.probes {
-        probe.pages.clear();
+        probe.scrapes.clear();
         for log in probe.nodes.iter_mut().flat_map(|node| &mut node.log.result) {
             log.states.clear();
             log.features.clear();

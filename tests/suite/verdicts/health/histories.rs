@@ -73,8 +73,8 @@ impl History {
             controllers: with_quorum.then_some(controllers),
             ..Expected::default()
         };
-        let pages = plan.broker_pages.is_some();
-        let told = vec![format!("seed {seed}: Kafka {version}, {expected:?}, pages {pages}")];
+        let scrapes = plan.broker_metrics_url.is_some();
+        let told = vec![format!("seed {seed}: Kafka {version}, {expected:?}, pages {scrapes}")];
         Self { seed, random, cluster, network, storm, changes, plan, expected, told }
     }
 
@@ -115,7 +115,7 @@ impl History {
         Watched {
             declared: self.expected.brokers.is_some(),
             quorum: self.expected.controllers.is_some(),
-            pages: self.plan.broker_pages.is_some() && self.storm.lock().expect("no storm panics").percent == 0,
+            scrapes: self.plan.broker_metrics_url.is_some() && self.storm.lock().expect("no storm panics").percent == 0,
         }
     }
 

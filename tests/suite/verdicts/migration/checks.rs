@@ -9,8 +9,8 @@ use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::report::{FindingStatus, Report, Verdict};
 use support::answers::{
-    ON_KRAFT, ON_ZOOKEEPER, broker, broker_at, cluster_check, leader, leadership, page, probe, probe_response, silent,
-    snapshot, standby,
+    ON_KRAFT, ON_ZOOKEEPER, broker, broker_at, cluster_check, leader, leadership, probe, probe_response, scrape,
+    silent, snapshot, standby,
 };
 
 const PROVISIONED: usize = 0;
@@ -34,7 +34,7 @@ fn complete(stage: usize) -> Probe {
     for controller in &mut nodes[..2] {
         set_flag(controller, stage != FINALIZED);
     }
-    probe(nodes, [page(3001, gauge), page(3002, gauge)])
+    probe(nodes, [scrape(3001, gauge), scrape(3002, gauge)])
 }
 
 fn set_flag(node: &mut Node, flag: bool) {
@@ -146,7 +146,7 @@ fn controller_flag_is_required_while_brokers_use_zookeeper() {
 
 #[test]
 fn state_none_fails_unless_all_brokers_run_kraft() {
-    let none = |probe: &mut Probe| probe.pages = vec![page(3001, 0.0), page(3002, 0.0)];
+    let none = |probe: &mut Probe| probe.scrapes = vec![scrape(3001, 0.0), scrape(3002, 0.0)];
     let (verdict, failing) = after(PROVISIONED, none);
     assert_eq!(verdict, Verdict::NotYet, "blocked only after a second probe");
     assert!(failing.contains(&("quorum-can-migrate", FindingStatus::NotYet)), "{failing:?}");
@@ -158,13 +158,13 @@ fn state_none_fails_unless_all_brokers_run_kraft() {
     }
     // Without the metric, a leader with the migration flag can't be in state NONE.
     // If all brokers run KRaft, NONE is fine.
-    let no_page = |probe: &mut Probe| probe.pages.clear();
-    assert_eq!(after(PROVISIONED, no_page).0, Verdict::Complete);
+    let no_scrape = |probe: &mut Probe| probe.scrapes.clear();
+    assert_eq!(after(PROVISIONED, no_scrape).0, Verdict::Complete);
     let mut probe = complete(FINALIZED);
-    no_page(&mut probe);
+    no_scrape(&mut probe);
     assert_eq!(judge(PROVISIONED, probe).verdict, Verdict::Complete);
     let no_flag = |probe: &mut Probe| {
-        no_page(probe);
+        no_scrape(probe);
         set_flag(&mut probe.nodes[LEADER], false);
     };
     let unknown = [("controller-flag-on", FindingStatus::Unknown), ("quorum-can-migrate", FindingStatus::Unknown)];
@@ -175,7 +175,7 @@ fn state_none_fails_unless_all_brokers_run_kraft() {
 fn deleting_data_is_only_advised_for_the_same_cluster() {
     let advice = |cluster_check| {
         let mut probe = complete(PROVISIONED);
-        probe.pages = vec![page(3001, 0.0), page(3002, 0.0)];
+        probe.scrapes = vec![scrape(3001, 0.0), scrape(3002, 0.0)];
         probe.nodes[LEADER].cluster_check = cluster_check;
         judge(PROVISIONED, probe).actions.into_iter().map(|action| action.id).collect::<Vec<_>>()
     };
@@ -202,7 +202,7 @@ fn stale_registrations_fail_and_a_missing_count_passes() {
     };
     for stage in [MIGRATED, FINALIZED] {
         let remains =
-            |probe: &mut Probe| probe.pages[0].page.result.as_mut().expect("a page").samples.push(count("1.0"));
+            |probe: &mut Probe| probe.scrapes[0].metrics.result.as_mut().expect("a page").samples.push(count("1.0"));
         assert_eq!(after(stage, remains), (Verdict::NotYet, vec![("no-registration-left", FindingStatus::NotYet)]));
         assert_eq!(after(stage, |_| ()).0, Verdict::Complete);
         // The registration of a broker that still runs on ZooKeeper isn't stale and must not be removed.
@@ -219,7 +219,7 @@ fn discovered(stage: usize, count: Option<&str>) -> (Verdict, Vec<&'static str>)
     let mut probe = complete(stage);
     if let Some(value) = count {
         let name = "kafka_controller_kafkacontroller_migratingzkbrokercount".to_owned();
-        let samples = &mut probe.pages[0].page.result.as_mut().expect("a page").samples;
+        let samples = &mut probe.scrapes[0].metrics.result.as_mut().expect("a page").samples;
         samples.push(Sample { name, labels: Vec::new(), value: value.to_owned() });
     }
     let report = evaluate(STAGES[stage], &snapshot(&[], &[3001, 3002], [probe]));
@@ -267,12 +267,12 @@ fn stages_require_a_leader_and_a_migration_state() {
         let (verdict, failing) = after(stage, election);
         assert_eq!(verdict, Verdict::NotYet);
         assert!(failing.contains(&("quorum-has-leader", FindingStatus::NotYet)), "{failing:?}");
-        let no_page = |probe: &mut Probe| {
-            for page in &mut probe.pages {
-                page.page = probe_response(Err(Error::new(ErrorKind::Refused, "connection refused")));
+        let no_scrape = |probe: &mut Probe| {
+            for scrape in &mut probe.scrapes {
+                scrape.metrics = probe_response(Err(Error::new(ErrorKind::Refused, "connection refused")));
             }
         };
-        assert_eq!(after(stage, no_page).0, Verdict::Unknown);
+        assert_eq!(after(stage, no_scrape).0, Verdict::Unknown);
     }
     let (verdict, failing) = after(PROVISIONED, |probe| probe.nodes[LEADER] = standby(3001));
     assert_eq!(verdict, Verdict::NotYet);
@@ -291,7 +291,7 @@ fn broker_and_state_checks_fail_alone() {
     for (stage, id) in
         [(IN_MIGRATION, "metadata-copied"), (MIGRATED, "metadata-copied"), (FINALIZED, "migration-finalized")]
     {
-        let earlier = |probe: &mut Probe| probe.pages = vec![page(3001, 2.0)];
+        let earlier = |probe: &mut Probe| probe.scrapes = vec![scrape(3001, 2.0)];
         assert_eq!(after(stage, earlier), (Verdict::NotYet, check(id)), "{}", STAGES[stage].id);
     }
 }
@@ -304,7 +304,7 @@ fn required_checks_are_unknown_if_all_nodes_are_silent() {
             node.api_versions = silent();
             node.quorum = silent();
         }
-        blind.pages.clear();
+        blind.scrapes.clear();
         let report = judge(stage, blind);
         assert_eq!(report.verdict, Verdict::Unknown);
         for check in STAGES[stage].checks {

@@ -14,7 +14,7 @@ use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::report::{Finding, FindingCause, FindingStatus};
 use support::answers::{
-    NOW, ON_KRAFT, ON_ZOOKEEPER, broker, leader, leadership, lists, log, page, probe, probe_response, registered,
+    NOW, ON_KRAFT, ON_ZOOKEEPER, broker, leader, leadership, lists, log, probe, probe_response, registered, scrape,
     silent, snapshot, standby,
 };
 
@@ -72,11 +72,11 @@ pub(crate) fn log_of(probe: &mut Probe) -> &mut MetadataLog {
 /// Removes the metadata log. A metrics endpoint reports `PRE_MIGRATION` and the number of registered brokers.
 fn without_log(probe: &mut Probe, count: &str) {
     probe.nodes[LEADER].log = silent();
-    let mut page = page(3001, 2.0);
+    let mut scrape = scrape(3001, 2.0);
     let name = "kafka_controller_kafkacontroller_migratingzkbrokercount".to_owned();
-    let samples = &mut page.page.result.as_mut().expect("a page").samples;
+    let samples = &mut scrape.metrics.result.as_mut().expect("a page").samples;
     samples.push(kraft_check::probe::snapshot::Sample { name, labels: Vec::new(), value: count.to_owned() });
-    probe.pages = vec![page];
+    probe.scrapes = vec![scrape];
 }
 
 pub(crate) fn evaluated(change: impl FnOnce(&mut Probe)) -> Snapshot {

@@ -296,8 +296,10 @@ async fn health_warns_if_an_exporter_drops_the_metrics_of_the_controllers() {
         report.warnings.iter().any(|note| note.id == "page-without-metric")
     };
     assert!(!is_warned(&snapshot));
-    for page in snapshot.probes.iter_mut().flat_map(|probe| &mut probe.pages).flat_map(|page| &mut page.page.result) {
-        page.samples.retain(|sample| !Gauge::MetadataErrorCount.matches(sample));
+    for scrape in
+        snapshot.probes.iter_mut().flat_map(|probe| &mut probe.scrapes).flat_map(|scrape| &mut scrape.metrics.result)
+    {
+        scrape.samples.retain(|sample| !Gauge::MetadataErrorCount.matches(sample));
     }
     assert!(is_warned(&snapshot));
 }

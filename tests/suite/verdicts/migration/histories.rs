@@ -166,7 +166,7 @@ impl History {
             let all = cluster.brokers.keys().chain(cluster.quorum.controllers.keys());
             all.copied().all(|id| cluster.is_listening(id))
         });
-        if self.plan.pages.is_empty() || !answers {
+        if self.plan.scrapes.is_empty() || !answers {
             return;
         }
         let (danger, left_over) = self.cluster.with(|cluster| (is_in_danger(cluster), is_left_over(cluster)));

@@ -13,7 +13,7 @@ use kraft_check::probe::snapshot::{Generation, Node, Probe};
 use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::report::{Finding, FindingStatus, Report, Verdict};
-use support::answers::{ON_KRAFT, ON_ZOOKEEPER, broker, leader, page, probe, snapshot, standby};
+use support::answers::{ON_KRAFT, ON_ZOOKEEPER, broker, leader, probe, scrape, snapshot, standby};
 use support::recordings::{accidents, snapshots};
 
 /// The releases that a list of APIs can distinguish, in order.
@@ -111,7 +111,7 @@ fn follower_on_3_9_counts_even_under_a_kafka_4_leader() {
             broker(1, ON_KRAFT, false),
             broker(2, ON_KRAFT, false),
         ];
-        judge(probe(nodes, [page(3002, state)]), 2)
+        judge(probe(nodes, [scrape(3002, state)]), 2)
     };
     assert_eq!(report(3.0).verdict, Verdict::Complete);
     for unfinished in [1.0, 2.0] {

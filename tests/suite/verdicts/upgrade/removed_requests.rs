@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use kraft_check::kafka::TargetRelease;
 use kraft_check::probe::snapshot::{
-    Error, ErrorKind, Expected, MetricsPage, Node, NodeId, Page, PageOwner, RequestCount, RequestMetrics, Response,
+    Error, ErrorKind, Expected, Metrics, MetricsOwner, Node, NodeId, RequestCount, RequestMetrics, Response, Scrape,
     Snapshot, Timestamp,
 };
 use kraft_check::questions::upgrade::client_advice::{action, summary};
@@ -34,24 +34,24 @@ fn counts(requests: &[(&str, i16, u64)]) -> Vec<RequestCount> {
 }
 
 /// The metrics of a broker that started 10 days before [`NOW`].
-fn page(id: NodeId, at: Timestamp, requests: &[(&str, i16, u64)]) -> MetricsPage {
+fn scrape(id: NodeId, at: Timestamp, requests: &[(&str, i16, u64)]) -> Scrape {
     let requests = [&[("ApiVersions", 3, 1)], requests].concat();
     let requests = RequestMetrics { started: Some(ago(10 * DAY)), requests: counts(&requests), ..Default::default() };
-    let page = Page { requests: Some(Box::new(requests)), ..Page::default() };
-    let response = probe_response(Ok(page));
+    let scrape = Metrics { requests: Some(Box::new(requests)), ..Metrics::default() };
+    let response = probe_response(Ok(scrape));
     let url = format!("http://node.example/{id}");
-    MetricsPage { owner: PageOwner::Id(id), url, page: Response { at, ..response } }
+    Scrape { owner: MetricsOwner::Id(id), url, metrics: Response { at, ..response } }
 }
 
-fn with_pages(pages: Vec<MetricsPage>) -> Snapshot {
-    let nodes: Vec<Node> = pages
+fn with_pages(scrapes: Vec<Scrape>) -> Snapshot {
+    let nodes: Vec<Node> = scrapes
         .iter()
-        .map(|page| match page.owner {
-            PageOwner::Id(id) => broker(id, ON_ZOOKEEPER, false),
-            PageOwner::Endpoint(_) => unreachable!("all owners have an id"),
+        .map(|scrape| match scrape.owner {
+            MetricsOwner::Id(id) => broker(id, ON_ZOOKEEPER, false),
+            MetricsOwner::Endpoint(_) => unreachable!("all owners have an id"),
         })
         .collect();
-    snapshot(&[], &[], [probe(nodes, pages)])
+    snapshot(&[], &[], [probe(nodes, scrapes)])
 }
 
 fn names(clients: &OldClients) -> Vec<(&str, i16, u64)> {
@@ -62,7 +62,7 @@ fn names(clients: &OldClients) -> Vec<(&str, i16, u64)> {
 fn exactly_the_removed_versions_are_found() {
     for request in &REMOVED {
         let [old, current] = [request.highest, request.highest + 1].map(|version| {
-            let snapshot = with_pages(vec![page(1, NOW, &[(request.name, version, 1)])]);
+            let snapshot = with_pages(vec![scrape(1, NOW, &[(request.name, version, 1)])]);
             find_old_clients(&snapshot, None, target("4.4"), DAY).answer()
         });
         assert_eq!((old, current), (ClientVerdict::Found, ClientVerdict::NoneFound), "{}", request.name);
@@ -78,7 +78,7 @@ fn exactly_the_removed_versions_are_found() {
         ("OffsetForLeaderEpoch", 0, 9),
         ("Produce", 2, 0),
     ];
-    let snapshot = with_pages(vec![page(1, NOW, &supported)]);
+    let snapshot = with_pages(vec![scrape(1, NOW, &supported)]);
     for (release, expected) in
         [("4.4", vec![]), ("4.0", vec![]), ("4.0.1", vec![]), ("4.0.0", vec![("JoinGroup", 0, 9)])]
     {
@@ -89,8 +89,8 @@ fn exactly_the_removed_versions_are_found() {
 #[test]
 fn requests_of_all_brokers_are_added_up() {
     let snapshot = with_pages(vec![
-        page(1, NOW, &[("OffsetCommit", 1, 2), ("Produce", 2, 3)]),
-        page(2, NOW, &[("Produce", 2, 4), ("Produce", 11, 5)]),
+        scrape(1, NOW, &[("OffsetCommit", 1, 2), ("Produce", 2, 3)]),
+        scrape(2, NOW, &[("Produce", 2, 4), ("Produce", 11, 5)]),
     ]);
     let clients = find_old_clients(&snapshot, None, target("4.4"), DAY);
     assert_eq!(names(&clients), [("Produce", 2, 7), ("OffsetCommit", 1, 2)]);
@@ -102,7 +102,7 @@ fn requests_of_all_brokers_are_added_up() {
 
 #[test]
 fn a_missing_value_is_unknown() {
-    let healthy = || page(1, NOW, &[("Produce", 11, 1)]);
+    let healthy = || scrape(1, NOW, &[("Produce", 11, 1)]);
     let judge = |snapshot: &Snapshot, required| find_old_clients(snapshot, None, target("4.4"), required);
     let complete = judge(&with_pages(vec![healthy()]), 10 * DAY);
     assert_eq!(summary(&complete), "Kafka 4.4 supports all client requests of the last 10 days.");
@@ -113,9 +113,9 @@ fn a_missing_value_is_unknown() {
     assert_eq!(action(&short).expect("advice").text(), "Run this command again in 25 hours.");
 
     let mut without_page = with_pages(vec![healthy()]);
-    without_page.probes[0].pages.clear();
+    without_page.probes[0].scrapes.clear();
     let mut without_start = with_pages(vec![healthy()]);
-    let metrics = without_start.probes[0].pages[0].page.result.as_mut().expect("metrics").requests.as_mut();
+    let metrics = without_start.probes[0].scrapes[0].metrics.result.as_mut().expect("metrics").requests.as_mut();
     metrics.expect("request metrics").started = None;
     let mut on_kafka_4 = with_pages(vec![healthy()]);
     on_kafka_4.probes[0].nodes[0].api_versions.result.as_mut().expect("versions").apis = [(1, 4, 18)].into();
@@ -125,8 +125,8 @@ fn a_missing_value_is_unknown() {
     another.expected = Expected { brokers: Some([1, 2].into()), ..Expected::default() };
     let requests = |change: fn(&mut Vec<RequestCount>)| {
         let mut snapshot = with_pages(vec![healthy()]);
-        let page = snapshot.probes[0].pages[0].page.result.as_mut().expect("metrics");
-        change(&mut page.requests.as_mut().expect("request metrics").requests);
+        let scrape = snapshot.probes[0].scrapes[0].metrics.result.as_mut().expect("metrics");
+        change(&mut scrape.requests.as_mut().expect("request metrics").requests);
         snapshot
     };
     let dropped_by_rules = requests(Vec::clear);
@@ -146,20 +146,20 @@ fn a_missing_value_is_unknown() {
 #[test]
 fn requests_that_no_longer_arrive_count_until_the_required_time_is_over() {
     let old = [("Produce", 2, 7)];
-    let earlier = with_pages(vec![page(1, ago(3 * DAY), &old)]);
+    let earlier = with_pages(vec![scrape(1, ago(3 * DAY), &old)]);
     let judge = |now: &Snapshot, required| find_old_clients(now, Some(&earlier), target("4.4"), required);
-    let unchanged = with_pages(vec![page(1, NOW, &old)]);
+    let unchanged = with_pages(vec![scrape(1, NOW, &old)]);
     let marked = judge(&unchanged, 4 * DAY);
     assert_eq!((marked.answer(), marked.requests[0].none_since), (ClientVerdict::Found, Some(ago(3 * DAY))));
     assert!(summary(&marked).contains("producers might stop"), "{}", summary(&marked));
     let over = judge(&unchanged, 3 * DAY);
     assert_eq!((over.answer(), over.shortest()), (ClientVerdict::NoneFound, Some((1, 3 * DAY))));
 
-    let risen = judge(&with_pages(vec![page(1, NOW, &[("Produce", 2, 8)])]), DAY);
+    let risen = judge(&with_pages(vec![scrape(1, NOW, &[("Produce", 2, 8)])]), DAY);
     assert_eq!((risen.answer(), risen.requests[0].none_since), (ClientVerdict::Found, None));
     // The same number after a restart means new requests.
     let mut restarted = unchanged;
-    let metrics = restarted.probes[0].pages[0].page.result.as_mut().expect("metrics").requests.as_mut();
+    let metrics = restarted.probes[0].scrapes[0].metrics.result.as_mut().expect("metrics").requests.as_mut();
     metrics.expect("request metrics").started = Some(ago(DAY));
     assert_eq!(judge(&restarted, DAY).answer(), ClientVerdict::Found);
 }

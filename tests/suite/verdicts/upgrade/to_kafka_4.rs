@@ -10,7 +10,7 @@ use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{
     ControllerRegistration, Depth, Expected, HighestTimestamp, Node, NodeId, NodeKind, Sample, Snapshot, Waiver,
 };
-use kraft_check::probe::{PageTemplate, Plan};
+use kraft_check::probe::{Plan, UrlTemplate};
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::status::status;
 use kraft_check::render::advice::fix_text;
@@ -45,9 +45,9 @@ pub(crate) async fn snapshot(phase: &str, faults: &[(NodeId, Fault)]) -> Snapsho
     }
     cluster.advance(LOST_MS);
     let network = Simulated::new(SharedCluster::new(cluster), Box::new(|| Fate::Calm));
-    let broker_pages = Some(PageTemplate("http://simulated.example/{id}".to_owned()));
+    let broker_metrics_url = Some(UrlTemplate("http://simulated.example/{id}".to_owned()));
     let plan = plan(&BROKERS.into(), &CONTROLLERS.into(), true);
-    let plan = Plan { depth: Depth::Upgrade, broker_pages, ..plan };
+    let plan = Plan { depth: Depth::Upgrade, broker_metrics_url, ..plan };
     two_probes(&Arc::new(ConnectionPool::new(network)), &plan, &Expected::default()).await
 }
 
@@ -329,15 +329,15 @@ async fn a_missing_check_for_old_clients_only_warns() {
     };
     assert_eq!(warnings(&ready), Vec::<String>::new());
     let mut restarted = ready.clone();
-    for page in restarted.probes.iter_mut().flat_map(|probe| &mut probe.pages) {
-        for metrics in page.page.result.iter_mut().filter_map(|page| page.requests.as_mut()) {
-            metrics.started = Some(page.page.at);
+    for scrape in restarted.probes.iter_mut().flat_map(|probe| &mut probe.scrapes) {
+        for metrics in scrape.metrics.result.iter_mut().filter_map(|scrape| scrape.requests.as_mut()) {
+            metrics.started = Some(scrape.metrics.at);
         }
     }
     let short = warnings(&restarted);
     assert!(short.len() == 1 && short[0].contains("Run kraft-check clients 4.4 when all"), "{short:?}");
     let mut without = ready;
-    without.probes.iter_mut().for_each(|probe| probe.pages.clear());
+    without.probes.iter_mut().for_each(|probe| probe.scrapes.clear());
     let unknown = warnings(&without);
     assert!(unknown.len() == 1 && unknown[0].contains("no metrics endpoint is known"), "{unknown:?}");
 }
@@ -348,10 +348,10 @@ async fn old_java_can_not_run_kafka_4() {
     for (version, expected) in
         [("11.0.26+4", Verdict::Blocked), ("1.8.0_442", Verdict::Blocked), ("17.0.15+6", Verdict::Complete)]
     {
-        for page in snapshot.probes.iter_mut().flat_map(|probe| &mut probe.pages) {
+        for scrape in snapshot.probes.iter_mut().flat_map(|probe| &mut probe.scrapes) {
             let labels = vec![("version".to_owned(), version.to_owned())];
             let sample = Sample { name: "jvm_info".to_owned(), labels, value: "1.0".to_owned() };
-            page.page.result.as_mut().expect("metrics").samples = vec![sample];
+            scrape.metrics.result.as_mut().expect("metrics").samples = vec![sample];
         }
         assert_eq!(judge("4.4", &snapshot).verdict, expected, "{version}");
     }
@@ -470,8 +470,8 @@ async fn one_node_after_the_other_gets_the_new_release() {
 #[tokio::test(start_paused = true)]
 async fn advice_names_the_metrics_endpoint_that_does_not_respond() {
     let mut snapshot = snapshot("finalized", &[]).await;
-    for page in snapshot.probes.iter_mut().flat_map(|probe| &mut probe.pages) {
-        page.page.result = Err(Error::new(ErrorKind::TimedOut, "no answer within 10 s"));
+    for scrape in snapshot.probes.iter_mut().flat_map(|probe| &mut probe.scrapes) {
+        scrape.metrics.result = Err(Error::new(ErrorKind::TimedOut, "no answer within 10 s"));
     }
     let report = judge("4.4", &snapshot);
     assert_eq!(report.verdict, Verdict::Unknown, "{}", report.summary);

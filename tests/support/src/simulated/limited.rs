@@ -281,7 +281,7 @@ impl Network for Limited {
         }
     }
 
-    async fn page(&self, request: &HttpRequest) -> Result<HttpResponse, Error> {
+    async fn scrape(&self, request: &HttpRequest) -> Result<HttpResponse, Error> {
         let id = request.url.rsplit('/').next().and_then(|id| id.parse().ok()).expect("a URL that ends with an id");
         let kind = if id < FIRST_CONTROLLER { NodeKind::Broker } else { NodeKind::Controller };
         let failure = match self.hidden {
@@ -292,16 +292,16 @@ impl Network for Limited {
             self.has_hidden.store(true, Ordering::Relaxed);
             return Err(failure.happen().await);
         }
-        let page = self.cluster.page(request).await?;
+        let scrape = self.cluster.scrape(request).await?;
         let change: fn(&str) -> Option<String> = match self.hidden {
             Some(Hidden::RequestCounts) => |line| Some(format!("{} 0.0", line.rsplit_once(' ')?.0)),
             Some(Hidden::RequestsOfClients) => |line| line.contains("FetchFollower").then(|| line.to_owned()),
-            _ => return Ok(page),
+            _ => return Ok(scrape),
         };
         self.has_hidden.store(true, Ordering::Relaxed);
         let is_changed = |line: &str| line.to_lowercase().contains("requestmetrics");
         let lines =
-            page.text.lines().filter_map(|line| if is_changed(line) { change(line) } else { Some(line.to_owned()) });
+            scrape.text.lines().filter_map(|line| if is_changed(line) { change(line) } else { Some(line.to_owned()) });
         Ok(HttpResponse::ok(lines.map(|line| line + "\n").collect::<String>()))
     }
 }

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use kafka_protocol::messages::ApiKey;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Depth, Expected, Gauge, MetricName, NodeId, Snapshot};
-use kraft_check::probe::{PageTemplate, Plan};
+use kraft_check::probe::{Plan, UrlTemplate};
 use kraft_check::simulator::{Cluster, Fault, NodeFault, Phase, SharedCluster, Version, phases};
 
 use crate::simulated::limited::{Failure, Hidden, Limited, Permission};
@@ -30,7 +30,7 @@ pub enum Addresses {
 }
 
 fn plan_and_expected(addresses: Addresses, hidden: Option<Hidden>) -> (Plan, Expected) {
-    let template = || Some(PageTemplate("http://simulated.example/{id}".to_owned()));
+    let template = || Some(UrlTemplate("http://simulated.example/{id}".to_owned()));
     // ZooKeeper has an address in `--zookeeper`. Otherwise, it is an optional source.
     let zookeeper = hidden == Some(Hidden::Zookeeper);
     let (plan, expected) = match addresses {
@@ -42,7 +42,10 @@ fn plan_and_expected(addresses: Addresses, hidden: Option<Hidden>) -> (Plan, Exp
             (plan(&[1, 2].into(), &BTreeSet::new(), true), Expected { zookeeper, ..Expected::default() })
         }
     };
-    (Plan { depth: Depth::Upgrade, broker_pages: template(), controller_pages: template(), ..plan }, expected)
+    (
+        Plan { depth: Depth::Upgrade, broker_metrics_url: template(), controller_metrics_url: template(), ..plan },
+        expected,
+    )
 }
 
 /// Returns `None` if kraft-check doesn't ask for what is hidden.
@@ -59,8 +62,10 @@ pub async fn snapshot(cluster: &Cluster, addresses: Addresses, hidden: Option<Hi
 
 /// Gives the gauges their own names. Otherwise, most of the time would be spent on finding them, for every question.
 fn with_plain_metrics(mut snapshot: Snapshot) -> Snapshot {
-    for page in snapshot.probes.iter_mut().flat_map(|probe| &mut probe.pages).flat_map(|page| &mut page.page.result) {
-        for sample in &mut page.samples {
+    for scrape in
+        snapshot.probes.iter_mut().flat_map(|probe| &mut probe.scrapes).flat_map(|scrape| &mut scrape.metrics.result)
+    {
+        for sample in &mut scrape.samples {
             if let Some(gauge) = Gauge::ALL.into_iter().find(|gauge| gauge.matches(sample)) {
                 gauge.bean().clone_into(&mut sample.name);
             }

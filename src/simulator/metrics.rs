@@ -22,7 +22,7 @@ pub fn text(cluster: &Cluster, id: NodeId) -> String {
         // `jmx_prometheus_javaagent` 0.20 with the rule from Kafka's examples.
         _ => format!("kafka_controller_kafkacontroller_{} {value:?}\n", bean.to_lowercase()),
     };
-    let mut page = "# HELP jvm_threads_current Current thread count of a JVM\n# TYPE jvm_threads_current gauge\n\
+    let mut scrape = "# HELP jvm_threads_current Current thread count of a JVM\n# TYPE jvm_threads_current gauge\n\
                     jvm_threads_current 34.0\n"
         .to_owned();
     for (bean, value) in gauges(cluster, id) {
@@ -31,12 +31,12 @@ pub fn text(cluster: &Cluster, id: NodeId) -> String {
             continue;
         }
         let value = if has(Fault::PageNotLoaded) { -1.0 } else { value };
-        page.push_str(&line(bean, value));
+        scrape.push_str(&line(bean, value));
         if has(Fault::PageTwoValues) {
-            page.push_str(&line(bean, value + 1.0));
+            scrape.push_str(&line(bean, value + 1.0));
         }
     }
-    page + &clients::metrics(cluster, id, format)
+    scrape + &clients::metrics(cluster, id, format)
 }
 
 /// Empty for KRaft brokers, which don't have this bean.
