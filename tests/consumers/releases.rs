@@ -66,7 +66,7 @@ fn by_kafka(count: u32) -> String {
     let jars = cache_folder().parent().expect("the cache of all tests").to_owned();
     let output = Command::new(on_path("java"))
         .args(["-Xmx512m", "-XX:TieredStopAtLevel=1"])
-        .arg(project("releases/Releases.java"))
+        .arg(project("tools/releases/Releases.java"))
         .arg("cases")
         .arg(jars)
         .args([seed().to_string(), count.to_string()])

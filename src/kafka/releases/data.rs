@@ -1,4 +1,4 @@
-// Written by releases/generate.sh from the classes of 2.0.1, 2.8.2, 3.9.2, 4.0.2, 4.1.2, 4.2.1, 4.3.1, 4.4.0.
+// Written by tools/releases/generate.sh from the classes of 2.0.1, 2.8.2, 3.9.2, 4.0.2, 4.1.2, 4.2.1, 4.3.1, 4.4.0.
 
 use super::Refused::{self, Empty, EmptyEntry, Outside, Words};
 

@@ -1,4 +1,4 @@
-// Written by releases/generate.sh from the classes of each release.
+// Written by tools/releases/generate.sh from the classes of each release.
 
 use super::Order;
 use super::Refused::{self, Empty, EmptyEntry, OtherThan, OtherThanAnyCase, Outside, Repeated};

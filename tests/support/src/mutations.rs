@@ -50,7 +50,7 @@ pub fn refusals<'a>(version: &str, folder: &Path, files: impl IntoIterator<Item 
     let output = Command::new(on_path("java"))
         .current_dir(folder)
         .args(["-Xmx512m", "-XX:TieredStopAtLevel=1"])
-        .arg(Path::new(env!("CARGO_MANIFEST_DIR")).join("../../releases/Releases.java"))
+        .arg(Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tools/releases/Releases.java"))
         .arg("parse")
         .arg(cache_folder().parent().expect("the cache of all tests"))
         .arg(version)

@@ -305,7 +305,7 @@ public class Releases {
         }
 
         void print() throws Exception {
-            OUT.println("// Written by releases/generate.sh from the classes of " + releases.stream().map(it -> it.version).collect(Collectors.joining(", ")) + ".\n");
+            OUT.println("// Written by tools/releases/generate.sh from the classes of " + releases.stream().map(it -> it.version).collect(Collectors.joining(", ")) + ".\n");
             String rows = String.join("", refused);
             String used = List.of("Empty,", "EmptyEntry", "OtherThan", "Outside", "Repeated", "Words").stream()
                 .filter(rows::contains).map(it -> it.replace(",", "")).collect(Collectors.joining(", "));
@@ -449,7 +449,7 @@ public class Releases {
         }
 
         void print() {
-            OUT.println("// Written by releases/generate.sh from the classes of each release.\n");
+            OUT.println("// Written by tools/releases/generate.sh from the classes of each release.\n");
             OUT.println("use super::Order;\nuse super::Refused::{self, Empty, EmptyEntry, OtherThan, OtherThanAnyCase, Outside, Repeated};\n");
             Table.array("The `ConfigType` of a setting, and the values that Kafka refuses. The last line of a setting counts.",
                 "VALUES: &[(super::Minor, &str, i8, &[Refused])]", values);
