@@ -5,7 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// From top to bottom, as in docs/developers/architecture.md.
-const FOLDERS: [&str; 13] = [
+const FOLDERS: &[&str] = &[
     "commands",
     "cli",
     "render",
@@ -21,7 +21,7 @@ const FOLDERS: [&str; 13] = [
     "text",
 ];
 /// The same for the folders of `questions`.
-const SUBJECTS: [&str; 5] = ["rollback", "migration", "upgrade", "membership", "health"];
+const AREAS: [&str; 5] = ["rollback", "migration", "upgrade", "membership", "health"];
 const WITHOUT_IO: [&str; 7] = ["render", "questions", "engine", "report", "rules", "framework", "facts"];
 const IO: [&str; 8] =
     ["tokio", "std::net::Tcp", "std::fs", "std::env", "std::process", "reqwest", "::now(", "println!"];
@@ -53,7 +53,7 @@ fn no_imports_are_circular() {
     let is_inside = |inner: &str, outer: &str| inner.strip_prefix(outer).is_some_and(|rest| rest.starts_with("::"));
     let mut imports: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
     for (name, text) in &modules {
-        let paths = imported_paths(text);
+        let paths = imported_paths(&with_absolute_paths(name, text));
         let imported = paths.iter().filter_map(|path| {
             let candidates = modules.keys().filter(|other| *other == path || is_inside(path, other));
             candidates.max_by_key(|other| other.len()).map(String::as_str)
@@ -62,6 +62,7 @@ fn no_imports_are_circular() {
         imports.insert(name, imported.filter(is_unrelated).collect());
     }
     assert!(imports["probe"].contains("kafka::connection"), "the parser finds the imports of probe");
+    assert!(imports["probe::trial::host"].contains("probe::trial::user"), "the parser resolves `super`");
     // Modules whose imports have all been removed can't be part of a cycle.
     while let Some(name) = imports.iter().find(|(_, imported)| imported.is_empty()).map(|(name, _)| *name) {
         imports.remove(name);
@@ -84,12 +85,13 @@ fn judgement_and_rendering_do_no_io() {
 }
 
 #[test]
-fn subjects_only_import_from_below() {
-    for (position, subject) in SUBJECTS.iter().enumerate() {
-        for (path, text) in sources(&format!("src/questions/{subject}")) {
-            let paths = imported_paths(&text);
+fn areas_of_questions_only_import_from_below() {
+    for (position, area) in AREAS.iter().enumerate() {
+        for (path, text) in sources(&format!("src/questions/{area}")) {
+            let paths = imported_paths(&with_absolute_paths(&module(&path).unwrap_or_default(), &text));
             for imported in paths.iter().filter_map(|path| path.strip_prefix("questions::")?.split("::").next()) {
-                assert!(SUBJECTS[position..].contains(&imported), "{} imports from {imported}", path.display());
+                let is_allowed = AREAS[position..].contains(&imported) || imported == "cold_start";
+                assert!(is_allowed, "{} imports from {imported}", path.display());
             }
         }
     }
@@ -150,7 +152,22 @@ fn no_rule_finds_an_action_by_its_id() {
     ]);
 }
 
-/// `Truth` makes a rule choose between "proven" and "possible".
+/// The engine gets its checks from lists, and from `rules/purposes.rs`.
+#[test]
+fn engine_names_no_check_and_no_gate() {
+    let mut checks = BTreeSet::new();
+    for (_, text) in sources("src") {
+        let declarations = text.lines().filter_map(|line| line.split_once(": Check ="));
+        checks.extend(declarations.filter_map(|(before, _)| Some(before.rsplit(' ').next()?.to_owned())));
+    }
+    assert!(checks.contains("MAY_RESTART"), "the parser finds the checks");
+    for (path, text) in sources("src/engine") {
+        let mut words = text.split(|char: char| !char.is_alphanumeric() && char != '_');
+        assert_eq!(words.find(|word| checks.contains(*word)), None, "{}", path.display());
+        assert!(!text.contains("Gate(\"") && !text.contains("gate(\""), "{} names a gate", path.display());
+    }
+}
+
 #[test]
 fn every_requirement_in_a_text_has_its_check() {
     let checks: BTreeSet<&str> = kraft_check::questions::every_check().iter().map(|check| check.id).collect();
@@ -165,6 +182,7 @@ fn every_requirement_in_a_text_has_its_check() {
     assert_eq!(&named - &checks, BTreeSet::new());
 }
 
+/// `Truth` makes a rule choose between "proven" and "possible".
 #[test]
 fn no_rule_turns_an_unknown_signal_into_false() {
     assert_no_rule_contains(&["log().is_ok_and"]);
@@ -200,6 +218,13 @@ fn module(path: &Path) -> Option<String> {
     let inside = path.strip_prefix(root().join("src")).expect("a source file").with_extension("");
     let name = inside.to_str().expect("a plain name").replace('/', "::");
     (folder(path).is_some() && !name.contains("::tests")).then_some(name)
+}
+
+/// Rewrites `use super::`. An indented one belongs to a module of tests, and means the file itself.
+fn with_absolute_paths(module: &str, text: &str) -> String {
+    let (parent, _) = module.rsplit_once("::").unwrap_or_default();
+    assert!(!text.contains("super::super::"), "{module}: write this path with crate::");
+    text.replace("\nuse super::", &format!("\nuse crate::{parent}::"))
 }
 
 /// The paths after each `crate::`, without it. A group such as `probe::{Address, pool}` has a path for each member.
