@@ -192,8 +192,8 @@ pub(crate) fn property(text: &str) -> Result<(String, String), InvalidValue> {
     }
     if keys::is_secret(key) && !value.is_empty() && !config_providers::is_reference(value) {
         return error(&format!(
-            "{key} is a secret, and every user on this host can read command lines. Set it in the file of \
-             --command-config, or use {key}=${{file:PATH:KEY}}"
+            "{key} is a secret, and every user on this host can read command lines. Set it in the \
+             file of --command-config, or use {key}=${{file:PATH:KEY}}"
         ));
     }
     Ok((key.to_owned(), value.to_owned()))

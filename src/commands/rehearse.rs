@@ -56,7 +56,11 @@ pub(crate) fn run(args: &RehearseArgs) -> RunResult {
     let phases = phases(&brokers, &controllers);
     let hold_from = args.hold.as_deref().map(|name| place(&phases, name)).transpose()?;
     if hold_from.is_none() && !args.command.is_empty() {
-        return Err(config::usage_error("a command needs a phase, such as: kraft-check rehearse --hold broker-1-on-kraft status. --hold help lists all phases".to_owned()));
+        return Err(config::usage_error(
+            "a command needs a phase, such as: kraft-check rehearse --hold broker-1-on-kraft \
+             status. --hold help lists all phases"
+                .to_owned(),
+        ));
     }
     if hold_from.is_none() && args.faults.iter().any(|it| it.fault == Fault::Down) {
         return Err(Usage::invalid("fault", "down requires --hold").into());

@@ -17,8 +17,8 @@ use crate::probe::snapshot::log::{MIGRATION, NONE, POST_MIGRATION, PRE_MIGRATION
 use crate::probe::snapshot::{ApiVersions, Error, ErrorKind, Gauge, Generation, Node, NodeId};
 
 /// The quoted message is from `KRaftMigrationDriver.java`.
-const ONLY_IN_LOG_FILE: &str = "Kafka before 3.5 reports this only in the leader's log file (Completed migration of \
-                                metadata from Zookeeper to KRaft)";
+const ONLY_IN_LOG_FILE: &str = "Kafka before 3.5 reports this only in the leader's log file \
+    (Completed migration of metadata from Zookeeper to KRaft)";
 
 pub(crate) fn migration_state(view: &ClusterView<'_>) -> SignalResult<ZkMigrationState> {
     view.once.migration_state.get_or_init(|| read_migration_state(view)).clone()

@@ -107,8 +107,8 @@ impl Scope {
             }
             Self::ExpectedBrokers | Self::KnownBrokers | Self::Nodes => "no broker is known: add one with -b HOST:PORT",
             Self::ExpectedControllers | Self::Controllers => {
-                "no controller is known: add a running one with -C HOST:PORT, or one that isn't running yet with -C \
-                 ID@HOST:PORT"
+                "no controller is known: add a running one with -C HOST:PORT, or one that isn't \
+                 running yet with -C ID@HOST:PORT"
             }
         }
     }

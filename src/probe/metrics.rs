@@ -110,8 +110,8 @@ fn ensure_ok_status(response: &HttpResponse) -> Result<(), Error> {
 }
 
 pub(crate) fn unauthorized() -> Error {
-    let message = "the metrics endpoint requires valid credentials (HTTP 401), such as basic.auth.user.info in the \
-                   file for --metrics-config";
+    let message = "the metrics endpoint requires valid credentials (HTTP 401), such as \
+        basic.auth.user.info in the file for --metrics-config";
     Error::new(ErrorKind::Denied, message)
 }
 

@@ -58,8 +58,8 @@ pub(crate) fn advise(
         *actions =
             vec![start(if are_needed { &START_CLUSTER } else { &START_BROKERS }).with_cautions(sessions(znodes))];
     } else if let Some(action) = actions.first_mut() {
-        let order = "If the whole cluster is down, start ZooKeeper, the controllers and the brokers, in this order. During a \
-                     rollback, leave the controllers stopped.";
+        let order = "If the whole cluster is down, start ZooKeeper, the controllers and the \
+            brokers, in this order. During a rollback, leave the controllers stopped.";
         action.cautions.push(Caution::repair("start-in-order", order));
     }
 }

@@ -276,8 +276,8 @@ fn with_grant(mut hop: Hop, permission: &Permission, security: &Security, bootst
         hop.words.extend([" (as ", &principal, ", unless sasl.kerberos.principal.to.local.rules is set)"]);
     }
     hop.grant = Some(format!(
-        "kafka-acls.sh --bootstrap-server {bootstrap_server} --command-config admin.properties --add \
-         --allow-principal {} --operation {} {}",
+        "kafka-acls.sh --bootstrap-server {bootstrap_server} --command-config admin.properties \
+         --add --allow-principal {} --operation {} {}",
         shell::quote(&principal),
         permission.operation,
         permission.resource.flag()

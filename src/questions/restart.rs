@@ -90,7 +90,8 @@ const CONTROLLERS_CURRENT: Check = Check {
     assertion: BROKER_TOOK_OVER.is(false),
     predicate: "has controllers with the current metadata",
     passed: "no broker is known to have become the controller after the metadata migration",
-    failed: "a KRaft controller would start with outdated metadata, because a broker has become the controller after the metadata migration",
+    failed: "a KRaft controller would start with outdated metadata, because a broker has become \
+        the controller after the metadata migration",
     unknown: "can't tell whether a broker has become the controller after the metadata migration",
     ..CONTROLLERS_OUTDATED.when(&CONTROLLER_STARTS)
 };
@@ -144,8 +145,8 @@ const ONLY_METADATA_COPY: Notice = Notice {
         }
         _ => Vec::new(),
     },
-    meaning: "A single controller has the only copy of the metadata. Without its disk, the brokers delete all their \
-        replicas, or rename them to *-stray from Kafka 3.7 on.",
+    meaning: "A single controller has the only copy of the metadata. Without its disk, the brokers \
+        delete all their replicas, or rename them to *-stray from Kafka 3.7 on.",
     manual_steps: &[REPLICATION],
     advice: "Keep the disk of this controller. Add two controllers, so that one of them can fail.",
     documentation: documentation::CONTROLLERS,
@@ -169,8 +170,8 @@ pub(crate) const LEADERS_NOT_BACK: Notice = Notice {
     },
     meaning: "After a restart, other brokers still lead the partitions of this broker, and have its load.",
     manual_steps: &[TOPIC_REPLICAS, ELECT_PREFERRED],
-    advice: "Wait 5 minutes, after which Kafka moves the leaders back unless auto.leader.rebalance.enable is false. Or \
-        move them with kafka-leader-election.sh.",
+    advice: "Wait 5 minutes, after which Kafka moves the leaders back unless \
+        auto.leader.rebalance.enable is false. Or move them with kafka-leader-election.sh.",
     documentation: documentation::LEADERS,
 };
 

@@ -130,13 +130,15 @@ const START_KNOWN: Check = check(Definition {
     passed: "the snapshot shows the process of every node",
     failed: "the snapshot in --restarted-since doesn't show the process of every node{examples}",
     unknown: "can't tell whether the snapshot shows every process",
-    because: "Without the former process, nothing proves a restart. Controllers only register from metadata.version 3.7 on.",
+    because: "Without the former process, nothing proves a restart. Controllers only register from \
+        metadata.version 3.7 on.",
     source: "the snapshot in --restarted-since",
     manual_steps: &[REPLICATION],
     remedy: Remedy::new(
         "record-start",
-        "Save a new snapshot with status --snapshot, from a host that can read ZooKeeper or the metadata log. Or leave \
-         these nodes out with --skip, and restart each after gate restart NODE.",
+        "Save a new snapshot with status --snapshot, from a host that can read ZooKeeper or the \
+         metadata log. Or leave these nodes out with --skip, and restart each after gate restart \
+         NODE.",
     ),
 });
 
@@ -164,8 +166,9 @@ const LEADERS_BACK: Check = check(Definition {
     manual_steps: &[ELECT_PREFERRED],
     remedy: Remedy::new(
         "wait-for-leaders",
-        "Wait 5 minutes for Kafka to move the leaders back. If auto.leader.rebalance.enable is false, or some \
-         partitions remain, elect the preferred leaders (kraft-check explain leaders-back).",
+        "Wait 5 minutes for Kafka to move the leaders back. If auto.leader.rebalance.enable is \
+         false, or some partitions remain, elect the preferred leaders (kraft-check explain \
+         leaders-back).",
     ),
 })
 .when(&IS_REQUIRED);

@@ -67,8 +67,8 @@ pub(crate) static RECORDED_TOPICS_KEPT: Check = check(Definition {
     passed: "the controllers have the topics of the snapshot",
     failed: "the controllers have lost their metadata[. Topics of the snapshot that are missing: {value}]",
     unknown: "can't compare the topics with the snapshot",
-    because: "The metadata log is shorter than in the snapshot, so the controllers have started with empty or old \
-        disks.",
+    because: "The metadata log is shorter than in the snapshot, so the controllers have started \
+        with empty or old disks.",
     source: "KAFKA-14205; observed on 3.9.2: all partitions end in -stray",
     manual_steps: &[REPLICATION, TOPICS_LISTED],
     remedy: RESTORE_METADATA,
@@ -87,13 +87,14 @@ const METADATA_LOST: Notice = Notice {
     bearing: Bearing::Effect,
     find: |view, _| match recording(view) {
         Some((recorded, age)) if has_lost_metadata(recorded, view) => warn(format!(
-            "the controllers have lost metadata since the snapshot {age} ago, so topics can be missing. Don't delete \
-             directories that end in -stray or -delete, and restore the controllers (kraft-check explain controllers)"
+            "the controllers have lost metadata since the snapshot {age} ago, so topics can be \
+             missing. Don't delete directories that end in -stray or -delete, and restore the \
+             controllers (kraft-check explain controllers)"
         )),
         _ => Vec::new(),
     },
-    meaning: "The metadata log of the controllers is shorter than in the snapshot in --since. The controllers have \
-        started with empty or old disks.",
+    meaning: "The metadata log of the controllers is shorter than in the snapshot in --since. The \
+        controllers have started with empty or old disks.",
     manual_steps: &[REPLICATION],
     advice: "Stop all automation, and restore the controllers (kraft-check explain controllers).",
     documentation: documentation::KRAFT_TOOLS,
@@ -115,11 +116,11 @@ const NODES_NOT_COMPARED: Notice = Notice {
         };
         warn(format!("can't compare the nodes with the snapshot {age} ago: {reason}"))
     },
-    meaning: "kraft-check can't tell whether nodes were added, removed, replaced or restarted since the snapshot in \
-        --since, because it needs the metadata log of both times.",
+    meaning: "kraft-check can't tell whether nodes were added, removed, replaced or restarted \
+        since the snapshot in --since, because it needs the metadata log of both times.",
     manual_steps: &[REPLICATION],
-    advice: "Make sure that a controller responds, and that the user of kraft-check may read the metadata log \
-        (kraft-check doctor).",
+    advice: "Make sure that a controller responds, and that the user of kraft-check may read the \
+        metadata log (kraft-check doctor).",
     documentation: documentation::KRAFT_TOOLS,
 };
 
@@ -143,8 +144,8 @@ const NODES_CHANGED: Notice = Notice {
     },
     meaning: "Nodes were added, removed, replaced or restarted since the snapshot in --since.",
     manual_steps: &[REPLICATION],
-    advice: "Make sure that each change was intended. A replaced broker needs a manual change before it can return to \
-        ZooKeeper (kraft-check explain rollback).",
+    advice: "Make sure that each change was intended. A replaced broker needs a manual change \
+        before it can return to ZooKeeper (kraft-check explain rollback).",
     documentation: documentation::KRAFT_TOOLS,
 };
 

@@ -379,9 +379,9 @@ fn risk_accepted() -> Article {
 }
 
 fn slow_stage() -> Article {
-    let meaning = "The stage isn't complete, and no broker has registered with the controllers for longer than \
-                   --slow-after. Every restarted broker registers again. The flag has no effect if kraft-check isn't \
-                   allowed to read the metadata log.";
+    let meaning = "The stage isn't complete, and no broker has registered with the controllers for \
+        longer than --slow-after. Every restarted broker registers again. The flag has no effect \
+        if kraft-check isn't allowed to read the metadata log.";
     Article {
         meaning: Some(meaning.to_owned()),
         manual_steps: vec![REGISTRATIONS],

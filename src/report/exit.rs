@@ -122,5 +122,5 @@ pub fn for_diagnosis(diagnosis: &Diagnosis) -> &'static Exit {
     }
 }
 
-pub const RULE: &str = "0: yes. 4: already done, skip it. 1, 3, 124: not yet, retry. Anything else: stop and \
-     investigate.";
+pub const RULE: &str = "0: yes. 4: already done, skip it. 1, 3, 124: not yet, retry. Anything \
+    else: stop and investigate.";

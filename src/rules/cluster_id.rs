@@ -38,8 +38,8 @@ pub(crate) const CHECK_ADDRESSES: Remedy =
 fn if_addresses_are_right(view: &ClusterView<'_>) -> Option<Caution> {
     let mut nodes = Scope::Nodes.resolve(view);
     nodes.retain(|node| running_mode(view, *node).is_some_and(Mode::has_flag));
-    let template = "If they do, a node has a wrong file or was formatted for another cluster. To find it, run {question} on \
-                    the host of {nodes}.";
+    let template = "If they do, a node has a wrong file or was formatted for another cluster. To \
+        find it, run {question} on the host of {nodes}.";
     (!nodes.is_empty())
         .then(|| Caution::repair("check-file", template).about(nodes).refers_to(Question::status_of_file()))
 }
@@ -55,8 +55,8 @@ pub(crate) const SAME_CLUSTER: Check = check(Definition {
     failed: "the brokers and controllers belong to different clusters{examples}",
     unknown: "can't tell whether the brokers and controllers belong to the same cluster",
     because: "Results about the brokers of one cluster and the controllers of another are worthless.",
-    source: "KafkaRaftClient.handleFetchRequest compares the cluster id; KIP-595: brokers ask their leader \
-        DescribeQuorum; KIP-919: DescribeCluster of controllers, 3.7+",
+    source: "KafkaRaftClient.handleFetchRequest compares the cluster id; KIP-595: brokers ask \
+        their leader DescribeQuorum; KIP-919: DescribeCluster of controllers, 3.7+",
     manual_steps: &[CLUSTER_ID_OF_BROKERS, CLUSTER_ID_OF_CONTROLLERS],
     remedy: CHECK_ADDRESSES,
 })

@@ -10,35 +10,36 @@ const fn manual_step(command: &'static str, shows: &'static str) -> ManualStep {
 
 pub(crate) const STATUS: &ManualStep = &manual_step(
     "kafka-metadata-quorum.sh --bootstrap-controller $CONTROLLER \\\n  describe --status",
-    "Shows the leader, its epoch, the voters and the observers. HighWatermark must increase between two calls. If \
-     metadata.version is below 3.7, use --bootstrap-server $BROKER with a KRaft broker.",
+    "Shows the leader, its epoch, the voters and the observers. HighWatermark must increase \
+     between two calls. If metadata.version is below 3.7, use --bootstrap-server $BROKER with a \
+     KRaft broker.",
 );
 
 pub(crate) const REPLICATION: &ManualStep = &manual_step(
     "kafka-metadata-quorum.sh --bootstrap-controller $CONTROLLER \\\n  describe --replication --human-readable",
-    "Shows the role of each node, its last fetch, and when it was last caught up. Brokers are observers, including \
-     those in migration mode.",
+    "Shows the role of each node, its last fetch, and when it was last caught up. Brokers are \
+     observers, including those in migration mode.",
 );
 
 pub(crate) const STATE: &ManualStep = &manual_step(
     "curl -s $PAGE | grep -i -e zkMigrationState -e migratingZkBrokerCount",
-    "ZkMigrationState is 0 (NONE), 1 (MIGRATION), 2 (PRE_MIGRATION) or 3 (POST_MIGRATION) on controllers of Kafka 3.5 \
-     to 3.9. -1 means that it isn't loaded yet. MigratingZkBrokerCount (Kafka 3.6 and later) counts registered \
-     ZooKeeper brokers, including those that are down.",
+    "ZkMigrationState is 0 (NONE), 1 (MIGRATION), 2 (PRE_MIGRATION) or 3 (POST_MIGRATION) on \
+     controllers of Kafka 3.5 to 3.9. -1 means that it isn't loaded yet. MigratingZkBrokerCount \
+     (Kafka 3.6 and later) counts registered ZooKeeper brokers, including those that are down.",
 );
 
 pub(crate) const STATE_RECORDS: &ManualStep = &manual_step(
     "kafka-dump-log.sh --cluster-metadata-decoder --files \\\n  \
      $DATA/__cluster_metadata-0/00000000000000000000.log \\\n  | grep ZK_MIGRATION_STATE",
-    "Shows every migration state in the metadata log. The last one is current. If there is a snapshot, read the newest \
-     .checkpoint file instead.",
+    "Shows every migration state in the metadata log. The last one is current. If there is a \
+     snapshot, read the newest .checkpoint file instead.",
 );
 
 pub(crate) const CONTROLLER_FLAG: &ManualStep = &manual_step(
     "kafka-configs.sh --bootstrap-controller $CONTROLLER --describe --all \\\n  --entity-type brokers --entity-name $ID \
      | grep migration.enable",
-    "Shows the migration flag of the running controller. Before Kafka 3.7, check zookeeper.metadata.migration.enable \
-     in its properties file.",
+    "Shows the migration flag of the running controller. Before Kafka 3.7, check \
+     zookeeper.metadata.migration.enable in its properties file.",
 );
 
 pub(crate) const BROKER_FLAG: &ManualStep = &manual_step(
@@ -73,21 +74,22 @@ pub(crate) const CONTROLLER_LIST: &ManualStep = &manual_step(
 pub(crate) const CONTROLLER_SETTINGS_LISTED: &ManualStep = &manual_step(
     "kafka-configs.sh --bootstrap-controller $CONTROLLER --describe --all \\\n  --entity-type brokers --entity-name $ID \
      | grep STATIC_BROKER_CONFIG",
-    "Lists what the running controller has in its file. Compare it with the same list of a broker, from \
-     --bootstrap-server $BROKER.",
+    "Lists what the running controller has in its file. Compare it with the same list of a broker, \
+     from --bootstrap-server $BROKER.",
 );
 
 pub(crate) const NEW_CONFIGURATION: &ManualStep = &manual_step(
     "kafka-storage.sh info -c new.properties",
-    "Finds most configuration errors before a restart, and changes nothing. For a broker that moves to KRaft, ignore \
-     the error about directories formatted for legacy mode. Don't format them.",
+    "Finds most configuration errors before a restart, and changes nothing. For a broker that \
+     moves to KRaft, ignore the error about directories formatted for legacy mode. Don't format \
+     them.",
 );
 
 pub(crate) const DYNAMIC_PASSWORDS: &ManualStep = &manual_step(
     "kafka-configs.sh --bootstrap-server $BROKER --describe \\\n  --entity-type brokers --entity-name $ID \
      | grep sensitive=true",
-    "Lists passwords in the dynamic configuration of the broker. Add them to its properties file, because the broker \
-     can't start in KRaft mode without them.",
+    "Lists passwords in the dynamic configuration of the broker. Add them to its properties file, \
+     because the broker can't start in KRaft mode without them.",
 );
 
 pub(crate) const BROKER_APIS: &ManualStep = &manual_step(
@@ -117,8 +119,8 @@ pub(crate) const PARTITION_ZNODES: &ManualStep = &manual_step(
 
 pub(crate) const PARTITION_STATE: &ManualStep = &manual_step(
     "zookeeper-shell.sh $ZOOKEEPER \\\n  get -s /brokers/topics/$TOPIC/partitions/0/state",
-    "Shows controller_epoch and leader_epoch of a partition. dataVersion is its partition epoch. The state-change.log of \
-     a broker has the epochs that it knows.",
+    "Shows controller_epoch and leader_epoch of a partition. dataVersion is its partition epoch. \
+     The state-change.log of a broker has the epochs that it knows.",
 );
 
 pub(crate) const ACLS_LISTED: &ManualStep = &manual_step(
@@ -138,8 +140,8 @@ pub(crate) const ZOOKEEPER_RELEASE: &ManualStep = &manual_step(
 
 pub(crate) const CONTROLLER_ZNODE: &ManualStep = &manual_step(
     "zookeeper-shell.sh $ZOOKEEPER get /controller",
-    "If kraftControllerEpoch is -1, a ZooKeeper broker is the active controller. Otherwise a KRaft controller is \
-     active.",
+    "If kraftControllerEpoch is -1, a ZooKeeper broker is the active controller. Otherwise a KRaft \
+     controller is active.",
 );
 
 pub(crate) const CONTROLLER_EPOCH: &ManualStep = &manual_step(
@@ -149,8 +151,8 @@ pub(crate) const CONTROLLER_EPOCH: &ManualStep = &manual_step(
 
 pub(crate) const MIGRATION_ZNODE: &ManualStep = &manual_step(
     "zookeeper-shell.sh $ZOOKEEPER get /migration",
-    "If kraft_metadata_offset is higher than HighWatermark of the quorum, /migration is left over from an earlier \
-     attempt. An empty /migration blocks the migration.",
+    "If kraft_metadata_offset is higher than HighWatermark of the quorum, /migration is left over \
+     from an earlier attempt. An empty /migration blocks the migration.",
 );
 
 pub(crate) const DRIVER_LOG: &ManualStep = &manual_step(
@@ -167,8 +169,8 @@ pub(crate) const ZOOKEEPER_LOG: &ManualStep = &manual_step(
 
 pub(crate) const TO_BROKERS_LOG: &ManualStep = &manual_step(
     "grep -e 'failed authentication due to' \\\n  -e CLUSTER_AUTHORIZATION_FAILED -e 'could not be established' \\\n  -e 'active migration, but the ZK state does not' $LOG",
-    "Shows whether the controllers can't reach a broker, can't log in, aren't authorized, or are left over from an \
-     earlier attempt. Use the log of the active controller.",
+    "Shows whether the controllers can't reach a broker, can't log in, aren't authorized, or are \
+     left over from an earlier attempt. Use the log of the active controller.",
 );
 
 pub(crate) const CLUSTER_ID_OF_BROKERS: &ManualStep = &manual_step(
@@ -178,8 +180,8 @@ pub(crate) const CLUSTER_ID_OF_BROKERS: &ManualStep = &manual_step(
 
 pub(crate) const CLUSTER_ID_OF_CONTROLLERS: &ManualStep = &manual_step(
     "kafka-cluster.sh cluster-id --bootstrap-controller $CONTROLLER",
-    "Shows the cluster id that the controllers report. Needs Kafka 3.7 or later, and the permission Alter on the \
-     cluster. If Kafka requires a login, add --config FILE.",
+    "Shows the cluster id that the controllers report. Needs Kafka 3.7 or later, and the \
+     permission Alter on the cluster. If Kafka requires a login, add --config FILE.",
 );
 
 pub(crate) const CLUSTER_ID_ON_DISK: &ManualStep =
@@ -200,8 +202,8 @@ pub(crate) const KAFKA_VERSION: &ManualStep =
 
 pub(crate) const FEATURES: &ManualStep = &manual_step(
     "kafka-features.sh --bootstrap-server $BROKER describe",
-    "Shows metadata.version and other features: FinalizedVersionLevel is in use, SupportedMaxVersion is the highest that \
-     this broker supports.",
+    "Shows metadata.version and other features: FinalizedVersionLevel is in use, \
+     SupportedMaxVersion is the highest that this broker supports.",
 );
 
 pub(crate) const TOPIC_SETTINGS: &ManualStep = &manual_step(
@@ -224,8 +226,8 @@ pub(crate) const REMOVED_TOPIC_SETTINGS: &ManualStep = &manual_step(
 pub(crate) const DYNAMIC_SETTINGS: &ManualStep = &manual_step(
     "kafka-configs.sh --bootstrap-server $BROKER --describe --all \\\n  --entity-type brokers --entity-name $ID \
      | grep DYNAMIC_",
-    "Shows the value that the broker uses, which must equal its first synonym. The first synonym that isn't dynamic is \
-     the value with which the broker starts.",
+    "Shows the value that the broker uses, which must equal its first synonym. The first synonym \
+     that isn't dynamic is the value with which the broker starts.",
 );
 
 pub(crate) const REPLICATION_FACTORS: &ManualStep = &manual_step(
@@ -241,8 +243,8 @@ pub(crate) const CLUSTER_DEFAULTS: &ManualStep = &manual_step(
 
 pub(crate) const TIMESTAMPS: &ManualStep = &manual_step(
     "kafka-get-offsets.sh --bootstrap-server $BROKER --time max-timestamp",
-    "Shows the offset of the record with the highest timestamp in each partition. kafka-console-consumer.sh with \
-     --property print.timestamp=true shows the record.",
+    "Shows the offset of the record with the highest timestamp in each partition. \
+     kafka-console-consumer.sh with --property print.timestamp=true shows the record.",
 );
 
 pub(crate) const JAVA_VERSION: &ManualStep =
@@ -250,8 +252,9 @@ pub(crate) const JAVA_VERSION: &ManualStep =
 
 pub(crate) const TOPICS: &ManualStep = &manual_step(
     "kafka-topics.sh --bootstrap-server $BROKER --describe \\\n  --under-replicated-partitions",
-    "Shows partitions with a replica that isn't in sync. Use --unavailable-partitions for partitions without a leader, \
-     and --under-min-isr-partitions for those below min.insync.replicas.",
+    "Shows partitions with a replica that isn't in sync. Use --unavailable-partitions for \
+     partitions without a leader, and --under-min-isr-partitions for those below \
+     min.insync.replicas.",
 );
 
 pub(crate) const LOG_DIRS: &ManualStep = &manual_step(
@@ -271,8 +274,8 @@ pub(crate) const REASSIGNMENTS_LISTED: &ManualStep = &manual_step(
 
 pub(crate) const GAUGES: &ManualStep = &manual_step(
     "curl -s $PAGE | grep -i -e fencedbroker -e metadataerror \\\n  -e zkwritebehind -e globaltopic -e topicstodelete",
-    "Shows the metrics of one node. Only those of the active controller count. Before the metadata migration, \
-     TopicsToDeleteCount comes from the ZooKeeper broker that is the active controller.",
+    "Shows the metrics of one node. Only those of the active controller count. Before the metadata \
+     migration, TopicsToDeleteCount comes from the ZooKeeper broker that is the active controller.",
 );
 
 pub(crate) const ADVERTISED: &ManualStep = &manual_step(

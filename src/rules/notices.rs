@@ -125,8 +125,8 @@ const CONTROLLER_STATE_DIFFERS: Notice = Notice {
     },
     meaning: "A controller reports another migration state than the leader.",
     manual_steps: &[STATE, STATUS],
-    advice: "Retry in a minute. If the states still differ, check whether the controller follows the leader, and \
-        whether the metrics URL belongs to this controller.",
+    advice: "Retry in a minute. If the states still differ, check whether the controller follows \
+        the leader, and whether the metrics URL belongs to this controller.",
     documentation: documentation::KRAFT_TOOLS,
 };
 
@@ -196,8 +196,8 @@ const METRICS_NOT_PROVED: Notice = Notice {
     },
     meaning: "kraft-check can't verify that the metrics endpoint belongs to this cluster.",
     manual_steps: &[METRICS],
-    advice: "Make sure that the URL belongs to this controller. Or grant ClusterAction on the cluster, so that \
-        kraft-check can read the migration state from the metadata log.",
+    advice: "Make sure that the URL belongs to this controller. Or grant ClusterAction on the \
+        cluster, so that kraft-check can read the migration state from the metadata log.",
     documentation: documentation::AUTHORIZATION,
 };
 
@@ -282,8 +282,8 @@ pub(crate) const RELEASE_UNKNOWN: Notice = Notice {
         let Some(to) = view.proposal.upgrade_to.filter(|to| to.is_unknown()) else { return Vec::new() };
         let (major, minor) = releases::newest();
         warn(format!(
-            "this version of kraft-check knows Kafka up to {major}.{minor}, so what {to} changes wasn't checked. Upgrade \
-             kraft-check, or read the upgrade notes of {to}"
+            "this version of kraft-check knows Kafka up to {major}.{minor}, so what {to} changes \
+             wasn't checked. Upgrade kraft-check, or read the upgrade notes of {to}"
         ))
     },
     meaning: "The new release is newer than this version of kraft-check, so only older requirements were checked.",

@@ -16,7 +16,7 @@ use kraft_check::kafka::connection::Limits;
 use kraft_check::probe::network::{HttpRequest, HttpResponse, Network};
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{
-    Depth, Endpoint, Error, Gauge, MetricName, Scrape, NodeKind, MetricsOwner, Response, Snapshot, recording,
+    Depth, Endpoint, Error, Gauge, MetricName, MetricsOwner, NodeKind, Response, Scrape, Snapshot, recording,
 };
 use kraft_check::probe::{ContentPlan, Plan, probe};
 use libfuzzer_sys::{Corpus, fuzz_target};
@@ -79,7 +79,7 @@ fn read(text: &str, metric_names: &[MetricName]) -> Vec<Scrape> {
         interruptions: false,
         content: ContentPlan::Never,
         all_settings: false,
-topic_ids: false,
+        topic_ids: false,
         leaving: None,
         alone: false,
         clients: false,

@@ -200,7 +200,8 @@ fn puppet_agents_take_turns_and_refuse_an_old_phase() {
             }
             // Otherwise, Facter would ask the metadata services of clouds.
             let apply = format!(
-                "{puppet} apply --detailed-exitcodes --facts_terminus yaml --certname node --confdir $SITE/$id/etc --vardir $SITE/$id/var $id/site.pp"
+                "{puppet} apply --detailed-exitcodes --facts_terminus yaml --certname node \
+                 --confdir $SITE/$id/etc --vardir $SITE/$id/var $id/site.pp"
             );
             let agent = format!("until kraft-check stage {stage} $id -q; do {apply}; sleep 2; done");
             let ids = ids.map(|id| id.to_string()).join(" ");

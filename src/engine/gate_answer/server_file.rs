@@ -110,7 +110,8 @@ fn new_connections(view: &ClusterView<'_>) -> Option<String> {
         Some(format!(" (such as {})", address(node, configs, inter_broker_listener(configs))?))
     });
     Some(format!(
-        "the connections from each controller to ZooKeeper and to all brokers{}, and from each broker to all controllers",
+        "the connections from each controller to ZooKeeper and to all brokers{}, and from each \
+         broker to all controllers",
         example.unwrap_or_default()
     ))
 }

@@ -73,8 +73,8 @@ static DEFECTS: &[Defect] = &[
         minor: (4, 0),
         patch: 0,
         fixed: "4.0.1",
-        effect: "old consumers can't join their group (KAFKA-19444), and a controller that was formatted before 3.3 might \
-                 not start",
+        effect: "old consumers can't join their group (KAFKA-19444), and a controller that was \
+            formatted before 3.3 might not start",
     },
     Defect {
         minor: (4, 2),

@@ -183,7 +183,7 @@ pub(crate) enum StorePurpose {
     Key,
 }
 
-const CONVERT: &str = "convert it with keytool -importkeystore -srckeystore STORE -destkeystore STORE.p12 \
-                       -deststoretype PKCS12";
-const BCFKS_OPTIONS: &str = "-srcstoretype BCFKS -providerpath BC_FIPS_JAR \
-                             -providerclass org.bouncycastle.jcajce.provider.BouncyCastleFipsProvider";
+const CONVERT: &str = "convert it with keytool -importkeystore -srckeystore STORE -destkeystore \
+    STORE.p12 -deststoretype PKCS12";
+const BCFKS_OPTIONS: &str = "-srcstoretype BCFKS -providerpath BC_FIPS_JAR -providerclass \
+    org.bouncycastle.jcajce.provider.BouncyCastleFipsProvider";

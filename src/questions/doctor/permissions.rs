@@ -72,8 +72,8 @@ pub static PERMISSIONS: [Permission; 6] = [
         apis: &["DescribeQuorum", "ListPartitionReassignments", "DescribeLogDirs"],
         depth: Depth::Stage,
         when: "always",
-        shows: "the quorum leader, the voters and their lag, running reassignments, failed disks, and whether this user \
-                sees every topic",
+        shows: "the quorum leader, the voters and their lag, running reassignments, failed disks, \
+            and whether this user sees every topic",
         without: "no stage can be complete, and the exit code is 77 after the metadata migration",
         attempts: |node| {
             vec![attempt(&node.quorum.result), attempt(&node.reassignments.result), attempt(&node.log_dirs.result)]
@@ -96,8 +96,9 @@ pub static PERMISSIONS: [Permission; 6] = [
         depth: Depth::Health,
         when: "if a replica is out of sync, for a gate with a node, and for `gate upgrade`",
         shows: "`min.insync.replicas` of the topic, and the settings that an upgrade changes",
-        without: "the exit code is 77 if a replica is out of sync, and with `--without-interruption`. Otherwise, an open \
-            gate warns that it can't name all interrupted topics",
+        without: "the exit code is 77 if a replica is out of sync, and with \
+            `--without-interruption`. Otherwise, an open gate warns that it can't name all \
+            interrupted topics",
         attempts: |node| {
             let is_needless = node.topics.result.is_ok() && node.min_isr.was_skipped();
             let nothing = Attempt::Nothing("not needed from this broker");
@@ -109,11 +110,12 @@ pub static PERMISSIONS: [Permission; 6] = [
         resource: Resource::Cluster,
         apis: &[LOG, "FetchSnapshot"],
         depth: Depth::Stage,
-        when: "for a gate with a node, `gate rollback` and `--since`. Otherwise, a metrics endpoint of the active controller is enough",
-        shows: "the metadata log, with the migration state, the registered brokers, and what ZooKeeper must have. Also \
-                whether the replicas have the id of their topic",
-        without: "set `--metrics`. Without both, the migration state is only known as a range, and the exit code is 77 \
-                  after the metadata migration",
+        when: "for a gate with a node, `gate rollback` and `--since`. Otherwise, a metrics \
+            endpoint of the active controller is enough",
+        shows: "the metadata log, with the migration state, the registered brokers, and what \
+            ZooKeeper must have. Also whether the replicas have the id of their topic",
+        without: "set `--metrics`. Without both, the migration state is only known as a range, and \
+            the exit code is 77 after the metadata migration",
         attempts: |node| vec![attempt(&node.log.result)],
     },
     Permission {
@@ -121,8 +123,8 @@ pub static PERMISSIONS: [Permission; 6] = [
         resource: Resource::Cluster,
         apis: &["DescribeConfigs"],
         depth: Depth::Stage,
-        when: "for `status`, `gate` and `health`. For `stage`, only if a controller is configured without its node id, while \
-               every broker uses ZooKeeper",
+        when: "for `status`, `gate` and `health`. For `stage`, only if a controller is configured \
+            without its node id, while every broker uses ZooKeeper",
         shows: "the settings of the nodes, such as the address of ZooKeeper and the list of voters",
         without: "the exit code of `status`, `gate` and `health` is 77. For `stage`, set `-C ID@HOST:PORT`",
         attempts: |node| vec![attempt(&node.configs.result)],

@@ -24,11 +24,12 @@ pub(crate) const TOO_FEW_BROKERS: Notice = Notice {
         let internal = INTERNAL_TOPICS.iter().filter_map(|topic| internal_topic(topic, brokers, view));
         internal.chain(new_topics(brokers, view)).flat_map(warn).collect()
     },
-    meaning: "Kafka can't create a topic with more replicas than there are brokers. Without __consumer_offsets, \
-        consumer groups get no records, and no error.",
+    meaning: "Kafka can't create a topic with more replicas than there are brokers. Without \
+        __consumer_offsets, consumer groups get no records, and no error.",
     manual_steps: &[REPLICATION_FACTORS],
-    advice: "Start the other brokers. If the cluster is complete, lower the setting in the properties files, and \
-        restart the nodes. Topics keep this number of replicas when you add brokers later.",
+    advice: "Start the other brokers. If the cluster is complete, lower the setting in the \
+        properties files, and restart the nodes. Topics keep this number of replicas when you add \
+        brokers later.",
     documentation: documentation::BROKER_SETTINGS,
 };
 
@@ -47,8 +48,8 @@ fn internal_topic(topic: &InternalTopic, brokers: usize, view: &ClusterView<'_>)
     let lines: Vec<String> = [topic.factor].into_iter().chain(min_isr).map(|it| format!("{it}={brokers}")).collect();
     let InternalTopic { name, users, .. } = topic;
     Some(format!(
-        "{users} can't work, because {name} needs {needed} brokers, and the cluster has {brokers}. Start more brokers, \
-         or set {}",
+        "{users} can't work, because {name} needs {needed} brokers, and the cluster has {brokers}. \
+         Start more brokers, or set {}",
         lines.join(" and ")
     ))
 }
@@ -62,8 +63,9 @@ fn new_topics(brokers: usize, view: &ClusterView<'_>) -> Option<String> {
     let (nodes, factors): (Vec<Subject>, Vec<usize>) = factors.filter(|(_, factor)| *factor > brokers).unzip();
     let needed = factors.into_iter().max().filter(|_| brokers > 0)?;
     Some(format!(
-        "new topics with default settings can't be created, because they need {needed} brokers, and the cluster has \
-         {brokers}. Start more brokers, or set {REPLICATION_FACTOR}={brokers} on {}",
+        "new topics with default settings can't be created, because they need {needed} brokers, \
+         and the cluster has {brokers}. Start more brokers, or set {REPLICATION_FACTOR}={brokers} \
+         on {}",
         list(&nodes)
     ))
 }
@@ -85,9 +87,11 @@ pub(crate) const SAME_ADVERTISED_ADDRESS: Notice = Notice {
         };
         owners.into_iter().filter(|(_, ids)| ids.len() > 1).map(describe).flat_map(warn).collect()
     },
-    meaning: "Clients of this listener reach only one of these brokers, so they can't use the partitions of the others.",
+    meaning: "Clients of this listener reach only one of these brokers, so they can't use the \
+        partitions of the others.",
     manual_steps: &[ADVERTISED],
-    advice: "Give each broker its own address in advertised.listeners, unless a proxy routes each request to its broker.",
+    advice: "Give each broker its own address in advertised.listeners, unless a proxy routes each \
+        request to its broker.",
     documentation: documentation::LISTENERS,
 };
 

@@ -31,8 +31,8 @@ use crate::rules::zookeeper::dual_write::ZOOKEEPER_NOT_REACHED;
 
 pub const TITLE: &str = "Cluster healthy";
 /// Informal summary of the health checks.
-pub const COMPLETE_WHEN: &str = "all expected nodes respond, all replicas are in sync, nothing is being reassigned or \
-    deleted, and the quorum is stable";
+pub const COMPLETE_WHEN: &str = "all expected nodes respond, all replicas are in sync, nothing is \
+    being reassigned or deleted, and the quorum is stable";
 
 static NOTICES: &[Notice] = &[
     TOO_FEW_BROKERS,

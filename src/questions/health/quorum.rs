@@ -26,8 +26,8 @@ pub(crate) const STATIC_LIST_LEFT: Notice = Notice {
     },
     meaning: "The quorum is dynamic, so the nodes ignore controller.quorum.voters, which gets out of date.",
     manual_steps: &[CONTROLLER_CONFIGURATION],
-    advice: "Replace it by controller.quorum.bootstrap.servers at the next restart of each node. kraft-check stage \
-        quorum-dynamic prints the value.",
+    advice: "Replace it by controller.quorum.bootstrap.servers at the next restart of each node. \
+        kraft-check stage quorum-dynamic prints the value.",
     documentation: documentation::KRAFT_TOOLS,
 };
 
@@ -42,8 +42,8 @@ pub(crate) const EVEN_VOTERS: Notice = Notice {
         // A quorum with two voters can't lose one.
         let change = if count == 2 { "Add a third one" } else { "Add or remove one" };
         warn(format!(
-            "the quorum has {count} voters, but tolerates only as many failures as with {}. {change} (kraft-check gate \
-             add-controller)",
+            "the quorum has {count} voters, but tolerates only as many failures as with {}. \
+             {change} (kraft-check gate add-controller)",
             count - 1
         ))
     },

@@ -63,8 +63,8 @@ pub(crate) const UPGRADES_LIMITED: Notice = Notice {
         );
         vec![WarningText::new(Some(Subject::Controller(id)), clause)]
     },
-    meaning: "A replaced controller is still registered. Kafka refuses any metadata.version that this controller \
-        doesn't support.",
+    meaning: "A replaced controller is still registered. Kafka refuses any metadata.version that \
+        this controller doesn't support.",
     manual_steps: &[REPLICATION, STATUS],
     advice: "Before the upgrade, start a controller with this id and the new release once. Its \
         controller.quorum.voters must contain all voters and itself. Stop it after the upgrade.",
@@ -86,7 +86,8 @@ pub(crate) const UPGRADE_UNFINISHED: Notice = Notice {
             return Vec::new();
         }
         warn(format!(
-            "all nodes run Kafka {}, but metadata.version is still {}. Finish the upgrade with kraft-check gate finalize-upgrade",
+            "all nodes run Kafka {}, but metadata.version is still {}. Finish the upgrade with \
+             kraft-check gate finalize-upgrade",
             Release::of_level(newest),
             level_name(finalized)
         ))

@@ -40,11 +40,11 @@ pub(crate) const SETTINGS_DIFFER: Notice = Notice {
         };
         groups.into_iter().flat_map(of_group).collect()
     },
-    meaning: "The controllers have other values of settings that they take over from the brokers. After the metadata \
-        migration, the controllers' values apply.",
+    meaning: "The controllers have other values of settings that they take over from the brokers. \
+        After the metadata migration, the controllers' values apply.",
     manual_steps: &[CONTROLLER_SETTINGS_LISTED],
-    advice: "If you didn't choose these values, copy those of the brokers to the files of the controllers. Restart \
-        one controller at a time, the active controller last.",
+    advice: "If you didn't choose these values, copy those of the brokers to the files of the \
+        controllers. Restart one controller at a time, the active controller last.",
     documentation: documentation::MIGRATION,
 };
 
@@ -66,8 +66,8 @@ pub(crate) const TOPICS_WITH_ONE_REPLICA: Notice = Notice {
         let alone = Vec::from_iter(alone);
         if alone.is_empty() { Vec::new() } else { warn(format!("topics with a single replica: {}", join(&alone))) }
     },
-    meaning: "A controller lacks default.replication.factor of the brokers, so topics that were created without an own \
-        value have a single replica. They lose their data with its disk.",
+    meaning: "A controller lacks default.replication.factor of the brokers, so topics that were \
+        created without an own value have a single replica. They lose their data with its disk.",
     manual_steps: &[TOPIC_REPLICAS],
     advice: "Add replicas with kafka-reassign-partitions.sh, unless a single replica is intended.",
     documentation: documentation::REPLICATION_FACTOR,
@@ -88,8 +88,8 @@ pub(crate) const MIN_ISR_DIFFERS: Notice = Notice {
             brokers_by_value.iter().map(|(value, brokers)| format!("{value} on {}", list(brokers))).collect();
         warn(format!("min.insync.replicas differs between the brokers: {}", values.join(", ")))
     },
-    meaning: "A topic without a value of its own gets the value of each partition's leader, so it changes with \
-        elections.",
+    meaning: "A topic without a value of its own gets the value of each partition's leader, so it \
+        changes with elections.",
     manual_steps: &[CLUSTER_DEFAULTS],
     advice: "Set the same min.insync.replicas on all brokers.",
     documentation: documentation::BROKER_SETTINGS,

@@ -121,8 +121,8 @@ pub(crate) fn new_member(view: &ClusterView<'_>, controller: Subject) -> ConfigC
         change.set.insert("process.roles", Some(process_roles.to_owned()));
     }
     if view.knows_broker(id) {
-        let note = "The node is also a broker, so copy the file of a combined node. If clients use other addresses than \
-                    those of the new host, correct advertised.listeners.";
+        let note = "The node is also a broker, so copy the file of a combined node. If clients use \
+            other addresses than those of the new host, correct advertised.listeners.";
         change.cautions.push(Caution::effect("copy-combined-file", note));
     }
     change

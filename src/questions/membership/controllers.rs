@@ -134,26 +134,28 @@ const STOP_UNLESS_REPLACED: Remedy = Remedy {
 
 pub(crate) const START_OBSERVER: Remedy = Remedy::new(
     "start-observer",
-    "Copy the properties file of another controller for {nodes}, and change it as in {config}. Then format an empty \
-     directory with {command}, and start the controller. It fetches the metadata, but doesn't vote yet.",
+    "Copy the properties file of another controller for {nodes}, and change it as in {config}. \
+     Then format an empty directory with {command}, and start the controller. It fetches the \
+     metadata, but doesn't vote yet.",
 )
 .config(new_member)
 .commands(format_observer);
 
 pub(crate) const ADD_VOTER: Remedy = Remedy::new(
     "add-voter",
-    "Run {command} on the host of {nodes}, with a copy of its properties file that has log.dirs and your \
-     client properties for that address. If it reports BROKER_NOT_AVAILABLE, repeat it. Then add the address of the \
-     controller to controller.quorum.bootstrap.servers of all nodes, for their next restart. From Kafka 4.2 on, the \
-     controller joins without the command if it has controller.quorum.auto.join.enable=true.",
+    "Run {command} on the host of {nodes}, with a copy of its properties file that has log.dirs \
+     and your client properties for that address. If it reports BROKER_NOT_AVAILABLE, repeat it. \
+     Then add the address of the controller to controller.quorum.bootstrap.servers of all nodes, \
+     for their next restart. From Kafka 4.2 on, the controller joins without the command if it has \
+     controller.quorum.auto.join.enable=true.",
 )
 .commands(add_voter);
 
 /// For a controller that keeps its id and its address.
 pub(crate) const FORMAT_AGAIN: Remedy = Remedy::new(
     "format-again",
-    "Format an empty directory with {command}, and start {nodes} with its former properties file and \
-     address. It fetches the metadata from the other controllers.",
+    "Format an empty directory with {command}, and start {nodes} with its former properties file \
+     and address. It fetches the metadata from the other controllers.",
 )
 .commands(format_again);
 

@@ -65,8 +65,8 @@ pub static QUORUM_DYNAMIC: Stage = Stage {
         })
         .when(&ONCE_DYNAMIC)
         .never(
-            "Don't replace this list before the quorum is dynamic, because the controllers could no longer elect a \
-             leader.",
+            "Don't replace this list before the quorum is dynamic, because the controllers could \
+             no longer elect a leader.",
         ),
     ],
     milestone: None,
@@ -83,14 +83,15 @@ pub(crate) const ADDRESS_ADVERTISED: Check = check(Definition {
     passed: "{node} advertises its address in controller.quorum.voters",
     failed: "once the quorum is dynamic, {node} might not be found, because it advertises another address{examples}",
     unknown: "can't tell which address {node} advertises",
-    because: "In a dynamic quorum, nodes use the advertised address instead of controller.quorum.voters. If they can't \
-        reach it, the controllers lose each other at their next restart.",
+    because: "In a dynamic quorum, nodes use the advertised address instead of \
+        controller.quorum.voters. If they can't reach it, the controllers lose each other at their \
+        next restart.",
     source: "KAFKA-20380; observed on 4.1.2: UnknownHostException",
     manual_steps: &[CONTROLLER_CONFIGURATION, STATUS],
     remedy: Remedy::new(
         "advertise-address",
-        "Set advertised.listeners of {nodes} as in {config}. Then {restart}. If all nodes \
-         can reach the advertised address, add --accept address-advertised instead.",
+        "Set advertised.listeners of {nodes} as in {config}. Then {restart}. If all nodes can \
+         reach the advertised address, add --accept address-advertised instead.",
     )
     .config(advertise_listed_address)
     .stops(Pace::LeaderLast),

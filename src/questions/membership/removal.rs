@@ -27,8 +27,8 @@ pub(crate) static STOPS_FIRST: Condition =
 
 pub(crate) const REMOVE_VOTER: Remedy = Remedy::new(
     "remove-voter",
-    "Remove {nodes} from the quorum with {command}. Until another controller has been added, the quorum \
-     tolerates fewer failures.",
+    "Remove {nodes} from the quorum with {command}. Until another controller has been added, the \
+     quorum tolerates fewer failures.",
 )
 .commands(remove_voter);
 
@@ -69,8 +69,8 @@ pub(crate) const NO_ONLY_REPLICA: Check = check(Definition {
 .unless(has_stopped_broker, GIVE_UP_TOPICS);
 
 /// Replicas can't be moved away from a broker that is down.
-const CONFIRM_LOSS: &str = "If the disk is lost, so are their records. Then delete these topics, or confirm the loss \
-    with --ignore-topic NAME.";
+const CONFIRM_LOSS: &str = "If the disk is lost, so are their records. Then delete these topics, \
+    or confirm the loss with --ignore-topic NAME.";
 
 const GIVE_UP_TOPICS: Remedy =
     Remedy::new("give-up-topics", "Start {nodes} with its disk, and move these replicas to other brokers.")
@@ -98,8 +98,8 @@ pub(crate) const CAN_CHANGE: Check = check(Definition {
     remedy: Remedy::new(
         "change-static-quorum",
         "Make the quorum dynamic first, which needs Kafka 4.1 ({question}). For older releases, \
-         see kraft-check explain controllers. To replace a controller by one with the same id and address, run \
-         kraft-check gate replace-controller.",
+         see kraft-check explain controllers. To replace a controller by one with the same id and \
+         address, run kraft-check gate replace-controller.",
     )
     .refers_to(|_| Question::stage("quorum-dynamic")),
 });

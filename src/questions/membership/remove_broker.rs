@@ -210,8 +210,8 @@ const REPLACEABLE: Check = check(Definition {
     manual_steps: &[TOPICS],
     remedy: Remedy::new(
         "add-broker",
-        "Add a broker first, or delete cordoned.log.dirs of a broker that stays. Or reassign these topics to fewer \
-         brokers, which makes them less safe (kafka-reassign-partitions.sh).",
+        "Add a broker first, or delete cordoned.log.dirs of a broker that stays. Or reassign these \
+         topics to fewer brokers, which makes them less safe (kafka-reassign-partitions.sh).",
     ),
 })
 .optional()
@@ -247,8 +247,9 @@ const FITS: Check = check(Definition {
     manual_steps: &[FREE_SPACE],
     remedy: Remedy::new(
         "make-room",
-        "Add a broker in the rack of {nodes}, enlarge the other disks, or lower the retention of large topics. From \
-         Kafka 4.3 on, you can also exclude a full directory with cordoned.log.dirs. Then ask again.",
+        "Add a broker in the rack of {nodes}, enlarge the other disks, or lower the retention of \
+         large topics. From Kafka 4.3 on, you can also exclude a full directory with \
+         cordoned.log.dirs. Then ask again.",
     ),
 })
 .optional();
@@ -289,8 +290,8 @@ const CAN_UNREGISTER: Check = check(Definition {
     manual_steps: &[BROKER_APIS],
     remedy: Remedy::new(
         "migrate-brokers-first",
-        "Keep {nodes} running, or start it again. Continue with the migration until the other brokers run KRaft \
-         ({question}), and then ask again.",
+        "Keep {nodes} running, or start it again. Continue with the migration until the other \
+         brokers run KRaft ({question}), and then ask again.",
     )
     .refers_to(|_| Question::status()),
 });

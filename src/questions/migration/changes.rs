@@ -86,8 +86,8 @@ pub fn new_controller(
         );
     }
     if protocol != "PLAINTEXT" {
-        let template = "Also copy the ssl and sasl properties of the listener between the brokers. Set them for the \
-            listener {name}, too.";
+        let template = "Also copy the ssl and sasl properties of the listener between the brokers. \
+            Set them for the listener {name}, too.";
         cautions.push(Caution::requirement("copy-listener-security", "listeners-open", template).with("name", name));
     }
     if protocol.starts_with("SASL") {
@@ -116,8 +116,8 @@ fn add_authorizer(view: &ClusterView<'_>, set: &mut Assignments, cautions: &mut 
         cautions.push(Caution::requirement(
             "set-super-users",
             "file-fits-cluster",
-            "super.users must contain the users of all controllers and brokers. Without a login, that is \
-             User:ANONYMOUS.",
+            "super.users must contain the users of all controllers and brokers. Without a login, \
+             that is User:ANONYMOUS.",
         ));
     }
 }
@@ -171,8 +171,8 @@ pub(crate) fn dynamic_quorum_option(view: &ClusterView<'_>, controllers: &[(Node
     let servers = controllers.iter().map(|(_, endpoint)| endpoint.to_string()).collect::<Vec<_>>().join(",");
     let servers = if servers.is_empty() { "<host>:9093,..." } else { &servers };
     let template = "For a dynamic quorum instead, replace controller.quorum.voters with \
-                    controller.quorum.bootstrap.servers={servers} in the file. Then add --standalone to the format \
-                    command of one controller only, and --no-initial-controllers for all others.";
+        controller.quorum.bootstrap.servers={servers} in the file. Then add --standalone to the \
+        format command of one controller only, and --no-initial-controllers for all others.";
     Some(Caution::background("dynamic-quorum", template).with("servers", servers))
 }
 
@@ -183,8 +183,9 @@ fn protocol_at_migration<'a>(view: &ClusterView<'a>) -> Option<&'a str> {
 }
 
 /// A listener accepts the `user_` options. The controller itself logs in with the others.
-const PLAIN_LOGIN: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required username=\"<user>\" \
-    password=\"<password>\" user_<user>=\"<password of each controller and broker>\";";
+const PLAIN_LOGIN: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required \
+    username=\"<user>\" password=\"<password>\" user_<user>=\"<password of each controller and \
+    broker>\";";
 
 /// On another host, localhost is another ZooKeeper or none.
 pub(crate) fn zookeeper_address(view: &ClusterView<'_>, controllers: &[(NodeId, &Endpoint)]) -> Option<String> {
@@ -247,8 +248,9 @@ pub(crate) fn add_zookeeper_login(view: &ClusterView<'_>, set: &mut Assignments,
         cautions.push(Caution::requirement(
             "zookeeper-login",
             "node-has-logins",
-            "ZooKeeper requires a login: start the controllers with -Djava.security.auth.login.config as on the \
-             brokers, because they also need the section Client. Otherwise the migration never starts.",
+            "ZooKeeper requires a login: start the controllers with \
+             -Djava.security.auth.login.config as on the brokers, because they also need the \
+             section Client. Otherwise the migration never starts.",
         ));
     }
     if set.keys().any(|name| name.starts_with("zookeeper.ssl.") && name.ends_with(".location")) {

@@ -28,8 +28,8 @@ pub(crate) const METADATA_MIGRATED: Check = check(Definition {
     passed: "Kafka has migrated the metadata",
     failed: "Kafka has not migrated the metadata",
     unknown: "can't tell whether Kafka has migrated the metadata",
-    because: "A broker that runs KRaft before the metadata has been migrated deletes all its replicas, or renames them \
-        to *-stray from Kafka 3.7 on.",
+    because: "A broker that runs KRaft before the metadata has been migrated deletes all its \
+        replicas, or renames them to *-stray from Kafka 3.7 on.",
     source: "KIP-866; QuorumController.java: ZkMigrationStateRecord of the metadata log; metric \
         kafka.controller:ZkMigrationState, Kafka 3.5 to 3.9",
     manual_steps: &[STATE, DRIVER_LOG, REPLICATION, MIGRATION_ZNODE],
@@ -41,8 +41,8 @@ pub(crate) const METADATA_MIGRATED: Check = check(Definition {
 .causes(METADATA_MIGRATION_BLOCKERS)
 .symptom_of(OBSTACLES)
 .never(
-    "Don't set process.roles on a broker yet, because topics with a single replica can lose their data. Don't delete \
-     /migration in ZooKeeper unless an earlier attempt left it.",
+    "Don't set process.roles on a broker yet, because topics with a single replica can lose their \
+     data. Don't delete /migration in ZooKeeper unless an earlier attempt left it.",
 );
 
 pub(crate) const BROKER_RUNS_KRAFT: Check = check(Definition {
@@ -58,14 +58,14 @@ pub(crate) const BROKER_RUNS_KRAFT: Check = check(Definition {
     because: "A broker that still uses ZooKeeper gets no more metadata after the migration has been finalized.",
     source: "listeners of LeaderAndIsrRequest.json, StopReplicaRequest.json, UpdateMetadataRequest.json, 2.8 to 3.9",
     manual_steps: &[BROKER_APIS, NEW_CONFIGURATION, DYNAMIC_PASSWORDS],
-    remedy: Remedy::new("restart-in-kraft-mode",
-        "Restart {nodes} in KRaft mode with {config}. {pace_in_sync}.",
-    ).kind(RemedyKind::RestartInKraft)
-    .config(move_to_kraft)
-    .stops(Pace::InTurn),
+    remedy: Remedy::new("restart-in-kraft-mode", "Restart {nodes} in KRaft mode with {config}. {pace_in_sync}.")
+        .kind(RemedyKind::RestartInKraft)
+        .config(move_to_kraft)
+        .stops(Pace::InTurn),
 })
 .never(
-    "Don't format or replace the broker's log directories, because rolling back to ZooKeeper then needs a manual repair.",
+    "Don't format or replace the broker's log directories, because rolling back to ZooKeeper then \
+     needs a manual repair.",
 );
 
 pub(crate) const BROKER_FLAG_OFF: Check = check(Definition {
@@ -98,8 +98,9 @@ pub(crate) const NO_BROKER_LEFT_OUT: Check = check(Definition {
     failed: "a ZooKeeper broker is registered, but no broker lists it",
     unknown: "can't tell whether every ZooKeeper broker is known",
     because: "No broker lists a broker that is down, so it can be left on ZooKeeper when you finalize.",
-    source: "RegisterBrokerRecord of the metadata log: IsMigratingZkBroker; ControllerMetadataMetrics.java: \
-        MigratingZkBrokerCount, Kafka 3.6 to 3.9; dead ones included",
+    source: "RegisterBrokerRecord of the metadata log: IsMigratingZkBroker; \
+        ControllerMetadataMetrics.java: MigratingZkBrokerCount, Kafka 3.6 to 3.9; dead ones \
+        included",
     manual_steps: &[BROKERS, ZOOKEEPER_BROKERS, STATE],
     remedy: Remedy::new(
         "declare-brokers",

@@ -9,7 +9,8 @@ pub(crate) const CLEAN_UP: &[&str] = &[
     "Take a last backup of ZooKeeper's data. It is only a record, and can't undo the finalization.",
     "Stop ZooKeeper if it has no other users, and remove its alerts and the dependency of Kafka's service on it.",
     "Remove the firewall rules from the brokers and the controllers to ZooKeeper.",
-    "Remove leftover settings such as zookeeper.connection.timeout.ms from all files and templates. That needs no restart.",
+    "Remove leftover settings such as zookeeper.connection.timeout.ms from all files and \
+     templates. That needs no restart.",
 ];
 
 pub(crate) const STOP_ZOOKEEPER: Remedy = Remedy::new(

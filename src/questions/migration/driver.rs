@@ -60,8 +60,8 @@ pub(crate) static METADATA_MIGRATION_BLOCKERS: &[Cause] = &[
         assess: controllers_ready,
         driver_condition: Some(clause(
             "controllers-ready",
-            "Restart {nodes} with zookeeper.metadata.migration.enable=true and zookeeper.connect. If both are set \
-             already, check the connection to the other controllers.",
+            "Restart {nodes} with zookeeper.metadata.migration.enable=true and zookeeper.connect. \
+             If both are set already, check the connection to the other controllers.",
         )),
     },
     Cause {
@@ -70,8 +70,8 @@ pub(crate) static METADATA_MIGRATION_BLOCKERS: &[Cause] = &[
         assess: metadata_version,
         driver_condition: Some(clause(
             "metadata-version-high-enough",
-            "Set up the controllers again, with the metadata.version of the brokers' release (the option \
-             --release-version of kafka-storage.sh).",
+            "Set up the controllers again, with the metadata.version of the brokers' release (the \
+             option --release-version of kafka-storage.sh).",
         )),
     },
     Cause {
@@ -96,8 +96,8 @@ pub(crate) static METADATA_MIGRATION_BLOCKERS: &[Cause] = &[
         },
         driver_condition: Some(clause(
             "a-broker-on-zookeeper",
-            "Make sure that -b and -C belong to the same cluster. Without a ZooKeeper broker, there is no metadata to \
-             migrate.",
+            "Make sure that -b and -C belong to the same cluster. Without a ZooKeeper broker, \
+             there is no metadata to migrate.",
         )),
     },
     Cause {
@@ -118,9 +118,10 @@ pub(crate) static METADATA_MIGRATION_BLOCKERS: &[Cause] = &[
         assess: brokers_fetch,
         driver_condition: Some(clause(
             "brokers-reach-controllers",
-            "Check the log of {nodes} for failed requests to the controllers. Check the controllers' addresses and the \
-             login. Before the metadata migration, the brokers' user must be in super.users of the controllers. Restart \
-             the broker after a correction.",
+            "Check the log of {nodes} for failed requests to the controllers. Check the \
+             controllers' addresses and the login. Before the metadata migration, the brokers' \
+             user must be in super.users of the controllers. Restart the broker after a \
+             correction.",
         )),
     },
     Cause {
@@ -131,8 +132,9 @@ pub(crate) static METADATA_MIGRATION_BLOCKERS: &[Cause] = &[
             Pace::InTurn,
             clause(
                 "brokers-protocol-version",
-                "Set inter.broker.protocol.version of the brokers to the release of metadata.version, and restart one \
-                 broker at a time. Or set up the controllers again, with the release of the brokers.",
+                "Set inter.broker.protocol.version of the brokers to the release of \
+                 metadata.version, and restart one broker at a time. Or set up the controllers \
+                 again, with the release of the brokers.",
             ),
         )),
     },
@@ -181,8 +183,9 @@ pub(crate) static METADATA_MIGRATION_BLOCKERS: &[Cause] = &[
         assess: driver_stalled,
         driver_condition: Some(clause(
             DRIVER_STALLED,
-            "Check whether /migration in ZooKeeper is left over from an earlier attempt. If not, restart the active \
-             controller. Before Kafka 3.7.1, stop all controllers and start them together.",
+            "Check whether /migration in ZooKeeper is left over from an earlier attempt. If not, \
+             restart the active controller. Before Kafka 3.7.1, stop all controllers and start \
+             them together.",
         )),
     },
 ];

@@ -55,13 +55,15 @@ const CREATE_CONTROLLERS: Remedy = Remedy {
 const START_CONTROLLER: Remedy = Remedy::new(PROVISION_CONTROLLERS.id, "Start {nodes} with {config}.");
 
 const FORMAT_AND_START: Remedy = Remedy {
-    advice: "Run {command}, unless the log directory of {nodes} is already formatted. Then start the controller with {config}.",
+    advice: "Run {command}, unless the log directory of {nodes} is already formatted. Then start \
+        the controller with {config}.",
     ..CREATE_CONTROLLER
 };
 
 /// Observed on 3.9.2: a broker reports 0 after the metadata migration, and nothing in KRaft mode.
-pub(crate) const MOVE_ALERTS: &str = "Collect the metrics of the controllers, too. Alerts on kafka.controller, such as \
-    ActiveControllerCount and OfflinePartitionsCount, move to them with the metadata migration.";
+pub(crate) const MOVE_ALERTS: &str = "Collect the metrics of the controllers, too. Alerts on \
+    kafka.controller, such as ActiveControllerCount and OfflinePartitionsCount, move to them with \
+    the metadata migration.";
 
 /// One action for each controller in `-C`, or one with placeholders. With a file, only for its controller.
 pub(crate) fn provision(view: &ClusterView<'_>) -> Vec<Action> {

@@ -29,13 +29,13 @@ pub(crate) const CONTROLLERS_NOT_CHECKED: Notice = Notice {
             .collect();
         let to_compare = if settings.is_empty() { "those of the brokers".to_owned() } else { join(&settings) };
         warn(format!(
-            "can't check the configuration of {}. Compare their files with {to_compare}, because the controllers' settings \
-             apply once the metadata has been migrated",
+            "can't check the configuration of {}. Compare their files with {to_compare}, because \
+             the controllers' settings apply once the metadata has been migrated",
             list(&controllers)
         ))
     },
-    meaning: "kraft-check can't compare the controllers' configuration with that of the brokers. Controllers before \
-        Kafka 3.7 don't report it.",
+    meaning: "kraft-check can't compare the controllers' configuration with that of the brokers. \
+        Controllers before Kafka 3.7 don't report it.",
     manual_steps: &[],
     advice: "Compare zookeeper.connect, inter.broker.listener.name and authorizer.class.name in the properties files.",
     documentation: documentation::MIGRATION,
@@ -51,12 +51,12 @@ pub(crate) const SECRET_NOT_COMPARED: Notice = Notice {
             return Vec::new();
         }
         warn(format!(
-            "compare {ENCODER_SECRET} of the controllers with server.properties, because Kafka hides it. With another value, \
-             {EXIT_WITH_OTHER_SECRET}"
+            "compare {ENCODER_SECRET} of the controllers with server.properties, because Kafka \
+             hides it. With another value, {EXIT_WITH_OTHER_SECRET}"
         ))
     },
-    meaning: "The brokers' passwords in ZooKeeper are encrypted with password.encoder.secret. A controller that can't \
-        decode them exits when the metadata migration starts.",
+    meaning: "The brokers' passwords in ZooKeeper are encrypted with password.encoder.secret. A \
+        controller that can't decode them exits when the metadata migration starts.",
     manual_steps: &[BROKER_CONFIGURATION],
     advice: "Compare password.encoder.secret in the properties files of the controllers and brokers.",
     documentation: documentation::MIGRATION,
@@ -70,13 +70,15 @@ pub(crate) const PROTOCOL_NOT_COMPARED: Notice = Notice {
             return Vec::new();
         }
         warn(
-            "can't compare inter.broker.protocol.version with the controllers, because Confluent Server has its own levels",
+            "can't compare inter.broker.protocol.version with the controllers, because Confluent \
+             Server has its own levels",
         )
     },
-    meaning: "Confluent Server finalizes confluent.metadata.version instead of metadata.version. The controllers don't \
-        register a broker whose protocol version belongs to another release.",
+    meaning: "Confluent Server finalizes confluent.metadata.version instead of metadata.version. \
+        The controllers don't register a broker whose protocol version belongs to another release.",
     manual_steps: &[BROKER_CONFIGURATION],
-    advice: "Make sure that the controllers were formatted with the release in inter.broker.protocol.version of the brokers.",
+    advice: "Make sure that the controllers were formatted with the release in \
+        inter.broker.protocol.version of the brokers.",
     documentation: documentation::MIGRATION,
 };
 
@@ -92,10 +94,10 @@ pub(crate) const BROKER_ID_GENERATED: Notice = Notice {
         }
         warn(format!("no broker.id is set on {}, which the migration doesn't support", list(&brokers)))
     },
-    meaning: "A broker has no broker.id in its properties file. Kafka refuses to start such a broker in migration \
-        mode.",
+    meaning: "A broker has no broker.id in its properties file. Kafka refuses to start such a \
+        broker in migration mode.",
     manual_steps: &[CLUSTER_ID_ON_DISK],
-    advice: "Set broker.id to the current id, and broker.id.generation.enable=false. kraft-check adds both to the \
-        configuration of the restart in migration mode.",
+    advice: "Set broker.id to the current id, and broker.id.generation.enable=false. kraft-check \
+        adds both to the configuration of the restart in migration mode.",
     documentation: documentation::MIGRATION,
 };

@@ -91,9 +91,10 @@ pub(crate) const LOG_DIRS_SUPPORTED: Check = check(Definition {
     manual_steps: &[BROKER_CONFIGURATION],
     remedy: Remedy::new(
         "upgrade-for-log-dirs",
-        "Upgrade the brokers to Kafka 3.9, and set inter.broker.protocol.version to 3.9. Otherwise, brokers \
-         can't start in migration mode: Cannot enable ZooKeeper migration with multiple log directories (aka \
-         JBOD) without setting 'inter.broker.protocol.version' to 3.7-IV2 or higher.",
+        "Upgrade the brokers to Kafka 3.9, and set inter.broker.protocol.version to 3.9. \
+         Otherwise, brokers can't start in migration mode: Cannot enable ZooKeeper migration with \
+         multiple log directories (aka JBOD) without setting 'inter.broker.protocol.version' to \
+         3.7-IV2 or higher.",
     ),
 })
 .when(&CAN_MIGRATE);

@@ -40,8 +40,8 @@ use crate::rules::settings::reported::{BOOTSTRAP_SERVERS, VOTERS, broker_configs
 const USUAL_CONTROLLERS: usize = 3;
 
 const FINALIZE_PLANNED: Remedy = Remedy {
-    advice: "Restart each controller without the migration flag, with {config}. Restart one at a time, the active controller \
-        last. This finalizes the migration, which can't be undone.",
+    advice: "Restart each controller without the migration flag, with {config}. Restart one at a \
+        time, the active controller last. This finalizes the migration, which can't be undone.",
     ..CONTROLLER_FLAG_OFF.remedy
 };
 

@@ -91,8 +91,8 @@ pub(crate) const ATTEMPT_NOT_CHECKED: Notice = Notice {
         }
         warn("can't check whether a broker has returned to ZooKeeper during the soak period")
     },
-    meaning: "The metadata log no longer reaches back to the proof of the soak period. ZooKeeper would show a rollback, but \
-        kraft-check can't read it now, or the proof lacks its data.",
+    meaning: "The metadata log no longer reaches back to the proof of the soak period. ZooKeeper \
+        would show a rollback, but kraft-check can't read it now, or the proof lacks its data.",
     manual_steps: &[MIGRATION_ZNODE],
     advice: "If you have rolled back since you saved the proof, delete the proof, and save a new one.",
     documentation: documentation::MIGRATION,

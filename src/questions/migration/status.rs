@@ -339,8 +339,8 @@ fn current_stage(place: MigrationPlace, stages: &[StageStatus]) -> &'static Stag
 
 /// A controller without the migration flag is a mistake, or the first step to finalize the migration. Only a person knows.
 fn finalize_or_return(problem: &Problem) -> Action {
-    let template = "Otherwise, restart {nodes} with the former properties file, which has the migration flag \
-        (kraft-check explain controller-keeps-flag).";
+    let template = "Otherwise, restart {nodes} with the former properties file, which has the \
+        migration flag (kraft-check explain controller-keeps-flag).";
     let restore = Caution::repair("restore-flag", template).when(When::Otherwise).about(problem.nodes.clone());
     Action { solves: vec![problem.id], ..Action::plain(&CONTINUE_FINALIZING).with_cautions([restore]) }
 }

@@ -65,8 +65,9 @@ pub(super) fn actions(query: &GateQuery<'_>) -> Vec<Action> {
 }
 
 fn await_restart() -> Caution {
-    let template = "Check yourself that each restarted broker is back, because --accept broker-answers keeps the gate from waiting. \
-        Once all brokers respond, ask without broker-answers.";
+    let template = "Check yourself that each restarted broker is back, because --accept \
+        broker-answers keeps the gate from waiting. Once all brokers respond, ask without \
+        broker-answers.";
     Caution::requirement("await-restart", "broker-answers", template)
 }
 
@@ -150,8 +151,8 @@ const START_WITH_FLAG: Remedy = START_NODE
 
 pub(super) const START_IN_ROLLBACK: Remedy = START_WITH_FLAG
     .worded(
-        "Start {nodes} without the migration flag, with {config}. If its process exists, end it first. Don't delete \
-         directories that end in -stray or -delete.",
+        "Start {nodes} without the migration flag, with {config}. If its process exists, end it \
+         first. Don't delete directories that end in -stray or -delete.",
     )
     .unless(&[Alternative { only_where: needs_migration_mode, remedy: START_WITH_FLAG }]);
 
@@ -173,8 +174,9 @@ fn around_needed_brokers(query: &GateQuery<'_>, wait: Action) -> Vec<Action> {
 
 pub(crate) const RESTART_ANYWAY: Remedy = Remedy::new(
     "restart-anyway",
-    "If the replicas make no progress for some minutes, a person can decide to restart {nodes} anyway with {question}. \
-     Partitions without another in-sync replica are offline until it is back.",
+    "If the replicas make no progress for some minutes, a person can decide to restart {nodes} \
+     anyway with {question}. Partitions without another in-sync replica are offline until it is \
+     back.",
 )
 .when(When::Approved)
 .refers_to(|node| Question::gate(NAME).about_id(node));
@@ -203,10 +205,10 @@ pub(crate) const READ_ZOOKEEPER: Remedy = Remedy::new(
 );
 
 // What to do if ZooKeeper needs settings that kraft-check doesn't have.
-pub(crate) const ZOOKEEPER_TLS: &str = "Copy the zookeeper.ssl.* properties of a broker to the file for --command-config. Until \
-    then, check /controller and /migration by hand.";
-pub(crate) const ZOOKEEPER_LOGIN: &str = "Check /controller and /migration by hand, with the login of a broker: export \
-    KAFKA_OPTS=-Djava.security.auth.login.config=FILE.";
+pub(crate) const ZOOKEEPER_TLS: &str = "Copy the zookeeper.ssl.* properties of a broker to the \
+    file for --command-config. Until then, check /controller and /migration by hand.";
+pub(crate) const ZOOKEEPER_LOGIN: &str = "Check /controller and /migration by hand, with the login \
+    of a broker: export KAFKA_OPTS=-Djava.security.auth.login.config=FILE.";
 
 /// The cluster has no controller until the commands have run, so they are printed before the controllers stop. Only an
 /// open gate prints them.
@@ -234,8 +236,9 @@ fn cautions_of_commands(view: &ClusterView<'_>, _: &[Subject]) -> Vec<Caution> {
 
 static STOP_AND_DELETE: Remedy = with_commands(
     &ALL_CONTROLLERS_STOPPED.remedy,
-    "Stop all automation of the migration. Then stop {controllers}, and leave {them} stopped. After that, run these \
-     commands at once, in this order. Until then, the cluster has no controller.",
+    "Stop all automation of the migration. Then stop {controllers}, and leave {them} stopped. \
+     After that, run these commands at once, in this order. Until then, the cluster has no \
+     controller.",
 );
 
 static DELETE_AT_ONCE: Remedy = with_commands(
@@ -243,8 +246,8 @@ static DELETE_AT_ONCE: Remedy = with_commands(
     "Run these commands at once, in this order. Until then, the cluster has no controller.",
 );
 
-const RAISE_EPOCH: &str = "If /controller_epoch is lower than kraft_controller_epoch in /migration, first set it to a \
-    higher number.";
+const RAISE_EPOCH: &str = "If /controller_epoch is lower than kraft_controller_epoch in \
+    /migration, first set it to a higher number.";
 
 /// Controllers that came back have written older leader epochs to ZooKeeper. A leader ignores these, so its followers
 /// stay out of sync until it restarts (observed on 3.9.2).
@@ -260,9 +263,9 @@ fn restart_leaders(view: &ClusterView<'_>) -> Option<Action> {
 
 pub(crate) const RESTART_LEADERS: Remedy = Remedy::new(
     "restart-stuck-leaders",
-    "Some replicas aren't in sync yet. If they make no progress for some minutes, check whether the brokers reach each \
-     other. If they do, restart {nodes}{in_turn}, because a leader can be stuck after a rollback. \
-     Its partitions without another in-sync replica are offline meanwhile.",
+    "Some replicas aren't in sync yet. If they make no progress for some minutes, check whether \
+     the brokers reach each other. If they do, restart {nodes}{in_turn}, because a leader can be \
+     stuck after a rollback. Its partitions without another in-sync replica are offline meanwhile.",
 )
 .pace(Pace::InTurn)
 .when(When::NoCauseFound);
@@ -286,7 +289,7 @@ fn remove_controllers(view: &ClusterView<'_>) -> Option<Action> {
 
 pub(crate) const REMOVE_CONTROLLERS: Remedy = Remedy::new(
     "remove-controllers",
-    "If you no longer need the KRaft controllers, stop them and delete their data. A new migration needs controllers with \
-     empty data directories.",
+    "If you no longer need the KRaft controllers, stop them and delete their data. A new migration \
+     needs controllers with empty data directories.",
 )
 .when(When::ControllersUnneeded);

@@ -68,8 +68,8 @@ pub(super) const ROLLBACK_ALLOWED: Check = check(Definition {
     failure: Failure::Blocker(Severity::Error),
     predicate: "can roll back to ZooKeeper",
     passed: "the migration isn't finalized",
-    failed: "the migration is finalized or never took place, so the cluster can't roll back to ZooKeeper[: \
-        {value}]",
+    failed: "the migration is finalized or never took place, so the cluster can't roll back to \
+        ZooKeeper[: {value}]",
     unknown: "can't tell whether the cluster can roll back to ZooKeeper",
     because: "After the migration has been finalized, the controllers don't accept ZooKeeper brokers.",
     source: "ClusterControlManager.java; observed on 3.9.1: Controller does not support registering ZK brokers",
@@ -95,8 +95,8 @@ pub(super) const CONTROLLERS_WORK: Check = check(Definition {
     passed: "the controllers can take the brokers back one at a time",
     failed: "the controllers can't take the brokers back one at a time{examples}",
     unknown: "can't tell whether the controllers can take the brokers back one at a time",
-    because: "A broker in migration mode gets its partitions from the active controller, through ZooKeeper. Otherwise, \
-        every restart takes more partitions offline.",
+    because: "A broker in migration mode gets its partitions from the active controller, through \
+        ZooKeeper. Otherwise, every restart takes more partitions offline.",
     source: "KRaftMigrationDriver.java; observed on 3.9.2",
     manual_steps: &[STATUS],
     remedy: Remedy::new("repair-controllers", "Repair the controllers if you can. {question} shows what is wrong.")
@@ -125,8 +125,8 @@ pub(super) const BROKER_LEFT_KRAFT: Check = check(Definition {
     manual_steps: &[BROKER_APIS],
     remedy: Remedy::new(
         "return-to-migration-mode",
-        "Stop all automation of the migration. Then restart {nodes} in migration mode with {config}. \
-         {pace_in_sync}.",
+        "Stop all automation of the migration. Then restart {nodes} in migration mode with \
+         {config}. {pace_in_sync}.",
     )
     .config(return_to_migration_mode)
     .stops(Pace::InTurn),
@@ -229,8 +229,8 @@ pub(super) const STOPPED_ON_PURPOSE: Check = check(Definition {
     passed: "somebody stopped the controllers on purpose",
     failed: "no controller responds, and only a person knows whether they were stopped on purpose",
     unknown: "can't tell whether the controllers were stopped on purpose",
-    because: "After a failure of the controllers, ZooKeeper can lack the latest changes. Without the \
-        controllers, these are lost, such as new topics.",
+    because: "After a failure of the controllers, ZooKeeper can lack the latest changes. Without \
+        the controllers, these are lost, such as new topics.",
     source: "observed on 3.9.1: a topic was lost after a crash of all controllers",
     manual_steps: &[MIGRATION_ZNODE],
     remedy: Remedy::new("confirm-stop", "If the controllers have failed, start them.")
@@ -263,8 +263,9 @@ pub(super) const ZOOKEEPER_IS_QUIET: Check = check(Definition {
     manual_steps: &[CONTROLLER_ZNODE, MIGRATION_ZNODE],
     remedy: Remedy::new(
         "find-controller",
-        "Find the controller whose id is in /controller in ZooKeeper, and ask again with -C and its address. If this \
-         host can't reach the controllers, stop them all, but ZooKeeper can then lack their latest changes.",
+        "Find the controller whose id is in /controller in ZooKeeper, and ask again with -C and \
+         its address. If this host can't reach the controllers, stop them all, but ZooKeeper can \
+         then lack their latest changes.",
     ),
 })
 .acceptable(Risk::of_doubt(
@@ -309,8 +310,9 @@ pub(super) const BROKER_LEFT_MIGRATION: Check = check(Definition {
     manual_steps: &[BROKER_FLAG],
     remedy: Remedy::new(
         "leave-migration-mode",
-        "Stop all automation of the migration. Then restart {nodes} with {config}. {pace_in_sync} (kraft-check \
-         gate rollback --wait). Without the controllers, kraft-check health can't succeed.",
+        "Stop all automation of the migration. Then restart {nodes} with {config}. {pace_in_sync} \
+         (kraft-check gate rollback --wait). Without the controllers, kraft-check health can't \
+         succeed.",
     )
     .config(return_to_zookeeper)
     .stops(Pace::InTurn),
@@ -321,15 +323,15 @@ pub(super) const FORMATTED_DIRECTORIES: Notice = Notice {
     id: "formatted-directories",
     bearing: Bearing::Background,
     find: |_, occasion| {
-        let clause = "brokers whose log directories were formatted during the migration need a manual change before the last \
-                      restart (kraft-check explain rollback)";
+        let clause = "brokers whose log directories were formatted during the migration need a \
+            manual change before the last restart (kraft-check explain rollback)";
         if occasion.nodes.is_empty() { warn(clause) } else { Vec::new() }
     },
-    meaning: "A broker can't return to ZooKeeper if its log directories were formatted during the migration. Only the \
-        disk shows this.",
+    meaning: "A broker can't return to ZooKeeper if its log directories were formatted during the \
+        migration. Only the disk shows this.",
     manual_steps: &[DIRECTORY_VERSION],
-    advice: "Before the last restart of such a broker, change version=1 to version=0 and node.id to broker.id in \
-        meta.properties (kraft-check explain rollback).",
+    advice: "Before the last restart of such a broker, change version=1 to version=0 and node.id \
+        to broker.id in meta.properties (kraft-check explain rollback).",
     documentation: documentation::MIGRATION,
 };
 

@@ -28,8 +28,8 @@ use crate::rules::zookeeper::differences::ZOOKEEPER_HAS_CONTENT;
 use crate::rules::zookeeper::dual_write::{WAIT_FOR_ZOOKEEPER, ZOOKEEPER_GETS_CHANGES};
 use crate::rules::zookeeper::obstacles::{ZOOKEEPER_CAN_STORE, ZOOKEEPER_HAS_PARTITIONS, ZOOKEEPER_NOT_RESTORED};
 
-pub(super) const LATER_CHANGES_LOST: &str = "ZooKeeper got its last change at {since}. Later changes of topics, \
-    settings, ACLs, quotas and partition leaders are lost.";
+pub(super) const LATER_CHANGES_LOST: &str = "ZooKeeper got its last change at {since}. Later \
+    changes of topics, settings, ACLs, quotas and partition leaders are lost.";
 
 /// The other checks of this module need what this one requires.
 pub(super) const ZOOKEEPER_COMPARED: Check = check(Definition {
@@ -57,8 +57,8 @@ pub(super) const ZOOKEEPER_COMPARED: Check = check(Definition {
 /// Replaces every repair that needs the controllers, once they must not take over again.
 pub(super) const SAVE_CHANGES: Remedy = Remedy::new(
     "save-changes",
-    "Don't start or restart the controllers, because they would undo later changes. If you need what ZooKeeper lacks, \
-     copy it while the brokers still serve it.",
+    "Don't start or restart the controllers, because they would undo later changes. If you need \
+     what ZooKeeper lacks, copy it while the brokers still serve it.",
 )
 .on(Targets::Nobody)
 .when(When::TopicsNeeded);
@@ -127,8 +127,8 @@ pub(super) const HAS_TOPICS: Check = check(Definition {
     passed: "ZooKeeper has every topic of the brokers",
     failed: "a rollback would lose topics that only the brokers have{examples}",
     unknown: "can't compare the topics of the brokers with ZooKeeper",
-    because: "Running brokers keep serving a topic that never reached ZooKeeper, or that old controllers have deleted \
-        there. The next controller doesn't know it.",
+    because: "Running brokers keep serving a topic that never reached ZooKeeper, or that old \
+        controllers have deleted there. The next controller doesn't know it.",
     source: "Metadata: Topics; observed on 3.9.2 after the controllers of an earlier attempt came back",
     manual_steps: &[TOPICS, TOPIC_ZNODES],
     remedy: Remedy::new(
@@ -154,8 +154,8 @@ pub(super) const KNOWS_REPLICAS: Check = check(Definition {
     passed: "every replica is in sync, so each can become the leader",
     failed: "ZooKeeper might not know that some replicas are out of sync{examples}",
     unknown: "can't tell whether every replica is in sync",
-    because: "After the rollback, the leaders come from the in-sync replicas in ZooKeeper. An outdated replica that \
-        leads makes the others delete their newer records.",
+    because: "After the rollback, the leaders come from the in-sync replicas in ZooKeeper. An \
+        outdated replica that leads makes the others delete their newer records.",
     source: "KafkaController.scala; KRaftMigrationZkWriter.java",
     manual_steps: &[TOPICS],
     remedy: Remedy::new(

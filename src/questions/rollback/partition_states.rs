@@ -32,16 +32,18 @@ pub(super) const HAS_EPOCHS: Check = check(Definition {
     failure: Failure::Blocker(Severity::Error),
     predicate: "has the epochs of all partitions in ZooKeeper",
     passed: "ZooKeeper has the epochs, the leader and the in-sync replicas of every partition",
-    failed: "the brokers would ignore the next controller, because ZooKeeper has old epochs of partitions[: {value}]{examples}",
+    failed: "the brokers would ignore the next controller, because ZooKeeper has old epochs of \
+        partitions[: {value}]{examples}",
     unknown: "can't compare the epochs of the partitions with ZooKeeper",
-    because: "A broker ignores a command whose leader epoch or partition epoch is below its own. In ZooKeeper, the \
-        partition epoch is the version of a znode. It falls behind if a KRaft controller writes several changes at once.",
+    because: "A broker ignores a command whose leader epoch or partition epoch is below its own. \
+        In ZooKeeper, the partition epoch is the version of a znode. It falls behind if a KRaft \
+        controller writes several changes at once.",
     source: "Partition.scala: makeLeader; ZkTopicMigrationClient.scala; observed on 3.9.2: all writes stop",
     manual_steps: &[PARTITION_STATE],
     remedy: Remedy::new(
         "rewrite-partition-states",
-        "Write the current states of these partitions to ZooKeeper with {command}. Run it while the controllers are \
-         still running. Clients don't notice it. Then ask again.",
+        "Write the current states of these partitions to ZooKeeper with {command}. Run it while \
+         the controllers are still running. Clients don't notice it. Then ask again.",
     )
     .on(Targets::Nobody)
     .commands(|view, _| vec![rewrite_command(view)])
@@ -51,8 +53,8 @@ pub(super) const HAS_EPOCHS: Check = check(Definition {
 .never("Don't stop the controllers before that, because these partitions would refuse writes.")
 .acceptable(Risk::of_both(
     Waiver::ZookeeperHasEpochs,
-    "These partitions can refuse writes until all their brokers have restarted. An outdated replica can become the \
-     leader, which loses records.",
+    "These partitions can refuse writes until all their brokers have restarted. An outdated \
+     replica can become the leader, which loses records.",
 ));
 
 /// [`HAS_EPOCHS`] only describes one moment, so the states must not change between that moment and the stop.
@@ -66,8 +68,8 @@ pub(super) const REPLICAS_CAUGHT_UP: Check = check(Definition {
     passed: "no running broker is catching up",
     failed: "partitions for which a running broker is still catching up[: {value}]{examples}",
     unknown: "can't tell whether a running broker is still catching up",
-    because: "The controllers change the state of a partition when a replica has caught up. If they stop before ZooKeeper \
-        has that change, the leader ignores the next controller.",
+    because: "The controllers change the state of a partition when a replica has caught up. If \
+        they stop before ZooKeeper has that change, the leader ignores the next controller.",
     source: "Partition.scala: makeLeader; observed on 3.9.2: 95 of 100 partitions refused writes",
     manual_steps: &[TOPICS],
     remedy: WAIT_FOR_REPLICAS,

@@ -57,8 +57,8 @@ pub fn not_checked(clients: &OldClients) -> Option<String> {
     if let Some((id, time)) = clients.shortest() {
         let (time, required) = (format_age(time), format_age(clients.required));
         return Some(format!(
-            "Old clients were only checked for {time}, since the start of broker {id}. Run {command} when all brokers \
-             have been running for {required}."
+            "Old clients were only checked for {time}, since the start of broker {id}. Run \
+             {command} when all brokers have been running for {required}."
         ));
     }
     let errors = || clients.observed.values().filter_map(|time| time.as_ref().err());
@@ -122,8 +122,8 @@ fn complete_observation(clients: &OldClients) -> Option<Action> {
 /// Old clients have no name in the metrics, but Kafka 3.9.1 and later can log their requests (KAFKA-18272).
 fn upgrade_clients(clients: &OldClients) -> Action {
     let mut action = advise(
-        "Upgrade the old clients before the brokers. If they are already upgraded or no longer needed, add --accept \
-         old-clients to kraft-check gate upgrade.",
+        "Upgrade the old clients before the brokers. If they are already upgraded or no longer \
+         needed, add --accept old-clients to kraft-check gate upgrade.",
     );
     if clients.requests.iter().any(|old| old.request.name == "OffsetCommit") {
         action.cautions.push(Caution::repair("replace-sarama", SARAMA));

@@ -31,8 +31,8 @@ pub(crate) const METRICS_LOST: Notice = Notice {
         };
         lines.into_iter().map(describe).flat_map(warn).collect()
     },
-    meaning: "Kafka 4 no longer adds JmxReporter to metric.reporters. Without it, JMX and its exporters lose all beans \
-        of kafka.server whose type ends with -metrics.",
+    meaning: "Kafka 4 no longer adds JmxReporter to metric.reporters. Without it, JMX and its \
+        exporters lose all beans of kafka.server whose type ends with -metrics.",
     manual_steps: &[],
     advice: "Add org.apache.kafka.common.metrics.JmxReporter to metric.reporters. Kafka 3 accepts it, too.",
     documentation: documentation::UPGRADE,
@@ -55,11 +55,11 @@ pub(crate) const PLUGINS: Notice = Notice {
         };
         users.into_iter().map(describe).flat_map(warn).collect()
     },
-    meaning: "A plug-in often uses internal classes of Kafka, which change with each release. If one is missing, the \
-        node exits with NoClassDefFoundError.",
+    meaning: "A plug-in often uses internal classes of Kafka, which change with each release. If \
+        one is missing, the node exits with NoClassDefFoundError.",
     manual_steps: &[NODE_SETTINGS],
-    advice: "Install a version of the plug-in that supports the new release, together with that release. Or remove the \
-        class from the settings.",
+    advice: "Install a version of the plug-in that supports the new release, together with that \
+        release. Or remove the class from the settings.",
     documentation: documentation::UPGRADE,
 };
 
@@ -75,16 +75,17 @@ pub(crate) const OLD_ZOOKEEPER: Notice = Notice {
                 warn("ZooKeeper is older than 3.5, which Kafka 3.9 doesn't support. Upgrade ZooKeeper first")
             }
             None if Scope::KnownBrokers.resolve(view).iter().any(came_with_3_4) => warn(
-                "Kafka before 2.4 came with ZooKeeper 3.4, which Kafka 3.9 doesn't support. Make sure that ZooKeeper is 3.5 \
-                 or later",
+                "Kafka before 2.4 came with ZooKeeper 3.4, which Kafka 3.9 doesn't support. Make \
+                 sure that ZooKeeper is 3.5 or later",
             ),
             _ => Vec::new(),
         }
     },
-    meaning: "From Kafka 3.6 on, brokers have the client of ZooKeeper 3.8, which only supports servers from 3.5 on \
-        (KIP-902).",
+    meaning: "From Kafka 3.6 on, brokers have the client of ZooKeeper 3.8, which only supports \
+        servers from 3.5 on (KIP-902).",
     manual_steps: &[ZOOKEEPER_RELEASE],
-    advice: "Upgrade ZooKeeper to 3.5 before Kafka, because ZooKeeper 3.8 doesn't support the brokers of Kafka before \
-        2.4. A server without a snapshot file needs snapshot.trust.empty=true for its first start (ZOOKEEPER-3056).",
+    advice: "Upgrade ZooKeeper to 3.5 before Kafka, because ZooKeeper 3.8 doesn't support the \
+        brokers of Kafka before 2.4. A server without a snapshot file needs \
+        snapshot.trust.empty=true for its first start (ZOOKEEPER-3056).",
     documentation: documentation::UPGRADE,
 };

@@ -43,8 +43,8 @@ pub(crate) const PATCH_KNOWN: Check = check(Definition {
     manual_steps: &[KAFKA_VERSION],
     remedy: Remedy::new(
         "restart-for-patch",
-        "To install the patch release, restart each node with it after {question}. If you have just installed it, ask \
-         gate upgrade without the patch number.",
+        "To install the patch release, restart each node with it after {question}. If you have \
+         just installed it, ask gate upgrade without the patch number.",
     )
     .refers_to(|_| Question::gate("restart").about_any("ID")),
 });

@@ -61,8 +61,8 @@ const RUNS_3_9: Check = check(Definition {
     manual_steps: &[KAFKA_VERSION],
     remedy: Remedy::new(
         "install-3-9",
-        "Stop {nodes}, apply the changes to the properties file that are printed here, if any, and start Kafka 3.9. \
-         {pace_in_sync}.",
+        "Stop {nodes}, apply the changes to the properties file that are printed here, if any, and \
+         start Kafka 3.9. {pace_in_sync}.",
     )
     .kind(RemedyKind::Install)
     .config(prepare)
@@ -80,17 +80,19 @@ pub(crate) const PROTOCOL_RAISED: Check = check(Definition {
     passed: "{node} uses the protocol of Kafka 3.9",
     failed: "{node} still uses the protocol of the old release",
     unknown: "can't read inter.broker.protocol.version of {node}",
-    because: "The migration to KRaft needs the protocol of Kafka 3.9. Until then, you can roll back to the old release.",
+    because: "The migration to KRaft needs the protocol of Kafka 3.9. Until then, you can roll \
+        back to the old release.",
     source: "KafkaConfig.scala",
     manual_steps: &[BROKER_CONFIGURATION],
     remedy: Remedy::new(
         "raise-protocol",
-        "When all brokers have run Kafka 3.9 for a few days, set inter.broker.protocol.version as in {config}, and \
-         {restart}. After this, you can't roll back to the old release.",
+        "When all brokers have run Kafka 3.9 for a few days, set inter.broker.protocol.version as \
+         in {config}, and {restart}. After this, you can't roll back to the old release.",
     )
     .config(|_, _| set_protocol("3.9".to_owned()))
     .stops(Pace::InTurn)
-    .irreversible().when(When::Soaked),
+    .irreversible()
+    .when(When::Soaked),
 })
 .when(&ALL_UPGRADED);
 

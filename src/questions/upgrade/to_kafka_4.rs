@@ -83,8 +83,8 @@ pub static UPGRADE_TO_4: Step = Step {
             passed: "no topic prevents the start of brokers",
             failed: "no broker could start with the new release, because segment.bytes is below 1048576{examples}",
             unknown: "can't read segment.bytes of the topics",
-            because: "From Kafka 4.1 on, one topic with segment.bytes below 1048576 prevents the start of every \
-                broker.",
+            because: "From Kafka 4.1 on, one topic with segment.bytes below 1048576 prevents the \
+                start of every broker.",
             source: "KIP-1030; observed on 4.1.2 and 4.4.0: Error starting LogManager",
             manual_steps: &[TOPIC_SETTINGS],
             remedy: Remedy::new("enlarge-segments", "Raise segment.bytes of these topics with {commands}.")
@@ -104,14 +104,14 @@ pub static UPGRADE_TO_4: Step = Step {
             passed: "no topic has records from the future",
             failed: "topics with records that are more than an hour in the future[: {value}]{examples}",
             unknown: "can't read the timestamps of all topics",
-            because: "From Kafka 4.0 on, brokers refuse records that are more than an hour in the future, unless \
-                message.timestamp.after.max.ms allows them.",
+            because: "From Kafka 4.0 on, brokers refuse records that are more than an hour in the \
+                future, unless message.timestamp.after.max.ms allows them.",
             source: "KIP-1030; observed on 4.0.2: InvalidTimestampException",
             manual_steps: &[TIMESTAMPS],
             remedy: Remedy::new(
                 "allow-timestamps",
-                "Correct the clock or the program that writes these records. If they are intended, or until they \
-                 expire, allow them with {commands}.",
+                "Correct the clock or the program that writes these records. If they are intended, \
+                 or until they expire, allow them with {commands}.",
             )
             .commands(accept_future_timestamps)
             .when(When::Intended),
@@ -232,8 +232,8 @@ const NODE_UPGRADED: Check = check(Definition {
     manual_steps: &[KAFKA_VERSION],
     remedy: Remedy::new(
         "upgrade-node",
-        "Install Java 17 or later on every host. Then restart {nodes} with the new release.{pace} Wait until all \
-         replicas are in sync before the next restart.",
+        "Install Java 17 or later on every host. Then restart {nodes} with the new release.{pace} \
+         Wait until all replicas are in sync before the next restart.",
     )
     .kind(RemedyKind::Install)
     .stops(Pace::ControllersFirst),
@@ -243,8 +243,8 @@ const NODE_UPGRADED: Check = check(Definition {
 /// The action for nodes that already run Kafka 4, and so have Java 17.
 const INSTALL: Remedy = Remedy::new(
     "install-release",
-    "Restart {nodes} with the new release{in_turn}. Wait until all replicas are in sync \
-     before the next restart.",
+    "Restart {nodes} with the new release{in_turn}. Wait until all replicas are in sync before the \
+     next restart.",
 )
 .kind(RemedyKind::Install)
 .stops(Pace::ControllersFirst);
@@ -264,10 +264,10 @@ const METADATA_VERSION_NEWEST: Check = check(Definition {
     manual_steps: &[FEATURES],
     remedy: Remedy::new(
         "raise-features",
-        "Once the new release has soaked for a few days, run {command}. You can't roll back afterward. From \
-         Kafka 4.1 on, it also turns a static quorum into a dynamic one (KAFKA-21426), and switches on new protocols \
-         for transactions and consumer groups. To choose the features yourself, use --feature instead of \
-         --release-version.",
+        "Once the new release has soaked for a few days, run {command}. You can't roll back \
+         afterward. From Kafka 4.1 on, it also turns a static quorum into a dynamic one \
+         (KAFKA-21426), and switches on new protocols for transactions and consumer groups. To \
+         choose the features yourself, use --feature instead of --release-version.",
     )
     .commands(raise_features)
     .irreversible()
@@ -308,16 +308,17 @@ pub static RAISE_FEATURES: Step = Step {
             failure: Failure::Blocker(Severity::Error),
             predicate: "has no former controller that limits metadata.version",
             passed: "no former controller limits metadata.version",
-            failed: "former controllers that are still registered, and don't support the new release[: \
-                {value}]{examples}",
+            failed: "former controllers that are still registered, and don't support the new \
+                release[: {value}]{examples}",
             unknown: "can't tell whether a former controller limits metadata.version",
             because: "Kafka refuses a metadata.version that a registered controller doesn't support.",
             source: "observed on 4.1.2: Controller 3003 only supports versions 1-21",
             manual_steps: &[FEATURES],
             remedy: Remedy::new(
                 "register-again",
-                "Start a controller with this id and the new release on an empty directory. In a static quorum, its \
-                 controller.quorum.voters must contain all voters and itself. Stop it after the upgrade.",
+                "Start a controller with this id and the new release on an empty directory. In a \
+                 static quorum, its controller.quorum.voters must contain all voters and itself. \
+                 Stop it after the upgrade.",
             ),
         })
         .optional()
@@ -336,12 +337,13 @@ const UNREGISTER: Remedy =
 
 const UPGRADE_FOR_TIMESTAMPS: Remedy = Remedy::new(
     "upgrade-for-timestamps",
-    "Correct the clock or the program that writes these records. If they are intended, upgrade to Kafka 3.9 first, because \
-     older releases than 3.6 don't have message.timestamp.after.max.ms.",
+    "Correct the clock or the program that writes these records. If they are intended, upgrade to \
+     Kafka 3.9 first, because older releases than 3.6 don't have message.timestamp.after.max.ms.",
 );
 
-const CORRECT_SETTINGS: &str = "Change the properties file of {nodes} as in {config}. Then {restart}, still with the \
-                                old release. What was set with kafka-configs.sh must be changed there.";
+const CORRECT_SETTINGS: &str = "Change the properties file of {nodes} as in {config}. Then \
+    {restart}, still with the old release. What was set with kafka-configs.sh must be changed \
+    there.";
 
 /// In the default configuration, `kafka-features.sh` sets `min.insync.replicas` for all brokers.
 const fn min_isr_check() -> Check {
@@ -355,8 +357,9 @@ const fn min_isr_check() -> Check {
         passed: "finalizing the upgrade doesn't change min.insync.replicas",
         failed: "finalizing the upgrade can lower min.insync.replicas{examples}",
         unknown: "can't tell whether finalizing the upgrade lowers min.insync.replicas",
-        because: "From Kafka 4.1 on, the controllers decide about min.insync.replicas, and ignore the files of the \
-            brokers. Writes with acks=all then succeed with fewer replicas, and can be lost.",
+        because: "From Kafka 4.1 on, the controllers decide about min.insync.replicas, and ignore \
+            the files of the brokers. Writes with acks=all then succeed with fewer replicas, and \
+            can be lost.",
         source: "KIP-966; observed on 4.1.2: Generating cluster-level min.insync.replicas of 1",
         manual_steps: &[CLUSTER_DEFAULTS],
         remedy: KEEP_MIN_ISR,

@@ -43,7 +43,8 @@ pub(crate) const TOPIC_SETTINGS_KNOWN: Check = check(Definition {
 
 const UPGRADE_FIRST: Remedy = Remedy::new(
     "upgrade-for-topic-settings",
-    "Upgrade to Kafka 3.9 first, because releases before 3.6 have no replacement for message.timestamp.difference.max.ms.",
+    "Upgrade to Kafka 3.9 first, because releases before 3.6 have no replacement for \
+     message.timestamp.difference.max.ms.",
 );
 
 static COMES_FROM_KAFKA_3: Condition =

@@ -18,8 +18,8 @@ const SETTINGS: &ManualStep = &ManualStep {
 pub(crate) fn of_warning(kind: SettingsWarning) -> Texts {
     match kind {
         SettingsWarning::KeyIgnored => texts(
-            "kraft-check ignores hooks, output files, outside credentials and weaker encryption in ./kraft-check.toml, \
-             which could be anyone's file.",
+            "kraft-check ignores hooks, output files, outside credentials and weaker encryption in \
+             ./kraft-check.toml, which could be anyone's file.",
             &[SETTINGS],
             "If you trust the file, add --config kraft-check.toml.",
             None,
@@ -55,15 +55,16 @@ fn of_properties(kind: PropertyWarning) -> Texts {
             SASL,
         ),
         PropertyWarning::CommonNameUsed => texts(
-            "The certificate of a node has no subjectAltName, so kraft-check compared its common name (CN), as Kafka's \
-             clients do. Clients in other languages refuse such a certificate.",
+            "The certificate of a node has no subjectAltName, so kraft-check compared its common \
+             name (CN), as Kafka's clients do. Clients in other languages refuse such a \
+             certificate.",
             &[CERTIFICATE_NAMES],
             "Issue a certificate that contains the host name as subjectAltName.",
             TLS,
         ),
         PropertyWarning::FileNotAscii => texts(
-            "A password or path isn't ASCII, and the file has another encoding than Kafka's tools expect: ISO-8859-1 for \
-             properties files, and UTF-8 for JAAS files.",
+            "A password or path isn't ASCII, and the file has another encoding than Kafka's tools \
+             expect: ISO-8859-1 for properties files, and UTF-8 for JAAS files.",
             &[],
             "In a properties file, write such characters as escapes, such as \\u00fc for \u{fc}. Save a JAAS file as UTF-8.",
             None,
@@ -95,8 +96,8 @@ fn of_properties(kind: PropertyWarning) -> Texts {
         PropertyWarning::TlsNotAsWritten => texts(
             "kraft-check interprets a TLS setting differently than Kafka.",
             &[],
-            "Change the setting as the message suggests. The cause can be the type of a store, a protocol, a cipher \
-             suite or an unreadable certificate.",
+            "Change the setting as the message suggests. The cause can be the type of a store, a \
+             protocol, a cipher suite or an unreadable certificate.",
             TLS,
         ),
     }

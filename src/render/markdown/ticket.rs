@@ -41,8 +41,11 @@ pub(super) fn write(page: &mut Page, roadmap: &Roadmap, report: &Report) {
 
 fn impact(page: &mut Page, roadmap: &Roadmap) {
     page.heading(2, "Impact");
-    page.paragraph("The metadata of the cluster moves from ZooKeeper to KRaft controllers. The records stay on the brokers. During each \
-         restart of a broker, its clients switch to other brokers. The last step can't be undone.");
+    page.paragraph(
+        "The metadata of the cluster moves from ZooKeeper to KRaft controllers. The records stay \
+         on the brokers. During each restart of a broker, its clients switch to other brokers. The \
+         last step can't be undone.",
+    );
     let row = |(number, step): (usize, &PlannedStep)| {
         [
             format!("{number}. {}", step.title),
@@ -91,8 +94,10 @@ fn preparation(page: &mut Page, roadmap: &Roadmap, wording: Wording<'_>) {
 
 fn steps(page: &mut Page, roadmap: &Roadmap, wording: Wording<'_>) {
     page.heading(2, "Steps");
-    page.paragraph("NODE is the id of a node, and FILE is its properties file. Continue only after exit code 0. Exit code 4 means that \
-         this part is already done.");
+    page.paragraph(
+        "NODE is the id of a node, and FILE is its properties file. Continue only after exit code \
+         0. Exit code 4 means that this part is already done.",
+    );
     let period = roadmap.soak.map_or_else(|| "72h".to_owned(), |soak| format_duration(soak).replace(' ', ""));
     let after_soak = ["--since", SOAK, "--soak", &period];
     for (number, step) in (1..).zip(&roadmap.steps) {
@@ -179,8 +184,11 @@ fn back_out(page: &mut Page, roadmap: &Roadmap, wording: Wording<'_>) {
     if roadmap.back_out.is_empty() {
         return page.paragraph("The cluster can't go back to ZooKeeper any more.");
     }
-    page.paragraph("The cluster can go back to ZooKeeper until the last step begins, also if it isn't healthy. These are the steps from \
-         the soak period. Earlier, fewer are needed. Take the step that the gate prints.");
+    page.paragraph(
+        "The cluster can go back to ZooKeeper until the last step begins, also if it isn't \
+         healthy. These are the steps from the soak period. Earlier, fewer are needed. Take the \
+         step that the gate prints.",
+    );
     let gate = Question::gate("rollback");
     page.list(
         "- ",

@@ -28,7 +28,7 @@ fn connection_args_have_typed_flags_in_a_stable_order() {
         ..Settings::default()
     };
     let expected = "-b b1:9092 -b b2:9092 --cluster production --command-config client.properties \
-                    --expect-brokers 1-3";
+        --expect-brokers 1-3";
     assert_eq!(settings.connection_args().join(" "), expected);
 }
 

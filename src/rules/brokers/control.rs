@@ -79,8 +79,8 @@ pub(crate) const BROKER_GETS_METADATA: Check = check(Definition {
     passed: "{node} knows the current partition leaders",
     failed: "{node} has old metadata{examples}",
     unknown: "can't tell whether {node} knows the current partition leaders",
-    because: "The active controller connects to each ZooKeeper broker. A broker that it can't reach never learns that \
-        it leads a partition, so this partition refuses writes.",
+    because: "The active controller connects to each ZooKeeper broker. A broker that it can't \
+        reach never learns that it leads a partition, so this partition refuses writes.",
     source: "Metadata: LeaderEpoch; ControllerChannelManager.scala; observed on 3.9.2",
     manual_steps: &[CONTROLLER_ZNODE, ADVERTISED],
     remedy: Remedy::new(
@@ -88,8 +88,8 @@ pub(crate) const BROKER_GETS_METADATA: Check = check(Definition {
         "Restore the connection from the active controller to {nodes}. The log of that controller has the error.",
     )
     .cautions(|view, nodes| {
-        let forget = "If the connection works, restart each broker that still lists a deleted topic, one at a time. \
-            This happens after a rollback that has lost topics.";
+        let forget = "If the connection works, restart each broker that still lists a deleted \
+            topic, one at a time. This happens after a rollback that has lost topics.";
         vec![reach_brokers(view, nodes), Caution::repair("forget-deleted-topics", forget).when(When::NoCauseFound)]
     }),
 })
@@ -125,8 +125,8 @@ pub(crate) const CLUSTER_HAS_CONTROLLER: Check = check(Definition {
     passed: "a broker is the active controller",
     failed: "the cluster has no controller, because /controller in ZooKeeper still belongs to the KRaft controllers",
     unknown: "can't find the active controller",
-    because: "Brokers without the migration flag ignore the KRaft controllers, and can't elect one of themselves until \
-        /controller is deleted. A broker that starts meanwhile knows no topic.",
+    because: "Brokers without the migration flag ignore the KRaft controllers, and can't elect one \
+        of themselves until /controller is deleted. A broker that starts meanwhile knows no topic.",
     source: "KafkaController.scala; observed on 3.9.2",
     manual_steps: &[CONTROLLER_ZNODE],
     remedy: Remedy::new("finish-rollback", "Finish the rollback with {question}. A restart of a broker doesn't help.")
@@ -148,10 +148,10 @@ pub(crate) const BROKER_FOLLOWS_QUORUM: Check = check(Definition {
     passed: "{node} follows the KRaft controllers",
     failed: "{node} doesn't follow the KRaft controllers",
     unknown: "can't tell whether {node} follows the KRaft controllers",
-    because: "No metric reveals a broker that doesn't follow the KRaft controllers. Its recent topics are lost \
-        when it moves to KRaft.",
-    source: "MetadataCache.scala: getRandomAliveBrokerId; observed on 3.9.1 with controllers of an earlier \
-        attempt",
+    because: "No metric reveals a broker that doesn't follow the KRaft controllers. Its recent \
+        topics are lost when it moves to KRaft.",
+    source: "MetadataCache.scala: getRandomAliveBrokerId; observed on 3.9.1 with controllers of an \
+        earlier attempt",
     manual_steps: &[CONTROLLER_ZNODE, TO_BROKERS_LOG],
     remedy: CHECK_CONTROLLERS,
 })
@@ -161,8 +161,8 @@ pub(crate) const BROKER_FOLLOWS_QUORUM: Check = check(Definition {
 .causes(BROKER_NOT_FOLLOWING)
 .unless(|view| any_broker_uses_quorum(view).is_proven(), CHECK_BROKER.cautions(needs_of_controllers))
 .never(
-    "Don't restart the broker in KRaft mode, because topics that the KRaft controllers don't know would be \
-     lost.",
+    "Don't restart the broker in KRaft mode, because topics that the KRaft controllers don't know \
+     would be lost.",
 );
 
 const CHECK_CONTROLLERS: Remedy =
@@ -178,8 +178,8 @@ const CHECK_CONTROLLERS: Remedy =
 
 /// The controllers connect to the brokers for the first time after the metadata migration.
 pub(crate) fn needs_of_controllers(view: &ClusterView<'_>, brokers: &[Subject]) -> Vec<Caution> {
-    let authorize = "If the log has CLUSTER_AUTHORIZATION_FAILED, add the user of the controllers to super.users of \
-        the brokers.";
+    let authorize = "If the log has CLUSTER_AUTHORIZATION_FAILED, add the user of the controllers \
+        to super.users of the brokers.";
     let mut cautions = vec![reach_brokers(view, brokers), Caution::repair("authorize-controllers", authorize)];
     if Accepted::by(view, NodeKind::Broker).is_ok() {
         let template =
@@ -193,8 +193,8 @@ pub(crate) fn needs_of_controllers(view: &ClusterView<'_>, brokers: &[Subject]) 
 pub(crate) static BROKER_NOT_FOLLOWING: &[Cause] = &[
     Cause {
         text: "the controllers can't connect to the broker, can't log in, or aren't authorized",
-        identified_by: "the broker reports no active controller, or the log of the active controller has failed \
-            logins or CLUSTER_AUTHORIZATION_FAILED",
+        identified_by: "the broker reports no active controller, or the log of the active \
+            controller has failed logins or CLUSTER_AUTHORIZATION_FAILED",
         assess: |view, subject| match controller_of(view, subject) {
             Some(ReportedController::Nobody) => confirmed(format!("no controller has sent metadata to {subject}")),
             _ => CauseStatus::Possible,
@@ -202,8 +202,8 @@ pub(crate) static BROKER_NOT_FOLLOWING: &[Cause] = &[
         driver_condition: None,
     },
     Cause {
-        text: "a ZooKeeper controller is still active, and the KRaft controllers are left over from an earlier \
-            attempt",
+        text: "a ZooKeeper controller is still active, and the KRaft controllers are left over \
+            from an earlier attempt",
         identified_by: "every broker reports the same controller each time",
         assess: |view, subject| match controller_of(view, subject) {
             Some(ReportedController::Nobody) => CauseStatus::RuledOut("the broker reports no active controller"),

@@ -175,16 +175,17 @@ pub(crate) const KNOWS_RUNNING_CONTROLLER: Check = check(Definition {
     failure: Failure::Blocker(Severity::Error),
     predicate: "know a running controller",
     passed: "{node} knows a running controller",
-    failed: "{node} can't find the quorum after a restart or an election, because its list has no running \
-        controller{examples}",
+    failed: "{node} can't find the quorum after a restart or an election, because its list has no \
+        running controller{examples}",
     unknown: "can't tell whether {node} knows a running controller",
     because: "A broker that can't find the leader is fenced, and exits a minute after its start.",
     source: SOURCE,
     manual_steps: &[CONTROLLER_LIST, STATUS],
     remedy: Remedy::new(
         "correct-controller-list",
-        "Start a controller of this list, unless you have removed it. Otherwise, restart {nodes} with \
-         {config}{in_turn}. The gate stays closed until then, so check that it reports no other problem.",
+        "Start a controller of this list, unless you have removed it. Otherwise, restart {nodes} \
+         with {config}{in_turn}. The gate stays closed until then, so check that it reports no \
+         other problem.",
     )
     .config(list_all_voters)
     .when(When::Removed)
@@ -205,7 +206,8 @@ pub(crate) static CONTROLLER_LIST_NOT_CHECKED: Notice = Notice {
     },
     meaning: "No controller advertises this address in the list of a broker. It can be a load balancer, or outdated.",
     manual_steps: &[CONTROLLER_LIST, STATUS],
-    advice: "Make sure that the address leads to all voters. Or list each voter in controller.quorum.bootstrap.servers.",
+    advice: "Make sure that the address leads to all voters. Or list each voter in \
+        controller.quorum.bootstrap.servers.",
     documentation: documentation::KRAFT_TOOLS,
 };
 

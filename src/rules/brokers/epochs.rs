@@ -33,14 +33,15 @@ pub(crate) const CONTROLLER_EPOCH_FITS: Check = check(Definition {
     passed: "no sampled partition has a higher epoch than the controller",
     failed: "the controller can't elect partition leaders, because its epoch is too low{examples}",
     unknown: "can't compare /controller_epoch with the partitions",
-    because: "KRaft controllers write their own epoch into the states of the partitions. After a rollback, a controller \
-        with a lower epoch refuses to change these, so they are offline while their leader is down.",
+    because: "KRaft controllers write their own epoch into the states of the partitions. After a \
+        rollback, a controller with a lower epoch refuses to change these, so they are offline \
+        while their leader is down.",
     source: "KAFKA-20488; PartitionStateMachine.scala; observed on 3.9.2",
     manual_steps: &[CONTROLLER_EPOCH, PARTITION_STATE],
     remedy: Remedy::new(
         "raise-controller-epoch",
-        "Run {commands} now, in this order. The brokers then elect a controller with a higher epoch, and keep serving \
-         their clients meanwhile.",
+        "Run {commands} now, in this order. The brokers then elect a controller with a higher \
+         epoch, and keep serving their clients meanwhile.",
     )
     .on(Targets::Nobody)
     .commands(|view, _| elect_again(view, epochs(view).and_then(later_state).map(|state| epoch_above(state.epoch))))
@@ -92,14 +93,15 @@ pub(crate) const CONTROLLER_IS_OBEYED: Check = check(Definition {
     passed: "the broker that is the controller accepts its own commands",
     failed: "a broker is the controller, but the brokers haven't accepted a command from it{examples}",
     unknown: "can't tell whether the brokers accept the commands of the controller",
-    because: "A broker ignores a controller with a lower epoch than an earlier one. /controller_epoch is that low after \
-        ZooKeeper was restored from a backup.",
+    because: "A broker ignores a controller with a lower epoch than an earlier one. \
+        /controller_epoch is that low after ZooKeeper was restored from a backup.",
     source: "ReplicaManager.scala: STALE_CONTROLLER_EPOCH; observed on 3.9.2",
     manual_steps: &[CONTROLLER_ZNODE, CONTROLLER_EPOCH],
     remedy: Remedy::new(
         "replace-ignored-controller",
-        "Wait until the new controller has loaded the topics, which can take minutes. If nothing changes, run \
-         {commands} in this order. The brokers then elect a controller with a higher epoch.",
+        "Wait until the new controller has loaded the topics, which can take minutes. If nothing \
+         changes, run {commands} in this order. The brokers then elect a controller with a higher \
+         epoch.",
     )
     .on(Targets::Nobody)
     .when(When::NoCauseFound)
@@ -133,14 +135,16 @@ pub(crate) const LEADER_OBEYS: Check = check(Definition {
     passed: "{node} leads its partitions as the controller commands",
     failed: "{node} ignores the controller, so clients can't use partitions that it should lead[: {value}]{examples}",
     unknown: "can't tell whether {node} leads its partitions as the controller commands",
-    because: "A broker ignores a command whose leader epoch or partition epoch is below its own. That happens after a \
-        rollback with old epochs in ZooKeeper, and lasts until the broker restarts.",
+    because: "A broker ignores a command whose leader epoch or partition epoch is below its own. \
+        That happens after a rollback with old epochs in ZooKeeper, and lasts until the broker \
+        restarts.",
     source: "ListOffsets: CurrentLeaderEpoch; Partition.scala: makeLeader; observed on 3.9.2",
     manual_steps: &[PARTITION_STATE],
     remedy: Remedy::new(
         "restart-ignoring-leader",
-        "If that lasts for a minute, restart {nodes}{in_turn}. Don't wait for a gate, because the replicas can't get in \
-         sync before this restart. Partitions without another in-sync replica are offline during the restart.",
+        "If that lasts for a minute, restart {nodes}{in_turn}. Don't wait for a gate, because the \
+         replicas can't get in sync before this restart. Partitions without another in-sync \
+         replica are offline during the restart.",
     )
     .pace(Pace::InTurn)
     .when(When::NoCauseFound),

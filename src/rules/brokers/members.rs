@@ -177,8 +177,9 @@ pub(crate) static BROKERS_DECLARED: Condition =
 
 pub(crate) const CHECK_BROKER: Remedy = Remedy::new(
     "check-broker",
-    "Check the log of {nodes} for errors. On its host, {question} checks its file and its connection to the \
-     controllers. If you find no reason, {restart} without changing its configuration.",
+    "Check the log of {nodes} for errors. On its host, {question} checks its file and its \
+     connection to the controllers. If you find no reason, {restart} without changing its \
+     configuration.",
 )
 .refers_to(|_| Question::status_of_file())
 .stops(Pace::InTurn)

@@ -126,16 +126,16 @@ pub(crate) const PROTOCOL_FITS_CONTROLLERS: Check = check(Definition {
     passed: "{node} has the protocol version of the controllers",
     failed: "{node} has another protocol version than the controllers{examples}",
     unknown: "can't compare the protocol version of {node} with the controllers",
-    because: "The controllers register only brokers that support their metadata.version. Before the first \
-        broker is in migration mode, it is easier to format the controllers again, with the release of the \
-        brokers.",
+    because: "The controllers register only brokers that support their metadata.version. Before \
+        the first broker is in migration mode, it is easier to format the controllers again, with \
+        the release of the brokers.",
     source: "ClusterControlManager.java; observed on 3.9.1",
     manual_steps: &[BROKER_CONFIGURATION],
     remedy: Remedy::new(
         "match-protocol-version",
-        "Set inter.broker.protocol.version of {nodes} to the release of metadata.version, and {restart}. \
-         Otherwise, the controllers reject the broker: Unable to register because the broker does not support \
-         finalized version of metadata.version.",
+        "Set inter.broker.protocol.version of {nodes} to the release of metadata.version, and \
+         {restart}. Otherwise, the controllers reject the broker: Unable to register because the \
+         broker does not support finalized version of metadata.version.",
     )
     .config(|view, _| metadata_version(view).and_then(name).map(|it| set_protocol(it.to_string())).unwrap_or_default())
     .stops(Pace::InTurn)
@@ -201,8 +201,9 @@ pub(crate) static NO_BROKER_IN_MIGRATION: Condition =
 /// Cheaper than a restart of every broker, as long as no broker has joined the controllers.
 pub(crate) const FORMAT_FOR_RELEASE: Remedy = Remedy::new(
     "format-for-release",
-    "Upgrade all brokers to the same release, and set inter.broker.protocol.version to this release. Then stop \
-     {controllers}, delete the controllers' data, and format them with {command}. No broker uses them yet.",
+    "Upgrade all brokers to the same release, and set inter.broker.protocol.version to this \
+     release. Then stop {controllers}, delete the controllers' data, and format them with \
+     {command}. No broker uses them yet.",
 )
 .on(Targets::Controllers)
 .deletes_data()

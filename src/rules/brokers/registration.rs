@@ -41,14 +41,15 @@ pub(crate) const BROKER_REGISTERED: Check = check(Definition {
     passed: "{node} is registered with the controllers",
     failed: "{node} is in migration mode, but isn't registered with the controllers{examples}",
     unknown: "can't tell whether {node} is registered with the controllers",
-    because: "A broker in migration mode serves its clients even if it never reaches a controller. With the same file, \
-        every other broker would need another restart, too.",
+    because: "A broker in migration mode serves its clients even if it never reaches a controller. \
+        With the same file, every other broker would need another restart, too.",
     source: "RegisterBrokerRecord of the metadata log: IsMigratingZkBroker; observed on 3.9.2",
     manual_steps: &[REPLICATION, BROKERS],
     remedy: Remedy::new(
         "register-broker",
-        "Check the addresses, TLS settings and login for the controllers in the file of {nodes}. On its host, {question} \
-         tries them if you add --server-properties FILE. A broker that has just started needs some seconds to register.",
+        "Check the addresses, TLS settings and login for the controllers in the file of {nodes}. \
+         On its host, {question} tries them if you add --server-properties FILE. A broker that has \
+         just started needs some seconds to register.",
     )
     .refers_to(|node| Question::gate("restart").about_id(node)),
 })
@@ -87,8 +88,8 @@ pub(crate) const NO_REGISTRATION_LEFT: Check = check(Definition {
     failed: "a ZooKeeper broker is still registered{examples}",
     unknown: "can't tell whether a ZooKeeper broker is still registered",
     because: "The registration belongs to a broker that never ran KRaft. It might be down.",
-    source: "RegisterBrokerRecord of the metadata log: IsMigratingZkBroker; ControllerMetadataMetrics.java: \
-        MigratingZkBrokerCount, Kafka 3.6 to 3.9",
+    source: "RegisterBrokerRecord of the metadata log: IsMigratingZkBroker; \
+        ControllerMetadataMetrics.java: MigratingZkBrokerCount, Kafka 3.6 to 3.9",
     manual_steps: &[STATE, ZOOKEEPER_BROKERS],
     remedy: Remedy::new("move-or-unregister", "Start the registered broker in KRaft mode.")
         .cautions(|_, _| vec![finish_removal("If you have removed this broker, follow {question}.")]),
@@ -97,8 +98,8 @@ pub(crate) const NO_REGISTRATION_LEFT: Check = check(Definition {
 .when(&NO_BROKER_ON_ZOOKEEPER)
 .causes(REGISTRATION_REMAINS)
 .never(
-    "Don't unregister a broker that is running or has replicas. Don't finalize the migration while a ZooKeeper broker \
-     is registered.",
+    "Don't unregister a broker that is running or has replicas. Don't finalize the migration while \
+     a ZooKeeper broker is registered.",
 );
 
 /// A registration is only left over once no broker runs on ZooKeeper.

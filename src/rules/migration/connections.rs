@@ -25,8 +25,8 @@ use crate::rules::settings::changes::{protocol_map, with_entry};
 use crate::rules::settings::reported::{CONFIGURATION_REPORTED, broker_configs, configs};
 use crate::rules::zookeeper::commands::{zookeeper_login, zookeeper_shell};
 
-pub(crate) const CONNECT_TO_ZOOKEEPER: &str = "Give {controllers} every zookeeper.* property of the brokers, and their \
-    login (-Djava.security.auth.login.config). Then {restart}.";
+pub(crate) const CONNECT_TO_ZOOKEEPER: &str = "Give {controllers} every zookeeper.* property of \
+    the brokers, and their login (-Djava.security.auth.login.config). Then {restart}.";
 
 pub(crate) const CONTROLLER_KNOWS_LISTENER: Check = check(Definition {
     id: "controller-knows-listener",
@@ -43,9 +43,9 @@ pub(crate) const CONTROLLER_KNOWS_LISTENER: Check = check(Definition {
     manual_steps: &[CONTROLLER_CONFIGURATION],
     remedy: Remedy::new(
         "correct-listener",
-        "Copy inter.broker.listener.name and its entry in listener.security.protocol.map from a broker to \
-         {nodes}. Then {restart}. Otherwise, the controllers reject every \
-         broker: Broker does not have the current inter.broker.listener.",
+        "Copy inter.broker.listener.name and its entry in listener.security.protocol.map from a \
+         broker to {nodes}. Then {restart}. Otherwise, the controllers reject every broker: Broker \
+         does not have the current inter.broker.listener.",
     )
     .config(name_listener_of_brokers)
     .stops(Pace::LeaderLast),

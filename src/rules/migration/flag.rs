@@ -29,25 +29,26 @@ pub(crate) const BROKER_LOST_MIGRATION_FLAG: Check = guard(Danger {
         MIGRATION_STATE.lower_bound_is(ZkMigrationState::Migration),
     ],
     message: "{node} doesn't have the migration flag, although Kafka has migrated the metadata",
-    because: "The broker lost the migration flag, or the controllers are left over from an earlier attempt and \
-        have outdated metadata.",
-    source: "KIP-866; observed on 3.9.1: such controllers never migrate the metadata again, and newer topics are \
-        lost",
+    because: "The broker lost the migration flag, or the controllers are left over from an earlier \
+        attempt and have outdated metadata.",
+    source: "KIP-866; observed on 3.9.1: such controllers never migrate the metadata again, and \
+        newer topics are lost",
     manual_steps: &[BROKER_FLAG, CONTROLLER_ZNODE, MIGRATION_ZNODE],
     remedy: FLAG_OR_FORMAT,
 })
 .causes(BROKER_LOST_FLAG)
 .unless(|view| any_broker_uses_quorum(view).is_proven(), RESTART_IN_MIGRATION_MODE)
 .never(
-    "Don't set the migration flag before you know the cause. With controllers of an earlier attempt, every check \
-     would pass on outdated metadata. Don't delete data of controllers that a KRaft broker uses.",
+    "Don't set the migration flag before you know the cause. With controllers of an earlier \
+     attempt, every check would pass on outdated metadata. Don't delete data of controllers that a \
+     KRaft broker uses.",
 );
 
 /// For a broker that lost its flag, unless the controllers are left over from an earlier attempt.
 pub(crate) const FLAG_OR_FORMAT: Remedy = Remedy::new(
     "flag-or-format",
-    "If you are rolling back, or the controllers are left over from an earlier attempt, continue with {question}. \
-     Only otherwise, restart {nodes} with the migration flag.",
+    "If you are rolling back, or the controllers are left over from an earlier attempt, continue \
+     with {question}. Only otherwise, restart {nodes} with the migration flag.",
 )
 .refers_to(|_| Question::gate("rollback"))
 .when(When::ControllersLeftOver)
@@ -57,8 +58,8 @@ pub(crate) const FLAG_OR_FORMAT: Remedy = Remedy::new(
 pub(crate) static BROKER_LOST_FLAG: &[Cause] = &[
     Cause {
         text: "the broker was restarted without the migration flag",
-        identified_by: "other ZooKeeper brokers report a random controller each time, because a KRaft controller is \
-            active",
+        identified_by: "other ZooKeeper brokers report a random controller each time, because a \
+            KRaft controller is active",
         assess: |view, subject| {
             if any_broker_uses_quorum(view).is_proven() {
                 confirmed_for(subject, "was restarted without the migration flag")
@@ -90,10 +91,10 @@ pub(crate) const VOTER_WITHOUT_FLAG: Check = guard(Danger {
         MIGRATION_STATE.lower_bound_is(ZkMigrationState::Migration),
         BROKER_ON_ZOOKEEPER.is(true),
     ],
-    message: "{node} doesn't have the migration flag, so its election would finalize the migration while a broker \
-        uses ZooKeeper",
-    because: "The first elected controller without the migration flag finalizes the migration. Brokers aren't \
-        checked.",
+    message: "{node} doesn't have the migration flag, so its election would finalize the migration \
+        while a broker uses ZooKeeper",
+    because: "The first elected controller without the migration flag finalizes the migration. \
+        Brokers aren't checked.",
     source: "ActivationRecordsGenerator.java; observed on 3.9.1 within a second of the election",
     manual_steps: &[CONTROLLER_FLAG, STATUS],
     remedy: RESTART_WITH_FLAG,
@@ -115,8 +116,8 @@ pub(crate) fn registered_flag(view: &ClusterView<'_>, id: NodeId) -> Option<Meas
 
 pub(crate) const RESTART_WITH_FLAG: Remedy = Remedy::new(
     "restart-with-flag",
-    "Restart {nodes} with the migration flag and {config}{in_turn}. Do this now, because an election can end the \
-     migration.",
+    "Restart {nodes} with the migration flag and {config}{in_turn}. Do this now, because an \
+     election can end the migration.",
 )
 .kind(RemedyKind::UrgentRestart)
 .stops(Pace::LeaderLast)

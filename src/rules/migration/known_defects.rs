@@ -16,8 +16,9 @@ const STOP_THE_DRIVER: [Defect; 8] = [
     Defect {
         jira: "KAFKA-17146",
         fixed_in: None,
-        words: "/migration in ZooKeeper is left over from an earlier attempt, so Kafka assumes that the metadata has \
-            been migrated. Roll back to ZooKeeper, and delete /migration when no controller uses it.",
+        words: "/migration in ZooKeeper is left over from an earlier attempt, so Kafka assumes \
+            that the metadata has been migrated. Roll back to ZooKeeper, and delete /migration \
+            when no controller uses it.",
     },
     Defect {
         jira: "KAFKA-19480",
@@ -27,20 +28,20 @@ const STOP_THE_DRIVER: [Defect; 8] = [
     Defect {
         jira: "KAFKA-16563",
         fixed_in: Some((7, "3.7.1")),
-        words: "The migration driver stops after a ZooKeeper error, such as when several controllers create \
-            /migration. Stop all controllers, and start them together.",
+        words: "The migration driver stops after a ZooKeeper error, such as when several \
+            controllers create /migration. Stop all controllers, and start them together.",
     },
     Defect {
         jira: "KAFKA-15369",
         fixed_in: Some((6, "3.7.0")),
-        words: "A controller that starts after the election of the leader is never considered ready. Stop all \
-            controllers, and start them together.",
+        words: "A controller that starts after the election of the leader is never considered \
+            ready. Stop all controllers, and start them together.",
     },
     Defect {
         jira: "KAFKA-17506",
         fixed_in: Some((8, "3.8.1")),
-        words: "A race condition can leave the migration driver inactive after its start. Restart the active \
-            controller.",
+        words: "A race condition can leave the migration driver inactive after its start. Restart \
+            the active controller.",
     },
     Defect {
         jira: "KAFKA-16667",
@@ -55,8 +56,8 @@ const STOP_THE_DRIVER: [Defect; 8] = [
     Defect {
         jira: "KAFKA-16216",
         fixed_in: Some((6, "3.6.2")),
-        words: "The metadata migration is slow, or its batches are too large (see also KAFKA-16007). Wait until it has \
-            finished.",
+        words: "The metadata migration is slow, or its batches are too large (see also \
+            KAFKA-16007). Wait until it has finished.",
     },
 ];
 
@@ -71,14 +72,14 @@ pub fn driver_bug_lines() -> impl Iterator<Item = String> {
 pub fn release_advice(minor: u8) -> Option<&'static str> {
     match minor {
         4 => Some(
-            "ACLs aren't migrated, and the nodes report neither the migration flag nor the migration state. Upgrade to \
-             Kafka 3.9 first, or at least to 3.7.1",
+            "ACLs aren't migrated, and the nodes report neither the migration flag nor the \
+             migration state. Upgrade to Kafka 3.9 first, or at least to 3.7.1",
         ),
         5 | 6 => Some("the migration has known defects. Upgrade to Kafka 3.9 first, or at least to 3.7.1"),
         7 => Some("the migration has known defects in 3.7.0. Use 3.7.1 or later, preferably 3.9"),
         8 => Some(
-            "after a failover, changes can be missing in ZooKeeper (KAFKA-16667). In 3.8.0, the migration can also \
-             fail to start (KAFKA-17506). Upgrade to Kafka 3.9 first",
+            "after a failover, changes can be missing in ZooKeeper (KAFKA-16667). In 3.8.0, the \
+             migration can also fail to start (KAFKA-17506). Upgrade to Kafka 3.9 first",
         ),
         _ => None,
     }

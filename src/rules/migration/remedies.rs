@@ -8,13 +8,14 @@ use crate::rules::settings::changes::enter_migration_mode;
 
 const KEEP_TOPICS_UNCHANGED: &str = "Create or change topics before or after this rolling restart, not during it.";
 
-pub(crate) const KEEP_CONTROLLER_DATA: &str = "Don't start the controllers with the migration flag on their old data, \
-    because the elected controller then crashes. Don't delete their data if a KRaft broker uses this quorum.";
+pub(crate) const KEEP_CONTROLLER_DATA: &str = "Don't start the controllers with the migration flag \
+    on their old data, because the elected controller then crashes. Don't delete their data if a \
+    KRaft broker uses this quorum.";
 
 pub(crate) const FORMAT_CONTROLLERS: Remedy = Remedy::new(
     "format-controllers",
-    "Stop {controllers}, and delete the controllers' data. Metadata that exists only there is lost. Then format the \
-     controllers, and start them with the migration flag.",
+    "Stop {controllers}, and delete the controllers' data. Metadata that exists only there is \
+     lost. Then format the controllers, and start them with the migration flag.",
 )
 .on(Targets::Controllers)
 .deletes_data();
@@ -25,8 +26,9 @@ pub(crate) const WITH_USELESS_CONTROLLERS: Alternative =
 /// The only way forward once a broker has been the controller after the metadata migration.
 pub(crate) const GIVE_UP_CONTROLLERS: Remedy = Remedy::new(
     "give-up-controllers",
-    "Finish the rollback with {question}. Don't start or restart the controllers with their data, because they would \
-     undo later changes. To migrate after all, delete their data after the rollback, and begin again.",
+    "Finish the rollback with {question}. Don't start or restart the controllers with their data, \
+     because they would undo later changes. To migrate after all, delete their data after the \
+     rollback, and begin again.",
 )
 .refers_to(|_| Question::gate("rollback"));
 

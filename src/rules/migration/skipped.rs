@@ -36,10 +36,10 @@ pub(crate) const MIGRATION_SKIPPED: Check = guard(Danger {
     id: "migration-skipped",
     scope: Cluster,
     conditions: &[UNMIGRATED_TOPICS.at_least(1)],
-    message: "ZooKeeper has topics of this cluster that the controllers never got{examples}, because brokers were \
-        moved to KRaft without a migration",
-    because: "A KRaft broker renames the directories of all partitions that the controllers don't know to *-stray. Only \
-        ZooKeeper still knows these topics.",
+    message: "ZooKeeper has topics of this cluster that the controllers never got{examples}, \
+        because brokers were moved to KRaft without a migration",
+    because: "A KRaft broker renames the directories of all partitions that the controllers don't \
+        know to *-stray. Only ZooKeeper still knows these topics.",
     source: "LogManager.scala: isStrayKraftReplica; observed on 3.9.2",
     manual_steps: &[TOPIC_ZNODES, STATE_RECORDS],
     remedy: RECOVER_STRAYS,
@@ -69,9 +69,9 @@ pub(crate) const UNMIGRATED_TOPICS: Signal<u64> =
 
 pub(crate) const RECOVER_STRAYS: Remedy = Remedy::new(
     "recover-stray-directories",
-    "To get these topics back, stop all brokers that run KRaft, and run {command} on the host of each. It renames the \
-     *-stray directories back, and deletes nothing. Then start these brokers with their former files, or with {config}. \
-     Ask {question} afterward.",
+    "To get these topics back, stop all brokers that run KRaft, and run {command} on the host of \
+     each. It renames the *-stray directories back, and deletes nothing. Then start these brokers \
+     with their former files, or with {config}. Ask {question} afterward.",
 )
 .on(Targets::Brokers(|view| moved_brokers(view).into_iter().collect()))
 .pace(Pace::Together)
@@ -80,11 +80,12 @@ pub(crate) const RECOVER_STRAYS: Remedy = Remedy::new(
 .commands(|view, _| vec![rename_command(view)])
 .refers_to(|_| Question::status())
 .cautions(|view, _| {
-    let later = "Clients lose access to what they have written since the move. It stays on the disks, in directories \
-        that end in .kraft-stray or belong to new topics.";
-    let deleted = "Up to Kafka 3.6, a broker deletes the directories after a minute. If they are gone, restore the disks \
-        from a backup before you start a broker.";
-    let may_delete = view.brokers().filter_map(|node| node.versions()?.releases()).any(|(oldest, _)| oldest.minor() < (3, 7));
+    let later = "Clients lose access to what they have written since the move. It stays on the \
+        disks, in directories that end in .kraft-stray or belong to new topics.";
+    let deleted = "Up to Kafka 3.6, a broker deletes the directories after a minute. If they are \
+        gone, restore the disks from a backup before you start a broker.";
+    let may_delete =
+        view.brokers().filter_map(|node| node.versions()?.releases()).any(|(oldest, _)| oldest.minor() < (3, 7));
     let deleted = may_delete.then(|| Caution::repair("restore-disks", deleted));
     [Caution::repair("later-records-hidden", later)].into_iter().chain(deleted).collect()
 });

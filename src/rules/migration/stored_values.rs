@@ -34,9 +34,11 @@ pub(crate) const NO_PADDED_VALUE: Check = check(Definition {
     passed: "no value has blanks that the controllers would misread",
     failed: "settings have blanks that the controllers misread[: {value}]{examples}",
     unknown: "can't tell whether a value in ZooKeeper has blanks",
-    because: "With a blank in min.insync.replicas of one topic, every controller resigns, and the whole cluster stops. With \
-        a blank in unclean.leader.election.enable, the controllers read true as false.",
-    source: "ReplicationControlManager.java: getTopicEffectiveMinIsr; ConfigurationControlManager.java; observed on 3.9.2",
+    because: "With a blank in min.insync.replicas of one topic, every controller resigns, and the \
+        whole cluster stops. With a blank in unclean.leader.election.enable, the controllers read \
+        true as false.",
+    source: "ReplicationControlManager.java: getTopicEffectiveMinIsr; \
+        ConfigurationControlManager.java; observed on 3.9.2",
     manual_steps: &[RAW_SETTINGS],
     remedy: Remedy::new("set-values-again", "Set these values again without the blanks, with {commands}.")
         .commands(set_again),
@@ -53,14 +55,14 @@ pub(crate) const ZNODES_CAN_MIGRATE: Check = check(Definition {
     passed: "Kafka can migrate all quotas and settings",
     failed: "ZooKeeper has entries that stop the metadata migration[: {value}]{examples}",
     unknown: "can't tell whether Kafka can migrate all quotas and settings",
-    because: "The metadata migration fails on a quota that isn't a number, and on settings of a broker whose name isn't an id. \
-        Brokers ignore such entries.",
+    because: "The metadata migration fails on a quota that isn't a number, and on settings of a \
+        broker whose name isn't an id. Brokers ignore such entries.",
     source: "ZkConfigMigrationClient.scala: iterateClientQuotas; ZkMigrationClient.scala: migrateBrokerConfigs",
     manual_steps: &[RAW_QUOTAS],
     remedy: Remedy::new(
         "remove-foreign-entries",
-        "Remove these entries from their znodes under /config with zookeeper-shell.sh, because Kafka's tools refuse them. \
-         Save the data of each znode first, and keep its other entries.",
+        "Remove these entries from their znodes under /config with zookeeper-shell.sh, because \
+         Kafka's tools refuse them. Save the data of each znode first, and keep its other entries.",
     ),
 })
 .optional();
@@ -78,8 +80,8 @@ pub(crate) const VALUES_NOT_CHECKED: Notice = Notice {
         }
         _ => Vec::new(),
     },
-    meaning: "A blank in min.insync.replicas stops the cluster after the metadata migration. Only ZooKeeper shows it, because \
-        brokers report the value without blanks.",
+    meaning: "A blank in min.insync.replicas stops the cluster after the metadata migration. Only \
+        ZooKeeper shows it, because brokers report the value without blanks.",
     manual_steps: &[RAW_SETTINGS],
     advice: "Check the settings by hand, with the login of a broker.",
     documentation: documentation::MIGRATION,
@@ -87,7 +89,8 @@ pub(crate) const VALUES_NOT_CHECKED: Notice = Notice {
 
 const RAW_SETTINGS: &ManualStep = &ManualStep {
     command: "zookeeper-shell.sh $ZOOKEEPER get /config/topics/TOPIC",
-    shows: "The values of min.insync.replicas and unclean.leader.election.enable must have no blank between the quotes.",
+    shows: "The values of min.insync.replicas and unclean.leader.election.enable must have no \
+        blank between the quotes.",
 };
 
 const RAW_QUOTAS: &ManualStep = &ManualStep {

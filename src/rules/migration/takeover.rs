@@ -38,8 +38,8 @@ pub(crate) const CONTROLLER_HAS_BROKER_ID: Check = guard(Danger {
 
 pub(crate) const CHANGE_CONTROLLER_ID: Remedy = Remedy::new(
     "change-controller-id",
-    "Choose another id for {nodes}, such as 3001. Controllers must be separate processes during the migration, not \
-     brokers with a second role.",
+    "Choose another id for {nodes}, such as 3001. Controllers must be separate processes during \
+     the migration, not brokers with a second role.",
 );
 
 /// Without the migration flag on any broker, the rollback has ended, or `broker-lost-migration-flag` reports the same.
@@ -47,9 +47,10 @@ pub(crate) const CONTROLLERS_OUTDATED: Check = guard(Danger {
     id: "controllers-outdated",
     scope: Cluster,
     conditions: &[BROKER_TOOK_OVER.is(true), BROKER_NEEDS_QUORUM.is(true)],
-    message: "a broker has become the controller after the metadata migration, so the KRaft controllers have outdated metadata",
-    because: "The KRaft controllers never read ZooKeeper again. When one of them is elected, it takes over the cluster, \
-        and deletes every topic that it doesn't know.",
+    message: "a broker has become the controller after the metadata migration, so the KRaft \
+        controllers have outdated metadata",
+    because: "The KRaft controllers never read ZooKeeper again. When one of them is elected, it \
+        takes over the cluster, and deletes every topic that it doesn't know.",
     source: "KRaftMigrationDriver.java: SyncKRaftMetadataEvent; observed on 3.9.2: a topic was lost with its records",
     manual_steps: &[CONTROLLER_ZNODE, MIGRATION_ZNODE],
     remedy: GIVE_UP_CONTROLLERS,
@@ -62,22 +63,26 @@ pub(crate) const FINALIZED_OVER_ZOOKEEPER: Check = guard(Danger {
     conditions: &[LAST_KNOWN_BROKER_MODE.at_most(BrokerMode::Migration), POST_MIGRATION_OBSERVED.is(true)],
     message: "{node} still uses ZooKeeper, but the migration is finalized, so it gets no more metadata",
     because: "Kafka finalizes the migration without checking the brokers. The cluster is now split in two.",
-    source: "ActivationRecordsGenerator.java; observed on 3.9.1: no broker serves topics that are created \
-        afterwards",
+    source: "ActivationRecordsGenerator.java; observed on 3.9.1: no broker serves topics that are \
+        created afterwards",
     manual_steps: &[STATE, BROKER_APIS],
     remedy: Remedy::new(
         "stop-automation",
-        "Stop all automation, and don't change the cluster: the migration can't be reversed. Compare the topics on \
-         {nodes} with the metadata of the controllers before you restart a broker.",
-    ).cautions(|_, _| {
-let join = "Copy the records of the topics that the controllers lack, because KRaft drops them. Then restart all \
-                    these brokers at the same time, each with a file like that of a KRaft broker.";
-vec![Caution::repair("join-after-comparison", join).when(When::Approved)] }),
+        "Stop all automation, and don't change the cluster: the migration can't be reversed. \
+         Compare the topics on {nodes} with the metadata of the controllers before you restart a \
+         broker.",
+    )
+    .cautions(|_, _| {
+        let join = "Copy the records of the topics that the controllers lack, because KRaft drops \
+            them. Then restart all these brokers at the same time, each with a file like that of a \
+            KRaft broker.";
+        vec![Caution::repair("join-after-comparison", join).when(When::Approved)]
+    }),
 })
 .unless(follow_finalized_controllers, JOIN_FINALIZED_CONTROLLERS)
 .never(
-    "Don't restart a broker in migration mode, create topics or set the migration flag again. None of this \
-     reconnects the two parts of the cluster.",
+    "Don't restart a broker in migration mode, create topics or set the migration flag again. None \
+     of this reconnects the two parts of the cluster.",
 );
 
 /// A broker without the migration flag has no separate topics, as long as no broker is the controller in ZooKeeper.
@@ -90,11 +95,12 @@ fn follow_finalized_controllers(view: &ClusterView<'_>) -> bool {
 /// The brokers got every topic from these controllers, so KRaft mode loses none.
 const JOIN_FINALIZED_CONTROLLERS: Remedy = Remedy::new(
     "join-finalized-controllers",
-    "Stop all automation: the migration can't be reversed. Then restart {nodes} in KRaft mode with {config}, all at the \
-     same time. Clients are interrupted meanwhile. A rolling restart would interrupt them longer, because the other \
-     brokers don't learn about new leaders.",
+    "Stop all automation: the migration can't be reversed. Then restart {nodes} in KRaft mode with \
+     {config}, all at the same time. Clients are interrupted meanwhile. A rolling restart would \
+     interrupt them longer, because the other brokers don't learn about new leaders.",
 )
-.config(skip_to_kraft).unless(&[Alternative { only_where: is_one_broker_left, remedy: JOIN_ALONE }])
+.config(skip_to_kraft)
+.unless(&[Alternative { only_where: is_one_broker_left, remedy: JOIN_ALONE }])
 .pace(Pace::Together)
 .when(When::Approved);
 

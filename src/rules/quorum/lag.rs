@@ -16,8 +16,8 @@ use crate::probe::snapshot::{ErrorKind, NodeId};
 use crate::rules::conditions::CONTROLLERS_EXPECTED;
 use crate::rules::manual_steps::REPLICATION;
 
-pub(crate) const ONE_VOTER_AT_A_TIME: &str = "Don't restart another controller until this one has caught up, because \
-    the quorum could lose its majority.";
+pub(crate) const ONE_VOTER_AT_A_TIME: &str = "Don't restart another controller until this one has \
+    caught up, because the quorum could lose its majority.";
 
 /// Twice the time between two fetches of an idle follower.
 pub(crate) const FETCHED_JUST_NOW: Millis = Millis(1_000);
@@ -59,8 +59,8 @@ pub const VOTER_FETCHES: Signal<bool> = signal("fetch between the two probes", |
 
 pub(crate) const CHECK_VOTER: Remedy = Remedy::new(
     "check-voter",
-    "Check the log of {nodes} for errors, and the connection to the leader. If you find no reason, {restart} without \
-     changing its configuration.",
+    "Check the log of {nodes} for errors, and the connection to the leader. If you find no reason, \
+     {restart} without changing its configuration.",
 )
 .stops(Pace::InTurn)
 .when(When::NoCauseFound);

@@ -29,8 +29,8 @@ pub(crate) const LEADER_IS_STABLE: Check = check(Definition {
     manual_steps: &[STATUS],
     remedy: Remedy::new(
         "stabilize-quorum",
-        "Wait half a minute. If the leader changes again, check the logs of the controllers, and the network \
-         between them.",
+        "Wait half a minute. If the leader changes again, check the logs of the controllers, and \
+         the network between them.",
     ),
 })
 .symptom_of(&[LEADER_STAYS])
@@ -86,9 +86,9 @@ pub(crate) const CHECK_QUORUM: Remedy = Remedy::new(
 
 pub(crate) const CONNECT_CONTROLLERS: Remedy = Remedy::new(
     "reconnect-controllers",
-    "Make sure that the controllers can reach each other, because all of them are running. If their addresses have \
-     changed, make the former ones work again, and then move one controller at a time. A dynamic quorum keeps the \
-     addresses in its log, whatever the files say.",
+    "Make sure that the controllers can reach each other, because all of them are running. If \
+     their addresses have changed, make the former ones work again, and then move one controller \
+     at a time. A dynamic quorum keeps the addresses in its log, whatever the files say.",
 );
 
 pub(crate) const LEADER_STAYS: Check = check(Definition {
@@ -101,14 +101,14 @@ pub(crate) const LEADER_STAYS: Check = check(Definition {
     passed: "the controllers keep their leader",
     failed: "the controllers elect a new leader every few seconds{examples}",
     unknown: "can't tell whether the controllers keep their leader",
-    because: "The active controller resigns after an unexpected exception. If the metadata causes it, so does every \
-        successor, and no broker is unfenced.",
+    because: "The active controller resigns after an unexpected exception. If the metadata causes \
+        it, so does every successor, and no broker is unfenced.",
     source: "QuorumController.java: handleEventException; observed on 3.9.2 with a blank in min.insync.replicas",
     manual_steps: &[STATUS],
     remedy: Remedy::new(
         "read-controller-log",
-        "Search the log of {controllers} for \"Renouncing leadership\", and read the exception after it. A restart of \
-         a broker doesn't help.",
+        "Search the log of {controllers} for \"Renouncing leadership\", and read the exception \
+         after it. A restart of a broker doesn't help.",
     )
     .on(Targets::Nobody),
 })

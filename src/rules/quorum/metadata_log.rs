@@ -80,14 +80,14 @@ pub(crate) const CONTROLLERS_HAVE_METADATA: Check = check(Definition {
     passed: "the controllers have the metadata of the brokers",
     failed: "the controllers have no metadata, because no broker has ever registered",
     unknown: "can't tell whether the controllers have metadata",
-    because: "With formatted controllers, no topic exists any more. Brokers up to Kafka 3.6 delete all their \
-        replicas, and later ones rename them to *-stray.",
+    because: "With formatted controllers, no topic exists any more. Brokers up to Kafka 3.6 delete \
+        all their replicas, and later ones rename them to *-stray.",
     source: "KAFKA-14205; KAFKA-14616; observed on 3.9.1: all partitions end in -stray",
     manual_steps: &[REPLICATION],
     remedy: Remedy::new(
         "restore-or-begin",
-        "If this cluster has data, don't start any broker. Restore the disk of a controller first (kraft-check \
-         explain controllers).",
+        "If this cluster has data, don't start any broker. Restore the disk of a controller first \
+         (kraft-check explain controllers).",
     )
     .when(When::ClusterHasData)
     .cautions(|_, _| {
@@ -118,8 +118,8 @@ pub(crate) const NO_LOST_TOPICS: Check = check(Definition {
     passed: "the controllers have the topics of the brokers",
     failed: "the controllers have lost all metadata[. Topics that only the running brokers still know: {value}]",
     unknown: "can't tell whether the controllers have the topics of the brokers",
-    because: "The controllers have started with empty disks. A broker that restarts deletes all its replicas, \
-        or renames them to *-stray from Kafka 3.7 on.",
+    because: "The controllers have started with empty disks. A broker that restarts deletes all \
+        its replicas, or renames them to *-stray from Kafka 3.7 on.",
     source: "KAFKA-14205; observed on 3.9.2: no broker is registered, but the brokers list topics",
     manual_steps: &[REPLICATION, TOPICS_LISTED],
     remedy: RESTORE_METADATA,
@@ -142,8 +142,8 @@ pub const TOPICS_ONLY_ON_BROKERS: Signal<u64> = signal("topics that only the bro
 
 pub(crate) const RESTORE_METADATA: Remedy = Remedy::new(
     "restore-metadata",
-    "Stop all automation, and don't restart any broker. Restore the controllers from the most recent metadata log \
-     (kraft-check explain controllers).",
+    "Stop all automation, and don't restart any broker. Restore the controllers from the most \
+     recent metadata log (kraft-check explain controllers).",
 )
 .cautions(|_, _| {
     vec![Caution::effect("keep-stray-directories", "Don't delete directories that end in -stray or -delete.")]
@@ -159,10 +159,10 @@ pub(crate) const NO_LOST_METADATA: Check = check(Definition {
     passed: "the controllers have all metadata of {node}",
     failed: "the controllers have lost {value} metadata records that {node} has applied",
     unknown: "can't tell whether the controllers have all metadata of {node}",
-    because: "A majority of the controllers started with empty or old data, and elected a leader. Topics and \
-        configurations can be missing.",
-    source: "observed on 3.9.1: brokers stop with The leader requested truncation below the current high \
-        watermark",
+    because: "A majority of the controllers started with empty or old data, and elected a leader. \
+        Topics and configurations can be missing.",
+    source: "observed on 3.9.1: brokers stop with The leader requested truncation below the \
+        current high watermark",
     manual_steps: &[REPLICATION, STATUS],
     remedy: RESTORE_METADATA,
 })

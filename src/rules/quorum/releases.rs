@@ -19,13 +19,13 @@ pub(crate) const ZOOKEEPER_BESIDE_KAFKA_4: Check = guard(Danger {
     conditions: &[LAST_KNOWN_BROKER_MODE.at_most(BrokerMode::Migration), KAFKA_4_CONTROLLER.is(true)],
     message: "{node} still uses ZooKeeper and gets no more metadata, because a controller runs Kafka 4",
     because: "Kafka 4 doesn't support ZooKeeper brokers. Its controllers start without a warning, and ignore them.",
-    source: "KIP-896, Kafka 4.0 upgrade notes; observed on 4.0.2: no broker serves topics that are created \
-        afterwards",
+    source: "KIP-896, Kafka 4.0 upgrade notes; observed on 4.0.2: no broker serves topics that are \
+        created afterwards",
     manual_steps: &[KAFKA_VERSION, BROKER_APIS],
     remedy: Remedy::new(
         "reinstall-kafka-3",
-        "Stop all automation, and don't change any topic. Then install Kafka 3.9 on the controllers again, so that \
-         {nodes} can get metadata.",
+        "Stop all automation, and don't change any topic. Then install Kafka 3.9 on the \
+         controllers again, so that {nodes} can get metadata.",
     ),
 })
 .never("Don't create, change or delete topics before that, because only a part of the cluster would know.");
@@ -56,14 +56,14 @@ pub(crate) const KAFKA_4_BEFORE_THE_END: Check = guard(Danger {
     scope: Controllers,
     conditions: &[RUNS_KAFKA_4.is(true), UNFINISHED_MIGRATION_OBSERVED.is(true)],
     message: "{node} runs Kafka 4, but the migration isn't finalized",
-    because: "If a controller with Kafka 4 is elected, the migration ends at once, even if brokers still use \
-        ZooKeeper.",
+    because: "If a controller with Kafka 4 is elected, the migration ends at once, even if brokers \
+        still use ZooKeeper.",
     source: "ActivationRecordsGenerator.java of 4.0; observed on 4.0.2",
     manual_steps: &[KAFKA_VERSION, STATE],
     remedy: Remedy::new(
         "downgrade-controllers",
-        "Install the previous release of Kafka 3 on {nodes} again{in_turn}. Finalize the \
-         migration before you upgrade to Kafka 4.",
+        "Install the previous release of Kafka 3 on {nodes} again{in_turn}. Finalize the migration \
+         before you upgrade to Kafka 4.",
     )
     .stops(Pace::InTurn),
 })

@@ -18,14 +18,15 @@ pub(crate) const SEPARATE_QUORUMS: Check = guard(Danger {
     id: "separate-quorums",
     scope: Quorum,
     conditions: &[STANDALONE_LEADERS.is(true)],
-    message: "several controllers lead their own quorum{examples}, because more than one was formatted with --standalone",
+    message: "several controllers lead their own quorum{examples}, because more than one was \
+        formatted with --standalone",
     because: "Each of them has its own topics, although the cluster id is the same. They never merge.",
     source: "KIP-853; KAFKA-19489; observed on 4.4.0",
     manual_steps: &[STATUS],
     remedy: Remedy::new(
         "keep-one-quorum",
-        "Stop the clients, and choose the controller whose topics you keep. Then set up the others again, as \
-         kraft-check explain controllers describes. Topics that only they have are lost.",
+        "Stop the clients, and choose the controller whose topics you keep. Then set up the others \
+         again, as kraft-check explain controllers describes. Topics that only they have are lost.",
     ),
 })
 .never("Don't format more than the first controller with --standalone.");

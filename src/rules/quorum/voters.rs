@@ -31,8 +31,8 @@ pub(crate) const CONTROLLER_KNOWS_VOTERS: Check = check(Definition {
     passed: "{node} knows the voters of the quorum",
     failed: "{node} has no controller.quorum.voters, but the quorum is static",
     unknown: "can't read controller.quorum.voters of {node}",
-    because: "Such a controller can't take part in an election, so the quorum can stop at the next failure. \
-        Until then, everything looks healthy.",
+    because: "Such a controller can't take part in an election, so the quorum can stop at the next \
+        failure. Until then, everything looks healthy.",
     source: "KIP-853; observed on 3.9.1 and 4.1.2 with controller.quorum.bootstrap.servers before \
         kraft.version 1",
     manual_steps: &[CONTROLLER_CONFIGURATION],
@@ -62,8 +62,8 @@ pub(crate) const CONTROLLER_VOTES: Check = check(Definition {
     passed: "{node} is a voter",
     failed: "{node} isn't a voter",
     unknown: "can't tell whether {node} is a voter",
-    because: "Only voters keep the quorum alive when a controller fails. In a dynamic quorum, a new controller is an \
-        observer until someone adds it.",
+    because: "Only voters keep the quorum alive when a controller fails. In a dynamic quorum, a \
+        new controller is an observer until someone adds it.",
     source: "KIP-595, KIP-853: DescribeQuorum CurrentVoters and Observers",
     manual_steps: &[REPLICATION, STATUS],
     remedy: Remedy::new(
@@ -175,8 +175,8 @@ pub(crate) const VOTER_HAS_DISK: Check = check(Definition {
     passed: "{node} votes with its current disk",
     failed: "{node} has a new disk, but the quorum still waits for the old one",
     unknown: "can't tell whether {node} votes with its current disk",
-    because: "A dynamic quorum knows each voter by its directory. Until the old one is removed, the new one can't \
-        vote.",
+    because: "A dynamic quorum knows each voter by its directory. Until the old one is removed, \
+        the new one can't vote.",
     source: "KIP-853: ReplicaDirectoryId",
     manual_steps: &[REPLICATION],
     remedy: Remedy::new("replace-voter", "Continue with {question}, which shows the commands.")

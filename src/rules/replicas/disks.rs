@@ -37,11 +37,12 @@ pub(crate) const DISK_ALMOST_FULL: Notice = Notice {
         );
         vec![WarningText::new(Some(Subject::Broker(*id)), clause)]
     },
-    meaning: "A log directory has less than 2% of its disk free, or less than both 10% and 5 GB. If the disk fills up, \
-        Kafka stops using the directory. Without another directory, the broker exits, also after its next start.",
+    meaning: "A log directory has less than 2% of its disk free, or less than both 10% and 5 GB. \
+        If the disk fills up, Kafka stops using the directory. Without another directory, the \
+        broker exits, also after its next start.",
     manual_steps: &[FREE_SPACE],
-    advice: "Enlarge the disk, lower the retention of large topics, or move replicas to other brokers. Don't delete \
-        Kafka's files by hand.",
+    advice: "Enlarge the disk, lower the retention of large topics, or move replicas to other \
+        brokers. Don't delete Kafka's files by hand.",
     documentation: documentation::MONITORING,
 };
 
@@ -120,9 +121,10 @@ pub(crate) const NO_FAILED_DISK: Check = check(Definition {
     manual_steps: &[LOG_DIRS],
     remedy: Remedy::new(
         "replace-disk",
-        "Check whether the disk is full or broken, and the owner of the directory. If the directory works again, \
-         restart the broker. Replace the disk only while other brokers have in-sync replicas of all its partitions, \
-         because they would delete their copies otherwise (kraft-check explain lost-disk).",
+        "Check whether the disk is full or broken, and the owner of the directory. If the \
+         directory works again, restart the broker. Replace the disk only while other brokers have \
+         in-sync replicas of all its partitions, because they would delete their copies otherwise \
+         (kraft-check explain lost-disk).",
     ),
 })
 .optional();

@@ -61,17 +61,20 @@ fn is_under_replicated(partition: &Partition) -> bool {
     partition.isr.len() < partition.replicas.len()
 }
 
-pub(crate) const WAIT_FOR_REPLICAS: Remedy = Remedy::new("wait-for-replicas", "Wait until all replicas are in sync.").cautions(|_, _| {
-    let advice = "If the number of affected partitions doesn't fall, check for slow brokers, and whether the brokers reach each other.";
-    vec![Caution::repair("check-connections", advice)]
-});
+pub(crate) const WAIT_FOR_REPLICAS: Remedy = Remedy::new("wait-for-replicas", "Wait until all replicas are in sync.")
+    .cautions(|_, _| {
+        let advice = "If the number of affected partitions doesn't fall, check for slow brokers, \
+            and whether the brokers reach each other.";
+        vec![Caution::repair("check-connections", advice)]
+    });
 
 /// Waiting doesn't help then.
 const CORRECT_PROTOCOL: Remedy = Remedy::new(
     "correct-protocol",
-    "Correct inter.broker.protocol.version, because some brokers don't understand the others, so that their replicas never \
-     catch up. {question} shows the change.",
-).refers_to(|_| Question::status());
+    "Correct inter.broker.protocol.version, because some brokers don't understand the others, so \
+     that their replicas never catch up. {question} shows the change.",
+)
+.refers_to(|_| Question::status());
 
 pub(crate) const NO_UNDER_MIN_ISR: Check = check(Definition {
     id: "no-under-min-isr",

@@ -29,16 +29,16 @@ pub(crate) const NO_OFFLINE_PARTITION: Check = check(Definition {
     manual_steps: &[TOPICS],
     remedy: Remedy::new(
         "bring-replicas-back",
-        "Start the brokers that have the last in-sync replicas of these partitions. If they are running, check \
-         their logs and disks.",
+        "Start the brokers that have the last in-sync replicas of these partitions. If they are \
+         running, check their logs and disks.",
     )
     .unless(&[Alternative { only_where: |view| unelected(view).next().is_some(), remedy: ELECT_ONLY_REPLICA }]),
 })
 .symptom_of(BROKERS_NOT_COMMANDED)
 .never(
-    "Don't start such a broker with an empty disk, because the other brokers would delete their copies \
-     (kraft-check explain lost-disk). While its disk is intact, don't elect an unclean leader, because records \
-     that only this broker has would be lost.",
+    "Don't start such a broker with an empty disk, because the other brokers would delete their \
+     copies (kraft-check explain lost-disk). While its disk is intact, don't elect an unclean \
+     leader, because records that only this broker has would be lost.",
 );
 
 pub const OFFLINE_PARTITIONS: Signal<u64> =

@@ -81,6 +81,6 @@ fn tally_reassignments(reassignments: &[Reassignment], evidence: Evidence) -> Me
 
 pub(crate) const WAIT_FOR_REASSIGNMENT: Remedy = Remedy::new(
     "wait-for-reassignment",
-    "Wait until the reassignment has finished. To speed it up, raise its throttle. To stop it, use the \
-     option --cancel of kafka-reassign-partitions.sh.",
+    "Wait until the reassignment has finished. To speed it up, raise its throttle. To stop it, use \
+     the option --cancel of kafka-reassign-partitions.sh.",
 );

@@ -18,8 +18,9 @@ const PARTITIONS_MAX: usize = 50;
 
 pub(crate) const SAVE_COPIES: Remedy = Remedy::new(
     "save-copies",
-    "Only if the disk of {nodes} is lost: elect the newest remaining copies with {commands}, before you start the \
-     broker. Records that only this disk had are lost, and this can't be undone. Then run {question} again.",
+    "Only if the disk of {nodes} is lost: elect the newest remaining copies with {commands}, \
+     before you start the broker. Records that only this disk had are lost, and this can't be \
+     undone. Then run {question} again.",
 )
 .when(When::DiskLost)
 .commands(elect)
@@ -28,8 +29,8 @@ pub(crate) const SAVE_COPIES: Remedy = Remedy::new(
 
 pub(crate) const RESTORE_REPLICAS: Remedy = Remedy::new(
     "restore-replicas",
-    "The commands of the previous action take replicas away from {nodes}. When the broker is running again, add them \
-     back with {commands}.",
+    "The commands of the previous action take replicas away from {nodes}. When the broker is \
+     running again, add them back with {commands}.",
 )
 .when(When::DiskLost)
 .commands(restore);
@@ -37,8 +38,9 @@ pub(crate) const RESTORE_REPLICAS: Remedy = Remedy::new(
 /// After a new disk, Kafka sometimes elects no leader for such a partition (observed on 3.9.2 and 4.4.0).
 pub(crate) const ELECT_ONLY_REPLICA: Remedy = Remedy::new(
     "elect-only-replica",
-    "The only replica of some of these partitions is on a running broker. If they have no leader a minute after its \
-     start, elect it with {commands}. No other broker has a copy that could be lost.",
+    "The only replica of some of these partitions is on a running broker. If they have no leader a \
+     minute after its start, elect it with {commands}. No other broker has a copy that could be \
+     lost.",
 )
 .when(When::NoCauseFound)
 .commands(|view, _| vec![unclean_election(view, unelected(view))]);

@@ -28,13 +28,14 @@ pub(crate) const NO_STRAY_DIRECTORY: Check = check(Definition {
     passed: "{node} reports no directory of a former partition",
     failed: "{node} has directories of former partitions, which can stop its replication[: {value}]{examples}",
     unknown: "can't tell whether {node} has directories of former partitions",
-    because: "If such a directory has no topic id, the broker rejects the list of its partitions from the KRaft \
-        controllers. Its replicas then stay out of sync or offline.",
+    because: "If such a directory has no topic id, the broker rejects the list of its partitions \
+        from the KRaft controllers. Its replicas then stay out of sync or offline.",
     source: "KAFKA-21022; LogManager.scala: findStrayReplicas; DescribeLogDirs: OffsetLag; observed on 3.9.2",
     manual_steps: &[TOPIC_ID],
     remedy: Remedy::new(
         "move-stray-directories",
-        "Restart {nodes}{in_turn}. While a broker is stopped, move these directories out of its log directory, and keep them.",
+        "Restart {nodes}{in_turn}. While a broker is stopped, move these directories out of its \
+         log directory, and keep them.",
     )
     .stops(Pace::InTurn)
     .cautions(cautions),
@@ -47,7 +48,8 @@ pub(crate) const NO_STRAY_DIRECTORY: Check = check(Definition {
 pub(crate) const STRAYS_RENAMED: Check = Check {
     id: "stray-directories-renamed",
     span: Span::Always,
-    failed: "{node} still has directories of former partitions, so it probably rejects the controllers' commands[: {value}]{examples}",
+    failed: "{node} still has directories of former partitions, so it probably rejects the \
+        controllers' commands[: {value}]{examples}",
     ..NO_STRAY_DIRECTORY.when(&RENAMES_STRAYS)
 };
 

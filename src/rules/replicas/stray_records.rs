@@ -32,10 +32,12 @@ pub(crate) const NO_REPLACED_PARTITION: Check = check(Definition {
     failure: Failure::Problem(Severity::Error),
     predicate: "have no partition that was replaced by an empty one",
     passed: "{node} has no partition that was replaced by an empty one",
-    failed: "clients can't read the records that {node} has in *-stray directories, because their topic has a new id{examples}",
+    failed: "clients can't read the records that {node} has in *-stray directories, because their \
+        topic has a new id{examples}",
     unknown: "can't tell whether {node} has *-stray directories",
-    because: "If a topic has lost its id in ZooKeeper, the migration renames its replicas, and creates empty ones. The cluster \
-        then looks healthy. The same happens if a topic is deleted and created again while a broker is down.",
+    because: "If a topic has lost its id in ZooKeeper, the migration renames its replicas, and \
+        creates empty ones. The cluster then looks healthy. The same happens if a topic is deleted \
+        and created again while a broker is down.",
     source: "LogManager.scala: findStrayReplicas; observed on 3.9.2",
     manual_steps: &[STRAYS_LISTED, ID_ON_DISK],
     remedy: RESTORE_RECORDS,
@@ -66,8 +68,9 @@ fn ids_if_replaced(stray: &Stray) -> Option<(&str, &str)> {
 /// All replicas stop together, because a leader with the new log would make a restored follower delete its records again.
 const RESTORE_RECORDS: Remedy = Remedy::new(
     "restore-stray-records",
-    "To get these records back, stop {nodes} at the same time, and run {commands} on the host of each. Then start these \
-     brokers with the same configuration, and ask {question} again. Their partitions are offline meanwhile.",
+    "To get these records back, stop {nodes} at the same time, and run {commands} on the host of \
+     each. Then start these brokers with the same configuration, and ask {question} again. Their \
+     partitions are offline meanwhile.",
 )
 .on(Targets::Brokers(brokers_with_replicas))
 .pace(Pace::Together)
@@ -75,10 +78,10 @@ const RESTORE_RECORDS: Remedy = Remedy::new(
 .commands(restore_commands)
 .refers_to(|_| Question::status_of_file())
 .cautions(|_, _| {
-    let later = "Clients lose access to what they have written to these partitions since. It stays on the disks, in \
-        directories that end in .replaced-stray.";
-    let space = "The commands copy each directory, so each disk needs that much free space. The original then ends in \
-        .restored-stray.";
+    let later = "Clients lose access to what they have written to these partitions since. It stays \
+        on the disks, in directories that end in .replaced-stray.";
+    let space = "The commands copy each directory, so each disk needs that much free space. The \
+        original then ends in .restored-stray.";
     let deleted = "If the topic was deleted on purpose, delete these directories instead.";
     vec![
         Caution::repair("later-records-hidden", later),
@@ -140,11 +143,13 @@ pub(crate) const STRAY_RECORDS: Notice = Notice {
         );
         vec![WarningText::new(view.proposal.file_of, clause)]
     },
-    meaning: "Kafka renames a partition directory to *-stray if the KRaft controllers don't assign it to the broker. That is \
-        harmless if the topic was deleted, or the replica was moved. Otherwise, it can have the only copy of the records.",
+    meaning: "Kafka renames a partition directory to *-stray if the KRaft controllers don't assign \
+        it to the broker. That is harmless if the topic was deleted, or the replica was moved. \
+        Otherwise, it can have the only copy of the records.",
     manual_steps: &[STRAYS_LISTED],
-    advice: "If you miss records, keep these directories, and run kraft-check status --server-properties FILE on this host. \
-        If the brokers went to KRaft without a migration, add --zookeeper with the former zookeeper.connect. The answer \
-        then has the commands that bring the records back.",
+    advice: "If you miss records, keep these directories, and run kraft-check status \
+        --server-properties FILE on this host. If the brokers went to KRaft without a migration, \
+        add --zookeeper with the former zookeeper.connect. The answer then has the commands that \
+        bring the records back.",
     documentation: documentation::MIGRATION,
 };

@@ -195,12 +195,14 @@ pub(crate) const THROTTLE_LEFT: Notice = Notice {
     id: "throttle-left",
     bearing: Bearing::Effect,
     find: throttles_before_stop,
-    meaning: "A throttle has outlived its reassignment. Replicas that are in sync don't feel it. After a restart, they \
-        never catch up if producers write faster than the throttle allows.",
+    meaning: "A throttle has outlived its reassignment. Replicas that are in sync don't feel it. \
+        After a restart, they never catch up if producers write faster than the throttle allows.",
     manual_steps: &[THROTTLES],
-    advice: "Run kafka-reassign-partitions.sh --verify with the file of that reassignment. Without the file, run this \
-        for each topic: kafka-configs.sh --bootstrap-server $BROKER --alter --entity-type topics --entity-name TOPIC \
-        --delete-config leader.replication.throttled.replicas,follower.replication.throttled.replicas before the restart.",
+    advice: "Run kafka-reassign-partitions.sh --verify with the file of that reassignment. Without \
+        the file, run this for each topic: kafka-configs.sh --bootstrap-server $BROKER --alter \
+        --entity-type topics --entity-name TOPIC --delete-config \
+        leader.replication.throttled.replicas,follower.replication.throttled.replicas before the \
+        restart.",
     documentation: documentation::THROTTLES,
 };
 

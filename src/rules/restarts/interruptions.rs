@@ -226,7 +226,8 @@ static NO_CONTROLLED_SHUTDOWN: Notice = Notice {
     },
     meaning: "Without a controlled shutdown, a broker keeps the lead of its partitions until the controller misses it.",
     manual_steps: &[BROKER_CONFIGURATION],
-    advice: "Remove controlled.shutdown.enable=false from server.properties. The change only helps from the next restart on.",
+    advice: "Remove controlled.shutdown.enable=false from server.properties. The change only helps \
+        from the next restart on.",
     documentation: documentation::RESTARTS,
 };
 
@@ -251,7 +252,8 @@ static TOPICS_UNAVAILABLE: Notice = Notice {
         if !read_only.is_empty() {
             let topics = names(read_only.iter().copied());
             clauses.push(format!(
-                "{while_down}, clients can't write to {topics} with acks=all, because min.insync.replicas requires all replicas"
+                "{while_down}, clients can't write to {topics} with acks=all, because \
+                 min.insync.replicas requires all replicas"
             ));
         }
         for (topic, users) in [("__consumer_offsets", "consumer groups"), ("__transaction_state", "transactions")] {
@@ -269,8 +271,9 @@ static TOPICS_UNAVAILABLE: Notice = Notice {
             .map(|clause| WarningText::new(first.filter(|_| occasion.nodes.len() == 1), clause))
             .collect()
     },
-    meaning: "A topic with a single replica is offline while its broker is down. A topic with too few in-sync replicas \
-        refuses writes with acks=all. From Kafka 3.7 on, its consumers get no new records either.",
+    meaning: "A topic with a single replica is offline while its broker is down. A topic with too \
+        few in-sync replicas refuses writes with acks=all. From Kafka 3.7 on, its consumers get no \
+        new records either.",
     manual_steps: &[TOPIC_REPLICAS],
     advice: "Add replicas with kafka-reassign-partitions.sh before the restart, or tell the users of these topics.",
     documentation: documentation::REPLICATION_FACTOR,

@@ -38,8 +38,8 @@ pub(crate) const MAJORITY_REMAINS: Check = check(Definition {
     manual_steps: &[REPLICATION],
     remedy: Remedy::new(
         "keep-majority",
-        "Stop fewer than half of the voters at a time. If the quorum has two voters, add a third one first \
-         (kraft-check explain controllers).",
+        "Stop fewer than half of the voters at a time. If the quorum has two voters, add a third \
+         one first (kraft-check explain controllers).",
     ),
 });
 

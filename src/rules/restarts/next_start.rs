@@ -63,8 +63,9 @@ pub(crate) const LISTENER_NAMES_FIT: Check = check(Definition {
     passed: "the listener names of {node} fit the controllers",
     failed: "the listener names of {node} don't fit the controllers{examples}",
     unknown: "can't read the listeners of {node}",
-    because: "A broker silently closes its own listener if the controllers' listener has the same name, and exits in \
-        KRaft mode. With a dynamic quorum, it also exits if the controllers lack the name in its file.",
+    because: "A broker silently closes its own listener if the controllers' listener has the same \
+        name, and exits in KRaft mode. With a dynamic quorum, it also exits if the controllers \
+        lack the name in its file.",
     source: "KafkaConfig.scala: dataPlaneListeners; KafkaRaftClient.java; observed on 3.9.2 and 4.4.0",
     manual_steps: &[BROKER_CONFIGURATION],
     remedy: CORRECT_NAME.config(|view, node| repair(view, node, clash)),
@@ -97,8 +98,8 @@ pub(crate) const AUTHORIZER_FITS: Check = check(Definition {
     manual_steps: &[BROKER_CONFIGURATION],
     remedy: Remedy::new(
         "replace-authorizer",
-        "Ask the vendor which class supports KRaft. Set that class in the file with which the node leaves ZooKeeper, \
-         and pass this file to the gate with --server-properties.",
+        "Ask the vendor which class supports KRaft. Set that class in the file with which the node \
+         leaves ZooKeeper, and pass this file to the gate with --server-properties.",
     ),
 })
 .when(&LEAVES_ZOOKEEPER)

@@ -14,8 +14,9 @@ pub(crate) const START: Remedy = START_NODE.worded("Start {nodes} before you res
 
 /// A broker that starts in KRaft mode before the metadata migration drops its replicas.
 pub(crate) const START_IN_MIGRATION_MODE: Remedy = START_NODE.worded(
-    "Start {nodes} in migration mode, not in KRaft mode, because Kafka has not migrated the metadata. Don't delete \
-     directories that end in -stray or -delete. Wait until all replicas are in sync before you restart another node.",
+    "Start {nodes} in migration mode, not in KRaft mode, because Kafka has not migrated the \
+     metadata. Don't delete directories that end in -stray or -delete. Wait until all replicas are \
+     in sync before you restart another node.",
 );
 
 pub(crate) const START_OR_REMOVE: Remedy = START_NODE
@@ -50,8 +51,8 @@ pub(crate) const CHECK_SILENT_ZOOKEEPER: Remedy = START_ZOOKEEPER.worded(
 .when(When::Hanging);
 
 pub(crate) const REACH_CONTROLLER_PORT: Remedy = Remedy::fix(
-    "Run kraft-check where the controller port can be reached, such as in a container of the same network. Or publish \
-     this port, and add -C ID@HOST:PORT.",
+    "Run kraft-check where the controller port can be reached, such as in a container of the same \
+     network. Or publish this port, and add -C ID@HOST:PORT.",
 );
 
 pub(crate) const CHECK_START_OR_FIREWALL: Remedy =
@@ -60,13 +61,15 @@ pub(crate) const CHECK_START_OR_FIREWALL: Remedy =
 pub(crate) const CORRECT_ID_OF_ADDRESS: Remedy = Remedy::fix("Correct the id before the @ of this address.");
 
 pub(crate) const SEPARATE_ADDRESSES: Remedy = Remedy::fix(
-    "Give each broker its own tunnel or port, and pass each with the right id: -b ID@HOST:PORT. A load balancer has no id.",
+    "Give each broker its own tunnel or port, and pass each with the right id: -b ID@HOST:PORT. A \
+     load balancer has no id.",
 );
 
 /// For a tunnel, or the port mapping of a container.
 pub(crate) const NAME_BROKER_ADDRESSES: Remedy = Remedy::fix(
-    "Pass each broker with its id and an address that works here, such as -b {example}. That broker is running, but \
-     advertises another address. If clients connect from here, correct advertised.listeners.",
+    "Pass each broker with its id and an address that works here, such as -b {example}. That \
+     broker is running, but advertises another address. If clients connect from here, correct \
+     advertised.listeners.",
 );
 
 pub(crate) const CHECK_METRICS_ENDPOINT: Remedy =
@@ -76,8 +79,9 @@ pub(crate) const CHECK_METRICS_ENDPOINT: Remedy =
 pub(crate) const DIRECTION_WITHOUT_ZNODES: Remedy = Remedy {
     advice: "Leave the controllers stopped if you are rolling back to ZooKeeper ({question}).",
     ..CHOOSE_DIRECTION.cautions(|view, _| {
-        let template = "Otherwise read both znodes with {commands}. Start the controllers only if /controller names one \
-            of them, or if /migration has the offset -1. In any other case, finish the rollback.";
+        let template = "Otherwise read both znodes with {commands}. Start the controllers only if \
+            /controller names one of them, or if /migration has the offset -1. In any other case, \
+            finish the rollback.";
         let read = |path| zookeeper_shell(view, &["get", path]);
         let start = Caution::repair("start-controllers", template).when(When::ControllersCurrent);
         vec![start.command(read("/controller")).command(read("/migration"))]
@@ -99,8 +103,8 @@ fn start_controllers(template: &'static str) -> Caution {
 
 /// If a rollback may have ended, and the controllers may have been removed.
 pub(crate) const DIRECTION_AFTER_ROLLBACK: Remedy = Remedy {
-    advice: "If you have rolled back to ZooKeeper, leave the controllers stopped, and delete /migration with the \
-             command of {question}.",
+    advice: "If you have rolled back to ZooKeeper, leave the controllers stopped, and delete \
+        /migration with the command of {question}.",
     ..CHOOSE_DIRECTION
         .when(When::RolledBack)
         .cautions(|_, _| vec![start_controllers("Otherwise start them before you restart another node.")])

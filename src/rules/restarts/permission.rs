@@ -24,8 +24,8 @@ pub(crate) const MAY_RESTART: Check = check(Definition {
     passed: "{node} can stop without harm",
     failed: "{node} must not stop yet{examples}",
     unknown: "can't tell whether {node} can stop",
-    because: "While a node is down, no partition may have too few in-sync replicas, the controllers need a majority, \
-        and no election may finalize the migration.",
+    because: "While a node is down, no partition may have too few in-sync replicas, the \
+        controllers need a majority, and no election may finalize the migration.",
     source: "Metadata: IsrNodes; min.insync.replicas; DescribeQuorum",
     manual_steps: &[TOPICS, REPLICATION],
     remedy: Remedy::new("wait-to-restart", "Don't restart {nodes} yet. {question} shows what must be done first.")
@@ -52,8 +52,8 @@ pub(crate) const REPLICAS_CAN_RETURN: Check = check(Definition {
     failure: Failure::Blocker(Severity::Error),
     predicate: "aren't needed in place of a removed broker",
     passed: "no topic needs {node} in place of a removed broker",
-    failed: "topics that need {node}, because another replica is on a broker that no longer exists[: \
-        {value}]{examples}",
+    failed: "topics that need {node}, because another replica is on a broker that no longer \
+        exists[: {value}]{examples}",
     unknown: "can't tell whether a topic needs {node} in place of a removed broker",
     because: "A replica on an unregistered broker never returns, so waiting doesn't help.",
     source: "Metadata: ReplicaNodes; UnregisterBrokerRecord",

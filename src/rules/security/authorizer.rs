@@ -33,9 +33,9 @@ pub(crate) const CONTROLLER_HAS_AUTHORIZER: Check = check(Definition {
     manual_steps: &[CONTROLLER_CONFIGURATION],
     remedy: Remedy::new(
         "add-authorizer",
-        "Set authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer and super.users on \
-         {nodes}. Then {restart}. Otherwise, every user can change topics once the metadata is migrated, and \
-         no user can change ACLs (Security features are disabled).",
+        "Set authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer and \
+         super.users on {nodes}. Then {restart}. Otherwise, every user can change topics once the \
+         metadata is migrated, and no user can change ACLs (Security features are disabled).",
     )
     .config(add_authorizer)
     .stops(Pace::LeaderLast),
@@ -98,8 +98,9 @@ pub(crate) const BROKERS_HAVE_AUTHORIZER: Check = check(Definition {
     manual_steps: &[BROKER_CONFIGURATION],
     remedy: Remedy::new(
         "restore-authorizer",
-        "Set authorizer.class.name in the file of each such broker, and restart it after gate restart allows it. A KRaft \
-         broker needs org.apache.kafka.metadata.authorizer.StandardAuthorizer.",
+        "Set authorizer.class.name in the file of each such broker, and restart it after gate \
+         restart allows it. A KRaft broker needs \
+         org.apache.kafka.metadata.authorizer.StandardAuthorizer.",
     ),
 })
 .optional();

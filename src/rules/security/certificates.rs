@@ -37,13 +37,16 @@ pub(crate) const CERTIFICATES_VALID: Check = check(Definition {
     manual_steps: &[CERTIFICATE_DATES],
     remedy: Remedy::new(
         "renew-certificates",
-        "Install new certificates on the nodes with an expired one, and on nodes that are down. Then restart these \
-         nodes, although the gate stays closed. If several have expired, restart one right after \
-         the other, because they can't catch up before all are renewed. This interrupts their partitions or the quorum.",
+        "Install new certificates on the nodes with an expired one, and on nodes that are down. \
+         Then restart these nodes, although the gate stays closed. If several have expired, \
+         restart one right after the other, because they can't catch up before all are renewed. \
+         This interrupts their partitions or the quorum.",
     )
-    .on(Targets::Nobody).cautions(|view, _| {
-let has_both_kinds = view.has_controllers() && !view.known_brokers.is_subset(&view.known_controllers);
-Vec::from_iter(has_both_kinds.then(|| Caution::repair("controllers-first", "Restart the controllers first."))) }),
+    .on(Targets::Nobody)
+    .cautions(|view, _| {
+        let has_both_kinds = view.has_controllers() && !view.known_brokers.is_subset(&view.known_controllers);
+        Vec::from_iter(has_both_kinds.then(|| Caution::repair("controllers-first", "Restart the controllers first.")))
+    }),
 })
 .optional()
 .never("Don't restart a node before it has its new certificate.");
@@ -122,7 +125,8 @@ pub(crate) const CERTIFICATE_EXPIRES: Notice = Notice {
     },
     meaning: "A certificate, or one in its chain, expires within 14 days. After that, every new connection fails.",
     manual_steps: &[CERTIFICATE_DATES],
-    advice: "Install new certificates, and restart the nodes one at a time. After the date, this needs an interruption.",
+    advice: "Install new certificates, and restart the nodes one at a time. After the date, this \
+        needs an interruption.",
     documentation: documentation::TLS,
 };
 
@@ -157,8 +161,8 @@ pub(crate) static CERTIFICATE_NOT_CHECKED: Notice = Notice {
             error.message
         ))
     },
-    meaning: "This host can't read the certificate of a listener that the nodes use between them. If it has expired, a \
-        node that restarts can't connect again.",
+    meaning: "This host can't read the certificate of a listener that the nodes use between them. \
+        If it has expired, a node that restarts can't connect again.",
     manual_steps: &[CERTIFICATE_DATES],
     advice: "Check the dates on the host of a node, or run kraft-check there.",
     documentation: documentation::TLS,

@@ -26,8 +26,8 @@ pub(crate) const CONTROLLER_HAS_MECHANISM: Check = check(Definition {
     passed: "the brokers enable the SASL mechanism of {node}",
     failed: "{node} can't log in at the brokers with its sasl.mechanism.inter.broker.protocol{examples}",
     unknown: "can't compare the SASL mechanism of {node} with those of the brokers",
-    because: "The controllers first log in at the brokers after the metadata migration. If that fails, the brokers get \
-        no metadata.",
+    because: "The controllers first log in at the brokers after the metadata migration. If that \
+        fails, the brokers get no metadata.",
     source: "DescribeConfigs: sasl.enabled.mechanisms; ControllerChannelManager.scala; observed on 3.9.2",
     manual_steps: &[MECHANISM_LINES, TO_BROKERS_LOG],
     remedy: Remedy::new(

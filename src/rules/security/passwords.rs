@@ -28,7 +28,8 @@ pub(crate) const CONTROLLER_HAS_SECRET: Check = check(Definition {
     passed: "{node} has password.encoder.secret, or doesn't need it",
     failed: "{node} has no password.encoder.secret, so it can't read the passwords in ZooKeeper",
     unknown: "can't tell whether {node} needs password.encoder.secret",
-    because: "The controllers take the encrypted text for the password. A KRaft broker then drops its dynamic settings.",
+    because: "The controllers take the encrypted text for the password. A KRaft broker then drops \
+        its dynamic settings.",
     source: "ZkMigrationClient.scala; observed on 3.9.1: Per-broker configs could not be applied",
     manual_steps: &[CONTROLLER_CONFIGURATION],
     remedy: Remedy::new("add-encoder-secret", "Copy password.encoder.secret from a broker to {nodes}. Then {restart}.")

@@ -74,16 +74,17 @@ const CORRECT_FILE: Remedy =
 const FITS_STEP: Check = check(Definition {
     passed: "the file starts {node} in the mode of this step",
     failed: "the file doesn't start {node} as this step needs{examples}",
-    because: "A broker that starts in KRaft mode too early loses its replicas, and a controller without the migration flag \
-        can finalize the migration.",
+    because: "A broker that starts in KRaft mode too early loses its replicas, and a controller \
+        without the migration flag can finalize the migration.",
     source: "KIP-866",
     ..file_check("file-fits-step", rule!(mode::flaws, "number of lines that don't fit the step", WRITE_FILE))
-}).acceptable(Risk::of_doubt(Waiver::FileFitsStep, MIGHT_FAIL));
+})
+.acceptable(Risk::of_doubt(Waiver::FileFitsStep, MIGHT_FAIL));
 
 const WRITE_FILE: Remedy = Remedy::new(
     "write-next-file",
-    "Ask again with -o properties=NEW_FILE, which writes a copy with all changes of this step. Or correct the file of \
-     {nodes}.",
+    "Ask again with -o properties=NEW_FILE, which writes a copy with all changes of this step. Or \
+     correct the file of {nodes}.",
 )
 .unless(&[Alternative {
     only_where: |view| NextFile::of_question(view).is_some_and(|file| !mode::lacks_edits(file)),
@@ -111,13 +112,17 @@ const FITS_CLUSTER: Check = check(Definition {
 const DISK_FITS: Check = check(Definition {
     passed: "no log directory of {node} is known to be wrong",
     failed: "the log directories of {node} don't fit{examples}",
-    because: "A broker with an empty directory loses the records that have no other replica. With the directory of another \
-        node, it doesn't start.",
+    because: "A broker with an empty directory loses the records that have no other replica. With \
+        the directory of another node, it doesn't start.",
     source: "MetaPropertiesEnsemble.java",
     manual_steps: &[META_PROPERTIES],
     ..file_check("disk-fits", rule!(disks::flaws, "number of wrong log directories", CORRECT_DISK))
 })
-.never("Don't format a directory of a broker that has data elsewhere.").acceptable(Risk::of_doubt(Waiver::DiskFits, "With a wrong directory, the node exits, or loses the records that have no other replica."));
+.never("Don't format a directory of a broker that has data elsewhere.")
+.acceptable(Risk::of_doubt(
+    Waiver::DiskFits,
+    "With a wrong directory, the node exits, or loses the records that have no other replica.",
+));
 
 const CORRECT_DISK: Remedy = Remedy::new(
     "correct-directories",
@@ -133,11 +138,12 @@ const META_PROPERTIES: &ManualStep = &ManualStep {
 const LISTENERS_OPEN: Check = check(Definition {
     passed: "no listener of {node} is known to fail",
     failed: "{node} couldn't open a listener{examples}",
-    because: "A node reads its keystores only at the start, so a file that was moved or has expired stays unnoticed until \
-        then.",
+    because: "A node reads its keystores only at the start, so a file that was moved or has \
+        expired stays unnoticed until then.",
     source: "DefaultSslEngineFactory.java, JaasContext.java",
     ..file_check("listeners-open", rule!(host::listener_flaws, "number of listeners that fail", CORRECT_FILE))
-}).acceptable(Risk::of_doubt(Waiver::ListenersOpen, MIGHT_FAIL));
+})
+.acceptable(Risk::of_doubt(Waiver::ListenersOpen, MIGHT_FAIL));
 
 const LOGINS_WORK: Check = check(Definition {
     passed: "no node has refused the login of {node}",
@@ -154,9 +160,9 @@ const CORRECT_LOGIN: Remedy =
         .cautions(|view, nodes| nodes.iter().filter_map(|node| permit_user(NextFile::of(view, *node)?)).collect());
 
 fn permit_user(file: NextFile<'_, '_>) -> Option<Caution> {
-    let template = "If the user is the right one, allow it ClusterAction. For a controller, add the user to super.users of \
-        the controllers. For a broker, an ACL is enough: kafka-acls.sh --add --cluster --operation ClusterAction \
-        --allow-principal USER.";
+    let template = "If the user is the right one, allow it ClusterAction. For a controller, add \
+        the user to super.users of the controllers. For a broker, an ACL is enough: kafka-acls.sh \
+        --add --cluster --operation ClusterAction --allow-principal USER.";
     host::lacks_permission(file).then(|| Caution::repair("allow-cluster-action", template))
 }
 
@@ -170,8 +176,8 @@ pub(crate) const HAS_LOGINS: Check = check(Definition {
     passed: "{node} lacks no login that it newly needs",
     failed: "the file of {node} lacks a login{examples}",
     unknown: "can't find a login that {node} newly needs",
-    because: "A broker without a login for the controllers exits at its start. A controller without a login for the \
-        brokers runs, but sends them no metadata.",
+    because: "A broker without a login for the controllers exits at its start. A controller \
+        without a login for the brokers runs, but sends them no metadata.",
     source: "JaasContext.java: loadServerContext; observed on 3.9.2",
     manual_steps: &[JAAS_FILE],
     ..file_check("node-has-logins", (logins::MISSING_LOGINS.at_most(0), ADD_LOGIN))
@@ -180,8 +186,8 @@ pub(crate) const HAS_LOGINS: Check = check(Definition {
 
 const ADD_LOGIN: Remedy = Remedy::new(
     "add-node-login",
-    "Add the login to the file of {nodes}, with a user that the other nodes accept. Or ask again with the JAAS file of \
-     the node in KAFKA_OPTS=-Djava.security.auth.login.config=FILE.",
+    "Add the login to the file of {nodes}, with a user that the other nodes accept. Or ask again \
+     with the JAAS file of the node in KAFKA_OPTS=-Djava.security.auth.login.config=FILE.",
 )
 .config(|view, node| repair(view, node, logins::flaws));
 
@@ -206,8 +212,8 @@ const INSTALL_PLUG_IN: Remedy = Remedy::new(
 const CLIENTS_KEEP_ACCESS: Check = check(Definition {
     passed: "{node} keeps its listeners and the rights of its clients",
     failed: "the file of {node} changes what clients can do{examples}",
-    because: "A node without a listener or a right starts and looks healthy. A rolling restart then cuts off all its \
-        clients.",
+    because: "A node without a listener or a right starts and looks healthy. A rolling restart \
+        then cuts off all its clients.",
     source: "KafkaConfig.scala: dataPlaneListeners; StandardAuthorizer.java",
     ..file_check("clients-keep-access", rule!(access::flaws, "number of changes for clients", CORRECT_FILE))
 })
@@ -217,7 +223,8 @@ const PEERS_REACHED: Check = check(Definition {
     failure: Failure::Problem(Severity::Error),
     passed: "no connection of {node} is known to fail",
     failed: "the host of {node} can't open a connection that the node will need{examples}",
-    because: "The controllers connect to the brokers only once they take over, so a firewall stays unnoticed until then.",
+    because: "The controllers connect to the brokers only once they take over, so a firewall stays \
+        unnoticed until then.",
     source: "observed on 3.9.2",
     manual_steps: &[OPEN_PORT],
     ..file_check("node-reaches-peers", rule!(host::unreached, "number of failed connections", OPEN_CONNECTION))
@@ -239,8 +246,8 @@ fn repair(view: &ClusterView<'_>, node: Subject, find: FindFlaws) -> ConfigChang
 
 fn repair_of_disk(file: NextFile<'_, '_>) -> Option<Caution> {
     if disks::needs_old_format(file) {
-        let template = "Change version=1 to version=0 and node.id to broker.id in meta.properties of each directory that \
-            was formatted for KRaft. Keep the other lines.";
+        let template = "Change version=1 to version=0 and node.id to broker.id in meta.properties \
+            of each directory that was formatted for KRaft. Keep the other lines.";
         return Some(Caution::repair("restore-old-format", template));
     }
     if file.trial.is_running
@@ -291,10 +298,11 @@ const DIRECTORY_FORMATTED: Notice = Notice {
         };
         Vec::from_iter(NextFile::of_question(view).and_then(describe))
     },
-    meaning: "A ZooKeeper broker without the migration flag refuses a log directory that kafka-storage.sh has formatted.",
+    meaning: "A ZooKeeper broker without the migration flag refuses a log directory that \
+        kafka-storage.sh has formatted.",
     manual_steps: &[DIRECTORY_VERSION],
-    advice: "Before the last restart of a rollback, change version=1 to version=0 and node.id to broker.id in \
-        meta.properties.",
+    advice: "Before the last restart of a rollback, change version=1 to version=0 and node.id to \
+        broker.id in meta.properties.",
     documentation: documentation::MIGRATION,
 };
 
@@ -307,8 +315,9 @@ const DIRECTORY_OF_IMAGE: Notice = Notice {
         }
         warn("the file has no KAFKA_LOG_DIRS, so the node loses its data if its image has another default")
     },
-    meaning: "Without KAFKA_LOG_DIRS, the image chooses the log directory. Confluent's image uses /var/lib/kafka/data, and \
-        Apache's a directory in /tmp. Both format an empty directory without an error.",
+    meaning: "Without KAFKA_LOG_DIRS, the image chooses the log directory. Confluent's image uses \
+        /var/lib/kafka/data, and Apache's a directory in /tmp. Both format an empty directory \
+        without an error.",
     manual_steps: &[META_PROPERTIES],
     advice: "Set KAFKA_LOG_DIRS to the volume of the node. -o properties adds that variable.",
     documentation: documentation::RESTARTS,
@@ -324,7 +333,8 @@ const DIRECTORY_OF_ROOT: Notice = Notice {
             warn(format!("{} belongs to root, so only root can start the controller", it.path))
         })
     },
-    meaning: "After sudo kafka-storage.sh format, the directory belongs to root. No other user of Kafka was found on this host.",
+    meaning: "After sudo kafka-storage.sh format, the directory belongs to root. No other user of \
+        Kafka was found on this host.",
     manual_steps: &[META_PROPERTIES],
     advice: "If Kafka runs as another user, give the directory to that user with chown -R.",
     documentation: documentation::CONTROLLERS,

@@ -32,9 +32,9 @@ fn caution(cure: Cure) -> Caution {
         Cure::MoveDirectory => ("move-directory", "Move that subdirectory out of the log directory."),
         Cure::AcceptMove => (
             "accept-move",
-            "If you move the data while the node is stopped, or give up a failed disk, add --accept directories-moved. \
-             Records that stay behind are lost unless another broker has them. If the node starts with --override, pass \
-             the same flags to kraft-check.",
+            "If you move the data while the node is stopped, or give up a failed disk, add \
+             --accept directories-moved. Records that stay behind are lost unless another broker \
+             has them. If the node starts with --override, pass the same flags to kraft-check.",
         ),
         Cure::RemoveDirectoryId => {
             ("remove-directory-id", "Remove the line directory.id from the meta.properties that you have copied.")
@@ -45,8 +45,8 @@ fn caution(cure: Cure) -> Caution {
         ),
         Cure::ChangeOverride => (
             "change-override",
-            "The value comes from --override, so change the start command of the node. Then pass its new overrides to \
-             kraft-check, or --override none.",
+            "The value comes from --override, so change the start command of the node. Then pass \
+             its new overrides to kraft-check, or --override none.",
         ),
         Cure::PassOverrides => {
             ("pass-overrides", "If the node starts with --override, pass the same flags to kraft-check.")
@@ -60,8 +60,9 @@ fn caution(cure: Cure) -> Caution {
         }
         Cure::RenameListener => (
             "rename-listener",
-            "Give the listener of the controllers a name that no broker has, such as KRAFT_CONTROLLER. Change it in \
-             listeners, controller.listener.names and listener.security.protocol.map of each controller.",
+            "Give the listener of the controllers a name that no broker has, such as \
+             KRAFT_CONTROLLER. Change it in listeners, controller.listener.names and \
+             listener.security.protocol.map of each controller.",
         ),
     };
     match cure {

@@ -74,8 +74,8 @@ pub(crate) fn join_quorum(view: &ClusterView<'_>, broker: Subject, member: Optio
         }
     }
     if own_value(view, broker, AUTHORIZER).is_some_and(|class| !class.is_empty()) {
-        let template = "Add the users of the controllers to super.users, unless an ACL allows them ClusterAction. \
-            Otherwise, the broker gets no metadata after the metadata migration.";
+        let template = "Add the users of the controllers to super.users, unless an ACL allows them \
+            ClusterAction. Otherwise, the broker gets no metadata after the metadata migration.";
         let caution = Caution::requirement("authorize-controllers", "node-login-works", template);
         change.cautions.push(caution.about(Scope::Controllers.resolve(view)));
     }
@@ -83,8 +83,8 @@ pub(crate) fn join_quorum(view: &ClusterView<'_>, broker: Subject, member: Optio
 }
 
 fn tls_at_controllers(listener: &str) -> Caution {
-    let template = "The controllers require TLS. If the ssl properties are set for single listeners, also set them with \
-        the prefix {prefix}.";
+    let template = "The controllers require TLS. If the ssl properties are set for single \
+        listeners, also set them with the prefix {prefix}.";
     let prefix = format!("listener.name.{}", listener.to_ascii_lowercase());
     Caution::requirement("controller-tls", "node-login-works", template).with("prefix", prefix)
 }

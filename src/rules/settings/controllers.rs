@@ -37,8 +37,9 @@ const fn settings_check(assertion: Assertion, failure: Failure) -> Check {
         passed: "{node} has the settings of the brokers",
         failed: "{node} lacks settings that the brokers have{examples}",
         unknown: "can't compare the settings of {node} with those of the brokers",
-        because: "Once the metadata has been migrated, the controllers' files decide, although the brokers still \
-            report the old values. New topics can have a single replica, for example.",
+        because: "Once the metadata has been migrated, the controllers' files decide, although the \
+            brokers still report the old values. New topics can have a single replica, for \
+            example.",
         source: "KAFKA-18886, KAFKA-19655; ControllerServer.scala; observed on 3.9.1",
         manual_steps: &[CONTROLLER_SETTINGS_LISTED],
         remedy: Remedy::new("add-settings", "Add {settings} to the properties file of {nodes}. Then {restart}.")

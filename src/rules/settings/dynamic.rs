@@ -33,14 +33,15 @@ pub(crate) const DYNAMIC_SETTINGS_APPLIED: Check = check(Definition {
     passed: "{node} uses its dynamic settings",
     failed: "{node} ignores its dynamic settings{examples}",
     unknown: "can't tell whether {node} uses its dynamic settings",
-    because: "A broker that refuses one dynamic setting drops the others, too. With the retention of its file, it can \
-        delete records.",
+    because: "A broker that refuses one dynamic setting drops the others, too. With the retention \
+        of its file, it can delete records.",
     source: "KAFKA-20890; DescribeConfigs: Synonyms; observed on 3.9.2 and 4.4.0",
     manual_steps: &[DYNAMIC_SETTINGS],
     remedy: Remedy::new(
         "find-refused-setting",
-        "Search the log of {nodes} for \"configs could not be applied\". Write the setting that it names into the \
-         properties file, and {restart}. Until then, the retention of the file applies.",
+        "Search the log of {nodes} for \"configs could not be applied\". Write the setting that it \
+         names into the properties file, and {restart}. Until then, the retention of the file \
+         applies.",
     )
     .pace(Pace::InTurn),
 })
@@ -109,8 +110,8 @@ fn at_next_start(view: &ClusterView<'_>, node: Subject, setting: &DynamicSetting
 
 const RESTORE_SETTINGS: Remedy = Remedy::new(
     "restore-dynamic-settings",
-    "Add {settings} to the properties file of {nodes}, and {restart}. Until then, the \
-     retention of the file applies, which can delete records.",
+    "Add {settings} to the properties file of {nodes}, and {restart}. Until then, the retention of \
+     the file applies, which can delete records.",
 )
 .config(add_lines)
 .stops(Pace::InTurn)
@@ -149,16 +150,19 @@ const KEPT: Check = check(Definition {
     failure: Failure::Blocker(Severity::Error),
     predicate: "keep their dynamic settings",
     passed: "{node} keeps its dynamic settings when it starts",
-    failed: "{node} can lose all its dynamic settings when it starts, because server.properties lacks some of them{examples}",
+    failed: "{node} can lose all its dynamic settings when it starts, because server.properties \
+        lacks some of them{examples}",
     unknown: "can't tell whether {node} keeps its dynamic settings when it starts",
-    because: "A KRaft broker that starts refuses more than twice or less than half the threads of its file, and other \
-        advertised listeners. It then drops its other dynamic settings, too, such as the retention.",
+    because: "A KRaft broker that starts refuses more than twice or less than half the threads of \
+        its file, and other advertised listeners. It then drops its other dynamic settings, too, \
+        such as the retention.",
     source: "KAFKA-20890; DynamicBrokerConfig.scala; observed on 3.9.2 and 4.4.0",
     manual_steps: &[DYNAMIC_SETTINGS],
     remedy: Remedy::new(
         "add-dynamic-settings",
-        "Add {settings} to the properties file of {nodes}. A running broker doesn't report changes of its file, so ask \
-         again with --server-properties FILE or --accept dynamic-settings-kept.",
+        "Add {settings} to the properties file of {nodes}. A running broker doesn't report changes \
+         of its file, so ask again with --server-properties FILE or --accept \
+         dynamic-settings-kept.",
     )
     .config(add_lines),
 });
@@ -200,8 +204,8 @@ pub(crate) const DYNAMIC_SETTINGS_UNCONFIRMED: Notice = Notice {
         };
         groups.iter().filter(|(lines, _)| !lines.is_empty()).map(describe).collect()
     },
-    meaning: "With --accept dynamic-settings-kept, kraft-check assumes that server.properties has these lines. Without \
-        them, the broker can lose all its dynamic settings when it starts.",
+    meaning: "With --accept dynamic-settings-kept, kraft-check assumes that server.properties has \
+        these lines. Without them, the broker can lose all its dynamic settings when it starts.",
     manual_steps: &[DYNAMIC_SETTINGS],
     advice: "Make sure that the properties file has the lines before you restart the broker.",
     documentation: documentation::DYNAMIC_SETTINGS,

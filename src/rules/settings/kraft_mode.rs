@@ -62,8 +62,8 @@ fn add_passwords(view: &ClusterView<'_>, broker: Subject) -> Caution {
 }
 
 fn delete_dynamic_listeners(view: &ClusterView<'_>, id: NodeId) -> Caution {
-    let template = "First delete the dynamic advertised.listeners with {command}, because KRaft would discard all \
-        dynamic settings of this broker.";
+    let template = "First delete the dynamic advertised.listeners with {command}, because KRaft \
+        would discard all dynamic settings of this broker.";
     let command = alter(bootstrap_server(view), "brokers").args(["--entity-name", &id.to_string()]);
     Caution::requirement("delete-dynamic-listeners", "dynamic-settings-kept", template)
         .command(command.args(["--delete-config", ADVERTISED_LISTENERS]))

@@ -53,9 +53,9 @@ pub(crate) const ZOOKEEPER_HAS_TOPIC_IDS: Check = check(Definition {
     passed: "ZooKeeper has the id of each topic",
     failed: "topics that have lost their id in ZooKeeper[: {value}]{examples}",
     unknown: "can't compare the ids of the topics with ZooKeeper",
-    because: "CMAK and tools before Kafka 2.8 drop the id when they add partitions. The next broker that becomes the \
-        controller invents one, and the migration then renames the replicas to *-stray. A new KRaft controller stops \
-        writing to ZooKeeper.",
+    because: "CMAK and tools before Kafka 2.8 drop the id when they add partitions. The next \
+        broker that becomes the controller invents one, and the migration then renames the \
+        replicas to *-stray. A new KRaft controller stops writing to ZooKeeper.",
     source: "KAFKA-14190; KafkaController.scala: processTopicIds; observed on 3.9.2: consumers got no record",
     manual_steps: &[ID_IN_ZOOKEEPER, ID_OF_BROKERS],
     remedy: RESTORE_IDS,
@@ -157,8 +157,9 @@ pub(crate) const REPLICAS_HAVE_TOPIC_ID: Check = check(Definition {
     passed: "no replica is known to have another id than its topic",
     failed: "replicas that have another id than their topic[: {value}]{examples}",
     unknown: "can't compare the ids of the replicas with those of their topics",
-    because: "A broker doesn't use such a replica after its next start. The migration renames it to *-stray, so that the \
-        partition is empty. Before Kafka 3.7, the first start in KRaft mode deletes it.",
+    because: "A broker doesn't use such a replica after its next start. The migration renames it \
+        to *-stray, so that the partition is empty. Before Kafka 3.7, the first start in KRaft \
+        mode deletes it.",
     source: "KAFKA-14190; LogManager.scala: findStrayReplicas; Fetch: INCONSISTENT_TOPIC_ID; observed on 3.9.2",
     manual_steps: &[ID_ON_DISK, ID_OF_BROKERS],
     remedy: CORRECT_REPLICAS,
@@ -226,8 +227,9 @@ pub(crate) const ID_ON_DISK: &ManualStep = &ManualStep {
 /// If all replicas of a topic agree, the topic gets their id back, without any restart. Otherwise, the replicas get its id.
 const CORRECT_REPLICAS: Remedy = Remedy::new(
     "correct-topic-ids",
-    "While all other brokers run, stop {nodes}, and run {commands} on its host. Then start it with the same configuration, \
-     and ask again. Partitions without another working replica are offline meanwhile.",
+    "While all other brokers run, stop {nodes}, and run {commands} on its host. Then start it with \
+     the same configuration, and ask again. Partitions without another working replica are offline \
+     meanwhile.",
 )
 .on(Targets::Brokers(|view| Vec::from_iter(mismatches(view).first().map(|it| it.replica.broker))))
 .pace(Pace::InTurn)
@@ -257,8 +259,8 @@ fn replicas_on<'a>(view: &ClusterView<'a>, broker: NodeId) -> impl Iterator<Item
 fn move_outdated_replicas(view: &ClusterView<'_>, broker: Subject) -> Option<Caution> {
     let outdated = replicas_on(view, broker.id()?).filter(|it| !it.replica.is_in_sync);
     let names: Vec<String> = outdated.map(|it| format!("{}-{}", it.topic, it.replica.index)).collect();
-    let template = "Before the start, move {names} out of the log directory, and keep the files. The broker then copies \
-        these partitions from their leaders.";
+    let template = "Before the start, move {names} out of the log directory, and keep the files. \
+        The broker then copies these partitions from their leaders.";
     (!names.is_empty()).then(|| Caution::repair("move-outdated-replicas", template).with("names", join(&names)))
 }
 
@@ -283,8 +285,8 @@ pub(crate) fn former_id<'a>(view: &ClusterView<'a>, topic: &str) -> Option<&'a s
 
 const RESTORE_FORMER_IDS: Remedy = RESTORE_IDS
     .worded(
-        "Write the former ids back with {commands}, in this order. The last one makes the brokers elect a controller, \
-         which reads these ids. Then ask again.",
+        "Write the former ids back with {commands}, in this order. The last one makes the brokers \
+         elect a controller, which reads these ids. Then ask again.",
     )
     .commands(|view, _| {
         let writes = with_former_ids(view).map(|(topic, znode, id)| write_id(view, topic, znode, id));
@@ -315,10 +317,11 @@ pub(crate) const TOPIC_IDS_NOT_CHECKED: Notice = Notice {
         let places = of_replicas.into_iter().chain(denial.map(|error| format!("in their znodes: {}", error.message)));
         places.flat_map(|place| warn(format!("can't check the ids of the topics {place}"))).collect()
     },
-    meaning: "If an old tool has dropped the id of a topic, the migration empties that topic. kraft-check can't rule that out.",
+    meaning: "If an old tool has dropped the id of a topic, the migration empties that topic. \
+        kraft-check can't rule that out.",
     manual_steps: &[ID_IN_ZOOKEEPER, ID_ON_DISK],
-    advice: "Grant this user ClusterAction, or ask on each host with --server-properties. Check the znodes by hand if they \
-        require a login.",
+    advice: "Grant this user ClusterAction, or ask on each host with --server-properties. Check \
+        the znodes by hand if they require a login.",
     documentation: documentation::MIGRATION,
 };
 

@@ -23,8 +23,8 @@ pub(crate) const ZOOKEEPER_RUNS: Check = check(Definition {
     passed: "ZooKeeper doesn't refuse connections",
     failed: "ZooKeeper is down{examples}",
     unknown: "can't tell whether ZooKeeper is down",
-    because: "A broker that uses ZooKeeper can't stop or start without it. It also gets no new partition leaders from \
-        the controllers.",
+    because: "A broker that uses ZooKeeper can't stop or start without it. It also gets no new \
+        partition leaders from the controllers.",
     source: "KRaftMigrationDriver.java; observed on 3.9.1: the broker hangs for a minute, and then can't start",
     manual_steps: &[ZOOKEEPER_BROKERS],
     remedy: START_ZOOKEEPER,

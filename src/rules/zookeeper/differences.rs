@@ -23,8 +23,8 @@ pub(crate) const ZOOKEEPER_HAS_CONTENT: Check = check(Definition {
     passed: "ZooKeeper has the topics, settings, ACLs and quotas of KRaft",
     failed: "a rollback would lose metadata that ZooKeeper lacks{examples}",
     unknown: "can't compare ZooKeeper with KRaft",
-    because: "After a failed write, the controller drops the change and continues. So ZooKeeper can lack a topic, \
-        although /migration has the latest offset.",
+    because: "After a failed write, the controller drops the change and continues. So ZooKeeper \
+        can lack a topic, although /migration has the latest offset.",
     source: "KRaftMigrationDriver.java; observed on 3.9.2: a topic was gone after the rollback",
     manual_steps: &[TOPIC_ZNODES, ACLS_LISTED],
     remedy: RESTART_LEADER,
@@ -37,13 +37,14 @@ pub(crate) const DELETED_COMES_BACK: Notice = Notice {
     find: |view, _| {
         describe(view, extra, |items| {
             format!(
-                "the rollback brings back what only ZooKeeper has ({items}). To prevent that, first restart the active \
-                 controller without changing its configuration"
+                "the rollback brings back what only ZooKeeper has ({items}). To prevent that, \
+                 first restart the active controller without changing its configuration"
             )
         })
     },
-    meaning: "ZooKeeper has a topic, setting, ACL, quota or user that KRaft doesn't have. Its deletion didn't reach \
-        ZooKeeper, or a tool wrote it directly to ZooKeeper. After the rollback, it is in effect.",
+    meaning: "ZooKeeper has a topic, setting, ACL, quota or user that KRaft doesn't have. Its \
+        deletion didn't reach ZooKeeper, or a tool wrote it directly to ZooKeeper. After the \
+        rollback, it is in effect.",
     manual_steps: &[TOPIC_ZNODES, ACLS_LISTED],
     advice: "Restart the active controller without changing its configuration. The next one deletes it in ZooKeeper.",
     documentation: documentation::MIGRATION,
@@ -59,11 +60,12 @@ pub(crate) const ONLY_IN_ZOOKEEPER: Notice = Notice {
             )
         })
     },
-    meaning: "ZooKeeper has a topic, setting, ACL, quota or user that KRaft doesn't have. A tool wrote it directly to \
-        ZooKeeper, or its deletion didn't reach ZooKeeper. KRaft brokers ignore it, and the next election deletes it.",
+    meaning: "ZooKeeper has a topic, setting, ACL, quota or user that KRaft doesn't have. A tool \
+        wrote it directly to ZooKeeper, or its deletion didn't reach ZooKeeper. KRaft brokers \
+        ignore it, and the next election deletes it.",
     manual_steps: &[TOPIC_ZNODES, ACLS_LISTED],
-    advice: "If you need it, add it again with --bootstrap-server. Find the tool that still uses --zookeeper or \
-        --authorizer-properties.",
+    advice: "If you need it, add it again with --bootstrap-server. Find the tool that still uses \
+        --zookeeper or --authorizer-properties.",
     documentation: documentation::MIGRATION,
 };
 
@@ -73,13 +75,13 @@ pub(crate) const ZOOKEEPER_BROKERS_MISS: Notice = Notice {
     find: |view, _| {
         describe(view, lacking, |items| {
             format!(
-                "the brokers that still use ZooKeeper miss what it lacks ({items}). Continue, or run kraft-check gate \
-                 rollback for the repair"
+                "the brokers that still use ZooKeeper miss what it lacks ({items}). Continue, or \
+                 run kraft-check gate rollback for the repair"
             )
         })
     },
-    meaning: "ZooKeeper lacks a topic, setting, ACL, quota or user that KRaft has. A broker that uses ZooKeeper misses it \
-        until that broker runs KRaft, and a rollback would lose it.",
+    meaning: "ZooKeeper lacks a topic, setting, ACL, quota or user that KRaft has. A broker that \
+        uses ZooKeeper misses it until that broker runs KRaft, and a rollback would lose it.",
     manual_steps: &[TOPIC_ZNODES, ACLS_LISTED],
     advice: "Restart the remaining brokers in KRaft mode. Or run kraft-check gate rollback, which prints the repair.",
     documentation: documentation::MIGRATION,

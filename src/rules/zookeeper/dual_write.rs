@@ -42,13 +42,14 @@ const WRITE_BEHIND_MAX: u64 = 50;
 
 const CHECK_ZOOKEEPER: &str = "Make sure that ZooKeeper is running, and that the active controller can reach it.";
 
-const ZOOKEEPER_IS_BEHIND: &str = "Changes that are missing in ZooKeeper are lost if you roll back to ZooKeeper. Brokers \
-    that still use ZooKeeper don't get them either.";
+const ZOOKEEPER_IS_BEHIND: &str = "Changes that are missing in ZooKeeper are lost if you roll back \
+    to ZooKeeper. Brokers that still use ZooKeeper don't get them either.";
 
 const KEEP_KRAFT: &str = "Don't roll back to ZooKeeper before ZkWriteBehindLag is 0.";
 
-const OPEN_PORT: &str = "Open the port of ZooKeeper for this host, or set another address with --zookeeper. For TLS, copy \
-    the zookeeper.ssl.* properties of a broker to the file for --command-config.";
+const OPEN_PORT: &str = "Open the port of ZooKeeper for this host, or set another address with \
+    --zookeeper. For TLS, copy the zookeeper.ssl.* properties of a broker to the file for \
+    --command-config.";
 
 /// In records. An idle quorum writes two records per second, and each write to ZooKeeper follows a moment later.
 const WRITE_BEHIND_NOISE: u64 = 10;
@@ -114,10 +115,10 @@ pub(crate) const DUAL_WRITE_WORKS: Check = check(Definition {
     passed: "the controllers write changes to ZooKeeper",
     failed: "the controllers no longer write changes to ZooKeeper{examples}",
     unknown: "can't tell whether the controllers write changes to ZooKeeper",
-    because: "Brokers that use ZooKeeper get no new topics and no new partition leaders, although every metric looks \
-        healthy.",
-    source: "KRaftMigrationDriver.java; observed on 3.9.1 after an election while ZooKeeper was unreachable for longer \
-        than its session timeout",
+    because: "Brokers that use ZooKeeper get no new topics and no new partition leaders, although \
+        every metric looks healthy.",
+    source: "KRaftMigrationDriver.java; observed on 3.9.1 after an election while ZooKeeper was \
+        unreachable for longer than its session timeout",
     manual_steps: &[CONTROLLER_ZNODE, MIGRATION_ZNODE],
     remedy: GIVE_UP_CONTROLLERS,
 })
@@ -174,8 +175,8 @@ pub(crate) fn are_in_charge(view: &ClusterView<'_>) -> bool {
 
 pub(crate) const RESTART_LEADER: Remedy = Remedy::new(
     "restart-leader",
-    "Restart {leader} without changing its configuration. The next active controller writes the missing changes to \
-     ZooKeeper.",
+    "Restart {leader} without changing its configuration. The next active controller writes the \
+     missing changes to ZooKeeper.",
 )
 .stops(Pace::InTurn)
 .on(Targets::Leader)
@@ -190,15 +191,15 @@ pub(crate) const RESTART_LEADER: Remedy = Remedy::new(
 pub(super) const WITH_LARGE_CHANGE: Alternative = Alternative {
     only_where: is_in_large_change,
     remedy: WAIT_FOR_ZOOKEEPER.worded(
-        "Wait, because {leader} is still writing one change, and a restart would begin again. If that takes many \
-         minutes, read its log.",
+        "Wait, because {leader} is still writing one change, and a restart would begin again. If \
+         that takes many minutes, read its log.",
     ),
 };
 
 pub(crate) const WAIT_FOR_ZOOKEEPER: Remedy = Remedy::new(
     "wait-for-zookeeper",
-    "Wait until ZooKeeper has all changes. If the number grows, check ZooKeeper, and then restart {leader} without \
-     changing its configuration.",
+    "Wait until ZooKeeper has all changes. If the number grows, check ZooKeeper, and then restart \
+     {leader} without changing its configuration.",
 )
 .on(Targets::Nobody);
 
@@ -216,8 +217,8 @@ const fn not_checked(find: fn(&ClusterView<'_>, Occasion<'_>) -> Vec<WarningText
         id: "zookeeper-not-checked",
         bearing: Bearing::Requirement("no-migration-znode"),
         find,
-        meaning: "kraft-check can't read /controller and /migration in ZooKeeper, so it doesn't know whether the \
-            controllers still write changes to ZooKeeper.",
+        meaning: "kraft-check can't read /controller and /migration in ZooKeeper, so it doesn't \
+            know whether the controllers still write changes to ZooKeeper.",
         manual_steps: &[CONTROLLER_ZNODE, MIGRATION_ZNODE],
         advice: OPEN_PORT,
         documentation: documentation::MIGRATION,
@@ -285,8 +286,8 @@ pub(crate) const DUAL_WRITE_STOPPED: Notice = Notice {
         }
         warn("the controllers no longer write changes to ZooKeeper, so you would lose them in a rollback")
     },
-    meaning: "The controllers no longer write changes to ZooKeeper. The brokers don't need them, but rolling \
-        back to ZooKeeper would lose the missing changes.",
+    meaning: "The controllers no longer write changes to ZooKeeper. The brokers don't need them, \
+        but rolling back to ZooKeeper would lose the missing changes.",
     manual_steps: &[CONTROLLER_ZNODE, MIGRATION_ZNODE],
     advice: "If you might roll back to ZooKeeper, run kraft-check status, which names the cause and the repair.",
     documentation: documentation::MIGRATION,
@@ -303,8 +304,8 @@ pub(crate) const ZOOKEEPER_GETS_CHANGES: Check = check(Definition {
     failed: "the controllers no longer write changes to ZooKeeper, so these would be lost in a rollback",
     unknown: "can't tell whether the controllers still write changes to ZooKeeper",
     because: "You can roll back to ZooKeeper until you finalize the migration, but only with what ZooKeeper has.",
-    source: "KRaftMigrationDriver.java; observed on 3.9.1 after an election while ZooKeeper was unreachable for longer \
-        than its session timeout",
+    source: "KRaftMigrationDriver.java; observed on 3.9.1 after an election while ZooKeeper was \
+        unreachable for longer than its session timeout",
     manual_steps: &[CONTROLLER_ZNODE, MIGRATION_ZNODE],
     remedy: RESTART_LEADER,
 })

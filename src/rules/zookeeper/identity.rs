@@ -26,8 +26,8 @@ pub(crate) const ZOOKEEPER_HAS_CLUSTER: Check = check(Definition {
     passed: "ZooKeeper has this cluster",
     failed: "ZooKeeper has lost this cluster, so no broker can start with it{examples}",
     unknown: "can't tell whether ZooKeeper has this cluster",
-    because: "A broker exits at its start if ZooKeeper lacks the cluster id of its disk. Without meta.properties, it would \
-        start, but in a cluster without topics.",
+    because: "A broker exits at its start if ZooKeeper lacks the cluster id of its disk. Without \
+        meta.properties, it would start, but in a cluster without topics.",
     source: "KafkaServer.scala: getOrGenerateClusterId; observed on 3.9.2: Invalid cluster.id",
     manual_steps: &[CLUSTER_ID_IN_ZOOKEEPER, CLUSTER_ID_ON_DISK],
     remedy: RESTORE_ZOOKEEPER,
@@ -43,8 +43,8 @@ const RESTORE_ZOOKEEPER: Remedy = Remedy::new(
 .kind(RemedyKind::Exclusive)
 .on(Targets::Nobody)
 .cautions(|_, _| {
-    let template = "First make sure that zookeeper.connect has the right servers and path. If its names lead to another \
-        ZooKeeper from this host, set --zookeeper.";
+    let template = "First make sure that zookeeper.connect has the right servers and path. If its \
+        names lead to another ZooKeeper from this host, set --zookeeper.";
     vec![Caution::repair("check-zookeeper-address", template)]
 });
 

@@ -32,8 +32,8 @@ use crate::rules::manual_steps::{
 use crate::rules::migration::remedies::GIVE_UP_CONTROLLERS;
 use crate::rules::zookeeper::commands::{epoch_above_any, zookeeper_login, zookeeper_shell};
 
-const DONT_RESTART: &str = "Don't restart the active controller before that, because the next one would write nothing \
-    to ZooKeeper.";
+const DONT_RESTART: &str = "Don't restart the active controller before that, because the next one \
+    would write nothing to ZooKeeper.";
 
 /// The `/controller` of a backup belongs to an old session, and disappears when that expires (observed on 3.9.2).
 const CONTROLLER_CHANGES: &str =
@@ -47,10 +47,12 @@ pub(crate) const ZOOKEEPER_KNOWS_MIGRATION: Check = check(Definition {
     failure: Failure::Problem(Severity::Error),
     predicate: "has its metadata migration in ZooKeeper",
     passed: "nothing shows that ZooKeeper was restored or replaced",
-    failed: "ZooKeeper was restored or replaced, or /migration was deleted, so it gets no more changes from the controllers",
+    failed: "ZooKeeper was restored or replaced, or /migration was deleted, so it gets no more \
+        changes from the controllers",
     unknown: "can't tell whether ZooKeeper was restored or replaced",
-    because: "The metadata log has the metadata migration, but /migration has no offset. Every active controller then \
-        gives up writing to ZooKeeper, and no longer commands the brokers that use it.",
+    because: "The metadata log has the metadata migration, but /migration has no offset. Every \
+        active controller then gives up writing to ZooKeeper, and no longer commands the brokers \
+        that use it.",
     source: "KRaftMigrationDriver.java: WaitForControllerQuorumEvent; observed on 3.9.2",
     manual_steps: &[MIGRATION_ZNODE, TO_BROKERS_LOG],
     remedy: GIVE_UP_CONTROLLERS,
@@ -60,8 +62,9 @@ pub(crate) const ZOOKEEPER_KNOWS_MIGRATION: Check = check(Definition {
 
 pub(crate) const RESTORE_MIGRATION_ZNODES: Remedy = Remedy::new(
     "restore-migration-znodes",
-    "Give ZooKeeper back to the controllers with {commands}, in this order. Then follow {question} at once, so that \
-     they overwrite the topics, settings and ACLs in ZooKeeper with the current ones. A restart alone doesn't help.",
+    "Give ZooKeeper back to the controllers with {commands}, in this order. Then follow {question} \
+     at once, so that they overwrite the topics, settings and ACLs in ZooKeeper with the current \
+     ones. A restart alone doesn't help.",
 )
 .on(Targets::Nobody)
 .commands(restore_commands)
@@ -108,8 +111,9 @@ pub(crate) const ZOOKEEPER_CAN_STORE: Check = check(Definition {
     passed: "ZooKeeper can store all ACLs and settings",
     failed: "ZooKeeper can't store some metadata{examples}, so it gets no more changes after an election",
     unknown: "can't tell whether ZooKeeper can store all ACLs and settings",
-    because: "ZooKeeper can't store a subscription to client metrics, an ACL whose resource has a slash in its name, \
-        or an ACL whose principal has no type. A new active controller tries it forever, and writes nothing else.",
+    because: "ZooKeeper can't store a subscription to client metrics, an ACL whose resource has a \
+        slash in its name, or an ACL whose principal has no type. A new active controller tries it \
+        forever, and writes nothing else.",
     source: "KRaftMigrationZkWriter.java, ZkAclMigrationClient.scala; observed on 3.9.2",
     manual_steps: &[ACLS_LISTED, SUBSCRIPTIONS_LISTED],
     remedy: DELETE_UNSTORABLE,
@@ -129,8 +133,9 @@ pub const UNSTORABLE: Signal<u64> = signal("number of items that ZooKeeper can't
 
 pub(crate) const DELETE_UNSTORABLE: Remedy = Remedy::new(
     "delete-unstorable",
-    "Delete what ZooKeeper can't store, and add it again after you have finalized the migration. A restart doesn't help. \
-     Deleting an ACL changes what its user may do, so ask the owner of the application first.",
+    "Delete what ZooKeeper can't store, and add it again after you have finalized the migration. A \
+     restart doesn't help. Deleting an ACL changes what its user may do, so ask the owner of the \
+     application first.",
 )
 .on(Targets::Nobody)
 .commands(delete_commands)
@@ -182,8 +187,8 @@ fn acl_options(
 fn use_admin_api(view: &ClusterView<'_>) -> Option<Caution> {
     let has_no_type = |item: &&Item| matches!(item, Item::Acl(acl) if !acl.has_principal_type());
     let acls: Vec<String> = unstorable(view)?.iter().filter(has_no_type).map(ToString::to_string).collect();
-    let template = "Delete {acls} with deleteAcls of the admin API, because kafka-acls.sh refuses a principal without \
-        a type.";
+    let template = "Delete {acls} with deleteAcls of the admin API, because kafka-acls.sh refuses \
+        a principal without a type.";
     (!acls.is_empty()).then(|| Caution::repair("use-admin-api", template).with("acls", join(&acls)))
 }
 
@@ -197,8 +202,8 @@ pub(crate) const ZOOKEEPER_HAS_PARTITIONS: Check = check(Definition {
     passed: "ZooKeeper has a znode for each partition",
     failed: "ZooKeeper lacks the znodes of new partitions{examples}, so it gets no more changes after an election",
     unknown: "can't tell whether ZooKeeper has a znode for each partition",
-    because: "A new active controller only updates the znodes of partitions, and never creates them. It tries that \
-        forever, and writes nothing else.",
+    because: "A new active controller only updates the znodes of partitions, and never creates \
+        them. It tries that forever, and writes nothing else.",
     source: "KAFKA-21142; observed on 3.9.2",
     manual_steps: &[PARTITION_ZNODES],
     remedy: CREATE_ZNODES,
@@ -216,8 +221,8 @@ pub const TOPICS_WITHOUT_ZNODES: Signal<u64> = signal("number of topics with mis
 
 pub(crate) const CREATE_ZNODES: Remedy = Remedy::new(
     "create-partition-znodes",
-    "Create the missing znodes, which the controllers then correct. A restart doesn't help (KAFKA-21142). With \
-     zookeeper.set.acl=true, these commands need the login of a broker.",
+    "Create the missing znodes, which the controllers then correct. A restart doesn't help \
+     (KAFKA-21142). With zookeeper.set.acl=true, these commands need the login of a broker.",
 )
 .on(Targets::Nobody)
 .commands(create_commands);
@@ -247,11 +252,11 @@ pub(crate) const UNSTORABLE_METADATA: Notice = Notice {
         )),
         _ => Vec::new(),
     },
-    meaning: "ZooKeeper can't store an ACL or a subscription to client metrics. A new active controller then writes \
-        nothing to ZooKeeper, so a rollback would lose all later changes.",
+    meaning: "ZooKeeper can't store an ACL or a subscription to client metrics. A new active \
+        controller then writes nothing to ZooKeeper, so a rollback would lose all later changes.",
     manual_steps: &[ACLS_LISTED, SUBSCRIPTIONS_LISTED],
-    advice: "Run kraft-check status, which prints the commands that delete it. If you finalize the migration now, you \
-        can keep it.",
+    advice: "Run kraft-check status, which prints the commands that delete it. If you finalize the \
+        migration now, you can keep it.",
     documentation: documentation::MIGRATION,
 };
 

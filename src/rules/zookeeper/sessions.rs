@@ -25,8 +25,9 @@ pub(crate) const BROKER_HAS_SESSION: Check = check(Definition {
     passed: "{node} has a session in ZooKeeper",
     failed: "{node} has no session in ZooKeeper, so it misses new settings and ACLs, and can't become the controller",
     unknown: "can't tell whether {node} has a session in ZooKeeper",
-    because: "Only a broker with a session can become the controller, or get partitions from it. A ZooKeeper that was \
-        restored refuses every client that knows a later transaction, until that client restarts.",
+    because: "Only a broker with a session can become the controller, or get partitions from it. A \
+        ZooKeeper that was restored refuses every client that knows a later transaction, until \
+        that client restarts.",
     source: "KafkaController.scala; ZooKeeperServer.java: processConnectRequest; observed on 3.9.2",
     manual_steps: &[ZOOKEEPER_BROKERS],
     remedy: Remedy::new(
@@ -50,8 +51,8 @@ fn check_connection() -> Caution {
 /// The first broker with a session would take the others for dead, while they still lead their partitions.
 pub(crate) const RENEW_TOGETHER: Remedy = Remedy::new(
     "renew-sessions-together",
-    "If that lasts for a minute, stop {nodes}. Then start all of them with the same configuration. Their partitions are \
-     offline meanwhile.",
+    "If that lasts for a minute, stop {nodes}. Then start all of them with the same configuration. \
+     Their partitions are offline meanwhile.",
 )
 .cautions(|_, _| vec![check_connection()])
 .pace(Pace::Together)

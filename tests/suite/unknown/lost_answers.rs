@@ -63,8 +63,11 @@ async fn stages_completed_by_a_lost_response(cluster: &SharedCluster, name: &str
             for (before, after) in calm.iter().zip(&reports) {
                 if before.verdict != Verdict::Complete && after.verdict == Verdict::Complete {
                     wrong.push(format!(
-                        "{name}, metrics {with_pages}: {} was {:?}, but is complete if connection {number} is {fate:?}: {}",
-                        before.subject_id(), before.verdict, before.summary
+                        "{name}, metrics {with_pages}: {} was {:?}, but is complete if connection \
+                         {number} is {fate:?}: {}",
+                        before.subject_id(),
+                        before.verdict,
+                        before.summary
                     ));
                 }
             }

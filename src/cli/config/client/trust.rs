@@ -101,8 +101,8 @@ impl<'a> Logins<'a> {
 
 fn refusal(named: &str, login: &str, reader: &str) -> CliError {
     config_error(format!(
-        "{LOCAL_FILE} sets {named}, and {login} the login, which {reader} could read. If you trust the file, set \
-         --config {LOCAL_FILE} or KRAFT_CHECK_CONFIG={LOCAL_FILE}"
+        "{LOCAL_FILE} sets {named}, and {login} the login, which {reader} could read. If you trust \
+         the file, set --config {LOCAL_FILE} or KRAFT_CHECK_CONFIG={LOCAL_FILE}"
     ))
 }
 

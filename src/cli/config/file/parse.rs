@@ -60,7 +60,8 @@ impl ConfigFile {
                 return Err(refuse(
                     &self.path,
                     &format!(
-                        "'{other}' and '{name}' have the same {PROOF}, but each cluster needs its own {PROOF}. Set it in {}",
+                        "'{other}' and '{name}' have the same {PROOF}, but each cluster needs its \
+                         own {PROOF}. Set it in {}",
                         table_of(name)
                     ),
                 ));

@@ -28,12 +28,12 @@ const FEWER_RACKS: Notice = Notice {
         let topics = join(&topics.into_iter().map(ToOwned::to_owned).collect::<Vec<_>>());
         let racks = join(&racks.into_iter().map(|rack| format!("rack {rack}")).collect::<Vec<_>>());
         warn(format!(
-            "without broker {id}, several replicas of a partition share a rack: {topics} in {racks}. To avoid that, \
-             first add a broker in the rack of broker {id}"
+            "without broker {id}, several replicas of a partition share a rack: {topics} in \
+             {racks}. To avoid that, first add a broker in the rack of broker {id}"
         ))
     },
-    meaning: "No other broker is in a rack that these partitions don't use yet. After the move, the failure of one rack \
-        takes several of their replicas offline.",
+    meaning: "No other broker is in a rack that these partitions don't use yet. After the move, \
+        the failure of one rack takes several of their replicas offline.",
     manual_steps: &[TOPIC_REPLICAS],
     advice: "Add a broker in the rack of the broker that leaves, and ask again before you move the replicas.",
     documentation: documentation::RACKS,
@@ -43,8 +43,8 @@ const TOO_FEW_BROKERS_REMAIN: Notice = Notice {
     id: "too-few-brokers-remain",
     bearing: Bearing::Effect,
     find: too_few_brokers_remain,
-    meaning: "Kafka can't create a topic with more replicas than there are brokers. It creates the topics for consumer \
-        groups and transactions at their first use.",
+    meaning: "Kafka can't create a topic with more replicas than there are brokers. It creates the \
+        topics for consumer groups and transactions at their first use.",
     manual_steps: &[NODE_SETTINGS],
     advice: "Add a broker first. Or lower these settings in the files of all nodes, and restart one node at a time.",
     documentation: documentation::BROKER_REMOVAL,

@@ -57,8 +57,9 @@ pub(crate) const BROKER_IN_MIGRATION: Check = check(Definition {
     remedy: RESTART_IN_MIGRATION_MODE,
 })
 .never(
-    "Don't set process.roles yet. Before the metadata has been migrated, the broker would delete all its replicas, or \
-     rename them to *-stray from Kafka 3.7 on. Topics with a single replica could lose their data.",
+    "Don't set process.roles yet. Before the metadata has been migrated, the broker would delete \
+     all its replicas, or rename them to *-stray from Kafka 3.7 on. Topics with a single replica \
+     could lose their data.",
 );
 
 pub static BROKERS_IN_MIGRATION: Stage = Stage {
@@ -127,10 +128,10 @@ pub static ENTER_MIGRATION: Step = Step {
             passed: "no replaced controller is registered",
             failed: "replaced controllers that are still registered[: {value}]{examples}",
             unknown: "can't tell whether a replaced controller is still registered",
-            because: "A replaced controller prevents later upgrades of metadata.version. Now the repair takes seconds. \
-                After the migration, it is difficult.",
-            source: "RegisterControllerRecord; observed on 3.9.1 and 4.1.2: Controller 3003 only supports versions \
-                1-21",
+            because: "A replaced controller prevents later upgrades of metadata.version. Now the \
+                repair takes seconds. After the migration, it is difficult.",
+            source: "RegisterControllerRecord; observed on 3.9.1 and 4.1.2: Controller 3003 only \
+                supports versions 1-21",
             manual_steps: &[REPLICATION, STATUS],
             remedy: FORMAT_CONTROLLERS,
         })

@@ -23,8 +23,8 @@ use crate::rules::zookeeper::dual_write::MIGRATION_ZNODE_NOT_CHECKED;
 pub static BROKERS_MIGRATED: Stage = Stage {
     id: "brokers-migrated",
     title: "Brokers migrated to KRaft",
-    complete_when: "every expected broker runs KRaft without the migration flag, Kafka has migrated the metadata, and \
-        no ZooKeeper broker is registered",
+    complete_when: "every expected broker runs KRaft without the migration flag, Kafka has \
+        migrated the metadata, and no ZooKeeper broker is registered",
     checks: &[
         BROKER_RUNS_KRAFT,
         NO_UNEXPECTED_BROKER,

@@ -48,14 +48,14 @@ pub(crate) const MIGRATION_FINALIZED: Check = check(Definition {
     failed: "the migration isn't finalized",
     unknown: "can't tell whether the migration is finalized",
     because: "Until the migration is finalized, the controllers write every change to ZooKeeper too.",
-    source: "KIP-866; ActivationRecordsGenerator.java: ZkMigrationStateRecord of the metadata log; metric \
-        kafka.controller:ZkMigrationState, Kafka 3.5 to 3.9",
+    source: "KIP-866; ActivationRecordsGenerator.java: ZkMigrationStateRecord of the metadata log; \
+        metric kafka.controller:ZkMigrationState, Kafka 3.5 to 3.9",
     manual_steps: &[STATE, STATE_RECORDS, NEW_CONFIGURATION],
     remedy: FINALIZE_AFTER_SOAK,
 })
 .never(
-    "Don't restart a controller without the migration flag while a broker is down or uses ZooKeeper. Kafka finalizes \
-     the migration without checking the brokers.",
+    "Don't restart a controller without the migration flag while a broker is down or uses \
+     ZooKeeper. Kafka finalizes the migration without checking the brokers.",
 );
 
 const FINISH_FINALIZING: Remedy = Remedy::new(
@@ -101,8 +101,8 @@ pub(crate) const CONTROLLER_FLAG_OFF: Check = check(Definition {
     manual_steps: &[CONTROLLER_FLAG, NEW_CONFIGURATION],
     remedy: Remedy::new(
         "restart-without-flag",
-        "Restart {nodes} without the migration flag, with {config}.{pace} This also finalizes the migration if it \
-         isn't finalized yet, which can't be undone.",
+        "Restart {nodes} without the migration flag, with {config}.{pace} This also finalizes the \
+         migration if it isn't finalized yet, which can't be undone.",
     )
     .config(leave_zookeeper)
     .stops(Pace::LeaderLast)
@@ -179,8 +179,8 @@ const NO_SOAK_PERIOD: Notice = Notice {
         let restart = age.map_or_else(|| "at an unknown time".to_owned(), |age| format!("{} ago", format_age(age)));
         warn(format!("no soak period is set, and the last broker restarted {restart}. To require one, add --soak 72h"))
     },
-    meaning: "Without --soak, the gate opens as soon as all brokers run KRaft. You can't roll back from a problem that \
-        only shows after some days.",
+    meaning: "Without --soak, the gate opens as soon as all brokers run KRaft. You can't roll back \
+        from a problem that only shows after some days.",
     manual_steps: &[STATE],
     advice: "Let the cluster run for a few days, and set --soak (kraft-check explain soak-period).",
     documentation: documentation::MIGRATION,

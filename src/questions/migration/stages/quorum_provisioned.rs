@@ -37,8 +37,8 @@ use crate::rules::zookeeper::dual_write::MIGRATION_ZNODE_NOT_CHECKED;
 pub static QUORUM_PROVISIONED: Stage = Stage {
     id: "quorum-provisioned",
     title: "KRaft controller quorum provisioned",
-    complete_when: "every expected controller is a voter, keeps up with the leader and, until the migration is \
-        finalized, has the migration flag",
+    complete_when: "every expected controller is a voter, keeps up with the leader and, until the \
+        migration is finalized, has the migration flag",
     checks: &[
         CONTROLLER_VOTES,
         QUORUM_HAS_LEADER,
@@ -57,8 +57,8 @@ pub static QUORUM_PROVISIONED: Stage = Stage {
             passed: "{node} has the migration flag",
             failed: "{node} doesn't have the migration flag",
             unknown: "can't tell whether {node} has the migration flag",
-            because: "Only a controller with the migration flag can migrate the metadata. The election of a controller \
-                without the migration flag finalizes a running migration.",
+            because: "Only a controller with the migration flag can migrate the metadata. The \
+                election of a controller without the migration flag finalizes a running migration.",
             source: "KIP-866; ActivationRecordsGenerator.java; ApiVersionsResponse tag 3, Kafka 3.5 to 3.9",
             manual_steps: &[CONTROLLER_FLAG],
             remedy: RESTART_WITH_FLAG,
@@ -133,8 +133,8 @@ pub static PROVISION_QUORUM: Step = Step {
             manual_steps: &[TOPICS, ZOOKEEPER_BROKERS],
             remedy: Remedy::new(
                 "restore-or-reassign",
-                "Start these brokers. If a broker was removed, move its replicas to other brokers with \
-                 kafka-reassign-partitions.sh.",
+                "Start these brokers. If a broker was removed, move its replicas to other brokers \
+                 with kafka-reassign-partitions.sh.",
             ),
         }),
         check(Definition {

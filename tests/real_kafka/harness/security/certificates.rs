@@ -48,7 +48,8 @@ impl Certificates {
         let made = Self(folder);
         for authority in ["ca", "foreign"] {
             made.openssl(&format!(
-                "req -x509 -newkey rsa:2048 -nodes -days 30 -subj /CN={authority} -keyout {authority}.key -out {authority}.pem"
+                "req -x509 -newkey rsa:2048 -nodes -days 30 -subj /CN={authority} -keyout \
+                 {authority}.key -out {authority}.pem"
             ));
         }
         let here = "-addext subjectAltName=IP:127.0.0.1,DNS:localhost";
@@ -59,15 +60,17 @@ impl Certificates {
         made.issue_expired();
         for owner in ["node", "elsewhere", "expired"] {
             made.openssl(&format!(
-                "pkcs12 -export -in {owner}.crt -inkey {owner}.key -certfile ca.pem -name {owner} -out {owner}.p12 -passout pass:{STORE}"
+                "pkcs12 -export -in {owner}.crt -inkey {owner}.key -certfile ca.pem -name {owner} \
+                 -out {owner}.p12 -passout pass:{STORE}"
             ));
             made.join(owner, "key");
         }
         made.join("stranger", "key");
         // The format of Java 8, with old ciphers and a SHA-1 MAC.
         made.openssl(&format!(
-            "pkcs12 -export -in probe.crt -inkey probe.key -certfile ca.pem -name probe -out probe.p12 -passout pass:{STORE} \
-             -certpbe PBE-SHA1-3DES -keypbe PBE-SHA1-3DES -macalg sha1"
+            "pkcs12 -export -in probe.crt -inkey probe.key -certfile ca.pem -name probe -out \
+             probe.p12 -passout pass:{STORE} -certpbe PBE-SHA1-3DES -keypbe PBE-SHA1-3DES -macalg \
+             sha1"
         ));
         // Java 17 can't read PEM keys with newer encryption: "PBES2 SecretKeyFactory not available".
         made.openssl(&format!("pkcs8 -topk8 -in probe.key -out probe.locked -v1 PBE-SHA1-3DES -passout pass:{KEY}"));

@@ -136,8 +136,8 @@ async fn a_broker_leaves_step_by_step() {
 async fn enough_brokers_remain_for_the_replicas() {
     let few = snapshot(3, 3, |_| ()).await;
     let report = ask(3, &few);
-    let reason = "the other brokers can't take the replicas of broker 3 (audit needs 3 replicas, but only 2 brokers would \
-                  remain).";
+    let reason = "the other brokers can't take the replicas of broker 3 (audit needs 3 replicas, \
+        but only 2 brokers would remain).";
     assert_eq!(report.summary.to_string(), format!("Not yet: {reason}"));
     assert_eq!(answer(3, &few), (Verdict::NotYet, vec!["add-broker"]));
     // Its own replicas have moved to others before.
@@ -270,7 +270,8 @@ async fn replication_factors_that_need_the_broker_are_named() {
     // Only the first of the two topics exists.
     set(&mut few, 1, "offsets.topic.replication.factor", "3");
     set(&mut few, 1, "transaction.state.log.replication.factor", "3");
-    let message = "Without broker 3, only 2 brokers remain, so new topics (default.replication.factor=3) and transactions \
+    let message = "Without broker 3, only 2 brokers remain, so new topics \
+        (default.replication.factor=3) and transactions \
         (transaction.state.log.replication.factor=3) fail. Add a broker, or lower the values.";
     assert_eq!(warning(&ask(3, &few), "too-few-brokers-remain"), Some(message));
 }

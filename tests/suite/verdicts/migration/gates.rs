@@ -468,7 +468,8 @@ async fn topics_that_a_restart_makes_unavailable_are_warnings() {
     let warnings: Vec<&str> = report.warnings.iter().map(|note| note.message.as_str()).collect();
     let expected = [
         "While broker 1 is down, clients can't read or write logs, because it has an only replica.",
-        "While broker 1 is down, clients can't write to orders with acks=all, because min.insync.replicas requires all replicas.",
+        "While broker 1 is down, clients can't write to orders with acks=all, because \
+         min.insync.replicas requires all replicas.",
     ];
     assert_eq!(warnings, expected);
     // Without a node, each broker counts alone. So a topic on two brokers isn't offline.
